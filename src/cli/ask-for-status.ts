@@ -1,4 +1,7 @@
-/** The status is wanted most when nodes are in trouble. So no frozen node is waited for, and no cut-off one has the last word. */
+/**
+ * Fetches the status, which matters most when nodes are failing. Requests are hedged: a frozen node delays the answer
+ * only briefly, and a partitioned node's stale answer is used only if no node has a current one.
+ */
 import type { StatusAnswer } from '../contract/status.ts';
 import { type AdminAnswer, AdminClient, type AdminClientOptions } from '../sdk/admin-client.ts';
 
@@ -14,7 +17,7 @@ const isCurrent = (answer: Answer): boolean => answer.ok && !answer.value.stale;
 const nodesUp = (answer: Answer): number =>
   answer.ok ? answer.value.nodes.filter(({ health }) => health?.state === 'up').length : 0;
 
-/** A current answer; else that of the node which hears most others; else why there is none. */
+/** Prefers a current answer, then the answer of the node that sees the most nodes up, then the failure. */
 function bestOf(answers: readonly Answer[]): Answer {
   const details = answers.flatMap((one) =>
     !one.ok && one.failure.kind === 'unreachable' ? one.failure.details : [],
@@ -44,7 +47,7 @@ const untilFirst = (
   isWanted: (answer: Answer) => boolean,
 ): Promise<unknown> => Promise.race(asked.map(async (one) => isWanted(await one) || Promise.all(asked)));
 
-/** Questions that are still open at the end are left to their timeout; the process does not wait for them. */
+/** Requests that are still pending at the end are not cancelled. `src/main` exits without waiting for them. */
 export async function askForStatus(connection: AdminClientOptions): Promise<Answer> {
   const answers: Answer[] = [];
   const asked: Promise<Answer>[] = [];

@@ -7,7 +7,7 @@ import type { AdminAnswer, AdminClientOptions, AdminFailure } from '../sdk/admin
 
 type Consume<Value> = (chunks: AsyncIterable<Uint8Array>) => Promise<Value>;
 
-/** A refusal is far shorter. */
+/** Bounds how much of an error response is read. A real refusal is far shorter. */
 const REFUSAL_BYTES = 64 * 1024;
 
 async function refusalOf(
@@ -28,7 +28,7 @@ async function refusalOf(
   }
 }
 
-/** Rejects where the node does not answer, or breaks off. The timeout bounds each silence, and not the whole. */
+/** Rejects if the node does not answer or the stream breaks. The timeout is an idle timeout, not a total one. */
 async function downloadFrom<Value>(
   node: string,
   { token, timeoutMs, fetch = globalThis.fetch }: AdminClientOptions,

@@ -1,4 +1,4 @@
-/** Reads days, dates and windows as people type them. What could mean two things is refused, and never guessed. */
+/** Reads days, dates and windows as people type them. Ambiguous input is refused, never guessed. */
 import { InvalidArgumentError } from 'commander';
 import { WEEKDAYS } from '../core/primitives/calendar.ts';
 import { readDuration } from './option-values.ts';
@@ -19,7 +19,7 @@ const SETS_OF_DAYS: readonly (readonly [spellings: RegExp, days: readonly Weekda
 const LIST = /\s*(?:[,;]|\band\b)\s*/;
 const UP_TO = /\s*(?:\.\.+|[–—]|(?<![a-z])(?:to|until|through)(?![a-z]))\s*/;
 
-/** With a hyphen for every way to say "up to". */
+/** Replaces every spelling of a range ("to", "until", "..") with a hyphen. */
 const rangesOf = (text: string): string =>
   text
     .split(UP_TO)
@@ -30,12 +30,12 @@ const itemsOf = (text: string): string[] =>
   text
     .trim()
     .toLowerCase()
-    // The comma of "Dec 24, 2027" parts no list.
+    // The comma of "Dec 24, 2027" is not a list separator.
     .replace(/([a-z]\.? \d{1,2}(?:st|nd|rd|th)?),\s*(\d{4})(?![-/\d])/g, '$1 $2')
     .split(LIST)
     .filter((item) => item !== '');
 
-/** From two letters on, and as a plural. */
+/** Accepts any prefix of at least two letters, and the plural. Monday is 0; -1 means no weekday. */
 const dayNumber = (word: string): number =>
   word.length < 2 ? -1 : DAY_NAMES.findIndex((name) => `${name}s`.startsWith(word.replace(/\.$/, '')));
 

@@ -1,5 +1,5 @@
 /**
- * Which nodes to ask, and with which token. What is on the command line goes before what is in the environment; the
+ * Which nodes to contact, and with which token. Options take precedence over environment variables. The
  * token itself is never taken from the command line, where every user of the machine could read it.
  */
 import { readFileSync } from 'node:fs';
@@ -11,7 +11,7 @@ import { EXIT } from './outcome.ts';
 import type { CliIo } from './terminal.ts';
 
 const DEFAULT_NODE = 'http://127.0.0.1:7400';
-/** More would be a file that was named by mistake. */
+/** Longer content means that the wrong file was named. */
 const LONGEST_TOKEN = 1_024;
 const MOST_NODES = 16;
 
@@ -64,7 +64,7 @@ export function tokenInFile(file: string, source: string): string {
   return tokenOfText(text, `${source}: ${file}`);
 }
 
-/** Never shows what it was given: a text that is no token may be another secret. */
+/** The error never quotes the input, because text that is not a token may be some other secret. */
 function tokenOfText(text: string, source: string): string {
   const token = text.trim();
   if (!/^[\x21-\x7e]+$/.test(token) || token.length > LONGEST_TOKEN) {

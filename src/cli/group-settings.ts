@@ -22,7 +22,7 @@ const SETTINGS: { readonly [Name in keyof Values]: Setting<Values[Name]> } = {
   policy: {
     title: 'policy',
     option: () =>
-      new Option('--policy <policy>', 'how many, and where, replicas hold an acknowledged write').choices(
+      new Option('--policy <policy>', 'how many slaves, and in which IDCs, must hold a write before it is acknowledged').choices(
         WRITE_POLICIES,
       ),
     text: (policy) => policy,
@@ -32,7 +32,7 @@ const SETTINGS: { readonly [Name in keyof Values]: Setting<Values[Name]> } = {
     option: () =>
       new Option(
         '--on-shortage <action>',
-        'while the policy cannot be met: block acknowledgements, or degrade to those that are left',
+        'when too few slaves are left for the policy: block acknowledgements, or degrade to the slaves that remain',
       ).choices(ON_SHORTAGE),
     text: (action) => action,
   },
@@ -41,7 +41,7 @@ const SETTINGS: { readonly [Name in keyof Values]: Setting<Values[Name]> } = {
     option: () =>
       new Option(
         '--time-fence <seconds|off>',
-        'a master with too few slaves refuses all writes; without a majority of the nodes, degrade cannot lift that',
+        'seconds after which a master with too few slaves refuses all writes (NOREPLICAS); --on-shortage degrade lifts that only while the nodes have a majority',
       ).argParser(readTimeFence),
     text: timeFenceText,
   },
@@ -50,16 +50,16 @@ const SETTINGS: { readonly [Name in keyof Values]: Setting<Values[Name]> } = {
     option: () =>
       new Option(
         '--detection-ms <ms>',
-        `silence that raises suspicion; at ${GROUP_DEFAULTS.detectionMs}, a lost host gets less and a busy master more`,
+        `how long a master may be silent before it is suspected; if left at ${GROUP_DEFAULTS.detectionMs}, a dead host is suspected sooner and a busy master later`,
       ).argParser(readCount(1)),
     text: durationText,
   },
   patienceMs: {
-    title: 'patience',
+    title: 'busy timeout',
     option: () =>
       new Option(
         '--patience-ms <ms>',
-        `how long a master may be busy or unable to serve; unset: ${DEFAULT_BUSY_TIMEOUT_MS}, or a chosen detection time`,
+        `busy timeout: how long a reachable master may be busy or unable to serve before it is suspected; if unset, ${DEFAULT_BUSY_TIMEOUT_MS}, but a changed --detection-ms applies to a busy master`,
       ).argParser(readCount(1)),
     text: durationText,
   },
@@ -68,14 +68,14 @@ const SETTINGS: { readonly [Name in keyof Values]: Setting<Values[Name]> } = {
     option: () =>
       new Option(
         '--cooldown-ms <ms>',
-        'no second automatic failover for so long after one; 0: no pause',
+        'how long an automatic failover blocks the next one; 0 turns the cool-down off',
       ).argParser(readCount(0)),
     text: durationText,
   },
   usersIn: {
     title: 'users in',
     option: () =>
-      new Option('--users-in <place>', "which files declare the servers' ACL users").choices(USERS_IN),
+      new Option('--users-in <place>', 'for servers without an aclfile: which configuration files declare their ACL users').choices(USERS_IN),
     text: String,
   },
 };
@@ -84,10 +84,10 @@ const DEFAULTS: GroupSettings = GROUP_DEFAULTS;
 
 const names = Object.keys(SETTINGS) as (keyof GroupSettings)[];
 
-/** What a command line that gives none of them is told to give. */
+/** The flags of all settings, for the usage error of a `group set` that names none. */
 export const SETTING_FLAGS = names.map((name) => SETTINGS[name].option().long).join(', ');
 
-/** A declaration has defaults, which help shows; a change has none. */
+/** Adds the options. A declaration gives them defaults; in a change, an omitted option keeps its value. */
 export const withSettings = (command: Command, use: 'declaration' | 'change'): Command =>
   names.reduce((extended, name) => {
     const option = SETTINGS[name].option();

@@ -1,6 +1,6 @@
 /**
  * Ctrl-C ends the command, and never the work that it has started in the tier. So an interrupted command says what goes on, and
- * how to follow or abort it. Requests that change something are counted here, so that no command can leave without a word.
+ * how to follow or abort it. Requests that change something are counted here, so that every command reports them when interrupted.
  */
 import { counted } from '../core/primitives/figure-text.ts';
 import {
@@ -23,7 +23,7 @@ export class Interruption {
     this.#listen = listen;
   }
 
-  /** What goes on in the tier from now on, and how to follow or abort it. It replaces the sentence before. */
+  /** Sets the message for an interruption: what continues in the tier, and how to follow or abort it. */
   say(sentence: string): void {
     this.#goesOn = sentence;
     this.#beginListening();

@@ -1,4 +1,4 @@
-/** Reads a moment in the past as people type it. What could mean two things is refused, and never guessed. */
+/** Reads a moment in the past as people type it. Ambiguous input is refused, never guessed. */
 import { InvalidArgumentError } from 'commander';
 import type { BodyInputOf } from '../contract/endpoints.ts';
 import { dayAt, isTimeZone, momentOf, parseDate, parseTime } from '../core/primitives/calendar.ts';
@@ -7,7 +7,7 @@ import { readDuration } from './option-values.ts';
 
 export type Moment = BodyInputOf<'consumerGroupRewind'>['to'];
 
-/** What a text leaves out is taken from these. */
+/** Supplies the date and the time zone if the text omits them. */
 type Defaults = { readonly nowMs: number; readonly timeZone: string };
 
 const ZONE =

@@ -1,4 +1,4 @@
-/** Reads the little languages of option values. What cannot be read is a usage error that shows the right form. */
+/** Parsers for option values. An invalid value is a usage error that shows the expected format. */
 import { InvalidArgumentError } from 'commander';
 import type { ReplicaDeclaration } from '../contract/groups.ts';
 import type { TopicDeclaration } from '../contract/topics.ts';
@@ -86,7 +86,7 @@ export const readCount =
     return Number(text);
   };
 
-/** Node takes a timer beyond 2^31 - 1 milliseconds for one of a millisecond. */
+/** Node.js fires a timer longer than 2^31 - 1 milliseconds after 1 millisecond. */
 const LONGEST_WAIT_SECONDS = Math.floor((2 ** 31 - 1) / 1_000);
 
 /** How long to wait for something. */
@@ -100,7 +100,7 @@ export function readSeconds(text: string): number {
 /** `off`, or whole seconds; 0 is off. */
 export const readTimeFence = (text: string): number => (text === 'off' ? 0 : readCount(1)(text));
 
-/** A capital `M` is no unit: whoever means months by it must not get minutes. */
+/** A capital `M` is refused, because a user who means months must not get minutes. */
 const UNITS_MS: readonly (readonly [spellings: RegExp, unitMs: number])[] = [
   [/^(ms|milliseconds?)$/i, 1],
   [/^(s|secs?|seconds?)$/i, 1_000],

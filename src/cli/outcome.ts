@@ -1,4 +1,7 @@
-/** What a command came to: a value for scripts, a text for people, and the exit code. Nothing else is printed to stdout. */
+/**
+ * The result of a command: a value for scripts, a text for people, and the exit code. Nothing else is printed to
+ * stdout.
+ */
 import type { AdminFailure } from '../sdk/admin-client.ts';
 import { lineList, oneLine } from './terminal.ts';
 
@@ -6,13 +9,13 @@ import { lineList, oneLine } from './terminal.ts';
 export const EXIT = {
   /** It was done, or the question was answered. */
   done: 0,
-  /** The tier said no, a plan is not fit, or a move ended otherwise than asked; nothing is left half done. */
+  /** The tier refused, a plan found problems, or a move did not end as requested; nothing is left half done. */
   refused: 1,
   /** The command line, or a file that it names, cannot be understood; nothing was asked of the tier. */
   usage: 2,
   /** No node answered; nothing was changed. */
   unreachable: 3,
-  /** It took too long, the answer got lost, or it broke off: it may or may not have been done. Read back before trying again. */
+  /** The wait timed out, the answer was lost, or the work broke off. The change may or may not have been made. */
   outcomeUnknown: 4,
 } as const;
 
@@ -32,14 +35,14 @@ export const done = (json: unknown, text: string): Outcome => ({ exit: EXIT.done
 
 type FailureCode = 'usage' | 'unreachable' | 'outcomeUnknown';
 
-/** A failure of this side; refusals of the tier carry the tier's own codes. */
+/** A failure that the command line itself reports. Refusals by the tier carry the tier's own codes. */
 export const failed = (code: FailureCode, message: string): Outcome => ({
   exit: EXIT[code],
   json: { error: { code, message } },
   text: `pollux: ${message}`,
 });
 
-/** What to type next, for refusals whose message cannot know the command line. */
+/** Advice by refusal code. The tier's messages serve all HTTP callers, so hints about flags are added here. */
 const NEXT_STEPS: Readonly<Record<string, string>> = {
   unauthorized:
     "give the operator token by --token-file FILE, POLLUX_TOKEN_FILE or POLLUX_TOKEN; the tier's first token is the file 'operator-token' in the data directory of the node that founded the tier",
@@ -47,23 +50,23 @@ const NEXT_STEPS: Readonly<Record<string, string>> = {
   unknownTopic: "'pollux topic list' shows the topics; --cluster chooses another cluster",
   unknownConsumerGroup:
     "'pollux consumer-group list' shows the consumer groups; --cluster chooses another cluster",
-  unknownReplica: "'pollux group show GROUP' lists its replicas",
+  unknownReplica: "'pollux group show GROUP' lists the group's servers",
   unknownSite: "'pollux status' lists the sites",
-  unknownMaster: 'without --master, all masters that the Sentinel watches are meant',
+  unknownMaster: 'omit --master to adopt all masters that the Sentinel watches',
   unknownBrokerSet: "'pollux broker-set list' shows the broker sets of all clusters",
   invalidReplicas: "'pollux broker-set show NAME' lists its brokers with their ids",
   notInSyncStateSet:
-    "'pollux broker-set show NAME' shows who is in it; --unsafe accepts the loss of what only its members have",
+    "'pollux broker-set show NAME' shows the sync state set; --unsafe accepts the loss of messages that only its members hold",
   notCaughtUp:
-    "try again once it has caught up: 'broker-set show NAME' or 'group show GROUP' says how far it is",
+    "try again once it has caught up: 'pollux broker-set show NAME' or 'pollux group show GROUP' shows its lag",
   groupNotEmpty:
     "'pollux group drain GROUP --to OTHER' moves its topics away; 'pollux topic remove TOPIC' removes one",
   preflightFailed: 'the same command with --plan shows every finding and changes nothing',
   brokerUnreachable:
-    "'pollux status' and the page of the group ('group show', 'broker-set show') say who answers",
+    "'pollux status', 'pollux group show GROUP' and 'pollux broker-set show NAME' show which servers answer",
   busy: "'pollux history list --group GROUP' shows what is under way",
   unprovable:
-    "bring a missing replica back, or run the command that the message ends with; 'pollux group show GROUP' shows who was reached",
+    "bring a missing server back, or run the command that the message ends with; 'pollux group show GROUP' shows which servers answered",
   unknownPath: 'the node that was asked runs an older release; --node chooses another one',
   noLeader: "'pollux status' against each node shows who is up; two of three nodes are needed",
 };
@@ -91,18 +94,18 @@ export function failureOutcome(failure: AdminFailure): Outcome {
     case 'outcomeUnknown':
       return failed(
         'outcomeUnknown',
-        `the request was sent and no answer came (${oneLine(failure.detail)}): it may or may not have been done\n  next: read back before trying again`,
+        `the request was sent and no answer came (${oneLine(failure.detail)}): it may or may not have been done\n  next: check whether the change was made before trying again`,
       );
   }
 }
 
-/** Why a question got no answer, within a line of something else. */
+/** A short description of a failed request, for use inside another message. */
 export function failureText(failure: AdminFailure): string {
   if (failure.kind === 'refused') return `${failure.refusal.code}: ${failure.refusal.message}`;
   return failure.kind === 'unreachable' ? failure.details.join('; ') : failure.detail;
 }
 
-/** What was begun is not known to go on, where nobody showed it: the last answer says why. */
+/** The message for work that was started, but whose record no node returned in time. It quotes the last failure. */
 export function neverShown(what: string, withinSeconds: number, failure: AdminFailure | null): string {
   const why = failure === null ? 'no answer came' : failureText(failure);
   return `no node showed ${what} within ${withinSeconds} s: ${oneLine(why)}`;

@@ -8,7 +8,7 @@ import { flawOfPassword } from '../core/primitives/secret-strength.ts';
 import { usage } from './connection.ts';
 import type { CliIo } from './terminal.ts';
 
-/** More would be a file that was named by mistake. */
+/** Longer content means that the wrong file was named. */
 const LONGEST_INPUT_BYTES = 8_192;
 
 export type PasswordSource = { readonly from?: string; readonly fromEnv?: string };

@@ -15,7 +15,9 @@ import { failureText } from './outcome.ts';
 import type { Invocation } from './register.ts';
 import { NO_PROGRESS } from './terminal.ts';
 
-/** `unknowable`: more waiting would not tell. `overruled`: another command stands against this one. */
+/**
+ * `unknowable`: waiting longer cannot settle it. `overruled`: another operator's pause or resume contradicts this one.
+ */
 export type Finding =
   | { readonly kind: 'done'; readonly text: string; readonly warnings: readonly string[] }
   | { readonly kind: 'waiting' | 'unknowable' | 'overruled'; readonly text: string };
@@ -52,7 +54,7 @@ export class PauseWatch {
   readonly #invocation: Invocation;
   readonly #consumerGroup: string;
   readonly #scope: PauseScope;
-  /** The leases of owners that the tier does not hear from, and since when they are unchanged. */
+  /** The lease renewals of queue owners that have no session at the tier, and when those last changed. */
   #leases: { readonly renewals: string; readonly sinceMs: number } | null = null;
   #hasSeenMembers = false;
 
@@ -104,7 +106,7 @@ export class PauseWatch {
     const { isComplete, isDealt, leftOff, clients, problems: [problem] = [] } = answer.value;
     if (problem !== undefined) return waiting(`the members are not known: ${problem.message}`);
     if (!isComplete) return waiting('a new leader has not heard from all members yet');
-    if (!isDealt) return waiting('the leader is dealing the queues anew');
+    if (!isDealt) return waiting('the leader is rebalancing the queues');
     if (leftOff > 0)
       return { kind: 'unknowable', text: `the tier's list leaves off ${counted(leftOff, 'member')}` };
     return clients.flatMap(({ session, idc, consumer }) =>
@@ -141,7 +143,7 @@ export class PauseWatch {
     const older = members.filter((member) => member.session === null && covers(scope, member));
     if (older.length > 0) {
       const why = `the older SDK of ${namesOf(older)} reports no handlers`;
-      // Pending messages tell of handlers only where no other member reads, or takes them over.
+      // Pending entries indicate running handlers only if the whole group is paused, so that no other member reads.
       if (scope.kind !== 'group' || problems.length > 0)
         return {
           kind: 'unknowable',
@@ -168,7 +170,7 @@ export class PauseWatch {
     };
   }
 
-  /** An owner that has renewed nothing for a whole lease begins no handler. */
+  /** True once no owner has renewed for a whole lease period. An owner whose lease has lapsed starts no handler. */
   #haveLapsed(owners: readonly Reader[], nowMs: number): boolean {
     const renewals = owners
       .map(({ session, renewal }) => `${session} ${renewal}`)

@@ -1,4 +1,4 @@
-/** How a command joins the command line: it declares its arguments and options, and a body that comes to an outcome. */
+/** How a command joins the command line: it declares its arguments and options, and a body that returns an outcome. */
 import type { Command } from 'commander';
 import type { AdminClient, AdminClientOptions } from '../sdk/admin-client.ts';
 import type { Interruption } from './interruption.ts';
@@ -7,7 +7,7 @@ import type { CliIo, Paint, Progress } from './terminal.ts';
 
 export type Invocation = {
   readonly client: AdminClient;
-  /** What the client was made of, for answers that are streams. */
+  /** The client's options, for commands that make their own requests, such as streamed downloads. */
   readonly connection: AdminClientOptions;
   readonly cluster: string;
   readonly environment: CliIo['env'];
@@ -19,17 +19,17 @@ export type Invocation = {
 export type CommandLine<Options = unknown> = {
   /** Positional arguments; commander has made sure that the required ones are there. */
   readonly positionals: readonly string[];
-  /** What the options of this command were read to; one that is not on the line and has no default is left out. */
+  /** The parsed options of this command. An option that was not given and has no default is absent. */
   readonly options: Options;
 };
 
-/** `Options` tells what the options declared on `command` are read to. */
+/** Gives `command` its body. `Options` is the type of its parsed options, which the compiler cannot check. */
 export type Register = <Options extends object>(
   command: Command,
   body: (invocation: Invocation, line: CommandLine<Options>) => Promise<Outcome>,
 ) => Command;
 
-/** Completes a command of the first level: with arguments, options and a body, or with subcommands. */
+/** Completes a command that `command-tree.ts` has named: with arguments, options and a body, or with subcommands. */
 export type Complete = (command: Command, register: Register) => void;
 
 export const subcommands =
@@ -37,3 +37,13 @@ export const subcommands =
   (command, register) => {
     for (const one of all) command.addCommand(one(register));
   };
+
+const DEFAULT_SUBCOMMANDS = new WeakMap<Command, Command>();
+
+/** Adds the subcommand that runs when none is named. Commander keeps that private, and completion needs to know it. */
+export function addDefaultSubcommand(command: Command, subcommand: Command): void {
+  command.addCommand(subcommand, { isDefault: true });
+  DEFAULT_SUBCOMMANDS.set(command, subcommand);
+}
+
+export const defaultSubcommandOf = (command: Command): Command | undefined => DEFAULT_SUBCOMMANDS.get(command);

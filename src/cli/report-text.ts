@@ -5,7 +5,7 @@ import { commandLine } from '../core/primitives/command-line.ts';
 import { type Cell, type ReportTable, reportContent } from '../reports/content.ts';
 import { facts, lineList, oneLine, type Paint, section, table } from './terminal.ts';
 
-/** Of each table. What is in trouble comes first. */
+/** Maximum rows printed per table. Groups with problems are sorted first, so they are not cut off. */
 const MOST_ROWS = 50;
 
 export const painted = (paint: Paint, { text, tone }: Cell): string =>

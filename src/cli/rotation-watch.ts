@@ -1,4 +1,4 @@
-/** Follows a rotation to its end, and says what happens. It only reads: the rotation needs nobody to follow it. */
+/** Polls a rotation until it ends, and prints its events. The rotation runs in the tier whether or not it is polled. */
 
 import { setTimeout as pause } from 'node:timers/promises';
 import type { DrillReport, ReportGroup, ReportStep } from '../contract/drill-reports.ts';
@@ -13,9 +13,9 @@ import { oneLine } from './terminal.ts';
 
 const WATCH_LIMITS = {
   pollMs: 200,
-  /** A long report is asked for less often. */
+  /** The interval grows with the number of groups, because the report does. */
   pollMsPerGroup: 2,
-  /** Far above an election. */
+  /** How long to keep polling while no node returns the rotation. Far longer than a leader election. */
   unseenMs: 60_000,
 } as const;
 
@@ -31,7 +31,7 @@ function moveLine(
 ): string {
   const move = `${group.kind === 'rocketmq' ? 'broker ' : ''}${from} -> ${to ?? '?'}`;
   if (state !== 'moved') return `  ${groupName(group)}: NOT moved, ${detail}`;
-  return `  ${groupName(group)}: ${move}${heldMs === null ? '' : `, stood still for ${durationText(Math.round(heldMs))}`}`;
+  return `  ${groupName(group)}: ${move}${heldMs === null ? '' : `, took no writes for ${durationText(Math.round(heldMs))}`}`;
 }
 
 type Event = { readonly key: string; readonly step: number; readonly wallMs: number; readonly line: string };
@@ -89,7 +89,7 @@ function eventsOf(report: DrillReport): Event[] {
 
 function waitText(report: DrillReport | null): string {
   if (report === null) return 'asking for the rotation';
-  if (report.pause !== null) return "paused; 'pollux drill resume' goes on, 'pollux drill abort' turns back";
+  if (report.pause !== null) return "paused; 'pollux drill resume' continues, 'pollux drill abort' moves the masters back";
   const step = report.steps[report.step ?? -1];
   if (step === undefined || step.endedWallMs !== null) return 'waiting for the last reports of producers';
   const moved = step.kind === 'hold' ? '' : `, ${step.moved} of ${step.groups} moved`;
@@ -148,7 +148,7 @@ export type Following = {
   readonly waitSeconds?: number | undefined;
   /** Whether the rotation has ended as the command wanted. */
   readonly isAsAsked: (report: DrillReport) => boolean;
-  /** Stands in the JSON beside `report`. */
+  /** Further fields of the `--json` output, beside `report`. */
   readonly json: object;
 };
 

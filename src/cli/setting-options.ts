@@ -1,4 +1,6 @@
-/** Options that topics and consumer groups share: owner and labels, and settings that a word takes away again. */
+/**
+ * Options that topics and consumer groups share: owner and labels, and settings that a word such as `default` unsets.
+ */
 import type { Command } from 'commander';
 import { LIMITS } from '../core/primitives/limits.ts';
 import { collect, type Pair, readDuration, readPair } from './option-values.ts';
@@ -7,7 +9,7 @@ import { collect, type Pair, readDuration, readPair } from './option-values.ts';
 const UNSET = 'unset';
 export type Setting = number | typeof UNSET;
 
-/** Reads a value, or one of `words`, which take the setting away. */
+/** Parses a value. `default` and each of `words` unset the setting instead. */
 export const orUnset =
   (read: (text: string) => number, ...words: readonly string[]) =>
   (text: string): Setting =>
@@ -15,7 +17,7 @@ export const orUnset =
 
 export const NO_LIMIT = ['none', 'off', 'unlimited'] as const;
 
-/** A setting as a change has it. A declaration leaves out what is not set. */
+/** In a change, null unsets a setting and undefined keeps it. A declaration omits both. */
 export const inChange = (setting: Setting | undefined): number | null | undefined =>
   setting === UNSET ? null : setting;
 export const inDeclaration = (setting: Setting | undefined): number | undefined =>
@@ -39,11 +41,11 @@ export type OwnerOptions = {
 
 export const withOwner = (command: Command): Command =>
   command
-    .option('--owner <text>', 'who is responsible')
-    .option('--label <name=value>', 'repeatable', collect(readPair));
+    .option('--owner <text>', 'the responsible team or person')
+    .option('--label <name=value>', 'a label of your choice, repeatable', collect(readPair));
 
 export const withOwnerChange = (command: Command): Command =>
-  withOwner(command).option('--remove-label <name>', 'repeatable', collect(String));
+  withOwner(command).option('--remove-label <name>', 'remove a label, repeatable', collect(String));
 
 export const ownerChangeOf = ({ owner, label = [], removeLabel = [] }: OwnerOptions) => ({
   owner,

@@ -1,9 +1,13 @@
-/** What the command shows. Text from outside stays text here: only the command's own colours and line breaks take effect. */
+/**
+ * Terminal output. Control characters in names and messages are escaped, so that they cannot drive the terminal: only
+ * the command's own colours and line breaks take effect. Wrap free text in `oneLine` before putting it into a
+ * sentence.
+ */
 import Table from 'cli-table3';
 import picocolors from 'picocolors';
 import { visibleLines, visibleText } from '../core/primitives/visible-text.ts';
 
-/** Everything that the command sees of the world; `main` hands it in, tests hand in their own. */
+/** All I/O of the command. `src/main` passes the process's, and tests pass their own. */
 export type CliIo = {
   readonly stdout: { write(text: string): unknown };
   readonly stderr: { write(text: string): unknown };
@@ -11,7 +15,7 @@ export type CliIo = {
   /** Colours and rewritten progress lines are for people at a terminal only. */
   readonly isTTY: boolean;
   readonly fetch: typeof fetch;
-  /** Of this program. */
+  /** The version of this program. */
   readonly version: string;
   /** Calls `lastWords` when the process is told to end, as by Ctrl-C, and ends it afterwards. */
   readonly onInterrupt?: (lastWords: () => void) => void;
@@ -26,13 +30,13 @@ const TERMINAL_INTERVAL_MS = 1_000;
 const FILE_INTERVAL_MS = 10_000;
 
 export type Progress = {
-  /** Runs `work`, and says `what` for as long as it takes too long. */
+  /** Awaits `work`. After a second, prints `what` with the elapsed time until the work ends. */
   during<Value>(what: string, work: Promise<Value>): Promise<Value>;
-  /** A line that stays. */
+  /** Prints a line that later progress does not overwrite. */
   note(line: string): void;
 };
 
-/** For a part of some work whose progress is shown already. */
+/** Prints nothing. For a sub-step of work whose progress is already shown. */
 export const NO_PROGRESS: Progress = { during: (_, work) => work, note: () => undefined };
 
 export function progressOn(io: Pick<CliIo, 'stderr' | 'isTTY'>): Progress {
@@ -80,13 +84,16 @@ const CONTROL_SEQUENCE = '\u001b[';
  */
 const OWN_COLOUR = `${CONTROL_SEQUENCE}${2 ** 32 + Math.floor(Math.random() * 2 ** 48)};`;
 
-/** A value that has to stay on its line. It keeps its colours. */
+/** Escapes line breaks and other control characters in a value, but keeps the command's own colours. */
 export const oneLine = (text: string): string => text.split(OWN_COLOUR).map(visibleText).join(OWN_COLOUR);
 
 /** One line for each value. */
 export const lineList = (values: readonly string[]): string => values.map(oneLine).join('\n');
 
-/** The last step of everything that is printed. */
+/**
+ * Applied to all output last: escapes foreign control characters, and turns the command's colour markers into real
+ * ones.
+ */
 export const forScreen = (text: string): string =>
   text.split(OWN_COLOUR).map(visibleLines).join(CONTROL_SEQUENCE);
 
@@ -140,7 +147,7 @@ export function facts(pairs: readonly (readonly [name: string, value: string])[]
   return lineList(pairs.map(([name, value]) => `${`${oneLine(name)}:`.padEnd(widest + 3)}${value}`));
 }
 
-/** A headed block that stays away altogether when there is nothing to show. */
+/** A block with a heading, or nothing if the body is empty. */
 export function section(paint: Paint, title: string, body: string): string {
   return body === '' ? '' : `\n${paint.heading(oneLine(title))}\n${body}\n`;
 }

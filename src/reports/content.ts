@@ -14,17 +14,17 @@ export type ReportTable = {
   readonly notes: readonly string[];
 };
 
-/** Figures stand at the right. A sentence may be broken into lines. */
+/** A `figure` column is right-aligned. Only a `sentence` column may wrap. */
 type Column = { readonly heading: string; readonly kind: 'word' | 'figure' | 'sentence' };
 
 export type ReportContent = {
   readonly title: string;
   readonly state: Cell;
   readonly headline: string;
-  /** What a reader looks for first. */
+  /** The key figures, shown at the top of the report. */
   readonly figures: readonly { readonly label: string; readonly value: Cell; readonly note: string }[];
   readonly facts: readonly (readonly [name: string, value: string])[];
-  /** Those without rows are left out. */
+  /** Only the tables that have rows. */
   readonly tables: readonly ReportTable[];
 };
 
@@ -59,7 +59,7 @@ const MOVE_STATES: Readonly<Record<ReportGroup['moves'][number]['state'], Cell>>
   takenBack: cell('taken back', 'warning'),
 };
 
-const PAUSE_CAUSES: Readonly<Record<DrillReport['pauses'][number]['cause'], string>> = {
+export const PAUSE_CAUSES: Readonly<Record<DrillReport['pauses'][number]['cause'], string>> = {
   operator: 'an operator',
   stall: 'stalled acknowledgements',
   lag: 'lag',
@@ -233,7 +233,7 @@ function groupsTable({ groups, idcs, leftOff }: DrillReport): ReportTable {
   const notes = [
     'A gap is the longest time in which a producer in that IDC waited for the group and got no acknowledgement.',
     has((text) => text.includes('(t)')) &&
-      "(t) No producer of the SDK measured it. This is the standstill that the tier saw; a client's way to the new master comes on top.",
+      "(t) No producer of the SDK measured it. This is the stall that the tier saw; clients need additional time to reach the new master.",
     has((text) => text.includes('(!)')) && '(!) More than twice the prediction.',
     has((text) => text === '') && 'A dash means that nothing was measured.',
     leftOff > 0 &&
@@ -285,7 +285,7 @@ function moveTables({ groups }: DrillReport): {
     title: 'Moves',
     columns: [
       ...columns('word', 'step', 'began', 'group', 'move'),
-      ...columns('figure', 'standstill'),
+      ...columns('figure', 'stalled for'),
       ...columns('word', 'record'),
     ],
     rows: all
@@ -299,7 +299,7 @@ function moveTables({ groups }: DrillReport): {
         cell(move.recordId ?? '', 'quiet'),
       ]),
     notes: [
-      'The standstill is the time for which the tier kept the group from acknowledging. The history has each record.',
+      'A group is stalled while the tier keeps it from acknowledging writes. The history has each record.',
     ],
   };
   return { notMoved, moves };

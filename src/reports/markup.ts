@@ -1,4 +1,4 @@
-/** Writes HTML and SVG. Only what this tag has made counts as markup: every other value is escaped. */
+/** Writes HTML and SVG. Only results of the `html` tag are inserted as markup. Every other value is escaped. */
 import { visibleText } from '../core/primitives/visible-text.ts';
 
 export type Markup = { readonly markup: string };

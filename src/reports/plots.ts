@@ -19,7 +19,7 @@ const LABEL = 20;
 
 type Scale = { readonly endMs: number; readonly tickMs: number; readonly at: (ms: number) => string };
 
-/** Round on a clock, and none of them too fine for `durationText`. */
+/** Candidate tick intervals: round durations that `durationText` prints exactly. */
 const TICKS_MS = [
   1,
   2,
@@ -78,7 +78,7 @@ const behind = ({ at }: Scale, atMs: number, y: number, text: string): Markup =>
 
 const stepMarks = ({ kind }: ReportStep): string => (kind === 'hold' ? 'held' : 'first');
 
-/** Each step where it was predicted, and below that where it was. */
+/** A Gantt chart: for each step, a bar for the predicted time above a bar for the actual time. */
 export function stepsPlot({ steps, pauses, startedWallMs }: DrillReport): Markup {
   let dueMs = 0;
   const rows = steps.map((step) => {

@@ -69,6 +69,7 @@ describe('a command line loads', () => {
       [...(await loadedBy(...line))].filter((name) => name.startsWith('cli/commands/')).sort();
     assert.deepEqual(await ofCommands('--help'), []);
     assert.deepEqual(await ofCommands('help', 'tail'), ['cli/commands/tail']);
+    assert.deepEqual(await ofCommands('tier', 'token', '--help'), ['cli/commands/token']);
   });
 
   it('schemas and no server for what a node answers', async () => {

@@ -5,7 +5,7 @@ import { ALERTS, type AlertEntry, entryOf, SEVERITIES, type Severity } from '../
 import { counted } from '../../core/primitives/figure-text.ts';
 import { askForStatus } from '../ask-for-status.ts';
 import { done, failed, failureOutcome, type Outcome } from '../outcome.ts';
-import type { Complete, Invocation } from '../register.ts';
+import { type Complete, type Invocation, addDefaultSubcommand } from '../register.ts';
 import { facts, type Paint, table } from '../terminal.ts';
 import { alertLines, severityText } from '../words.ts';
 
@@ -42,7 +42,7 @@ const described = (name: string, { severity, subjects, meaning, remedy, page }: 
   subjects,
   meaning,
   remedy,
-  page: `deploy/${page ?? 'alerts.md'}`,
+  page: `docs/${page ?? 'reference/alerts.md'}`,
 });
 
 function explainAll(paint: Paint): Outcome {
@@ -76,17 +76,17 @@ export const alerts: Complete = (command, register) => {
   const severity = new Option('--severity <severity>', 'only alerts that are at least this severe').choices(
     SEVERITIES,
   );
-  command.addCommand(
+  addDefaultSubcommand(
+    command,
     register<ListOptions>(
-      new Command('list').description('the alerts that are up, the most severe first').addOption(severity),
+      new Command('list').description('list the active alerts, the most severe first').addOption(severity),
       (invocation, { options }) => list(invocation, options),
     ),
-    { isDefault: true },
   );
   command.addCommand(
     register(
       new Command('explain')
-        .description('what an alert means and what to do; asks no node')
+        .description('explain an alert and its remedy, or list all kinds of alerts; works without a node')
         .argument('[name]'),
       async ({ paint }, { positionals: [name] }) =>
         name === undefined ? explainAll(paint) : explain(paint, name),

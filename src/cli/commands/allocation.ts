@@ -1,7 +1,7 @@
 /** `pollux topic allocation` and `pollux topic plan-allocation`: who would read which queues. Nothing is stored. */
 
 import { readFileSync } from 'node:fs';
-import { Command, InvalidArgumentError, Option } from 'commander';
+import { InvalidArgumentError, Option } from 'commander';
 import type { AllocationAnswer } from '../../contract/allocation.ts';
 import type { AllocationPlanAnswer } from '../../contract/allocation-plan.ts';
 import { STOCK_STRATEGIES, TOPIC_NEAR_RULES } from '../../contract/choices.ts';
@@ -13,7 +13,7 @@ import { decodeText } from '../../core/primitives/saved-text.ts';
 import type { AdminFailure } from '../../sdk/admin-client.ts';
 import { collect, readMember } from '../option-values.ts';
 import { done, EXIT, failed, failureOutcome, type Outcome } from '../outcome.ts';
-import { type Complete, type Invocation, type Register, subcommands } from '../register.ts';
+import type { Complete, Invocation } from '../register.ts';
 import { facts, oneLine, type Paint, section, table } from '../terminal.ts';
 import { countText, yesNo } from '../words.ts';
 import { isRefusedWith, orOnRocketmq } from './rocketmq-topic.ts';
@@ -40,10 +40,10 @@ export const allocation: Complete = (command, register) =>
       .argument('<topic>')
       .requiredOption(
         '--member <member@idc>',
-        'a member of the consumer group, repeatable',
+        'a consumer and its IDC, repeatable',
         collect(readMember),
       )
-      .option('--consumer-group <name>', 'consumer group that is meant'),
+      .option('--consumer-group <name>', 'the consumer group that the members belong to'),
     async (
       { client, cluster, paint, progress },
       { positionals: [name], options: { member, consumerGroup } },
@@ -54,7 +54,7 @@ export const allocation: Complete = (command, register) =>
         client.call('allocate', {
           parameters: { topic },
           query: { cluster },
-          // With `previous` the tier never takes the request for a consumer's, however often it is repeated.
+          // `previous` marks the request as a query. Without it the tier could mistake it for a running consumer's.
           body: { members: member, previous: [], ...(consumerGroup === undefined ? {} : { consumerGroup }) },
         }),
       );
@@ -122,7 +122,7 @@ const NEARBY = 'MACHINE_ROOM_NEARBY';
 
 type Strategy = (typeof STOCK_STRATEGIES)[number];
 
-/** As RocketMQ itself names its strategies; the nearby one without a word for the inner one has AVG. */
+/** Accepts RocketMQ's own strategy names. A bare MACHINE_ROOM_NEARBY means AVG as its inner strategy. */
 function readStrategy(text: string): Strategy {
   const known = STOCK_STRATEGIES.find((one) => one === (text === NEARBY ? `${NEARBY}-AVG` : text));
   if (known !== undefined) return known;
@@ -159,48 +159,45 @@ type PlanOptions = {
  * `pollux topic plan-allocation`. For Streams: which queues would move if members came or went. For RocketMQ: what its stock
  * strategies would give each consumer by the route that it gets here, and which queues nobody, or more than one, would read.
  */
-const planAllocation = (register: Register): Command =>
+export const planAllocation: Complete = (command, register) =>
   register<PlanOptions>(
-    new Command('allocation')
-      .description(
-        'which queues of a topic each consumer would read, which would move, and which nobody would read',
-      )
+    command
       .argument('<topic>')
       .option(
         '--consumers <list|file>',
-        'CLIENT-ID@IDC, separated by commas or a line each; :zone behind it where it asks for its zone',
+        'consumers as CLIENT-ID@IDC, separated by commas, or a file with one per line; append :zone for a consumer in zone mode',
         readConsumers,
       )
-      .option('--consumer-group <name>', 'begin with the members that this group has now')
-      .option('--join <member@idc>', 'a member that starts, repeatable', collect(readMember))
-      .option('--leave <member>', 'a member that stops, repeatable', collect(String))
-      .option('--leave-idc <idc>', 'all members of an IDC stop, repeatable', collect(String))
+      .option('--consumer-group <name>', 'start from the current members of this consumer group')
+      .option('--join <member@idc>', 'assume that this member joins, repeatable', collect(readMember))
+      .option('--leave <member>', 'assume that this member leaves, repeatable', collect(String))
+      .option('--leave-idc <idc>', 'assume that all members in this IDC leave, repeatable', collect(String))
       .option(
         '--library',
-        "RocketMQ: all consumers use pollux's Java library (default: those whose client id says so)",
+        "RocketMQ: assume that all consumers use pollux's Java library (default: those whose client id shows it)",
       )
       .option(
         '--strategy <name>',
-        'RocketMQ: allocation strategy of the other consumers',
+        'RocketMQ: allocation strategy of the consumers that do not use the library',
         readStrategy,
         'AVG',
       )
       .addOption(
         new Option(
           '--near <rule>',
-          'rule of the topic that is thought of (default: the one in force)',
+          'RocketMQ: assume this near rule for the topic (default: its current rule)',
         ).choices(TOPIC_NEAR_RULES),
       )
-      .option('--zone-mode', 'all consumers ask for their zone (rocketmq.zone.mode=true)')
+      .option('--zone-mode', 'RocketMQ: assume that all consumers run with rocketmq.zone.mode=true')
       .option(
         '--broker-idc <set=idc>',
-        `${NEARBY}: what the resolver says of a broker set, repeatable (default: where its master is)`,
+        `for ${NEARBY}: the IDC that the consumers' resolver gives a broker set, repeatable (default: the IDC of its master)`,
         collect(readBrokerIdc),
       )
       .addOption(new Option('--room <set=idc>').argParser(collect(readBrokerIdc)).hideHelp())
       .option(
         '--consumer-idc <idc>',
-        'MACHINE_ROOM: an IDC whose queues the consumers read, repeatable (default: their own)',
+        'for MACHINE_ROOM: an IDC whose queues the consumers read, repeatable (default: their own)',
         collect((text: string) => text),
       ),
     (invocation, { positionals: [name], options }) => {
@@ -212,7 +209,7 @@ const planAllocation = (register: Register): Command =>
     },
   );
 
-/** What a plan for RocketMQ answers, for these consumers. */
+/** Requests the allocation plan of a RocketMQ topic for these consumers. */
 function askForRocketmqPlan(
   { client }: Invocation,
   topic: string,
@@ -275,7 +272,9 @@ async function planRocketmqGroup(
   return plan.ok ? planOutcome(invocation.paint, plan.value) : failureOutcome(plan.failure);
 }
 
-/** A bare list of consumers is meant for the RocketMQ topic of that name, if there is one. Anything else is for Streams first. */
+/**
+ * With only `--consumers`, the RocketMQ topic of that name is tried first. Otherwise the Streams topic is tried first.
+ */
 async function planTopic(invocation: Invocation, topic: string, options: PlanOptions): Promise<Outcome> {
   const { client, cluster, paint } = invocation;
   const { consumers, consumerGroup, join, leave, leaveIdc, strategy, ...ofRocketmq } = options;
@@ -415,7 +414,7 @@ function planText(paint: Paint, plan: AllocationPlanAnswer): string {
 function troubleText(paint: Paint, queues: readonly (Queue & { readonly always: boolean })[]): string {
   const lines = [
     [true, paint.bad('always')],
-    [false, paint.warning('by whichever brokers the consumers happen to ask')],
+    [false, paint.warning('depending on which broker each consumer asks for the member list')],
   ] as const;
   return lines
     .flatMap(([always, when]) => {
@@ -436,5 +435,3 @@ function doubleText(paint: Paint, { doubleOwned }: AllocationPlanAnswer): string
     .map(([owners, queues]) => `${oneLine(owners)}:\n${troubleText(paint, queues).replaceAll(/^/gm, '  ')}`)
     .join('\n');
 }
-
-export const plan = subcommands(planAllocation);

@@ -6,12 +6,12 @@ import { counted, durationText, runsText } from '../../core/primitives/figure-te
 import { sizeText } from '../../core/primitives/size-text.ts';
 import type { AdminAnswer } from '../../sdk/admin-client.ts';
 import { done, EXIT, failureOutcome, type Outcome } from '../outcome.ts';
-import type { Complete, Invocation, Register } from '../register.ts';
+import { type Complete, type Invocation, type Register, addDefaultSubcommand } from '../register.ts';
 import { lineList, type Paint, section, table } from '../terminal.ts';
 
 type Backlogs = Omit<AnswerOf<'backlogList'>, 'next'>;
 
-/** All pages. */
+/** Fetches all pages of the backlog list. */
 export async function askForBacklogs(
   { client, cluster, progress }: Invocation,
   filter: Pick<QueryInputOf<'backlogList'>, 'topic' | 'consumerGroup'>,
@@ -30,7 +30,7 @@ export async function askForBacklogs(
   return progress.during('counting messages', from(undefined));
 }
 
-/** An answer that lacks a broker group is shown, and is a failure all the same. */
+/** If some broker groups could not be read, the partial answer is printed, but the exit code reports a failure. */
 export function doneAsFarAsRead<Answer extends Pick<Backlogs, 'problems'>>(
   answer: Answer,
   text: string,
@@ -47,7 +47,7 @@ export function doneAsFarAsRead<Answer extends Pick<Backlogs, 'problems'>>(
 
 export const ownerText = (owner: string | null): string => owner ?? '(not declared)';
 
-/** The age of a younger sample is not worth a line. */
+/** The age of the figures is printed only if a sample is at least this old. */
 const OLD_SAMPLE_MS = 5_000;
 
 function backlogText(paint: Paint, backlogs: readonly BacklogAnswer[]): string {
@@ -126,9 +126,9 @@ function unreadQueuesText(paint: Paint, backlogs: readonly BacklogAnswer[]): str
 const backlogList = (register: Register): Command =>
   register<{ readonly consumerGroup?: string }>(
     new Command('list')
-      .description('messages, backlogs and who holds trimming back; the default')
+      .description("show each topic's messages and each consumer group's backlog (the default)")
       .argument('[topic]')
-      .option('--consumer-group <name>', 'only this one'),
+      .option('--consumer-group <name>', 'only this consumer group'),
     async (invocation, { positionals: [topic], options: { consumerGroup } }) => {
       const answer = await askForBacklogs(invocation, { topic, consumerGroup });
       if (!answer.ok) return failureOutcome(answer.failure);
@@ -144,7 +144,7 @@ const backlogList = (register: Register): Command =>
 const backlogForget = (register: Register): Command =>
   register(
     new Command('forget')
-      .description('take an abandoned consumer group off a topic; what only it has not read is then trimmed')
+      .description('remove an abandoned consumer group from a topic, so that messages kept only for it are trimmed')
       .argument('<topic>')
       .argument('<consumer-group>'),
     async ({ client, cluster, progress }, { positionals: [topic = '', consumerGroup = ''] }) => {
@@ -162,5 +162,6 @@ const backlogForget = (register: Register): Command =>
   );
 
 export const backlog: Complete = (command, register) => {
-  command.addCommand(backlogList(register), { isDefault: true }).addCommand(backlogForget(register));
+  addDefaultSubcommand(command, backlogList(register));
+  command.addCommand(backlogForget(register));
 };

@@ -31,8 +31,8 @@ const headerFacts = (paint: Paint, header: BackupHeader): (readonly [string, str
 
 export const backup: Complete = (command, register) => {
   command
-    .argument('<file>', 'where to write it; an earlier backup there is replaced')
-    .option('--allow-stale', 'also from a node without a majority, which may lack the last changes');
+    .argument('<file>', 'the file to write; an earlier backup there is replaced')
+    .option('--allow-stale', 'accept a backup from a node without a majority, which may lack the latest changes');
   register<{ readonly allowStale?: true }>(command, async ({ connection, paint, progress }, line) => {
     const [file = ''] = line.positionals;
     const answer = await progress.during(
@@ -56,12 +56,12 @@ type Options = {
 
 export const restore: Complete = (command, register) => {
   command
-    .argument('<file>', 'a backup of this tier, or of a lost one whose place it takes')
+    .argument('<file>', 'a backup of this tier, or of a lost tier that this one replaces')
     .addOption(new Option('--plan', 'only show what would be done (default)').conflicts('apply'))
-    .option('--apply', 'carry the plan out')
+    .option('--apply', 'apply the plan')
     .option('--topic <name>', 'only this topic, repeatable', collect(String))
-    .option('--overwrite', 'also set back key-values, rules and settings that differ')
-    .option('--epoch <number>', 'go on above this epoch (default: by the clock of the node)', readCount(1));
+    .option('--overwrite', 'also overwrite key-values, rules and settings that differ from the backup')
+    .option('--epoch <number>', "when replacing a lost tier, continue above this epoch (default: derived from the node's clock)", readCount(1));
   register<Options>(command, (invocation, { positionals: [file = ''], options }) =>
     restoreFrom(invocation, file, options),
   );
@@ -161,7 +161,10 @@ async function commit(client: AdminClient, tierId: string, steps: unknown[]): Pr
   return { kind: 'refused', refusal: { code: refusal.code, message: refusal.message }, node: answer.node };
 }
 
-/** The leader steps down for the higher term, perhaps before it has answered. The command may be given twice. */
+/**
+ * Committing the takeover makes the leader step down for a higher term, perhaps before it answers. The command is
+ * idempotent, so it is repeated until a leader above that term accepts it.
+ */
 async function takeOver(
   client: AdminClient,
   tierId: string,

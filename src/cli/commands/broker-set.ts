@@ -21,7 +21,7 @@ const brokerSetElect = (register: Register): Command =>
     new Command('elect')
       .description('make a broker the master of its RocketMQ broker set')
       .argument('<name>')
-      .requiredOption('--to <id>', 'id of the broker; it has to be in the sync state set', readCount(1))
+      .requiredOption('--to <id>', 'id of the broker, which must be in the sync state set unless --unsafe is given', readCount(1))
       .option('--unsafe', 'accept the loss of messages that only members of the sync state set hold'),
     async ({ connection, interruption, progress }, { positionals: [name], options }) => {
       const brokerSet = must(name, 'commander requires the name');
@@ -112,7 +112,7 @@ function electionText(paint: Paint, record: BrokerSetRecordAnswer): string {
 const brokerSetElection = (register: Register): Command =>
   register(
     new Command('election')
-      .description('one election of a RocketMQ broker set: evidence, candidates, steps with times')
+      .description('show one election: what each node observed, the candidates, and the timed steps')
       .argument('<record>'),
     async ({ client, paint, progress }, { positionals: [record] }) => {
       const id = must(record, 'commander requires the record');
@@ -130,9 +130,9 @@ const brokerSetElection = (register: Register): Command =>
 const brokerSetHistory = (register: Register): Command =>
   register<{ readonly limit: number }>(
     new Command('history')
-      .description('elections of RocketMQ broker sets, newest first')
-      .argument('[name]', 'only those of this broker set')
-      .option('--limit <count>', 'how many', readCount(1), 20),
+      .description('list the elections of broker sets, newest first')
+      .argument('[name]', 'only the elections of this broker set')
+      .option('--limit <count>', 'maximum number of entries', readCount(1), 20),
     async ({ client, paint, progress }, { positionals: [name], options: { limit } }) => {
       const answer = await progress.during(
         'asking for the history',
@@ -161,7 +161,7 @@ function brokerSetPolicyText(paint: Paint, controlled: BrokerSetSummary['control
 /** `pollux broker-set list`. A brokerName is unique over all clusters, so all clusters are shown. */
 const brokerSetList = (register: Register): Command =>
   register(
-    new Command('list').description('the RocketMQ broker sets of all clusters'),
+    new Command('list').description('list the broker sets of all clusters'),
     async ({ client, paint, progress }) => {
       const answer = await progress.during('asking for the broker sets', client.call('brokerSetList', {}));
       if (!answer.ok) return failureOutcome(answer.failure);
@@ -216,22 +216,22 @@ function changeText({ policy, onShortage, detectionMs, uncleanElection }: Change
 const brokerSetSet = (register: Register): Command =>
   register<Change>(
     new Command('set')
-      .description('change the policy of a RocketMQ broker set, or its detection time')
+      .description("change a broker set's policy, detection time or unclean election")
       .argument('<name>')
       .addOption(
         new Option(
           '--policy <policy>',
-          'cross-idc: the sync state set keeps a member outside the IDC of its master',
+          "cross-idc keeps a member outside the master's IDC in the sync state set; all accepts whatever set the master reports",
         ).choices(BROKER_SET_POLICIES),
       )
       .addOption(
-        new Option('--on-shortage <action>', 'where the last such member would leave').choices(ON_SHORTAGE),
+        new Option('--on-shortage <action>', "when the last member outside the master's IDC would leave the sync state set: block writes, or degrade to one IDC").choices(ON_SHORTAGE),
       )
-      .option('--detection-ms <ms>', 'silence that raises suspicion; three heartbeats at least', readCount(1))
+      .option('--detection-ms <ms>', 'how long a master may be silent before it is suspected; at least three heartbeat periods apply', readCount(1))
       .addOption(
         new Option(
           '--unclean-election <state>',
-          'on: elect any broker while no member of the sync state set is heard, and accept the loss',
+          'if on, elect any broker when no member of the sync state set is reachable, which can lose messages',
         ).choices(['on', 'off']),
       ),
     async ({ client, progress }, { positionals: [name], options }) => {
@@ -261,7 +261,7 @@ const ELECTIONS_SHOWN = 5;
 const brokerSetShow = (register: Register): Command =>
   register(
     new Command('show')
-      .description('one RocketMQ broker set: brokers, registrations, elections, who is protected')
+      .description("show a broker set's brokers, registrations and elections, and which clients are protected from loss")
       .argument('<name>'),
     async ({ client, paint, progress }, { positionals: [name] }) => {
       const brokerSet = must(name, 'commander requires the name');
@@ -290,7 +290,7 @@ const hintOf = ({ name, elections }: BrokerSetDetail): string => {
   return `'pollux broker-set election RECORD' shows who saw what${others}`;
 };
 
-/** What holds for the running master, and why if that is not what was set. */
+/** The detection time in effect for the current master, with the reason if it differs from the configured one. */
 function detectionText({ brokers }: BrokerSetDetail, setMs: number): string {
   const periods = brokers.find(({ role }) => role === 'master')?.periods;
   if (periods === undefined || periods.detectionMs === setMs) return durationText(setMs);
@@ -363,7 +363,7 @@ function brokerTable(paint: Paint, { brokers }: BrokerSetDetail): string {
 
 type BrokerAnswer = BrokerSetDetail['brokers'][number];
 
-/** How long ago the last node heard it, and how many nodes are connected to it. */
+/** The age of the broker's newest heartbeat at any node, and how many nodes it is connected to. */
 function heardText(paint: Paint, { heard }: BrokerAnswer): string {
   if (heard.length === 0) return paint.warning('never');
   const age = durationText(Math.min(...heard.map(({ ageMs }) => ageMs)));
@@ -371,7 +371,7 @@ function heardText(paint: Paint, { heard }: BrokerAnswer): string {
   return open === 0 ? paint.warning(`${age} ago, gone`) : `${age} ago, ${open} nodes`;
 }
 
-/** Heartbeats are of different moments: a master that is written to is always a little ahead. */
+/** The offsets come from heartbeats sent at different times, so a master under load always seems a little ahead. */
 function behindText({ role, heartbeat }: BrokerAnswer, furthest: string | null): string {
   if (role === 'master' || heartbeat === null || furthest === null) return '';
   const behind = BigInt(furthest) - BigInt(heartbeat.maxOffset);

@@ -27,10 +27,10 @@ const withScope = (command: Command, waitsUntil: string): Command =>
   command
     .argument('<consumer-group>')
     .addOption(new Option('--idc <idc>', 'only the members in this IDC').conflicts('member'))
-    .option('--member <name>', 'only the members of this name')
-    .option('--wait', `return when ${waitsUntil}`)
+    .option('--member <name>', 'only the members with this name')
+    .option('--wait', `wait until ${waitsUntil}`)
     .addOption(
-      new Option('--wait-seconds <seconds>', 'how long to wait at most')
+      new Option('--wait-seconds <seconds>', 'maximum time to wait; implies --wait')
         .argParser(readSeconds)
         .default(300)
         .implies({ wait: true }),
@@ -57,7 +57,7 @@ export function pauseTable(paint: Paint, { pauses = [] }: Pick<ConsumerGroupAnsw
   return rows.length === 0 ? '' : table(paint, ['WHO', 'SINCE', 'BY', 'REASON'], rows);
 }
 
-/** Looks until there is an end or the time is over, and says meanwhile what it waits for. */
+/** Polls until the finding is final or the wait times out, and prints what it is waiting for. */
 async function follow(
   { progress }: Invocation,
   waitSeconds: number,
@@ -77,7 +77,7 @@ async function follow(
   }
 }
 
-/** `shown` says what was committed, which holds however the wait has ended. */
+/** `shown` describes the committed change. It is printed regardless of how the wait ended. */
 function outcomeOf(paint: Paint, committed: Committed, shown: string, finding: Finding): Outcome {
   switch (finding.kind) {
     case 'done': {
@@ -89,7 +89,7 @@ function outcomeOf(paint: Paint, committed: Committed, shown: string, finding: F
       return {
         ...failed(
           'outcomeUnknown',
-          `the time is over: ${oneLine(finding.text)}\n  next: the same command waits on`,
+          `the time is over: ${oneLine(finding.text)}\n  next: run the same command again to keep waiting`,
         ),
         shown,
       };
@@ -108,8 +108,8 @@ function outcomeOf(paint: Paint, committed: Committed, shown: string, finding: F
 export const pause = (register: Register): Command =>
   register<Options & { readonly reason?: string }>(
     withScope(new Command('pause'), 'the last handler of the paused members has ended')
-      .description('take the queues away from all members or some; the others take them over')
-      .option('--reason <text>', 'shown to everybody who looks'),
+      .description('stop all or some members from reading; the remaining members take over their queues')
+      .option('--reason <text>', 'why; shown with the pause'),
     async (invocation, { positionals: [name], options }) => {
       const { client, cluster, paint, progress } = invocation;
       const consumerGroup = must(name, 'commander requires the consumer group');
@@ -140,7 +140,7 @@ export const pause = (register: Register): Command =>
 export const resume = (register: Register): Command =>
   register<Options & { readonly all?: true }>(
     withScope(new Command('resume'), 'the members read their queues')
-      .description('lift the pause that was made with the same options')
+      .description('lift the pause that was set with the same --idc or --member')
       .addOption(new Option('--all', 'lift every pause of the group').conflicts(['idc', 'member'])),
     async (invocation, { positionals: [name], options }) => {
       const { client, cluster, paint, progress } = invocation;

@@ -15,16 +15,18 @@ type Queues = AnswerOf<'consumerGroupRewind'>['queues'];
 
 const DIRECTIONS = {
   rewind: {
+    verb: 'consumer-group rewind',
     endpoint: 'consumerGroupRewind',
-    description: 'deliver the messages since a time again; no queue moves forward',
+    description: 'move a consumer group back to a time, so that messages are delivered again; never skips any',
     column: 'DELIVERED AGAIN',
     planned: 'would be delivered again',
     done: 'to be delivered again',
     nothing: 'has read no stored message since',
   },
   skip: {
+    verb: 'consumer-group skip',
     endpoint: 'consumerGroupSkip',
-    description: 'leave out the messages before a time; no queue moves back',
+    description: 'move a consumer group forward to a time, skipping older messages; never repeats any',
     column: 'SKIPPED',
     planned: 'would be skipped',
     done: 'skipped',
@@ -34,8 +36,8 @@ const DIRECTIONS = {
 
 const TIME_HELP = `
 A time is 'earliest', 'now', a duration ago (2h, "90 min ago"), a time of day (14:30, "yesterday 9pm"),
-a date with or without one (2027-03-01T14:30:00Z, "1 Mar 2027 14:30 Europe/Berlin"), or Unix time.
-Without a zone, that of this machine counts.`;
+a date with or without a time (2027-03-01T14:30:00Z, "1 Mar 2027 14:30 Europe/Berlin"), or Unix time.
+A time without a zone is in this machine's time zone.`;
 
 function queueTable(paint: Paint, column: string, queues: Queues): string {
   const hasRemoved = queues.some(({ isStartRemoved }) => isStartRemoved);
@@ -55,15 +57,15 @@ const commandOf =
       new Command(direction)
         .description(DIRECTIONS[direction].description)
         .argument('<consumer-group>')
-        .requiredOption('--to <time>', 'the group goes on with the first message from this time', (text) =>
+        .requiredOption('--to <time>', 'the group continues with the first message at or after this time', (text) =>
           readMoment(text),
         )
         .option(
           '--topic <topic>',
-          'only this topic, not all that the group reads; repeatable',
+          'only this topic, repeatable (default: all topics that the group reads)',
           (text, earlier: string[] = []) => [...earlier, ...text.split(/\s*,\s*/)],
         )
-        .option('--plan', 'count the messages of each queue, and change nothing')
+        .option('--plan', 'only count the affected messages of each queue; change nothing')
         .addHelpText('after', TIME_HELP),
       async ({ client, cluster, paint, progress }, { positionals, options }) => {
         const words = DIRECTIONS[direction];
@@ -82,7 +84,7 @@ const commandOf =
         const time = toWallMs === null ? String(to) : new Date(toWallMs).toISOString();
         const total = queues.reduce((sum, { messages }) => sum + messages, 0);
         const count = `${queues.some(({ isLowerBound }) => isLowerBound) ? 'at least ' : ''}${counted(total, 'message')}`;
-        const command = commandFor({ cluster, name }, `consumer-group ${direction}`, {
+        const command = commandFor({ cluster, name }, words.verb, {
           to: time,
           topic: topics ?? [],
         });

@@ -51,7 +51,7 @@ function withSettings(command: Command): Command {
     .argument('<consumer-group>')
     .option(
       '--topic <topic>',
-      'count its backlog for the group even before the first member starts, and on Streams keep its messages; repeatable',
+      'a topic that the group reads, repeatable; its backlog is counted, and on Streams its messages are kept, even before a member starts',
       (text, earlier: SettingOptions['topic']) => [...(earlier || []), ...text.split(/\s*,\s*/)],
     )
     .option(
@@ -66,18 +66,18 @@ function withSettings(command: Command): Command {
     )
     .option(
       '--longest-retry <duration>',
-      `longest delay (default: ${exactDurationText(longestRetryMs)})`,
+      `maximum delay between attempts (default: ${exactDurationText(longestRetryMs)})`,
       duration,
     )
     .addOption(
       new Option(
         '--when-ordered <choice>',
-        'what an ordered queue does after the last attempt; wait, the default, goes on trying',
+        'after the last attempt on an ordered queue: wait (the default) keeps retrying, put-aside makes a dead letter and continues',
       ).choices(Object.keys(WHEN_ORDERED)),
     )
     .option(
       '--max-in-flight <count>',
-      'most handlers that one member runs at once; or none',
+      "maximum concurrent handlers per member, or 'none' for no limit",
       orUnset(readCount(1), ...NO_LIMIT),
     );
 }
@@ -117,9 +117,9 @@ const add = (register: Register): Command =>
 const set = (register: Register): Command =>
   register<SettingOptions>(
     withSettings(
-      withOwnerChange(new Command('set').description('change a consumer group; what is left out stays')),
+      withOwnerChange(new Command('set').description('change a consumer group; omitted settings keep their values')),
     )
-      .option('--no-topic', 'declare no topic any more')
+      .option('--no-topic', 'remove all declared topics')
       .addHelpText(
         'after',
         "\n--topic replaces all topics of the group. 'default' in place of a count or duration resets it.",
@@ -142,7 +142,7 @@ const set = (register: Register): Command =>
 const remove = (register: Register): Command =>
   register(
     new Command('remove')
-      .description('remove a declaration with its settings and pauses; the place in the Streams stays')
+      .description('remove a consumer group with its settings and pauses; its position in the Streams is kept')
       .argument('<consumer-group>'),
     async ({ client, cluster, progress }, line) => {
       const name = nameOf(line);
@@ -183,7 +183,7 @@ const streamsFacts = ({ retry, maxInFlight }: ConsumerGroupAnswer): [name: strin
 const show = (register: Register): Command =>
   register(
     new Command('show')
-      .description('the settings and pauses of one consumer group')
+      .description('show the settings and pauses of a consumer group')
       .argument('<consumer-group>'),
     async ({ client, cluster, paint, progress }, line) => {
       const consumerGroup = nameOf(line);
@@ -213,7 +213,7 @@ type Undeclared = {
   readonly topics: readonly string[];
   readonly hasMembers: boolean;
 };
-/** `gaps` says why there may be more. */
+/** `gaps` lists the reasons why the search may have missed undeclared groups. */
 type Search = { readonly undeclared: readonly Undeclared[]; readonly gaps: readonly string[] };
 
 /** Looks among the clients that are connected, and on the Streams for groups whose members do not run now. */
@@ -274,7 +274,7 @@ const policyText = (refuses: boolean): string =>
 
 const list = (register: Register): Command =>
   register(
-    new Command('list').description('the consumer groups of the cluster, undeclared ones too'),
+    new Command('list').description('list the consumer groups of the cluster, including undeclared ones'),
     async (invocation) => {
       const { client, cluster, paint, progress } = invocation;
       const answer = await progress.during(
@@ -374,8 +374,8 @@ const undeclared = (register: Register): Command =>
   register<{ readonly force?: true }>(
     new Command('undeclared')
       .description('refuse or allow consumer groups that nobody declared, in all clusters')
-      .addArgument(new Argument('<policy>', 'what the tier does').choices(['refuse', 'allow']))
-      .option('--force', 'refuse them although some exist'),
+      .addArgument(new Argument('<policy>', 'whether undeclared consumer groups may read from Streams').choices(['refuse', 'allow']))
+      .option('--force', 'refuse undeclared groups even if some exist; those stop reading'),
     async (invocation, { positionals: [policy], options: { force = false } }) => {
       const { client, cluster, progress } = invocation;
       const refusesUndeclared = policy === 'refuse';

@@ -55,11 +55,11 @@ const rowOf = ({ id, deadWallMs, attempts, messageId, reason }: DeadLetterAnswer
 const list = (register: Register): Command =>
   register<{ readonly limit: number; readonly after?: string }>(
     new Command('list')
-      .description('the dead letters of a consumer group, oldest first; without one: who has how many')
+      .description("list a consumer group's dead letters, oldest first; without a group, count them for each group")
       .argument('[topic]')
       .argument('[consumer-group]')
-      .option('--limit <count>', `at most ${DEAD_LETTERS_PER_REQUEST}`, readCount(1), 50)
-      .option('--after <id>', 'go on behind this one'),
+      .option('--limit <count>', `maximum number of entries, up to ${DEAD_LETTERS_PER_REQUEST}`, readCount(1), 50)
+      .option('--after <id>', 'continue the list after this dead letter'),
     async (invocation, { positionals: [topic, consumerGroup], options: { limit, after } }) => {
       if (topic === undefined || consumerGroup === undefined) return overview(invocation, topic);
       const { client, cluster, paint, progress } = invocation;
@@ -98,7 +98,7 @@ const ofSubscription = (name: string, description: string): Command =>
 
 const show = (register: Register): Command =>
   register(
-    ofSubscription('show', 'one dead letter, with its reason and its body').argument('<id>'),
+    ofSubscription('show', 'show a dead letter with its failure reason and its body').argument('<id>'),
     async (
       { client, cluster, paint, progress },
       { positionals: [topic = '', consumerGroup = '', id = ''] },
@@ -136,7 +136,10 @@ type Action = (typeof ACTIONS)[keyof typeof ACTIONS];
 
 const settledText = ({ did }: Action, count: number): string => `${did} ${counted(count, 'dead letter')}`;
 
-/** It takes as many as there were at first, because a resent message may fail and come back meanwhile. */
+/**
+ * Handles only as many dead letters as existed at the start. A resent message may fail again, and the loop would never
+ * end.
+ */
 async function settleAll(
   { client, cluster }: Invocation,
   action: Action,
@@ -171,7 +174,7 @@ const settling =
     register<{ readonly all?: boolean }>(
       ofSubscription(name, description)
         .argument('[id...]')
-        .option('--all', 'all that the group has of this topic'),
+        .option('--all', 'all dead letters of this consumer group on this topic'),
       async (
         invocation,
         { positionals: [topic = '', consumerGroup = '', ...ids], options: { all = false } },
@@ -197,5 +200,5 @@ export const deadLetters = subcommands(
   list,
   show,
   settling('resend', 'move dead letters to the end of their queues, for this consumer group only'),
-  settling('drop', 'delete dead letters for good'),
+  settling('drop', 'delete dead letters permanently'),
 );

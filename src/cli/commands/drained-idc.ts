@@ -18,7 +18,7 @@ export function drainedText(paint: Paint, { name, neededBy }: IdcAnswer): string
   return `\n${lineList([paint.bad(`${name} is NOT drained; do not switch it off yet:`), ...neededBy.map(({ message }) => `  - ${message}`)])}`;
 }
 
-/** The IDC once only an operator can do more for it; null if no node shows it. */
+/** Polls until the IDC is drained, needs an operator, or the wait times out. Null if no node returns the IDC. */
 async function settledIdc({ client }: Invocation, name: string): Promise<IdcAnswer | null> {
   const deadlineMs = performance.now() + DRAINS_WITHIN_MS;
   for (;;) {

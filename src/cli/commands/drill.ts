@@ -63,7 +63,7 @@ const NO_DRILLS = 'no IDC was ever evacuated or returned to';
 
 const listDrills = (register: Register): Command =>
   register(
-    new Command('list').description('rotations, evacuations and returns, newest first'),
+    new Command('list').description('list rotations, evacuations and returns, newest first'),
     async (invocation) => {
       const { paint, progress } = invocation;
       const answer = await progress.during('asking for the drills', askForDrills(invocation));
@@ -117,9 +117,9 @@ async function show(invocation: Invocation, id: string, follow: boolean): Promis
 const showDrill = (register: Register): Command =>
   register<{ readonly follow?: boolean }>(
     new Command('show')
-      .description('how far a rotation, an evacuation or a return is')
-      .argument('[id]', 'default: the newest')
-      .option('--follow', 'follow it to its end'),
+      .description('show the progress of a rotation, an evacuation or a return')
+      .argument('[id]', "the drill's id (default: the newest drill)")
+      .option('--follow', 'keep showing progress until the drill ends'),
     (invocation, { positionals, options }) =>
       onDrill(invocation, positionals, (id) => show(invocation, id, options.follow === true)),
   );
@@ -127,7 +127,7 @@ const showDrill = (register: Register): Command =>
 type Render = (report: DrillReport, paint: Paint) => string;
 const asText: Render = (report, paint) => reportText(paint, report, { withMoves: true });
 
-/** By the name of a format, or the ending of a file. */
+/** Renderers by format name or file extension. */
 const FORMATS = new Map<string, Render>([
   ['text', asText],
   ['txt', asText],
@@ -161,14 +161,14 @@ async function writeReport(report: DrillReport, file: string, render: Render): P
 const exportReport = (register: Register): Command =>
   register<{ readonly format?: Render; readonly output?: string }>(
     new Command('report')
-      .description('gaps, losses, and the time of each step beside its prediction')
-      .argument('[id]', 'default: the newest drill')
+      .description("print or export a drill's report: gaps in writes, losses, and predicted against actual times")
+      .argument('[id]', "the drill's id (default: the newest drill)")
       .option(
         '--format <format>',
-        `${FORMAT_NAMES}; html is one page with plots (default: by the ending of --output, else text)`,
+        `${FORMAT_NAMES}; html is one page with plots (default: by the extension of --output, else text)`,
         readFormat,
       )
-      .option('-o, --output <file>', 'write it to this file, which is replaced'),
+      .option('-o, --output <file>', 'write the report to this file, replacing it'),
     async (invocation, { positionals, options: { format, output = '-' } }) => {
       const { client, paint, progress } = invocation;
       const render =

@@ -1,10 +1,9 @@
 /** The table that `pollux group failover` shows with `--plan` or `--unsafe`, and `pollux server resync`. */
-import { Command } from 'commander';
 import type { FailoverPlanAnswer } from '../../contract/forced-failover.ts';
 import { commandFor } from '../../core/primitives/command-line.ts';
 import { clusterName, groupName } from '../../core/primitives/identifiers.ts';
 import { done, failureOutcome } from '../outcome.ts';
-import type { Invocation, Register } from '../register.ts';
+import type { Complete, Invocation } from '../register.ts';
 import { facts, table } from '../terminal.ts';
 import { countText, yesNo } from '../words.ts';
 
@@ -47,21 +46,20 @@ export function failoverPlanText(
   ].join('\n\n');
 }
 
-export const replicaRelease = (register: Register): Command =>
+export const serverResync: Complete = (command, register) =>
   register(
-    new Command('release')
-      .description('let a retained server follow the master again; its own data is overwritten')
+    command
       .argument('<group>')
-      .argument('<replica>'),
+      .argument('<server-id>', 'a server that pollux keeps detached because it may hold writes that the master lacks'),
     async ({ client, cluster, progress }, { positionals: [group = '', replica = ''] }) => {
       const answer = await progress.during(
-        `releasing ${replica}`,
+        `starting the resync of ${replica}`,
         client.call('replicaRelease', { parameters: { group, replica }, query: { cluster } }),
       );
       if (!answer.ok) return failureOutcome(answer.failure);
       return done(
         answer.value,
-        `${replica} is released: it takes the master's data, and then joins the sync set`,
+        `${replica} is released: the master's data replaces its own, and then it joins the sync set`,
       );
     },
   );

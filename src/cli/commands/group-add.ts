@@ -57,7 +57,10 @@ export function planText(paint: Paint, group: PlannedGroup, plan: GroupPlanAnswe
   ].join('');
 }
 
-/** The time fence is chosen here, and cannot be changed any more once the majority is lost. */
+/**
+ * Explains what the group does if the nodes lose their majority. The plan says so because the time fence cannot be
+ * changed then.
+ */
 function withoutMajorityLines({ kind, timeFenceSeconds }: PlannedGroup, plan: GroupPlanAnswer): string[] {
   const slaves = plan.servers.length - 1;
   const needed = Math.min(plan.waitCount, slaves);
@@ -165,7 +168,7 @@ export function survivalTable(paint: Paint, plan: GroupPlanAnswer): string {
   );
 }
 
-/** The terms under which a group is managed, whoever names its servers: its settings, and whose it is. */
+/** The options that `group add` and `group adopt` share, apart from the settings of `group-settings.ts`. */
 export type GroupTerms = {
   readonly owner?: string;
   readonly label?: readonly Pair[];
@@ -174,19 +177,19 @@ export type GroupTerms = {
 };
 
 export const alignOption = (): Option =>
-  new Option('--align-settings', "give the other servers the master's settings, in memory and files");
+  new Option('--align-settings', "copy the master's Redis settings to the other servers, in memory and in their files");
 
-/** Left out unless it is asked for, because nodes of 793f217 refuse a field that they do not know. */
+/** Omits the field unless the option is given, because nodes of the first release refuse unknown fields. */
 export const alignField = ({ alignSettings }: Pick<GroupTerms, 'alignSettings'>) =>
   alignSettings ? { alignSettings } : {};
 
 export const withGroupTerms = (command: Command, use: 'declaration' | 'change' = 'declaration'): Command =>
   withSettings(command, use)
     .addOption(alignOption())
-    .option('--owner <text>', 'who is responsible')
-    .option('--label <name=value>', 'repeatable', collect(readPair));
+    .option('--owner <text>', 'the responsible team or person')
+    .option('--label <name=value>', 'a label of your choice, repeatable', collect(readPair));
 
-/** The same in the words of the contract. */
+/** Converts those options into the fields of the HTTP request. */
 export const groupTermsOf = (options: GroupTerms) => ({
   watchOnly: options.watchOnly ?? false,
   ...settingsIn(options),
@@ -199,7 +202,7 @@ export const POLL_MS = 200;
 
 type Waited =
   | { readonly kind: 'active'; readonly group: GroupDetail }
-  /** The time is over; the group as it was last seen. */
+  /** The wait timed out. `group` is the last answer, if there was one. */
   | { readonly kind: 'late'; readonly group: GroupDetail | null; readonly failure: AdminFailure | null };
 
 /**
@@ -248,23 +251,23 @@ export const groupAdd = (register: Register): Command =>
   register<Options>(
     withGroupTerms(
       new Command('add')
-        .description('declare servers as one broker group and manage it; --plan first')
+        .description('declare servers as a broker group, and start managing them; try --plan first')
         .argument('<group>')
         .requiredOption(
           '--replica <replica>',
-          '[ID=]HOST:PORT@SITE[,priority=N][,replication=HOST:PORT][,announced=HOST:PORT], repeatable',
+          'a server of the group, master included, repeatable: [ID=]HOST:PORT@SITE[,priority=N][,replication=HOST:PORT][,announced=HOST:PORT]',
           collect(readReplica),
         )
-        .addOption(new Option('--kind <kind>', 'kind of broker').choices(['redis', 'http']).default('redis')),
+        .addOption(new Option('--kind <kind>', 'Redis servers, or brokers that report by HTTP heartbeat').choices(['redis', 'http']).default('redis')),
     )
       .option(
         '--preferred-master <id>',
-        'first master (default: the one that is a master now, or holds the data)',
+        'the server that becomes the first master (default: the current master, or the server that holds the data)',
       )
-      .option('--watch-only', 'only watch it, beside whatever manages it now; no server is changed')
-      .option('--plan', 'only say what would change on each server and what the layout survives')
+      .option('--watch-only', 'only monitor the group while something else manages it; no server is changed')
+      .option('--plan', 'only show what would change on each server, and which failures the layout survives')
       .option('--no-wait', 'do not wait until the group is active')
-      .option('--wait-seconds <seconds>', 'how long to wait for it', readCount(1), 60),
+      .option('--wait-seconds <seconds>', 'maximum time to wait until the group is active', readCount(1), 60),
     addGroup,
   );
 
@@ -324,9 +327,8 @@ async function waited(
   committed: GroupAddAnswer,
 ): Promise<Outcome> {
   const { cluster, paint, progress } = invocation;
-  const [show, release] = ['group show', 'group release'].map((words) =>
-    commandFor({ cluster, name }, words),
-  );
+  const show = commandFor({ cluster, name }, 'group show');
+  const release = commandFor({ cluster, name }, 'group release');
   invocation.interruption.say(
     `${name} is declared, and the tier goes on setting it up; '${show}' follows it, '${release}' gives its servers back`,
   );

@@ -28,13 +28,16 @@ import {
 /** `master` is the name at the Sentinels. */
 type Planned = { readonly master: string; readonly answer: AdoptionPlanAnswer };
 
-/** pollux cannot check this, and open connections hide the mistake until they break. */
+/**
+ * A warning, because pollux cannot check clients' configuration, and open connections hide the mistake until they
+ * break.
+ */
 const BOTH_LISTS = [
   'Every application needs both address lists before the takeover: those of the Sentinels and those of the nodes.',
   'Afterwards the Sentinels do not know the master, and an application with only their addresses cannot reconnect.',
 ];
 
-/** The plan of a takeover: where each server stands, and what each Sentinel is told. */
+/** The plan of a takeover: the IDC of each server, and the commands that each Sentinel will receive. */
 function adoptionPlanText(
   { paint, cluster }: Invocation,
   { master, answer }: Planned,
@@ -156,32 +159,32 @@ export const groupAdopt = (register: Register): Command =>
   register<Options>(
     withGroupTerms(
       new Command('adopt')
-        .description('take over what Sentinels watch, without a restart of any server; --plan first')
-        .requiredOption('--sentinel <host:port>', 'one of the Sentinels; the others are found through it')
+        .description('take over masters from Redis Sentinel without restarting any server; try --plan first')
+        .requiredOption('--sentinel <host:port>', 'address of one Sentinel; the others are discovered through it')
         .option(
           '--master <name>',
-          'what it is called there, repeatable (default: all)',
+          "a master's name at the Sentinels, repeatable (default: all masters)",
           collect((text) => text),
         )
         .option(
           '--as <master=group>',
-          "a master's name as a group, repeatable; clients go on with the old one",
+          "give a master's group another name, repeatable; clients keep using the master's name",
           collect(readGroupName),
         )
         .option(
           '--site <address=idc>',
-          'where a server stands, by HOST:PORT or HOST, repeatable (default: by the address ranges of the nodes)',
+          "the IDC of a server (HOST:PORT) or host (HOST), repeatable (default: by the address ranges in the nodes' configuration)",
           collect(readPlace),
         ),
       'change',
     )
-      .option('--watch-only', 'judge them beside the Sentinels; no Sentinel is told anything')
-      .option('--plan', 'only say what would change, which Sentinels would be told what, and what survives')
+      .option('--watch-only', 'only monitor the masters; the Sentinels stay in control and are not changed')
+      .option('--plan', 'only show what would change on servers and Sentinels, and which failures the layout survives')
       .option('--no-wait', 'do not wait until each group is active')
-      .option('--wait-seconds <seconds>', 'how long to wait for each', readCount(1), 60)
+      .option('--wait-seconds <seconds>', 'maximum time to wait for each group', readCount(1), 60)
       .addHelpText(
         'after',
-        `\n${BOTH_LISTS.join('\n')}\nA setting that is left out comes from the watched group, from the Sentinels, or from the defaults of 'group add'.`,
+        `\n${BOTH_LISTS.join('\n')}\nAn omitted setting comes from the watched group, from the Sentinels, or from the defaults of 'group add'.`,
       ),
     adoptMasters,
   );
@@ -273,7 +276,7 @@ async function followPlans(
   return adoptAll(invocation, options, planned);
 }
 
-/** It was adopted, or is watched, since this was asked before. */
+/** True if the master is already a managed or watch-only group, as after an earlier run of this command. */
 const isDeclared = ({ adoption: { findings } }: AdoptionPlanAnswer): boolean =>
   findings.some(({ code }) => code === 'declaredAlready');
 
@@ -300,7 +303,7 @@ async function mastersOf(
   return { exit: EXIT.refused, json: { masters, leftOff }, text: `pollux: ${text}` };
 }
 
-/** What somebody who has not read the plan has to know. */
+/** The notes that are printed after an adoption, for an operator who did not read the plan. */
 const notesOn = ({ group, masterName = group, settings = [], findings }: AdoptionAnswer): string[] => [
   ...(masterName === group ? [] : [`clients ask for ${masterName}`]),
   ...settings
@@ -310,14 +313,13 @@ const notesOn = ({ group, masterName = group, settings = [], findings }: Adoptio
 ];
 
 function interruptedText(cluster: string, name: string, notBegun: number): string {
-  const [show, release] = ['group show', 'group release'].map((words) =>
-    commandFor({ cluster, name }, words),
-  );
+  const show = commandFor({ cluster, name }, 'group show');
+  const release = commandFor({ cluster, name }, 'group release');
   const rest = notBegun === 0 ? '' : `; not begun: ${counted(notBegun, 'further master')}`;
   return `the adoption of ${name} goes on in the tier; '${show}' follows it, '${release}' gives its servers back${rest}`;
 }
 
-/** One after the other; the first failure ends it. */
+/** Adopts the masters one at a time, and stops at the first failure. */
 async function adoptAll(
   invocation: Invocation,
   options: Options,

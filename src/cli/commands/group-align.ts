@@ -23,13 +23,13 @@ type Options = {
 export const groupAlign = (register: Register): Command =>
   register<Options>(
     new Command('align')
-      .description("give the slaves the master's settings, in memory and files; --plan first")
+      .description("copy the master's Redis settings to the slaves, or change a setting on all servers; try --plan first")
       .argument('<group>')
       .option('--set <name=value>', 'change a Redis setting on all servers, repeatable', collect(readPair))
-      .option('--replica <id>', 'change only this server, as for replica-priority')
-      .option('--unsafe', 'accept a maxmemory below what the master holds')
-      .option('--plan', 'only say what would change on each server')
-      .option('--wait-seconds <seconds>', "how long to wait for the slaves' files", readCount(1), 30),
+      .option('--replica <id>', 'change only this server, for example to set its replica-priority')
+      .option('--unsafe', "accept a maxmemory below the size of the master's data")
+      .option('--plan', 'only show what would change on each server')
+      .option('--wait-seconds <seconds>', 'maximum time to wait until the slaves have rewritten their configuration files', readCount(1), 30),
     alignGroup,
   );
 
@@ -48,7 +48,7 @@ function planText(paint: Paint, title: string, { servers }: AlignmentPlanAnswer)
 
 const BUSY_TRIES = 25;
 
-/** `busy` has changed nothing, and mostly ends within milliseconds. */
+/** Retries on the refusal `busy`, which changes nothing and usually clears within milliseconds. */
 async function askWhenFree({ client, cluster }: Invocation, group: string, body: AlignRequest) {
   for (let tries = 1; ; tries += 1) {
     const answer = await client.call('groupAlign', { parameters: { group }, query: { cluster }, body });
@@ -60,7 +60,10 @@ async function askWhenFree({ client, cluster }: Invocation, group: string, body:
 
 const isMember = ({ role }: GroupReplica): boolean => role === 'syncSetMember';
 
-/** The servers whose files are still to be written, once no member is among them or the time is over. Null: not known. */
+/**
+ * Polls until every sync set member has rewritten its file, or the wait times out. Returns the servers whose files are
+ * still pending, or null if no node answered.
+ */
 async function awaitFiles({ client, cluster }: Invocation, group: string, waitSeconds: number) {
   const deadline = performance.now() + waitSeconds * 1_000;
   for (;;) {

@@ -22,7 +22,7 @@ type Target = {
 
 const nameOf = ({ parameters, query }: Target): string => `${query.cluster}/${parameters.group}`;
 
-/** How Sentinels are told of it; nothing for a group that no Sentinel could watch. */
+/** The commands that make Sentinels monitor the released group. Empty for a group that is not Redis. */
 function monitorLines({ name, kind, master, watchOnly, fromSentinels }: GroupDetail): string[] {
   if (kind !== 'redis') return [];
   if (master === null) return ['it has no master that Sentinels could be told of'];
@@ -63,7 +63,7 @@ const plannedLines = (release: ReleaseAnswer): string[] => [
   ...warningLines(release),
 ];
 
-/** For a group of which the node has no plan. */
+/** A generic description of the release, for when the node returns no plan. */
 function outlineOf(group: GroupDetail): string[] {
   if (group.watchOnly) return ['  nothing on any server: the group was only watched'];
   return group.replicas.map(({ id, endpoints, role }) => {
@@ -158,12 +158,12 @@ export const groupRelease = (register: Register): Command =>
     new Command('release')
       .alias('remove')
       .description(
-        'give the servers of a group back as ordinary ones; --plan first; refused while topics use it',
+        "stop managing a group, and undo pollux's changes on its servers; keeps their data; refused while topics use the group; try --plan first",
       )
       .argument('<group>')
-      .option('--plan', 'only say what would change on each server')
+      .option('--plan', 'only show what would change on each server')
       .addOption(
-        new Option('--forget', 'after a release: forget the servers that are gone for good').conflicts(
+        new Option('--forget', 'after a release: stop trying to restore servers that are permanently gone').conflicts(
           'plan',
         ),
       ),

@@ -26,7 +26,7 @@ import {
 export const groupShow = (register: Register): Command =>
   register(
     new Command('show')
-      .description('one group: phase, sync set, what every node saw of every replica')
+      .description("show a group's master, sync set and alerts, and each node's last probe of each server")
       .argument('<group>'),
     async ({ client, cluster, paint, progress }, { positionals: [name] }) => {
       const group = must(name, 'commander requires the group');

@@ -17,7 +17,7 @@ import { groupDrain } from './queue-changes.ts';
 
 const groupList = (register: Register): Command =>
   register(
-    new Command('list').description('the groups of the cluster'),
+    new Command('list').description('list the groups of the cluster'),
     async ({ client, cluster, paint, progress }) => {
       const answer = await progress.during(
         'asking for the groups',
@@ -39,7 +39,7 @@ const groupList = (register: Register): Command =>
 const groupSet = (register: Register): Command =>
   register(
     withSettings(
-      new Command('set').description('change settings of a group while it runs').argument('<group>'),
+      new Command('set').description("change a running group's write policy or failover timing").argument('<group>'),
       'change',
     ),
     async ({ client, cluster, progress }, { positionals: [name], options }) => {
@@ -70,13 +70,13 @@ const groupTake = (register: Register): Command =>
     Waiting & { readonly preferredMaster?: string; readonly alignSettings?: boolean; readonly plan?: boolean }
   >(
     new Command('take')
-      .description('take over a group that was only watched; --plan first')
+      .description('start managing a watch-only group; try --plan first')
       .argument('<group>')
-      .option('--preferred-master <id>', 'first master (default: the one that is the master now)')
+      .option('--preferred-master <id>', 'the server that becomes the first master (default: the current master)')
       .addOption(alignOption())
-      .option('--plan', 'only say what would change on each server and what the layout survives')
+      .option('--plan', 'only show what would change on each server, and which failures the layout survives')
       .option('--no-wait', 'do not wait until the group is active')
-      .option('--wait-seconds <seconds>', 'how long to wait for it', readCount(1), 60),
+      .option('--wait-seconds <seconds>', 'maximum time to wait until the group is active', readCount(1), 60),
     async (invocation, line) => {
       const { client, cluster, progress } = invocation;
       const name = must(line.positionals[0], 'commander requires the group');

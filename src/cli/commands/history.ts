@@ -12,8 +12,8 @@ import { scopeText, timeText } from '../words.ts';
 const historyChanges = (register: Register): Command =>
   register<{ readonly limit: number }>(
     new Command('changes')
-      .description('stops of automatic action, changed settings, tokens and acknowledgements, newest first')
-      .option('--limit <count>', 'how many', readCount(1), 20),
+      .description("list operators' changes, newest first: pauses of automation, settings, tokens and acknowledgements")
+      .option('--limit <count>', 'maximum number of entries', readCount(1), 20),
     async ({ client, paint, progress }, { options: { limit } }) => {
       const answer = await progress.during(
         'asking for the changes',
@@ -117,9 +117,9 @@ export function recordText(paint: Paint, record: HistoryRecordAnswer): string {
 const historyList = (register: Register): Command =>
   register<{ readonly group?: string; readonly limit: number }>(
     new Command('list')
-      .description('moves of masters and suspicions, newest first')
+      .description('list failovers, switchovers and suspected failures, newest first')
       .option('--group <name>', 'only records of this group')
-      .option('--limit <count>', 'how many', readCount(1), 20),
+      .option('--limit <count>', 'maximum number of entries', readCount(1), 20),
     async ({ client, cluster, paint, progress }, { options: { group, limit } }) => {
       const answer = await progress.during(
         'asking for the history',
@@ -147,7 +147,7 @@ const historyList = (register: Register): Command =>
 
 const historyShow = (register: Register): Command =>
   register(
-    new Command('show').description('one move: evidence, steps with times, candidates').argument('<record>'),
+    new Command('show').description('show one record: what each node observed, the timed steps, and the candidates').argument('<record>'),
     async ({ client, paint, progress }, { positionals: [record] }) => {
       const id = must(record, 'commander requires the record');
       const answer = await progress.during(

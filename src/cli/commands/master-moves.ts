@@ -15,7 +15,7 @@ import { failoverPlanText } from './forced-failover.ts';
 import { recordText } from './history.ts';
 
 const POLL_MS = 200;
-/** Between two questions what a move waits for before its fence. Most moves are over sooner. */
+/** The interval for polling what a switchover is waiting for before it fences the master. Most finish sooner. */
 const ASK_PROGRESS_MS = 700;
 
 type StartedMove = { readonly recordId: string; readonly epoch: number };
@@ -82,7 +82,7 @@ const waitingText = ({ to }: HistoryRecordAnswer): string =>
     ? 'waiting: the servers are being fenced and read; the group takes no writes'
     : `waiting: ${to} is being promoted; the group takes no writes`;
 
-/** The record as it was last seen; null when no node showed it in time, and then with what the last one said. */
+/** Polls the move's record until it ends or the wait times out. `record` is null if no node ever returned it. */
 async function lastRecord(
   { client, progress }: Invocation,
   { recordId }: StartedMove,
@@ -140,13 +140,13 @@ export const failover: Complete = (command, register) =>
       .argument('<group>')
       .option(
         '--to <replica>',
-        'the new master, if it holds everything or nothing can be proven (default: the least loss)',
+        'the new master; accepted if it holds every acknowledged write, or if no server provably does (default: the server that loses least)',
       )
-      .option('--unsafe', 'accept the loss of acknowledged writes that cannot be proven to be held')
-      .option('--plan', 'only say what each server holds, and what each choice costs')
+      .option('--unsafe', 'fail over even if acknowledged writes may be lost')
+      .option('--plan', 'only show what each server holds, and what promoting it would lose')
       .option('--reason <text>', 'why; kept in the history')
-      .option('--no-wait', 'do not follow the move to its end')
-      .option('--wait-seconds <seconds>', 'how long to follow it', readCount(1), 60),
+      .option('--no-wait', 'return as soon as the move has started')
+      .option('--wait-seconds <seconds>', 'maximum time to wait; the work continues afterwards', readCount(1), 60),
     async (invocation, { positionals: [name], options }) => {
       const { client, cluster, progress } = invocation;
       const group = must(name, 'commander requires the group');
@@ -158,7 +158,7 @@ export const failover: Complete = (command, register) =>
         const planned = await progress.during(`looking at ${group}`, client.call('failoverPlan', request));
         if (plan)
           return planned.ok ? planOutcome(invocation, group, planned.value) : failureOutcome(planned.failure);
-        // An older tier has no plans, and fails over all the same.
+        // Nodes of an older release cannot plan a failover. The failover is then requested without the table.
         const lines = planned.ok ? `${failoverPlanText(invocation, group, planned.value)}\n`.split('\n') : [];
         for (const line of lines) progress.note(line);
       }
@@ -172,7 +172,10 @@ export const failover: Complete = (command, register) =>
     },
   );
 
-/** Says what a move waits for, until it is `answered`. It has no record before its fence, but the group's plan shows it. */
+/**
+ * Prints what a switchover is waiting for, until `answered` fires. The move has no history record before it fences the
+ * master, so this polls the group's move plan instead.
+ */
 async function followToTheFence(
   { client, cluster, progress }: Invocation,
   group: string,
@@ -199,10 +202,10 @@ export const switchover: Complete = (command, register) =>
   register<Following & { readonly to?: string; readonly plan?: boolean }>(
     command
       .argument('<group>')
-      .option('--to <replica>', 'the new master (default: the best choice)')
-      .option('--plan', 'only say what would happen')
-      .option('--no-wait', 'do not follow the move to its end')
-      .option('--wait-seconds <seconds>', 'how long to follow it', readCount(1), 60),
+      .option('--to <replica>', 'the slave that becomes the master (default: pollux chooses)')
+      .option('--plan', 'only show what would happen')
+      .option('--no-wait', 'return as soon as the move has started')
+      .option('--wait-seconds <seconds>', 'maximum time to wait; the work continues afterwards', readCount(1), 60),
     async (invocation, { positionals: [name], options }) => {
       const { client, cluster, progress } = invocation;
       const group = must(name, 'commander requires the group');
@@ -245,7 +248,7 @@ function movePlanText(group: string, { from, to, lagBytes, steps, waitsFor }: Mo
 /** `pollux group acknowledge`: an operator has looked at a group's last automatic failover, and its cool-down is over. */
 export const acknowledge: Complete = (command, register) =>
   register<{ readonly note?: string }>(
-    command.argument('<group>').option('--note <text>', 'what was found; kept in the history'),
+    command.argument('<group>').option('--note <text>', 'what you found out about the failover; kept in the history'),
     async ({ client, cluster, progress }, { positionals: [name], options: { note = '' } }) => {
       const group = must(name, 'commander requires the group');
       const answer = await progress.during(

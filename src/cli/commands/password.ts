@@ -42,11 +42,11 @@ const orderCommand = (name: string, description: string): Command =>
     .option('--all', 'every managed Redis group of the cluster')
     .option(
       '--user <name>',
-      'the ACL user; `default` also stands for requirepass and for producers',
+      "the Redis ACL user; 'default' also covers requirepass and the producers' password",
       'default',
     )
-    .option('--no-wait', 'do not wait until the servers have it')
-    .option('--wait-seconds <seconds>', 'how long to wait for them', readSeconds, 60);
+    .option('--no-wait', 'do not wait until the servers have applied the change')
+    .option('--wait-seconds <seconds>', 'maximum time to wait for the servers', readSeconds, 60);
 
 async function groupsOf(
   { client, cluster }: Invocation,
@@ -74,12 +74,15 @@ async function groupsOf(
   };
 }
 
-/** The rest waits for a server to return, or for the master to become a slave. */
+/**
+ * True once the master has the change in memory and every slave has it in its file. The remaining steps wait for an
+ * absent server to return, or for the master to become a slave.
+ */
 const isCarriedOut = ({ servers }: UserPasswords): boolean =>
   servers.some(({ role, inMemory }) => role === 'master' && inMemory) &&
   servers.every(({ role, inFile }) => role !== 'slave' || inFile);
 
-/** What was shown last; null if no node answered. */
+/** Polls until the change is carried out or the deadline passes. Returns the last state, or null if there was none. */
 async function follow(
   invocation: Invocation,
   group: string,
@@ -124,7 +127,7 @@ function groupLines(
 const NODES_HINT =
   "If redis.applicationPassword or redis.admin of the nodes is this user's, store the new password there too. No node has to restart for these groups.";
 
-/** Gives the order for each group, and then follows all of them. The first refusal ends it. */
+/** Sends the request for each group, and then waits for all of them. Stops at the first refusal. */
 async function order(
   invocation: Invocation,
   line: CommandLine<OrderOptions>,
@@ -172,16 +175,16 @@ const passwordChange = (register: Register): Command =>
   register<OrderOptions & PasswordSource & { readonly keepOld: number }>(
     orderCommand(
       'change',
-      'give a user a new password on all servers; the former ones stay valid for a while',
+      "set a user's new password on all servers; old passwords stay valid for --keep-old",
     )
       .option('--from <file>', 'the file that holds the new password; - for standard input')
       .addOption(
-        new Option('--from-env <variable>', 'the environment variable that holds it').conflicts('from'),
+        new Option('--from-env <variable>', 'the environment variable that holds the new password').conflicts('from'),
       )
       .addOption(
         new Option(
           '--keep-old <duration>',
-          'how long the former passwords stay valid, such as 30m or 7d; 0 ends them at once',
+          'how long old passwords stay valid, such as 30m or 7d; 0 revokes them at once',
         )
           .argParser((text) => (/^0[smhd]?$/.test(text) ? 0 : readDuration(text)))
           .default(LIMITS.defaultKeepOldMs, durationText(LIMITS.defaultKeepOldMs)),
@@ -197,7 +200,7 @@ const passwordChange = (register: Register): Command =>
 
 const passwordFinish = (register: Register): Command =>
   register<OrderOptions>(
-    orderCommand('finish', 'end the former passwords of a user now'),
+    orderCommand('finish', "revoke a user's old passwords now"),
     (invocation, line) =>
       order(invocation, line, (target) =>
         invocation.client.call('passwordFinish', { ...target, body: { user: line.options.user } }),
@@ -206,7 +209,7 @@ const passwordFinish = (register: Register): Command =>
 
 const passwordList = (register: Register): Command =>
   register(
-    new Command('list').description('the users of a group, and how far each change is').argument('<group>'),
+    new Command('list').description("list a group's users, and the progress of each password change").argument('<group>'),
     async (invocation, { positionals }) => {
       const { client, paint, progress } = invocation;
       const group = must(positionals[0], 'commander requires the group');

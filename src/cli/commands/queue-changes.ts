@@ -24,11 +24,11 @@ type Goal = Pick<QueueChangePlan, 'topic' | 'to'>;
 
 const withWaiting = (command: Command): Command =>
   command
-    .option('--no-wait', 'do not follow the change of queues to its end')
-    .option('--wait-seconds <seconds>', 'how long to follow it', readCount(1), 3_600);
+    .option('--no-wait', 'do not wait until the change of queues is complete')
+    .option('--wait-seconds <seconds>', 'maximum time to wait; the work continues afterwards', readCount(1), 3_600);
 
 export const withChangeOptions = (command: Command): Command =>
-  withWaiting(command.option('--plan', 'show how the queues would change, and change nothing'));
+  withWaiting(command.option('--plan', 'only show how the queues would change'));
 
 function planText(paint: Paint, plans: readonly QueueChangePlan[]): string {
   const countText = (layout: Goal['to'], group: string): string =>
@@ -68,7 +68,7 @@ async function backlogText(invocation: Invocation, topic: string): Promise<strin
   return parts.length === 0 ? '' : ` (backlog: ${parts.join(', ')})`;
 }
 
-/** Null once the topic has the queues of the goal. */
+/** Polls one topic's change. Returns null when the topic has the requested queues, and otherwise the failure. */
 async function followOne(
   invocation: Invocation,
   { topic, to }: Goal,
@@ -164,7 +164,7 @@ type MoveOptions = ChangeOptions & { readonly to: string[]; readonly from?: stri
 
 const withTargets = (command: Command): Command =>
   withChangeOptions(
-    command.requiredOption('--to <group>', 'where the queues go; repeat it to divide them', collect(String)),
+    command.requiredOption('--to <group>', 'the group that receives the queues; repeat it to spread them over several', collect(String)),
   );
 
 export const topicMove = (register: Register): Command =>
@@ -236,7 +236,7 @@ export const groupDrain = (register: Register): Command =>
 export const topicAbort = (register: Register): Command =>
   register<ChangeOptions>(
     withWaiting(new Command('abort'))
-      .description('abort a change of queues; the topic goes back to those that it had')
+      .description('abort a change of queues, and return the topic to its previous queues')
       .argument('<topic>'),
     async (invocation, { positionals: [name], options }) => {
       const { client, cluster, progress } = invocation;

@@ -73,23 +73,23 @@ async function addReader(
 const readerAdd = (register: Register): Command =>
   register<Options>(
     new Command('add')
-      .description('give a reader an account; replaces the reader of that name')
+      .description('create an account for a reader, replacing any reader of that name')
       .argument('<group>')
       .argument('<name>')
-      .option('--replica <host:port>', 'a Redis server that pollux keeps attached to a slave')
+      .option('--replica <host:port>', 'the reader is this Redis server, which pollux keeps replicating from a slave')
       .addOption(
-        new Option('--stream', 'a backup or change capture, which connects to a slave').conflicts('replica'),
+        new Option('--stream', 'the reader is a backup or change-capture tool that replicates from a slave').conflicts('replica'),
       )
-      .addOption(new Option('--exporter', 'reads metrics from every server').conflicts(['replica', 'stream']))
-      .option('--out <file>', 'make the password, and write it to this new file')
-      .addOption(new Option('--from <file>', 'take the password that this file holds').conflicts('out')),
+      .addOption(new Option('--exporter', 'the reader is an exporter that collects metrics from every server').conflicts(['replica', 'stream']))
+      .option('--out <file>', 'generate a password, and write it to this new file')
+      .addOption(new Option('--from <file>', 'use the password in this file').conflicts('out')),
     addReader,
   );
 
 const readerList = (register: Register): Command =>
   register(
     new Command('list')
-      .description('the readers of a group, and the slaves that feed them')
+      .description("list a group's readers, and the slaves that they can replicate from")
       .argument('<group>'),
     async ({ client, cluster, paint, progress }, { positionals }) => {
       const group = must(positionals[0], 'commander requires the group');
@@ -115,7 +115,7 @@ const readerList = (register: Register): Command =>
 const readerRemove = (register: Register): Command =>
   register(
     new Command('remove')
-      .description('delete its account, and end its connections')
+      .description("delete a reader's account, and close its connections")
       .argument('<group>')
       .argument('<name>'),
     async ({ client, cluster, progress }, { positionals }) => {

@@ -78,20 +78,20 @@ const setSchedule = (register: Register): Command =>
         .alias('add')
         .description('add a schedule, or replace the one of that name')
         .argument('<name>')
-        .requiredOption('--window <from-until>', 'masters move only then: 02:00-05:00, 10pm-2am', readWindow)
+        .requiredOption('--window <from-until>', 'the time of day in which masters may move, such as 02:00-05:00 or 10pm-2am', readWindow)
         .option(
           '--days <days>',
-          'on which the window opens: sat,sun or mon-fri (default: every day)',
+          'the weekdays on which the window opens, such as sat,sun or mon-fri (default: every day)',
           readWeekdays,
         )
         .option(
           '--time-zone <zone>',
-          "of all times and dates, such as Europe/Berlin (default: this machine's)",
+          "the zone of all times and dates, such as Europe/Berlin (default: this machine's)",
         )
-        .option('--every <duration>', 'from one run to the next, at least: 14d, 4w', readEveryDays)
+        .option('--every <duration>', 'minimum time between two runs, such as 14d or 4w', readEveryDays)
         .option(
           '--quiet <days>',
-          'nothing moves on these, repeatable: 2027-12-24..2028-01-02,fri',
+          'dates or weekdays on which no master moves, such as 2027-12-24..2028-01-02,fri; repeatable',
           readQuietDays,
         ),
     ).addHelpText('after', SET_HELP),
@@ -116,7 +116,7 @@ const setSchedule = (register: Register): Command =>
 
 const listSchedules = (register: Register): Command =>
   register(
-    new Command('list').description('schedules, each with its last run and its next windows'),
+    new Command('list').description('list the schedules, each with its last run and its next windows'),
     async ({ client, paint, progress }) => {
       const answer = await progress.during('asking for the schedules', client.call('scheduleList', {}));
       if (!answer.ok) return failureOutcome(answer.failure);
@@ -131,7 +131,7 @@ const listSchedules = (register: Register): Command =>
 const removeSchedule = (register: Register): Command =>
   register(
     new Command('remove')
-      .description('remove a schedule; a rotation that it has begun goes on')
+      .description('remove a schedule; a rotation that it has started continues')
       .argument('<name>'),
     async ({ client, progress }, { positionals: [word] }) => {
       const name = must(word, 'commander requires the name');
@@ -150,7 +150,7 @@ const removeSchedule = (register: Register): Command =>
 export const schedules = (register: Register, parent: Command): Command => {
   const command = new Command('schedule')
     .copyInheritedSettings(parent)
-    .description('rotations that begin by themselves: set, list, remove');
+    .description('run rotations automatically on a schedule');
   for (const one of [setSchedule, listSchedules, removeSchedule]) command.addCommand(one(register));
   return command;
 };

@@ -33,7 +33,7 @@ const usually = (durationMs: number): string => `(default: ${durationText(durati
 
 export const withTermOptions = (command: Command): Command =>
   command
-    .argument('[idcs...]', 'evacuated in this order (default: all, by name)')
+    .argument('[idcs...]', 'the IDCs to evacuate, in this order (default: all, sorted by name)')
     .option(
       '--hold <duration>',
       `how long each IDC stays without masters ${usually(ROTATION_DEFAULTS.holdMs)}`,
@@ -41,37 +41,37 @@ export const withTermOptions = (command: Command): Command =>
     )
     .option(
       '--parallel <groups>',
-      `groups in their move at once (default: ${ROTATION_DEFAULTS.parallel})`,
+      `maximum number of groups that move concurrently (default: ${ROTATION_DEFAULTS.parallel})`,
       readCount(1),
     )
     .option(
       '--resyncs <servers>',
-      `begin no group while so many full resyncs are under way (default: ${ROTATION_DEFAULTS.resyncs})`,
+      `maximum number of concurrent full resyncs; further groups wait (default: ${ROTATION_DEFAULTS.resyncs})`,
       readCount(1),
     )
     .option(
       '--healthy <duration>',
-      `a master returns once its servers have been healthy for so long ${usually(ROTATION_DEFAULTS.healthyMs)}`,
+      `how long a group's servers must be healthy before its master returns ${usually(ROTATION_DEFAULTS.healthyMs)}`,
       readSpan,
     )
     .option(
       '--stall <duration>',
-      `pause when a group acknowledges nothing for so long ${usually(GUARD_DEFAULTS.stallMs)}`,
+      `pause the rotation if a group acknowledges no write for this long ${usually(GUARD_DEFAULTS.stallMs)}`,
       readDuration,
     )
     .option(
       '--lag <size>',
-      `pause when a slave stays so far behind (default: ${sizeText(GUARD_DEFAULTS.lagBytes)})`,
+      `pause the rotation if a slave's replication lag stays above this size (default: ${sizeText(GUARD_DEFAULTS.lagBytes)})`,
       readSize,
     )
     .option(
       '--resume-after <duration>',
-      `after a guard's pause, go on once all is well for so long, or never ${usually(GUARD_DEFAULTS.resumeAfterMs)}`,
+      `resume after an automatic pause once its cause has been gone for this long, or 'never' ${usually(GUARD_DEFAULTS.resumeAfterMs)}`,
       orNever(readSpan),
     )
     .option(
       '--give-up-after <duration>',
-      `turn back when a guard's pause lasts so long, or never ${usually(GUARD_DEFAULTS.giveUpAfterMs)}`,
+      `abort and move the masters back if an automatic pause lasts this long, or 'never' ${usually(GUARD_DEFAULTS.giveUpAfterMs)}`,
       orNever(readDuration),
     );
 
@@ -140,22 +140,22 @@ type WaitOptions = { readonly wait: boolean; readonly waitSeconds?: number };
 
 const withWaitOptions = (command: Command): Command =>
   command
-    .option('--no-wait', 'do not follow it to its end')
-    .addOption(new Option('--wait-seconds <seconds>', 'follow it only for so long').argParser(readSeconds));
+    .option('--no-wait', 'do not wait until the work is complete')
+    .addOption(new Option('--wait-seconds <seconds>', 'maximum time to wait; the rotation continues afterwards (default: no limit)').argParser(readSeconds));
 
 const ROTATION_HELP = `
-It moves real masters, of Redis groups and RocketMQ broker sets of all clusters. The tier runs it, so it goes on when you
-leave and when a node dies. The exit code is 0 if it completed and nothing was lost.`;
+A rotation moves the real masters of Redis groups and RocketMQ broker sets in all clusters. It runs in the tier, so it
+continues if you interrupt this command or a node dies. The exit code is 0 if it completed and nothing was lost.`;
 
 export const beginRotation = (register: Register): Command =>
   register<TermOptions & WaitOptions & { readonly plan?: boolean }>(
     withWaitOptions(
       withTermOptions(
         new Command('rotation')
-          .description('evacuate each IDC in turn, hold, and return into it; --plan first')
+          .description('evacuate each IDC in turn, keep it empty for a while, and move its masters back; try --plan first')
           .option(
             '--plan',
-            'only say what it would do, with the predicted time of each step and gap of each group',
+            "only show the steps with their predicted times, and each group's predicted gap in writes",
           ),
       ),
     ).addHelpText('after', ROTATION_HELP),
@@ -199,12 +199,12 @@ async function onRotation(
 }
 
 const ofRotation = (name: string, description: string): Command =>
-  new Command(name).description(description).argument('[id]', 'default: the rotation under way');
-const REASON = ['--reason <text>', 'shown in the status, and kept in the report'] as const;
+  new Command(name).description(description).argument('[id]', "the rotation's id (default: the running rotation)");
+const REASON = ['--reason <text>', 'why; shown in the status, and kept in the report'] as const;
 
 export const pauseRotation = (register: Register): Command =>
   register<{ readonly reason?: string }>(
-    ofRotation('pause', 'let a rotation begin no further move; those under way are finished').option(
+    ofRotation('pause', 'pause a rotation; moves in progress finish, and no new move starts').option(
       ...REASON,
     ),
     (invocation, { positionals, options: { reason } }) =>
@@ -220,7 +220,7 @@ export const pauseRotation = (register: Register): Command =>
   );
 
 export const resumeRotation = (register: Register): Command =>
-  register(ofRotation('resume', 'end the pause of a rotation'), (invocation, { positionals }) =>
+  register(ofRotation('resume', 'resume a paused rotation'), (invocation, { positionals }) =>
     onRotation(invocation, positionals, async (id) => {
       const asked = invocation.client.call('rotationResume', { parameters: { id }, body: {} });
       const answer = await invocation.progress.during('resuming', asked);
@@ -235,9 +235,9 @@ export const resumeRotation = (register: Register): Command =>
 export const abortRotation = (register: Register): Command =>
   register<WaitOptions & { readonly reason?: string; readonly stay?: boolean }>(
     withWaitOptions(
-      ofRotation('abort', 'end a rotation: open the IDC, and bring its masters back')
+      ofRotation('abort', 'abort a rotation: reopen the evacuated IDC, and move its masters back')
         .option(...REASON)
-        .option('--stay', 'masters stay where they are now'),
+        .option('--stay', 'leave the masters where they are now'),
     ),
     (invocation, { positionals, options: { reason, stay = false, wait, waitSeconds } }) =>
       onRotation(invocation, positionals, async (id) => {

@@ -17,9 +17,9 @@ export const route: Complete = (command, register) =>
   register<Options>(
     command
       .argument('<topic>')
-      .option('--idc <idc>', 'as seen from this IDC (default: the one of this machine, by its address)')
+      .option('--idc <idc>', "the client's IDC (default: the IDC of this machine's address)")
       .addOption(
-        new Option('--consistency <kind>', 'linearizable: at least as new as the moment of asking')
+        new Option('--consistency <kind>', "local reads the answering node's state; linearizable includes every change committed before the request")
           .choices(CONSISTENCIES)
           .default('local'),
       ),

@@ -17,7 +17,7 @@ import type { Invocation, Register } from '../register.ts';
 import { facts, lineList, type Paint, section } from '../terminal.ts';
 import { changeLines, findingLines, POLL_MS, serverTable, survivalTable, type Waiting } from './group-add.ts';
 
-/** A line whose numbers alone have changed is said again after this time. */
+/** A progress line in which only numbers have changed is printed at most once per this interval. */
 const REPEAT_MS = 2_000;
 
 type Options = Waiting & { readonly plan?: true; readonly alignSettings?: true; readonly forget?: true };
@@ -42,7 +42,7 @@ function removedText(group: GroupDetail, id: string): string | null {
 const JOINS = 'catches up without holding up any write, then joins the sync set';
 const LEAVES = 'leaves the sync set; its clients and readers are cut off, and find another server';
 
-/** The steps of each order, and the words for its end: null until that is reached. */
+/** For each kind of change: the steps that the plan lists, and `end`, which returns the final message or null. */
 const ORDERS = {
   add: { steps: ['is fenced and prepared', JOINS], end: joinedText },
   resume: { steps: [JOINS], end: joinedText },
@@ -127,7 +127,7 @@ async function follow(
 
 type Change = {
   readonly group: string;
-  /** Without a plan it asks for one. With that plan it begins the change. */
+  /** Called with null, requests the plan. Called with that plan, starts the change. */
   readonly ask: (plan: GroupPlanAnswer | null) => Promise<AdminAnswer<GroupAddAnswer>>;
   readonly goalsOf: (plan: GroupPlanAnswer) => readonly Goal[];
 };
@@ -167,14 +167,14 @@ const changeCommand = (name: string, description: string): Command =>
   new Command(name)
     .description(description)
     .argument('<group>')
-    .option('--plan', 'only say what would happen')
-    .option('--no-wait', 'do not follow it to its end')
-    .option('--wait-seconds <seconds>', 'how long to follow it', readCount(1), 3_600);
+    .option('--plan', 'only show what would happen')
+    .option('--no-wait', 'do not wait until the work is complete')
+    .option('--wait-seconds <seconds>', 'maximum time to wait; the work continues afterwards', readCount(1), 3_600);
 
 const withNewServer = (command: Command): Command =>
   command
-    .argument('<server>', '[ID=]HOST:PORT@SITE[,priority=N][,replication=HOST:PORT][,announced=HOST:PORT]')
-    .option('--align-settings', "give it the master's settings and users, in memory and in its file");
+    .argument('<server>', 'the new server: [ID=]HOST:PORT@SITE[,priority=N][,replication=HOST:PORT][,announced=HOST:PORT]')
+    .option('--align-settings', "copy the master's Redis settings and users to the new server, in memory and in its file");
 
 function serverIn(text: string): ReplicaDeclaration {
   try {
@@ -219,8 +219,8 @@ const replicaAdd = (register: Register): Command =>
 const replicaReplace = (register: Register): Command =>
   register<Options>(
     withNewServer(
-      changeCommand('replace', 'add a server, and remove a slave once the new one has caught up').argument(
-        '<replica>',
+      changeCommand('replace', 'add a new server, and remove the named slave once the new one has caught up').argument(
+        '<server-id>',
       ),
     ),
     (invocation, { positionals: [group = '', replica = '', server = ''], options }) =>
@@ -230,9 +230,9 @@ const replicaReplace = (register: Register): Command =>
 const replicaOrder =
   (name: 'remove' | 'drain' | 'resume', description: string) =>
   (register: Register): Command => {
-    const command = changeCommand(name, description).argument('<replica>');
+    const command = changeCommand(name, description).argument('<server-id>');
     if (name === 'remove')
-      command.option('--forget', 'drop the record of a removed server that was not given back');
+      command.option('--forget', 'stop trying to restore the settings of a removed server that is permanently gone');
     return register<Options>(command, (invocation, { positionals: [group = '', replica = ''], options }) => {
       const { client, cluster } = invocation;
       const order = options.forget ? 'forget' : name;
@@ -249,7 +249,7 @@ const replicaOrder =
 export const serverChangeCommands = [
   replicaAdd,
   replicaReplace,
-  replicaOrder('remove', 'take a slave out of its group, and give it back'),
-  replicaOrder('drain', 'take a slave out of the sync set until its restart, so that no writer notices that'),
-  replicaOrder('resume', 'let a drained slave join again without a restart'),
+  replicaOrder('remove', "remove a slave from its group, and undo pollux's changes on it"),
+  replicaOrder('drain', 'take a slave out of the sync set until it restarts, so that the restart delays no write'),
+  replicaOrder('resume', 'let a drained slave rejoin the sync set without a restart'),
 ] as const;

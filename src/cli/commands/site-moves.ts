@@ -184,7 +184,7 @@ export async function followDrill(
   const { drillId } = started;
   const how = `'${commandLine('drill show', [drillId])}' follows it`;
   if (!wait) return done(started, `drill ${drillId} is under way; ${how}`);
-  const abort = commandLine(subject.kind === 'evacuation' ? 'evacuate' : 'return', [subject.idc], {
+  const abort = commandLine(subject.kind === 'evacuation' ? 'idc evacuate' : 'idc return', [subject.idc], {
     abort: true,
   });
   invocation.interruption.say(`the ${drillName(subject)} goes on in the tier; ${how}, '${abort}' ends it`);
@@ -226,7 +226,7 @@ function earlyEndText(drill: DrillDetail): string {
     : `is ${paused.detail}; 'pollux status' says what helps, and the same command goes on with the rest`;
 }
 
-/** As it was last seen; null when no node showed it in time, and then with what the last one said. */
+/** Polls the drill until it ends or the wait times out. `drill` is null if no node ever returned it. */
 async function lastSeen(
   { client, progress }: Invocation,
   id: string,
@@ -279,7 +279,7 @@ async function beginDrill(
 async function abortDrill({ client, progress }: Invocation, idc: string): Promise<Outcome> {
   const answer = await progress.during('aborting', client.call('drillAbort', { body: { idc } }));
   if (!answer.ok) return failureOutcome(answer.failure);
-  const text = `aborted: no further group is begun, moves before their promotion are taken back; 'pollux drill list' shows the end`;
+  const text = `aborted: no further move starts, and moves whose new master is not promoted yet are rolled back; 'pollux drill list' shows the outcome`;
   return done(answer.value, text);
 }
 
@@ -295,24 +295,24 @@ export const evacuate: Complete = (command, register) =>
     command
       .argument(
         '<idc>',
-        'its masters move out; then its slaves leave their sync sets, unless that blocks writes',
+        'the IDC to empty; after its masters have moved, its slaves leave their sync sets unless that would block writes',
       )
-      .option('--plan', 'only say where each master would go, and what its policy could promise there')
+      .option('--plan', 'only show where each master would go, and whether its write policy could be met there')
       .addOption(
         new Option(
           '--abort',
-          'begin no further group, and take moves that are not promoted yet back',
+          'abort: start no further move, and roll back moves whose new master is not promoted yet',
         ).conflicts('plan'),
       )
-      .option('--parallel <groups>', 'groups in their move at once', readCount(1), 1)
+      .option('--parallel <groups>', 'maximum number of groups that move concurrently', readCount(1), 1)
       .option(
         '--resyncs <servers>',
-        'begin no group while so many full resyncs are under way',
+        'maximum number of concurrent full resyncs; further groups wait',
         readCount(1),
         1,
       )
-      .option('--no-wait', 'do not follow it to its end')
-      .option('--wait-seconds <seconds>', 'how long to follow it', readCount(1), 3_600),
+      .option('--no-wait', 'do not wait until the work is complete')
+      .option('--wait-seconds <seconds>', 'maximum time to wait; the work continues afterwards', readCount(1), 3_600),
     async (invocation, { positionals: [name], options }) => {
       const idc = must(name, 'commander requires the IDC');
       const { plan = false, abort, parallel, resyncs, ...following } = options;
@@ -323,32 +323,32 @@ export const evacuate: Complete = (command, register) =>
 
 /** `pollux idc return`. */
 const BELONGING = `
-A master belongs to the IDC that an evacuation took it out of, else to the one that 'pollux idc return-rule' prefers;
-groups that are named are moved whatever their rule says. Each is moved once its servers there have been healthy for a while.`;
+A master belongs in the IDC that it was evacuated from, or else in the one that 'pollux idc return-rule' prefers.
+Groups that you name are moved regardless of their rule.`;
 
 export const returnTo: Complete = (command, register) =>
   register<DrillOptions & { readonly moves: boolean; readonly healthySeconds: number }>(
     command
       .argument('<idc>')
-      .argument('[groups...]', 'only these groups (default: all that belong there)')
-      .option('--plan', 'only say which masters would come back, and what their policy could promise there')
+      .argument('[groups...]', 'only these groups (default: all groups whose master belongs in this IDC)')
+      .option('--plan', 'only show which masters would return, and whether their write policy could be met there')
       .addOption(
         new Option(
           '--abort',
-          'begin no further group, and take moves that are not promoted yet back',
+          'abort: start no further move, and roll back moves whose new master is not promoted yet',
         ).conflicts('plan'),
       )
-      .option('--no-moves', 'only open the IDC again; masters stay where they are')
-      .option('--parallel <groups>', 'groups in their move at once', readCount(1), 1)
+      .option('--no-moves', 'only reopen the IDC; masters stay where they are')
+      .option('--parallel <groups>', 'maximum number of groups that move concurrently', readCount(1), 1)
       .option(
         '--resyncs <servers>',
-        'begin no group while so many full resyncs are under way',
+        'maximum number of concurrent full resyncs; further groups wait',
         readCount(1),
         1,
       )
-      .option('--healthy-seconds <seconds>', 'how long its servers must have been healthy', readCount(0), 10)
-      .option('--no-wait', 'do not follow it to its end')
-      .option('--wait-seconds <seconds>', 'how long to follow it', readCount(1), 3_600)
+      .option('--healthy-seconds <seconds>', "how long a group's servers in the IDC must be healthy before its master returns", readCount(0), 10)
+      .option('--no-wait', 'do not wait until the work is complete')
+      .option('--wait-seconds <seconds>', 'maximum time to wait; the work continues afterwards', readCount(1), 3_600)
       .addHelpText('after', BELONGING),
     async (invocation, { positionals: [name, ...named], options }) => {
       const idc = must(name, 'commander requires the IDC');
@@ -368,7 +368,7 @@ export const returnTo: Complete = (command, register) =>
     },
   );
 
-/** `pollux idc return-rule`: where masters are to stand when all is well, and whether they come back by themselves. */
+/** `pollux idc return-rule`: the preferred IDC of masters, and whether they return to it automatically. */
 type RuleOptions = {
   readonly all?: boolean;
   readonly group?: string;
@@ -382,20 +382,20 @@ export const returnRule: Complete = (command, register) =>
   register<RuleOptions>(
     command
       .addOption(
-        new Option('--all', 'for all groups without a rule of their own').conflicts(['group', 'list']),
+        new Option('--all', 'the rule applies to all groups without a rule of their own').conflicts(['group', 'list']),
       )
-      .addOption(new Option('--group <name>', 'for one group').conflicts('list'))
-      .addOption(new Option('--prefer <idc>', 'where masters are to stand').conflicts(['remove', 'list']))
+      .addOption(new Option('--group <name>', 'the rule applies to one group').conflicts('list'))
+      .addOption(new Option('--prefer <idc>', 'the IDC in which masters should run').conflicts(['remove', 'list']))
       .addOption(
         new Option(
           '--after-seconds <seconds>',
-          'come back by themselves once it has been healthy for so long',
+          'move masters back automatically once the preferred IDC has been healthy for this long',
         )
           .argParser(readCount(1))
           .conflicts(['remove', 'list']),
       )
-      .addOption(new Option('--remove', 'take the rule away').conflicts('list'))
-      .option('--list', 'only show the rules'),
+      .addOption(new Option('--remove', 'remove the rule').conflicts('list'))
+      .option('--list', 'only list the rules'),
     async (invocation, { options }) => {
       const { list, remove, prefer, afterSeconds } = options;
       if (list) return listRules(invocation);

@@ -13,13 +13,13 @@ import { drillLine, idcTable } from './site-moves.ts';
 
 /** The exit codes of a monitoring plugin, as Nagios and Icinga read them. */
 const CHECK_EXIT = { ok: 0, warning: 1, critical: 2, unknown: 3 } as const;
-/** Of each list on the page. What is in trouble comes first. */
+/** Maximum rows printed per list. Entries with problems are sorted first, so they are not cut off. */
 const MOST_ROWS = 200;
 const RESTART_SHOWN_FOR_MS = 3_600_000;
 
 export const status: Complete = (command, register) =>
   register<{ readonly check?: true }>(
-    command.option('--check', 'one line for monitoring; exit code 0 ok, 1 warning, 2 critical, 3 unknown'),
+    command.option('--check', 'print one line, as a monitoring plugin; exit code 0 ok, 1 warning, 2 critical, 3 unknown'),
     async ({ connection, paint, progress }, { options }) => {
       const answer = await progress.during('asking for the status', askForStatus(connection));
       if (options.check === true) return checkOutcome(answer);
@@ -137,7 +137,7 @@ function statusText(paint: Paint, status: StatusAnswer, node: string): string {
   ].join('');
 }
 
-/** A rotation under way stands in place of the drill that is its step. */
+/** While a rotation runs, it is shown instead of the evacuation or return that is its current step. */
 function drillSection(paint: Paint, { rotation, drill }: StatusAnswer): string {
   if (rotation?.endedWallMs !== null)
     return section(paint, 'NEWEST DRILL', drill === null ? '' : drillLine(paint, drill));

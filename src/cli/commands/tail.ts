@@ -1,4 +1,4 @@
-/** `pollux group tail`: what old masters wrote beyond the cut. */
+/** `pollux group tail`: the unreplicated writes that were saved from old masters when they came back. */
 import { Command } from 'commander';
 import type { TailAnswer } from '../../contract/tails.ts';
 import { must } from '../../core/primitives/assert.ts';
@@ -15,10 +15,10 @@ type Options = { readonly epoch?: number; readonly limit: number };
 const tailShow = (register: Register): Command =>
   register<Options>(
     new Command('show')
-      .description('what an old master wrote beyond the cut, as far as it was kept')
+      .description('show the saved writes of an old master that never reached the new master')
       .argument('<group>')
-      .option('--epoch <epoch>', 'the epoch that cut it off (default: the newest that is kept)', readCount(1))
-      .option('--limit <count>', 'commands to print', readCount(1), 100),
+      .option('--epoch <epoch>', 'the epoch of the master that replaced it (default: the newest with saved writes)', readCount(1))
+      .option('--limit <count>', 'maximum number of Redis commands to print', readCount(1), 100),
     async ({ client, cluster, paint, progress }, { positionals: [name], options: { epoch, limit } }) => {
       const group = must(name, 'commander requires the group');
       const query = {
@@ -67,14 +67,14 @@ function commandText(
   if (!shown.here) {
     const keeper = tails.find(({ epoch }) => epoch === shown.epoch)?.node ?? 'another node';
     if (shown.gone)
-      return `${keeper} kept the file and has it no more: newer tails take the place of older ones`;
+      return `${keeper} no longer has the file: newer tails replace older ones`;
     const options = { cluster, epoch: shown.epoch, node: shown.keeperUrl ?? 'URL' };
     return `the file is on ${keeper}; ask there: ${commandLine('group tail show', [group], options)}`;
   }
   const lines = shown.commands.map((command) => command.map((word) => JSON.stringify(word)).join(' '));
   if (shown.commandsLeft > 0)
     lines.push(`... and ${shown.commandsLeft} more; --limit prints more, and the file has them all`);
-  return section(paint, `COMMANDS BEYOND THE CUT, before epoch ${shown.epoch}`, lines.join('\n'));
+  return section(paint, `UNREPLICATED COMMANDS, before epoch ${shown.epoch}`, lines.join('\n'));
 }
 
 export const tail = subcommands(tailShow);

@@ -21,8 +21,8 @@ type TokenSource = { readonly out?: string; readonly from?: string };
 
 const withTokenSource = (command: Command): Command =>
   command
-    .option('--out <file>', 'make the token, and write it to this new file, which only you may read')
-    .addOption(new Option('--from <file>', 'take the token that this file holds').conflicts('out'));
+    .option('--out <file>', 'generate the token, and write it to this new file, readable only by you')
+    .addOption(new Option('--from <file>', 'use the token in this file').conflicts('out'));
 
 /** Never overwrites: the file may hold the only token that works. */
 export function makeTokenFile(file: string): string {
@@ -63,7 +63,7 @@ async function sendToken(
     const check = `keep ${file}: '${commandLine('tier token list', [], { 'token-file': file })}' works if the tier took the token`;
     return { ...outcome, text: `${outcome.text}\n  ${check}` };
   }
-  // A proxy may have sent a request twice. The second one is then refused in these ways, and the token counts.
+  // If a proxy repeated the request, the repeat gets one of these refusals although the token is valid. Keep its file.
   const mayCount =
     failure.kind === 'refused' &&
     (failure.refusal.code === 'unauthorized' || failure.refusal.field === 'token');
@@ -81,7 +81,7 @@ const tokenAdd = (register: Register): Command =>
   register<TokenSource>(
     withTokenSource(new Command('add'))
       .description('add a token for a person or a program')
-      .argument('<name>', 'the history shows it as the author of changes'),
+      .argument('<name>', "the token's name, which the history shows as the author of changes"),
     ({ client, progress }, { positionals, options }) => {
       const name = must(positionals[0], 'commander requires the name');
       return sendToken(
@@ -94,7 +94,7 @@ const tokenAdd = (register: Register): Command =>
 
 const tokenList = (register: Register): Command =>
   register(
-    new Command('list').description('the names of all tokens, oldest first'),
+    new Command('list').description('list the names of all tokens, oldest first'),
     async ({ client, paint, progress }) => {
       const answer = await progress.during('asking for the tokens', client.call('tokenList', {}));
       if (!answer.ok) return failureOutcome(answer.failure);
@@ -110,7 +110,7 @@ const tokenList = (register: Register): Command =>
 const tokenRotate = (register: Register): Command =>
   register<TokenSource>(
     withTokenSource(new Command('rotate'))
-      .description('replace a token, your own too; the former one ends at once')
+      .description('replace a token, which may be your own; the old one stops working at once')
       .argument('<name>'),
     ({ client, progress }, { positionals, options }) => {
       const name = must(positionals[0], 'commander requires the name');
@@ -128,7 +128,7 @@ const tokenRotate = (register: Register): Command =>
 
 const tokenRevoke = (register: Register): Command =>
   register(
-    new Command('revoke').description('end a token at once; not the one that you use').argument('<name>'),
+    new Command('revoke').description('revoke a token at once; you cannot revoke the token that you are using').argument('<name>'),
     async ({ client, progress }, { positionals }) => {
       const name = must(positionals[0], 'commander requires the name');
       const answer = await progress.during(

@@ -47,17 +47,17 @@ const withRetention = (command: Command): Command =>
   command
     .option(
       '--keep-acknowledged <duration>',
-      `age up to which acknowledged messages stay, such as 0, 2h or forever (default: ${exactDurationText(LIMITS.defaultKeepAcknowledgedMs)})`,
+      `keep acknowledged messages until they are this old, such as 0, 2h or forever (default: ${exactDurationText(LIMITS.defaultKeepAcknowledgedMs)})`,
       orUnset(readKeepTime),
     )
     .option(
       '--max-age <duration>',
-      'drop older messages even if unread, such as 7d; or none',
+      "drop messages older than this even if unread, such as 7d; 'none' for no limit",
       orUnset(readDuration, 'forever', ...NO_LIMIT),
     )
     .option(
       '--max-bytes <size>',
-      'memory on each broker group, above which the oldest messages are dropped even if unread, such as 2GB; or none',
+      "drop the oldest messages, even if unread, when the topic uses more memory on a group, such as 2GB; 'none' for no limit",
       orUnset(readSize, ...NO_LIMIT),
     );
 
@@ -104,7 +104,7 @@ const topicAdd = (register: Register): Command =>
         .argument('<topic>')
         .requiredOption(
           '--queues <group=count>',
-          'GROUP=QUEUES or GROUP=READ/WRITE, repeatable',
+          'the number of queues on a group or broker set, repeatable: GROUP=QUEUES or GROUP=READ/WRITE',
           collect(readTopicQueues),
         )
         .addOption(
@@ -112,16 +112,16 @@ const topicAdd = (register: Register): Command =>
             .choices(PERMISSIONS)
             .default('readWrite'),
         )
-        .option('--order', 'the topic is ordered')
+        .option('--order', 'declare the topic as ordered')
         .addOption(
           new Option(
             '--near <rule>',
-            "strict: never brokers of another IDC than the client's (default for a new topic: prefer)",
+            "prefer falls back to brokers in the other IDC; strict uses only the client's IDC (default for a new topic: prefer)",
           ).choices(NEAR_RULES),
         )
-        .option('--owner <text>', 'who is responsible')
-        .option('--label <name=value>', 'repeatable', collect(readPair))
-        .option('--attribute <name=value>', 'repeatable', collect(readPair)),
+        .option('--owner <text>', 'the responsible team or person')
+        .option('--label <name=value>', 'a label of your choice, repeatable', collect(readPair))
+        .option('--attribute <name=value>', 'an attribute of the topic, repeatable', collect(readPair)),
     ),
     (invocation, { positionals: [name], options }) =>
       invocation.progress.during(
@@ -194,11 +194,11 @@ type SetOptions = RetentionOptions &
 const topicSet = (register: Register): Command =>
   register<SetOptions>(
     withChangeOptions(withOwnerChange(withRetention(new Command('set'))))
-      .description('change a topic; what is left out stays')
+      .description("change a topic's queues or settings; omitted settings keep their values")
       .argument('<topic>')
       .option(
         '--queues <group=count>',
-        'grow or shrink the topic: GROUP=QUEUES or GROUP=READ/WRITE, repeatable; GROUP=0 leaves a group',
+        'the new number of queues on a group, repeatable: GROUP=QUEUES or GROUP=READ/WRITE; GROUP=0 takes the topic off that group',
         collect(readTopicQueues),
       )
       .addOption(
@@ -258,7 +258,7 @@ async function changeSettings(
 
 const topicList = (register: Register): Command =>
   register(
-    new Command('list').description('the topics of the cluster'),
+    new Command('list').description('list the topics of the cluster'),
     async ({ client, cluster, paint, progress }) => {
       const answer = await progress.during(
         'asking for the topics',
@@ -298,10 +298,10 @@ const topicList = (register: Register): Command =>
 const RULES = `
 Rules:
   prefer      producers write in their IDC while a set there takes writes; consumers see all queues
-  client      all sets to every client; one with rocketmq.zone.mode=true sees near sets only
-  strict      clients see near sets only, and get an error where there is none
-  everywhere  all sets, whatever the client asks for, and also while a set is moved
-  none        the topic has no rule of its own: that of '*' holds, else 'client'
+  client      clients see all broker sets, but those with rocketmq.zone.mode=true see only their IDC's
+  strict      clients see only the broker sets of their IDC, and get an error if it has none
+  everywhere  clients see all broker sets, even in zone mode and while a set's master is being moved
+  none        remove the topic's own rule, so that the rule of '*' applies, or else 'client'
 'strict' and zone mode hide queues from consumers, and can leave some without a reader: ask 'pollux topic plan-allocation'.
 No rule changes the route of an ordered topic.`;
 
@@ -311,8 +311,8 @@ const STRICT_WARNING =
 const topicNear = (register: Register): Command =>
   register(
     new Command('near')
-      .description('where the clients of RocketMQ topics write and read; without a topic: show the rules')
-      .argument('[topic]', "'*' is every topic without a rule of its own")
+      .description("set which IDC's brokers the clients of a RocketMQ topic use; without a topic, list the rules")
+      .argument('[topic]', "a topic, or '*' for every topic without a rule of its own")
       .addArgument(new Argument('[rule]').choices([...TOPIC_NEAR_RULES, 'none']))
       .addHelpText('after', RULES),
     async (invocation, { positionals: [topic, rule] }) => {
@@ -355,9 +355,9 @@ const UNREAD_AFTER_REMOVAL =
 const topicRemove = (register: Register): Command =>
   register<{ readonly force?: true }>(
     new Command('remove')
-      .description('remove a topic; its Streams stay, and RocketMQ brokers delete its messages')
+      .description('remove a topic; on Redis its Streams are kept, on RocketMQ the brokers delete its messages')
       .argument('<topic>')
-      .option('--force', 'RocketMQ: also if messages are unread'),
+      .option('--force', 'RocketMQ: remove the topic even if it has unread messages'),
     async ({ client, cluster, progress }, { positionals: [name], options: { force = false } }) => {
       const topic = must(name, 'commander requires the topic');
       const during = <Value>(work: Promise<Value>) => progress.during(`removing ${topic}`, work);
@@ -383,7 +383,7 @@ const topicRemove = (register: Register): Command =>
 
 const topicShow = (register: Register): Command =>
   register(
-    new Command('show').description('one topic as it is declared').argument('<topic>'),
+    new Command('show').description("show a topic's queues and settings, and any change of queues in progress").argument('<topic>'),
     async ({ client, cluster, paint, progress }, { positionals: [name] }) => {
       const topic = must(name, 'commander requires the topic');
       const answer = await progress.during(

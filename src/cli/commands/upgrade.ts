@@ -18,7 +18,7 @@ export const upgrade: Complete = (command, register) => {
 const finish = (register: Register): Command =>
   register<{ readonly keepAcknowledged?: number }>(
     new Command('finish')
-      .description('use what the new release brings; no node can go back to its former release after that')
+      .description("enable the new release's features; afterwards no node can be downgraded")
       .option(
         '--keep-acknowledged <duration>',
         `keep the acknowledged messages of all topics, such as 30d or forever; else they are ${keepText(LIMITS.defaultKeepAcknowledgedMs)}`,

@@ -1,4 +1,5 @@
 /** `pollux what-if`: what a failure would cost now. `pollux idc capacity`: what an IDC can carry, for that answer. */
+import { FORECAST_OUTCOMES, forecastLossText } from '../../reports/forecast.ts';
 import { capacityKey, type FAILURE_KINDS } from '../../contract/choices.ts';
 import type { GroupForecastAnswer, WhatIfAnswer } from '../../contract/what-if.ts';
 import { DEFAULT_CLUSTER } from '../../core/primitives/command-line.ts';
@@ -18,13 +19,13 @@ const FAILURE_WORDS: readonly (readonly [FailureKind, RegExp])[] = [
   ['frozen', /^(frozen|freezes?|hangs?|hung)$/i],
   ['lagging', /^(lags?|lagging|slow|behind)$/i],
 ];
-/** What a sentence has around its names. */
+/** Words that are ignored, so that a question can be typed as a sentence: "the link between a and b is cut". */
 const FILLER =
   /^(if|the|an?|is|are|has|goes|of|on|in|at|to|and|between|that|<?->|idc|site|node|server|broker|group|master|slave|replica|lost|dies|dead|down|killed|fails|gone|cut|breaks)$/i;
 
 type Question = { readonly failure: FailureKind; readonly target?: string; readonly peer?: string };
 
-/** A string says why the words are no question. */
+/** Returns an error message if the words cannot be parsed as a question. */
 function readQuestion(typed: readonly string[]): Question | string {
   const words = typed.flatMap((text) => text.split(/[\s,]+/)).filter((word) => word !== '');
   const kindOf = (word: string): FailureKind | undefined =>
@@ -49,9 +50,9 @@ Examples:
   pollux what-if idc-a                   an IDC is lost; also: witness
   pollux what-if pollux-a                a node dies; also: leader
   pollux what-if orders-2                a server dies; also GROUP/ID, its address, or a group for its master
-  pollux what-if link idc-a idc-b        two sites do not reach each other
+  pollux what-if link idc-a idc-b        the link between two sites is cut
   pollux what-if disk-full orders-1      also: frozen SERVER, lagging SLAVE
-  pollux what-if dns                     no name is resolved any more`;
+  pollux what-if dns                     DNS stops resolving names`;
 
 type Options = {
   readonly all?: boolean;
@@ -63,13 +64,13 @@ type Options = {
 export const whatIf: Complete = (command, register) =>
   register<Options>(
     command
-      .argument('[failure...]', 'what fails, and how')
-      .option('--all', 'list the groups that the failure does not touch, too')
-      .option('--search <text>', 'list the groups with this in their name, also untouched ones')
-      .option('--limit <count>', 'list at most so many groups', readCount(0), 40)
+      .argument('[failure...]', 'what fails, and how; see the examples')
+      .option('--all', 'also list the groups that the failure does not affect')
+      .option('--search <text>', 'list the groups whose name contains this text, affected or not')
+      .option('--limit <count>', 'maximum number of groups to list', readCount(0), 40)
       .option(
         '--capacity <rate>',
-        'what an IDC can carry, such as 40MB/s, in place of what is declared',
+        'assume this write capacity of an IDC, such as 40MB/s, instead of the declared one',
         readRate,
       )
       .addHelpText('after', EXAMPLES),
@@ -99,29 +100,15 @@ export const whatIf: Complete = (command, register) =>
     },
   );
 
-const OUTCOME_WORDS: Readonly<Record<GroupForecastAnswer['outcome'], readonly [string, keyof Paint]>> = {
-  unaffected: ['unaffected', 'good'],
-  goesOn: ['goes on', 'good'],
-  failsOver: ['fails over', 'good'],
-  unknown: ['unknown', 'warning'],
-  blocked: ['blocked', 'bad'],
-  staysDown: ['stays down', 'bad'],
-};
-
 const groupText = ({ cluster, group }: GroupForecastAnswer): string =>
   cluster === DEFAULT_CLUSTER ? group : `${cluster}/${group}`;
 
 const serverText = (server: GroupForecastAnswer['master']): string =>
   server === null ? '' : `${server.id}${server.site === null ? '' : ` (${server.site})`}`;
 
-function lossText({ kind, bytes }: GroupForecastAnswer['loss']): string {
-  if (kind === 'none') return 'nothing';
-  const amount = bytes === null ? 'unknown' : `about ${sizeText(bytes)}`;
-  return kind === 'possible' ? amount : `if forced: ${amount}`;
-}
-
 function groupRow(paint: Paint, row: GroupForecastAnswer): string[] {
-  const [words, colour] = OUTCOME_WORDS[row.outcome];
+  const { text: words, tone: colour } = FORECAST_OUTCOMES[row.outcome];
+  const loss = forecastLossText(row.loss);
   const outcome = `${words}${row.degraded ? ', degraded' : ''}${row.race === null ? '' : ' (at worst)'}`;
   const others = row.otherCandidates.map(({ id }) => ` or ${id}`).join('');
   return [
@@ -131,7 +118,7 @@ function groupRow(paint: Paint, row: GroupForecastAnswer): string[] {
     row.pauseMs === null || row.pauseMs === 0 ? '' : durationText(row.pauseMs),
     serverText(row.master),
     row.nextMaster === null ? '' : `${serverText(row.nextMaster)}${others}`,
-    row.loss.kind === 'possible' ? paint.bad(lossText(row.loss)) : lossText(row.loss),
+    row.loss.kind === 'possible' ? paint.bad(loss) : loss,
   ];
 }
 
@@ -195,10 +182,10 @@ export const capacity: Complete = (command, register) =>
   register<{ readonly remove?: boolean }>(
     command
       .argument('[idc]', 'only this IDC')
-      .argument('[rate]', 'declare that it can carry so many bytes of writes, such as 40MB/s', (text) =>
+      .argument('[rate]', 'declare this write capacity for the IDC, such as 40MB/s', (text) =>
         String(readRate(text)),
       )
-      .option('--remove', 'take the declaration of the IDC away'),
+      .option('--remove', "remove the IDC's declared capacity"),
     async (invocation, { positionals: [idc, rate], options: { remove = false } }) => {
       if (remove && (idc === undefined || rate !== undefined))
         return failed('usage', '--remove takes an IDC and no rate: pollux idc capacity IDC --remove');

@@ -8,6 +8,7 @@ test('explain prints an entry of the catalogue, or all of them, without a node',
   const one = await runLine(['alerts', 'explain', 'shortage']);
   assert.match(one.stdout, /^severity: +critical\nabout: +group, brokerSet\n/m);
   assert.ok(one.stdout.includes(ALERTS.shortage.remedy));
+  assert.match(one.stdout, /^manual: +docs\/(guides|reference)\/[a-z-]+\.md/m);
   const all = await runLine(['alerts', 'explain']);
   for (const name of Object.keys(ALERTS)) assert.match(all.stdout, new RegExp(`^${name} `, 'm'));
 });

@@ -125,11 +125,11 @@ describe('plan allocation', () => {
         'c3        -      yes        -      -              0      nothing near',
         '',
         'NOBODY READS',
-        'a: 2-3 (by whichever brokers the consumers happen to ask)',
+        'a: 2-3 (depending on which broker each consumer asks for the member list)',
         '',
         'READ TWICE',
         'c1 and c2:',
-        '  a: 0-1 (by whichever brokers the consumers happen to ask)',
+        '  a: 0-1 (depending on which broker each consumer asks for the member list)',
       ),
     );
     assert.equal(said.stderr, lines('pollux: not every queue has exactly one reader'));

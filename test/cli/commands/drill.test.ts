@@ -66,8 +66,8 @@ describe('drill rotation', () => {
     assert.match(told[0] ?? '', /goes on if you leave; 'pollux drill show rotation-1 --follow'/);
     assert.deepEqual(told.slice(1, 6), [
       'step 1 of 6, evacuate idc-a: 2 masters (predicted 4.0 s)',
-      '  default/orders-a: orders-a-1 -> orders-a-3, stood still for 31 ms',
-      '  default/broker-a: broker 1 -> 3, stood still for 2.9 s',
+      '  default/orders-a: orders-a-1 -> orders-a-3, took no writes for 31 ms',
+      '  default/broker-a: broker 1 -> 3, took no writes for 2.9 s',
       '  completed after 3.6 s',
       'step 2 of 6, hold idc-a empty (predicted 10.0 s)',
     ]);

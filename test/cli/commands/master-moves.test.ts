@@ -96,7 +96,7 @@ describe('failover', () => {
       assert.equal(said.exit, 1);
       assert.match(
         said.stderr,
-        /bring a missing replica back, or run the command that the message ends with/,
+        /bring a missing server back, or run the command that the message ends with/,
       );
     });
   });

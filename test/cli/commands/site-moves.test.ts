@@ -130,7 +130,7 @@ describe('evacuate', () => {
     );
     assert.equal(aborted.exit, 0);
     assert.deepEqual(bodyOf(aborted), { idc: 'idc-a' });
-    assert.match(aborted.stdout, /no further group is begun/);
+    assert.match(aborted.stdout, /no further move starts/);
   });
 });
 

@@ -60,7 +60,7 @@ describe('pollux group tail show', () => {
     ]);
     assert.match(other.stdout, /tail show orders-a --cluster east --epoch 4/);
     const gone = await runAgainst(answerWith({ ...elsewhere, gone: true }), ['tail', 'show', 'orders-a']);
-    assert.match(gone.stdout, /pollux-b kept the file and has it no more/);
+    assert.match(gone.stdout, /pollux-b no longer has the file/);
     assert.doesNotMatch(gone.stdout, /ask there/);
     const refused = await runAgainst(() => refusal('unknownRecord', 404), ['tail', 'show', 'orders-a']);
     assert.doesNotMatch(refused.stderr, /history list/);

@@ -9,7 +9,6 @@ import { usage } from '../connection.ts';
 import { done, failed, failureOutcome } from '../outcome.ts';
 import { type Register, subcommands } from '../register.ts';
 import { facts, lineList } from '../terminal.ts';
-import { replicaRelease } from './forced-failover.ts';
 import { serverChangeCommands } from './server-changes.ts';
 
 function consequenceOf({ managed, taken, needsUnsafe, keys }: ReplicaPlan): string {
@@ -32,10 +31,10 @@ const planText = (plan: ReplicaPlan): string =>
 const replicaTake = (register: Register): Command =>
   register<{ readonly plan?: true; readonly unsafe?: true }>(
     new Command('take')
-      .description("take the server at a replica's address into its group; --plan first")
+      .description("accept an unknown server at a member's address, and overwrite it with the master's data; try --plan first")
       .argument('<group>')
-      .argument('<replica>')
-      .option('--plan', 'only say what the server holds and would lose')
+      .argument('<server-id>')
+      .option('--plan', 'only show what the server holds and would lose')
       .option('--unsafe', "accept the loss of keys that are not proven to be the group's"),
     async ({ client, cluster, progress }, { positionals: [group = '', replica = ''], options }) => {
       const body = { plan: options.plan === true, unsafe: options.unsafe === true };
@@ -69,13 +68,13 @@ const templateText = (replica: string, { settings, users, defaultRules }: Templa
     `# ${defaultRules}`,
   ]);
 
-/** The hashes are made here, so that no answer of a node holds one. */
+/** The password hashes are computed locally from the secret, so that no node's answer ever contains one. */
 const replicaConfig = (register: Register): Command =>
   register<{ readonly secretFile: string }>(
     new Command('config')
-      .description('print the lines for a redis.conf that Puppet, Ansible or a ConfigMap writes')
+      .description('print the lines that pollux needs in a redis.conf managed by Puppet, Ansible or a ConfigMap')
       .argument('<group>')
-      .argument('<replica>')
+      .argument('<server-id>')
       .requiredOption('--secret-file <file>', "file with the nodes' redis.steeringSecret"),
     async ({ client, cluster }, { positionals: [group = '', replica = ''], options }) => {
       const secret = secretInFile(options.secretFile);
@@ -93,10 +92,10 @@ const replicaConfig = (register: Register): Command =>
         );
       const status = await client.call('status', {});
       if (!status.ok) return failureOutcome(status.failure);
-      const server = { group: groupKey(clusterName(cluster), groupName(group)), replica: replicaId(replica) };
-      const lines = templateLines(secret, status.value.tierId ?? '', server);
+      const target = { group: groupKey(clusterName(cluster), groupName(group)), replica: replicaId(replica) };
+      const lines = templateLines(secret, status.value.tierId ?? '', target);
       return done(lines, templateText(replica, lines));
     },
   );
 
-export const replica = subcommands(...serverChangeCommands, replicaTake, replicaRelease, replicaConfig);
+export const server = subcommands(...serverChangeCommands, replicaTake, replicaConfig);

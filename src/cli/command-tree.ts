@@ -1,0 +1,314 @@
+/**
+ * Where each command stands in `pollux --help`, and under which spellings earlier releases knew it. A command's module
+ * declares its arguments, options and body, and is loaded only when a command line needs it.
+ */
+import type { Command } from 'commander';
+import type { Complete, Register } from './register.ts';
+
+type Entry = {
+  readonly name: string;
+  readonly description: string;
+  /** Loads the module that gives the command its body, or the subcommands that are not in `children`. */
+  readonly load?: () => Promise<Complete>;
+  /** Subcommands that are loaded separately, or that have a former spelling. */
+  readonly children?: readonly Entry[];
+  /** The top-level name that earlier releases had for this command. It still works, and help omits it. */
+  readonly formerly?: string;
+};
+
+const GROUP: Entry = {
+  name: 'group',
+  description: 'manage broker groups (a Redis master and its slaves), and move their masters',
+  load: async () => (await import('./commands/group.ts')).group,
+  children: [
+    {
+      name: 'switchover',
+      formerly: 'switchover',
+      description: 'move the master to another server as planned, without losing writes; try --plan first',
+      load: async () => (await import('./commands/master-moves.ts')).switchover,
+    },
+    {
+      name: 'failover',
+      formerly: 'failover',
+      description: 'force a failover; refused without --unsafe if acknowledged writes might be lost',
+      load: async () => (await import('./commands/master-moves.ts')).failover,
+    },
+    {
+      name: 'acknowledge',
+      formerly: 'acknowledge',
+      description: 'end the cool-down after an automatic failover, so that the group can fail over again',
+      load: async () => (await import('./commands/master-moves.ts')).acknowledge,
+    },
+    {
+      name: 'tail',
+      formerly: 'tail',
+      description: 'inspect the unreplicated writes that were saved from an old master',
+      load: async () => (await import('./commands/tail.ts')).tail,
+    },
+    {
+      name: 'reader',
+      formerly: 'reader',
+      description: 'manage accounts for external replicas, backup tools and metrics exporters',
+      load: async () => (await import('./commands/reader.ts')).reader,
+    },
+    {
+      name: 'password',
+      formerly: 'password',
+      description: 'change the password of a Redis user on all servers of a group',
+      load: async () => (await import('./commands/password.ts')).password,
+    },
+  ],
+};
+
+const RESYNC: Entry = {
+  name: 'resync',
+  description: "OVERWRITE a retained server with the master's data, and make it a slave again",
+  load: async () => (await import('./commands/forced-failover.ts')).serverResync,
+};
+
+const SERVER: Entry = {
+  name: 'server',
+  description: 'add, replace, drain or remove one Redis server of a group',
+  load: async () => (await import('./commands/server.ts')).server,
+  children: [RESYNC],
+};
+
+const PLAN_ALLOCATION: Entry = {
+  name: 'plan-allocation',
+  description: 'predict which queues move, or go unread, when consumers join or leave; changes nothing',
+  load: async () => (await import('./commands/allocation.ts')).planAllocation,
+};
+
+const TOPIC: Entry = {
+  name: 'topic',
+  description: 'manage topics and their queues; show routes, clients, backlogs and dead letters',
+  load: async () => (await import('./commands/topic.ts')).topic,
+  children: [
+    {
+      name: 'route',
+      formerly: 'route',
+      description: 'show where a client writes and reads a topic, nearest brokers first',
+      load: async () => (await import('./commands/route.ts')).route,
+    },
+    {
+      name: 'allocation',
+      formerly: 'allocation',
+      description: 'show how the queues would be assigned to a given list of consumers; changes nothing',
+      load: async () => (await import('./commands/allocation.ts')).allocation,
+    },
+    PLAN_ALLOCATION,
+    {
+      name: 'clients',
+      formerly: 'clients',
+      description: 'list the connected producers and consumers, and the queues that they read',
+      load: async () => (await import('./commands/clients.ts')).clients,
+    },
+    {
+      name: 'backlog',
+      formerly: 'backlog',
+      description: 'show unacknowledged messages by consumer group, and which group prevents trimming',
+      load: async () => (await import('./commands/backlog.ts')).backlog,
+    },
+    {
+      name: 'dead-letters',
+      formerly: 'dead-letters',
+      description: 'inspect, resend or drop messages that a consumer group failed to handle',
+      load: async () => (await import('./commands/dead-letters.ts')).deadLetters,
+    },
+  ],
+};
+
+const IDC: Entry = {
+  name: 'idc',
+  description: 'move all masters out of a datacentre (IDC) or back into it; declare its capacity',
+  children: [
+    {
+      name: 'evacuate',
+      formerly: 'evacuate',
+      description: 'move all masters out of an IDC, group by group, without losing writes; try --plan first',
+      load: async () => (await import('./commands/site-moves.ts')).evacuate,
+    },
+    {
+      name: 'return',
+      formerly: 'return',
+      description: 'reopen an IDC and move its masters back, without losing writes; try --plan first',
+      load: async () => (await import('./commands/site-moves.ts')).returnTo,
+    },
+    {
+      name: 'return-rule',
+      formerly: 'return-rule',
+      description: 'set the preferred IDC of masters, and whether they return to it automatically',
+      load: async () => (await import('./commands/site-moves.ts')).returnRule,
+    },
+    {
+      name: 'capacity',
+      formerly: 'capacity',
+      description: 'show the write load of each IDC, or declare its capacity for what-if',
+      load: async () => (await import('./commands/what-if.ts')).capacity,
+    },
+  ],
+};
+
+const TIER: Entry = {
+  name: 'tier',
+  description: 'back up, restore or upgrade the pollux nodes; manage operator tokens',
+  children: [
+    {
+      name: 'backup',
+      formerly: 'backup',
+      description: "write the tier's state (groups, topics, settings; no Redis data) to a file",
+      load: async () => (await import('./commands/backup.ts')).backup,
+    },
+    {
+      name: 'restore',
+      formerly: 'restore',
+      description: 'restore a backup into this tier or a new one; without --apply, only show the plan',
+      load: async () => (await import('./commands/backup.ts')).restore,
+    },
+    {
+      name: 'upgrade',
+      formerly: 'upgrade',
+      description: 'show which release each node runs, and the next step of an upgrade',
+      load: async () => (await import('./commands/upgrade.ts')).upgrade,
+    },
+    {
+      name: 'token',
+      formerly: 'token',
+      description: 'add, list, rotate or revoke operator tokens',
+      load: async () => (await import('./commands/token.ts')).token,
+    },
+  ],
+};
+
+/** The sections of `pollux --help`, in order. */
+const SECTIONS: Readonly<Record<string, readonly Entry[]>> = {
+  'Inspect (changes nothing):': [
+    {
+      name: 'status',
+      description: 'show the health of nodes, groups and servers, with drills and alerts',
+      load: async () => (await import('./commands/status.ts')).status,
+    },
+    {
+      name: 'alerts',
+      description: 'list the active alerts, or explain one',
+      load: async () => (await import('./commands/alerts.ts')).alerts,
+    },
+    {
+      name: 'history',
+      description: "show past failovers, switchovers and suspected failures, and operators' changes",
+      load: async () => (await import('./commands/history.ts')).history,
+    },
+    {
+      name: 'what-if',
+      description: 'predict what the loss of an IDC, a node, a server or a link would cost now',
+      load: async () => (await import('./commands/what-if.ts')).whatIf,
+    },
+  ],
+  'Brokers and failover:': [
+    GROUP,
+    SERVER,
+    {
+      name: 'broker-set',
+      description: 'manage RocketMQ broker sets (the brokers that share a brokerName)',
+      load: async () => (await import('./commands/broker-set.ts')).brokerSet,
+    },
+    IDC,
+    {
+      name: 'drill',
+      description: 'rehearse the loss of an IDC, now or on a schedule, and get a report',
+      load: async () => (await import('./commands/drill.ts')).drill,
+    },
+    {
+      name: 'automation',
+      description: 'pause or resume automatic failover',
+      load: async () => (await import('./commands/automation.ts')).automation,
+    },
+  ],
+  'Applications:': [
+    TOPIC,
+    {
+      name: 'consumer-group',
+      description: 'declare, configure, pause or rewind consumer groups',
+      load: async () => (await import('./commands/consumer-group.ts')).consumerGroup,
+    },
+  ],
+  'pollux itself:': [TIER],
+};
+
+/** Former commands whose subcommands or options differ from today's, so that `formerly` cannot express them. */
+const RESHAPED: readonly { readonly entry: Entry; readonly spellings: Readonly<Record<string, string>> }[] = [
+  {
+    entry: { ...SERVER, name: 'replica', children: [{ ...RESYNC, name: 'release' }] },
+    spellings: { replica: 'server', 'replica release': 'server resync' },
+  },
+  {
+    entry: {
+      name: 'plan',
+      description: 'predict the effect of a change',
+      children: [{ ...PLAN_ALLOCATION, name: 'allocation' }],
+    },
+    spellings: { 'plan allocation': 'topic plan-allocation' },
+  },
+  {
+    entry: {
+      name: 'stop-automatic',
+      description: 'pause automatic failover; with --resume, resume it; with --list, list the pauses',
+      load: async () => (await import('./commands/automation.ts')).stopAutomatic,
+    },
+    spellings: {
+      'stop-automatic': 'automation pause',
+      'stop-automatic --resume': 'automation resume',
+      'stop-automatic --list': 'automation list',
+    },
+  },
+];
+
+const FORMER: typeof RESHAPED = [
+  ...Object.values(SECTIONS)
+    .flat()
+    .flatMap(({ name: noun, children = [] }) =>
+      children.flatMap(({ formerly, ...entry }) =>
+        formerly === undefined
+          ? []
+          : { entry: { ...entry, name: formerly }, spellings: { [formerly]: `${noun} ${entry.name}` } },
+      ),
+    ),
+  ...RESHAPED,
+];
+
+/** Pairs of a former top-level spelling and today's, both without the leading `pollux`. */
+export const formerSpellings = (): [former: string, current: string][] =>
+  FORMER.flatMap(({ spellings }) => Object.entries(spellings));
+
+/** Tells whether the command line contains a word. A false positive only loads a module needlessly. */
+type IsNamed = (word: string) => boolean;
+
+async function complete(command: Command, entry: Entry, isNamed: IsNamed, register: Register): Promise<void> {
+  (await entry.load?.())?.(command, register);
+  const children = (entry.children ?? []).map((child) => ({
+    child,
+    subcommand: command.command(child.name).description(child.description),
+  }));
+  // A line without a subcommand ends in the help of `command`, which shows the arguments of every child.
+  const showsHelp = !command.commands.some((one) => [one.name(), ...one.aliases()].some(isNamed));
+  for (const { child, subcommand } of children)
+    if (showsHelp || isNamed(child.name)) await complete(subcommand, child, isNamed, register);
+}
+
+/** Adds all commands to `program`. Those that the line does not name get only a name and a description. */
+export async function addCommands(program: Command, isNamed: IsNamed, register: Register): Promise<void> {
+  for (const [heading, entries] of Object.entries(SECTIONS)) {
+    program.commandsGroup(heading);
+    for (const entry of entries) {
+      const command = program.command(entry.name).description(entry.description);
+      if (isNamed(entry.name)) await complete(command, entry, isNamed, register);
+    }
+  }
+  for (const { entry, spellings } of FORMER.filter((former) => isNamed(former.entry.name))) {
+    const notes = Object.entries(spellings).map(
+      ([former, current]) => `\n'${former}' is the former spelling of '${current}'.`,
+    );
+    const command = program.command(entry.name, { hidden: true }).description(entry.description);
+    await complete(command.addHelpText('after', notes.join('')), entry, isNamed, register);
+  }
+}

@@ -1,0 +1,125 @@
+/** `pollux automation`: pauses and resumes automatic failover. The tier calls such a pause a stop. Nodes keep probing. */
+import { Command, Option } from 'commander';
+import type { StopScopeRequest } from '../../contract/stops.ts';
+import { commandLine } from '../../core/primitives/command-line.ts';
+import { durationText } from '../../core/primitives/figure-text.ts';
+import { readDuration } from '../option-values.ts';
+import { done, failed, failureOutcome, type Outcome } from '../outcome.ts';
+import { type Complete, type Invocation, type Register, subcommands } from '../register.ts';
+import { stopTable } from '../words.ts';
+
+type Options = {
+  readonly all?: boolean;
+  readonly idc?: string;
+  readonly group?: string;
+  readonly reason?: string;
+  /** In milliseconds. */
+  readonly for?: number;
+};
+
+const withScope = (command: Command): Command =>
+  command
+    .addOption(new Option('--all', 'the whole tier').conflicts(['idc', 'group']))
+    .addOption(
+      new Option('--idc <idc>', 'groups whose master is in this IDC, and promotions of slaves there').conflicts(
+        'group',
+      ),
+    )
+    .option('--group <name>', 'one broker group or RocketMQ broker set');
+
+const withTerms = (command: Command): Command =>
+  withScope(command)
+    .option('--reason <text>', 'why; shown in the status and the console')
+    .option('--for <duration>', 'resume automatically after this time, such as 90s, 30m or 2h', readDuration);
+
+async function inScope(
+  options: Options,
+  act: (scope: StopScopeRequest) => Promise<Outcome>,
+): Promise<Outcome> {
+  const scope = scopeOf(options);
+  return scope === null ? failed('usage', 'name the scope: --all, --idc IDC or --group GROUP') : act(scope);
+}
+
+const pauseCommand = (register: Register): Command =>
+  register<Options>(
+    withTerms(new Command('pause').description('stop automatic failover; monitoring and alerts continue')),
+    (invocation, { options }) => inScope(options, (scope) => stop(invocation, scope, options)),
+  );
+
+const resumeCommand = (register: Register): Command =>
+  register<Options>(
+    withScope(new Command('resume').description('lift the pause that was set with the same scope')),
+    (invocation, { options }) => inScope(options, (scope) => resume(invocation, scope)),
+  );
+
+const listCommand = (register: Register): Command =>
+  register(new Command('list').description('show where automatic failover is paused, by whom and why'), list);
+
+export const automation = subcommands(pauseCommand, resumeCommand, listCommand);
+
+/** The former spelling, in which options choose among the three subcommands. */
+export const stopAutomatic: Complete = (command, register) =>
+  register<Options & { readonly resume?: boolean; readonly list?: boolean }>(
+    withTerms(command)
+      .addOption(new Option('--resume', 'lift the pause').conflicts(['list', 'reason', 'for']))
+      .addOption(new Option('--list', 'only list the pauses').conflicts(['all', 'idc', 'group'])),
+    (invocation, { options }) => {
+      if (options.list) return list(invocation);
+      return inScope(options, (scope) =>
+        options.resume ? resume(invocation, scope) : stop(invocation, scope, options),
+      );
+    },
+  );
+
+function scopeOf({ all, idc, group }: Options): StopScopeRequest | null {
+  if (all) return { kind: 'all' };
+  if (idc !== undefined) return { kind: 'idc', site: idc };
+  return group === undefined ? null : { kind: 'group', group };
+}
+
+function meant(scope: StopScopeRequest, cluster: string): string {
+  if (scope.kind === 'all') return 'everywhere';
+  return scope.kind === 'idc' ? `for the IDC ${scope.site}` : `for the group ${cluster}/${scope.group}`;
+}
+
+async function list({ client, paint, progress }: Invocation): Promise<Outcome> {
+  const answer = await progress.during('asking for the stops', client.call('stopList', {}));
+  if (!answer.ok) return failureOutcome(answer.failure);
+  const { stops } = answer.value;
+  return done(
+    answer.value,
+    stops.length === 0 ? 'automatic action is stopped nowhere' : stopTable(paint, stops),
+  );
+}
+
+async function stop(
+  { client, cluster, progress }: Invocation,
+  scope: StopScopeRequest,
+  { reason, for: forMs, all, idc, group }: Options,
+): Promise<Outcome> {
+  const answer = await progress.during(
+    'stopping automatic action',
+    client.call('stopAdd', {
+      query: { cluster },
+      body: {
+        scope,
+        ...(reason === undefined ? {} : { reason }),
+        ...(forMs === undefined ? {} : { forMs }),
+      },
+    }),
+  );
+  if (!answer.ok) return failureOutcome(answer.failure);
+  const span = forMs === undefined ? '' : ` for ${durationText(forMs)}`;
+  const lift = commandLine('automation resume', [], { all, idc, group, cluster });
+  const text = `automatic action is stopped ${meant(scope, cluster)}${span}; '${lift}' lifts that`;
+  return done(answer.value, text);
+}
+
+async function resume({ client, cluster, progress }: Invocation, scope: StopScopeRequest): Promise<Outcome> {
+  const answer = await progress.during(
+    'resuming automatic action',
+    client.call('stopResume', { query: { cluster }, body: { scope } }),
+  );
+  if (!answer.ok) return failureOutcome(answer.failure);
+  return done(answer.value, `the stop of automatic action ${meant(scope, cluster)} is lifted`);
+}

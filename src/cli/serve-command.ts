@@ -1,0 +1,11 @@
+/** The options of `pollux serve`. `src/main` adds its action, because the command line never imports the server. */
+import { Command } from 'commander';
+
+export const serveCommand = (): Command =>
+  new Command('serve')
+    .description('run one node of the tier')
+    .requiredOption('--config <file>', 'configuration file of this node (see docs/reference/configuration.md)')
+    .option('--rejoin', 'rejoin the tier with an empty data directory, after the old one was lost; use once')
+    .option('--check', 'check the configuration on this machine, and exit without starting')
+    .option('--keep-steering-secret', 'found a tier with the weak steeringSecret of a former tier; use once')
+    .option('--auto-declare', 'allow undeclared consumer groups (for development)');

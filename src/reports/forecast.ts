@@ -1,0 +1,22 @@
+/** The words in which `pollux what-if` and the console's page "What if" describe a group's forecast. */
+import type { GroupForecastAnswer } from '../contract/what-if.ts';
+import { sizeText } from '../core/primitives/size-text.ts';
+import type { Cell } from './content.ts';
+
+type Outcome = GroupForecastAnswer['outcome'];
+
+export const FORECAST_OUTCOMES = {
+  unaffected: { text: 'unaffected', tone: 'good' },
+  goesOn: { text: 'writes go on', tone: 'good' },
+  failsOver: { text: 'fails over', tone: 'good' },
+  unknown: { text: 'unknown', tone: 'warning' },
+  blocked: { text: 'blocked', tone: 'bad' },
+  staysDown: { text: 'stays down', tone: 'bad' },
+} as const satisfies Record<Outcome, Cell>;
+
+/** The most that the group could lose. `ifForced`: pollux stops instead, unless an operator forces the failover. */
+export function forecastLossText({ kind, bytes }: GroupForecastAnswer['loss']): string {
+  if (kind === 'none') return 'nothing';
+  const amount = bytes === null ? 'an unknown amount' : `about ${sizeText(bytes)}`;
+  return kind === 'ifForced' ? `${amount}, only if forced` : amount;
+}

@@ -1,0 +1,134 @@
+/** The tree of commands: what help lists, that former spellings still work, and that `src` prints only current ones. */
+import assert from 'node:assert/strict';
+import { readFile } from 'node:fs/promises';
+import path from 'node:path';
+import { test } from 'node:test';
+import type { Command } from 'commander';
+import ts from 'typescript';
+import { formerSpellings } from '../../src/cli/command-tree.ts';
+import { defaultSubcommandOf } from '../../src/cli/register.ts';
+import { wholeProgram } from '../../src/cli/run.ts';
+import { spellingOf, visibleOptions, visibleSubcommands, visibleTree } from '../../src/cli/visible-commands.ts';
+import { repositoryRoot, walkFiles } from '../support/repository.ts';
+import { runLine } from './run-against.ts';
+
+const program = await wholeProgram();
+
+const subcommandOf = (command: Command, word: string | undefined): Command | undefined =>
+  visibleSubcommands(command).find((one) => one.name() === word);
+
+/** Why help would not lead a reader to these words, or null. Words after a command's name may be prose. */
+function flawOf(words: readonly string[], command = program): string | null {
+  const [word, ...rest] = words;
+  const subcommand = subcommandOf(command, word);
+  if (subcommand !== undefined) return flawOf(rest, subcommand);
+  const runs = defaultSubcommandOf(command) ?? command;
+  // `tier upgrade` is the only command that has both a body and a subcommand.
+  const needsSubcommand = visibleSubcommands(runs).length > 0 && runs.name() !== 'upgrade';
+  if (needsSubcommand && /^[a-z]/.test(word ?? '')) return `${spellingOf(command)} has no subcommand ${word}`;
+  const known = ['--help', ...[runs, program].flatMap(visibleOptions).map(({ long }) => long)];
+  const unknown = words.find((one) => one.startsWith('--') && !known.includes(one));
+  return unknown === undefined ? null : `${spellingOf(command)} has no option ${unknown}`;
+}
+
+const FORMER_NAMES = new Set(formerSpellings().map(([former]) => former.split(' ')[0]));
+
+/** "another pollux tier" is prose, and `pollux backup 1` is the first line of a backup file. */
+const NO_COMMANDS = /\b(an?|another|other|the|this|each|one) pollux tier\b|pollux backup ['\d]/gi;
+
+/** Commands that are spelled out. "pollux keeps …" is prose: its first word names no command, and no option follows. */
+function literalCommandsIn(text: string): string[] {
+  const commands = text.replace(NO_COMMANDS, '');
+  const found = commands.matchAll(/(?<![\w/-])pollux ([a-z][a-z-]*)((?: [a-z][a-z-]*){0,2})((?: --[a-z-]+| [A-Z][A-Z-]*\b)*)/g);
+  return [...found].flatMap(([, first = '', more = '', tail = '']) =>
+    subcommandOf(program, first) !== undefined || FORMER_NAMES.has(first) || tail.startsWith(' --')
+      ? first + more + tail
+      : [],
+  );
+}
+
+function literalsOf(node: ts.Node): string[] | null {
+  if (ts.isStringLiteralLike(node)) return [node.text];
+  if (!ts.isConditionalExpression(node)) return null;
+  return [node.whenTrue, node.whenFalse].flatMap((branch) => literalsOf(branch) ?? branch.getText());
+}
+
+/** The verbs of `commandLine` and `commandFor`. A verb that is no literal must come from something named `verb`. */
+function verbsIn(file: string, text: string): string[] {
+  if (!/command(Line|For)\(/.test(text) || file.endsWith('/command-line.ts')) return [];
+  const passed: ts.Node[] = [];
+  const named: ts.Node[] = [];
+  const visit = (node: ts.Node): void => {
+    if (ts.isCallExpression(node) && ts.isIdentifier(node.expression)) {
+      const verb = node.arguments[['commandLine', 'commandFor'].indexOf(node.expression.text)];
+      if (verb !== undefined) passed.push(verb);
+    }
+    if ((ts.isPropertyAssignment(node) || ts.isVariableDeclaration(node)) && node.name.getText() === 'verb')
+      named.push(node.initializer ?? node);
+    ts.forEachChild(node, visit);
+  };
+  visit(ts.createSourceFile(file, text, ts.ScriptTarget.Latest, true));
+  const sources = passed.flatMap((node) => (/\bverb$/.test(node.getText()) ? named : node));
+  return sources.flatMap((node) => literalsOf(node) ?? `not-constant ${node.getText()}`);
+}
+
+test('help lists the nouns, and no former spelling', async () => {
+  const { stdout } = await runLine(['--help']);
+  assert.equal(
+    [...stdout.matchAll(/^ {2}([a-z][a-z-]*)/gm)].map(([, name]) => name).join(' '),
+    'status alerts history what-if group server broker-set idc drill automation topic consumer-group tier completion',
+  );
+});
+
+test('every command and option has a description', () => {
+  for (const command of visibleTree(program)) {
+    assert.notEqual(command.description(), '', spellingOf(command));
+    for (const { flags, description } of visibleOptions(command)) assert.notEqual(description, '', flags);
+  }
+});
+
+test('a former spelling has the arguments and options of the current one', async () => {
+  const termsOf = async (spelling: string): Promise<string[]> => {
+    const { stdout, exit } = await runLine([...spelling.split(' '), '--help']);
+    assert.equal(exit, 0, spelling);
+    const [usage = '', ...lines] = stdout.split('\n');
+    return [usage.replace(spelling, ''), ...lines.filter((line) => /^ {2}\S/.test(line))];
+  };
+  for (const [former, current] of formerSpellings()) {
+    assert.equal(flawOf(current.split(' ')), null);
+    // These two differ on purpose. `replica release` is compared by itself, and automation.test.ts runs the other.
+    if (former !== 'replica' && !former.startsWith('stop-automatic'))
+      assert.deepEqual(await termsOf(former), await termsOf(current), former);
+  }
+  assert.equal((await runLine(['server', 'release', 'orders', 'orders-1'])).exit, 2);
+});
+
+test('the check of printed commands finds former spellings and unknown words', () => {
+  const text = "pollux failover G; 'pollux group lst'; pollux automation pause --resume; pollux keeps it";
+  const verbs = verbsIn('a.ts', "commandFor(group, isOut ? 'evacuate' : 'idc return')");
+  assert.deepEqual(
+    [...literalCommandsIn(text), ...verbs].map((line) => flawOf(line.split(' '))),
+    [
+      'pollux has no subcommand failover',
+      'pollux group has no subcommand lst',
+      'pollux automation pause has no option --resume',
+      'pollux has no subcommand evacuate',
+      null,
+    ],
+  );
+});
+
+test('every command that the source prints is in the visible tree', async () => {
+  const flaws: string[] = [];
+  let count = 0;
+  for (const file of (await walkFiles(repositoryRoot, 'src')).filter((one) => /\.(tsx?|html)$/.test(one))) {
+    const text = await readFile(path.join(repositoryRoot, file), 'utf8');
+    for (const line of [...literalCommandsIn(text), ...verbsIn(file, text)]) {
+      const flaw = flawOf(line.split(' '));
+      if (flaw !== null) flaws.push(`${file}: ${line}: ${flaw}`);
+      count += 1;
+    }
+  }
+  assert.deepEqual(flaws, []);
+  assert.ok(count > 200, `only ${count} commands were found`);
+});
