@@ -3,7 +3,7 @@
 import type { AlertAnswer } from '../contract/alerts.ts';
 import { commandLine, shellWord } from '../core/primitives/command-line.ts';
 
-/** As the command line reads a duration. */
+/** Formats a duration so that the command line's `readDuration` parses it. */
 export function durationWord(durationMs: number): string {
   const units = [
     [86_400_000, 'd'],
@@ -18,9 +18,21 @@ export function durationWord(durationMs: number): string {
 const WORD = String.raw`[\w%|@:=/#+-]+(?:\.[\w%|@:=/#+-]+)*`;
 /** A value as `shellWord` quotes it, where nothing in it is special within double quotes. */
 const QUOTED = '"[^"$`\\\\!]+"';
-const NOUNS = 'group|replica|reader|broker-set|topic|consumer-group|history|drill|password|token|backlog';
-const VERBS =
-  'failover|switchover|acknowledge|stop-automatic|evacuate|return|status|tail|serve|upgrade(?: finish)?';
+/** Commands that need a subcommand. An alternative that is a prefix of another stands after it. */
+const NOUNS = [
+  'group (?:tail|reader|password)|topic dead-letters|tier token|drill schedule',
+  'group|server|broker-set|idc|drill|automation|topic|consumer-group|history',
+  // Nodes of earlier releases print the former spellings.
+  'replica|reader|password|token|backlog',
+].join('|');
+/** Commands that are complete without a further word. */
+const VERBS = [
+  // "pollux tier" is also prose, so its subcommands are spelled out.
+  'tier (?:backup|restore)|(?:tier )?upgrade(?: finish)?',
+  'topic backlog(?: forget| list)?|alerts(?: explain| list)?|status|serve',
+  // The former spellings, as above.
+  'failover|switchover|acknowledge|stop-automatic|evacuate|return|tail',
+].join('|');
 const VALUED = 'to|group|idc|cluster|on-shortage|policy|replica|from|epoch';
 
 /**
@@ -32,7 +44,7 @@ export function commandsIn(text: string, names: readonly string[]): string[] {
   const known = names.map((name) => name.replace(/[^\w]/g, '\\$&'));
   const name = [QUOTED, '[A-Z]{2,}', String.raw`(?=[\w.]*[\d-])${WORD}`, ...known].join('|');
   const argument = `(?:--(?:${VALUED}) (?:${QUOTED}|${WORD})|--[a-z-]+|${name})(?![\\w-])`;
-  const bare = `pollux (?:(?:${NOUNS}) [a-z-]+|${VERBS})(?![\\w-])(?: ${argument})*`;
+  const bare = `pollux (?:${VERBS}|(?:${NOUNS}) [a-z-]+)(?![\\w-])(?: ${argument})*`;
   const found = [...text.matchAll(new RegExp(`\`(pollux [^\`]+)\`|${bare}`, 'g'))];
   // The sentence may quote what somebody has typed. Whatever a shell would act on is quoted.
   const wordOrQuoted = new RegExp(`(${QUOTED})(?= |$)|[^ ]+`, 'g');

@@ -11,7 +11,7 @@ export const groupKeyOf = ({ cluster, name }: GroupName): string => `${cluster}/
 export const masterOf = (group: PulseGroup): PulseServer | null =>
   group.servers.find(({ role }) => role === 'master') ?? null;
 
-/** Moves that somebody has asked for: they are no trouble. */
+/** Reasons of moves that an operator requested. The page does not show these as failures. */
 const PLANNED_REASONS: readonly string[] = ['switchover', 'adoption', 'drill', 'operator'];
 
 export const isFailingOver = ({ move }: PulseGroup): boolean =>
@@ -71,7 +71,7 @@ export type Shape = 'master' | 'slave' | 'outside' | 'gone';
 export const shapeOf = ({ role, state }: PulseServer): Shape =>
   UNHEARD_STATES.includes(state) ? 'gone' : role;
 
-/** Its role or its lag where it is well, else what is the matter with it. */
+/** The label of a server: its role or lag if it is up, and otherwise its state. */
 export function serverNote({ role, state, lagBytes, lagMs }: PulseServer): string {
   if (state !== 'up') return role === 'master' ? `master, ${spaced(state)}` : spaced(state);
   if (role === 'master') return 'master';
@@ -79,7 +79,7 @@ export function serverNote({ role, state, lagBytes, lagMs }: PulseServer): strin
   return `${role === 'outside' ? 'outside, ' : ''}lag ${bytesText(lagBytes)}${time}`;
 }
 
-/** Sites always stand in the same place: the witness between the first IDC and the others. */
+/** The sites in their fixed display order: the first IDC, the witness, then the other IDCs. */
 export function sitesOf({ nodes, idcs }: Pick<PulseFrame, 'nodes' | 'idcs'>): string[] {
   const [first, ...others] = idcs.map(({ name }) => name).sort(byName);
   const witnesses = nodes.filter(({ siteKind }) => siteKind === 'witness').map(({ site }) => site);

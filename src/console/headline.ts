@@ -17,7 +17,7 @@ import { capitalized, listed, numberText, spanText, type Tone } from './words.ts
 
 export type Headline = {
   readonly tone: Tone;
-  /** Holds no figure that ticks: a screen reader speaks it whenever it changes. */
+  /** Must contain no constantly changing figure, because a screen reader announces every change. */
   readonly text: string;
   readonly detail: string;
   readonly link?: { readonly text: string; readonly href: string };
@@ -46,7 +46,7 @@ function withoutLeader({ stale, leader, node, nodes }: PulseFrame): Headline | n
   };
 }
 
-/** Critical, and neither a failover nor an alert has come of it yet. */
+/** The headline for groups that are critical, but have neither a failover nor an alert yet. */
 function inDoubt(first: PulseGroup, names: string, count: number): Headline {
   const master = masterOf(first);
   const found = { tone: 'critical', link: openLink(first) } as const;
@@ -86,7 +86,7 @@ function critical(frame: PulseFrame, stories: readonly Story[]): Headline | null
   const count = frame.sums.byLevel.critical;
   if (standing.length === 0) return inDoubt(first, listed(namesOf(groups), count), count);
   const story = newest(first);
-  // Where the frame is full of critical groups, those beyond it are taken to be like these.
+  // A frame holds only some groups. If all of them need an operator, assume that the other critical ones do too.
   const total = standing.length === frame.groups.length ? count : standing.length;
   return {
     tone: 'critical',
@@ -160,7 +160,10 @@ function nodesAway({ nodes }: PulseFrame): Headline | null {
   };
 }
 
-/** An IDC that an operator has emptied takes its slaves out of their sync sets. That is the drill, and no trouble. */
+/**
+ * An IDC that an operator has emptied takes its slaves out of their sync sets. The page shows that as part of the
+ * drill, not as a fault.
+ */
 function lacksOnlyClosedIdc({ servers, troubles }: PulseGroup, { idcs }: PulseFrame): boolean {
   const away = servers.filter(({ site }) =>
     idcs.some(({ name, state }) => name === site && state !== 'active'),

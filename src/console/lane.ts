@@ -1,4 +1,4 @@
-/** Where the servers of a group stand on a line: each IDC has an equal part of it, and a server keeps its place. */
+/** Horizontal positions of a group's servers. Each IDC gets an equal share of the row, and positions are stable. */
 import { byName } from './groups.ts';
 
 type Placed = { readonly id: string; readonly site: string | null };

@@ -4,13 +4,13 @@ export const PAGE_LIMITS = {
   silenceMs: 4_000,
   /** Between two rounds in which no node answered. */
   retryMs: 1_000,
-  /** A tab in the background asks for one frame so often, for its title and its icon. */
+  /** A background tab fetches one frame per this interval, to keep its title and icon current. */
   hiddenPeekMs: 15_000,
-  /** Frames from a node that is not current, before the page looks for a better one. */
+  /** After this many stale frames in a row, the page looks for a node that is current. */
   staleFrames: 3,
   readTimeoutMs: 10_000,
   actionTimeoutMs: 30_000,
-  /** Records that the page holds, that it reads of each history when asked to, and that it reads at its start. */
+  /** History records: the most that the page keeps, that it fetches on request, and that it fetches on load. */
   records: 2_000,
   recordsOfHistory: 1_000,
   recordsAtStart: 100,
@@ -20,10 +20,10 @@ export const PAGE_LIMITS = {
   listRows: 20,
   cardsPerIdc: 18,
   searchResults: 8,
-  /** The headline tells of a failover for so long, and its row stays open. */
+  /** How long the headline reports a failover, and its row stays expanded. */
   newsMs: 120_000,
-  /** An open failover keeps its place for so long when other groups fail over too. */
+  /** How long an expanded failover stays before another group's failover may replace it. */
   featuredMs: 10_000,
-  /** A slow playback takes about so long, whatever the failover took. */
+  /** The duration of a failover's replay, regardless of how long the failover took. */
   playbackMs: 4_000,
 } as const;

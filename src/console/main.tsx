@@ -121,7 +121,7 @@ function Bar() {
   );
 }
 
-/** Large on the home page. Every other page has it as a strip, so that trouble is seen from anywhere. */
+/** Large on the home page. Every other page shows the headline as a strip, so that trouble is seen from anywhere. */
 function Headline() {
   const { tone, text, detail, link } = headline.value;
   const isHome = place.value.path.length === 0;

@@ -1,4 +1,4 @@
-/** Where the page stands, and the one dialog that may lie over it. */
+/** The current location within the console, and the open dialog, if any. */
 import { signal } from '@preact/signals';
 import type { VNode } from 'preact';
 import { linkTo, placeOf } from './places.ts';

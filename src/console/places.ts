@@ -1,4 +1,4 @@
-/** Addresses of the pages. They stand behind the `#`, so a node serves one file and every view has a link. */
+/** Addresses of the pages. They are URL fragments, so a node serves one file and every view has a link. */
 export type Place = { readonly path: readonly string[]; readonly query: URLSearchParams };
 
 function decoded(part: string): string {

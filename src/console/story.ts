@@ -32,15 +32,18 @@ export type Story = {
   readonly groupKey: string;
   readonly cause: 'failure' | 'planned' | 'firstMaster';
   readonly title: string;
-  /** `standing`: the master is gone, and pollux does not act. `over`: it has ended without a new master. */
+  /**
+   * `standing`: the master is down, pollux does not replace it, and an operator must act. `over`: it has ended without
+   * a new master.
+   */
   readonly state: 'running' | 'moved' | 'standing' | 'over';
   readonly from: string | null;
   readonly to: string | null;
   readonly by: string;
   readonly startWallMs: number;
-  /** The last word of each node. */
+  /** Each node's latest verdict on the old master. */
   readonly verdicts: readonly Verdict[];
-  /** Up to the new master, or as far as it came. */
+  /** The steps until the new master took writes, or as far as the move got. `afterwards` has the later ones. */
   readonly steps: readonly Step[];
   readonly afterwards: readonly Step[];
   /** Null where no master was moved. */
@@ -77,7 +80,7 @@ const REASONS: Record<Reason, readonly [Story['cause'], string]> = {
   firstMaster: ['firstMaster', 'First master'],
 };
 
-/** Whether it opens its row by itself: a failure that moved a master, or that needs an operator. */
+/** Whether the home page expands this story automatically: a failure that moves a master, or needs an operator. */
 export const isNews = ({ cause, state }: Story): boolean => cause === 'failure' && state !== 'over';
 
 /** `endsAt`: the index of the last step that belongs on the time axis. */
@@ -126,7 +129,7 @@ function unprovenLoss({ predictedBytes, measuredBytes }: Loss, kept: string): Co
   );
 }
 
-/** The sentence that counts. Only a proof, or a measurement of nothing, lets it say that nothing was lost. */
+/** The conclusion about lost writes. It claims no loss only if that is proven, or was measured as zero bytes. */
 function lossOf({ loss, tail, reason, steps, candidates }: HistoryRecordAnswer): Conclusion {
   const kept =
     tail === null
@@ -166,7 +169,7 @@ function endOf(record: HistoryRecordAnswer): Pick<Story, 'state' | 'conclusion'>
     case 'running':
       return last?.step === 'unprovable' || last?.step === 'barred'
         ? said('standing', 'critical', 'No slave can be promoted safely. An operator has to decide.')
-        : said('running', 'busy', 'pollux is at it.');
+        : said('running', 'busy', 'pollux is moving the master.');
     case 'completed':
     case 'reinstated':
       return { state: 'moved', conclusion: lossOf(record) };
@@ -189,7 +192,7 @@ function endOf(record: HistoryRecordAnswer): Pick<Story, 'state' | 'conclusion'>
       return said('over', 'warning', 'The sites could not confirm it. Nothing was moved.');
     case 'superseded':
     case 'carriedOut':
-      return said('over', 'quiet', 'A later record tells how it went on.');
+      return said('over', 'quiet', 'A later record shows the outcome.');
     default:
       return unreachable(record.outcome);
   }
@@ -239,7 +242,7 @@ export function storyOfElection(record: BrokerSetRecordAnswer): Story {
   };
 }
 
-/** Why this one, from the offsets that were read. */
+/** Explains the choice of the new master from the candidates' offsets. */
 export function choiceText({ candidates, from, cause }: Story): string | null {
   const chosen = candidates.find((one) => one.chosen);
   if (chosen === undefined || chosen.offset === null || cause === 'firstMaster') return null;
@@ -250,5 +253,5 @@ export function choiceText({ candidates, from, cause }: Story): string | null {
   if (lead > 0) return `${chosen.id} held the most: ${bytesText(lead)} more than the next.`;
   if (lead < 0) return `${chosen.id} was chosen although another one showed a higher offset.`;
   const stays = chosen.id !== from && candidates.some(({ id, site }) => id === from && site === chosen.site);
-  return `Nobody held more than ${chosen.id}${stays ? ", and it stands in the old master's IDC" : ''}.`;
+  return `Nobody held more than ${chosen.id}${stays ? ", and it is in the old master's IDC" : ''}.`;
 }

@@ -20,7 +20,7 @@ export function withFrame(before: Traffic, { wallMs, idcs }: Pick<PulseFrame, 'w
   if (second <= before.lastSecond) return before;
   const missed = Math.min(second - before.lastSecond - 1, PAGE_LIMITS.trafficSeconds);
   const series = idcs.map(({ name, writtenBytesPerSecond: rate }) => {
-    // Frames drift against the seconds of the clock, and so step over one now and then.
+    // Frames drift against the seconds of the clock, and so occasionally skip one.
     const gap = Array.from({ length: missed }, () => (missed === 1 ? rate : null));
     return [
       name,

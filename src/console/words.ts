@@ -1,4 +1,4 @@
-/** How figures are worded. One that nobody knows is a dash, never 0. */
+/** Formats figures for the page. An unknown figure is shown as a dash, never as 0. */
 import { counted, durationText } from '../core/primitives/figure-text.ts';
 
 export const UNKNOWN = '–';
@@ -19,7 +19,7 @@ export function listed(names: readonly string[], total = names.length): string {
 
 export const capitalized = (text: string): string => text.charAt(0).toUpperCase() + text.slice(1);
 
-/** `coolingDown` becomes `cooling down`: for the words that later releases add. */
+/** Turns `coolingDown` into `cooling down`. The fallback for values that later releases add. */
 export const spaced = (word: string): string =>
   word.replace(/[A-Z]/g, (letter) => ` ${letter.toLowerCase()}`);
 
@@ -58,8 +58,6 @@ export function timeText(wallMs: number, zone: 'utc' | 'local'): string {
   const shiftMs = zone === 'utc' ? 0 : new Date(wallMs).getTimezoneOffset() * 60_000;
   return new Date(wallMs - shiftMs).toISOString().slice(0, 19).replace('T', ' ');
 }
-
-export const KIND_NAMES = { redis: 'Redis', rocketmq: 'RocketMQ', http: 'HTTP' } as const;
 
 /** Node names the code of a failed connection twice: `ECONNREFUSED connect ECONNREFUSED 10.1.0.5:6379`. */
 export const errorText = (text: string): string => text.replace(/\b(E[A-Z]+) \w+ \1\b/g, '$1');

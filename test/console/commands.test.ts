@@ -22,7 +22,18 @@ describe('commands in a sentence', () => {
         'pollux history show 1b4f-61',
         'pollux group align orders --plan',
       ],
-      'pollux restores it, and pollux returned its users': [],
+      'Run pollux group tail show orders, pollux server resync orders orders-1 or pollux idc return idc-a now.':
+        ['pollux group tail show orders', 'pollux server resync orders orders-1', 'pollux idc return idc-a'],
+      'After pollux tier upgrade finish and pollux tier token list comes pollux topic backlog orders again.': [
+        'pollux tier upgrade finish',
+        'pollux tier token list',
+        'pollux topic backlog orders',
+      ],
+      'An older node names pollux stop-automatic --resume --all or pollux replica release orders orders-1.': [
+        'pollux stop-automatic --resume --all',
+        'pollux replica release orders orders-1',
+      ],
+      'pollux restores it, pollux returned its users, and another pollux tier has them': [],
     };
     for (const [text, commands] of Object.entries(cases))
       assert.deepEqual(commandsIn(text, ['orders']), commands);

@@ -149,7 +149,7 @@ describe('an operator at the console', () => {
     await confirm('Start the rotation');
 
     await reads(page.locator('[aria-current=step]'), 'Hold');
-    await reads(main().locator('.board section').first(), 'No master stands here.');
+    await reads(main().locator('.board section').first(), 'No master runs here.');
     assert.deepEqual(await mastersOf(), ['orders-a-3', 'orders-b-1']);
     await reads(page.getByRole('region', { name: 'State of the tier' }), 'A rotation is running.');
     await click('Pause');
@@ -279,7 +279,7 @@ describe('an operator at the console', () => {
       '#/groups/default/orders-a': 'Master lost',
       '#/failovers': 'Planned move',
       '#/drills': 'Aborted',
-      [`#/drills/${rotations[0]?.id}`]: 'The stroke is the prediction',
+      [`#/drills/${rotations[0]?.id}`]: 'The mark on each bar is the prediction',
       '#/what-if': 'Leads afterwards',
       '#/topics/default/orders': 'near',
       '#/alerts': 'Automatic failover',

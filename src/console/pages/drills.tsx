@@ -1,4 +1,5 @@
-/** Drills: where the masters stand, the drill that runs, and the reports and schedules. */
+/** Drills: where the masters run, the drill that runs, and the reports and schedules. */
+import { KIND_NAMES, lossOf, stateOf } from '../../reports/content.ts';
 import type { ReportSummary } from '../../contract/drill-reports.ts';
 import type { DrillSummary } from '../../contract/drills.ts';
 import type { PulseFrame, PulseIdc } from '../../contract/pulse.ts';
@@ -28,24 +29,27 @@ import {
   ResumeRotation,
   reportLink,
   StartRotation,
-  stepName,
+  stepTitle,
 } from '../parts/drill-actions.tsx';
 import { whatIfLink } from '../places.ts';
 import { useAnswer } from '../tier/hooks.ts';
 import { nowWallMs } from '../tier/store.ts';
-import { bytesText, KIND_NAMES, rateText, spanText, type Tone, UNKNOWN } from '../words.ts';
+import { capitalized, rateText, spanText, type Tone, UNKNOWN } from '../words.ts';
 
-export const DRILL_STATES: Record<ReportSummary['state'], readonly [Tone, string]> = {
-  running: ['busy', 'Running'],
-  paused: ['warning', 'Paused'],
-  goingBack: ['busy', 'Going back'],
-  completed: ['ok', 'Completed'],
-  incomplete: ['warning', 'Incomplete'],
-  aborted: ['quiet', 'Aborted'],
+const DRILL_TONES: Record<ReportSummary['state'], Tone> = {
+  running: 'busy',
+  paused: 'warning',
+  goingBack: 'busy',
+  completed: 'ok',
+  incomplete: 'warning',
+  aborted: 'quiet',
 };
 
-export const lostText = (bytes: string | null): string =>
-  bytes === null ? 'Not known' : bytes === '0' ? 'Nothing' : `At most ${bytesText(bytes)}`;
+const DrillState = ({ state }: Pick<ReportSummary, 'state'>) => (
+  <State tone={DRILL_TONES[state]}>{capitalized(stateOf({ state }).text)}</State>
+);
+
+export const lostText = (bytes: string | null): string => capitalized(lossOf(bytes).text);
 
 const isDrilling = ({ rotation, drill }: PulseFrame): boolean =>
   rotation?.endedWallMs === null || drill?.outcome === 'running';
@@ -75,7 +79,7 @@ function Column({ idc, frame }: { readonly idc: PulseIdc; readonly frame: PulseF
           </li>
         ))}
         {idc.masters > shown.length && <li class="rest">{idc.masters - shown.length} more</li>}
-        {idc.masters === 0 && <li class="rest">No master stands here.</li>}
+        {idc.masters === 0 && <li class="rest">No master runs here.</li>}
       </ul>
       {idc.neededBy?.map(({ message, needsOperator }) => (
         <Callout key={message} tone={needsOperator ? 'warning' : 'busy'} title={message} />
@@ -137,7 +141,7 @@ function Step({
   return (
     <li class={state} aria-current={state === 'running' ? 'step' : undefined}>
       <State tone={STEP_TONES[state]}>
-        <b>{stepName(step)}</b>
+        <b>{stepTitle(step)}</b>
       </State>
       <span class="muted small">
         {['aborted', 'skipped', 'incomplete'].includes(state) ? state : progress}
@@ -148,14 +152,13 @@ function Step({
 }
 
 export function Progress({ report }: { readonly report: ReportSummary }) {
-  const [tone, word] = DRILL_STATES[report.state];
   const [first] = report.steps;
   const runs = report.endedWallMs === null;
   return (
     <section class="card" aria-label="Progress of the drill">
       <div class="card-head">
         <h2>
-          <State tone={tone}>{word}</State>
+          <DrillState state={report.state} />
         </h2>
         <div class="buttons">
           {runs && report.kind === 'rotation' && (
@@ -207,7 +210,7 @@ function Reports({
     })),
     ...drills
       .filter(({ rotationId }) => rotationId === undefined)
-      .map((one) => ({ ...one, name: stepName(one), state: one.outcome, gapMs: null, lost: UNKNOWN })),
+      .map((one) => ({ ...one, name: stepTitle(one), state: one.outcome, gapMs: null, lost: UNKNOWN })),
   ].sort((one, other) => other.startedWallMs - one.startedWallMs);
   if (reports.length === 0) return <Empty>No drill has run yet. Each leaves a report here.</Empty>;
   return (
@@ -220,7 +223,7 @@ function Reports({
             {name}
           </a>,
           <Ago wallMs={startedWallMs} />,
-          <State tone={DRILL_STATES[state][0]}>{DRILL_STATES[state][1]}</State>,
+          <DrillState state={state} />,
           spanText(endedWallMs === null ? null : endedWallMs - startedWallMs),
           spanText(gapMs),
           lost,

@@ -1,5 +1,6 @@
 /** One group: who holds what, what the loss of each server would cost, what each node sees, and its history. */
 
+import { KIND_NAMES } from '../../reports/content.ts';
 import type { ComponentChildren } from 'preact';
 import type { BrokerSetDetail } from '../../contract/broker-sets.ts';
 import type { EvidenceAnswer } from '../../contract/evidence.ts';
@@ -41,7 +42,6 @@ import { useAnswer, useGroups } from '../tier/hooks.ts';
 import {
   capitalized,
   errorText,
-  KIND_NAMES,
   offsetText,
   rateText,
   spaced,
@@ -134,7 +134,7 @@ function Servers({ group, floor }: OfGroup & { readonly floor: string | null }) 
         }))}
       />
       <p class="muted small">
-        {floor !== null && `The stroke is the floor, ${offsetText(floor)}: nobody below it is promoted. `}
+        {floor !== null && `The mark is the floor, ${offsetText(floor)}: the highest offset known to be acknowledged. No server below it is promoted. `}
         Servers are read at different moments, so offsets differ by what is written in between.
       </p>
     </>
@@ -186,7 +186,7 @@ function settingsOf(detail: Detail): (readonly [string, ComponentChildren])[] {
   if (own === null) return [['Failover', 'None: its brokers only register here']];
   const shared = [
     ['Policy', own.policy],
-    ['With too few slaves', own.onShortage === 'block' ? 'Writes stand still' : 'Fewer acknowledge'],
+    ['With too few slaves', own.onShortage === 'block' ? 'Writes are blocked' : 'Writes wait for fewer slaves'],
     ['Suspected after', `${spanText(own.detectionMs)} of silence`],
     ['Automatic failover', own.automaticStopped ? <State tone="warning">Stopped</State> : 'On'],
   ] as const;

@@ -1,4 +1,5 @@
 /** All groups, a page at a time. The node searches and sorts, so the page costs the same with ten and with 10,000. */
+import { KIND_NAMES } from '../../reports/content.ts';
 import type { PulseFrame } from '../../contract/pulse.ts';
 import { counted } from '../../core/primitives/figure-text.ts';
 import { idcNamesOf } from '../groups.ts';
@@ -7,7 +8,6 @@ import { changeQuery, queryValue } from '../navigation.ts';
 import { Empty, Loaded, PageHead, Pager, Select, TextField } from '../parts/basics.tsx';
 import { GroupTable, Legend } from '../parts/group-table.tsx';
 import { useAnswer } from '../tier/hooks.ts';
-import { KIND_NAMES } from '../words.ts';
 
 const KINDS = [
   ['', 'All'],

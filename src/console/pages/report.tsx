@@ -1,5 +1,6 @@
 /** One drill, while it runs and afterwards: what was predicted beside what happened. */
 
+import { PAUSE_CAUSES } from '../../reports/content.ts';
 import type { DrillReport } from '../../contract/drill-reports.ts';
 import type { PulseFrame } from '../../contract/pulse.ts';
 import { commandLine } from '../../core/primitives/command-line.ts';
@@ -18,7 +19,7 @@ import {
   Table,
   Time,
 } from '../parts/basics.tsx';
-import { stepName } from '../parts/drill-actions.tsx';
+import { stepTitle } from '../parts/drill-actions.tsx';
 import { storyLink } from '../places.ts';
 import { urlOf } from '../tier/client.ts';
 import { useAnswer } from '../tier/hooks.ts';
@@ -47,7 +48,7 @@ function Steps({ report: { steps } }: OfReport) {
       rows={steps.map((step, at) => ({
         key: String(at),
         cells: [
-          <b>{stepName(step)}</b>,
+          <b>{stepTitle(step)}</b>,
           spanText(step.predictedMs),
           step.state === 'skipped' ? 'skipped' : spanText(step.tookMs),
           <Compared {...step} topMs={topMs} />,
@@ -130,11 +131,11 @@ function Told({ report, frame }: OfReport & { readonly frame: PulseFrame }) {
     totals.longestBrokerSetGapMs === null
       ? 'without an acknowledgement'
       : `${spanText(totals.longestBrokerSetGapMs)} for RocketMQ`;
-  const stroke = <span class="muted small">The stroke is the prediction.</span>;
+  const stroke = <span class="muted small">The mark on each bar is the prediction.</span>;
   return (
     <>
       <PageHead
-        title={report.kind === 'rotation' || steps[0] === undefined ? 'Rotation' : stepName(steps[0])}
+        title={report.kind === 'rotation' || steps[0] === undefined ? 'Rotation' : stepTitle(steps[0])}
         about={
           <>
             Started at <Time wallMs={report.startedWallMs} /> by{' '}
@@ -173,7 +174,7 @@ function Told({ report, frame }: OfReport & { readonly frame: PulseFrame }) {
               cells: [
                 <Time wallMs={sinceWallMs} />,
                 endedWallMs === null ? 'still' : spanText(endedWallMs - sinceWallMs),
-                capitalized(spaced(cause)),
+                capitalized(PAUSE_CAUSES[cause] ?? spaced(cause)),
                 detail,
               ],
             }))}

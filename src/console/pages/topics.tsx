@@ -184,7 +184,7 @@ function RocketmqRoute({ topic, idc }: { readonly topic: string; readonly idc: s
             {fellBack && (
               <Callout
                 tone="warning"
-                title={`No broker set in ${idc} takes writes, so its producers write far.`}
+                title={`No broker set in ${idc} takes writes, so its producers write to another IDC.`}
               />
             )}
             <RouteTable hops={sets.map((one) => ({ ...one, name: one.set, address: one.masterAddress }))} />

@@ -1,4 +1,5 @@
-/** What a failure would cost now. The question stands in the link, and asking changes nothing. */
+/** What a failure would cost now. The question is part of the URL, and asking changes nothing. */
+import { FORECAST_OUTCOMES, forecastLossText } from '../../reports/forecast.ts';
 import type { FAILURE_KINDS } from '../../contract/choices.ts';
 import type { PulseFrame } from '../../contract/pulse.ts';
 import type { GroupForecastAnswer, WhatIfAnswer } from '../../contract/what-if.ts';
@@ -23,7 +24,7 @@ import {
 } from '../parts/basics.tsx';
 import { linkTo } from '../places.ts';
 import { useAnswer } from '../tier/hooks.ts';
-import { bytesText, listed, rateText, spanText, type Tone, UNKNOWN } from '../words.ts';
+import { bytesText, capitalized, listed, rateText, spanText, UNKNOWN } from '../words.ts';
 
 type Failure = (typeof FAILURE_KINDS)[number];
 
@@ -36,32 +37,20 @@ const FAILURES: readonly (readonly [Failure, string])[] = [
   ['dnsGone', 'DNS is gone'],
 ];
 
-const OUTCOMES: Record<GroupForecastAnswer['outcome'], readonly [Tone, string]> = {
-  unaffected: ['ok', 'Nothing happens'],
-  goesOn: ['ok', 'Writes go on'],
-  failsOver: ['ok', 'Fails over'],
-  blocked: ['critical', 'Writes stand still'],
-  staysDown: ['critical', 'Stays down'],
-  unknown: ['quiet', 'Not known'],
-};
+const TONES = { good: 'ok', warning: 'quiet', bad: 'critical' } as const;
 
 export function Outcome({ forecast }: { readonly forecast: GroupForecastAnswer }) {
   const { outcome, nextMaster, loss, degraded } = forecast;
-  const [tone, text] = OUTCOMES[outcome];
+  const words = FORECAST_OUTCOMES[outcome];
+  const tone = TONES[words.tone];
   const isWeaker = tone === 'ok' && (degraded || loss.kind === 'possible');
   return (
     <State tone={isWeaker ? 'warning' : tone}>
-      {text}
+      {capitalized(words.text)}
       {outcome === 'failsOver' && nextMaster !== null && ` to ${nextMaster.id}`}
       {isWeaker && (loss.kind === 'possible' ? ', may lose writes' : ', less protected')}
     </State>
   );
-}
-
-function lossText({ kind, bytes }: GroupForecastAnswer['loss']): string {
-  if (kind === 'none') return 'nothing';
-  const amount = bytes === null ? 'an unknown amount' : `about ${bytesText(bytes)}`;
-  return kind === 'ifForced' ? `${amount}, only if forced` : amount;
 }
 
 function GroupForecasts({ answer: { groups, leftOut, longestPauseMs } }: { readonly answer: WhatIfAnswer }) {
@@ -94,7 +83,7 @@ function GroupForecasts({ answer: { groups, leftOut, longestPauseMs } }: { reado
                 <Bar share={one.pauseMs / Math.max(longestPauseMs ?? 0, one.pauseMs, 1)} />
               </>
             ),
-            lossText(one.loss),
+            forecastLossText(one.loss),
           ],
         }))}
       />
@@ -138,12 +127,12 @@ function Forecast({ answer }: { readonly answer: WhatIfAnswer }) {
           [
             'Fail over by themselves',
             counted(counts.failsOver, 'group'),
-            stuck > 0 ? `${stuck} would stand still` : 'none would stand still',
+            stuck > 0 ? `${stuck} would take no writes` : 'none would stay stalled',
           ],
           [
             'Longest pause',
             answer.longestPauseMs === null ? 'None' : `about ${spanText(answer.longestPauseMs)}`,
-            'of those that come back',
+            'of the groups that recover by themselves',
           ],
           [
             'Lost at worst',

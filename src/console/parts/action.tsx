@@ -6,7 +6,7 @@ import type { Failure, Outcome } from '../tier/client.ts';
 import { isStale, origin, token } from '../tier/store.ts';
 import { Callout, Command, Dialog } from './basics.tsx';
 
-/** What a header can carry. Anything else would fail in the browser, and look like a node that is gone. */
+/** Characters that are valid in an HTTP header. Others make `fetch` throw, which would look like a dead node. */
 const TOKEN_PATTERN = /^[\x21-\x7e]+$/;
 
 const WRONG_TOKEN: Failure = {
@@ -28,7 +28,7 @@ function Refusal({ failure }: { readonly failure: Failure }) {
   if (failure.code !== 'unanswered') return <Callout tone="critical" title={failure.message} />;
   return (
     <Callout tone="warning" title={failure.message}>
-      <p>It may have been done all the same. Close this and look, before you try again.</p>
+      <p>The action may have been carried out anyway. Close this dialog and check before you try again.</p>
     </Callout>
   );
 }

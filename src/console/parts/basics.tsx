@@ -76,7 +76,10 @@ export const Empty = ({ children }: Parent) => <p class="empty">{children}</p>;
 
 type Row = { readonly key: string; readonly cells: readonly ComponentChildren[] };
 
-/** On a phone each row becomes a block, and each cell shows its heading. A heading that ends in `>` is that of figures. */
+/**
+ * On a phone each row becomes a block, and each cell shows its heading. A heading that ends in `>` marks a
+ * right-aligned column.
+ */
 export function Table({
   headings,
   rows,

@@ -1,5 +1,6 @@
 /** What an operator does to IDCs: evacuate one, return into it, and run, pause or abort a rotation. */
 
+import { stepName } from '../../reports/content.ts';
 import { useState } from 'preact/hooks';
 import type { ReportSummary } from '../../contract/drill-reports.ts';
 import type { DrillPlanAnswer } from '../../contract/drills.ts';
@@ -11,23 +12,15 @@ import { PAGE_LIMITS } from '../limits.ts';
 import { linkTo } from '../places.ts';
 import { request } from '../tier/client.ts';
 import { useAnswer } from '../tier/hooks.ts';
-import { bytesText, spanText, UNKNOWN } from '../words.ts';
+import { bytesText, capitalized, spanText, UNKNOWN } from '../words.ts';
 import { Action } from './action.tsx';
 import { Callout, Empty, Loaded, Select, State, Table, TextField } from './basics.tsx';
 
 export const reportLink = (id: string): string => linkTo(['drills', id]);
 
-export function stepName({
-  kind,
-  idc,
-}: {
-  readonly kind: 'evacuation' | 'hold' | 'return';
-  readonly idc: string;
-}): string {
-  return { evacuation: `Evacuate ${idc}`, hold: 'Hold', return: `Return to ${idc}` }[kind];
-}
+export const stepTitle = (step: Parameters<typeof stepName>[0]): string => capitalized(stepName(step));
 
-/** Plans cost the leader a look at every group, so an open dialog asks seldom. */
+/** A plan makes the leader examine every group, so an open dialog refreshes it rarely. */
 const PLAN_REFRESH = { everySeconds: 5 } as const;
 
 const PARALLEL = ['1', '2', '4', '8', '16'].map((count) => [count, counted(Number(count), 'group')] as const);
@@ -75,9 +68,9 @@ export function MoveIdc({ kind, idc }: { readonly kind: 'evacuation' | 'return';
   const body = { kind, idc, parallel: Number(parallel) };
   return (
     <Action
-      title={stepName({ kind, idc })}
+      title={stepTitle({ kind, idc })}
       confirm={kind === 'evacuation' ? 'Start the evacuation' : 'Start the return'}
-      command={commandLine(kind === 'evacuation' ? 'evacuate' : 'return', [idc], {
+      command={commandLine(kind === 'evacuation' ? 'idc evacuate' : 'idc return', [idc], {
         parallel: parallel !== '1' && parallel,
       })}
       run={plan.value === null ? null : (origin, token) => request(origin, 'drillBegin', { body }, token)}
@@ -100,7 +93,7 @@ export const AbortMove = ({
   <Action
     title={`Abort the ${kind}`}
     confirm="Abort it"
-    command={commandLine(kind === 'evacuation' ? 'evacuate' : 'return', [idc], { abort: true })}
+    command={commandLine(kind === 'evacuation' ? 'idc evacuate' : 'idc return', [idc], { abort: true })}
     run={(origin, token) => request(origin, 'drillAbort', { body: { idc } }, token)}
   >
     <p>
@@ -124,7 +117,7 @@ function RotationPlan({ plan }: { readonly plan: RotationPlanAnswer }) {
       <ol class="steps">
         {plan.steps.map((step) => (
           <li key={`${step.kind} ${step.idc}`}>
-            <b>{stepName(step)}</b>
+            <b>{stepTitle(step)}</b>
             <span class="muted small">
               {step.kind !== 'hold' && `${counted(step.groups, 'group')}, `}
               {spanText(step.predictedMs)}
@@ -230,7 +223,7 @@ export const ResumeRotation = ({ rotation: { id } }: OfRotation) => (
     command={commandLine('drill resume', [id])}
     run={(origin, token) => request(origin, 'rotationResume', { parameters: { id }, body: {} }, token)}
   >
-    <p>It goes on with the step at which it stands. A guard that still sees its cause pauses it again.</p>
+    <p>The rotation continues with its current step. It pauses again if a stall, lag or failure persists.</p>
   </Action>
 );
 

@@ -171,7 +171,7 @@ export function StopAutomatic({ scopes }: { readonly scopes: readonly [Scope, ..
     >
       <Callout tone="warning" title={STOP_EFFECTS[scope.kind]}>
         <p>
-          Its writes then stand still until an operator acts. pollux goes on watching, and raises an alert.
+          Such a group takes no writes until an operator acts. pollux keeps monitoring, and raises an alert.
         </p>
       </Callout>
       <div class="fields">

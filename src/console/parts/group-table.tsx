@@ -1,4 +1,5 @@
 /** A row for each group: its servers in their IDCs, the links between them, and what one more failure would cost. */
+import { KIND_NAMES } from '../../reports/content.ts';
 import type { ComponentChildren } from 'preact';
 import type { PulseGroup } from '../../contract/pulse.ts';
 import {
@@ -12,7 +13,7 @@ import {
   troublesText,
 } from '../groups.ts';
 import { type Spot, spotsOf, thicknessOf } from '../lane.ts';
-import { capitalized, KIND_NAMES, rateText } from '../words.ts';
+import { capitalized, rateText } from '../words.ts';
 import { GroupLink, percent, State } from './basics.tsx';
 
 export const Mark = ({ shape }: { readonly shape: Shape }) => (
@@ -159,7 +160,7 @@ const LEGEND = [
   ['master', 'master'],
   ['slave', 'in the sync set'],
   ['outside', 'outside of it'],
-  ['gone', 'not heard'],
+  ['gone', 'not answering'],
 ] as const;
 
 export const Legend = () => (

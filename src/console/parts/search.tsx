@@ -1,16 +1,16 @@
 /** One box that finds groups by name, owner or server, and topics and pages. And the list of the keys. */
+import { KIND_NAMES } from '../../reports/content.ts';
 import { useState } from 'preact/hooks';
 import { groupKeyOf, troublesText } from '../groups.ts';
 import { PAGE_LIMITS } from '../limits.ts';
 import { closeDialog, SECTIONS } from '../navigation.ts';
 import { groupLink, linkTo, rocketmqTopicLink, topicLink } from '../places.ts';
 import { useAnswer } from '../tier/hooks.ts';
-import { KIND_NAMES } from '../words.ts';
 import { Dialog, Facts } from './basics.tsx';
 
 type Found = { readonly name: string; readonly note: string; readonly href: string };
 
-/** Null until each answer is to this very text: Enter must not open what an earlier one has found. */
+/** Null until all answers are for the current search text, so that Enter cannot open a result of an earlier search. */
 function useFound(search: string): readonly Found[] | null {
   const limit = PAGE_LIMITS.searchResults;
   const seldom = { everySeconds: 60 };

@@ -54,7 +54,7 @@ export function Sites({ frame }: { readonly frame: PulseFrame }) {
   const middleOf = (at: number): number => (upTo(at) + upTo(at + 1)) / 2 / upTo(widths.length);
   const siteOf = (node: string): number =>
     sites.indexOf(frame.nodes.find(({ name }) => name === node)?.site ?? '');
-  // Where a site has several nodes, its worst link to another site stands for all of them.
+  // If a site has several nodes, only the worst link to each other site is drawn.
   const worstLast = frame.links.toSorted(
     (one, other) => Number(one.state === 'down') - Number(other.state === 'down'),
   );

@@ -1,6 +1,6 @@
 /**
  * A failover as a picture: what each site said, who took over and why, the steps in time, and what was lost. Everything in
- * it follows from one number, the playhead, so that playing, dragging and standing still draw the same.
+ * it follows from one number, the playhead, so that playing, dragging and pausing use the same drawing code.
  */
 import { useSignal } from '@preact/signals';
 import type { ComponentChildren } from 'preact';
@@ -16,9 +16,9 @@ import { errorText, offsetText, spanText, type Tone } from '../words.ts';
 import { Callout, Command, percent, State, Time } from './basics.tsx';
 import { IdcHeadings, Mark } from './group-table.tsx';
 
-/** The share of a playback that the steps take. In the rest the routes swing over. */
+/** The fraction of a replay that shows the steps. The remainder animates the clients' switch to the new master. */
 const STEPS_SHARE = 0.85;
-/** A failover that takes longer is shown as it goes. A quicker one waits for its playback. */
+/** A failover that is still running after this time is shown live. A faster one is replayed once it ends. */
 const QUICK_MS = 1_500;
 const AFTERWARDS_SHOWN = 2;
 
@@ -135,7 +135,7 @@ function Stage(moment: Moment) {
   );
 }
 
-/** Steps may fall into the same millisecond, so their labels stand evenly, each with a line to its time. */
+/** Steps may fall into the same millisecond, so their labels are evenly spaced, each with a line to its time. */
 function Timeline(moment: Moment & { readonly onProgress: (progress: number) => void }) {
   const { story, progress } = moment;
   const later = story.afterwards
@@ -210,7 +210,7 @@ function usePlayback(story: Story, plays: boolean, onPlayed: () => void) {
       const timer = setTimeout(() => goTo(1), QUICK_MS);
       return () => clearTimeout(timer);
     }
-    // Whoever has to decide does not wait for a film.
+    // If no master was moved, an operator may have to act, so show the end at once instead of replaying.
     if (story.state === 'moved') play();
     else goTo(1);
     onPlayed();

@@ -9,7 +9,7 @@ import { stories, traffic } from '../tier/store.ts';
 import { rateText, timeText } from '../words.ts';
 
 const SHORTEST_AXIS_SECONDS = 60;
-/** The pings of an idle master do not fill the plot. */
+/** The minimum top of the y axis, so that an idle master's replication pings do not fill the plot. */
 const LOWEST_TOP_BYTES = 1_024;
 
 const clockText = (second: number): string => timeText(second * 1_000, zone.peek()).slice(11);

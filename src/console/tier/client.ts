@@ -64,7 +64,7 @@ export type Call<Name extends CallName> = {
   readonly body?: BodyInputOf<Name>;
 };
 
-/** `unanswered` is no refusal: an action may have been carried out all the same. */
+/** `unanswered` means that no response arrived, so an action may or may not have been carried out. */
 export type Failure = {
   readonly code: ErrorAnswer['error']['code'] | 'unanswered';
   readonly message: string;
@@ -111,7 +111,7 @@ export async function request<Name extends CallName>(
     const { code, message } = parseAnswer<ErrorAnswer>(text).error;
     return { ok: false, failure: { code, message } };
   } catch {
-    // What a proxy says in place of a dead node is no answer either.
+    // A proxy's error page for a dead node fails to parse, and also counts as unanswered.
     return { ok: false, failure: { code: 'unanswered', message: `The node at ${origin} did not answer.` } };
   }
 }

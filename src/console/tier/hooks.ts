@@ -8,11 +8,11 @@ import { type Call, type CallName, type Failure, request } from './client.ts';
 import { frame, origin } from './store.ts';
 import { stream } from './stream.ts';
 
-/** A failure does not take the last value away: the view greys it. */
+/** If the node does not answer, `value` keeps the last result, and the view greys it out. */
 export type Answer<Value> = { readonly value: Value | null; readonly failure: Failure | null };
 
 type Refresh = {
-  /** Asked again so often. Without it: when the replicated state changes. */
+  /** The refresh interval. Without it, the request is repeated whenever the replicated state changes. */
   readonly everySeconds?: number;
   /** The answer to the last question stays until the new one is there, so a list does not flash while somebody types. */
   readonly keepsLast?: boolean;
@@ -20,7 +20,10 @@ type Refresh = {
 
 const PENDING = { value: null, failure: null } as const;
 
-/** Asks, and keeps the answer current. Frames set the pace, so a hidden tab asks next to nothing. Null asks nothing. */
+/**
+ * Sends a request and keeps its answer current. It refreshes only when a frame arrives, so a hidden tab sends few
+ * requests. A `call` of null sends nothing.
+ */
 export function useAnswer<Name extends CallName>(
   name: Name,
   call: Call<Name> | null,

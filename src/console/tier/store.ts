@@ -15,12 +15,12 @@ export const origin = signal(location.origin);
 /** How long no frame has come; null while they come. */
 export const silentMs = signal<number | null>(null);
 
-/** The node that the page has left, until somebody has read the notice. */
+/** The node that the page switched away from, and why. Cleared when the user dismisses the notice. */
 export const departure = signal<{ readonly node: string; readonly why: string } | null>(null);
 
 export const isStale = computed(() => silentMs.value !== null || frame.value?.stale === true);
 
-/** By the clock of the tier, which wrote all other times. */
+/** The current time by the tier's clock, because all displayed timestamps come from that clock. */
 export const nowWallMs = computed(() => (frame.value?.wallMs ?? Date.now()) + (silentMs.value ?? 0));
 
 /** The operator's token. It is written nowhere, so it ends with the tab. */
@@ -50,7 +50,7 @@ export function feature(story: Story): void {
 export const isCritical = (groupKey: string): boolean =>
   frame.peek()?.groups.some((group) => groupKeyOf(group) === groupKey && group.level === 'critical') === true;
 
-/** Nobody clicks on a wall, so a row closes by itself unless its group is still critical. */
+/** Collapses an old failover's row unless its group is still critical, because nobody clicks on a wall display. */
 export function closeOldStory(): void {
   const open = featured.peek();
   if (open === null || performance.now() - open.sinceMs < PAGE_LIMITS.newsMs) return;

@@ -1,6 +1,6 @@
 /**
- * The one stream of a tab. Drills kill nodes, so it goes on at the next node when its own falls silent or is not current.
- * A browser allows six connections to a host, so a tab in the background only looks now and then.
+ * The tab's single event stream. It reconnects to the next node when its node falls silent or is stale.
+ * A browser allows six connections to a host, so a background tab closes its stream and only polls.
  */
 import { batch } from '@preact/signals';
 import type { PulseEvent, PulseFrame } from '../../contract/pulse.ts';
@@ -69,7 +69,7 @@ class Stream {
     this.#open();
   }
 
-  /** Every frame is to show these groups, as `cluster/name`. */
+  /** Subscribes to these groups, given as `cluster/name`, so that every frame includes them. */
   ask(groups: readonly string[]): void {
     if (groups.join() === this.#groups) return;
     this.#groups = groups.join();
@@ -92,7 +92,7 @@ class Stream {
     this.#after(PAGE_LIMITS.silenceMs, () => this.#fail());
   }
 
-  /** The page's own origin stays among them: it may be a load balancer, and the only address that the browser reaches. */
+  /** The origins to try. The page's own is always included: it may be a load balancer, and the only one reachable. */
   #origins(): string[] {
     const named = (frame.peek()?.nodes ?? []).map(({ httpUrl }) => new URL(httpUrl).origin);
     return [...new Set([location.origin, ...named])];
