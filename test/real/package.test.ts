@@ -1,6 +1,7 @@
 /**
  * The package as its users get it: installed from a tarball and from git into empty folders, each with a Node of its
- * own. The tier runs by `npx pollux serve`, the SDK's examples are type-checked, and the first one is run.
+ * own. The tier runs by `npx pollux serve`, the SDK's examples are type-checked, and the program of the
+ * start page is run.
  * `--all` has only the tarball, because the installation from git installs all tools and builds from nothing.
  */
 import assert from 'node:assert/strict';
@@ -20,6 +21,7 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { after, before, describe, it } from 'node:test';
 import { promisify } from 'node:util';
+import { codeBlocksOf, readText } from '../manual/markdown.ts';
 import { examples } from '../sdk/examples.ts';
 import { type Ground, prepareGround, taken } from '../support/ground.ts';
 import { LOOPBACK } from '../support/machine.ts';
@@ -44,7 +46,7 @@ const GIT = {
 };
 const installations = firstInAll([TARBALL, GIT]);
 
-/** Of the SDK's page; the test puts that of its own tier there. */
+/** The node that the start page's program names. The test replaces it with a node of its own tier. */
 const EXAMPLE_URL = 'http://127.0.0.1:7400';
 
 const started = new Set<ChildProcess>();
@@ -118,12 +120,12 @@ function nodeCommand(name: string, line: readonly string[]): readonly string[] {
   return ['sh', '-c', 'cd "$0" && exec npx -c "$1"', folder, call];
 }
 
-/** Writes the typed examples, and returns their names. The first one of the SDK's page is `example.ts`. */
+/** Writes the start page's program as `example.ts`, and the typed examples beside it. Returns their names. */
 function writeExamples(folder: string): string[] {
-  const typed = examples().filter(({ isTyped }) => isTyped);
-  const first = typed.findIndex(({ place }) => place.startsWith('src/sdk/README.md'));
-  return typed.map(({ code }, nth) => {
-    const name = nth === first ? 'example.ts' : `example-${nth}.ts`;
+  const program = codeBlocksOf(readText('docs/start/applications.md')).find((one) => one.language === 'js');
+  assert.ok(program !== undefined);
+  return [program, ...examples().filter(({ isTyped }) => isTyped)].map(({ code }, nth) => {
+    const name = nth === 0 ? 'example.ts' : `example-${nth}.ts`;
     writeFileSync(join(folder, name), code);
     return name;
   });
@@ -138,6 +140,7 @@ describe('the installed package', () => {
       const files = (await run(installed, 'find', '.', '-type', 'f')).split('\n');
       assert.ok(files.includes('./dist/src/main/pollux.js'));
       assert.ok(files.includes('./dist/types/sdk/index.d.ts'));
+      assert.ok(files.includes('./docs/start/sentinel.md'));
       assert.deepEqual(
         files.filter((file) => /\.map$|[^d]\.ts$|tsbuildinfo|\/test\/|\/demo\//.test(file)),
         [],

@@ -104,6 +104,7 @@ const LONG = {
     'sentinel-events',
     'server-settings',
     'server-versions',
+    'start-paths',
     'stop-automatic',
     'tier-secrets',
     'unfit-servers',

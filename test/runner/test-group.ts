@@ -22,6 +22,7 @@ export const BEGIN_FIRST: readonly string[] = [
   'test/real/package.test.ts',
   'test/real/rolling-upgrade.test.ts',
   'test/real/backup.test.ts',
+  'test/real/start-paths.test.ts',
 ];
 
 /** These files of `unit` have a process each. They take long and begin first, so that nothing is left to wait for at the end. */
