@@ -105,7 +105,7 @@ export function idAtAge(time: MasterTime, sightings: Sightings, ageMs: number): 
   if (ageMs === 0) return HIGHEST_ENTRY_ID;
   const limitMs = time.nowMs - ageMs;
   const lags = time.lags.filter(({ untilMs }) => untilMs > limitMs).map(({ behindMs }) => behindMs);
-  const byId = `${Math.max(0, limitMs - Math.max(0, -time.offsetMs, ...lags) + 1)}-0`;
+  const byTime = String(Math.max(0, limitMs - Math.max(0, -time.offsetMs, ...lags) + 1));
   const seen = sightings.findLast(({ atMs }) => atMs <= limitMs);
-  return seen === undefined || isLater(byId, seen.id) ? byId : entryIdAfter(seen.id);
+  return seen === undefined || isLater(`${byTime}-0`, seen.id) ? byTime : entryIdAfter(seen.id);
 }

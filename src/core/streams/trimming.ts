@@ -4,6 +4,9 @@
  *
  * KEYS[1] is the Stream. The last arguments name the topic's known consumer groups. A group that does not
  * exist on the Stream counts as having acknowledged nothing.
+ *
+ * A bound without a sequence number is a time in the past. If the server's clock has not reached it, that clock has jumped back
+ * since the leader read it, and new entries have ids below the bound. The scripts then remove nothing by age.
  */
 
 /** Limits for one run of a script, because a script blocks the server. */
@@ -51,6 +54,11 @@ end`;
 
 /** XTRIM accepts LIMIT only with approximate trimming. An exact XTRIM follows once few entries are left. */
 const TRIMMING = `${POSITIONS}
+local function bound(text)
+  if string.find(text, '-', 1, true) then return text end
+  local time = redis.call('TIME')
+  return tonumber(text) <= time[1] * 1e3 + time[2] / 1e3 + 1 and text .. '-0' or '0-0'
+end
 local function oldestHeld(first, namesFrom)
   local groups = positions(first, namesFrom)
   local oldest, holder = #groups == 0 and first, false
@@ -94,7 +102,7 @@ export const TRIM_SCRIPT = `${TRIMMING}
 local first = firstFrom('-')
 if not first then return {0, 0, false, false, '0-0'} end
 local oldest, holder = oldestHeld(first, 2)
-local before = ARGV[1]
+local before = bound(ARGV[1])
 if oldest and isBefore(oldest, before) then before = oldest end
 local removed, more = trim(first, before)
 return {removed, more, oldest, holder, lastId()}`;
@@ -107,7 +115,7 @@ return {removed, more, oldest, holder, lastId()}`;
 export const DROP_SCRIPT = `${TRIMMING}${WALKING}
 local first = firstFrom('-')
 if not first then return {0, 0, 0} end
-local before, bytesLeft = ARGV[1], tonumber(ARGV[2])
+local before, bytesLeft = bound(ARGV[1]), tonumber(ARGV[2])
 if bytesLeft > 0 then
   local _, bytes, following = walk('-', '+', bytesLeft)
   bytesLeft = following and math.max(0, bytesLeft - bytes) or 0

@@ -85,6 +85,8 @@ describe('trimming', () => {
     const trim = () => a.eval(TRIM_SCRIPT, 1, queue(0), `${Date.now()}-0`);
     assert.deepEqual(await trim(), [0, 0, '1-0', null, '25000-0']);
     await readUpTo(a, queue(0), 'billing', '$');
+    const ahead = await a.eval(TRIM_SCRIPT, 1, queue(0), Date.now() + 3_600_000);
+    assert.deepEqual(ahead, [0, 0, null, null, '25000-0'], 'a time that the clock has jumped back from');
     assert.deepEqual(await trim(), [10_000, 1, null, null, '25000-0']);
   });
 });
