@@ -29,15 +29,18 @@ const mayImport = {
   'src/core/raft': core('primitives'),
   'src/core/streams': core('primitives'),
   'src/core/state': [...core('primitives', 'streams'), ...npm('zod')],
-  'src/core/detection': core('primitives', 'state'),
+  'src/core/detection': [...core('primitives', 'state'), ...npm('zod')],
   'src/core/routing': core('primitives', 'streams', 'state'),
   'src/core/governance': [
     ...core('primitives', 'alerts', 'streams', 'state', 'routing', 'context'),
     ...npm('zod'),
   ],
-  'src/core/promotion': core('primitives', 'state', 'detection'),
+  'src/core/promotion': [...core('primitives', 'state', 'detection'), ...npm('zod')],
   'src/core/sessions': core('primitives', 'streams', 'state', 'routing', 'context'),
-  'src/core/context': core('primitives', 'alerts', 'streams', 'state', 'detection', 'promotion'),
+  'src/core/context': [
+    ...core('primitives', 'alerts', 'streams', 'state', 'detection', 'promotion'),
+    ...npm('zod'),
+  ],
   'src/core/groups': core('primitives', 'alerts', 'state', 'detection', 'promotion', 'context'),
   'src/core/rocketmq-sets': core('primitives', 'alerts', 'state', 'detection', 'context'),
   'src/core/what-if': core(
@@ -124,7 +127,12 @@ const mayImport = {
     ...npm('commander', 'cli-table3', 'picocolors'),
     node,
   ],
-  'src/console': [...core('primitives', 'alerts'), '^src/contract/', ...npm('preact', '@preact', 'uplot')],
+  'src/console': [
+    '^src/reports/(content|forecast)',
+    ...core('primitives', 'alerts'),
+    '^src/contract/',
+    ...npm('preact', '@preact', 'uplot'),
+  ],
   'src/main': ['^src/', ...npm('commander', 'pino', 'yaml', 'zod'), node],
 };
 

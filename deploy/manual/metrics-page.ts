@@ -4,7 +4,7 @@ import { code, pageTitle, table } from './markdown.ts';
 
 const INTRODUCTION = `Every node serves these metrics at \`/metrics\`, in Prometheus' text format, along with the usual \`process_*\` and \`nodejs_*\`
 metrics. Scrape each node at its own address, the witness too. [Monitoring](../guides/monitoring.md) says which metrics to
-watch, and [deploy/observe](../../deploy/observe/README.md) has alert rules and dashboards.
+watch, and [deploy/observe](../guides/monitoring.md) has alert rules and dashboards.
 
 - A node that is cut off reports its last known state. Prefer the nodes on which \`pollux_node_current\` is 1.
 - Only the leader counts failovers, elections and clients. Sum the increases of such counters over all nodes.

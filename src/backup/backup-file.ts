@@ -18,7 +18,7 @@ import type { MutableMetadata } from '../core/state/state.ts';
 import { countSchema, nodeNameSchema, opaqueSchema } from '../core/state/state-parts.ts';
 import { syncDirectoryAside } from '../platform/disk-log/durable-names.ts';
 
-const NAME = 'pollux tier backup ';
+const NAME = 'pollux backup ';
 const FIRST_LINE = `${NAME}1\n`;
 const lastLine = (sha256: string): string => `sha256 ${sha256}\n`;
 const LAST_LINE_BYTES = lastLine('0'.repeat(64)).length;

@@ -449,7 +449,8 @@ function stepFor(item: Item, copy: MutableMetadata, { overwrite }: RestoreOption
   const isMissing = item.held === undefined;
   const command = isMissing ? item.add : (item.overwrite ?? item.add);
   if (typeof command === 'string') return without(isMissing ? 'skip' : 'keep', command);
-  if (!isMissing && !overwrite) return without('keep', 'it differs; --overwrite restores the version in the backup');
+  if (!isMissing && !overwrite)
+    return without('keep', 'it differs; --overwrite restores the version in the backup');
   const tried = tryOn(copy, command);
   if (!tried.ok) return without('refused', tried.refusal.message);
   return { kind, name, action: isMissing ? 'add' : 'overwrite', detail: item.detail ?? '', command };

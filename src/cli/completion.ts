@@ -5,8 +5,9 @@
  * The table has three kinds of keys: `pollux group add:options` lists a command's options, `pollux group add:--policy`
  * the values of an option that takes one, and `pollux group:0` the subcommands or the choices of argument 0.
  */
-import { must } from '../core/primitives/assert.ts';
+
 import type { Command } from 'commander';
+import { must } from '../core/primitives/assert.ts';
 import { defaultSubcommandOf } from './register.ts';
 import { spellingOf, visibleOptions, visibleSubcommands, visibleTree } from './visible-commands.ts';
 
@@ -37,7 +38,9 @@ function rowsOf(command: Command): Row[] {
       .filter(({ required }) => required)
       .flatMap(({ short, long, flags, argChoices }) =>
         [short, long].flatMap((flag): Row[] =>
-          flag === undefined ? [] : [[`${at}:${flag}`, valuesOf(flags.slice(flags.indexOf('<')), argChoices)]],
+          flag === undefined
+            ? []
+            : [[`${at}:${flag}`, valuesOf(flags.slice(flags.indexOf('<')), argChoices)]],
         ),
       ),
   ];

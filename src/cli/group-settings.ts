@@ -22,9 +22,10 @@ const SETTINGS: { readonly [Name in keyof Values]: Setting<Values[Name]> } = {
   policy: {
     title: 'policy',
     option: () =>
-      new Option('--policy <policy>', 'how many slaves, and in which IDCs, must hold a write before it is acknowledged').choices(
-        WRITE_POLICIES,
-      ),
+      new Option(
+        '--policy <policy>',
+        'how many slaves, and in which IDCs, must hold a write before it is acknowledged',
+      ).choices(WRITE_POLICIES),
     text: (policy) => policy,
   },
   onShortage: {
@@ -75,7 +76,10 @@ const SETTINGS: { readonly [Name in keyof Values]: Setting<Values[Name]> } = {
   usersIn: {
     title: 'users in',
     option: () =>
-      new Option('--users-in <place>', 'for servers without an aclfile: which configuration files declare their ACL users').choices(USERS_IN),
+      new Option(
+        '--users-in <place>',
+        'for servers without an aclfile: which configuration files declare their ACL users',
+      ).choices(USERS_IN),
     text: String,
   },
 };

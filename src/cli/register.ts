@@ -46,4 +46,5 @@ export function addDefaultSubcommand(command: Command, subcommand: Command): voi
   DEFAULT_SUBCOMMANDS.set(command, subcommand);
 }
 
-export const defaultSubcommandOf = (command: Command): Command | undefined => DEFAULT_SUBCOMMANDS.get(command);
+export const defaultSubcommandOf = (command: Command): Command | undefined =>
+  DEFAULT_SUBCOMMANDS.get(command);

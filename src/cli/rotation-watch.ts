@@ -89,7 +89,8 @@ function eventsOf(report: DrillReport): Event[] {
 
 function waitText(report: DrillReport | null): string {
   if (report === null) return 'asking for the rotation';
-  if (report.pause !== null) return "paused; 'pollux drill resume' continues, 'pollux drill abort' moves the masters back";
+  if (report.pause !== null)
+    return "paused; 'pollux drill resume' continues, 'pollux drill abort' moves the masters back";
   const step = report.steps[report.step ?? -1];
   if (step === undefined || step.endedWallMs !== null) return 'waiting for the last reports of producers';
   const moved = step.kind === 'hold' ? '' : `, ${step.moved} of ${step.groups} moved`;

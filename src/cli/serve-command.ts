@@ -4,7 +4,10 @@ import { Command } from 'commander';
 export const serveCommand = (): Command =>
   new Command('serve')
     .description('run one node of the tier')
-    .requiredOption('--config <file>', 'configuration file of this node (see docs/reference/configuration.md)')
+    .requiredOption(
+      '--config <file>',
+      'configuration file of this node (see docs/reference/configuration.md)',
+    )
     .option('--rejoin', 'rejoin the tier with an empty data directory, after the old one was lost; use once')
     .option('--check', 'check the configuration on this machine, and exit without starting')
     .option('--keep-steering-secret', 'found a tier with the weak steeringSecret of a former tier; use once')

@@ -20,7 +20,8 @@ export const backupEndpoints = {
     ...write,
     ...bare,
     path: '/v1/restore',
-    summary: 'Commit the steps that `pollux tier restore` has planned; their format may change between releases',
+    summary:
+      'Commit the steps that `pollux tier restore` has planned; their format may change between releases',
     body: z.strictObject({
       /** The id of the tier for which the plan was made. */
       tierId: z.string().max(LIMITS.opaqueCharacters),

@@ -91,8 +91,7 @@ export const brokerSetEndpoints = {
     changes: false,
     needsToken: false,
     path: '/v1/allocation-plans',
-    summary:
-      'Predict the queues of each consumer of a RocketMQ topic, and find queues with no reader or two',
+    summary: 'Predict the queues of each consumer of a RocketMQ topic, and find queues with no reader or two',
     body: allocationPlanRequestSchema,
     answer: allocationPlanAnswerSchema,
     successStatus: 200,

@@ -425,7 +425,8 @@ const topicEndpoints = {
     changes: false,
     needsToken: false,
     path: '/v1/allocation/:topic',
-    summary: 'Allocate queues to the members in the body, moving as few as possible from the previous allocation',
+    summary:
+      'Allocate queues to the members in the body, moving as few as possible from the previous allocation',
     body: allocationRequestSchema,
     answer: allocationAnswerSchema,
     successStatus: 200,

@@ -227,7 +227,8 @@ export const sessionEndpoints = {
     ...ofCluster,
     method: 'POST',
     path: '/v1/sessions',
-    summary: 'Report of a producer or consumer; the answer gives its assignment, and is held until that changes',
+    summary:
+      'Report of a producer or consumer; the answer gives its assignment, and is held until that changes',
     body: sessionReportSchema,
     answer: sessionAssignmentSchema,
   },

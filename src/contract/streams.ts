@@ -27,7 +27,9 @@ const consumerBacklogSchema = z.object({
   unread: countSchema,
   isEstimate: z.boolean().meta({ description: '`unread` was too large to count in time' }),
   pending: countSchema.meta({ description: 'read, and not yet acknowledged' }),
-  oldestAgeMs: millisecondsSchema.nullable().meta({ description: 'age of the oldest unacknowledged message' }),
+  oldestAgeMs: millisecondsSchema
+    .nullable()
+    .meta({ description: 'age of the oldest unacknowledged message' }),
   deadLetters: countSchema.meta({
     description: 'on RocketMQ: of all topics of the group on this broker set',
   }),

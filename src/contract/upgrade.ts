@@ -35,7 +35,8 @@ export const upgradeEndpoints = {
     ...write,
     ...bare,
     path: '/v1/upgrade/finish',
-    summary: 'Enable the features of the new release once all nodes run it; no node can be downgraded after that',
+    summary:
+      'Enable the features of the new release once all nodes run it; no node can be downgraded after that',
     query: z.strictObject({
       /** Applied to every existing topic, in the same command that makes the tier begin to trim. */
       keepAcknowledgedMs: z

@@ -20,7 +20,7 @@ import {
 } from '../core/primitives/identifiers.ts';
 import { LIMITS } from '../core/primitives/limits.ts';
 import { accepted, type Result, refused } from '../core/primitives/refusal.ts';
-import { type Route, type RouteQuery, masterOfCurrentEpoch, routeOf } from '../core/routing/route.ts';
+import { masterOfCurrentEpoch, type Route, type RouteQuery, routeOf } from '../core/routing/route.ts';
 import { findTopic } from '../core/state/queries.ts';
 import { type HttpListenerPorts, parsePart, readBarrier } from './endpoint.ts';
 

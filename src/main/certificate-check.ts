@@ -47,7 +47,9 @@ function certificatesIn({ text, says }: PemFile): readonly X509Certificate[] {
 
 function keyIn({ text, says }: PemFile): KeyObject {
   if (/BEGIN ENCRYPTED|,ENCRYPTED/.test(text))
-    throw new ConfigurationError(says('needs a passphrase; `openssl pkey -in FILE` prints the key without one'));
+    throw new ConfigurationError(
+      says('needs a passphrase; `openssl pkey -in FILE` prints the key without one'),
+    );
   try {
     return createPrivateKey(text);
   } catch {

@@ -24,8 +24,7 @@ const name = z
 const path = z.string().min(1).meta({ title: 'path' });
 const optionalPath = z.string().optional().meta({ title: 'path' });
 
-const flag = (implied: boolean, description: string) =>
-  z.boolean().optional().meta({ implied, description });
+const flag = (implied: boolean, description: string) => z.boolean().optional().meta({ implied, description });
 
 const isPort = (port: number): boolean => port >= 1 && port <= 65_535;
 
@@ -195,7 +194,9 @@ const brokerTls = z
     ...clientTls,
     caFile: path
       .optional()
-      .describe("The CA certificates that verify the brokers'. Required unless `verifyCertificate` is `false`."),
+      .describe(
+        "The CA certificates that verify the brokers'. Required unless `verifyCertificate` is `false`.",
+      ),
     verifyCertificate: flag(
       true,
       '`false` accepts every certificate, such as the one that a broker in TLS test mode generates at each start.',
@@ -336,7 +337,9 @@ export const configurationSchema = z
           .array(origin, 'a list of URLs, such as [https://pollux.example.com]')
           .max(MOST_CONSOLE_ORIGINS)
           .default([])
-          .describe("The URLs at which people open the console, other than the nodes' own, such as a proxy's."),
+          .describe(
+            "The URLs at which people open the console, other than the nodes' own, such as a proxy's.",
+          ),
       })
       .nullish()
       .describe('The web console.'),
@@ -353,7 +356,10 @@ export const configurationSchema = z
     backups: backups.optional().describe('With this section the node writes backups on a schedule.'),
     log: z
       .strictObject({
-        level: z.enum(['debug', 'info', 'warn', 'error']).default('info').describe('The lowest level logged.'),
+        level: z
+          .enum(['debug', 'info', 'warn', 'error'])
+          .default('info')
+          .describe('The lowest level logged.'),
         file: optionalPath.describe('The log file. By default the node logs to standard error.'),
       })
       .prefault({})

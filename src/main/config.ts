@@ -6,8 +6,6 @@ import { decodeText } from '../core/primitives/saved-text.ts';
 import { configurationSchema } from './config-schema.ts';
 import { issueText, parseConfigurationText, type SettingPath } from './config-text.ts';
 
-export { configurationSchema, hostAndPort } from './config-schema.ts';
-
 export type Configuration = z.infer<typeof configurationSchema> & {
   readonly directory: string;
   /** Line and name of a setting, for messages. */
@@ -37,7 +35,8 @@ export function readConfiguration(path: string): Configuration {
   const lines = parsed.error.issues.flatMap((issue) =>
     issue.code === 'unrecognized_keys'
       ? issue.keys.map(
-          (key) => `${placeOf([...issue.path, key])}: is not a setting here; check its spelling and indentation`,
+          (key) =>
+            `${placeOf([...issue.path, key])}: is not a setting here; check its spelling and indentation`,
         )
       : [`${placeOf(issue.path)}: ${issue.message}`],
   );

@@ -26,8 +26,8 @@ import {
 } from '../rocketmq/listener/ports.ts';
 import { createSentinelListener, type SentinelListener } from '../sentinel/listener.ts';
 import type { Configuration } from './config.ts';
-import { hostAndPort } from './config-schema.ts';
 import { listenFailureText } from './config-check.ts';
+import { hostAndPort } from './config-schema.ts';
 import { consoleSettingsOf } from './console-settings.ts';
 import { type Guards, REPEATED_WARNING_MS } from './guards.ts';
 import type { NodeMetrics } from './metrics.ts';

@@ -170,9 +170,10 @@ async function openNode(
     onFatal: (error) => fatal(messageOf(error), error),
   });
   clock.follow(runtime);
+  const nodeApi = runtime.nodeApi();
   const findings = () => [...runtime.nodeFindings(), ...accessFindings(self, rocketmq, state())];
   const { alerts, metrics } = watchNode(transport, runtime, findings, shared);
-  const governance = openGovernance(configuration, { ...shared, nodeApi: runtime.nodeApi(), transport, secret });
+  const governance = openGovernance(configuration, { ...shared, nodeApi, transport, secret });
   const voters = membership.voters.length;
   const parts = { ...shared, runtime, metrics, alerts, transport, secret, governance, voters };
   const listeners = openListeners(configuration, parts);
@@ -191,7 +192,7 @@ async function openNode(
   const chores = [...scheduleBackups(configuration, parts), ...keepStreams(configuration, parts)];
   const bindTier = (tierId: string): Promise<void> => taking.settled().then(() => log.bindTier(tierId));
   const founding = { ownTierId, autoDeclare: ports.autoDeclare, peers: () => transport.peers() };
-  const ties = { ...identity, ...founding, nodeApi: runtime.nodeApi(), bindTier, candidate, print, isTerminal };
+  const ties = { ...identity, ...founding, nodeApi, bindTier, candidate, print, isTerminal };
   const untie = tieToTier({ ...ties, onFatal: fatal });
   return {
     httpUrl,

@@ -1,7 +1,7 @@
 #!/usr/bin/env node
-import { Command } from 'commander';
 import { EXIT } from '../cli/outcome.ts';
 import { runCli } from '../cli/run.ts';
+import { serveCommand } from '../cli/serve-command.ts';
 import { fetchThrough } from '../dialing/fetch.ts';
 import { resolver } from '../dialing/resolver.ts';
 /**
@@ -12,20 +12,13 @@ import { setEngineFlag } from '../platform/engine-flags.ts';
 import type { ServeOptions } from './serve.ts';
 import { polluxVersion } from './version.ts';
 
-const serve = new Command('serve')
-  .description('run one node of the tier')
-  .requiredOption('--config <file>', 'configuration file of this node (see docs/reference/configuration.md)')
-  .option('--rejoin', 'rejoin the tier with an empty data directory, after the old one was lost; use once')
-  .option('--check', 'check the configuration on this machine, and exit without starting')
-  .option('--keep-steering-secret', 'found a tier with the weak steeringSecret of a former tier; use once')
-  .option('--auto-declare', 'allow undeclared consumer groups (for development)')
-  .action(async (options: ServeOptions & { readonly check?: true }) => {
-    // Ignore SIGHUP until the real handler is installed. Otherwise a log rotation during start-up would end
-    // the process.
-    if (options.check !== true) process.on('SIGHUP', () => undefined);
-    const { checkOnly, serveNode } = await import('./serve.ts');
-    process.exitCode = await (options.check === true ? checkOnly(options) : serveNode(options));
-  });
+const serve = serveCommand().action(async (options: ServeOptions & { readonly check?: true }) => {
+  // Ignore SIGHUP until the real handler is installed. Otherwise a log rotation during start-up would end
+  // the process.
+  if (options.check !== true) process.on('SIGHUP', () => undefined);
+  const { checkOnly, serveNode } = await import('./serve.ts');
+  process.exitCode = await (options.check === true ? checkOnly(options) : serveNode(options));
+});
 
 // `fetch` parses HTTP in WebAssembly. Optimising that parser takes more processor time than a whole command.
 setEngineFlag('--liftoff-only');

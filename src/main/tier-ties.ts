@@ -177,7 +177,8 @@ export function tieToTier(ports: TierTiesPorts): () => void {
         if (mark.isOfAnother(next, reply, nodeApi.state())) {
           end();
           onFatal(lostDiskMessage(ports.node, dataDirectory));
-        } else if (!reply.ok) logger.debug({ refusal: reply.refusal }, 'a request at start-up was refused, and will be retried');
+        } else if (!reply.ok)
+          logger.debug({ refusal: reply.refusal }, 'a request at start-up was refused, and will be retried');
       },
       (error: unknown) => onFatal(String(error)),
     );

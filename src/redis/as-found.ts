@@ -13,13 +13,13 @@ import {
 } from './access-rules.ts';
 import { type ActionContext, blackholeAddress } from './actions/context.ts';
 import { commandRulesOf, concernReplication } from './command-rules.ts';
+import type { ControlConnection } from './control-connection.ts';
 import { MIN_REPLICAS_OUT_OF_REACH } from './limits.ts';
 import { MANAGED_SETTINGS } from './managed-settings.ts';
 import { type Step, taken } from './outcome.ts';
 import { readSettings } from './prepare.ts';
 import { sealLogin } from './replication-login.ts';
 import { isNamedUser, namesOf, readUsers } from './server-file.ts';
-import type { ControlConnection } from './control-connection.ts';
 
 type Finding = Inspection['problems'][number];
 type Server = { readonly users: readonly AccessEntry[]; readonly settings: ReadonlyMap<string, string> };

@@ -1,7 +1,8 @@
 /** The connections of a server, as `CLIENT LIST` and `INFO replication` show them. */
+
+import type { ControlConnection } from './control-connection.ts';
 import type { InfoFields } from './info-report.ts';
 import { type Step, taken } from './outcome.ts';
-import type { ControlConnection } from './control-connection.ts';
 
 export type ClientEntry = {
   /** A later connection has a greater id. */

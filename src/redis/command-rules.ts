@@ -9,8 +9,8 @@ import {
   MAY_NOT_REPLICATE,
   restrictedRules,
 } from './access-rules.ts';
-import { type Step, taken } from './outcome.ts';
 import type { ControlConnection } from './control-connection.ts';
+import { type Step, taken } from './outcome.ts';
 
 /** Rules such as `+@all` and `-config|set`. The last one that covers a command decides. */
 export type CommandRules = readonly string[];

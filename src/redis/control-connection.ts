@@ -14,6 +14,8 @@ import { z } from 'zod';
 import type { ReplicaRef, ServerReport } from '../core/detection/evidence.ts';
 import { type AccountsVersion, type ServerAccounts, SHARED_ACCOUNTS } from '../core/state/groups/accounts.ts';
 import {
+  controlRules,
+  controlUser,
   derivePassword,
   isNewerSession,
   isReplicationUser,
@@ -26,8 +28,6 @@ import {
   SAVED_USER_PREFIX,
   type SessionOrder,
   sessionOrderOf,
-  controlRules,
-  controlUser,
   VISITOR_USER,
   WRITER_USER,
   writerRules,
@@ -174,8 +174,10 @@ export const ownerLogin = (
  * Connects to a server that has no pollux users yet: with the operator's login where {@link ownerLogin}
  * allows it, otherwise without a login.
  */
-export const openOwner = (settings: SessionSettings, target: SessionTarget): Promise<Step<ControlConnection>> =>
-  openAs(settings, target, ownerLogin(settings, target.isRequested));
+export const openOwner = (
+  settings: SessionSettings,
+  target: SessionTarget,
+): Promise<Step<ControlConnection>> => openAs(settings, target, ownerLogin(settings, target.isRequested));
 
 /** Like {@link openOwner}, for a server of unknown origin whose file may lack the operator's account. */
 export async function openUnprepared(

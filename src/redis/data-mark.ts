@@ -7,8 +7,8 @@
  * A failure to write the mark never fails an action. Without the mark, such a server waits for an operator.
  */
 import type { ActionContext } from './actions/context.ts';
-import { type Step, taken } from './outcome.ts';
 import type { ControlConnection } from './control-connection.ts';
+import { type Step, taken } from './outcome.ts';
 
 export const DATA_MARK_LIBRARY = 'pollux_mark';
 

@@ -63,7 +63,10 @@ export function followDial(socket: Socket, usesTls: boolean): (failure: CallFail
     if (unresolved !== null) return blockedBy(unresolvedName(unresolved));
     if (obstacle !== null) return blockedBy(obstacle);
     if (!isInHandshake || failure.kind !== 'silent') return failure;
-    return { ...failure, detail: 'no answer to the TLS handshake: the server is busy, or this is not its tls-port' };
+    return {
+      ...failure,
+      detail: 'no answer to the TLS handshake: the server is busy, or this is not its tls-port',
+    };
   };
 }
 

@@ -4,12 +4,12 @@
  * process.
  */
 import { LIMITS } from '../core/primitives/limits.ts';
-import type { Inspection, ControlOutcome } from '../core/promotion/control.ts';
+import type { ControlOutcome, Inspection } from '../core/promotion/control.ts';
 import type { ActionContext } from './actions/context.ts';
 import type { Command } from './connections.ts';
+import type { ControlConnection } from './control-connection.ts';
 import { failed, RENAME_ADVICE, type Step, stop, taken } from './outcome.ts';
 import { mayRun } from './prepare.ts';
-import type { ControlConnection } from './control-connection.ts';
 
 type Finding = Inspection['problems'][number];
 
@@ -55,7 +55,10 @@ export const unknownCommandIn = (error: string): string | null =>
   /ERR (?:unknown command|Command) ['`](\w{1,32})['`]/.exec(error)?.[1]?.toUpperCase() ?? null;
 
 /** The names of those `commands` that the server does not know. It uses dry runs, so none of them is run. */
-async function unknownAmong(session: ControlConnection, commands: readonly Command[]): Promise<Step<string[]>> {
+async function unknownAmong(
+  session: ControlConnection,
+  commands: readonly Command[],
+): Promise<Step<string[]>> {
   const answers = await Promise.all(commands.map((one) => session.ask(['ACL', 'DRYRUN', 'default', ...one])));
   const errors = answers.filter((answer) => !answer.ok);
   const unknown = [...new Set(errors.flatMap(({ detail }) => unknownCommandIn(detail) ?? []))];

@@ -24,6 +24,7 @@ import {
 import type { ActionContext } from './actions/context.ts';
 import { blackholeAddress } from './actions/context.ts';
 import type { Command } from './connections.ts';
+import { type ControlConnection, createKeeper, openOwner, openSession } from './control-connection.ts';
 import { isAsManaged, MANAGED_SETTINGS } from './managed-settings.ts';
 import { type Step, stop, taken } from './outcome.ts';
 import {
@@ -34,7 +35,6 @@ import {
   savesUsers,
   writeServerFile,
 } from './server-file.ts';
-import { createKeeper, openOwner, openSession, type ControlConnection } from './control-connection.ts';
 
 const configSchema = z.array(z.string());
 

@@ -22,10 +22,10 @@ import type { ControlTarget } from '../core/promotion/control.ts';
 import { type AccountsVersion, OWN_ACCOUNTS, SHARED_ACCOUNTS } from '../core/state/groups/accounts.ts';
 import { derivePassword, KEEPER_USER, PROBE_USER } from './access-rules.ts';
 import type { Connection, ConnectionSettings, Credentials, OpenConnection } from './connections.ts';
+import { ownerLogin } from './control-connection.ts';
 import { HostChecks, type HostWatch } from './host-check.ts';
 import { failedFile, parseInfo, REPORT_COMMAND, serverReport } from './info-report.ts';
 import { type CallFailure, isAuthenticationError } from './outcome.ts';
-import { ownerLogin } from './control-connection.ts';
 import { nameProbe } from './tier-mark.ts';
 
 export type ProberSettings = {

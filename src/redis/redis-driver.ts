@@ -24,12 +24,13 @@ import { endingLeftoverHold, evenIfFull, pauseWrites, resumeWrites, revoke } fro
 import { checkWithAddress, identify, vetAddress } from './actions/identify.ts';
 import { inspect, readGrant } from './actions/inspect.ts';
 import { keepTail } from './actions/keep-tail.ts';
+import { maintenance } from './actions/maintenance.ts';
 import { promote } from './actions/promote.ts';
 import { chooseLogins, release } from './actions/release.ts';
 import { withPlacesFreed } from './actions/room.ts';
 import { take } from './actions/take.ts';
-import { maintenance } from './actions/maintenance.ts';
 import { type Credentials, type OpenConnection, openConnection } from './connections.ts';
+import { type ControlConnection, openSession, type SessionTarget } from './control-connection.ts';
 import { markData, unmarkData } from './data-mark.ts';
 import { probeGrant } from './grant-probe.ts';
 import { REDIS_LIMITS } from './limits.ts';
@@ -38,7 +39,6 @@ import { failed, type Step, stop } from './outcome.ts';
 import { createProber, type Prober } from './prober.ts';
 import { type ReadStream, readStream } from './replication-stream.ts';
 import { ServerAccess } from './server-access.ts';
-import { openSession, type SessionTarget, type ControlConnection } from './control-connection.ts';
 import { withChangedLogins } from './users/changed-logins.ts';
 
 export type RedisDriverOptions = {
@@ -134,7 +134,8 @@ function perform(context: ActionContext, action: ControlAction, prober: Prober):
   }
 }
 
-const isPreflight = (action: ControlAction): boolean => action.kind === 'inspect' && action.readGrant !== true;
+const isPreflight = (action: ControlAction): boolean =>
+  action.kind === 'inspect' && action.readGrant !== true;
 
 /**
  * Performs an action, plus the check of the server's address and the update of the data mark that go with it.
@@ -323,7 +324,11 @@ export function createRedisDriver(options: RedisDriverOptions, ports: RedisDrive
     };
     if (!target.isCurrent()) {
       return failed(
-        stop('superseded', 'superseded', `term ${newestTerm} has superseded this action's term ${request.term}`),
+        stop(
+          'superseded',
+          'superseded',
+          `term ${newestTerm} has superseded this action's term ${request.term}`,
+        ),
       );
     }
     const replica: ReplicaId = request.target.replica;

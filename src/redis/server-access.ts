@@ -35,7 +35,7 @@ type Server = {
 
 const SERVER_FULL: Obstacle = {
   cause: 'serverFull',
-  cannotControl: true,
+  cannotSteer: true,
   detail:
     'the server turns new connections away, as it does at maxclients. Move clients away from it, or raise maxclients and its limit of open files',
 };
@@ -151,12 +151,12 @@ export class ServerAccess {
     if (isLockedOut(outcome)) giveUpPlace(server);
     if (outcome.kind === 'answered') this.#tend(server, outcome.report.incarnation);
     if (server.failed === null) return observation;
-    const cannotControl = this.#needsPlace(server) && server.standing?.isOpen() !== true;
+    const cannotSteer = this.#needsPlace(server) && server.standing?.isOpen() !== true;
     if (server.failed.obstacle === undefined) {
-      const isShutOut = cannotControl && outcome.kind !== 'silent' && isTurnedAway(server.failed.detail);
+      const isShutOut = cannotSteer && outcome.kind !== 'silent' && isTurnedAway(server.failed.detail);
       return isShutOut ? { ...observation, outcome: { ...outcome, obstacle: SERVER_FULL } } : observation;
     }
-    const obstacle = { ...server.failed.obstacle, cannotControl };
+    const obstacle = { ...server.failed.obstacle, cannotSteer };
     const applies = outcome.kind === 'answered' || (outcome.kind === 'silent' && fresh);
     return applies ? { ...observation, outcome: { ...outcome, obstacle } } : observation;
   }

@@ -22,10 +22,10 @@ import {
 } from './access-rules.ts';
 import type { ActionContext } from './actions/context.ts';
 import { type Command, parseAddress } from './connections.ts';
+import { accountCommands, type ControlConnection, upstreamLogin, withWriter } from './control-connection.ts';
 import { MIN_REPLICAS_OUT_OF_REACH } from './limits.ts';
 import { MANAGED_SETTINGS, setCommand } from './managed-settings.ts';
 import { type Step, stop, taken } from './outcome.ts';
-import { accountCommands, type ControlConnection, upstreamLogin, withWriter } from './control-connection.ts';
 
 /** Disables the writer, so that the line which it leaves in the file allows no login. */
 export const DISABLE_WRITER: Command = ['ACL', 'SETUSER', WRITER_USER, 'off', 'resetpass'];

@@ -233,7 +233,7 @@ function groupsTable({ groups, idcs, leftOff }: DrillReport): ReportTable {
   const notes = [
     'A gap is the longest time in which a producer in that IDC waited for the group and got no acknowledgement.',
     has((text) => text.includes('(t)')) &&
-      "(t) No producer of the SDK measured it. This is the stall that the tier saw; clients need additional time to reach the new master.",
+      '(t) No producer of the SDK measured it. This is the stall that the tier saw; clients need additional time to reach the new master.',
     has((text) => text.includes('(!)')) && '(!) More than twice the prediction.',
     has((text) => text === '') && 'A dash means that nothing was measured.',
     leftOff > 0 &&

@@ -202,7 +202,8 @@ export class SendAttempts {
       const choice = chooseQueue({ route, key, turn, avoided });
       if (!choice.ok || !full.has(choice.value.group.group)) return choice;
     }
-    const advice = '`pollux topic backlog` shows who holds messages back; let them catch up, or raise `maxmemory`.';
+    const advice =
+      '`pollux topic backlog` shows who holds messages back; let them catch up, or raise `maxmemory`.';
     return refused('brokerFull', [...full.values(), advice].join(' '));
   }
 

@@ -283,7 +283,11 @@ export class WriteChannel {
     if (expired.length === 0) return;
     this.#queue = this.#queue.filter((write) => write.deadlineMs > nowMs);
     for (const { settle } of expired)
-      settle({ kind: 'notWritten', code: 'brokerUnreachable', detail: 'the send timed out before it was written' });
+      settle({
+        kind: 'notWritten',
+        code: 'brokerUnreachable',
+        detail: 'the send timed out before it was written',
+      });
   }
 
   /** Processes the XADD replies in order, then the reply of WAIT. A closed channel ignores its replies. */

@@ -163,7 +163,8 @@ export class RequestReader {
     if (count === 'tooLong') return brokenBy('too big mbulk count string');
     if (count === null) return INCOMPLETE;
     if (!(count <= LIMITS.sentinelRequestWords)) return brokenBy('invalid multibulk length');
-    if (!this.#isTrusted && count > UNAUTHENTICATED_CLIENT.words) return brokenBy('unauthenticated multibulk length');
+    if (!this.#isTrusted && count > UNAUTHENTICATED_CLIENT.words)
+      return brokenBy('unauthenticated multibulk length');
     if (count <= 0) return null;
     this.#missing = count;
     this.#words = [];
@@ -196,7 +197,8 @@ export class RequestReader {
     if (length === 'tooLong') return brokenBy('too big bulk count string');
     if (length === null) return INCOMPLETE;
     if (!(length >= 0)) return brokenBy('invalid bulk length');
-    if (!this.#isTrusted && length > UNAUTHENTICATED_CLIENT.wordBytes) return brokenBy('unauthenticated bulk length');
+    if (!this.#isTrusted && length > UNAUTHENTICATED_CLIENT.wordBytes)
+      return brokenBy('unauthenticated bulk length');
     this.#requestBytes += length + LINE_END_BYTES;
     if (this.#requestBytes > LIMITS.sentinelRequestBytes) return brokenBy('invalid bulk length');
     this.#wordBytes = length;

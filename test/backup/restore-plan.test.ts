@@ -15,7 +15,7 @@ import {
   registerBroker,
 } from '../core/state/broker-set-fixture.ts';
 import { encodeSnapshot } from '../core/state/encoded-state.ts';
-import { addGroup, addTopic, bootstrap, Ledger, MAIN, ORDERS, currentMaster } from '../core/state/ledger.ts';
+import { addGroup, addTopic, bootstrap, currentMaster, Ledger, MAIN, ORDERS } from '../core/state/ledger.ts';
 import { command, NIGHTLY } from '../core/state/rotations/rotation-fixture.ts';
 
 const [NIGHT, DAY] = ['2026-01-01T00:00:00.000Z', '2026-01-01T12:00:00.000Z'];

@@ -8,7 +8,12 @@ import ts from 'typescript';
 import { formerSpellings } from '../../src/cli/command-tree.ts';
 import { defaultSubcommandOf } from '../../src/cli/register.ts';
 import { wholeProgram } from '../../src/cli/run.ts';
-import { spellingOf, visibleOptions, visibleSubcommands, visibleTree } from '../../src/cli/visible-commands.ts';
+import {
+  spellingOf,
+  visibleOptions,
+  visibleSubcommands,
+  visibleTree,
+} from '../../src/cli/visible-commands.ts';
 import { repositoryRoot, walkFiles } from '../support/repository.ts';
 import { runLine } from './run-against.ts';
 
@@ -39,7 +44,9 @@ const NO_COMMANDS = /\b(an?|another|other|the|this|each|one) pollux tier\b|pollu
 /** Commands that are spelled out. "pollux keeps …" is prose: its first word names no command, and no option follows. */
 function literalCommandsIn(text: string): string[] {
   const commands = text.replace(NO_COMMANDS, '');
-  const found = commands.matchAll(/(?<![\w/-])pollux ([a-z][a-z-]*)((?: [a-z][a-z-]*){0,2})((?: --[a-z-]+| [A-Z][A-Z-]*\b)*)/g);
+  const found = commands.matchAll(
+    /(?<![\w/-])pollux ([a-z][a-z-]*)((?: [a-z][a-z-]*){0,2})((?: --[a-z-]+| [A-Z][A-Z-]*\b)*)/g,
+  );
   return [...found].flatMap(([, first = '', more = '', tail = '']) =>
     subcommandOf(program, first) !== undefined || FORMER_NAMES.has(first) || tail.startsWith(' --')
       ? first + more + tail

@@ -58,7 +58,7 @@ test('an odd name is adopted with its settings, and one that cannot be stops no 
   const planned = await adopt('--master', NAME, '--as', `${NAME}=shop`, '--plan');
   assert.equal(planned.code, 0, planned.stdout + planned.stderr);
   assert.match(planned.stdout, /^name +shop café:6379 +group shop; clients ask for shop café:6379$/m);
-  assert.match(planned.stdout, /^down-after-milliseconds +45000 +patience 45000 ms$/m);
+  assert.match(planned.stdout, /^down-after-milliseconds +45000 +busy timeout 45000 ms$/m);
   assert.equal((await adopt('--master', NAME, '--watch-only', '--on-shortage', 'degrade')).code, 0);
   const taken = await adopt('--policy', 'any-one', '--owner', 'shop');
   assert.deepEqual(

@@ -246,7 +246,7 @@ const WALKS: Readonly<Record<AlertCode, (name: string) => Promise<void>>> = {
     await server(`${name}-1`).start();
     await whole(name, 2);
     server(`${name}-2`).signal('SIGSTOP');
-    await type(await told(name, / s\. (pollux .*) lets it go on/));
+    await type(await told(name, /To fail over at once, run: (pollux .*)$/));
     await eventually('the master moves', async () =>
       (await status()).groups.some(({ master }) => master?.replica === `${name}-1`),
     );

@@ -89,7 +89,7 @@ test('where nothing can be proven the command line says what is missing, what it
   assert.equal(refused.code, 1);
   for (const said of [
     new RegExp(`${gone.id}: does not answer`),
-    /worst case \d+ bytes/,
+    /Worst-case loss: \d+ bytes/,
     /pollux group failover orders-a --unsafe --reason/,
   ])
     assert.match(refused.stderr, said);

@@ -183,7 +183,11 @@ it('unfinished requests share a budget at the Sentinel and HTTP listeners', asyn
     const fitting = Math.floor(budgetBytes / bytes);
     const honest = await rawClient(t, port);
     honest.socket.write(begun);
-    const unknownPeers = await rawClients(t, fitting + 50, { port, from: UNAUTHENTICATED_CLIENT, bytes: begun });
+    const unknownPeers = await rawClients(t, fitting + 50, {
+      port,
+      from: UNAUTHENTICATED_CLIENT,
+      bytes: begun,
+    });
     await eventually(`no more stay at ${listener} than fit`, () => stillOpen(unknownPeers) <= fitting);
     assert.ok((await cutAt(plain, listener, 'outOfMemory')) >= 50);
     honest.socket.write('\r\n');

@@ -74,7 +74,12 @@ async function run(t: TestContext, code: string, nth: number): Promise<void> {
 describe('the examples', () => {
   const all = examples();
   it('are found in pages and in comments', () => {
-    for (const file of ['README.md', 'docs/guides/send.md', 'docs/guides/consume.md', 'src/sdk/producer.ts'])
+    for (const file of [
+      'docs/start/applications.md',
+      'docs/guides/send.md',
+      'docs/guides/consume.md',
+      'src/sdk/producer.ts',
+    ])
       assert.ok(
         all.some(({ place }) => place.startsWith(file)),
         file,

@@ -81,7 +81,8 @@ async function startSentinels(): Promise<Side> {
   assert.ok(planned !== undefined && killed !== undefined);
   sentinelPort = sentinels[0]?.port ?? 0;
   const observerReports = [];
-  for (const [at, { port }] of sentinels.entries()) observerReports.push(await listenedTo(`Sentinel ${at}`, port));
+  for (const [at, { port }] of sentinels.entries())
+    observerReports.push(await listenedTo(`Sentinel ${at}`, port));
   return { observerReports, servers: { planned, killed } };
 }
 

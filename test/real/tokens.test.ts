@@ -89,7 +89,10 @@ test('a token is added, rotated and revoked at once on every node, open connecti
 
 test('no token revokes itself, and of two that revoke each other one stays', async () => {
   const [bob, eve] = [await made('add', 'bob'), await made('add', 'eve')];
-  assert.match((await pollux(['token', 'revoke', 'bob'], bob)).stderr, /ownToken: .*pollux tier token rotate/);
+  assert.match(
+    (await pollux(['token', 'revoke', 'bob'], bob)).stderr,
+    /ownToken: .*pollux tier token rotate/,
+  );
   const both = await Promise.all([
     pollux(['token', 'revoke', 'eve'], bob),
     pollux(['token', 'revoke', 'bob'], eve),

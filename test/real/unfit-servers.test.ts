@@ -123,7 +123,7 @@ test('a server that a Sentinel watches', async () => {
   );
   await refuses(
     { address: sentinel.address, server: null },
-    { status: 502, code: 'brokerRefused', words: /cannot be looked at: notADataServer/ },
+    { status: 502, code: 'brokerRefused', words: /cannot be inspected: notADataServer/ },
   );
 });
 

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { term } from '../../src/core/primitives/identifiers.ts';
 import {
+  controlUser,
   derivePassword,
   isGrant,
   isNewerSession,
@@ -10,7 +11,6 @@ import {
   passwordHashRule,
   producerRules,
   sessionOrderOf,
-  controlUser,
   takesPassword,
 } from '../../src/redis/access-rules.ts';
 import { producerPasswordRules } from '../../src/redis/users/renewal.ts';

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { ControlOutcome, ControlTarget } from '../../src/core/promotion/control.ts';
 import { ownerLogin } from '../../src/redis/control-connection.ts';
-import { createTestDriver, serverFor, control, controlDone, targetOf } from '../support/redis-group.ts';
+import { control, controlDone, createTestDriver, serverFor, targetOf } from '../support/redis-group.ts';
 import type { RedisServer } from '../support/redis-server.ts';
 
 const PREPARE = { kind: 'revoke', killClients: false, prepare: true } as const;
@@ -23,7 +23,10 @@ test("the operator's login prepares a server only during the request, and the se
   assert.match(said(await control(driver, own(server, 'a', 1), PREPARE)), /NOAUTH.*add it again/);
   await controlDone(driver, own(server, 'a', REQUESTED), PREPARE);
   assert.match(said(await control(driver, own(server, 'b'), FENCE)), /^notPrepared/);
-  assert.match(said(await control(driver, own(server, 'b'), { kind: 'inspect' })), /group name and replica id/);
+  assert.match(
+    said(await control(driver, own(server, 'b'), { kind: 'inspect' })),
+    /group name and replica id/,
+  );
 });
 
 test("outside of a request, the operator's login goes out only behind a certificate that is verified", () => {

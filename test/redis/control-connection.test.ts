@@ -2,14 +2,14 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { test } from 'node:test';
 import { term } from '../../src/core/primitives/identifiers.ts';
-import { derivePassword, controlUser } from '../../src/redis/access-rules.ts';
+import { controlUser, derivePassword } from '../../src/redis/access-rules.ts';
 import {
+  control,
+  controlDone,
   createTestDriver,
   managedGroup,
   reportOf,
   STEERING_SECRET,
-  control,
-  controlDone,
 } from '../support/redis-group.ts';
 import { ANY_SERVER } from './server-config.ts';
 

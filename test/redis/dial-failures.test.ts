@@ -12,7 +12,7 @@ import { ownerLogin } from '../../src/redis/control-connection.ts';
 import { certificatesOf, issue, tlsConfig } from '../support/certificates.ts';
 import { WAIT_LIMIT_MS } from '../support/eventually.ts';
 import { freePort } from '../support/ports.ts';
-import { createTestDriver, eventually, serverFor, control, targetOf } from '../support/redis-group.ts';
+import { control, createTestDriver, eventually, serverFor, targetOf } from '../support/redis-group.ts';
 
 async function setUp(t: TestContext) {
   const directory = mkdtempSync(join(tmpdir(), 'pollux-certificates-'));
@@ -84,7 +84,11 @@ test('preflight asks for tls-replication where the others speak only TLS', async
   const driver = createTestDriver(t, { tls: good });
   const servers = [{ replica: replicaId('other'), client: address, replication: address }];
   const problems = async () => {
-    const outcome = await control(driver, { ...targetOf(server, 'm'), address }, { kind: 'inspect', servers });
+    const outcome = await control(
+      driver,
+      { ...targetOf(server, 'm'), address },
+      { kind: 'inspect', servers },
+    );
     assert.ok(outcome.kind === 'inspected');
     return outcome.inspection.problems.map(({ code }) => code);
   };

@@ -10,11 +10,11 @@ import { NEEDED_COMMANDS, OPTIONAL_COMMANDS } from '../../src/redis/needed-comma
 import type { RedisDriverOptions } from '../../src/redis/redis-driver.ts';
 import { eventually } from '../support/eventually.ts';
 import {
+  control,
+  controlDone,
   createTestDriver,
   managedGroup,
   serverFor,
-  control,
-  controlDone,
   targetOf,
 } from '../support/redis-group.ts';
 import { repositoryRoot, walkFiles } from '../support/repository.ts';
@@ -73,7 +73,11 @@ test('servers that know only the needed commands are prepared, followed, checked
   const revoke = { kind: 'revoke', killClients: true, prepare: false } as const;
   await controlDone(driver, masterTarget, { kind: 'pauseWrites', forMs: 1_000 });
   await controlDone(driver, masterTarget, revoke);
-  const { incarnation: expectedIncarnation, offset: minimumOffset } = await controlDone(driver, slave, revoke);
+  const { incarnation: expectedIncarnation, offset: minimumOffset } = await controlDone(
+    driver,
+    slave,
+    revoke,
+  );
   const master = { members: [], producer: { syncSetVersion: 2, timeFence: null } };
   await controlDone(driver, slave, {
     kind: 'promote',

@@ -3,7 +3,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { test } from 'node:test';
 import { MANAGED_SETTINGS } from '../../src/redis/managed-settings.ts';
-import { createTestDriver, STEERING_SECRET, serverFor, control, targetOf } from '../support/redis-group.ts';
+import { control, createTestDriver, STEERING_SECRET, serverFor, targetOf } from '../support/redis-group.ts';
 import { repositoryRoot } from '../support/repository.ts';
 import { renderServerConfig } from './server-config.ts';
 

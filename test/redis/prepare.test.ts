@@ -6,14 +6,14 @@ import type { ControlOutcome } from '../../src/core/promotion/control.ts';
 import type { RedisDriverOptions } from '../../src/redis/redis-driver.ts';
 import { freePort } from '../support/ports.ts';
 import {
+  control,
+  controlDone,
   createTestDriver,
   eventually,
   managedGroup,
   reportOf,
   STEERING_SECRET,
   serverFor,
-  control,
-  controlDone,
   targetOf,
 } from '../support/redis-group.ts';
 import type { RedisServer, RedisServerOptions } from '../support/redis-server.ts';

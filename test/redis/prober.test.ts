@@ -7,11 +7,11 @@ import type { Observation, ProbeOutcome } from '../../src/core/detection/evidenc
 import type { DriverPort } from '../../src/core/node/ports.ts';
 import { freePort } from '../support/ports.ts';
 import {
+  controlDone,
   createTestDriver,
   eventually,
   managedGroup,
   serverFor,
-  controlDone,
   targetOf,
 } from '../support/redis-group.ts';
 import type { RedisServer } from '../support/redis-server.ts';

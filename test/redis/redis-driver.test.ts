@@ -3,7 +3,14 @@ import { test } from 'node:test';
 import { epoch, replicaId, term } from '../../src/core/primitives/identifiers.ts';
 import { REDIS_LIMITS } from '../../src/redis/limits.ts';
 import { freePort } from '../support/ports.ts';
-import { createTestDriver, GROUP, managedGroup, reportOf, control, controlDone } from '../support/redis-group.ts';
+import {
+  control,
+  controlDone,
+  createTestDriver,
+  GROUP,
+  managedGroup,
+  reportOf,
+} from '../support/redis-group.ts';
 
 const REVOKE = { kind: 'revoke', killClients: false, prepare: false } as const;
 

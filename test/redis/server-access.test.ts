@@ -4,11 +4,11 @@ import { type TestContext, test } from 'node:test';
 import type { ProbeOutcome } from '../../src/core/detection/evidence.ts';
 import { epoch } from '../../src/core/primitives/identifiers.ts';
 import {
+  control,
+  controlDone,
   createTestDriver,
   eventually,
   serverFor,
-  control,
-  controlDone,
   targetOf,
 } from '../support/redis-group.ts';
 
@@ -72,7 +72,12 @@ test('each node can control a full server, term after term, and a deposed one ge
     members: [],
     producer: { syncSetVersion: 1, timeFence: null },
   };
-  await controlDone(one.driver, target, { kind: 'promote', expectedIncarnation: incarnation, ...epochRecord }, 5);
+  await controlDone(
+    one.driver,
+    target,
+    { kind: 'promote', expectedIncarnation: incarnation, ...epochRecord },
+    5,
+  );
   assert.equal(await limit(), 1);
   assert.doesNotMatch(await clients(), /user=default/, 'a reader makes way at the promotion');
 });

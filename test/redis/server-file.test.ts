@@ -4,7 +4,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import type { ServerAccounts } from '../../src/core/state/groups/accounts.ts';
-import { createTestDriver, serverFor, control, controlDone, targetOf } from '../support/redis-group.ts';
+import { control, controlDone, createTestDriver, serverFor, targetOf } from '../support/redis-group.ts';
 import { repositoryRoot } from '../support/repository.ts';
 
 const PREPARE = { kind: 'revoke', killClients: false, prepare: true } as const;

@@ -11,7 +11,7 @@ import { createMetadata } from '../../src/core/state/apply.ts';
 import type { Command } from '../../src/core/state/command.ts';
 import { decodeCommand, encodeCommand } from '../../src/core/state/command-codec.ts';
 import { restoreSnapshot } from '../../src/core/state/snapshot.ts';
-import { configurationSchema } from '../../src/main/config.ts';
+import { configurationSchema } from '../../src/main/config-schema.ts';
 import { METRICS } from '../../src/platform/metrics.ts';
 import { applyEncoded, encodeSnapshot } from '../core/state/encoded-state.ts';
 import { repositoryRoot } from '../support/repository.ts';

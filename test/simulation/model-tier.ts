@@ -14,7 +14,7 @@ import { acknowledgedOffset, planEpoch } from '../../src/core/promotion/new-epoc
 import { planChange } from '../../src/core/promotion/sync-set-change.ts';
 import { abortedWith, epochRecordsWith, withBranches } from '../../src/core/state/groups/failover.ts';
 import type { BrokerGroup, GroupPhase, SyncSet } from '../../src/core/state/state.ts';
-import { A2, B1, B2, group, M, processOf, epochRecord, syncSet } from '../core/promotion/group-fixture.ts';
+import { A2, B1, B2, epochRecord, group, M, processOf, syncSet } from '../core/promotion/group-fixture.ts';
 import { type ModelServer, ModelServers, offsetOf } from './model-servers.ts';
 
 export class ModelTier {

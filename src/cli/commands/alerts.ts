@@ -5,7 +5,7 @@ import { ALERTS, type AlertEntry, entryOf, SEVERITIES, type Severity } from '../
 import { counted } from '../../core/primitives/figure-text.ts';
 import { askForStatus } from '../ask-for-status.ts';
 import { done, failed, failureOutcome, type Outcome } from '../outcome.ts';
-import { type Complete, type Invocation, addDefaultSubcommand } from '../register.ts';
+import { addDefaultSubcommand, type Complete, type Invocation } from '../register.ts';
 import { facts, type Paint, table } from '../terminal.ts';
 import { alertLines, severityText } from '../words.ts';
 

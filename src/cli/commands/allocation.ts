@@ -38,11 +38,7 @@ export const allocation: Complete = (command, register) =>
   register<AllocationOptions>(
     command
       .argument('<topic>')
-      .requiredOption(
-        '--member <member@idc>',
-        'a consumer and its IDC, repeatable',
-        collect(readMember),
-      )
+      .requiredOption('--member <member@idc>', 'a consumer and its IDC, repeatable', collect(readMember))
       .option('--consumer-group <name>', 'the consumer group that the members belong to'),
     async (
       { client, cluster, paint, progress },

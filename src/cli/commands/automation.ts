@@ -21,9 +21,10 @@ const withScope = (command: Command): Command =>
   command
     .addOption(new Option('--all', 'the whole tier').conflicts(['idc', 'group']))
     .addOption(
-      new Option('--idc <idc>', 'groups whose master is in this IDC, and promotions of slaves there').conflicts(
-        'group',
-      ),
+      new Option(
+        '--idc <idc>',
+        'groups whose master is in this IDC, and promotions of slaves there',
+      ).conflicts('group'),
     )
     .option('--group <name>', 'one broker group or RocketMQ broker set');
 

@@ -6,7 +6,7 @@ import { counted, durationText, runsText } from '../../core/primitives/figure-te
 import { sizeText } from '../../core/primitives/size-text.ts';
 import type { AdminAnswer } from '../../sdk/admin-client.ts';
 import { done, EXIT, failureOutcome, type Outcome } from '../outcome.ts';
-import { type Complete, type Invocation, type Register, addDefaultSubcommand } from '../register.ts';
+import { addDefaultSubcommand, type Complete, type Invocation, type Register } from '../register.ts';
 import { lineList, type Paint, section, table } from '../terminal.ts';
 
 type Backlogs = Omit<AnswerOf<'backlogList'>, 'next'>;
@@ -144,7 +144,9 @@ const backlogList = (register: Register): Command =>
 const backlogForget = (register: Register): Command =>
   register(
     new Command('forget')
-      .description('remove an abandoned consumer group from a topic, so that messages kept only for it are trimmed')
+      .description(
+        'remove an abandoned consumer group from a topic, so that messages kept only for it are trimmed',
+      )
       .argument('<topic>')
       .argument('<consumer-group>'),
     async ({ client, cluster, progress }, { positionals: [topic = '', consumerGroup = ''] }) => {

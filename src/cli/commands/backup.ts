@@ -32,7 +32,10 @@ const headerFacts = (paint: Paint, header: BackupHeader): (readonly [string, str
 export const backup: Complete = (command, register) => {
   command
     .argument('<file>', 'the file to write; an earlier backup there is replaced')
-    .option('--allow-stale', 'accept a backup from a node without a majority, which may lack the latest changes');
+    .option(
+      '--allow-stale',
+      'accept a backup from a node without a majority, which may lack the latest changes',
+    );
   register<{ readonly allowStale?: true }>(command, async ({ connection, paint, progress }, line) => {
     const [file = ''] = line.positionals;
     const answer = await progress.during(
@@ -61,7 +64,11 @@ export const restore: Complete = (command, register) => {
     .option('--apply', 'apply the plan')
     .option('--topic <name>', 'only this topic, repeatable', collect(String))
     .option('--overwrite', 'also overwrite key-values, rules and settings that differ from the backup')
-    .option('--epoch <number>', "when replacing a lost tier, continue above this epoch (default: derived from the node's clock)", readCount(1));
+    .option(
+      '--epoch <number>',
+      "when replacing a lost tier, continue above this epoch (default: derived from the node's clock)",
+      readCount(1),
+    );
   register<Options>(command, (invocation, { positionals: [file = ''], options }) =>
     restoreFrom(invocation, file, options),
   );

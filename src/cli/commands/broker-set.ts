@@ -21,7 +21,11 @@ const brokerSetElect = (register: Register): Command =>
     new Command('elect')
       .description('make a broker the master of its RocketMQ broker set')
       .argument('<name>')
-      .requiredOption('--to <id>', 'id of the broker, which must be in the sync state set unless --unsafe is given', readCount(1))
+      .requiredOption(
+        '--to <id>',
+        'id of the broker, which must be in the sync state set unless --unsafe is given',
+        readCount(1),
+      )
       .option('--unsafe', 'accept the loss of messages that only members of the sync state set hold'),
     async ({ connection, interruption, progress }, { positionals: [name], options }) => {
       const brokerSet = must(name, 'commander requires the name');
@@ -225,9 +229,16 @@ const brokerSetSet = (register: Register): Command =>
         ).choices(BROKER_SET_POLICIES),
       )
       .addOption(
-        new Option('--on-shortage <action>', "when the last member outside the master's IDC would leave the sync state set: block writes, or degrade to one IDC").choices(ON_SHORTAGE),
+        new Option(
+          '--on-shortage <action>',
+          "when the last member outside the master's IDC would leave the sync state set: block writes, or degrade to one IDC",
+        ).choices(ON_SHORTAGE),
       )
-      .option('--detection-ms <ms>', 'how long a master may be silent before it is suspected; at least three heartbeat periods apply', readCount(1))
+      .option(
+        '--detection-ms <ms>',
+        'how long a master may be silent before it is suspected; at least three heartbeat periods apply',
+        readCount(1),
+      )
       .addOption(
         new Option(
           '--unclean-election <state>',
@@ -261,7 +272,9 @@ const ELECTIONS_SHOWN = 5;
 const brokerSetShow = (register: Register): Command =>
   register(
     new Command('show')
-      .description("show a broker set's brokers, registrations and elections, and which clients are protected from loss")
+      .description(
+        "show a broker set's brokers, registrations and elections, and which clients are protected from loss",
+      )
       .argument('<name>'),
     async ({ client, paint, progress }, { positionals: [name] }) => {
       const brokerSet = must(name, 'commander requires the name');

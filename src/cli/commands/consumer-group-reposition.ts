@@ -17,7 +17,8 @@ const DIRECTIONS = {
   rewind: {
     verb: 'consumer-group rewind',
     endpoint: 'consumerGroupRewind',
-    description: 'move a consumer group back to a time, so that messages are delivered again; never skips any',
+    description:
+      'move a consumer group back to a time, so that messages are delivered again; never skips any',
     column: 'DELIVERED AGAIN',
     planned: 'would be delivered again',
     done: 'to be delivered again',
@@ -57,8 +58,10 @@ const commandOf =
       new Command(direction)
         .description(DIRECTIONS[direction].description)
         .argument('<consumer-group>')
-        .requiredOption('--to <time>', 'the group continues with the first message at or after this time', (text) =>
-          readMoment(text),
+        .requiredOption(
+          '--to <time>',
+          'the group continues with the first message at or after this time',
+          (text) => readMoment(text),
         )
         .option(
           '--topic <topic>',

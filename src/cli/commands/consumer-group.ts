@@ -117,7 +117,9 @@ const add = (register: Register): Command =>
 const set = (register: Register): Command =>
   register<SettingOptions>(
     withSettings(
-      withOwnerChange(new Command('set').description('change a consumer group; omitted settings keep their values')),
+      withOwnerChange(
+        new Command('set').description('change a consumer group; omitted settings keep their values'),
+      ),
     )
       .option('--no-topic', 'remove all declared topics')
       .addHelpText(
@@ -142,7 +144,9 @@ const set = (register: Register): Command =>
 const remove = (register: Register): Command =>
   register(
     new Command('remove')
-      .description('remove a consumer group with its settings and pauses; its position in the Streams is kept')
+      .description(
+        'remove a consumer group with its settings and pauses; its position in the Streams is kept',
+      )
       .argument('<consumer-group>'),
     async ({ client, cluster, progress }, line) => {
       const name = nameOf(line);
@@ -374,7 +378,12 @@ const undeclared = (register: Register): Command =>
   register<{ readonly force?: true }>(
     new Command('undeclared')
       .description('refuse or allow consumer groups that nobody declared, in all clusters')
-      .addArgument(new Argument('<policy>', 'whether undeclared consumer groups may read from Streams').choices(['refuse', 'allow']))
+      .addArgument(
+        new Argument('<policy>', 'whether undeclared consumer groups may read from Streams').choices([
+          'refuse',
+          'allow',
+        ]),
+      )
       .option('--force', 'refuse undeclared groups even if some exist; those stop reading'),
     async (invocation, { positionals: [policy], options: { force = false } }) => {
       const { client, cluster, progress } = invocation;

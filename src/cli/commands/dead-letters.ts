@@ -55,10 +55,17 @@ const rowOf = ({ id, deadWallMs, attempts, messageId, reason }: DeadLetterAnswer
 const list = (register: Register): Command =>
   register<{ readonly limit: number; readonly after?: string }>(
     new Command('list')
-      .description("list a consumer group's dead letters, oldest first; without a group, count them for each group")
+      .description(
+        "list a consumer group's dead letters, oldest first; without a group, count them for each group",
+      )
       .argument('[topic]')
       .argument('[consumer-group]')
-      .option('--limit <count>', `maximum number of entries, up to ${DEAD_LETTERS_PER_REQUEST}`, readCount(1), 50)
+      .option(
+        '--limit <count>',
+        `maximum number of entries, up to ${DEAD_LETTERS_PER_REQUEST}`,
+        readCount(1),
+        50,
+      )
       .option('--after <id>', 'continue the list after this dead letter'),
     async (invocation, { positionals: [topic, consumerGroup], options: { limit, after } }) => {
       if (topic === undefined || consumerGroup === undefined) return overview(invocation, topic);

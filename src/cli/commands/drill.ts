@@ -161,7 +161,9 @@ async function writeReport(report: DrillReport, file: string, render: Render): P
 const exportReport = (register: Register): Command =>
   register<{ readonly format?: Render; readonly output?: string }>(
     new Command('report')
-      .description("print or export a drill's report: gaps in writes, losses, and predicted against actual times")
+      .description(
+        "print or export a drill's report: gaps in writes, losses, and predicted against actual times",
+      )
       .argument('[id]', "the drill's id (default: the newest drill)")
       .option(
         '--format <format>',

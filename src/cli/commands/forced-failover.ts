@@ -50,7 +50,10 @@ export const serverResync: Complete = (command, register) =>
   register(
     command
       .argument('<group>')
-      .argument('<server-id>', 'a server that pollux keeps detached because it may hold writes that the master lacks'),
+      .argument(
+        '<server-id>',
+        'a server that pollux keeps detached because it may hold writes that the master lacks',
+      ),
     async ({ client, cluster, progress }, { positionals: [group = '', replica = ''] }) => {
       const answer = await progress.during(
         `starting the resync of ${replica}`,

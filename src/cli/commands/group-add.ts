@@ -177,7 +177,10 @@ export type GroupTerms = {
 };
 
 export const alignOption = (): Option =>
-  new Option('--align-settings', "copy the master's Redis settings to the other servers, in memory and in their files");
+  new Option(
+    '--align-settings',
+    "copy the master's Redis settings to the other servers, in memory and in their files",
+  );
 
 /** Omits the field unless the option is given, because nodes of the first release refuse unknown fields. */
 export const alignField = ({ alignSettings }: Pick<GroupTerms, 'alignSettings'>) =>
@@ -258,7 +261,11 @@ export const groupAdd = (register: Register): Command =>
           'a server of the group, master included, repeatable: [ID=]HOST:PORT@SITE[,priority=N][,replication=HOST:PORT][,announced=HOST:PORT]',
           collect(readReplica),
         )
-        .addOption(new Option('--kind <kind>', 'Redis servers, or brokers that report by HTTP heartbeat').choices(['redis', 'http']).default('redis')),
+        .addOption(
+          new Option('--kind <kind>', 'Redis servers, or brokers that report by HTTP heartbeat')
+            .choices(['redis', 'http'])
+            .default('redis'),
+        ),
     )
       .option(
         '--preferred-master <id>',

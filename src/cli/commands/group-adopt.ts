@@ -160,7 +160,10 @@ export const groupAdopt = (register: Register): Command =>
     withGroupTerms(
       new Command('adopt')
         .description('take over masters from Redis Sentinel without restarting any server; try --plan first')
-        .requiredOption('--sentinel <host:port>', 'address of one Sentinel; the others are discovered through it')
+        .requiredOption(
+          '--sentinel <host:port>',
+          'address of one Sentinel; the others are discovered through it',
+        )
         .option(
           '--master <name>',
           "a master's name at the Sentinels, repeatable (default: all masters)",
@@ -179,7 +182,10 @@ export const groupAdopt = (register: Register): Command =>
       'change',
     )
       .option('--watch-only', 'only monitor the masters; the Sentinels stay in control and are not changed')
-      .option('--plan', 'only show what would change on servers and Sentinels, and which failures the layout survives')
+      .option(
+        '--plan',
+        'only show what would change on servers and Sentinels, and which failures the layout survives',
+      )
       .option('--no-wait', 'do not wait until each group is active')
       .option('--wait-seconds <seconds>', 'maximum time to wait for each group', readCount(1), 60)
       .addHelpText(

@@ -23,13 +23,20 @@ type Options = {
 export const groupAlign = (register: Register): Command =>
   register<Options>(
     new Command('align')
-      .description("copy the master's Redis settings to the slaves, or change a setting on all servers; try --plan first")
+      .description(
+        "copy the master's Redis settings to the slaves, or change a setting on all servers; try --plan first",
+      )
       .argument('<group>')
       .option('--set <name=value>', 'change a Redis setting on all servers, repeatable', collect(readPair))
       .option('--replica <id>', 'change only this server, for example to set its replica-priority')
       .option('--unsafe', "accept a maxmemory below the size of the master's data")
       .option('--plan', 'only show what would change on each server')
-      .option('--wait-seconds <seconds>', 'maximum time to wait until the slaves have rewritten their configuration files', readCount(1), 30),
+      .option(
+        '--wait-seconds <seconds>',
+        'maximum time to wait until the slaves have rewritten their configuration files',
+        readCount(1),
+        30,
+      ),
     alignGroup,
   );
 

@@ -163,9 +163,10 @@ export const groupRelease = (register: Register): Command =>
       .argument('<group>')
       .option('--plan', 'only show what would change on each server')
       .addOption(
-        new Option('--forget', 'after a release: stop trying to restore servers that are permanently gone').conflicts(
-          'plan',
-        ),
+        new Option(
+          '--forget',
+          'after a release: stop trying to restore servers that are permanently gone',
+        ).conflicts('plan'),
       ),
     async (invocation, { positionals: [name], options: { plan, forget } }) => {
       const { client, cluster } = invocation;

@@ -39,7 +39,9 @@ const groupList = (register: Register): Command =>
 const groupSet = (register: Register): Command =>
   register(
     withSettings(
-      new Command('set').description("change a running group's write policy or failover timing").argument('<group>'),
+      new Command('set')
+        .description("change a running group's write policy or failover timing")
+        .argument('<group>'),
       'change',
     ),
     async ({ client, cluster, progress }, { positionals: [name], options }) => {
@@ -72,7 +74,10 @@ const groupTake = (register: Register): Command =>
     new Command('take')
       .description('start managing a watch-only group; try --plan first')
       .argument('<group>')
-      .option('--preferred-master <id>', 'the server that becomes the first master (default: the current master)')
+      .option(
+        '--preferred-master <id>',
+        'the server that becomes the first master (default: the current master)',
+      )
       .addOption(alignOption())
       .option('--plan', 'only show what would change on each server, and which failures the layout survives')
       .option('--no-wait', 'do not wait until the group is active')

@@ -12,7 +12,9 @@ import { scopeText, timeText } from '../words.ts';
 const historyChanges = (register: Register): Command =>
   register<{ readonly limit: number }>(
     new Command('changes')
-      .description("list operators' changes, newest first: pauses of automation, settings, tokens and acknowledgements")
+      .description(
+        "list operators' changes, newest first: pauses of automation, settings, tokens and acknowledgements",
+      )
       .option('--limit <count>', 'maximum number of entries', readCount(1), 20),
     async ({ client, paint, progress }, { options: { limit } }) => {
       const answer = await progress.during(
@@ -147,7 +149,9 @@ const historyList = (register: Register): Command =>
 
 const historyShow = (register: Register): Command =>
   register(
-    new Command('show').description('show one record: what each node observed, the timed steps, and the candidates').argument('<record>'),
+    new Command('show')
+      .description('show one record: what each node observed, the timed steps, and the candidates')
+      .argument('<record>'),
     async ({ client, paint, progress }, { positionals: [record] }) => {
       const id = must(record, 'commander requires the record');
       const answer = await progress.during(

@@ -146,7 +146,12 @@ export const failover: Complete = (command, register) =>
       .option('--plan', 'only show what each server holds, and what promoting it would lose')
       .option('--reason <text>', 'why; kept in the history')
       .option('--no-wait', 'return as soon as the move has started')
-      .option('--wait-seconds <seconds>', 'maximum time to wait; the work continues afterwards', readCount(1), 60),
+      .option(
+        '--wait-seconds <seconds>',
+        'maximum time to wait; the work continues afterwards',
+        readCount(1),
+        60,
+      ),
     async (invocation, { positionals: [name], options }) => {
       const { client, cluster, progress } = invocation;
       const group = must(name, 'commander requires the group');
@@ -205,7 +210,12 @@ export const switchover: Complete = (command, register) =>
       .option('--to <replica>', 'the slave that becomes the master (default: pollux chooses)')
       .option('--plan', 'only show what would happen')
       .option('--no-wait', 'return as soon as the move has started')
-      .option('--wait-seconds <seconds>', 'maximum time to wait; the work continues afterwards', readCount(1), 60),
+      .option(
+        '--wait-seconds <seconds>',
+        'maximum time to wait; the work continues afterwards',
+        readCount(1),
+        60,
+      ),
     async (invocation, { positionals: [name], options }) => {
       const { client, cluster, progress } = invocation;
       const group = must(name, 'commander requires the group');
@@ -248,7 +258,9 @@ function movePlanText(group: string, { from, to, lagBytes, steps, waitsFor }: Mo
 /** `pollux group acknowledge`: an operator has looked at a group's last automatic failover, and its cool-down is over. */
 export const acknowledge: Complete = (command, register) =>
   register<{ readonly note?: string }>(
-    command.argument('<group>').option('--note <text>', 'what you found out about the failover; kept in the history'),
+    command
+      .argument('<group>')
+      .option('--note <text>', 'what you found out about the failover; kept in the history'),
     async ({ client, cluster, progress }, { positionals: [name], options: { note = '' } }) => {
       const group = must(name, 'commander requires the group');
       const answer = await progress.during(

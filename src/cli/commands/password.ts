@@ -179,7 +179,9 @@ const passwordChange = (register: Register): Command =>
     )
       .option('--from <file>', 'the file that holds the new password; - for standard input')
       .addOption(
-        new Option('--from-env <variable>', 'the environment variable that holds the new password').conflicts('from'),
+        new Option('--from-env <variable>', 'the environment variable that holds the new password').conflicts(
+          'from',
+        ),
       )
       .addOption(
         new Option(
@@ -199,17 +201,17 @@ const passwordChange = (register: Register): Command =>
   );
 
 const passwordFinish = (register: Register): Command =>
-  register<OrderOptions>(
-    orderCommand('finish', "revoke a user's old passwords now"),
-    (invocation, line) =>
-      order(invocation, line, (target) =>
-        invocation.client.call('passwordFinish', { ...target, body: { user: line.options.user } }),
-      ),
+  register<OrderOptions>(orderCommand('finish', "revoke a user's old passwords now"), (invocation, line) =>
+    order(invocation, line, (target) =>
+      invocation.client.call('passwordFinish', { ...target, body: { user: line.options.user } }),
+    ),
   );
 
 const passwordList = (register: Register): Command =>
   register(
-    new Command('list').description("list a group's users, and the progress of each password change").argument('<group>'),
+    new Command('list')
+      .description("list a group's users, and the progress of each password change")
+      .argument('<group>'),
     async (invocation, { positionals }) => {
       const { client, paint, progress } = invocation;
       const group = must(positionals[0], 'commander requires the group');

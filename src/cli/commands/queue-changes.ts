@@ -25,7 +25,12 @@ type Goal = Pick<QueueChangePlan, 'topic' | 'to'>;
 const withWaiting = (command: Command): Command =>
   command
     .option('--no-wait', 'do not wait until the change of queues is complete')
-    .option('--wait-seconds <seconds>', 'maximum time to wait; the work continues afterwards', readCount(1), 3_600);
+    .option(
+      '--wait-seconds <seconds>',
+      'maximum time to wait; the work continues afterwards',
+      readCount(1),
+      3_600,
+    );
 
 export const withChangeOptions = (command: Command): Command =>
   withWaiting(command.option('--plan', 'only show how the queues would change'));
@@ -164,7 +169,11 @@ type MoveOptions = ChangeOptions & { readonly to: string[]; readonly from?: stri
 
 const withTargets = (command: Command): Command =>
   withChangeOptions(
-    command.requiredOption('--to <group>', 'the group that receives the queues; repeat it to spread them over several', collect(String)),
+    command.requiredOption(
+      '--to <group>',
+      'the group that receives the queues; repeat it to spread them over several',
+      collect(String),
+    ),
   );
 
 export const topicMove = (register: Register): Command =>

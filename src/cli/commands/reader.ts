@@ -76,11 +76,22 @@ const readerAdd = (register: Register): Command =>
       .description('create an account for a reader, replacing any reader of that name')
       .argument('<group>')
       .argument('<name>')
-      .option('--replica <host:port>', 'the reader is this Redis server, which pollux keeps replicating from a slave')
-      .addOption(
-        new Option('--stream', 'the reader is a backup or change-capture tool that replicates from a slave').conflicts('replica'),
+      .option(
+        '--replica <host:port>',
+        'the reader is this Redis server, which pollux keeps replicating from a slave',
       )
-      .addOption(new Option('--exporter', 'the reader is an exporter that collects metrics from every server').conflicts(['replica', 'stream']))
+      .addOption(
+        new Option(
+          '--stream',
+          'the reader is a backup or change-capture tool that replicates from a slave',
+        ).conflicts('replica'),
+      )
+      .addOption(
+        new Option(
+          '--exporter',
+          'the reader is an exporter that collects metrics from every server',
+        ).conflicts(['replica', 'stream']),
+      )
       .option('--out <file>', 'generate a password, and write it to this new file')
       .addOption(new Option('--from <file>', 'use the password in this file').conflicts('out')),
     addReader,

@@ -78,7 +78,11 @@ const setSchedule = (register: Register): Command =>
         .alias('add')
         .description('add a schedule, or replace the one of that name')
         .argument('<name>')
-        .requiredOption('--window <from-until>', 'the time of day in which masters may move, such as 02:00-05:00 or 10pm-2am', readWindow)
+        .requiredOption(
+          '--window <from-until>',
+          'the time of day in which masters may move, such as 02:00-05:00 or 10pm-2am',
+          readWindow,
+        )
         .option(
           '--days <days>',
           'the weekdays on which the window opens, such as sat,sun or mon-fri (default: every day)',

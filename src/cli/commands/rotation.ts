@@ -141,7 +141,12 @@ type WaitOptions = { readonly wait: boolean; readonly waitSeconds?: number };
 const withWaitOptions = (command: Command): Command =>
   command
     .option('--no-wait', 'do not wait until the work is complete')
-    .addOption(new Option('--wait-seconds <seconds>', 'maximum time to wait; the rotation continues afterwards (default: no limit)').argParser(readSeconds));
+    .addOption(
+      new Option(
+        '--wait-seconds <seconds>',
+        'maximum time to wait; the rotation continues afterwards (default: no limit)',
+      ).argParser(readSeconds),
+    );
 
 const ROTATION_HELP = `
 A rotation moves the real masters of Redis groups and RocketMQ broker sets in all clusters. It runs in the tier, so it
@@ -152,7 +157,9 @@ export const beginRotation = (register: Register): Command =>
     withWaitOptions(
       withTermOptions(
         new Command('rotation')
-          .description('evacuate each IDC in turn, keep it empty for a while, and move its masters back; try --plan first')
+          .description(
+            'evacuate each IDC in turn, keep it empty for a while, and move its masters back; try --plan first',
+          )
           .option(
             '--plan',
             "only show the steps with their predicted times, and each group's predicted gap in writes",
@@ -199,7 +206,9 @@ async function onRotation(
 }
 
 const ofRotation = (name: string, description: string): Command =>
-  new Command(name).description(description).argument('[id]', "the rotation's id (default: the running rotation)");
+  new Command(name)
+    .description(description)
+    .argument('[id]', "the rotation's id (default: the running rotation)");
 const REASON = ['--reason <text>', 'why; shown in the status, and kept in the report'] as const;
 
 export const pauseRotation = (register: Register): Command =>

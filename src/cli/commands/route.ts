@@ -19,7 +19,10 @@ export const route: Complete = (command, register) =>
       .argument('<topic>')
       .option('--idc <idc>', "the client's IDC (default: the IDC of this machine's address)")
       .addOption(
-        new Option('--consistency <kind>', "local reads the answering node's state; linearizable includes every change committed before the request")
+        new Option(
+          '--consistency <kind>',
+          "local reads the answering node's state; linearizable includes every change committed before the request",
+        )
           .choices(CONSISTENCIES)
           .default('local'),
       ),

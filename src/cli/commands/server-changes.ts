@@ -169,12 +169,23 @@ const changeCommand = (name: string, description: string): Command =>
     .argument('<group>')
     .option('--plan', 'only show what would happen')
     .option('--no-wait', 'do not wait until the work is complete')
-    .option('--wait-seconds <seconds>', 'maximum time to wait; the work continues afterwards', readCount(1), 3_600);
+    .option(
+      '--wait-seconds <seconds>',
+      'maximum time to wait; the work continues afterwards',
+      readCount(1),
+      3_600,
+    );
 
 const withNewServer = (command: Command): Command =>
   command
-    .argument('<server>', 'the new server: [ID=]HOST:PORT@SITE[,priority=N][,replication=HOST:PORT][,announced=HOST:PORT]')
-    .option('--align-settings', "copy the master's Redis settings and users to the new server, in memory and in its file");
+    .argument(
+      '<server>',
+      'the new server: [ID=]HOST:PORT@SITE[,priority=N][,replication=HOST:PORT][,announced=HOST:PORT]',
+    )
+    .option(
+      '--align-settings',
+      "copy the master's Redis settings and users to the new server, in memory and in its file",
+    );
 
 function serverIn(text: string): ReplicaDeclaration {
   try {
@@ -219,9 +230,10 @@ const replicaAdd = (register: Register): Command =>
 const replicaReplace = (register: Register): Command =>
   register<Options>(
     withNewServer(
-      changeCommand('replace', 'add a new server, and remove the named slave once the new one has caught up').argument(
-        '<server-id>',
-      ),
+      changeCommand(
+        'replace',
+        'add a new server, and remove the named slave once the new one has caught up',
+      ).argument('<server-id>'),
     ),
     (invocation, { positionals: [group = '', replica = '', server = ''], options }) =>
       add(invocation, group, server, replica, options),
@@ -232,7 +244,10 @@ const replicaOrder =
   (register: Register): Command => {
     const command = changeCommand(name, description).argument('<server-id>');
     if (name === 'remove')
-      command.option('--forget', 'stop trying to restore the settings of a removed server that is permanently gone');
+      command.option(
+        '--forget',
+        'stop trying to restore the settings of a removed server that is permanently gone',
+      );
     return register<Options>(command, (invocation, { positionals: [group = '', replica = ''], options }) => {
       const { client, cluster } = invocation;
       const order = options.forget ? 'forget' : name;
@@ -250,6 +265,9 @@ export const serverChangeCommands = [
   replicaAdd,
   replicaReplace,
   replicaOrder('remove', "remove a slave from its group, and undo pollux's changes on it"),
-  replicaOrder('drain', 'take a slave out of the sync set until it restarts, so that the restart delays no write'),
+  replicaOrder(
+    'drain',
+    'take a slave out of the sync set until it restarts, so that the restart delays no write',
+  ),
   replicaOrder('resume', 'let a drained slave rejoin the sync set without a restart'),
 ] as const;

@@ -31,7 +31,9 @@ const planText = (plan: ReplicaPlan): string =>
 const replicaTake = (register: Register): Command =>
   register<{ readonly plan?: true; readonly unsafe?: true }>(
     new Command('take')
-      .description("accept an unknown server at a member's address, and overwrite it with the master's data; try --plan first")
+      .description(
+        "accept an unknown server at a member's address, and overwrite it with the master's data; try --plan first",
+      )
       .argument('<group>')
       .argument('<server-id>')
       .option('--plan', 'only show what the server holds and would lose')
@@ -72,7 +74,9 @@ const templateText = (replica: string, { settings, users, defaultRules }: Templa
 const replicaConfig = (register: Register): Command =>
   register<{ readonly secretFile: string }>(
     new Command('config')
-      .description('print the lines that pollux needs in a redis.conf managed by Puppet, Ansible or a ConfigMap')
+      .description(
+        'print the lines that pollux needs in a redis.conf managed by Puppet, Ansible or a ConfigMap',
+      )
       .argument('<group>')
       .argument('<server-id>')
       .requiredOption('--secret-file <file>', "file with the nodes' redis.steeringSecret"),

@@ -297,7 +297,10 @@ export const evacuate: Complete = (command, register) =>
         '<idc>',
         'the IDC to empty; after its masters have moved, its slaves leave their sync sets unless that would block writes',
       )
-      .option('--plan', 'only show where each master would go, and whether its write policy could be met there')
+      .option(
+        '--plan',
+        'only show where each master would go, and whether its write policy could be met there',
+      )
       .addOption(
         new Option(
           '--abort',
@@ -312,7 +315,12 @@ export const evacuate: Complete = (command, register) =>
         1,
       )
       .option('--no-wait', 'do not wait until the work is complete')
-      .option('--wait-seconds <seconds>', 'maximum time to wait; the work continues afterwards', readCount(1), 3_600),
+      .option(
+        '--wait-seconds <seconds>',
+        'maximum time to wait; the work continues afterwards',
+        readCount(1),
+        3_600,
+      ),
     async (invocation, { positionals: [name], options }) => {
       const idc = must(name, 'commander requires the IDC');
       const { plan = false, abort, parallel, resyncs, ...following } = options;
@@ -331,7 +339,10 @@ export const returnTo: Complete = (command, register) =>
     command
       .argument('<idc>')
       .argument('[groups...]', 'only these groups (default: all groups whose master belongs in this IDC)')
-      .option('--plan', 'only show which masters would return, and whether their write policy could be met there')
+      .option(
+        '--plan',
+        'only show which masters would return, and whether their write policy could be met there',
+      )
       .addOption(
         new Option(
           '--abort',
@@ -346,9 +357,19 @@ export const returnTo: Complete = (command, register) =>
         readCount(1),
         1,
       )
-      .option('--healthy-seconds <seconds>', "how long a group's servers in the IDC must be healthy before its master returns", readCount(0), 10)
+      .option(
+        '--healthy-seconds <seconds>',
+        "how long a group's servers in the IDC must be healthy before its master returns",
+        readCount(0),
+        10,
+      )
       .option('--no-wait', 'do not wait until the work is complete')
-      .option('--wait-seconds <seconds>', 'maximum time to wait; the work continues afterwards', readCount(1), 3_600)
+      .option(
+        '--wait-seconds <seconds>',
+        'maximum time to wait; the work continues afterwards',
+        readCount(1),
+        3_600,
+      )
       .addHelpText('after', BELONGING),
     async (invocation, { positionals: [name, ...named], options }) => {
       const idc = must(name, 'commander requires the IDC');
@@ -382,10 +403,15 @@ export const returnRule: Complete = (command, register) =>
   register<RuleOptions>(
     command
       .addOption(
-        new Option('--all', 'the rule applies to all groups without a rule of their own').conflicts(['group', 'list']),
+        new Option('--all', 'the rule applies to all groups without a rule of their own').conflicts([
+          'group',
+          'list',
+        ]),
       )
       .addOption(new Option('--group <name>', 'the rule applies to one group').conflicts('list'))
-      .addOption(new Option('--prefer <idc>', 'the IDC in which masters should run').conflicts(['remove', 'list']))
+      .addOption(
+        new Option('--prefer <idc>', 'the IDC in which masters should run').conflicts(['remove', 'list']),
+      )
       .addOption(
         new Option(
           '--after-seconds <seconds>',

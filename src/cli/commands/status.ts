@@ -19,7 +19,10 @@ const RESTART_SHOWN_FOR_MS = 3_600_000;
 
 export const status: Complete = (command, register) =>
   register<{ readonly check?: true }>(
-    command.option('--check', 'print one line, as a monitoring plugin; exit code 0 ok, 1 warning, 2 critical, 3 unknown'),
+    command.option(
+      '--check',
+      'print one line, as a monitoring plugin; exit code 0 ok, 1 warning, 2 critical, 3 unknown',
+    ),
     async ({ connection, paint, progress }, { options }) => {
       const answer = await progress.during('asking for the status', askForStatus(connection));
       if (options.check === true) return checkOutcome(answer);

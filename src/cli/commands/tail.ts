@@ -17,7 +17,11 @@ const tailShow = (register: Register): Command =>
     new Command('show')
       .description('show the saved writes of an old master that never reached the new master')
       .argument('<group>')
-      .option('--epoch <epoch>', 'the epoch of the master that replaced it (default: the newest with saved writes)', readCount(1))
+      .option(
+        '--epoch <epoch>',
+        'the epoch of the master that replaced it (default: the newest with saved writes)',
+        readCount(1),
+      )
       .option('--limit <count>', 'maximum number of Redis commands to print', readCount(1), 100),
     async ({ client, cluster, paint, progress }, { positionals: [name], options: { epoch, limit } }) => {
       const group = must(name, 'commander requires the group');
@@ -66,8 +70,7 @@ function commandText(
 ): string {
   if (!shown.here) {
     const keeper = tails.find(({ epoch }) => epoch === shown.epoch)?.node ?? 'another node';
-    if (shown.gone)
-      return `${keeper} no longer has the file: newer tails replace older ones`;
+    if (shown.gone) return `${keeper} no longer has the file: newer tails replace older ones`;
     const options = { cluster, epoch: shown.epoch, node: shown.keeperUrl ?? 'URL' };
     return `the file is on ${keeper}; ask there: ${commandLine('group tail show', [group], options)}`;
   }

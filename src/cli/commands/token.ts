@@ -128,7 +128,9 @@ const tokenRotate = (register: Register): Command =>
 
 const tokenRevoke = (register: Register): Command =>
   register(
-    new Command('revoke').description('revoke a token at once; you cannot revoke the token that you are using').argument('<name>'),
+    new Command('revoke')
+      .description('revoke a token at once; you cannot revoke the token that you are using')
+      .argument('<name>'),
     async ({ client, progress }, { positionals }) => {
       const name = must(positionals[0], 'commander requires the name');
       const answer = await progress.during(

@@ -311,7 +311,9 @@ const STRICT_WARNING =
 const topicNear = (register: Register): Command =>
   register(
     new Command('near')
-      .description("set which IDC's brokers the clients of a RocketMQ topic use; without a topic, list the rules")
+      .description(
+        "set which IDC's brokers the clients of a RocketMQ topic use; without a topic, list the rules",
+      )
       .argument('[topic]', "a topic, or '*' for every topic without a rule of its own")
       .addArgument(new Argument('[rule]').choices([...TOPIC_NEAR_RULES, 'none']))
       .addHelpText('after', RULES),
@@ -355,7 +357,9 @@ const UNREAD_AFTER_REMOVAL =
 const topicRemove = (register: Register): Command =>
   register<{ readonly force?: true }>(
     new Command('remove')
-      .description('remove a topic; on Redis its Streams are kept, on RocketMQ the brokers delete its messages')
+      .description(
+        'remove a topic; on Redis its Streams are kept, on RocketMQ the brokers delete its messages',
+      )
       .argument('<topic>')
       .option('--force', 'RocketMQ: remove the topic even if it has unread messages'),
     async ({ client, cluster, progress }, { positionals: [name], options: { force = false } }) => {
@@ -383,7 +387,9 @@ const topicRemove = (register: Register): Command =>
 
 const topicShow = (register: Register): Command =>
   register(
-    new Command('show').description("show a topic's queues and settings, and any change of queues in progress").argument('<topic>'),
+    new Command('show')
+      .description("show a topic's queues and settings, and any change of queues in progress")
+      .argument('<topic>'),
     async ({ client, cluster, paint, progress }, { positionals: [name] }) => {
       const topic = must(name, 'commander requires the topic');
       const answer = await progress.during(

@@ -1,10 +1,11 @@
 /** `pollux what-if`: what a failure would cost now. `pollux idc capacity`: what an IDC can carry, for that answer. */
-import { FORECAST_OUTCOMES, forecastLossText } from '../../reports/forecast.ts';
+
 import { capacityKey, type FAILURE_KINDS } from '../../contract/choices.ts';
 import type { GroupForecastAnswer, WhatIfAnswer } from '../../contract/what-if.ts';
 import { DEFAULT_CLUSTER } from '../../core/primitives/command-line.ts';
 import { counted, durationText } from '../../core/primitives/figure-text.ts';
 import { sizeText } from '../../core/primitives/size-text.ts';
+import { FORECAST_OUTCOMES, forecastLossText } from '../../reports/forecast.ts';
 import { readCount, readSize } from '../option-values.ts';
 import { done, failed, failureOutcome, type Outcome } from '../outcome.ts';
 import type { Complete, Invocation } from '../register.ts';

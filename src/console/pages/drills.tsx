@@ -1,10 +1,11 @@
 /** Drills: where the masters run, the drill that runs, and the reports and schedules. */
-import { KIND_NAMES, lossOf, stateOf } from '../../reports/content.ts';
+
 import type { ReportSummary } from '../../contract/drill-reports.ts';
 import type { DrillSummary } from '../../contract/drills.ts';
 import type { PulseFrame, PulseIdc } from '../../contract/pulse.ts';
 import type { ScheduleAnswer } from '../../contract/rotations.ts';
 import { counted } from '../../core/primitives/figure-text.ts';
+import { KIND_NAMES, lossOf, stateOf } from '../../reports/content.ts';
 import { byName, groupKeyOf, idcNamesOf, masterOf, toneOfGroup, troublesText } from '../groups.ts';
 import { PAGE_LIMITS } from '../limits.ts';
 import { ActionButton } from '../parts/action.tsx';

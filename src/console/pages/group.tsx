@@ -1,6 +1,5 @@
 /** One group: who holds what, what the loss of each server would cost, what each node sees, and its history. */
 
-import { KIND_NAMES } from '../../reports/content.ts';
 import type { ComponentChildren } from 'preact';
 import type { BrokerSetDetail } from '../../contract/broker-sets.ts';
 import type { EvidenceAnswer } from '../../contract/evidence.ts';
@@ -8,6 +7,7 @@ import type { GroupDetail } from '../../contract/groups.ts';
 import type { PulseFrame, PulseGroup, PulseServer } from '../../contract/pulse.ts';
 import { commandLine } from '../../core/primitives/command-line.ts';
 import { counted } from '../../core/primitives/figure-text.ts';
+import { KIND_NAMES } from '../../reports/content.ts';
 import {
   type GroupName,
   groupKeyOf,
@@ -39,15 +39,7 @@ import { IdcHeadings, Lane, Legend, Mark } from '../parts/group-table.tsx';
 import { linkTo, whatIfLink } from '../places.ts';
 import { storyOfElection, storyOfRecord } from '../story.ts';
 import { useAnswer, useGroups } from '../tier/hooks.ts';
-import {
-  capitalized,
-  errorText,
-  offsetText,
-  rateText,
-  spaced,
-  spanText,
-  UNKNOWN,
-} from '../words.ts';
+import { capitalized, errorText, offsetText, rateText, spaced, spanText, UNKNOWN } from '../words.ts';
 import { Alert } from './alerts.tsx';
 import { StoryList } from './failovers.tsx';
 import { Outcome } from './what-if.tsx';
@@ -134,7 +126,8 @@ function Servers({ group, floor }: OfGroup & { readonly floor: string | null }) 
         }))}
       />
       <p class="muted small">
-        {floor !== null && `The mark is the floor, ${offsetText(floor)}: the highest offset known to be acknowledged. No server below it is promoted. `}
+        {floor !== null &&
+          `The mark is the floor, ${offsetText(floor)}: the highest offset known to be acknowledged. No server below it is promoted. `}
         Servers are read at different moments, so offsets differ by what is written in between.
       </p>
     </>
@@ -186,7 +179,10 @@ function settingsOf(detail: Detail): (readonly [string, ComponentChildren])[] {
   if (own === null) return [['Failover', 'None: its brokers only register here']];
   const shared = [
     ['Policy', own.policy],
-    ['With too few slaves', own.onShortage === 'block' ? 'Writes are blocked' : 'Writes wait for fewer slaves'],
+    [
+      'With too few slaves',
+      own.onShortage === 'block' ? 'Writes are blocked' : 'Writes wait for fewer slaves',
+    ],
     ['Suspected after', `${spanText(own.detectionMs)} of silence`],
     ['Automatic failover', own.automaticStopped ? <State tone="warning">Stopped</State> : 'On'],
   ] as const;

@@ -1,7 +1,8 @@
 /** All groups, a page at a time. The node searches and sorts, so the page costs the same with ten and with 10,000. */
-import { KIND_NAMES } from '../../reports/content.ts';
+
 import type { PulseFrame } from '../../contract/pulse.ts';
 import { counted } from '../../core/primitives/figure-text.ts';
+import { KIND_NAMES } from '../../reports/content.ts';
 import { idcNamesOf } from '../groups.ts';
 import { PAGE_LIMITS } from '../limits.ts';
 import { changeQuery, queryValue } from '../navigation.ts';

@@ -1,10 +1,10 @@
 /** One drill, while it runs and afterwards: what was predicted beside what happened. */
 
-import { PAUSE_CAUSES } from '../../reports/content.ts';
 import type { DrillReport } from '../../contract/drill-reports.ts';
 import type { PulseFrame } from '../../contract/pulse.ts';
 import { commandLine } from '../../core/primitives/command-line.ts';
 import { counted } from '../../core/primitives/figure-text.ts';
+import { PAUSE_CAUSES } from '../../reports/content.ts';
 import { PAGE_LIMITS } from '../limits.ts';
 import {
   Bar,

@@ -1,9 +1,10 @@
 /** What a failure would cost now. The question is part of the URL, and asking changes nothing. */
-import { FORECAST_OUTCOMES, forecastLossText } from '../../reports/forecast.ts';
+
 import type { FAILURE_KINDS } from '../../contract/choices.ts';
 import type { PulseFrame } from '../../contract/pulse.ts';
 import type { GroupForecastAnswer, WhatIfAnswer } from '../../contract/what-if.ts';
 import { counted } from '../../core/primitives/figure-text.ts';
+import { FORECAST_OUTCOMES, forecastLossText } from '../../reports/forecast.ts';
 import { sitesOf } from '../groups.ts';
 import { PAGE_LIMITS } from '../limits.ts';
 import { changeQuery, place, queryValue } from '../navigation.ts';

@@ -1,12 +1,12 @@
 /** What an operator does to IDCs: evacuate one, return into it, and run, pause or abort a rotation. */
 
-import { stepName } from '../../reports/content.ts';
 import { useState } from 'preact/hooks';
 import type { ReportSummary } from '../../contract/drill-reports.ts';
 import type { DrillPlanAnswer } from '../../contract/drills.ts';
 import type { RotationPlanAnswer } from '../../contract/rotations.ts';
 import { commandLine } from '../../core/primitives/command-line.ts';
 import { counted } from '../../core/primitives/figure-text.ts';
+import { stepName } from '../../reports/content.ts';
 import { durationWord } from '../commands.ts';
 import { PAGE_LIMITS } from '../limits.ts';
 import { linkTo } from '../places.ts';

@@ -1,7 +1,8 @@
 /** A row for each group: its servers in their IDCs, the links between them, and what one more failure would cost. */
-import { KIND_NAMES } from '../../reports/content.ts';
+
 import type { ComponentChildren } from 'preact';
 import type { PulseGroup } from '../../contract/pulse.ts';
+import { KIND_NAMES } from '../../reports/content.ts';
 import {
   groupKeyOf,
   masterOf,

@@ -1,6 +1,7 @@
 /** One box that finds groups by name, owner or server, and topics and pages. And the list of the keys. */
-import { KIND_NAMES } from '../../reports/content.ts';
+
 import { useState } from 'preact/hooks';
+import { KIND_NAMES } from '../../reports/content.ts';
 import { groupKeyOf, troublesText } from '../groups.ts';
 import { PAGE_LIMITS } from '../limits.ts';
 import { closeDialog, SECTIONS } from '../navigation.ts';

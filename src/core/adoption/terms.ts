@@ -7,7 +7,7 @@ import { type GroupName, groupKey, groupName } from '../primitives/identifiers.t
 import { GROUP_DEFAULTS, LIMITS } from '../primitives/limits.ts';
 import { accepted, type Result, refused } from '../primitives/refusal.ts';
 import { checkMasterName, FROM_SENTINELS_LEVEL } from '../state/groups/from-sentinels.ts';
-import { changeOf, type GroupSettings, BUSY_TIMEOUT_LEVEL, settingsAfter } from '../state/groups/settings.ts';
+import { BUSY_TIMEOUT_LEVEL, changeOf, type GroupSettings, settingsAfter } from '../state/groups/settings.ts';
 import type { BrokerGroup } from '../state/state.ts';
 import type { AdoptionOrder, AdoptionPorts, AdoptionTerms, SentinelSetting } from './course.ts';
 import { type MasterSeen, SENTINEL_OPTIONS, type SentinelOption } from './sentinel-port.ts';
@@ -149,7 +149,8 @@ const longestDownAfterMs = (sentinels: readonly Pick<MasterSeen, 'settings'>[]):
  * would have.
  */
 function carriedDownAfter({ order, survey, watched, featureLevel }: Sources) {
-  const { setting, title, shortestMs, longestMs } = featureLevel < BUSY_TIMEOUT_LEVEL ? DETECTION : TIME_LIMIT;
+  const { setting, title, shortestMs, longestMs } =
+    featureLevel < BUSY_TIMEOUT_LEVEL ? DETECTION : TIME_LIMIT;
   const carried = (valueMs: number, why: string) => ({
     change: { [setting]: valueMs },
     becomes: `${title} ${valueMs} ms${why}`,

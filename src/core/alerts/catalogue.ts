@@ -72,7 +72,8 @@ export const ALERTS = {
     severity: 'critical',
     subjects: ['group', 'brokerSet'],
     meaning: 'The master does not answer, but the cool-down after the last failover delays the next one',
-    remedy: 'Check for a flapping network. Then wait for the cool-down to end, or run the command in the alert.',
+    remedy:
+      'Check for a flapping network. Then wait for the cool-down to end, or run the command in the alert.',
     page: 'guides/failures.md',
     code: 'coolingDown',
   },
@@ -105,7 +106,8 @@ export const ALERTS = {
     severity: 'critical',
     subjects: ['group'],
     meaning: 'The master has not answered for 2 s, although its host is up',
-    remedy: 'A slow command is the usual cause. pollux replaces the master after the busy timeout. If it recovers first, read its `SLOWLOG`.',
+    remedy:
+      'A slow command is the usual cause. pollux replaces the master after the busy timeout. If it recovers first, read its `SLOWLOG`.',
     page: 'guides/failures.md#busy-gone-or-unable-to-serve',
     code: 'held',
   },
@@ -161,7 +163,8 @@ export const ALERTS = {
     severity: 'warning',
     subjects: ['server'],
     meaning: 'The server may hold writes that the master lacks, so pollux keeps it out of replication',
-    remedy: 'Copy the data that you need from the server. Then overwrite it with the master\'s data: `pollux server resync`.',
+    remedy:
+      "Copy the data that you need from the server. Then overwrite it with the master's data: `pollux server resync`.",
     page: 'guides/failures.md',
   },
 
@@ -218,7 +221,8 @@ export const ALERTS = {
   backlog: {
     severity: 'warning',
     subjects: ['server'],
-    meaning: 'The slave needs a full resync after every disconnection, because the replication backlog is too small',
+    meaning:
+      'The slave needs a full resync after every disconnection, because the replication backlog is too small',
     remedy: 'Raise `repl-backlog-size`.',
     page: 'guides/missing-slaves.md',
   },
@@ -306,14 +310,16 @@ export const ALERTS = {
     severity: 'warning',
     subjects: ['server'],
     meaning: "The slave's settings differ from its master's",
-    remedy: 'Run `pollux group align`, with `--plan` first. The alert names the settings that need a restart instead.',
+    remedy:
+      'Run `pollux group align`, with `--plan` first. The alert names the settings that need a restart instead.',
     page: 'guides/server-settings.md',
     recheckMs: SERVER_CHECK_MS,
   },
   clockDiffers: {
     severity: 'warning',
     subjects: ['server'],
-    meaning: "The server's clock differs from that of its master or slave, and is the one further from the nodes' time",
+    meaning:
+      "The server's clock differs from that of its master or slave, and is the one further from the nodes' time",
     remedy: 'Synchronise the clocks of the hosts.',
     page: 'guides/server-settings.md',
   },
@@ -373,14 +379,16 @@ export const ALERTS = {
   notGivenBack: {
     severity: 'warning',
     subjects: ['server'],
-    meaning: 'A removed server still has the configuration of pollux: it refused a command, or was down at the removal',
+    meaning:
+      'A removed server still has the configuration of pollux: it refused a command, or was down at the removal',
     remedy: 'Run `pollux server remove` again.',
     page: 'guides/change-servers.md',
   },
   notReleased: {
     severity: 'warning',
     subjects: ['server'],
-    meaning: 'A server of a released group still has the fence in its file, and would refuse writes after a restart',
+    meaning:
+      'A server of a released group still has the fence in its file, and would refuse writes after a restart',
     remedy:
       'Run `pollux group release` again once the server is ready. Add `--forget` if the server no longer exists.',
     page: 'guides/release-group.md',
@@ -400,7 +408,7 @@ export const ALERTS = {
     severity: 'warning',
     subjects: ['server'],
     meaning: 'The server needs a password that pollux does not have',
-    remedy: "Run `pollux server take`. It takes control only if the server belongs to the group.",
+    remedy: 'Run `pollux server take`. It takes control only if the server belongs to the group.',
     page: 'guides/server-identity.md',
     code: 'brokerRefused',
   },
@@ -416,7 +424,8 @@ export const ALERTS = {
     severity: 'warning',
     subjects: ['server'],
     meaning: 'A server with the data of another group answers at this address',
-    remedy: 'Move the server back to its own address. Do not wipe it: it may hold the only copy of that data.',
+    remedy:
+      'Move the server back to its own address. Do not wipe it: it may hold the only copy of that data.',
     page: 'guides/server-identity.md',
     code: 'brokerRefused',
   },
@@ -491,7 +500,8 @@ export const ALERTS = {
     severity: 'warning',
     subjects: ['server'],
     meaning: "A node cannot resolve the server's name",
-    remedy: "Correct the name, DNS or the node's hosts file. A witness node causes this alert only while it is the leader.",
+    remedy:
+      "Correct the name, DNS or the node's hosts file. A witness node causes this alert only while it is the leader.",
     page: 'guides/reaching-servers.md',
   },
   certificate: {
@@ -720,7 +730,8 @@ export const ALERTS = {
     severity: 'critical',
     subjects: ['node'],
     meaning: 'The node cannot reach a majority of the nodes',
-    remedy: 'Start the nodes that are down, or repair the network. To see the other side, run `pollux status` against each node.',
+    remedy:
+      'Start the nodes that are down, or repair the network. To see the other side, run `pollux status` against each node.',
     page: 'guides/failures.md',
   },
   noLeader: {

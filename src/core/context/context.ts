@@ -13,7 +13,7 @@ import {
   replicaKey,
   type ServerReport,
 } from '../detection/evidence.ts';
-import { Portions, ObserverReports } from '../detection/observer-reports.ts';
+import { ObserverReports, Portions } from '../detection/observer-reports.ts';
 import { WriteRates } from '../detection/write-rates.ts';
 import type {
   GroupKey,
@@ -31,9 +31,9 @@ import type { Command } from '../state/command.ts';
 import { accountsOf } from '../state/groups/accounts.ts';
 import { findGroup, findReplica } from '../state/queries.ts';
 import type { BrokerGroup, MetadataState, OperatorToken, Site, TierMember } from '../state/state.ts';
-import type { Requester, CoordinatorEffect, LogLevel } from './effects.ts';
+import { type ControlDispatcher, createControlDispatcher } from './control-dispatcher.ts';
+import type { CoordinatorEffect, LogLevel, Requester } from './effects.ts';
 import { type GroupRun, newGroupRun, type PlannedMove } from './group-run.ts';
-import { createControlDispatcher, type ControlDispatcher } from './control-dispatcher.ts';
 
 export type CoordinatorOptions = {
   readonly self: NodeName;
@@ -206,7 +206,7 @@ export class Context {
   viaFor(group: BrokerGroup, id: ReplicaId, now: Instant): NodeName | null {
     const ref = { group: group.key, replica: id };
     const heardAtMs = this.evidenceStore.of(ref)?.heardAtMs ?? Number.NEGATIVE_INFINITY;
-    const isShutOut = this.evidenceStore.of(ref)?.newest.outcome.obstacle?.cannotControl === true;
+    const isShutOut = this.evidenceStore.of(ref)?.newest.outcome.obstacle?.cannotSteer === true;
     if (now.monotonicMs - heardAtMs < group.detectionMs && !isShutOut) return null;
     return this.nodesThatReach(ref, now).at(0) ?? null;
   }
@@ -214,7 +214,7 @@ export class Context {
   /** The other nodes that the server has answered recently, the most recent first. */
   nodesThatReach(ref: ReplicaRef, now: Instant): NodeName[] {
     const reaching = this.observerReports.reaching(ref, now.monotonicMs - PEER_EVIDENCE_MS);
-    const unhindered = reaching.filter(({ said }) => said.obstacle?.cannotControl !== true);
+    const unhindered = reaching.filter(({ said }) => said.obstacle?.cannotSteer !== true);
     return (unhindered.length > 0 ? unhindered : reaching).map(({ node }) => node);
   }
 
@@ -241,7 +241,11 @@ export class Context {
   /** Tells the requester of a planned move that it was aborted before its fence was proposed. */
   answerMove(move: PlannedMove | null, why: string): void {
     if (move === null || move.requester === null) return;
-    this.emit({ kind: 'reply', requester: move.requester, reply: refused('busy', `The move was aborted: ${why}.`) });
+    this.emit({
+      kind: 'reply',
+      requester: move.requester,
+      reply: refused('busy', `The move was aborted: ${why}.`),
+    });
   }
 
   forgetGroup(group: GroupKey): void {

@@ -7,7 +7,6 @@
  * again.
  */
 
-import type { FeatureStates } from './feature-state.ts';
 import type { ConfirmedDeath, Round } from '../detection/confirmation.ts';
 import type { ReplicaRef, ServerReport } from '../detection/evidence.ts';
 import { unreachable } from '../primitives/assert.ts';
@@ -16,6 +15,7 @@ import type { ControlProgress } from '../promotion/change-view.ts';
 import type { CommandType } from '../state/command.ts';
 import type { BrokerGroup, SuspicionOutcome } from '../state/state.ts';
 import type { Requester } from './effects.ts';
+import type { FeatureStates } from './feature-state.ts';
 import type { MoveProgress } from './move-run.ts';
 
 /** A server that may be dead, with the incarnation (process) that the suspicion is about. */

@@ -151,7 +151,7 @@ const obstacleSchema = z.object({
   cause: z.string(),
   detail: z.string(),
   /** The node has no standing connection to the server either, so it cannot control it. */
-  cannotControl: unchecked<boolean>().optional(),
+  cannotSteer: unchecked<boolean>().optional(),
 });
 export type Obstacle = Message<typeof obstacleSchema>;
 

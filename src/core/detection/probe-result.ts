@@ -6,10 +6,10 @@
 import type { Incarnation, SiteName } from '../primitives/identifiers.ts';
 import {
   type Observation,
-  type ReplicaEvidence,
-  type ServerReport,
   type ProbeResult,
   type ProbeResultGround,
+  type ReplicaEvidence,
+  type ServerReport,
   wasNotAsked,
 } from './evidence.ts';
 import {

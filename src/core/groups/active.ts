@@ -3,12 +3,11 @@
  * committed state and from evidence, so a new leader continues where the last one stopped.
  */
 
-import { statePerReplica } from '../context/feature-state.ts';
-import { absencesOf } from './maintenance/absence-state.ts';
 import { aboutGroup, aboutServer } from '../alerts/subject.ts';
 import type { Context } from '../context/context.ts';
-import type { GroupRun } from '../context/group-run.ts';
 import type { ControlDone } from '../context/control-dispatcher.ts';
+import { statePerReplica } from '../context/feature-state.ts';
+import type { GroupRun } from '../context/group-run.ts';
 import type { ServerReport } from '../detection/evidence.ts';
 import { isReceiving } from '../detection/suspicion.ts';
 import { must, unreachable } from '../primitives/assert.ts';
@@ -30,19 +29,20 @@ import {
   removeAfterMs,
 } from './detection/dead-slave.ts';
 import { addStep, noteFencedReturn, recordOfFailover } from './detection/records.ts';
-import { recordFloor, reachableReads, masterIncarnation, suspectMaster } from './detection/suspicion.ts';
-import { hasMissedTheFence } from './move-readiness.ts';
-import { keepsTail, onTailControlDone } from './old-master-tail.ts';
-import { driveMove, abortFailedMove, onMoveControlDone } from './planned-move.ts';
-import { attachToEndedMaster } from './promoting.ts';
-import { driveRetainedServers } from './retained.ts';
-import { drivePendingServers } from './server-changes/pending-servers.ts';
-import { proposeNextStage, alertOnDrainedServers } from './server-changes/stages.ts';
-import { fileAttempted, alertOnLockedOut, serverChecked, watchServers } from './settings-watch.ts';
+import { masterIncarnation, reachableReads, recordFloor, suspectMaster } from './detection/suspicion.ts';
+import { absencesOf } from './maintenance/absence-state.ts';
 import { absencesText, alertOnAbsentSlaves, shortageText } from './maintenance/absences.ts';
 import { repairLinks } from './maintenance/link-repair.ts';
 import { driveReaders } from './maintenance/readers.ts';
 import { hasMaintenance } from './maintenance/tasks.ts';
+import { hasMissedTheFence } from './move-readiness.ts';
+import { keepsTail, onTailControlDone } from './old-master-tail.ts';
+import { abortFailedMove, driveMove, onMoveControlDone } from './planned-move.ts';
+import { attachToEndedMaster } from './promoting.ts';
+import { driveRetainedServers } from './retained.ts';
+import { drivePendingServers } from './server-changes/pending-servers.ts';
+import { alertOnDrainedServers, proposeNextStage } from './server-changes/stages.ts';
+import { alertOnLockedOut, fileAttempted, serverChecked, watchServers } from './settings-watch.ts';
 
 /** After a replica is told to follow a new upstream, probes show the change within this time. */
 const ATTACH_SHOWS_MS = 500;
@@ -326,8 +326,7 @@ function mayCatchUp(context: Context, group: BrokerGroup, replica: ReplicaId, no
   const ref = { group: group.key, replica };
   if (context.resyncs.admits(ref, (one) => context.evidenceStore.of(one), now.monotonicMs)) return true;
   // The group's other absent slaves are queued behind this one.
-  for (const absence of absencesOf(context.run(group.key, now)).values())
-    absence.queuedMs = now.monotonicMs;
+  for (const absence of absencesOf(context.run(group.key, now)).values()) absence.queuedMs = now.monotonicMs;
   return false;
 }
 
@@ -501,12 +500,18 @@ export function onActiveControlDone(
  */
 export function proposeLineage(context: Context, group: BrokerGroup, run: GroupRun, now: Instant): boolean {
   const epochRecord = must(group.reigns.at(-1), 'an active group has an epoch');
-  const report = context.evidenceStore.of({ group: group.key, replica: epochRecord.master })?.answered?.report;
+  const report = context.evidenceStore.of({ group: group.key, replica: epochRecord.master })?.answered
+    ?.report;
   if (report?.role !== 'master') return false;
   const continuation = continuationOf(epochRecord, epochRecord.master, report);
   if (continuation === null) return false;
   const { lineage, cut } = continuation;
-  context.log('warn', 'reign.lineageChanged', { group: group.key, replica: epochRecord.master, lineage, cut });
+  context.log('warn', 'reign.lineageChanged', {
+    group: group.key,
+    replica: epochRecord.master,
+    lineage,
+    cut,
+  });
   const { incarnation, lineage: formerLineage, epoch } = epochRecord;
   context.propose(
     run,

@@ -3,10 +3,11 @@
  * in memory with every probe. It also commits it periodically, because a power cut may stop the nodes together with the
  * servers.
  */
-import { featureState } from '../context/feature-state.ts';
-import type { ServerReport } from '../detection/evidence.ts';
+
 import type { Context } from '../context/context.ts';
+import { featureState } from '../context/feature-state.ts';
 import type { GroupRun } from '../context/group-run.ts';
+import type { ServerReport } from '../detection/evidence.ts';
 import type { Instant } from '../primitives/instant.ts';
 import { nextCheckpoint } from '../promotion/checkpoint.ts';
 import { type Checkpoint, RESTARTS_LEVEL } from '../state/groups/restart-state.ts';

@@ -5,10 +5,10 @@
 
 import { aboutGroup } from '../alerts/subject.ts';
 import type { Context } from '../context/context.ts';
+import { SERVER_IS_BUSY } from '../context/control-dispatcher.ts';
 import type { Requester } from '../context/effects.ts';
 import type { ClientReply, ClientRequest, GroupDeclaration, GroupPlan } from '../context/requests.ts';
 import { checkDetection } from '../context/rules.ts';
-import { SERVER_IS_BUSY } from '../context/control-dispatcher.ts';
 import { must } from '../primitives/assert.ts';
 import { commandFor } from '../primitives/command-line.ts';
 import {
@@ -20,9 +20,9 @@ import {
 } from '../primitives/identifiers.ts';
 import type { Instant } from '../primitives/instant.ts';
 import { accepted, type RefusalCode, refused } from '../primitives/refusal.ts';
+import type { ControlOutcome } from '../promotion/control.ts';
 import { predictSet, survives } from '../promotion/predict.ts';
 import type { Carry } from '../promotion/server-profile.ts';
-import type { ControlOutcome } from '../promotion/control.ts';
 import { waitCountForAnyMaster } from '../promotion/write-rule.ts';
 import { type Command, checkLevel } from '../state/command.ts';
 import { checkCommand } from '../state/command-codec.ts';
@@ -44,9 +44,9 @@ import {
 import { barOnFailover, overrulesPriority } from './alignment/succession.ts';
 import { fence, reachableReads } from './detection/suspicion.ts';
 import { checkLoss } from './forced-failover.ts';
+import { readerCommands, withReaders } from './maintenance/reader-plan.ts';
 import { openMove, openMovePlan, planMove } from './planned-move.ts';
 import { accountsForPreflight, leftBehind, proveFilesInTurn, withRecords } from './server-files.ts';
-import { readerCommands, withReaders } from './maintenance/reader-plan.ts';
 import { withFirstUsers } from './users-watch.ts';
 
 /**

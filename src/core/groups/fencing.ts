@@ -6,8 +6,8 @@
 
 import { aboutGroup, aboutServer } from '../alerts/subject.ts';
 import type { Context } from '../context/context.ts';
-import { type GroupRun, mayBeCutShort } from '../context/group-run.ts';
 import type { ControlDone } from '../context/control-dispatcher.ts';
+import { type GroupRun, mayBeCutShort } from '../context/group-run.ts';
 import { isHostGone } from '../detection/evidence.ts';
 import { unreachable } from '../primitives/assert.ts';
 import type { ReplicaId } from '../primitives/identifiers.ts';
@@ -25,7 +25,7 @@ import type { BrokerGroup, GroupPhase } from '../state/state.ts';
 import { findRecord } from '../state/tier/history.ts';
 import { closedSites } from '../state/tier/stops.ts';
 import { eligibilityNow } from './alignment/succession.ts';
-import { asLastSeen, proposeCheckpoint, knowsRestarts } from './checkpoints.ts';
+import { asLastSeen, knowsRestarts, proposeCheckpoint } from './checkpoints.ts';
 import { addStep } from './detection/records.ts';
 import { shortfallText, whyUnread, worstCaseBytes } from './detection/shortfall.ts';
 import { reachableReads } from './detection/suspicion.ts';

@@ -5,14 +5,14 @@
  * attempt failed.
  */
 
-import { statePerReplica } from '../context/feature-state.ts';
 import type { Context } from '../context/context.ts';
-import type { GroupRun } from '../context/group-run.ts';
 import type { ControlDone } from '../context/control-dispatcher.ts';
+import { statePerReplica } from '../context/feature-state.ts';
+import type { GroupRun } from '../context/group-run.ts';
 import type { ServerReport } from '../detection/evidence.ts';
-import type { ReplicaId, Incarnation } from '../primitives/identifiers.ts';
+import type { Incarnation, ReplicaId } from '../primitives/identifiers.ts';
 import type { Instant } from '../primitives/instant.ts';
-import type { BrokerGroup, KeptTail, EpochRecord } from '../state/state.ts';
+import type { BrokerGroup, EpochRecord, KeptTail } from '../state/state.ts';
 import { findMove } from '../state/tier/history.ts';
 import { addStep } from './detection/records.ts';
 

@@ -5,11 +5,11 @@
  * `move-readiness.ts` has the conditions.
  */
 
-import { featureState } from '../context/feature-state.ts';
 import type { Context } from '../context/context.ts';
+import type { ControlDone } from '../context/control-dispatcher.ts';
+import { featureState } from '../context/feature-state.ts';
 import type { GroupRun, PlannedMove } from '../context/group-run.ts';
 import type { PolicyOutlook, ReplyValue } from '../context/requests.ts';
-import type { ControlDone } from '../context/control-dispatcher.ts';
 import type { ServerReport } from '../detection/evidence.ts';
 import { must } from '../primitives/assert.ts';
 import { commandLine } from '../primitives/command-line.ts';
@@ -34,7 +34,15 @@ import {
   obstacleOf,
   progressText,
 } from './move-readiness.ts';
-import { askForPrograms, errorsRead, needsBaseline, newErrorWatch, readsPrograms, watchErrors, errorsRunOf } from './program-errors.ts';
+import {
+  askForPrograms,
+  errorsRead,
+  errorsRunOf,
+  needsBaseline,
+  newErrorWatch,
+  readsPrograms,
+  watchErrors,
+} from './program-errors.ts';
 import { PROBE_NOW_TIMEOUT_MS, probeNow } from './promoting.ts';
 
 /** Writes must be held within this time, so that the requester is answered before the request times out. */
@@ -170,7 +178,8 @@ export function abortFailedMove(context: Context, group: BrokerGroup, run: Group
  * lost.
  */
 function resumeIfOwed(context: Context, group: BrokerGroup, run: GroupRun, now: Instant): void {
-  if (abortedMoveOf(run).owesResume) context.control(group, run, masterIdOf(group), { kind: 'resumeWrites' }, now);
+  if (abortedMoveOf(run).owesResume)
+    context.control(group, run, masterIdOf(group), { kind: 'resumeWrites' }, now);
 }
 
 /**

@@ -7,9 +7,9 @@
  * history record, so that any leader can continue it.
  */
 
-import { featureState } from '../context/feature-state.ts';
 import { aboutGroup } from '../alerts/subject.ts';
 import type { Context } from '../context/context.ts';
+import { featureState } from '../context/feature-state.ts';
 import type { GroupRun } from '../context/group-run.ts';
 import type { MoveProgress, ProgramsAt } from '../context/move-run.ts';
 import { commandFor } from '../primitives/command-line.ts';

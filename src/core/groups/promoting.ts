@@ -6,8 +6,8 @@
 
 import { aboutServer } from '../alerts/subject.ts';
 import type { Context } from '../context/context.ts';
-import type { GroupRun } from '../context/group-run.ts';
 import type { ControlDone } from '../context/control-dispatcher.ts';
+import type { GroupRun } from '../context/group-run.ts';
 import type { ServerReport } from '../detection/evidence.ts';
 import { must } from '../primitives/assert.ts';
 import { epoch, type ReplicaId } from '../primitives/identifiers.ts';

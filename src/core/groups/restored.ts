@@ -2,12 +2,13 @@
  * A group that was restored from a backup, before its master is known. Nothing is fenced meanwhile, so a running master
  * serves the clients that it has. Once the master is committed, the group is adopted as usual (`fencing.ts`).
  */
-import { statePerReplica } from '../context/feature-state.ts';
-import type { ServerReport } from '../detection/evidence.ts';
+
 import { aboutGroup, aboutServer } from '../alerts/subject.ts';
 import type { Context } from '../context/context.ts';
-import type { GroupRun } from '../context/group-run.ts';
 import type { ControlDone } from '../context/control-dispatcher.ts';
+import { statePerReplica } from '../context/feature-state.ts';
+import type { GroupRun } from '../context/group-run.ts';
+import type { ServerReport } from '../detection/evidence.ts';
 import { must } from '../primitives/assert.ts';
 import { commandFor } from '../primitives/command-line.ts';
 import type { Instant } from '../primitives/instant.ts';

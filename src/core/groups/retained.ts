@@ -53,7 +53,13 @@ function hasNothingToLose(group: BrokerGroup, read: ServerRead): boolean {
   return isEmpty(group, read) || (lineage === group.retained?.cutLineage && offset <= group.retained.cut);
 }
 
-function driveRetainedServer(context: Context, group: BrokerGroup, run: GroupRun, replica: ReplicaId, now: Instant): void {
+function driveRetainedServer(
+  context: Context,
+  group: BrokerGroup,
+  run: GroupRun,
+  replica: ReplicaId,
+  now: Instant,
+): void {
   const report = context.freshReport(group, replica, now);
   if (report === null || report.loading) return;
   if (!isFenced(group, run, { replica, report })) {
@@ -74,7 +80,12 @@ function driveRetainedServer(context: Context, group: BrokerGroup, run: GroupRun
  * Fences each retained server that returns, because it may still be a master with clients. Proposes its release if it
  * has nothing to lose.
  */
-export function driveRetainedServers(context: Context, group: BrokerGroup, run: GroupRun, now: Instant): void {
+export function driveRetainedServers(
+  context: Context,
+  group: BrokerGroup,
+  run: GroupRun,
+  now: Instant,
+): void {
   alertOnRetained(context, group, now);
   for (const replica of retainedOf(group)) driveRetainedServer(context, group, run, replica, now);
 }

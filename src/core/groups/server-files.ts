@@ -2,16 +2,16 @@
  * The leader's rules about the configuration files of Redis servers. No Redis command shows a file's content, so the
  * leader learns about a file only when the server writes it, boots from it, or loads its users from it.
  */
-import { statePerReplica } from '../context/feature-state.ts';
-import { serverWatchesOf } from './server-watches.ts';
+
 import { aboutServer } from '../alerts/subject.ts';
 import type { Context } from '../context/context.ts';
+import type { ControlDone } from '../context/control-dispatcher.ts';
+import { statePerReplica } from '../context/feature-state.ts';
 import type { GroupRun } from '../context/group-run.ts';
 import type { GroupDeclaration, GroupPlan, PlanFinding } from '../context/requests.ts';
-import type { ControlDone } from '../context/control-dispatcher.ts';
 import type { Observation } from '../detection/evidence.ts';
 import { commandFor } from '../primitives/command-line.ts';
-import { groupKey, type ReplicaId, type Incarnation } from '../primitives/identifiers.ts';
+import { groupKey, type Incarnation, type ReplicaId } from '../primitives/identifiers.ts';
 import type { Instant } from '../primitives/instant.ts';
 import type { ControlOutcome } from '../promotion/control.ts';
 import type { Command } from '../state/command.ts';
@@ -20,6 +20,7 @@ import { AS_FOUND_LEVEL } from '../state/groups/as-found.ts';
 import { asFoundOf, isSameServer, notGivenBack } from '../state/groups/releases.ts';
 import { findReplica } from '../state/queries.ts';
 import type { BrokerGroup, MetadataState } from '../state/state.ts';
+import { serverWatchesOf } from './server-watches.ts';
 
 /**
  * A restarted server is usually fenced at once, which also restores its users. If it is not fenced within this time,

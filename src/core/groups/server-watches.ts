@@ -1,8 +1,8 @@
 /** State of the periodic check of servers (`settings-watch.ts`). Other features use it to make a check due. */
 import { statePerReplica } from '../context/feature-state.ts';
-import type { AccountsVersion } from '../state/groups/accounts.ts';
-import type { Finding } from '../promotion/control.ts';
 import type { Incarnation } from '../primitives/identifiers.ts';
+import type { Finding } from '../promotion/control.ts';
+import type { AccountsVersion } from '../state/groups/accounts.ts';
 
 /** The results and schedule of the periodic checks of one server. */
 export type ServerWatch = {

@@ -7,7 +7,6 @@
  * somebody else has rewritten, and a new administrator. Such a file is rewritten only on a slave, where that is safe.
  */
 
-import { type ServerWatch, serverWatchesOf } from './server-watches.ts';
 import { aboutGroup, aboutServer } from '../alerts/subject.ts';
 import type { Context } from '../context/context.ts';
 import type { GroupRun } from '../context/group-run.ts';
@@ -16,7 +15,7 @@ import { commandFor } from '../primitives/command-line.ts';
 import { counted } from '../primitives/figure-text.ts';
 import type { Incarnation, ReplicaId } from '../primitives/identifiers.ts';
 import type { Instant } from '../primitives/instant.ts';
-import type { Finding, ServerCheck, ControlAction } from '../promotion/control.ts';
+import type { ControlAction, Finding, ServerCheck } from '../promotion/control.ts';
 import {
   type AccountsVersion,
   accountsVersionOf,
@@ -29,7 +28,8 @@ import type { BrokerGroup } from '../state/state.ts';
 import { nextFileToAlign, profileChecked, withAlignment } from './alignment/drift.ts';
 import { addStep, recordOfFailover } from './detection/records.ts';
 import { followsNow } from './move-readiness.ts';
-import { usersChecked, watchUsers, usersRunOf } from './users-watch.ts';
+import { type ServerWatch, serverWatchesOf } from './server-watches.ts';
+import { usersChecked, usersRunOf, watchUsers } from './users-watch.ts';
 
 /** The interval between two checks of one server. */
 const LOOK_EVERY_MS = 10_000;

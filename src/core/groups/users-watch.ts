@@ -7,10 +7,9 @@
  * commands.
  */
 
-import { serverWatchesOf } from './server-watches.ts';
-import { featureState } from '../context/feature-state.ts';
 import { aboutGroup } from '../alerts/subject.ts';
 import type { Context } from '../context/context.ts';
+import { featureState } from '../context/feature-state.ts';
 import type { GroupRun } from '../context/group-run.ts';
 import type { GroupPlan } from '../context/requests.ts';
 import type { Incarnation, ReplicaId } from '../primitives/identifiers.ts';
@@ -33,6 +32,7 @@ import {
 } from '../state/groups/user-record.ts';
 import { activeSyncSet } from '../state/queries.ts';
 import type { BrokerGroup } from '../state/state.ts';
+import { serverWatchesOf } from './server-watches.ts';
 
 /** A command that is not applied by then is proposed again. */
 const PROPOSE_AGAIN_MS = 2_000;
@@ -286,12 +286,7 @@ function compareWithRecord(
  * Proposes the next command, if any. It does work only after a check, after a change of the record, or during a
  * countdown.
  */
-export function watchUsers(
-  context: Context,
-  group: BrokerGroup,
-  groupRun: GroupRun,
-  now: Instant,
-): void {
+export function watchUsers(context: Context, group: BrokerGroup, groupRun: GroupRun, now: Instant): void {
   if (context.state().featureLevel < USERS_LEVEL) return;
   const run = usersRunOf(groupRun);
   if (run.record === group.users && now.monotonicMs < Math.max(run.dueMs, run.proposedUntilMs)) return;
@@ -307,5 +302,6 @@ export function watchUsers(
   run.proposedUntilMs = command === null ? 0 : now.monotonicMs + PROPOSE_AGAIN_MS;
   // The command's size depends on the servers' users, and a command that is too large for the log would crash the
   // leader.
-  if (command !== null && checkCommand(command).ok) context.emit({ kind: 'propose', command, requester: null });
+  if (command !== null && checkCommand(command).ok)
+    context.emit({ kind: 'propose', command, requester: null });
 }

@@ -1,16 +1,15 @@
 /** Dispatches each client request on the leader to the rule that handles it. */
 
-import type { LeaderFeatures } from './leader-features.ts';
 import { isNamed } from '../alerts/board.ts';
 import type { Context } from '../context/context.ts';
 import type { Requester } from '../context/effects.ts';
 import type { ClientRequest, ReplyValue } from '../context/requests.ts';
 import { proposeForClient } from '../context/rules.ts';
 import {
+  type MaintenanceRequest,
   SAMPLED_ALERTS,
   type SessionRequest,
   STREAM_ALERTS,
-  type MaintenanceRequest,
 } from '../context/session-requests.ts';
 import { alignGroup } from '../groups/alignment/align.ts';
 import { addGroup, failover, switchover, takeGroup } from '../groups/declare.ts';
@@ -26,6 +25,7 @@ import { accepted } from '../primitives/refusal.ts';
 import { findGroup } from '../state/queries.ts';
 import type { RotationTerms } from '../state/rotations/report-state.ts';
 import type { BrokerGroup } from '../state/state.ts';
+import type { LeaderFeatures } from './leader-features.ts';
 
 export type RequestParts = LeaderFeatures & {
   readonly context: Context;
@@ -34,12 +34,18 @@ export type RequestParts = LeaderFeatures & {
   readonly newest: () => Instant;
 };
 
-export function handleRequest(parts: RequestParts, requester: Requester, request: ClientRequest, now: Instant): void {
+export function handleRequest(
+  parts: RequestParts,
+  requester: Requester,
+  request: ClientRequest,
+  now: Instant,
+): void {
   const { context, drills, brokerSets, reconcile, newest } = parts;
   switch (request.type) {
     case 'propose':
       if (brokerSets.registrations.answers(requester, request.command)) return;
-      if (proposeForClient(context, requester, request.command)) brokerSets.registrations.begin(request.command);
+      if (proposeForClient(context, requester, request.command))
+        brokerSets.registrations.begin(request.command);
       return;
     case 'addGroup':
       addGroup(context, requester, request, now, newest);

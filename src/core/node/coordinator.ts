@@ -4,16 +4,15 @@
  * clock, so there is a single writer.
  */
 
-import { createLeaderFeatures, type LeaderFeatures } from './leader-features.ts';
 import type { Alert } from '../alerts/board.ts';
 import { Context, type CoordinatorOptions, type Leadership } from '../context/context.ts';
-import type { Requester, CoordinatorEffect } from '../context/effects.ts';
+import type { ControlDone } from '../context/control-dispatcher.ts';
+import type { CoordinatorEffect, Requester } from '../context/effects.ts';
 import { enterPhase, type GroupRun, noteResync } from '../context/group-run.ts';
 import { type BrokerRef, type CoordinatorMessage, isBrokerSetMessage } from '../context/messages.ts';
 import type { ClientRequest } from '../context/requests.ts';
 import type { BrokerAnswer } from '../context/rocketmq-port.ts';
 import { GroupSweep } from '../context/rules.ts';
-import type { ControlDone } from '../context/control-dispatcher.ts';
 import type { EvidenceRow, Observation } from '../detection/evidence.ts';
 import { Relay } from '../detection/observer-reports.ts';
 import { onActiveControlDone, superviseActive } from '../groups/active.ts';
@@ -21,11 +20,11 @@ import { ServerConfirmations } from '../groups/detection/confirmation.ts';
 import { superviseUnableMaster } from '../groups/detection/unable-master.ts';
 import { driveFencing, onFencingControlDone } from '../groups/fencing.ts';
 import { noteDispute, watchIdentities } from '../groups/identity/identity-watch.ts';
+import { forgetAbsences } from '../groups/maintenance/absences.ts';
+import { watchObstacles } from '../groups/maintenance/obstacles.ts';
 import { drivePromoting, onPromotingControlDone } from '../groups/promoting.ts';
 import { forgetRemoved } from '../groups/server-changes/stages.ts';
 import { noteBoot, noticeLostGrants, restoreUsersAfterRestart } from '../groups/server-files.ts';
-import { forgetAbsences } from '../groups/maintenance/absences.ts';
-import { watchObstacles } from '../groups/maintenance/obstacles.ts';
 import { superviseWatched } from '../groups/watch-only/watch-only.ts';
 import { unreachable } from '../primitives/assert.ts';
 import { type GroupKey, type NodeName, term } from '../primitives/identifiers.ts';
@@ -42,6 +41,7 @@ import type { BrokerGroup, MetadataState } from '../state/state.ts';
 import { AlertSharing } from './alert-sharing.ts';
 import { handleRequest } from './client-requests.ts';
 import { Discovery } from './discovery.ts';
+import { createLeaderFeatures, type LeaderFeatures } from './leader-features.ts';
 import { type NodesView, NodeWatch } from './node-health.ts';
 import { type GroupFigures, type ServerHealth, ServerWatch } from './server-health.ts';
 import { successorOfUnfitLeader } from './unfit-leader.ts';
@@ -60,7 +60,8 @@ import {
 /** An action on a server that this node carries out for the leader. */
 type RelayedAction = Pick<ControlRequest, 'term'>;
 
-const relayKey = ({ term, steerId }: Pick<ControlRequest, 'term' | 'steerId'>): string => `${term}#${steerId}`;
+const relayKey = ({ term, steerId }: Pick<ControlRequest, 'term' | 'steerId'>): string =>
+  `${term}#${steerId}`;
 
 /**
  * The interval of the round-robin sweep over groups. A group is also supervised whenever there is new evidence about
@@ -178,8 +179,12 @@ export class Coordinator {
     context.runs.clear();
     context.claims.clear();
     context.resyncs.clear();
-    const reply = refused('notLeader', 'Leadership moved while the request was under way. To see whether the master was moved, run: pollux history list');
-    for (const requester of context.moveRequesters.values()) context.emit({ kind: 'reply', requester, reply });
+    const reply = refused(
+      'notLeader',
+      'Leadership moved while the request was under way. To see whether the master was moved, run: pollux history list',
+    );
+    for (const requester of context.moveRequesters.values())
+      context.emit({ kind: 'reply', requester, reply });
     context.moveRequesters.clear();
     if (next.leading) {
       context.log('info', 'leadership.taken', { term: next.term });

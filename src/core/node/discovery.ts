@@ -9,7 +9,7 @@ import { GroupSweep } from '../context/rules.ts';
 import type { Observation, ServerReport } from '../detection/evidence.ts';
 import type { GroupKey, ReplicaId } from '../primitives/identifiers.ts';
 import type { Instant } from '../primitives/instant.ts';
-import { awaitsSlaves, proveEpoch, type EpochProof } from '../promotion/epoch-proof.ts';
+import { awaitsSlaves, type EpochProof, proveEpoch } from '../promotion/epoch-proof.ts';
 import { findGroup, findReplica } from '../state/queries.ts';
 import type { BrokerGroup } from '../state/state.ts';
 
@@ -87,7 +87,10 @@ export class Discovery {
     const group = findGroup(state(), key);
     if (group?.phase.kind !== 'active' || group.master === null) return false;
     const ref = { group: key, replica: group.master };
-    const outcomes = [evidenceStore.of(ref)?.newest.outcome, ...observerReports.of(ref).map(({ said }) => said)];
+    const outcomes = [
+      evidenceStore.of(ref)?.newest.outcome,
+      ...observerReports.of(ref).map(({ said }) => said),
+    ];
     const reports = outcomes.flatMap((outcome) => (outcome?.kind === 'answered' ? [outcome.report] : []));
     return awaitsSlaves(group, reports);
   }

@@ -10,7 +10,7 @@
  *  - Committed entries are applied in order, once they are on this node's disk. Requesters are answered after that.
  */
 
-import type { Requester, CoordinatorEffect } from '../context/effects.ts';
+import type { CoordinatorEffect, Requester } from '../context/effects.ts';
 import type { BrokerRef } from '../context/messages.ts';
 import type { ClientRequest } from '../context/requests.ts';
 import type { ClientFigures } from '../context/session-requests.ts';
@@ -29,8 +29,8 @@ import { lowestTerm } from '../state/tier/restore.ts';
 import { AppliedState } from './applied-state.ts';
 import { Coordinator } from './coordinator.ts';
 import type { MasterStanding } from './discovery.ts';
-import { type NodeFigures, type NodeStatus, nodeStatus } from './node-api.ts';
 import { Currency, LeaderWatch, mayDecide } from './leader-watch.ts';
+import { type NodeFigures, type NodeStatus, nodeStatus } from './node-api.ts';
 import { NodeComparison } from './node-comparison.ts';
 import type { NodeFinding } from './node-health.ts';
 import { createPendingRequests, Outgoing, type PendingRequests, Proposals } from './pending-requests.ts';
@@ -349,7 +349,8 @@ export class NodeLoop {
   #tick(now: Instant): void {
     this.#raft.raiseTerm(lowestTerm(this.state()), now.monotonicMs);
     this.#raft.tick(now.monotonicMs);
-    for (const { requester, reply } of this.#pending.expire(now.monotonicMs)) this.#out.answer(requester, reply);
+    for (const { requester, reply } of this.#pending.expire(now.monotonicMs))
+      this.#out.answer(requester, reply);
     this.#clients.tick(now);
     this.#noticeLeadership(now);
     this.#giveWay(now);
@@ -416,7 +417,8 @@ export class NodeLoop {
           break;
         case 'heartbeat': {
           const heartbeatId = effect.requester === null ? null : this.#takeId();
-          if (heartbeatId !== null && effect.requester !== null) this.#heartbeats.set(heartbeatId, effect.requester);
+          if (heartbeatId !== null && effect.requester !== null)
+            this.#heartbeats.set(heartbeatId, effect.requester);
           this.#out.push({ kind: 'heartbeat', heartbeatId, heartbeat: effect.heartbeat });
           break;
         }

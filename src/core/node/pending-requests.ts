@@ -2,7 +2,7 @@
  * Bookkeeping for requests in flight: who waits for what, the commands of the next append, and the effects of one step.
  * Every wait has a deadline, so a caller always gets an answer, even if only that the outcome is unknown.
  */
-import type { Requester, CoordinatorEffect } from '../context/effects.ts';
+import type { CoordinatorEffect, Requester } from '../context/effects.ts';
 import type { CoordinatorMessage } from '../context/messages.ts';
 import type { ClientReply, ReplyValue } from '../context/requests.ts';
 import type { NodeName } from '../primitives/identifiers.ts';
@@ -84,7 +84,11 @@ export function createPendingRequests(requestTimeoutMs: number) {
       return waiting?.requester ?? null;
     },
 
-    waitForApplied(value: ReplyValue & { readonly index: number }, requester: Requester, nowMs: number): void {
+    waitForApplied(
+      value: ReplyValue & { readonly index: number },
+      requester: Requester,
+      nowMs: number,
+    ): void {
       barriers.push({ value, requester, deadlineMs: nowMs + requestTimeoutMs });
     },
     applied(appliedIndex: number): Answer[] {

@@ -157,7 +157,8 @@ export class RequestRouter {
 
   /** Fails the forwarded reports at once, so that clients report to the next leader before it rebalances. */
   leaderChanged(): void {
-    for (const requester of this.#sessionForwards.takeAll()) this.#parts.out.answer(requester, LEADER_CHANGED);
+    for (const requester of this.#sessionForwards.takeAll())
+      this.#parts.out.answer(requester, LEADER_CHANGED);
   }
 
   #routeSession(requester: Requester, request: SessionRequest, now: Instant): Result<null> {
@@ -165,7 +166,8 @@ export class RequestRouter {
     if (applied.state().featureLevel < CONSUMERS_LEVEL) {
       // A node that is behind must not send clients back to reading without a session.
       if (!isCurrent(now)) return refused('noLeader', NO_LEADER);
-      const why = 'The tier keeps no sessions before its upgrade is finished: run `pollux tier upgrade finish`.';
+      const why =
+        'The tier keeps no sessions before its upgrade is finished: run `pollux tier upgrade finish`.';
       return refused('upgradeUnfinished', why);
     }
     const status = raft.status();

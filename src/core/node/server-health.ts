@@ -273,7 +273,9 @@ export class ServerWatch {
     const own =
       evidence === null ? [] : [{ node: self, said: evidence.newest.outcome, seenMs: evidence.newest.atMs }];
     const isEnough = own[0]?.said.kind === 'answered' && now.monotonicMs - ownMs < limitMs;
-    const told = isEnough ? [] : context.observerReports.of(ref).filter(({ node }) => context.hears(node, now));
+    const told = isEnough
+      ? []
+      : context.observerReports.of(ref).filter(({ node }) => context.hears(node, now));
     // A delayed result from another node counts only if it is much newer than this node's own last answer.
     const delayMs = sharingDelayMs(this.#last.size, SHARED_AT_ONCE);
     const current = [...own, ...told].filter(

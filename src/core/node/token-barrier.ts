@@ -4,8 +4,8 @@
  */
 import { LIMITS } from '../primitives/limits.ts';
 import { accepted, type Result, refused } from '../primitives/refusal.ts';
-import type { NodeApi } from './node-api.ts';
 import { mayDecide } from './leader-watch.ts';
+import type { NodeApi } from './node-api.ts';
 
 /** Clients try another node after `noLeader`. The barrier's own refusal might call the outcome unknown. */
 const UNCONFIRMED = refused(

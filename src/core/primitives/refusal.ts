@@ -38,7 +38,8 @@ export const REFUSAL_MEANINGS = {
   notActive: 'The broker group has no active master at the moment.',
   unprovable:
     'The operation might lose acknowledged writes, so nothing was done. If `field` is `to`, name the server whose data is to be kept.',
-  preflightFailed: 'A server failed the checks for being managed; the findings say which and why. Nothing was changed.',
+  preflightFailed:
+    'A server failed the checks for being managed; the findings say which and why. Nothing was changed.',
   notPlaced: 'The IDC of a server is unknown: neither the request nor `addressRanges` gives it.',
   adoptionStopped:
     'A takeover from Sentinels failed half-way; the message says which Sentinels stopped monitoring, and how to undo that.',
@@ -77,7 +78,8 @@ export const REFUSAL_MEANINGS = {
   subscriptionMismatch: 'The members of the consumer group subscribe to different topics.',
   brokerFull: 'The Redis server is at or near its memory limit; nothing was written.',
   messagesTrimmed: 'Messages were removed from the Stream before the consumer group had acknowledged them.',
-  internalError: 'The node hit a bug and logged it; the change may have been made, so check before you retry.',
+  internalError:
+    'The node hit a bug and logged it; the change may have been made, so check before you retry.',
 } as const;
 
 export type RefusalCode = keyof typeof REFUSAL_MEANINGS;

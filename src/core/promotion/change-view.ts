@@ -259,7 +259,12 @@ export function viewOf(input: ChangeInput): ChangeView | null {
   const { group } = input;
   const epochRecord = group.reigns.at(-1);
   const last = group.syncSets.at(-1);
-  if (group.phase.kind !== 'active' || group.master === null || epochRecord === undefined || last === undefined)
+  if (
+    group.phase.kind !== 'active' ||
+    group.master === null ||
+    epochRecord === undefined ||
+    last === undefined
+  )
     return null;
   const master = replicaById(group, group.master);
   const { report, reachable } = stateOf(input, group.master);

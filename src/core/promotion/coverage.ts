@@ -137,8 +137,9 @@ function count(group: GroupHistory, branches: Branches, reads: readonly ServerRe
     );
   }
   const masterOfEpoch =
-    group.reigns.findLast((epochRecord) => epochRecord.master === replica && epochRecord.incarnation === report.incarnation) ??
-    null;
+    group.reigns.findLast(
+      (epochRecord) => epochRecord.master === replica && epochRecord.incarnation === report.incarnation,
+    ) ?? null;
   const process = { replica, incarnation: report.incarnation };
   const tried = group.givenUp.findLast((promotion) => isCandidateOf(promotion, process)) ?? null;
   if (masterOfEpoch === null && tried === null && !isMember(group, read)) {
@@ -175,7 +176,9 @@ function withContinuation(group: GroupHistory, reads: readonly ServerRead[]): Gr
   if (epochRecord === undefined) return group;
   const process = { replica: epochRecord.master, incarnation: epochRecord.incarnation };
   if (lastTakenInBy(group.givenUp, process) !== null) return group;
-  const [continuation] = reads.flatMap(({ replica, report }) => continuationOf(epochRecord, replica, report) ?? []);
+  const [continuation] = reads.flatMap(
+    ({ replica, report }) => continuationOf(epochRecord, replica, report) ?? [],
+  );
   return continuation === undefined ? group : { ...group, reigns: [...group.reigns, continuation] };
 }
 

@@ -121,7 +121,8 @@ function onChain({ reigns }: History, index: number, offset: bigint): Placed {
       `its history left the committed one at offset ${passed.cut}, where epoch ${passed.epoch} began`,
     );
   }
-  const owner = reigns.slice(0, index + 1).findLast((epochRecord) => offset > epochRecord.cut) ?? reigns[0] ?? named;
+  const owner =
+    reigns.slice(0, index + 1).findLast((epochRecord) => offset > epochRecord.cut) ?? reigns[0] ?? named;
   return { place: { epoch: owner.epoch, offset } };
 }
 
@@ -180,9 +181,14 @@ export function placeInHistory(report: ServerReport, history: History, branches:
  * The record that continues the running epoch, if its master's process now reports a new replication id that directly
  * follows the epoch's lineage. Null if the id is unchanged, or if the process had an unknown lineage in between.
  */
-export function continuationOf(epochRecord: EpochRecord, replica: ReplicaId, report: ServerReport): EpochRecord | null {
+export function continuationOf(
+  epochRecord: EpochRecord,
+  replica: ReplicaId,
+  report: ServerReport,
+): EpochRecord | null {
   const { incarnation, lineage, secondLineage, secondOffset } = report;
-  if (replica !== epochRecord.master || incarnation !== epochRecord.incarnation || report.loading) return null;
+  if (replica !== epochRecord.master || incarnation !== epochRecord.incarnation || report.loading)
+    return null;
   if (lineage === epochRecord.lineage || secondLineage !== epochRecord.lineage) return null;
   const cut = secondOffset - 1n;
   return cut < epochRecord.cut || cut > report.offset ? null : { ...epochRecord, lineage, cut };
@@ -200,7 +206,8 @@ function stretchesTo(place: Place, history: History): Stretch[] {
     if (branch.cut < upTo) upTo = branch.cut;
     epoch = branch.cutEpoch;
   }
-  if (history.reigns.some((epochRecord) => epochRecord.epoch === epoch)) stretches.push({ branch: null, upTo });
+  if (history.reigns.some((epochRecord) => epochRecord.epoch === epoch))
+    stretches.push({ branch: null, upTo });
   return stretches;
 }
 

@@ -103,7 +103,9 @@ export function doubtAboutDisk(
   const { lineage, offset } = read.report;
   const isOnStream =
     lineage === checkpoint.lineage ||
-    group.reigns.some((epochRecord) => epochRecord.epoch === checkpoint.epoch && epochRecord.lineage === lineage);
+    group.reigns.some(
+      (epochRecord) => epochRecord.epoch === checkpoint.epoch && epochRecord.lineage === lineage,
+    );
   const growth = fileGrowth(checkpoint, read);
   // A queue that was drained has no keys either, but its disk shows that it was used.
   const wasUsed = isOnStream

@@ -36,7 +36,7 @@ export const serverIdentitySchema = z.object({
 export type ServerIdentity = Message<typeof serverIdentitySchema>;
 
 /** Why a server is left alone. It is also the cause of the alert. */
-export type ForeignProtocol =
+export type UnknownServer =
   | { readonly cause: 'otherGroup'; readonly group: GroupKey }
   | { readonly cause: 'otherTier'; readonly tier: string }
   | { readonly cause: 'otherReplica' | 'otherLogin' | 'unknownData' | 'steeredByHand' | 'severalServers' };
@@ -48,7 +48,7 @@ export type IdentityVerdict =
   | { readonly kind: 'loading' }
   | { readonly kind: 'proven'; readonly proof: string }
   /** An unknown server, which pollux leaves alone. */
-  | ({ readonly kind: 'stranger' } & ForeignProtocol);
+  | ({ readonly kind: 'stranger' } & UnknownServer);
 
 type GroupHistory = Pick<BrokerGroup, 'key' | 'reigns' | 'givenUp' | 'restored'>;
 
@@ -77,7 +77,7 @@ function proofByEmptiness({ keys, hasJustStartedEmpty }: ServerIdentity): string
   return hasJustStartedEmpty ? 'it has just started empty' : null;
 }
 
-const unknownServer = (why: ForeignProtocol): IdentityVerdict => ({ kind: 'stranger', ...why });
+const unknownServer = (why: UnknownServer): IdentityVerdict => ({ kind: 'stranger', ...why });
 
 /** `groups` are all groups of the tier. */
 export function judgeIdentity(
@@ -103,7 +103,6 @@ export function judgeIdentity(
     );
   // A server that was promoted by hand holds the group's data, but also newer writes that exist nowhere else.
   if (wasSteered && !knows(group, report.lineage)) return unknownServer({ cause: 'steeredByHand' });
-  if (keeper === 'other')
-    return unknownServer({ cause: byData === null ? 'otherLogin' : 'otherReplica' });
+  if (keeper === 'other') return unknownServer({ cause: byData === null ? 'otherLogin' : 'otherReplica' });
   return { kind: 'proven', proof };
 }

@@ -82,7 +82,8 @@ export function acknowledgedOffset(
   if (epochRecord === undefined || set === undefined) return null;
   const following = [...reports]
     .filter(
-      ([, report]) => report.lineage === epochRecord.lineage && !report.loading && report.follows?.syncing !== true,
+      ([, report]) =>
+        report.lineage === epochRecord.lineage && !report.loading && report.follows?.syncing !== true,
     )
     .map(([replica, report]) => ({ replica, incarnation: report.incarnation, offset: report.offset }));
   const counted = new Set(countedMembers(set, following).map((member) => member.replica));

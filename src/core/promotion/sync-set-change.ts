@@ -104,7 +104,8 @@ function isFenced(view: ChangeView, { id, report }: Outsider): boolean {
 function hasCaughtUp(view: ChangeView, report: ServerReport): boolean {
   if (!isReceiving(report)) return false;
   return (
-    report.lineage === view.epochRecord.lineage && view.masterReport.offset - report.offset <= CATCH_UP_LAG_BYTES
+    report.lineage === view.epochRecord.lineage &&
+    view.masterReport.offset - report.offset <= CATCH_UP_LAG_BYTES
   );
 }
 

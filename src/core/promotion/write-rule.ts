@@ -12,8 +12,8 @@ import type { ReplicaId, SiteName } from '../primitives/identifiers.ts';
 import { acknowledgingCount } from '../state/queries.ts';
 import type { BrokerGroup, SyncRule, SyncSet, WritePolicy } from '../state/state.ts';
 import type { OnShortage } from '../state/state-parts.ts';
-import { promisesNothing } from './coverage.ts';
 import type { TimeFence } from './control.ts';
+import { promisesNothing } from './coverage.ts';
 
 export type PlacedReplica = { readonly replica: ReplicaId; readonly site: SiteName };
 

@@ -40,7 +40,7 @@ import { type JudgeParts, judgeSet } from './judge-set.ts';
 import { KnownFaults } from './known-faults.ts';
 import { missedHeartbeatsMs } from './periods.ts';
 import { plannedElections } from './planned-elections.ts';
-import { heedRefusal, logApplied, clearExpiredAlerts, noteElection } from './records.ts';
+import { clearExpiredAlerts, heedRefusal, logApplied, noteElection } from './records.ts';
 import { RegistrationExpiry, RegistrationsUnderWay } from './registrations.ts';
 import { noteBlockedSets, setRouteAlerts } from './route-alerts.ts';
 import { RoutesOnlyBrokers } from './routes-only.ts';

@@ -197,18 +197,21 @@ export function firstMaster(
 ): ReturnType<typeof refused> | null {
   const broker = brokerId === null ? undefined : set.brokers.get(brokerId);
   if (broker === undefined)
-    return refused('notActive', `Broker set ${set.name} has never had a master, and no broker has asked to become it.`);
+    return refused(
+      'notActive',
+      `Broker set ${set.name} has never had a master, and no broker has asked to become it.`,
+    );
   if (broker.address === '') return refused('brokerNotAlive', `Broker ${broker.id} has not registered yet.`);
   const { id, site } = broker;
   if (!designated) {
     if (site !== null && closedIdcs(sets.context.state()).has(site))
-      return refused(
-        'automaticStopped',
-        `Automatic action is stopped in ${site}, the IDC of broker ${id}.`,
-      );
+      return refused('automaticStopped', `Automatic action is stopped in ${site}, the IDC of broker ${id}.`);
     const fuller = whoHoldsMore(sets, set, id, now);
     if (fuller !== null)
-      return refused('notActive', `Broker ${fuller} of ${set.name} holds more than broker ${id}, and is alive.`);
+      return refused(
+        'notActive',
+        `Broker ${fuller} of ${set.name} holds more than broker ${id}, and is alive.`,
+      );
   }
   sets.propose(
     run,

@@ -8,8 +8,8 @@ import type { BrokerRef } from '../context/messages.ts';
 import { type BrokerAnswer, hasAnswered } from '../context/rocketmq-port.ts';
 import { type ConfirmationPorts, Confirmations, type Round } from '../detection/confirmation.ts';
 import { CONFIRMATION_PROBE_MS, type ProbeResult } from '../detection/evidence.ts';
-import { reasonToAbstain } from '../detection/suspicion.ts';
 import { neverReached, probeResultOf, type Witness, type Word } from '../detection/probe-result.ts';
+import { reasonToAbstain } from '../detection/suspicion.ts';
 import type { GroupName } from '../primitives/identifiers.ts';
 import type { Instant } from '../primitives/instant.ts';
 import { LIMITS } from '../primitives/limits.ts';
@@ -147,4 +147,5 @@ function word(input: BrokerProbeResultInput): Word {
   return wordOnRefusal(input, own, `${verb} connections (${answer.error})`);
 }
 
-export const reportBrokerProbe = (input: BrokerProbeResultInput): ProbeResult => probeResultOf(input, word(input));
+export const reportBrokerProbe = (input: BrokerProbeResultInput): ProbeResult =>
+  probeResultOf(input, word(input));

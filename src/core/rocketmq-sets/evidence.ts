@@ -5,8 +5,8 @@
  */
 
 import type { BrokerPeriods, BrokerRef, BrokerSeen, HeartbeatSeen } from '../context/messages.ts';
-import { reasonToAbstain } from '../detection/suspicion.ts';
 import { ObserverReports } from '../detection/observer-reports.ts';
+import { reasonToAbstain } from '../detection/suspicion.ts';
 import type { ClusterName, GroupName, NodeName } from '../primitives/identifiers.ts';
 import type { Instant } from '../primitives/instant.ts';
 import { LIMITS } from '../primitives/limits.ts';

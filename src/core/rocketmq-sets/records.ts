@@ -181,7 +181,8 @@ function isRepaired(
 export function clearExpiredAlerts(sets: SetContext, set: BrokerSet, run: SetRun, now: Instant): void {
   for (const [code, keptMs] of KEPT_MS) {
     const atMs = run.alertedMs.get(code);
-    if (atMs === undefined || (now.monotonicMs - atMs < keptMs && !isRepaired(sets, set, run, code))) continue;
+    if (atMs === undefined || (now.monotonicMs - atMs < keptMs && !isRepaired(sets, set, run, code)))
+      continue;
     run.alertedMs.delete(code);
     sets.context.alerts.clear(code, aboutBrokerSet(set.key));
   }

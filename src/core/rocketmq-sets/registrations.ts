@@ -160,7 +160,8 @@ export class RegistrationsUnderWay {
   begin(command: Command): void {
     if (command.type !== 'registration.set' || !command.complete) return;
     // Keep the entry of an earlier registration, so that its requesters are answered when it is applied.
-    if (!this.#underWay.has(command.address)) this.#underWay.set(command.address, { command, requesters: [] });
+    if (!this.#underWay.has(command.address))
+      this.#underWay.set(command.address, { command, requesters: [] });
   }
 
   applied(command: RegistrationSet, result: Result<null>, index: number): void {

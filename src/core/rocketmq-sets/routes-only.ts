@@ -159,6 +159,10 @@ export class RoutesOnlyBrokers {
     if (node === undefined) return;
     const { name, address } = ref;
     context.log('warn', 'registration.expired', { set: name, address, cause: 'foundDead', by: node });
-    context.emit({ kind: 'propose', command: { type: 'registration.remove', name, address }, requester: null });
+    context.emit({
+      kind: 'propose',
+      command: { type: 'registration.remove', name, address },
+      requester: null,
+    });
   }
 }

@@ -20,8 +20,8 @@ import type { BrokerAsks } from './broker-asks.ts';
 import type { BrokerRound } from './confirmation.ts';
 import {
   type BrokerEvidenceStore,
-  type BrokerSuspicion,
   type BrokerObserverReports,
+  type BrokerSuspicion,
   type KnownHeartbeat,
   knownHeartbeat,
   suspectBroker,
@@ -257,7 +257,8 @@ export class SetContext {
   }
 
   answerAll(run: SetRun, reply: ClientReply): void {
-    for (const { requester } of run.requesters.splice(0)) this.context.emit({ kind: 'reply', requester, reply });
+    for (const { requester } of run.requesters.splice(0))
+      this.context.emit({ kind: 'reply', requester, reply });
   }
 
   refOf(

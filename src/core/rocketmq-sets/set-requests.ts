@@ -139,7 +139,9 @@ function electMaster(
     return;
   }
   if (run.requesters.length >= LIMITS.brokerSetRequesters) {
-    reply(refused('overloaded', `Too many requests are waiting for a master of ${set.name}; try again shortly.`));
+    reply(
+      refused('overloaded', `Too many requests are waiting for a master of ${set.name}; try again shortly.`),
+    );
     return;
   }
   const waiting = { requester, sinceMs: now.monotonicMs };

@@ -9,9 +9,9 @@ import { type AllocatableQueue, queuesToAllocate } from '../routing/allocate.ts'
 import type { MetadataState, Topic } from '../state/state.ts';
 import { termsOf } from '../state/tier/consumer-groups.ts';
 import { ALLOCATION_RULE, type Queue, queueKey, queuesIn } from '../streams/session-messages.ts';
-import { rebalance, type Member } from './rebalance.ts';
 import { SESSION_LIMITS } from './limits.ts';
 import { pollerId } from './pollers.ts';
+import { type Member, rebalance } from './rebalance.ts';
 
 /** `contract/sessions.ts` explains the fields of both types. */
 type Change = {

@@ -9,8 +9,8 @@ import type { ListedMember, PolledShare, QueueSeen } from '../context/session-re
 import { pauseMs } from '../primitives/instant.ts';
 import { pushTo } from '../routing/allocate.ts';
 import { type Queue, queueKey, setsOf } from '../streams/session-messages.ts';
-import type { Member } from './rebalance.ts';
 import { POLL_LIMITS } from './limits.ts';
+import type { Member } from './rebalance.ts';
 
 export type PolledList = {
   readonly members: readonly ListedMember[];

@@ -161,7 +161,8 @@ function allocate({ slots, assignees }: Pool, owned: ReadonlyMap<string, readonl
   const slotOf = new Map(slots.map((slot) => [`${slot.group}/${slot.queue}`, slot]));
   for (const { member, queues } of assignments) {
     for (const { group, queue } of queues)
-      must(slotOf.get(`${group}/${queue}`), 'only these queues are assigned').owner = assigneeOf.get(member) ?? null;
+      must(slotOf.get(`${group}/${queue}`), 'only these queues are assigned').owner =
+        assigneeOf.get(member) ?? null;
   }
 }
 

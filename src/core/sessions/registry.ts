@@ -222,7 +222,12 @@ export class SessionRegistry {
     session.heardMs = nowMs;
     if (consumer !== null) {
       const roster = this.#rosterOf(cluster, consumer.consumerGroup, nowMs);
-      const { member, needsRebalance } = roster.enrol(report.session, { ...consumer, idc, topics, isLeaving });
+      const { member, needsRebalance } = roster.enrol(report.session, {
+        ...consumer,
+        idc,
+        topics,
+        isLeaving,
+      });
       session.place = { roster, member };
       if (needsRebalance) this.#toRebalance.add(roster);
     }
@@ -277,7 +282,11 @@ export class SessionRegistry {
    * A preview and a consumer's first poll are the same request. If they would get different answers, the answer is held
    * to tell them apart: a preview waits for it, while a consumer times out and polls again.
    */
-  #poll(requester: Requester, { cluster, consumerGroup, topic, members }: AllocationPoll, nowMs: number): void {
+  #poll(
+    requester: Requester,
+    { cluster, consumerGroup, topic, members }: AllocationPoll,
+    nowMs: number,
+  ): void {
     const key = listKey(members);
     const known = this.#rosters.get(rosterKey(cluster, consumerGroup))?.pollers.get(topic)?.lists.get(key);
     const bytes = known?.bytes ?? JSON.stringify(members).length + this.#grantBytes(cluster, topic);

@@ -22,9 +22,9 @@ import {
   type SessionReport,
   setsOf,
 } from '../streams/session-messages.ts';
-import { type Rebalance, rebalance, type Member } from './rebalance.ts';
 import { SESSION_LIMITS } from './limits.ts';
 import type { PolledList, Pollers } from './pollers.ts';
+import { type Member, type Rebalance, rebalance } from './rebalance.ts';
 
 /** A consumer with a session. */
 export type Enrolled = {

@@ -109,12 +109,7 @@ export class Aftermath {
    * The verdict of `core/detection` on the probe results that this leader would collect, or null unless the
    * master is found dead. `knownTo`: the nodes that have ever reached the master.
    */
-  deathOf(
-    leader: NodeView,
-    master: ServerView,
-    fate: Fate,
-    knownTo: readonly NodeName[],
-  ): DeathKind | null {
+  deathOf(leader: NodeView, master: ServerView, fate: Fate, knownTo: readonly NodeName[]): DeathKind | null {
     const probeResults = new Map<NodeName, ProbeResult>();
     for (const node of this.heardBy(leader)) {
       const witness = { site: node.site, brokerSiteHeard: this.#hearsSite(node, master.site) };

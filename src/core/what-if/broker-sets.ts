@@ -58,11 +58,7 @@ type Scene = {
 const electing = ({ name }: BrokerSet, options: CommandOptions): string =>
   commandLine('broker-set elect', [name], options);
 
-export function forecastBrokerSet(
-  after: Aftermath,
-  view: BrokerSetView,
-  leader: NodeView | null,
-): Outlook {
+export function forecastBrokerSet(after: Aftermath, view: BrokerSetView, leader: NodeView | null): Outlook {
   const { set } = view;
   const brokers = [...set.brokers.keys()].flatMap((id): Broker[] => {
     const server = serverOf(view, brokerIdText(set, id));

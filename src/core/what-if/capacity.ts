@@ -56,7 +56,8 @@ function judgeLoad(
     ];
   if (proven !== null && needed <= proven)
     return ['yes', `${carries}, and has carried ${rateText(proven)} for a minute.`];
-  const seen = proven === null ? 'Nothing is proven yet' : `The most that it has carried is ${rateText(proven)}`;
+  const seen =
+    proven === null ? 'Nothing is proven yet' : `The most that it has carried is ${rateText(proven)}`;
   return [
     'unknown',
     `${carries}. ${seen}; '${commandLine('idc capacity', [idc, 'RATE'])}' declares what it can carry.`,

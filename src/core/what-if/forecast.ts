@@ -230,10 +230,7 @@ function notesOf({ present, failure }: Aftermath, views: readonly View[]): strin
   const notes = [
     [silent.length > 0, `Silent already: ${listText(silent)}.`],
     [down > 0, `${counted(down, 'server does', 'servers do')} not answer already.`],
-    [
-      present.stops.length > 0,
-      `Automation is paused somewhere; 'pollux automation list' says where.`,
-    ],
+    [present.stops.length > 0, `Automation is paused somewhere; 'pollux automation list' says where.`],
     [idcs.length === 2, 'Applications reach only the masters of their own IDC while the link is cut.'],
     [
       failure.kind === 'dnsGone',

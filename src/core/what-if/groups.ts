@@ -86,7 +86,8 @@ export function forecastGroup(after: Aftermath, view: GroupView, leader: NodeVie
   const { group } = view;
   const master = masterIn(view);
   const command = commandFor(group, 'group show');
-  if (master === null) return outlook('staysDown', 'noMaster', 'The group has never had a master.', { command });
+  if (master === null)
+    return outlook('staysDown', 'noMaster', 'The group has never had a master.', { command });
   if (group.phase.kind !== 'active')
     return outlook('unknown', 'moving', `The group is ${group.phase.kind}. Ask again when that is over.`, {
       command,
@@ -120,7 +121,8 @@ function follow(scene: Scene): Outlook {
   if (!isGone(fate) && death === null)
     return group.watchOnly ? untouched(master, false) : keep(scene, isSuspected);
   if (group.watchOnly) {
-    const detail = 'The group is watch-only, so pollux promotes no slave. Its Sentinels, if it has them, decide.';
+    const detail =
+      'The group is watch-only, so pollux promotes no slave. Its Sentinels, if it has them, decide.';
     return outlook('unknown', 'watchOnly', detail, {
       loss: UNKNOWN_LOSS,
       command: commandFor(group, 'group take'),
@@ -355,7 +357,12 @@ function newEpoch(
 function removalMs({ after, group, master, fateOf }: Scene, slave: ServerView): number {
   const fate = fateOf(slave);
   if (fate === 'lost' && group.kind === 'redis') return ESTIMATES_MS.processEnded;
-  if (fate === 'siteLost' && group.kind === 'redis' && after.keepsLeader && busyTimeoutOf(group).hurriesWhenGone)
+  if (
+    fate === 'siteLost' &&
+    group.kind === 'redis' &&
+    after.keepsLeader &&
+    busyTimeoutOf(group).hurriesWhenGone
+  )
     return ESTIMATES_MS.hostGone;
   const isSilentLink = after.isCut(slave.site, master.site);
   const handOverMs = after.handsOver ? ESTIMATES_MS.handOver : 0;

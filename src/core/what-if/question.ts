@@ -59,11 +59,7 @@ function serversNamed(views: readonly View[], isName: (name: string) => boolean)
  * A name is tried as a site, then as a node, then as a server or group, and last as the keyword `leader` or
  * `witness`.
  */
-function targetsNamed(
-  present: Present,
-  views: readonly View[],
-  isName: (name: string) => boolean,
-): Target[] {
+function targetsNamed(present: Present, views: readonly View[], isName: (name: string) => boolean): Target[] {
   const sites = (isMeant: (site: { name: string; kind: string }) => boolean): Target[] =>
     [...present.sites.values()].filter(isMeant).map(({ name }) => ({ kind: 'site', site: name }));
   const nodes = (isMeant: (node: NodeView) => boolean): Target[] =>
@@ -108,8 +104,7 @@ function unknownName(present: Present, views: readonly View[], name: string, fie
 function find(present: Present, views: readonly View[], name: string, field: string): Result<Target> {
   const exact = targetsNamed(present, views, (one) => one === name);
   const lower = name.trim().toLowerCase();
-  const found =
-    exact.length > 0 ? exact : targetsNamed(present, views, (one) => one.toLowerCase() === lower);
+  const found = exact.length > 0 ? exact : targetsNamed(present, views, (one) => one.toLowerCase() === lower);
   const [target] = found;
   if (target === undefined) return unknownName(present, views, name, field);
   if (found.length === 1) return accepted(target);
@@ -195,7 +190,9 @@ export function understand(present: Present, all: readonly View[], asked: Asked)
   if (failure === 'dnsGone') {
     return target === undefined
       ? accepted({ failure: { kind: 'dnsGone' }, text: 'DNS is gone', command: 'pollux what-if dns' })
-      : refused('invalidRequest', 'A DNS failure affects all hosts, so it takes no target.', { field: 'target' });
+      : refused('invalidRequest', 'A DNS failure affects all hosts, so it takes no target.', {
+          field: 'target',
+        });
   }
   if (target === undefined) {
     const expected = `a server, a group, a node, or one of ${[...present.sites.keys()].join(', ')}`;

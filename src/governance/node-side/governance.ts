@@ -87,7 +87,9 @@ export class Governance implements GovernancePort {
   backlogs(query: BacklogQuery): Promise<Result<BacklogPage>> {
     const { nodeApi } = this.#ports;
     return this.#forReader((worker) =>
-      worker.backlogs(backlogOrderOf(nodeApi.state(), this.#catalog, query, this.#nodesFor, nodeApi.alerts())),
+      worker.backlogs(
+        backlogOrderOf(nodeApi.state(), this.#catalog, query, this.#nodesFor, nodeApi.alerts()),
+      ),
     );
   }
 

@@ -125,7 +125,10 @@ class Round {
       delayEnds: null,
     } as const;
     if (!isSettled)
-      return accepted({ ...round, waitsFor: ['the masters have yet to apply and register the new queue counts'] });
+      return accepted({
+        ...round,
+        waitsFor: ['the masters have yet to apply and register the new queue counts'],
+      });
     const found = await this.#judge(settledMs, earlier?.value.delayEnds ?? null);
     if (!found.ok) return found;
     const { next, ...waiting } = found.value;

@@ -46,7 +46,8 @@ function contradiction(action: ControlAction, report: ServerReport): string | nu
         ? 'the broker confirmed the fence, but reports that it still is a master or follows one'
         : null;
     case 'promote':
-      if (report.role !== 'master') return 'the broker confirmed its promotion, but reports that it is a slave';
+      if (report.role !== 'master')
+        return 'the broker confirmed its promotion, but reports that it is a slave';
       return report.epoch === null || report.epoch === action.epoch
         ? null
         : `it reports epoch ${report.epoch}, expected ${action.epoch}`;

@@ -11,7 +11,12 @@ import type { ClockPort, DriverPort, TimerPort } from '../../core/node/ports.ts'
 import { type Epoch, epoch, type GroupKey, type ReplicaId } from '../../core/primitives/identifiers.ts';
 import { LIMITS } from '../../core/primitives/limits.ts';
 import { accepted, type Result, refused } from '../../core/primitives/refusal.ts';
-import type { Inspection, ControlOutcome, ControlRequest, ControlResult } from '../../core/promotion/control.ts';
+import type {
+  ControlOutcome,
+  ControlRequest,
+  ControlResult,
+  Inspection,
+} from '../../core/promotion/control.ts';
 import { HttpBroker } from './http-broker.ts';
 
 type HttpBrokersPorts = { readonly clock: ClockPort; readonly timers: TimerPort };
@@ -199,9 +204,7 @@ export class HttpBrokers implements DriverPort {
       default: {
         if (action.kind === 'promote') this.#learnEpoch(target.group, action.epoch);
         const cancel = this.#timers.after(CONTROL_TIMEOUT_MS, () =>
-          broker.abandon(
-            unreachable(`no heartbeat confirmed the action within ${CONTROL_TIMEOUT_MS} ms`),
-          ),
+          broker.abandon(unreachable(`no heartbeat confirmed the action within ${CONTROL_TIMEOUT_MS} ms`)),
         );
         const outcome = await broker.order({ term, steerId }, action);
         cancel();

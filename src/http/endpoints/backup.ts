@@ -74,7 +74,8 @@ export const restore = serveBody(ENDPOINTS.restore, async ({ body, by, ports }) 
   for (const [position, step] of body.steps.entries()) {
     const { data: command } = commandSchema.safeParse(step);
     if (command === undefined || !isStep(command)) {
-      const why = 'This is not a valid step of a restore; use the `pollux tier restore` of the release that the nodes run.';
+      const why =
+        'This is not a valid step of a restore; use the `pollux tier restore` of the release that the nodes run.';
       return refused('invalidRequest', why, { field: `steps.${position}` });
     }
     commands.push('by' in command ? { ...command, by } : command);

@@ -390,13 +390,16 @@ export const brokerSetHistory = serve(ENDPOINTS.brokerSetHistory, ({ query, port
   return accepted({ records: records.slice(-limit).reverse().map(brokerSetRecordView) });
 });
 
-export const brokerSetHistoryGet = serve(ENDPOINTS.brokerSetHistoryGet, ({ parameters, ports: { nodeApi } }) => {
-  const record = nodeApi.state().brokerSetHistory.find(({ id }) => id === parameters.id);
-  return record === undefined
-    ? refused(
-        'unknownRecord',
-        `No record ${parameters.id} is kept; \`pollux broker-set history\` shows those that are.`,
-        { field: 'id' },
-      )
-    : accepted(brokerSetRecordView(record));
-});
+export const brokerSetHistoryGet = serve(
+  ENDPOINTS.brokerSetHistoryGet,
+  ({ parameters, ports: { nodeApi } }) => {
+    const record = nodeApi.state().brokerSetHistory.find(({ id }) => id === parameters.id);
+    return record === undefined
+      ? refused(
+          'unknownRecord',
+          `No record ${parameters.id} is kept; \`pollux broker-set history\` shows those that are.`,
+          { field: 'id' },
+        )
+      : accepted(brokerSetRecordView(record));
+  },
+);

@@ -98,10 +98,14 @@ export const tailGet = serve(ENDPOINTS.tailGet, async ({ parameters, query, port
   const wanted = kept.find(({ epoch }) => query.epoch === undefined || epoch === query.epoch);
   if (wanted === undefined) {
     if (query.epoch === undefined) return accepted({ tails: listed, shown: null });
-    return refused('unknownRecord', `No unreplicated writes were saved from the failover to epoch ${query.epoch}.`, {
-      field: 'epoch',
-      expected: kept.map(({ epoch }) => epoch).join(', ') || 'none is kept',
-    });
+    return refused(
+      'unknownRecord',
+      `No unreplicated writes were saved from the failover to epoch ${query.epoch}.`,
+      {
+        field: 'epoch',
+        expected: kept.map(({ epoch }) => epoch).join(', ') || 'none is kept',
+      },
+    );
   }
   const { epoch, tail } = wanted;
   const bytes = await tails(tail.file);

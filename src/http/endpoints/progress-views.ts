@@ -68,7 +68,8 @@ function pendingProgress(
     alert === undefined ? passingNeed(message) : lastingNeed(alert.message);
   if (task.kind === 'prepare')
     return { stage: 'preparing', ...unless('pollux sets its users, fences it and writes its file') };
-  if (!task.isAway) return { stage: 'releasing', ...unless('it is removed, and its settings are being restored') };
+  if (!task.isAway)
+    return { stage: 'releasing', ...unless('it is removed, and its settings are being restored') };
   const remove = commandFor(group, 'server remove', server.id);
   return {
     stage: 'away',

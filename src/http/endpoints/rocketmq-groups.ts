@@ -86,7 +86,8 @@ export async function checkScope(
   consumerGroup: string,
   scope: Scope,
 ): Promise<Result<null>> {
-  if (scope.kind === 'group' || brokerSetsOf(ports.nodeApi.state(), cluster).length === 0) return accepted(null);
+  if (scope.kind === 'group' || brokerSetsOf(ports.nodeApi.state(), cluster).length === 0)
+    return accepted(null);
   const sampled = await ports.governance.clients({ cluster, consumerGroup });
   if (!sampled.ok) return sampled;
   const {

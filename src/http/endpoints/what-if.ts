@@ -43,7 +43,10 @@ function declaredRate(nodeApi: NodeApi, idc: SiteName): number | null {
   return parsed.data ?? null;
 }
 
-function* answer({ nodeApi, clock, provenRate }: HttpListenerPorts, query: Query): Steps<Result<WhatIfAnswer>> {
+function* answer(
+  { nodeApi, clock, provenRate }: HttpListenerPorts,
+  query: Query,
+): Steps<Result<WhatIfAnswer>> {
   const views = yield* viewsOf(nodeApi);
   const { node, leader } = nodeApi.status();
   const { wallMs } = clock.now();

@@ -42,7 +42,9 @@ function* idcsOf(ports: HttpListenerPorts, traffic: ReadonlyMap<SiteName, IdcTra
   const idcs: PulseIdc[] = [];
   for (const [name, { masters, unmeasuredMasters, bytesPerSecond }] of traffic) {
     const idc = { name, state: stateOfIdc(nodeApi.state(), name), masters };
-    const needed = yield* findNeeds(ports, idc, (group, replica) => nodeApi.figures().reportOf(group, replica));
+    const needed = yield* findNeeds(ports, idc, (group, replica) =>
+      nodeApi.figures().reportOf(group, replica),
+    );
     idcs.push({ ...needed, writtenBytesPerSecond: bytesPerSecond, unmeasuredMasters });
   }
   return idcs;

@@ -2,10 +2,10 @@
 import type { ServerReport } from '../../core/detection/evidence.ts';
 import type { ControlOutcome } from '../../core/promotion/control.ts';
 import { isGrant, isReplicationUser, isSavedUser } from '../access-rules.ts';
+import type { ControlConnection } from '../control-connection.ts';
 import { done, failed } from '../outcome.ts';
 import { readSettings } from '../prepare.ts';
 import { restoreSavedUsers, writeServerFile } from '../server-file.ts';
-import type { ControlConnection } from '../control-connection.ts';
 import { type ActionContext, blackholeAddress } from './context.ts';
 
 async function restore(context: ActionContext, report: ServerReport): Promise<ControlOutcome> {

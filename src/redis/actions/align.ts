@@ -4,6 +4,7 @@
  */
 
 import { LIMITS } from '../../core/primitives/limits.ts';
+import type { ControlAction, ControlOutcome, Inheritance } from '../../core/promotion/control.ts';
 import type { Carry, ServerProfile } from '../../core/promotion/server-profile.ts';
 import {
   COMPARED_NAMES,
@@ -13,14 +14,13 @@ import {
   memoryShortfall,
   OTHER_SETTINGS,
 } from '../../core/promotion/server-settings.ts';
-import type { Inheritance, ControlAction, ControlOutcome } from '../../core/promotion/control.ts';
 import type { SettingValues } from '../../core/state/groups/server-notes-state.ts';
+import type { ControlConnection } from '../control-connection.ts';
 import { type InfoFields, integerField, parseInfo, versionOf } from '../info-report.ts';
 import { setCommand } from '../managed-settings.ts';
 import { readRenamedWrites } from '../needed-commands.ts';
 import { failed, type Step, taken } from '../outcome.ts';
 import { readSettings } from '../prepare.ts';
-import type { ControlConnection } from '../control-connection.ts';
 import { carryUsers, readAccessList, serverUsers } from '../users/server-users.ts';
 import { type ActionContext, expectIncarnation } from './context.ts';
 
@@ -37,7 +37,10 @@ const dataBytesOf = (fields: InfoFields): number =>
   countField(fields, 'mem_clients_normal');
 
 /** Keeps only the requested names, and only values short enough for a peer message. */
-async function readValues(session: ControlConnection, names: readonly string[]): Promise<Step<SettingValues>> {
+async function readValues(
+  session: ControlConnection,
+  names: readonly string[],
+): Promise<Step<SettingValues>> {
   const found = await readSettings(session, names);
   if (!found.ok) return found;
   const sound = [...found.value].filter(

@@ -5,9 +5,9 @@
 
 import type { ControlAction, ControlOutcome, TimeFence } from '../../core/promotion/control.ts';
 import { parseAddress } from '../connections.ts';
+import { type ControlConnection, upstreamLogin } from '../control-connection.ts';
 import { PING_PERIOD, setCommand, timeFenceSettings } from '../managed-settings.ts';
 import { done, failed, stop } from '../outcome.ts';
-import { type ControlConnection, upstreamLogin } from '../control-connection.ts';
 import { renewUsersIfBehind } from '../users/renewal.ts';
 import {
   type ActionContext,

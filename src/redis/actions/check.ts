@@ -8,7 +8,7 @@
  */
 
 import { LIMITS } from '../../core/primitives/limits.ts';
-import type { Finding, ServerCheck, ControlAction, ControlOutcome } from '../../core/promotion/control.ts';
+import type { ControlAction, ControlOutcome, Finding, ServerCheck } from '../../core/promotion/control.ts';
 import {
   type AccessEntry,
   closeOtherAccounts,
@@ -24,11 +24,11 @@ import {
   takesPassword,
 } from '../access-rules.ts';
 import type { Command } from '../connections.ts';
+import { accountCommands, type ControlConnection } from '../control-connection.ts';
 import { FENCED_SETTINGS, MANAGED_SETTINGS, setCommand, timeFenceSettings } from '../managed-settings.ts';
 import { failed, type Step, type Stop, stop, taken } from '../outcome.ts';
 import { keptCommands, mayRun, readSettings } from '../prepare.ts';
 import { writeServerFile } from '../server-file.ts';
-import { accountCommands, type ControlConnection } from '../control-connection.ts';
 import { renewUsers } from '../users/renewal.ts';
 import { lookAtProfile } from './align.ts';
 import { type ActionContext, expectIncarnation, grantChange, killUnknownClients } from './context.ts';
@@ -239,7 +239,10 @@ async function lookAround(
 }
 
 /** Runs each repair on its own, so that a refused one does not prevent the others. */
-async function repair(session: ControlConnection, deviations: readonly Deviation[]): Promise<readonly Finding[]> {
+async function repair(
+  session: ControlConnection,
+  deviations: readonly Deviation[],
+): Promise<readonly Finding[]> {
   const findings: Finding[] = [];
   for (const { repair: commands, ...finding } of deviations) {
     const mended = commands.length === 0 ? null : await session.transact(commands);

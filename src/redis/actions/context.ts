@@ -17,9 +17,9 @@ import {
 } from '../access-rules.ts';
 import { killCommand, listClients } from '../client-list.ts';
 import type { Command } from '../connections.ts';
+import type { ControlConnection, SessionSettings, SessionTarget } from '../control-connection.ts';
 import { type Step, stop, taken } from '../outcome.ts';
 import type { ReadStream } from '../replication-stream.ts';
-import type { SessionSettings, SessionTarget, ControlConnection } from '../control-connection.ts';
 import { producerPasswordRules } from '../users/renewal.ts';
 
 export type Blackhole = { readonly host: string; readonly port: number };

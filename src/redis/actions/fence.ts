@@ -7,10 +7,10 @@ import type { ServerReport } from '../../core/detection/evidence.ts';
 import type { ControlAction, ControlOutcome } from '../../core/promotion/control.ts';
 import { closeOtherAccounts, endsWithFence, isPolluxUser, restrictedRules } from '../access-rules.ts';
 import type { Command } from '../connections.ts';
+import type { ControlConnection } from '../control-connection.ts';
 import { FENCED_SETTINGS, PING_PERIOD, setCommand } from '../managed-settings.ts';
 import { done, failed, type Step, stop, taken } from '../outcome.ts';
 import { adoptServer, keptCommands, makeFileSafe } from '../prepare.ts';
-import type { ControlConnection } from '../control-connection.ts';
 import { renewUsersIfBehind } from '../users/renewal.ts';
 import { type ActionContext, type DriverSettings, transactAndReport } from './context.ts';
 

@@ -4,14 +4,14 @@
  * another running tier manages it. Nothing here ends a control connection.
  */
 import { LIMITS } from '../../core/primitives/limits.ts';
+import type { ControlOutcome, Finding } from '../../core/promotion/control.ts';
 import type { ServerIdentity } from '../../core/promotion/identity.ts';
-import type { Finding, ControlOutcome } from '../../core/promotion/control.ts';
 import { KEEPER_USER, sessionOrderOf } from '../access-rules.ts';
+import { type ControlConnection, openKeeper, openUnprepared, reportFrom } from '../control-connection.ts';
 import { DATA_MARK_LIBRARY, readDataMark } from '../data-mark.ts';
 import { countKeys, type InfoFields, integerField, REPORT_SECTIONS } from '../info-report.ts';
 import { MIN_REPLICAS_OUT_OF_REACH } from '../limits.ts';
 import { failed, type Step, type Stop, stop, taken } from '../outcome.ts';
-import { openKeeper, openUnprepared, reportFrom, type ControlConnection } from '../control-connection.ts';
 import { otherTierMarks, refuseLivingTier, tierMark, tierOfMark } from '../tier-mark.ts';
 import type { ActionContext } from './context.ts';
 
@@ -102,7 +102,10 @@ async function readIdentity(
 }
 
 /** `lastConfigFile` is the `config_file` that this node's probe last saw for the replica. */
-export async function identify(context: ActionContext, lastConfigFile: string | null): Promise<ControlOutcome> {
+export async function identify(
+  context: ActionContext,
+  lastConfigFile: string | null,
+): Promise<ControlOutcome> {
   const visitor = await context.session();
   const isUnprepared = !visitor.ok && visitor.code === 'notPrepared';
   const opened = isUnprepared ? await openUnprepared(context.settings, context.target) : visitor;

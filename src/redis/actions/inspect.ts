@@ -3,17 +3,17 @@
  * written is proved when the server is prepared, before anything else is changed.
  */
 
+import type { ControlOutcome, DeclaredServer, Inspection } from '../../core/promotion/control.ts';
 import type { Carry } from '../../core/promotion/server-profile.ts';
-import type { DeclaredServer, Inspection, ControlOutcome } from '../../core/promotion/control.ts';
 import { SHARED_ACCOUNTS } from '../../core/state/groups/accounts.ts';
 import { syncSetVersionOf } from '../access-rules.ts';
 import { withAsFound } from '../as-found.ts';
+import { type ControlConnection, openOwner, openSession } from '../control-connection.ts';
 import { isTurnedAway } from '../dial-failures.ts';
 import { countKeys, type InfoFields, majorVersion, serverReport, versionOf } from '../info-report.ts';
 import { lackProblem, tryCommands, unknownCommandIn, WATCH_ADVICE } from '../needed-commands.ts';
 import { failed, type Step, type Stop, stop, taken } from '../outcome.ts';
 import { foreignUsers, type Preparation, proveWritable, readPreparation, readSettings } from '../prepare.ts';
-import { openOwner, openSession, type ControlConnection } from '../control-connection.ts';
 import { applyCarry, readProfile } from './align.ts';
 import { type ActionContext, blackholeAddress } from './context.ts';
 import { withReach } from './reach.ts';

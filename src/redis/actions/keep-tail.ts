@@ -15,11 +15,11 @@ import type { ControlAction, ControlOutcome } from '../../core/promotion/control
 import { type ParsedTail, TailParser } from '../../core/promotion/tail-commands.ts';
 import type { KeptTail } from '../../core/state/state.ts';
 import { derivePassword, isGrant, isPolluxUser, replicationRules, replicationUser } from '../access-rules.ts';
+import type { ControlConnection } from '../control-connection.ts';
 import { integerField } from '../info-report.ts';
 import { REDIS_LIMITS } from '../limits.ts';
 import { FENCED_SETTINGS, PING_PERIOD, setCommand } from '../managed-settings.ts';
 import { failed, type Step, stop, stopFrom, taken } from '../outcome.ts';
-import type { ControlConnection } from '../control-connection.ts';
 import { type ActionContext, expectIncarnation } from './context.ts';
 
 type KeepTail = Extract<ControlAction, { kind: 'keepTail' }>;

@@ -7,10 +7,10 @@ import type { LinkEnd, MaintenanceTask } from '../../core/promotion/maintenance.
 import { derivePassword, parseAccessEntry, replicationUser, takesPassword } from '../access-rules.ts';
 import { type ClientEntry, killCommand, listClients, replicasIn } from '../client-list.ts';
 import { parseAddress } from '../connections.ts';
+import { type ControlConnection, upstreamLogin } from '../control-connection.ts';
 import { integerField } from '../info-report.ts';
 import { done, failed, type Step, stop, taken } from '../outcome.ts';
 import { readSettings } from '../prepare.ts';
-import { type ControlConnection, upstreamLogin } from '../control-connection.ts';
 import { type ActionContext, expectIncarnation, pause } from './context.ts';
 import { withRoom } from './room.ts';
 

@@ -3,9 +3,9 @@
 import { unreachable } from '../../core/primitives/assert.ts';
 import type { ControlOutcome } from '../../core/promotion/control.ts';
 import type { MaintenanceTask } from '../../core/promotion/maintenance.ts';
-import { derivePassword, controlUser } from '../access-rules.ts';
-import { done, failed } from '../outcome.ts';
+import { controlUser, derivePassword } from '../access-rules.ts';
 import { openAs } from '../control-connection.ts';
+import { done, failed } from '../outcome.ts';
 import type { ActionContext } from './context.ts';
 import { dropLink, makeRoom, readLink, reconnect } from './links.ts';
 import { readPrograms } from './programs.ts';

@@ -3,11 +3,11 @@
  * they got, and replies that are still being sent to them.
  */
 import { LIMITS } from '../../core/primitives/limits.ts';
-import { PROGRAM_ERRORS, type Receiver } from '../../core/promotion/programs.ts';
 import type { ControlOutcome } from '../../core/promotion/control.ts';
+import { PROGRAM_ERRORS, type Receiver } from '../../core/promotion/programs.ts';
 import { type ClientEntry, listClients } from '../client-list.ts';
-import { failed, taken } from '../outcome.ts';
 import type { ControlConnection } from '../control-connection.ts';
+import { failed, taken } from '../outcome.ts';
 
 /** A client that has read nothing for this long is considered hung. Waiting for it would block every move. */
 const HANGS_AFTER_SECONDS = 10;
@@ -53,7 +53,10 @@ function deniedHandshakes(fields: ReadonlyMap<string, string>, refusedLogins: nu
   return Math.max(0, rejected.reduce((sum, one) => sum + one) - refusedLogins);
 }
 
-export async function readPrograms(session: ControlConnection, withReceivers: boolean): Promise<ControlOutcome> {
+export async function readPrograms(
+  session: ControlConnection,
+  withReceivers: boolean,
+): Promise<ControlOutcome> {
   const [fields, clients] = await Promise.all([
     session.info(['memory', 'errorstats', 'commandstats']),
     withReceivers ? listClients(session) : taken([]),

@@ -8,12 +8,12 @@ import type { TimerPort } from '../../core/node/ports.ts';
 import type { ControlAction, ControlOutcome } from '../../core/promotion/control.ts';
 import { derivePassword, replicationRules, replicationUser } from '../access-rules.ts';
 import type { Command } from '../connections.ts';
+import { type ControlConnection, openReplica, reportFrom } from '../control-connection.ts';
 import { hasBacklog } from '../info-report.ts';
 import { REDIS_LIMITS } from '../limits.ts';
 import { PING_PERIOD, setCommand, timeFenceSettings } from '../managed-settings.ts';
 import { done, failed, type Step, stop, taken } from '../outcome.ts';
 import { readSettings } from '../prepare.ts';
-import { openReplica, reportFrom, type ControlConnection } from '../control-connection.ts';
 import { renewUsersIfBehind } from '../users/renewal.ts';
 import { setEach, settingsForPromotion } from './align.ts';
 import {

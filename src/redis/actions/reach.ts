@@ -11,11 +11,11 @@ import { splitAddress } from '../../core/primitives/address.ts';
 import type { DeclaredServer, Inspection } from '../../core/promotion/control.ts';
 import { resolver } from '../../dialing/resolver.ts';
 import type { Command, Connection } from '../connections.ts';
+import { type ControlConnection, openOwner, ownerLogin } from '../control-connection.ts';
 import { REDIS_LIMITS } from '../limits.ts';
 import { setCommand } from '../managed-settings.ts';
 import { type Step, stopFrom, taken } from '../outcome.ts';
 import { readSettings } from '../prepare.ts';
-import { openOwner, ownerLogin, type ControlConnection } from '../control-connection.ts';
 import { type ActionContext, pause } from './context.ts';
 
 type Finding = Inspection['problems'][number];

@@ -23,10 +23,10 @@ import {
 } from '../access-rules.ts';
 import { listClients, replicasIn } from '../client-list.ts';
 import { type Command, parseAddress } from '../connections.ts';
+import { type ControlConnection, openAs } from '../control-connection.ts';
 import { done, failed, type Step, stop, taken } from '../outcome.ts';
 import { readSettings } from '../prepare.ts';
 import { openSealedText, sealText } from '../sealed-text.ts';
-import { openAs, type ControlConnection } from '../control-connection.ts';
 import { type ActionContext, blackholeAddress, transactAndReport } from './context.ts';
 
 const REPLICATES = ['+psync', '+sync', '+replconf', '+ping'];
@@ -216,7 +216,10 @@ function noteOrigin({ settings, group }: ActionContext, upstream: Upstream): Con
  * Points an outside replica at a slave, unless it is already replicating. Its current upstream is preferred
  * if that is among the sources.
  */
-export const pointReader = (context: ActionContext, task: MaintenanceTask<'pointReader'>): Promise<ControlOutcome> =>
+export const pointReader = (
+  context: ActionContext,
+  task: MaintenanceTask<'pointReader'>,
+): Promise<ControlOutcome> =>
   withOutsideReplica(context, task.reader, async (replica) => {
     const { report, upstream } = replica;
     const whyUnknown = whyUnknownServer(context, replica, task);

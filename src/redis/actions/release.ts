@@ -26,6 +26,7 @@ import {
   rulesGivenBack,
 } from '../command-rules.ts';
 import { type Command, parseAddress } from '../connections.ts';
+import { type ControlConnection, openOwner, reportFrom, withWriter } from '../control-connection.ts';
 import { countKeys } from '../info-report.ts';
 import { setCommand } from '../managed-settings.ts';
 import { failed, type Step, stop, taken } from '../outcome.ts';
@@ -49,7 +50,6 @@ import {
   readUsers,
   restoreSavedUsers,
 } from '../server-file.ts';
-import { openOwner, reportFrom, type ControlConnection, withWriter } from '../control-connection.ts';
 import { changedPassword, settleUsersForRelease } from '../users/changed-logins.ts';
 import { type ActionContext, blackholeAddress } from './context.ts';
 import { transactEvenIfFull } from './fence.ts';

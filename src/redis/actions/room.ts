@@ -10,11 +10,11 @@
 import type { ControlOutcome } from '../../core/promotion/control.ts';
 import { isPolluxUser, ROOM_MARK_PREFIX } from '../access-rules.ts';
 import { type ClientEntry, killCommand, listClients } from '../client-list.ts';
+import type { ControlConnection } from '../control-connection.ts';
 import { isTurnedAway } from '../dial-failures.ts';
 import { setCommand } from '../managed-settings.ts';
 import { failed, type Step, taken } from '../outcome.ts';
 import { readSettings } from '../prepare.ts';
-import type { ControlConnection } from '../control-connection.ts';
 import type { ActionContext } from './context.ts';
 
 /**

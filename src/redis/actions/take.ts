@@ -6,14 +6,14 @@
 import type { ControlAction, ControlOutcome } from '../../core/promotion/control.ts';
 import { SHARED_ACCOUNTS } from '../../core/state/groups/accounts.ts';
 import { KEEPER_USER, PROBE_USER } from '../access-rules.ts';
-import { done, failed, type Step } from '../outcome.ts';
 import {
   accountCommands,
+  type ControlConnection,
   createKeeper,
   openSession,
   openUnprepared,
-  type ControlConnection,
 } from '../control-connection.ts';
+import { done, failed, type Step } from '../outcome.ts';
 import { refuseLivingTier } from '../tier-mark.ts';
 import { type ActionContext, expectIncarnation, transactAndReport } from './context.ts';
 import { revoke } from './fence.ts';

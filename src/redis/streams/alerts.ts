@@ -137,7 +137,10 @@ function limited<Case>(cases: readonly Case[], alertOf: (one: Case) => StreamAle
   const more = cases.length - alerts.length;
   return alerts.map((alert) =>
     more > 0 && alert === alerts.at(-1)
-      ? { ...alert, message: `${alert.message} ; ${more} more have no alert of their own: pollux topic backlog` }
+      ? {
+          ...alert,
+          message: `${alert.message} ; ${more} more have no alert of their own: pollux topic backlog`,
+        }
       : alert,
   );
 }

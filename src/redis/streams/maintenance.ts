@@ -8,9 +8,9 @@ import { isManagedRedis } from '../../core/state/queries.ts';
 import { CONSUMERS_LEVEL, GOVERNANCE_LEVEL } from '../../core/state/state-parts.ts';
 import { catalogOf, sum } from './catalog.ts';
 import { QueueChangeDriver } from './changes/driver.ts';
-import { STREAM_LIMITS, MAINTENANCE_TIMING, type MaintenanceTiming } from './limits.ts';
+import { MAINTENANCE_TIMING, type MaintenanceTiming, STREAM_LIMITS } from './limits.ts';
+import { type MaintenancePorts, MasterMaintenance } from './master-maintenance.ts';
 import type { AccessSettings } from './master-session.ts';
-import { MasterMaintenance, type MaintenancePorts } from './master-maintenance.ts';
 
 export function startStreamMaintenance(
   settings: AccessSettings & { readonly timing?: Partial<MaintenanceTiming> },

@@ -24,7 +24,7 @@ import {
 import { clearLeftoverCuts } from './changes/cuts.ts';
 import { ClockWatch } from './clock-watch.ts';
 import { hasDelayedMessages, moveDueMessages } from './delayed-delivery.ts';
-import { STREAM_LIMITS, type MaintenanceTiming } from './limits.ts';
+import { type MaintenanceTiming, STREAM_LIMITS } from './limits.ts';
 import { type AccessPorts, type AccessSettings, allOf, MasterSession } from './master-session.ts';
 import { applyRetention, NOTHING_RETAINED, type Retained, type RetentionTask } from './retention.ts';
 import { followProgress, type Progress, stallsOf } from './stalls.ts';
@@ -293,7 +293,11 @@ export class MasterMaintenance {
     return accepted(found.includes(null) ? null : found.flatMap((names) => names ?? []));
   }
 
-  async #maintainStreams(place: Place, run: TopicRun, streams: readonly FoundStream[]): Promise<Result<unknown>> {
+  async #maintainStreams(
+    place: Place,
+    run: TopicRun,
+    streams: readonly FoundStream[],
+  ): Promise<Result<unknown>> {
     const { session, topic } = place;
     const { catalog, timing } = this.#shared;
     const cleared = await clearLeftoverCuts(session, this.#shared.nodeApi.state(), topic);

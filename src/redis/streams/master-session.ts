@@ -94,7 +94,12 @@ export class MasterSession {
   readonly #password: string;
   #hasKeys = false;
 
-  private constructor(ports: SessionPorts, epochRecord: EpochRecord, connection: Connection, password: string) {
+  private constructor(
+    ports: SessionPorts,
+    epochRecord: EpochRecord,
+    connection: Connection,
+    password: string,
+  ) {
     this.#ports = ports;
     this.#epochRecord = epochRecord;
     this.#connection = connection;

@@ -93,7 +93,10 @@ export function stallsOf(topic: Topic, progress: readonly Progress[], timing: Ma
     const [first, ...others] = new Set(own.map(({ stalledAt }) => stalledAt ?? ''));
     const owners = visibleText(first ?? '') + (others.length > 0 ? ` and ${others.length} more` : '');
     const pending = counted(sum(own.map((one) => one.pending)), 'pending message');
-    const clients = commandLine('topic clients', [], { 'consumer-group': consumerGroup, cluster: topic.cluster });
+    const clients = commandLine('topic clients', [], {
+      'consumer-group': consumerGroup,
+      cluster: topic.cluster,
+    });
     const message =
       `Consumer group ${consumerGroup} has neither read nor acknowledged anything for over ${durationText(timing.stalledMs)} ` +
       `in these queues of topic ${topic.name}: ${runsText(own.map(({ queue }) => queue))}. ` +

@@ -12,7 +12,7 @@ import { queueOfKey, streamKey, streamKeyPattern, undeclaredNote } from '../../c
 import { POSITIONS_SCRIPT } from '../../core/streams/trimming.ts';
 import { positionsReply } from './backlogs.ts';
 import { type Catalog, queueCountOn } from './catalog.ts';
-import { STREAM_LIMITS, type MaintenanceTiming } from './limits.ts';
+import { type MaintenanceTiming, STREAM_LIMITS } from './limits.ts';
 import { allOf, type MasterSession, script, textReply } from './master-session.ts';
 import { readNote, writeNote } from './notes.ts';
 

@@ -5,9 +5,9 @@
 
 import { recordOf } from '../../core/state/groups/user-record.ts';
 import type { ActionContext } from '../actions/context.ts';
+import type { ControlConnection } from '../control-connection.ts';
 import { type Step, taken } from '../outcome.ts';
 import { readSettings } from '../prepare.ts';
-import type { ControlConnection } from '../control-connection.ts';
 import { renewUsersIfBehind } from './renewal.ts';
 import { openPassword, readAccessList, userAmong } from './server-users.ts';
 

@@ -19,8 +19,8 @@ import {
 } from '../../core/state/groups/user-record.ts';
 import { type AccessEntry, syncSetVersionOf } from '../access-rules.ts';
 import type { Command } from '../connections.ts';
+import type { ControlConnection, SessionTarget } from '../control-connection.ts';
 import { type Step, taken } from '../outcome.ts';
-import type { SessionTarget, ControlConnection } from '../control-connection.ts';
 import {
   isPasswordRule,
   openPassword,
@@ -109,7 +109,8 @@ const notSet = (name: string, advice: string): Finding => ({
 
 const OTHER_SECRET =
   'a node with another redis.steeringSecret took the new password: give all nodes the same, and change the password again';
-const WENT_BACK = 'ACL LOAD or a manual change restored a former password; to return to that password, use pollux group password change';
+const WENT_BACK =
+  'ACL LOAD or a manual change restored a former password; to return to that password, use pollux group password change';
 
 /** `revision` is that of the user record, or null if it could not be applied to the server. */
 type Renewed = { readonly revision: number | null; readonly findings: readonly Finding[] };

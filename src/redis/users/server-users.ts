@@ -18,9 +18,9 @@ import {
   passwordHashRule,
 } from '../access-rules.ts';
 import type { Command } from '../connections.ts';
+import type { ControlConnection } from '../control-connection.ts';
 import { type Step, stop, taken } from '../outcome.ts';
 import { openSealedText, sealText } from '../sealed-text.ts';
-import type { ControlConnection } from '../control-connection.ts';
 import { digestRights, rightsArguments } from './rights.ts';
 
 /**

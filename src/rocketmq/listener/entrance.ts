@@ -6,7 +6,7 @@ import { constants } from 'node:crypto';
 import type { Socket } from 'node:net';
 import { createServer, type Server, type TLSSocket } from 'node:tls';
 import { IDLE_MS } from '../wire/connection.ts';
-import { type ListenerTls, foreignProtocolOf, type TurnedAway } from './ports.ts';
+import { foreignProtocolOf, type ListenerTls, type TurnedAway } from './ports.ts';
 
 /** At most one of the two is called. A rejected socket is closed. */
 type Arrival = {

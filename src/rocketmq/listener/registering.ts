@@ -286,7 +286,10 @@ function nextChange(
   { listener: { nodeApi, timers }, reading: { head } }: Taking,
   withinMs: number,
 ): Promise<void> {
-  const entries = () => [nodeApi.state().registrations.get(head.address), nodeApi.state().namedSets.get(head.name)];
+  const entries = () => [
+    nodeApi.state().registrations.get(head.address),
+    nodeApi.state().namedSets.get(head.name),
+  ];
   const before = entries();
   return new Promise((resolve) => {
     const end = (): void => {

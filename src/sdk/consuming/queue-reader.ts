@@ -663,7 +663,9 @@ export class QueueReader implements PooledQueue {
 
   #tellTrimmed(count: number): void {
     if (count === 0) return;
-    const backlog = commandLine('topic backlog', [this.place.topic], { cluster: this.#context.settings.cluster });
+    const backlog = commandLine('topic backlog', [this.place.topic], {
+      cluster: this.#context.settings.cluster,
+    });
     this.#context.tell({
       code: 'messagesTrimmed',
       message: `${count === 1 ? '1 message was' : `${count} messages were`} removed from ${this.#name()} before ${this.#context.settings.consumerGroup} had handled all. Reading goes on. \`${backlog}\` shows whether a retention limit has dropped any.`,

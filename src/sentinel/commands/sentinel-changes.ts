@@ -5,7 +5,7 @@ import { isLoopback } from '../../core/adoption/survey.ts';
 import { SERVER_IS_BUSY } from '../../core/context/control-dispatcher.ts';
 import { clusterName, type GroupName, groupKey, groupName } from '../../core/primitives/identifiers.ts';
 import { GROUP_DEFAULTS, LIMITS } from '../../core/primitives/limits.ts';
-import { changeOf, BUSY_TIMEOUT_LEVEL } from '../../core/state/groups/settings.ts';
+import { BUSY_TIMEOUT_LEVEL, changeOf } from '../../core/state/groups/settings.ts';
 import type { BrokerGroup } from '../../core/state/state.ts';
 import { matchesGlob } from '../glob.ts';
 import { array, bulks, error, integer, OK, type Reply, record } from '../reply.ts';
@@ -214,7 +214,8 @@ export const set: Command = {
     const wish = wishOf(words.slice(1));
     if ('kind' in wish) return wish;
     if (wish.downAfterMs === null) return OK;
-    const setting = listener.nodeApi.state().featureLevel >= BUSY_TIMEOUT_LEVEL ? 'patienceMs' : 'detectionMs';
+    const setting =
+      listener.nodeApi.state().featureLevel >= BUSY_TIMEOUT_LEVEL ? 'patienceMs' : 'detectionMs';
     const reply = await listener.nodeApi.submit({
       type: 'propose',
       command: {

@@ -50,7 +50,8 @@ const masterOfEpoch = (group: BrokerGroup): Replica => {
 export function eventsOf(change: Change): readonly Publication[] {
   const { name, before, after, quorum } = change;
   const tell = (channel: string, payload: string): Publication => ({ channel, payload, masterName: name });
-  if (after === null) return before === null ? [] : [tell('-monitor', masterText(name, masterOfEpoch(before)))];
+  if (after === null)
+    return before === null ? [] : [tell('-monitor', masterText(name, masterOfEpoch(before)))];
   const master = masterOfEpoch(after);
   if (before === null) {
     return [

@@ -162,7 +162,10 @@ answerQuestions(commitNodeQuestion, async (question) => {
       return {};
     case 'status': {
       const { role, commitIndex, appliedIndex } = must(node).nodeApi.status();
-      return { isLeader: role === 'leader' && must(node).nodeApi.isCurrent() && appliedIndex > 0, commitIndex };
+      return {
+        isLeader: role === 'leader' && must(node).nodeApi.isCurrent() && appliedIndex > 0,
+        commitIndex,
+      };
     }
     case 'commit':
       return commit(must(node).nodeApi, question);

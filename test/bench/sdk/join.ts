@@ -89,7 +89,12 @@ class StandIns {
     for (let sequence = 1; !this.#isClosed; sequence += 1) {
       try {
         const consumer = { ...member, assigned: held, held };
-        const answer: SessionAssignment = await this.#post(node, { ...client, sequence, ordersSeen, consumer });
+        const answer: SessionAssignment = await this.#post(node, {
+          ...client,
+          sequence,
+          ordersSeen,
+          consumer,
+        });
         if (answer.orders !== ordersSeen && answer.consumer !== null) {
           this.#note(nth, streamsOf(held), new Set(streamsOf(answer.consumer.queues)));
           held = answer.consumer.queues;

@@ -186,7 +186,7 @@ describe('pollux group adopt', () => {
 });
 
 it('the migration pages make the new addresses known before the old ones stop working', () => {
-  const page = (name: string): string => readFileSync(`${repositoryRoot}/deploy/${name}.md`, 'utf8');
+  const page = (name: string): string => readFileSync(`${repositoryRoot}/docs/guides/${name}.md`, 'utf8');
   assert.match(page('from-sentinel'), /^## .*both lists$.*^## \d\. Take over$/ms);
   assert.match(page('from-sentinel').split('## Go back')[1] ?? '', /both lists.*pollux group release/s);
   assert.match(page('from-rocketmq').split('## Go back')[1] ?? '', /of every broker.*of the clients/s);

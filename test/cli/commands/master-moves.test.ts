@@ -94,10 +94,7 @@ describe('failover', () => {
     it('ends with 1 where a loss cannot be ruled out, and names the way on', async () => {
       const said = await runAgainst(() => refusal('unprovable', 409), line);
       assert.equal(said.exit, 1);
-      assert.match(
-        said.stderr,
-        /bring a missing server back, or run the command that the message ends with/,
-      );
+      assert.match(said.stderr, /bring a missing server back, or run the command that the message ends with/);
     });
   });
 });

@@ -135,7 +135,10 @@ test('an IDC that is stopped is kept out of automatic promotion, and open to an 
   tier.tier.run(500);
   tier.servers.kill(M);
   tier.until(() => tier.alerts.includes('automaticStopped'), 'alert', 4_000);
-  assert.match(tier.alert('automaticStopped'), /\(b1\) is in an IDC where .* eve \(work\).*resume --idc idc-b/);
+  assert.match(
+    tier.alert('automaticStopped'),
+    /\(b1\) is in an IDC where .* eve \(work\).*resume --idc idc-b/,
+  );
   tier.tier.run(3_000);
   assert.equal(tier.phase(), 'active 1');
   assert.equal(tier.notes.at(-1)?.outcome, 'automaticStopped');

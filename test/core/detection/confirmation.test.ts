@@ -52,7 +52,8 @@ function scenery(roundsAtOnce = 2) {
     roundsAtOnce,
     ask: (to, question) => void asked.push([to, question]),
     reply: (to, question, testimony) => void replies.push([to, question, testimony]),
-    reportProbe: (_subject, _now, answer) => void own.push((testimony, nowMs) => answer(testimony, at(nowMs))),
+    reportProbe: (_subject, _now, answer) =>
+      void own.push((testimony, nowMs) => answer(testimony, at(nowMs))),
     onProbeResult: ({ subject }) => void heard.push(subject),
   });
   const open = (subject = 'm', nowMs = 0) =>

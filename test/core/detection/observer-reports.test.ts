@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import { Portions, Relay, ObserverReports } from '../../../src/core/detection/observer-reports.ts';
+import { ObserverReports, Portions, Relay } from '../../../src/core/detection/observer-reports.ts';
 import { nodeName, term } from '../../../src/core/primitives/identifiers.ts';
 import { LIMITS } from '../../../src/core/primitives/limits.ts';
 import { at } from './evidence-fixture.ts';

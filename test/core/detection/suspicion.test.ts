@@ -2,11 +2,11 @@ import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import {
   linksSince,
+  type ObserverInput,
   pingShowsMs,
   receiptWindowMs,
   stillReceiving,
   suspect,
-  type ObserverInput,
 } from '../../../src/core/detection/suspicion.ts';
 import { incarnation } from '../../../src/core/primitives/identifiers.ts';
 import { busyTimeoutOf } from '../../../src/core/state/groups/settings.ts';
@@ -91,7 +91,10 @@ describe('suspicion', () => {
     ];
     assert.equal(judge(10_350, { master, followers, timeLimit }), 'suspect gone');
     assert.equal(judge(10_350, { master, timeLimit }), 'alive');
-    assert.equal(judge(10_350, { master, followers, timeLimit: busyTimeoutOf({ detectionMs: 1_001 }) }), 'alive');
+    assert.equal(
+      judge(10_350, { master, followers, timeLimit: busyTimeoutOf({ detectionMs: 1_001 }) }),
+      'alive',
+    );
   });
 
   test('a read-only master is suspected after the busy timeout, unless somebody has set up another master', () => {

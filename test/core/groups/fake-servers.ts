@@ -14,8 +14,8 @@ import {
   type ReplicaId,
   replicaId,
 } from '../../../src/core/primitives/identifiers.ts';
+import type { ControlOutcome, ControlRequest, Inspection } from '../../../src/core/promotion/control.ts';
 import type { ProgramsRead } from '../../../src/core/promotion/programs.ts';
-import type { Inspection, ControlOutcome, ControlRequest } from '../../../src/core/promotion/control.ts';
 
 export type ProgramCounters = {
   -readonly [Name in Exclude<keyof ProgramsRead, 'errors'>]: ProgramsRead[Name];

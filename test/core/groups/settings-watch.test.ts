@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { LIMITS } from '../../../src/core/primitives/limits.ts';
-import type { ServerCheck, ControlAction, ControlOutcome } from '../../../src/core/promotion/control.ts';
+import type { ControlAction, ControlOutcome, ServerCheck } from '../../../src/core/promotion/control.ts';
 import { adoptedGroup, type GroupTier } from './adopted-group.ts';
 import { A2, B1, M } from './fake-servers.ts';
 
@@ -102,7 +102,10 @@ test('a file that somebody had written is written again on a slave, and named on
   tier.tier.run(22_000);
   assert.ok(!looks.some(({ replica, action }) => replica === M && action.writeFile), 'never a master');
   assert.equal(looks.filter(({ action }) => action.writeFile).length, 1);
-  assert.match(tier.alert('deviation'), /^m .*may not boot fenced.*pollux group switchover orders --cluster main$/);
+  assert.match(
+    tier.alert('deviation'),
+    /^m .*may not boot fenced.*pollux group switchover orders --cluster main$/,
+  );
 });
 
 test('a file that cannot be written is tried less and less often, and what else was found stands', () => {

@@ -50,12 +50,12 @@ test('options that are not set are left out, and a leading hyphen does not make 
 
 test('no source file puts a value into a printed command by itself', async () => {
   const read = (file: string): Promise<string> => readFile(path.join(repositoryRoot, file), 'utf8');
-  const commands = [...(await read('src/cli/run.ts')).matchAll(/\[\s*'([a-z-]+)',\s*'/g)].map(
+  const commands = [...(await read('src/cli/command-tree.ts')).matchAll(/name: '([a-z-]+)'/g)].map(
     ([, name]) => name,
   );
   assert.ok(commands.includes('broker-set') && commands.includes('tail'));
   const byHand = [
-    new RegExp(String.raw`pollux (?:${commands.join('|')})(?: [a-z-]+)?(?: [A-Z]+| --[a-z-]+)* \$\{`),
+    new RegExp(String.raw`pollux (?:${commands.join('|')})(?: [a-z-]+){0,2}(?: [A-Z]+| --[a-z-]+)* \$\{`),
     /\['pollux [a-z]/,
     // An option that is passed as a name would be printed as one.
     /commandFor\([^)]*, ['`]--/,

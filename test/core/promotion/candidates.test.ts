@@ -10,6 +10,7 @@ import {
   A2,
   B1,
   B2,
+  epochRecord,
   fencing,
   givenUp,
   group,
@@ -17,7 +18,6 @@ import {
   memberOf,
   processOf,
   read,
-  epochRecord,
   SITE_A,
   syncSet,
 } from './group-fixture.ts';

@@ -2,7 +2,7 @@
 
 import type { ServerReport } from '../../../src/core/detection/evidence.ts';
 import type { ReplicaId } from '../../../src/core/primitives/identifiers.ts';
-import type { ChangeInput, ReplicaState, ControlProgress } from '../../../src/core/promotion/change-view.ts';
+import type { ChangeInput, ControlProgress, ReplicaState } from '../../../src/core/promotion/change-view.ts';
 import type { BrokerGroup } from '../../../src/core/state/state.ts';
 import { A2, addressOf, B1, B2, group, M, report } from './group-fixture.ts';
 

@@ -16,8 +16,8 @@ import type { ServerRead } from '../../../src/core/promotion/coverage.ts';
 import type {
   AbortedPromotion,
   BrokerGroup,
-  GroupPhase,
   EpochRecord,
+  GroupPhase,
   SyncSet,
 } from '../../../src/core/state/state.ts';
 
@@ -52,7 +52,12 @@ export function syncSet(members: readonly ReplicaId[], k: number, change: Partia
   };
 }
 
-export const epochRecord = (number: number, master: ReplicaId, cut: bigint, name = `L${number}`): EpochRecord => ({
+export const epochRecord = (
+  number: number,
+  master: ReplicaId,
+  cut: bigint,
+  name = `L${number}`,
+): EpochRecord => ({
   epoch: epoch(number),
   master,
   incarnation: processOf(master),

@@ -11,7 +11,7 @@ import {
   placeInHistory,
 } from '../../../src/core/promotion/history-place.ts';
 import type { AbortedPromotion } from '../../../src/core/state/state.ts';
-import { A2, B1, B2, givenUp, M, memberOf, processOf, read, epochRecord, report } from './group-fixture.ts';
+import { A2, B1, B2, epochRecord, givenUp, M, memberOf, processOf, read, report } from './group-fixture.ts';
 
 describe('history place', () => {
   const reigns = [epochRecord(1, M, 0n), epochRecord(2, B1, 950n)];

@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import type { ServerReport } from '../../../src/core/detection/evidence.ts';
 import { incarnation, lineage, parseGroupKey } from '../../../src/core/primitives/identifiers.ts';
 import { judgeIdentity, type ServerIdentity } from '../../../src/core/promotion/identity.ts';
-import { group, M, epochRecord } from './group-fixture.ts';
+import { epochRecord, group, M } from './group-fixture.ts';
 
 const [OURS, THEIRS] = [lineage('ours'), lineage('theirs')];
 const orders = group({ reigns: [{ ...epochRecord(1, M, 0n), lineage: OURS }] });

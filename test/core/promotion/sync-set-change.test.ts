@@ -18,7 +18,18 @@ import {
   MASTER_OFFSET,
   NOW_MS,
 } from './change-fixture.ts';
-import { A2, B1, B2, fencing, M, memberOf, processOf, epochRecord, subsets, syncSet } from './group-fixture.ts';
+import {
+  A2,
+  B1,
+  B2,
+  epochRecord,
+  fencing,
+  M,
+  memberOf,
+  processOf,
+  subsets,
+  syncSet,
+} from './group-fixture.ts';
 
 describe('sync set change', () => {
   const plan = (...of: Parameters<typeof changeInput>): ChangeStep => planChange(changeInput(...of));

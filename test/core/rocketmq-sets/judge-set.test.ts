@@ -29,7 +29,13 @@ function scenery() {
   evidenceStore.heard(heartbeat(1, ref), at(0));
   evidenceStore.heard({ ...closed(1), ...ref }, at(0));
   const reportProbe = () => ({ site: siteName('idc-a'), verdict: 'abstain', detail: '' }) as const;
-  const rounds = confirmBrokers({ context, evidenceStore, asks, reportProbe, onProbeResult: () => undefined });
+  const rounds = confirmBrokers({
+    context,
+    evidenceStore,
+    asks,
+    reportProbe,
+    onProbeResult: () => undefined,
+  });
   /** What is begun where this is judged then. */
   const begunAt = (nowMs: number): string[] => {
     const set = sets.setOf(BROKER_A) ?? assert.fail();

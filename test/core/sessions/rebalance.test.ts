@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
-import { rebalance, type Member } from '../../../src/core/sessions/rebalance.ts';
+import { type Member, rebalance } from '../../../src/core/sessions/rebalance.ts';
 import type { Topic } from '../../../src/core/state/state.ts';
 import { queueKey, setsOf } from '../../../src/core/streams/session-messages.ts';
 import { fakeNode, must } from '../../http/fake-node.ts';

@@ -4,7 +4,7 @@ import { inspect } from 'node:util';
 import { InvariantError } from '../../../src/core/primitives/assert.ts';
 import { applyCommand, createMetadata, markApplied } from '../../../src/core/state/apply.ts';
 import { applyEncoded } from './encoded-state.ts';
-import { activate, bootstrap, contentOf, fence, currentMaster } from './ledger.ts';
+import { activate, bootstrap, contentOf, currentMaster, fence } from './ledger.ts';
 
 test('the applied place moves with every entry, refused and empty ones too', () => {
   const store = createMetadata();

@@ -6,7 +6,7 @@ import { type ShareBytes, StateBudget } from '../../../src/core/state/budget.ts'
 import type { Command } from '../../../src/core/state/command.ts';
 import { FEATURE_LEVEL } from '../../../src/core/state/state-parts.ts';
 import { everyBrokerSetCommand } from './broker-set-fixture.ts';
-import { activate, addGroup, addTopic, contentOf, fence, ORDERS, promote, currentMaster } from './ledger.ts';
+import { activate, addGroup, addTopic, contentOf, currentMaster, fence, ORDERS, promote } from './ledger.ts';
 
 const keyValue = (value: string): Command => ({ type: 'keyValue.set', key: 'key', value });
 

@@ -23,13 +23,13 @@ import {
   addGroup,
   addTopic,
   changeSyncSet,
+  currentMaster,
   declared,
   fence,
   type Ledger,
   MAIN,
   ORDERS,
   promote,
-  currentMaster,
 } from './ledger.ts';
 
 const STOCK = groupKey(MAIN, groupName('stock'));

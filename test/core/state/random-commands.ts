@@ -165,7 +165,8 @@ function control(group: BrokerGroup, intent: Intent, wallMs: number): Command {
       incarnation: epochRecord.incarnation,
       formerLineage: epochRecord.lineage,
       lineage: lineage(`${group.name}-${wallMs}`),
-      cut: epochRecord.cut + BigInt(intent.amount) - 1n < 0n ? 0n : epochRecord.cut + BigInt(intent.amount) - 1n,
+      cut:
+        epochRecord.cut + BigInt(intent.amount) - 1n < 0n ? 0n : epochRecord.cut + BigInt(intent.amount) - 1n,
     };
   return {
     type: 'group.raiseFloor',

@@ -14,7 +14,7 @@ import { restoreSnapshot, snapshotSlices } from '../../../src/core/state/snapsho
 import type { BrokerGroup, MutableMetadata } from '../../../src/core/state/state.ts';
 import { assertBudgetHolds } from './budget-walk.ts';
 import { encodeSnapshot } from './encoded-state.ts';
-import { addGroup, addTopic, bootstrap, contentOf, Ledger, MAIN, currentMaster } from './ledger.ts';
+import { addGroup, addTopic, bootstrap, contentOf, currentMaster, Ledger, MAIN } from './ledger.ts';
 import { commandOf, type Intent, intents } from './random-commands.ts';
 
 const text = (bytes: Uint8Array): string => Buffer.from(bytes).toString('latin1');

@@ -8,7 +8,7 @@ import { namesOf } from '../../../src/core/what-if/present.ts';
 import { type Asked, understand } from '../../../src/core/what-if/question.ts';
 import { A2, B1, SITE_A } from '../promotion/group-fixture.ts';
 import { NO_CAPACITY } from './asking.ts';
-import { foresee, present, view, stopOf } from './fixture.ts';
+import { foresee, present, stopOf, view } from './fixture.ts';
 
 const named = (
   name: string,

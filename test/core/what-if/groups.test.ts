@@ -4,7 +4,7 @@ import { WRITE_POLICIES } from '../../../src/contract/choices.ts';
 import { nodeName } from '../../../src/core/primitives/identifiers.ts';
 import { survives } from '../../../src/core/promotion/predict.ts';
 import { A2, B1, B2, fencing, M, SITE_B, subsets } from '../promotion/group-fixture.ts';
-import { brief, NODES, present, rowOf, view, stopOf, WALL_MS } from './fixture.ts';
+import { brief, NODES, present, rowOf, stopOf, view, WALL_MS } from './fixture.ts';
 
 const DEGRADE = { onShortage: 'degrade' } as const;
 const traits = (priority: number) => ({
@@ -45,7 +45,10 @@ test('what an async group loses is its lag, and what is written between two prob
 
 test('a slave that is down already leaves no proof', () => {
   const row = rowOf(view([A2, B1], { policy: 'any-one' }, { b1: { isUp: false } }), 'm');
-  assert.equal(brief(row), 'staysDown unprovable pollux group failover orders --unsafe --plan --cluster main');
+  assert.equal(
+    brief(row),
+    'staysDown unprovable pollux group failover orders --unsafe --plan --cluster main',
+  );
   assert.equal(row.loss.kind, 'ifForced');
 });
 

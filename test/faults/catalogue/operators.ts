@@ -151,7 +151,7 @@ export const OPERATORS: readonly Fault[] = [
       const { epoch } = await scene.group();
       const [host = '', port = ''] = scene.server('orders-3').redis.address.split(':');
       await byHand(scene, (await scene.master()).id, 'REPLICAOF', host, port);
-      await scene.alerts(/as a slave: somebody else has controlled it/);
+      await scene.alerts(/as a slave: somebody else has reconfigured it/);
       await scene.failsOver(epoch);
       await scene.acknowledges();
     },

@@ -43,7 +43,13 @@ afterEach(() => driver.close());
 
 const control = (name: string, action: ControlAction, ofTerm = 1): Promise<ControlResult> => {
   nextControlId += 1;
-  return driver.control({ steerId: nextControlId, term: term(ofTerm), path: 0, target: target(name), action });
+  return driver.control({
+    steerId: nextControlId,
+    term: term(ofTerm),
+    path: 0,
+    target: target(name),
+    action,
+  });
 };
 
 /** A broker that does as it is told; its state is what it reports. */

@@ -14,11 +14,11 @@ import {
 } from '../../../src/core/promotion/server-settings.ts';
 import { MANAGED_SETTINGS } from '../../../src/redis/managed-settings.ts';
 import {
+  control,
+  controlDone,
   createTestDriver,
   managedGroup,
   serverFor,
-  control,
-  controlDone,
   targetOf,
 } from '../../support/redis-group.ts';
 import type { RedisServer } from '../../support/redis-server.ts';

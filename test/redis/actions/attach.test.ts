@@ -3,7 +3,7 @@ import { describe, test } from 'node:test';
 import { incarnation, replicaId } from '../../../src/core/primitives/identifiers.ts';
 import type { TimeFence } from '../../../src/core/promotion/control.ts';
 import { grantChange } from '../../../src/redis/actions/context.ts';
-import { eventually, managedGroup, reportOf, control, controlDone } from '../../support/redis-group.ts';
+import { control, controlDone, eventually, managedGroup, reportOf } from '../../support/redis-group.ts';
 import { ANY_SERVER } from '../server-config.ts';
 
 describe('attach', () => {

@@ -4,14 +4,14 @@ import { test } from 'node:test';
 import { inspect } from 'node:util';
 import { incarnation } from '../../../src/core/primitives/identifiers.ts';
 import { LIMITS } from '../../../src/core/primitives/limits.ts';
-import type { ServerCheck, ControlAction, ControlTarget } from '../../../src/core/promotion/control.ts';
+import type { ControlAction, ControlTarget, ServerCheck } from '../../../src/core/promotion/control.ts';
 import { type OpenConnection, openConnection } from '../../../src/redis/connections.ts';
 import {
+  control,
   createTestDriver,
   type ManagedGroup,
   managedGroup,
   reportOf,
-  control,
 } from '../../support/redis-group.ts';
 
 const OPERATOR = { username: 'operator', password: 'any' };

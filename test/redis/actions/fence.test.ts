@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { describe, test } from 'node:test';
 import { fenceCommands } from '../../../src/redis/actions/fence.ts';
 import { WAIT_LIMIT_MS } from '../../support/eventually.ts';
-import { eventually, managedGroup, reportOf, control, controlDone } from '../../support/redis-group.ts';
+import { control, controlDone, eventually, managedGroup, reportOf } from '../../support/redis-group.ts';
 
 describe('revoke', () => {
   const REVOKE = { kind: 'revoke', killClients: false, prepare: false } as const;

@@ -7,13 +7,13 @@ import { parseInfo } from '../../../src/redis/info-report.ts';
 import type { RedisDriverOptions } from '../../../src/redis/redis-driver.ts';
 import { freePort } from '../../support/ports.ts';
 import {
+  control,
+  controlDone,
   createTestDriver,
   eventually,
   managedGroup,
   STEERING_SECRET,
   serverFor,
-  control,
-  controlDone,
   targetOf,
 } from '../../support/redis-group.ts';
 import type { RedisServer } from '../../support/redis-server.ts';

@@ -17,9 +17,9 @@ import { systemTimers } from '../../../src/platform/clock.ts';
 import type { ActionContext } from '../../../src/redis/actions/context.ts';
 import { keepTail } from '../../../src/redis/actions/keep-tail.ts';
 import { openConnection } from '../../../src/redis/connections.ts';
-import { taken } from '../../../src/redis/outcome.ts';
 import type { ControlConnection } from '../../../src/redis/control-connection.ts';
-import { GROUP, managedGroup, reportOf, control, controlDone } from '../../support/redis-group.ts';
+import { taken } from '../../../src/redis/outcome.ts';
+import { control, controlDone, GROUP, managedGroup, reportOf } from '../../support/redis-group.ts';
 import { ANY_SERVER } from '../server-config.ts';
 
 const REVOKE = { kind: 'revoke', killClients: true, prepare: false } as const;

@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import {
+  control,
+  controlDone,
   createTestDriver,
   eventually,
   serverFor,
-  control,
-  controlDone,
   targetOf,
 } from '../../support/redis-group.ts';
 

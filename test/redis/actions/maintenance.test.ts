@@ -8,6 +8,8 @@ import { readerPurpose } from '../../../src/core/state/groups/readers.ts';
 import type { Reader } from '../../../src/core/state/state.ts';
 import { sealText } from '../../../src/redis/sealed-text.ts';
 import {
+  control,
+  controlDone,
   createTestDriver,
   eventually,
   GROUP,
@@ -15,8 +17,6 @@ import {
   reportOf,
   STEERING_SECRET,
   serverFor,
-  control,
-  controlDone,
   targetOf,
 } from '../../support/redis-group.ts';
 
@@ -117,7 +117,11 @@ test('a denied handshake of a slave or a client library is no error of a program
     config: ['user own on nopass ~pollux:* +@stream'],
   });
   const denials = async (): Promise<number | undefined> => {
-    const read = await control(driver, masterTarget, maintenance({ kind: 'readPrograms', withReceivers: false }));
+    const read = await control(
+      driver,
+      masterTarget,
+      maintenance({ kind: 'readPrograms', withReceivers: false }),
+    );
     return read.kind === 'programsRead' ? read.errors['NOPERM'] : assert.fail(read.kind);
   };
   const [before = 0, client] = [await denials(), master.client()];

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { epoch, incarnation, replicaId } from '../../../src/core/primitives/identifiers.ts';
 import type { ControlAction } from '../../../src/core/promotion/control.ts';
-import { managedGroup, reportOf, control, controlDone } from '../../support/redis-group.ts';
+import { control, controlDone, managedGroup, reportOf } from '../../support/redis-group.ts';
 
 const REVOKE = { kind: 'revoke', killClients: false, prepare: false } as const;
 

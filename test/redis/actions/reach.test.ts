@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { replicaId } from '../../../src/core/primitives/identifiers.ts';
-import { createTestDriver, reportOf, serverFor, control, targetOf } from '../../support/redis-group.ts';
+import { control, createTestDriver, reportOf, serverFor, targetOf } from '../../support/redis-group.ts';
 import type { RedisServer } from '../../support/redis-server.ts';
 
 test('a server proves by itself where an address leads, and is as before afterwards', async (t) => {
@@ -16,7 +16,11 @@ test('a server proves by itself where an address leads, and is as before afterwa
   const linked = () => reportOf(driver, targetOf(slave, 'one'), ({ follows }) => follows?.linkUp === true);
   const findings = async (server: RedisServer, replication: string, proveWritable = true) => {
     const servers = [{ replica: replicaId('other'), client: other.address, replication }];
-    const outcome = await control(driver, targetOf(server, 'one'), { kind: 'inspect', proveWritable, servers });
+    const outcome = await control(driver, targetOf(server, 'one'), {
+      kind: 'inspect',
+      proveWritable,
+      servers,
+    });
     assert.ok(outcome.kind === 'inspected');
     const { problems, warnings = [] } = outcome.inspection;
     return [...problems, ...warnings].map(({ code }) => code).filter((code) => /reach/i.test(code));

@@ -4,12 +4,12 @@ import { lineage } from '../../../src/core/primitives/identifiers.ts';
 import type { ReleaseOrder } from '../../../src/core/state/groups/control-by-file.ts';
 import { isPolluxUser } from '../../../src/redis/access-rules.ts';
 import {
+  control,
+  controlDone,
   createTestDriver,
   eventually,
   managedGroup,
   serverFor,
-  control,
-  controlDone,
   targetOf,
 } from '../../support/redis-group.ts';
 

@@ -2,10 +2,10 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { inspect } from 'node:util';
 import type { DriverPort } from '../../../src/core/node/ports.ts';
-import type { ServerIdentity } from '../../../src/core/promotion/identity.ts';
 import type { ControlTarget } from '../../../src/core/promotion/control.ts';
+import type { ServerIdentity } from '../../../src/core/promotion/identity.ts';
 import { WAIT_LIMIT_MS } from '../../support/eventually.ts';
-import { createTestDriver, serverFor, control, controlDone, targetOf } from '../../support/redis-group.ts';
+import { control, controlDone, createTestDriver, serverFor, targetOf } from '../../support/redis-group.ts';
 import type { RedisServer } from '../../support/redis-server.ts';
 
 const IDENTIFY = { kind: 'identify', isRequested: false } as const;

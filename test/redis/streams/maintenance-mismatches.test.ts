@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { deadLettersKey, streamKey, vanishedNote } from '../../../src/core/streams/keys.ts';
-import { STREAM_LIMITS, MAINTENANCE_TIMING } from '../../../src/redis/streams/limits.ts';
+import { MAINTENANCE_TIMING, STREAM_LIMITS } from '../../../src/redis/streams/limits.ts';
 import { eventually } from '../../support/eventually.ts';
 import { fill, queue, readUpTo, streamsFixture } from './fixture.ts';
 

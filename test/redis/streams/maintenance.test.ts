@@ -7,7 +7,7 @@ import { CONSUMERS_LEVEL } from '../../../src/core/state/state-parts.ts';
 import { delayedKey, SCHEDULE_SCRIPT } from '../../../src/core/streams/delayed.ts';
 import { deadLettersKey } from '../../../src/core/streams/keys.ts';
 import { TRIM_SCRIPT } from '../../../src/core/streams/trimming.ts';
-import { STREAM_LIMITS, MAINTENANCE_TIMING } from '../../../src/redis/streams/limits.ts';
+import { MAINTENANCE_TIMING, STREAM_LIMITS } from '../../../src/redis/streams/limits.ts';
 import { eventually } from '../../support/eventually.ts';
 import { changeGroup, fill, queue, readUpTo, streamsFixture } from './fixture.ts';
 

@@ -4,12 +4,12 @@ import { epoch } from '../../../src/core/primitives/identifiers.ts';
 import { asFirstRecorded, NO_USER, type RecordedUser } from '../../../src/core/state/groups/user-record.ts';
 import { sealPassword, serverUser } from '../../../src/redis/users/server-users.ts';
 import {
+  control,
+  controlDone,
   createTestDriver,
   GROUP,
   STEERING_SECRET,
   serverFor,
-  control,
-  controlDone,
   targetOf,
 } from '../../support/redis-group.ts';
 import { acceptedPasswords, callAs } from '../../support/redis-logins.ts';

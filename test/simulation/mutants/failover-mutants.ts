@@ -310,7 +310,7 @@ const DRILLS: readonly Omit<Mutant, 'profile'>[] = [
     name: 'call-an-idc-drained-that-is-not',
     file: 'src/core/state/site-moves/drills.ts',
     find: `    if (drill.counts.failed > 0) return 'incomplete';
-    // An IDC is drained when no master is left there, whoever brought it there while the drill ran.
+    // An IDC is drained only if no master is left, including any that a failover put there during the drill.
     const isLeft = drill.kind === 'evacuation' && standingsIn(store, drill.idc).length > 0;
 `,
     replace: `    const isLeft = drill.kind === 'return' && standingsIn(store, drill.idc).length > 0;

@@ -10,6 +10,7 @@ import { must } from '../../primitives/assert.ts';
 import type { Incarnation, ReplicaId } from '../../primitives/identifiers.ts';
 import type { Instant } from '../../primitives/instant.ts';
 import { accepted, type Result, refused } from '../../primitives/refusal.ts';
+import type { ControlOutcome } from '../../promotion/control.ts';
 import { carryFor, differencesOf, isCarried } from '../../promotion/server-differences.ts';
 import type { Carry, ServerProfile } from '../../promotion/server-profile.ts';
 import {
@@ -23,7 +24,6 @@ import {
   treatmentOf,
   valueText,
 } from '../../promotion/server-settings.ts';
-import type { ControlOutcome } from '../../promotion/control.ts';
 import { refuseUnknownReplica, refuseWatchOnly } from '../../state/groups/group-changes.ts';
 import type { SettingValues } from '../../state/groups/server-notes-state.ts';
 import { findGroup, findReplica } from '../../state/queries.ts';
@@ -52,7 +52,7 @@ type Answers = {
 const IN_ITS_FILE = "change it in each server's file, and restart one server at a time";
 const NOT_SETTABLE: Partial<Record<Treatment, string>> = {
   managed: 'pollux sets it itself',
-  access: 'it belongs to users and passwords, which docs/guides/secrets.md covers',
+  access: 'it belongs to users and passwords, which docs/guides/redis-users.md covers',
   alias: 'it is a second name; use the one that docs/reference/redis-servers.md lists',
   cluster: 'it has no effect outside of cluster mode',
   host: `it belongs to one host; ${IN_ITS_FILE}`,
@@ -60,11 +60,14 @@ const NOT_SETTABLE: Partial<Record<Treatment, string>> = {
 
 function whyNotSettable(name: string, only: ReplicaId | null): string | null {
   const treatment = treatmentOf(name);
-  if (treatment === null) return 'pollux does not know it; docs/reference/redis-servers.md lists all settings';
+  if (treatment === null)
+    return 'pollux does not know it; docs/reference/redis-servers.md lists all settings';
   if (COMPARED_SETTINGS.some(({ names, needsRestart }) => needsRestart && names.includes(name)))
     return `a server reads it only when it starts; ${IN_ITS_FILE}`;
-  if (treatment === 'obeyed' && only === null) return 'each server has its own value; name one with --replica';
-  if (treatment === 'compared' && only !== null) return 'all servers need the same value; leave --replica out';
+  if (treatment === 'obeyed' && only === null)
+    return 'each server has its own value; name one with --replica';
+  if (treatment === 'compared' && only !== null)
+    return 'all servers need the same value; leave --replica out';
   return NOT_SETTABLE[treatment] ?? null;
 }
 
@@ -139,7 +142,8 @@ function ask(
     const effect = isUndisturbed
       ? context.dispatcher.issue(where, action, at, (outcome) => note(id, outcome))
       : null;
-    if (effect === null) note(id, 'pollux is reconfiguring it at this moment, or leadership has moved; try again');
+    if (effect === null)
+      note(id, 'pollux is reconfiguring it at this moment, or leadership has moved; try again');
     else context.emit(effect);
   }
 }
@@ -208,7 +212,10 @@ export function alignGroup(
   if ([...processes.keys()].some((replica) => context.dispatcher.isBusy({ group: group.key, replica }))) {
     reply(
       { context, requester },
-      refused('busy', `A server of ${group.key} is being reconfigured by pollux; nothing was changed. Try again.`),
+      refused(
+        'busy',
+        `A server of ${group.key} is being reconfigured by pollux; nothing was changed. Try again.`,
+      ),
     );
     return;
   }

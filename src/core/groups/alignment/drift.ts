@@ -4,16 +4,17 @@
  * an alert, and those that matter to a failover are committed as notes. A new leader keeps a committed note until it
  * has seen both servers itself.
  */
-import { serverWatchesOf } from '../server-watches.ts';
-import { featureState } from '../../context/feature-state.ts';
+
 import { aboutServer } from '../../alerts/subject.ts';
 import type { Context } from '../../context/context.ts';
+import { featureState } from '../../context/feature-state.ts';
 import type { GroupRun } from '../../context/group-run.ts';
 import { commandFor } from '../../primitives/command-line.ts';
 import { counted } from '../../primitives/figure-text.ts';
-import type { ReplicaId, Incarnation } from '../../primitives/identifiers.ts';
+import type { Incarnation, ReplicaId } from '../../primitives/identifiers.ts';
 import type { Instant } from '../../primitives/instant.ts';
 import { LIMITS } from '../../primitives/limits.ts';
+import type { ControlAction, ServerCheck } from '../../promotion/control.ts';
 import { CLOCK_BARRED_MS, CLOCK_NAMED_MS, clockText } from '../../promotion/eligibility.ts';
 import {
   type Difference,
@@ -23,13 +24,13 @@ import {
   START_EMPTY,
   worstCost,
 } from '../../promotion/server-differences.ts';
-import { canLoad, versionText, type ServerProfile } from '../../promotion/server-profile.ts';
+import { canLoad, type ServerProfile, versionText } from '../../promotion/server-profile.ts';
 import { memoryLimitIn, settingsText } from '../../promotion/server-settings.ts';
-import type { ServerCheck, ControlAction } from '../../promotion/control.ts';
 import { missedSettings } from '../../state/groups/server-notes.ts';
 import { SERVER_NOTES_LEVEL, type ServerNotes } from '../../state/groups/server-notes-state.ts';
 import { activeSyncSet, findReplica } from '../../state/queries.ts';
 import type { BrokerGroup, Replica } from '../../state/state.ts';
+import { serverWatchesOf } from '../server-watches.ts';
 
 const COMPARE_EVERY_MS = 250;
 /**

@@ -1,6 +1,7 @@
 /** Compares the servers of a declared group with its first master, for the plan of `group add`, `take` and `adopt`. */
 import type { GroupPlan, PlanFinding } from '../../context/requests.ts';
 import type { GroupKey, ReplicaId } from '../../primitives/identifiers.ts';
+import type { Inspection } from '../../promotion/control.ts';
 import { CLOCK_BARRED_MS, CLOCK_NAMED_MS, clockText } from '../../promotion/eligibility.ts';
 import {
   carryFor,
@@ -12,7 +13,6 @@ import {
 } from '../../promotion/server-differences.ts';
 import { type Carry, canLoad, type ServerProfile, versionText } from '../../promotion/server-profile.ts';
 import { evictionReach, limitBytes, memoryLimitIn, settingsText } from '../../promotion/server-settings.ts';
-import type { Inspection } from '../../promotion/control.ts';
 import type { Command } from '../../state/command.ts';
 
 export type Inspected = { readonly replica: ReplicaId; readonly inspection: Inspection };
@@ -78,7 +78,9 @@ function copyFindings(master: Profiled, other: Profiled): Finding[] {
   if (other.report.lineage === master.report.lineage) {
     const gap = gapOf(master.profile, other.profile);
     if (gap === null) return [];
-    return [{ kind: 'problem', code: 'incompleteCopy', message: `${gap}; fix the cause, and ${START_EMPTY}` }];
+    return [
+      { kind: 'problem', code: 'incompleteCopy', message: `${gap}; fix the cause, and ${START_EMPTY}` },
+    ];
   }
   const { version } = master.profile;
   if (canLoad(other.profile.version, version)) return [];

@@ -3,17 +3,17 @@
  * has a single record, whose lines become rarer the longer it lasts.
  */
 
-import { featureState } from '../../context/feature-state.ts';
-import type { HistoryEvidence } from '../../state/state-parts.ts';
 import { aboutGroup } from '../../alerts/subject.ts';
 import type { Context } from '../../context/context.ts';
+import { featureState } from '../../context/feature-state.ts';
 import type { GroupRun } from '../../context/group-run.ts';
 import type { ServerReport } from '../../detection/evidence.ts';
-import { isTurn, LONGEST_WAIT_MS, lineText, withLine, type Doubt } from '../../detection/notes.ts';
+import { type Doubt, isTurn, LONGEST_WAIT_MS, lineText, withLine } from '../../detection/notes.ts';
 import type { ReplicaId } from '../../primitives/identifiers.ts';
 import type { Instant } from '../../primitives/instant.ts';
 import { LIMITS } from '../../primitives/limits.ts';
-import type { BrokerGroup, HistoryRecord, HistoryCandidate, SuspicionOutcome } from '../../state/state.ts';
+import type { BrokerGroup, HistoryCandidate, HistoryRecord, SuspicionOutcome } from '../../state/state.ts';
+import type { HistoryEvidence } from '../../state/state-parts.ts';
 import { findMove, findNote, historyStep, wasLeftAlone } from '../../state/tier/history.ts';
 import { heldAdvice } from './master-texts.ts';
 
@@ -198,8 +198,7 @@ function tailBytes(group: BrokerGroup, report: ServerReport): bigint | null {
 }
 
 function tailText(record: HistoryRecord, bytes: bigint | null): string {
-  if (bytes === null)
-    return 'under another replication id, so its unreplicated writes cannot be measured';
+  if (bytes === null) return 'under another replication id, so its unreplicated writes cannot be measured';
   if (bytes === 0n) return 'nothing beyond the cut';
   const lost =
     record.loss.predictedBytes === 0n

@@ -48,7 +48,8 @@ export function worstCaseBytes(
     epochRecord === undefined
       ? undefined
       : context.evidenceStore.of({ group: group.key, replica: epochRecord.master })?.answered?.report;
-  const isCurrentMaster = seen?.incarnation === epochRecord?.incarnation && seen?.lineage === epochRecord?.lineage;
+  const isCurrentMaster =
+    seen?.incarnation === epochRecord?.incarnation && seen?.lineage === epochRecord?.lineage;
   const known = [group.floor, run.floor, seen !== undefined && isCurrentMaster ? seen.offset : 0n];
   const furthest = known.reduce((one, other) => (one > other ? one : other));
   return furthest > bestOffset ? furthest - bestOffset : 0n;
@@ -93,7 +94,8 @@ function holdingsText(group: BrokerGroup, read: ServerRead): string {
 
 function restartText(group: BrokerGroup, reads: readonly ServerRead[]): string[] {
   const restart = judgeRestart(group, reads);
-  if (restart?.kind === 'doubt') return [`The data on the disks does not prove which server is complete: ${restart.detail}.`];
+  if (restart?.kind === 'doubt')
+    return [`The data on the disks does not prove which server is complete: ${restart.detail}.`];
   if (restart?.kind !== 'wait') return [];
   return [`The group recovers by itself once it finds all data on ${restart.awaited.join(' and ')}.`];
 }

@@ -12,7 +12,7 @@ import { type GroupRun, mayBeCutShort, type Suspect } from '../../context/group-
 import type { ClientReply } from '../../context/requests.ts';
 import { isOutdated, loggedAs } from '../../detection/confirmation.ts';
 import type { ServerReport } from '../../detection/evidence.ts';
-import { lostByMs, type Suspicion, suspect, type ObserverInput } from '../../detection/suspicion.ts';
+import { lostByMs, type ObserverInput, type Suspicion, suspect } from '../../detection/suspicion.ts';
 import { must, unreachable } from '../../primitives/assert.ts';
 import {
   epoch,
@@ -34,9 +34,17 @@ import { LEFT_ALONE, type LeftAlone } from '../../state/tier/history.ts';
 import { allBarredText, barredBrake } from '../alignment/succession.ts';
 import { asLastSeen } from '../checkpoints.ts';
 import { shadowFailover } from '../watch-only/shadow-failover.ts';
-import { type ServerConfirmations, observerOf } from './confirmation.ts';
+import { observerOf, type ServerConfirmations } from './confirmation.ts';
 import { masterFate } from './master-texts.ts';
-import { endUndecided, noteAnswersAgain, noteSuspicion, noteUndecided, raiseHeld, suspicionHistoryOf, type Noted } from './records.ts';
+import {
+  endUndecided,
+  type Noted,
+  noteAnswersAgain,
+  noteSuspicion,
+  noteUndecided,
+  raiseHeld,
+  suspicionHistoryOf,
+} from './records.ts';
 import { shortfallText, whyUnread, worstCaseBytes } from './shortfall.ts';
 
 /**
@@ -108,7 +116,12 @@ const MAY_BE_RUNNING: Readonly<Record<Extract<Suspicion, { kind: 'suspect' }>['p
  * A master that still answers, or did a moment ago, is suspected only if a lossless failover can follow at once.
  * Otherwise an alert would advise the operator to accept a loss for a master that may be well.
  */
-function suspicionOf(context: Context, group: BrokerGroup, run: GroupRun, observer: ObserverInput): Suspicion {
+function suspicionOf(
+  context: Context,
+  group: BrokerGroup,
+  run: GroupRun,
+  observer: ObserverInput,
+): Suspicion {
   const suspicion = suspect(observer, run.phaseSinceMs);
   if (suspicion.kind !== 'suspect') return suspicion;
   const { path, detail } = suspicion;

@@ -4,13 +4,13 @@
  * replicates. If neither helps, `core/detection` suspects the master.
  */
 
-import { featureState } from '../../context/feature-state.ts';
 import { aboutGroup } from '../../alerts/subject.ts';
 import { authorOf, lifting } from '../../context/brakes.ts';
 import type { Context } from '../../context/context.ts';
+import { featureState } from '../../context/feature-state.ts';
 import type { GroupRun } from '../../context/group-run.ts';
 import type { DiskFailure } from '../../detection/evidence.ts';
-import { isBusy, busyTimeoutEndsMs, type ObserverInput } from '../../detection/suspicion.ts';
+import { busyTimeoutEndsMs, isBusy, type ObserverInput } from '../../detection/suspicion.ts';
 import { commandFor } from '../../primitives/command-line.ts';
 import type { ReplicaId } from '../../primitives/identifiers.ts';
 import type { Instant } from '../../primitives/instant.ts';
@@ -18,8 +18,8 @@ import { BUSY_TIMEOUT_LEVEL, busyTimeoutOf } from '../../state/groups/settings.t
 import { isAutomaticStopped, masterOf } from '../../state/queries.ts';
 import type { BrokerGroup, Replica } from '../../state/state.ts';
 import { closedSites } from '../../state/tier/stops.ts';
-import { openMove, planMove } from '../planned-move.ts';
 import { issueMaintenance } from '../maintenance/tasks.ts';
+import { openMove, planMove } from '../planned-move.ts';
 import { observerOf } from './confirmation.ts';
 import { masterIncarnation } from './suspicion.ts';
 
@@ -47,7 +47,12 @@ const TROUBLES = ['masterBusy', 'scriptRuns', 'cannotPersist'] as const;
 type Trouble = { readonly cause: (typeof TROUBLES)[number]; readonly message: string };
 
 /** Runs in every phase, so that the alert is cleared when a failover begins. */
-export function superviseUnableMaster(context: Context, group: BrokerGroup, run: GroupRun, now: Instant): void {
+export function superviseUnableMaster(
+  context: Context,
+  group: BrokerGroup,
+  run: GroupRun,
+  now: Instant,
+): void {
   const master = group.phase.kind === 'active' ? masterOf(group) : null;
   const trouble = master === null ? null : handleTrouble({ context, group, run, master, now });
   context.alerts.clear(TROUBLES, aboutGroup(group.key), trouble?.cause);
@@ -68,7 +73,9 @@ function handleTrouble(subject: Subject): Trouble | null {
   const isDue =
     now.monotonicMs >= Math.max(busyTimeoutEndsMs(observer), remedyOf(run).dueMs) &&
     isAutomaticStopped(context.state(), group) === null;
-  return cause === 'script' ? handleScript(subject, isDue) : handleDiskFailure(subject, DISK_FAILURES[cause], isDue);
+  return cause === 'script'
+    ? handleScript(subject, isDue)
+    : handleDiskFailure(subject, DISK_FAILURES[cause], isDue);
 }
 
 const nameOf = ({ id, endpoints }: Replica): string => `Master ${id} (${endpoints.client})`;
@@ -93,7 +100,11 @@ function busyTrouble(subject: Subject, observer: ObserverInput): Trouble | null 
 function handleScript(subject: Subject, isDue: boolean): Trouble {
   const { context, group, run, master, now } = subject;
   const order = { server: master, task: { kind: 'endScript' }, onOutcome: () => undefined } as const;
-  if (isDue && context.state().featureLevel >= BUSY_TIMEOUT_LEVEL && issueMaintenance(context, group, order, now)) {
+  if (
+    isDue &&
+    context.state().featureLevel >= BUSY_TIMEOUT_LEVEL &&
+    issueMaintenance(context, group, order, now)
+  ) {
     remedyOf(run).dueMs = now.monotonicMs + END_SCRIPT_AGAIN_MS;
     context.log('warn', 'master.endingScript', { group: group.key, replica: master.id });
   }

@@ -4,21 +4,28 @@
  * phase and under every brake, because a server whose old configuration file was restored takes writes until it is
  * fenced.
  */
-import { statePerReplica } from '../../context/feature-state.ts';
+
 import { aboutServer } from '../../alerts/subject.ts';
 import type { Context } from '../../context/context.ts';
-import type { GroupRun } from '../../context/group-run.ts';
 import type { ControlDone } from '../../context/control-dispatcher.ts';
+import { statePerReplica } from '../../context/feature-state.ts';
+import type { GroupRun } from '../../context/group-run.ts';
 import { isLockedOut, type ReplicaEvidence } from '../../detection/evidence.ts';
-import type { ReplicaId, Incarnation } from '../../primitives/identifiers.ts';
+import type { Incarnation, ReplicaId } from '../../primitives/identifiers.ts';
 import { type Instant, pauseMs } from '../../primitives/instant.ts';
-import { judgeIdentity, type ServerIdentity } from '../../promotion/identity.ts';
 import { BLACKHOLE, type ControlOutcome } from '../../promotion/control.ts';
+import { judgeIdentity, type ServerIdentity } from '../../promotion/identity.ts';
 import { IDENTITY_LEVEL, isBeingAdopted } from '../../state/groups/accounts.ts';
 import { isBeingRestored, isLostToOtherTier } from '../../state/queries.ts';
 import type { BrokerGroup, Replica } from '../../state/state.ts';
-import { holdingsText, lockedOutText, planAdvice, unknownServerAdvice, unknownServerText } from './unknown-server-texts.ts';
-import { lockedOutPeer, refOf, type Subject, controlSubject, takeServer } from './taking.ts';
+import { controlSubject, lockedOutPeer, refOf, type Subject, takeServer } from './taking.ts';
+import {
+  holdingsText,
+  lockedOutText,
+  planAdvice,
+  unknownServerAdvice,
+  unknownServerText,
+} from './unknown-server-texts.ts';
 
 /** The backoff between identity checks while the doubt lasts. The longest pause is below the default time fence. */
 const ASK_AGAIN_MS = { first: 100, longest: 2_000 } as const;

@@ -10,8 +10,8 @@ import { commandFor } from '../../primitives/command-line.ts';
 import type { Incarnation, NodeName } from '../../primitives/identifiers.ts';
 import type { Instant } from '../../primitives/instant.ts';
 import { accepted, type Result, refused } from '../../primitives/refusal.ts';
-import { type IdentityVerdict, judgeIdentity, type ServerIdentity } from '../../promotion/identity.ts';
 import type { ControlAction, ControlOutcome } from '../../promotion/control.ts';
+import { type IdentityVerdict, judgeIdentity, type ServerIdentity } from '../../promotion/identity.ts';
 import { isBeingAdopted } from '../../state/groups/accounts.ts';
 import { refuseUnknownReplica, refuseWatchOnly } from '../../state/groups/group-changes.ts';
 import { findGroup, findReplica } from '../../state/queries.ts';
@@ -37,7 +37,9 @@ export function lockedOutPeer(subject: Subject): NodeName | null {
   const { context, now } = subject;
   const ref = refOf(subject);
   if (context.evidenceStore.of(ref)?.newest.outcome.kind !== 'silent') return null;
-  const recent = context.observerReports.of(ref).filter(({ seenMs }) => now.monotonicMs - seenMs < PEER_REPORT_MS);
+  const recent = context.observerReports
+    .of(ref)
+    .filter(({ seenMs }) => now.monotonicMs - seenMs < PEER_REPORT_MS);
   return recent.find(({ said }) => isLockedOut(said))?.node ?? null;
 }
 
@@ -203,7 +205,10 @@ function takeIdentified(
   else if (plan.needsUnsafe && !request.unsafe) {
     const force = commandFor(group, 'server take', replica.id, { unsafe: true });
     reply(
-      refused('unprovable', `${notTaken} It is ${holdingsText(identity)}. To take it and lose those keys, run: ${force}`),
+      refused(
+        'unprovable',
+        `${notTaken} It is ${holdingsText(identity)}. To take it and lose those keys, run: ${force}`,
+      ),
     );
   } else {
     const order = {

@@ -2,13 +2,13 @@
 import { LOCKED_OUT } from '../../detection/evidence.ts';
 import { unreachable } from '../../primitives/assert.ts';
 import { commandFor } from '../../primitives/command-line.ts';
-import type { ServerIdentity, ForeignProtocol } from '../../promotion/identity.ts';
+import type { ServerIdentity, UnknownServer } from '../../promotion/identity.ts';
 import type { BrokerGroup, Replica } from '../../state/state.ts';
 
 export const holdingsText = ({ report, keys }: ServerIdentity): string =>
   `a ${report.role} with ${keys} ${keys === 1 ? 'key' : 'keys'}`;
 
-export function unknownServerText(stranger: ForeignProtocol): string {
+export function unknownServerText(stranger: UnknownServer): string {
   switch (stranger.cause) {
     case 'otherGroup':
       return `it holds the data of group ${stranger.group}`;
@@ -32,7 +32,7 @@ export function unknownServerText(stranger: ForeignProtocol): string {
 export const planAdvice = (group: BrokerGroup, { id }: Replica): string =>
   `See what taking it over would lose: ${commandFor(group, 'server take', id, { plan: true })}`;
 
-export function unknownServerAdvice(group: BrokerGroup, replica: Replica, { cause }: ForeignProtocol): string {
+export function unknownServerAdvice(group: BrokerGroup, replica: Replica, { cause }: UnknownServer): string {
   switch (cause) {
     case 'otherGroup':
       return 'Move it back to its own address: it may hold the only copy';

@@ -3,12 +3,12 @@
  * its log. So the cause is inferred from the counters of both ends, and each text names the figures that it rests on.
  */
 
-import type { LinkFindings } from './absence-state.ts';
 import type { ProbeOutcome, ServerReport } from '../../detection/evidence.ts';
 import { isReceiving, silentLinkForMs } from '../../detection/suspicion.ts';
 import { commandFor } from '../../primitives/command-line.ts';
 import type { LinkEnd } from '../../promotion/maintenance.ts';
 import type { BrokerGroup, Replica } from '../../state/state.ts';
+import type { LinkFindings } from './absence-state.ts';
 import { isFullError } from './link-repair.ts';
 
 /**
@@ -140,7 +140,9 @@ function diagnoseResyncs(
 function diagnoseFull(group: Group, { id }: Replica, { upstream, upstreamError }: LinkFindings): Diagnosis {
   const command = setCommand(group, `maxclients=${upstream === null ? 'NUMBER' : 2 * upstream.maxClients}`);
   const tried =
-    upstreamError === null ? 'pollux tries to make room by raising maxclients briefly' : `pollux could make no room (${upstreamError})`;
+    upstreamError === null
+      ? 'pollux tries to make room by raising maxclients briefly'
+      : `pollux could make no room (${upstreamError})`;
   return {
     cause: 'upstreamFull',
     advice: `${tried}. Move clients away from ${id}, or raise its limit of open files and then: ${command}`,

@@ -1,8 +1,9 @@
 /** State that `absences.ts` and `link-repair.ts` share: the slaves that do not acknowledge, and their links. */
-import { statePerReplica } from '../../context/feature-state.ts';
-import type { LinkEnd } from '../../promotion/maintenance.ts';
+
 import type { AlertName } from '../../alerts/catalogue.ts';
+import { statePerReplica } from '../../context/feature-state.ts';
 import type { Incarnation, ReplicaId } from '../../primitives/identifiers.ts';
+import type { LinkEnd } from '../../promotion/maintenance.ts';
 
 export type LinkReading = LinkEnd & { readonly atMs: number };
 

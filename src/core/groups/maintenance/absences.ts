@@ -7,7 +7,6 @@ import { isNamed } from '../../alerts/board.ts';
 import { aboutGroup, aboutServer } from '../../alerts/subject.ts';
 import type { Context } from '../../context/context.ts';
 import type { GroupRun } from '../../context/group-run.ts';
-import { type Absence, absencesOf } from './absence-state.ts';
 import { LOCKED_OUT, type ServerReport, wasNotAsked } from '../../detection/evidence.ts';
 import { isReceiving, silentLinkForMs } from '../../detection/suspicion.ts';
 import { commandFor } from '../../primitives/command-line.ts';
@@ -24,6 +23,7 @@ import {
   diagnoseLink,
   diagnoseProbe,
 } from './absence-causes.ts';
+import { type Absence, absencesOf } from './absence-state.ts';
 import { canFeed, NO_FINDINGS, reportBeforeStall, upstreamOf } from './link-repair.ts';
 import { pacedMs } from './tasks.ts';
 
@@ -91,8 +91,7 @@ function diagnose(
 ): Diagnosis | null {
   const hasResynced = (absence.repair?.findings.resyncs ?? null) !== null;
   const report =
-    context.freshReport(group, id, now) ??
-    (hasResynced ? reportBeforeStall(context, group, id, now) : null);
+    context.freshReport(group, id, now) ?? (hasResynced ? reportBeforeStall(context, group, id, now) : null);
   if (report === null) {
     const outcome = context.evidenceStore.of({ group: group.key, replica: id })?.newest.outcome ?? null;
     if (wasNotAsked(outcome)) return null;

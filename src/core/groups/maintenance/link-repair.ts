@@ -9,7 +9,6 @@
 
 import type { Context } from '../../context/context.ts';
 import type { GroupRun } from '../../context/group-run.ts';
-import { type Absence, type LinkFindings, type LinkReading, type LinkRepair, absencesOf } from './absence-state.ts';
 import type { ServerReport } from '../../detection/evidence.ts';
 import { isReceiving, pingShowsMs, silentLinkForMs } from '../../detection/suspicion.ts';
 import { unreachable } from '../../primitives/assert.ts';
@@ -18,7 +17,14 @@ import { type Instant, pauseMs } from '../../primitives/instant.ts';
 import { isMember } from '../../promotion/change-view.ts';
 import type { ControlOutcome } from '../../promotion/control.ts';
 import type { BrokerGroup, Replica } from '../../state/state.ts';
-import { hasMaintenance, issueMaintenance, pacedMs, type MaintenanceOrder } from './tasks.ts';
+import {
+  type Absence,
+  absencesOf,
+  type LinkFindings,
+  type LinkReading,
+  type LinkRepair,
+} from './absence-state.ts';
+import { hasMaintenance, issueMaintenance, type MaintenanceOrder, pacedMs } from './tasks.ts';
 
 /** A healthy slave connects to a new master sooner than this, so it needs no repair round. */
 const FIRST_ROUND_AFTER_MS = 400;

@@ -2,9 +2,10 @@
  * Raises an alert when a node cannot open a connection to a server, and briefly raises `maxclients` on a server that is
  * full. Established connections hide such problems until a failover needs a new one.
  */
-import { featureState } from '../../context/feature-state.ts';
+
 import { aboutServer } from '../../alerts/subject.ts';
 import type { Context } from '../../context/context.ts';
+import { featureState } from '../../context/feature-state.ts';
 import type { GroupRun } from '../../context/group-run.ts';
 import type { Obstacle } from '../../detection/evidence.ts';
 import type { NodeName, ReplicaId } from '../../primitives/identifiers.ts';

@@ -4,13 +4,13 @@
  * outside replica is pointed to such a member.
  */
 
-import { featureState, statePerReplica } from '../../context/feature-state.ts';
-import type { ReplicaId } from '../../primitives/identifiers.ts';
 import { aboutServer } from '../../alerts/subject.ts';
 import type { Context } from '../../context/context.ts';
+import { featureState, statePerReplica } from '../../context/feature-state.ts';
 import type { GroupRun } from '../../context/group-run.ts';
 import { isReceiving } from '../../detection/suspicion.ts';
 import { commandFor } from '../../primitives/command-line.ts';
+import type { ReplicaId } from '../../primitives/identifiers.ts';
 import type { Instant } from '../../primitives/instant.ts';
 import { isMember } from '../../promotion/change-view.ts';
 import type { ControlOutcome } from '../../promotion/control.ts';

@@ -25,7 +25,12 @@ export type MaintenanceOrder = {
 };
 
 /** Returns false if nothing was issued: the leader has no lease, or another action is in flight for that server. */
-export function issueMaintenance(context: Context, group: BrokerGroup, order: MaintenanceOrder, now: Instant): boolean {
+export function issueMaintenance(
+  context: Context,
+  group: BrokerGroup,
+  order: MaintenanceOrder,
+  now: Instant,
+): boolean {
   if (!context.leads(now)) return false;
   const { server, task, onOutcome } = order;
   const { id, address } = order.outside ?? { id: server.id, address: server.endpoints.client };

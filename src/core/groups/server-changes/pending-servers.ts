@@ -3,9 +3,10 @@
  * removed ones. Each task is a list of idempotent actions, so a new leader simply restarts it. Nobody probes these
  * servers, so retries go through each node in turn.
  */
-import { statePerReplica } from '../../context/feature-state.ts';
+
 import { aboutServer } from '../../alerts/subject.ts';
 import type { Context } from '../../context/context.ts';
+import { statePerReplica } from '../../context/feature-state.ts';
 import type { GroupRun } from '../../context/group-run.ts';
 import { commandFor } from '../../primitives/command-line.ts';
 import type { NodeName } from '../../primitives/identifiers.ts';

@@ -17,9 +17,9 @@ import { commandFor } from '../../primitives/command-line.ts';
 import type { GroupKey, ReplicaId } from '../../primitives/identifiers.ts';
 import type { Instant } from '../../primitives/instant.ts';
 import { accepted, type Result, refused } from '../../primitives/refusal.ts';
+import type { ControlOutcome, Inspection } from '../../promotion/control.ts';
 import { isSetAside, whyNeeded } from '../../promotion/draining.ts';
 import { survives } from '../../promotion/predict.ts';
-import type { Inspection, ControlOutcome } from '../../promotion/control.ts';
 import { publishedWaitCount, ruleOfMembers, waitCountForAnyMaster } from '../../promotion/write-rule.ts';
 import { checkCommand } from '../../state/command-codec.ts';
 import { addressesOf } from '../../state/groups/declare.ts';
@@ -136,7 +136,12 @@ function planOrder(
   return { ...plan, warnings };
 }
 
-export function orderReplica(context: Context, requester: Requester, request: OrderReplica, now: Instant): void {
+export function orderReplica(
+  context: Context,
+  requester: Requester,
+  request: OrderReplica,
+  now: Instant,
+): void {
   const reply = (answer: ClientReply): void => context.emit({ kind: 'reply', requester, reply: answer });
   const { group: key, replica, order, by } = request;
   const command = { type: 'replica.order', key, replica, order, by, wallMs: now.wallMs } as const;
@@ -231,7 +236,12 @@ function checkAdd(context: Context, command: ReplicaAdd, now: Instant): Result<B
 }
 
 /** Preflight inspects the new server and the master, and then tests that the new server can write its file. */
-export function addReplica(context: Context, requester: Requester, request: AddReplica, newest: () => Instant): void {
+export function addReplica(
+  context: Context,
+  requester: Requester,
+  request: AddReplica,
+  newest: () => Instant,
+): void {
   const reply = (answer: ClientReply): void => context.emit({ kind: 'reply', requester, reply: answer });
   const began = newest();
   const checked = checkAdd(context, addCommand(request, null, began), began);

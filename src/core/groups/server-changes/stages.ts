@@ -4,7 +4,7 @@
  */
 import { aboutGroup } from '../../alerts/subject.ts';
 import type { Context } from '../../context/context.ts';
-import { type GroupRun, forgetReplica } from '../../context/group-run.ts';
+import { forgetReplica, type GroupRun } from '../../context/group-run.ts';
 import { commandFor } from '../../primitives/command-line.ts';
 import type { NodeName, ReplicaId } from '../../primitives/identifiers.ts';
 import type { Instant } from '../../primitives/instant.ts';

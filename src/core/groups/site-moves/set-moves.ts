@@ -20,7 +20,7 @@ import type { Broker, BrokerSet } from '../../state/rocketmq/broker-set-state.ts
 import { formerMasterOf, movableSet, standingOfSet } from '../../state/site-moves/drill-queries.ts';
 import { type Drill, type DrillMove, movableKey } from '../../state/site-moves/drill-state.ts';
 import { GOVERNANCE_LEVEL } from '../../state/state-parts.ts';
-import { requesterOf, type DrillRows } from './drill-rows.ts';
+import { type DrillRows, requesterOf } from './drill-rows.ts';
 import { hasTopicElsewhere } from './set-redirects.ts';
 
 /** How long a row waits for the other brokers to follow the new master. They retry every five seconds. */
@@ -70,7 +70,8 @@ export class SetMoves {
   look(drill: Drill, move: DrillMove, now: Instant): void {
     if (move.state !== 'waiting' && move.state !== 'moving') return;
     const set = movableSet(this.#context.state(), move.group);
-    if (set === null) this.#rows.note(drill, move, { state: 'failed', detail: 'the broker set was removed' }, now);
+    if (set === null)
+      this.#rows.note(drill, move, { state: 'failed', detail: 'the broker set was removed' }, now);
     else if (this.#hasArrived(drill, move, set)) this.#arrived(drill, move, set, now);
     else if (move.state === 'moving') this.#carryOn(drill, move, set, now);
     else if (drill.kind === 'return') this.whyNotYet(set, drill.idc, drill.healthyMs, now);

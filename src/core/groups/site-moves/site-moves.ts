@@ -24,9 +24,9 @@ import { type Drill, type DrillMove, movableKey } from '../../state/site-moves/d
 import { checkDrillBegin, groupsOfDrill, setsOfDrill } from '../../state/site-moves/drills.ts';
 import type { BrokerGroup } from '../../state/state.ts';
 import { progressText } from '../move-readiness.ts';
-import { abortMove, type MoveTarget, openMove, planMove, abortedMoveOf } from '../planned-move.ts';
+import { abortedMoveOf, abortMove, type MoveTarget, openMove, planMove } from '../planned-move.ts';
 import { beginErrorWatch, errorsSinceMove, isOnTrial } from '../program-errors.ts';
-import { requesterOf, DrillRows } from './drill-rows.ts';
+import { DrillRows, requesterOf } from './drill-rows.ts';
 import { isLinkedTo, isSyncing, type ReturnWatch } from './return-watch.ts';
 import { SetMoves } from './set-moves.ts';
 

@@ -3,7 +3,6 @@
  * would have promoted, and the predicted loss. The only results are an alert and a history record.
  */
 
-import type { Noted } from '../detection/records.ts';
 import type { Context } from '../../context/context.ts';
 import type { GroupRun } from '../../context/group-run.ts';
 import { epoch } from '../../primitives/identifiers.ts';
@@ -15,6 +14,7 @@ import type { BrokerGroup, FencingReason } from '../../state/state.ts';
 import { closedSites } from '../../state/tier/stops.ts';
 import { eligibilityNow } from '../alignment/succession.ts';
 import { masterFate } from '../detection/master-texts.ts';
+import type { Noted } from '../detection/records.ts';
 import { worstCaseBytes } from '../detection/shortfall.ts';
 
 export type ShadowFailover = Pick<Noted, 'candidates' | 'predictedLossBytes'> & {
@@ -50,8 +50,7 @@ export function shadowFailover(
   });
   const best = choice.kind === 'promote' ? choice.cut : choice.bestOffset;
   const predictedLossBytes = worstCaseBytes(context, group, run, best);
-  const loss =
-    predictedLossBytes === null ? 'not known' : `${predictedLossBytes} bytes as of the last probe`;
+  const loss = predictedLossBytes === null ? 'not known' : `${predictedLossBytes} bytes as of the last probe`;
   const deed =
     choice.kind === 'promote'
       ? `pollux would have promoted ${choice.candidate} at offset ${choice.cut} (${choice.detail})`

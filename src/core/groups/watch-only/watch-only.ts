@@ -4,7 +4,6 @@
  * sync set for predictions. The servers receive nothing but probes.
  */
 
-import { suspicionHistoryOf } from '../detection/records.ts';
 import type { Context } from '../../context/context.ts';
 import type { GroupRun } from '../../context/group-run.ts';
 import { must } from '../../primitives/assert.ts';
@@ -16,7 +15,8 @@ import { activeSyncSet, findReplica } from '../../state/queries.ts';
 import type { BrokerGroup, ReplicaIncarnation } from '../../state/state.ts';
 import { proposeLineage } from '../active.ts';
 import type { ServerConfirmations } from '../detection/confirmation.ts';
-import { recordFloor, reachableReads, suspectMaster } from '../detection/suspicion.ts';
+import { suspicionHistoryOf } from '../detection/records.ts';
+import { reachableReads, recordFloor, suspectMaster } from '../detection/suspicion.ts';
 
 /** A member stays in the sync set through an absence shorter than this, so that a flapping link causes no commits. */
 const MEMBER_KEPT_MS = 10_000;
@@ -56,7 +56,11 @@ const isMaster = ({ report }: ServerRead): boolean => report.role === 'master' &
 /** Whether this is the committed master's process, and it still is a master. */
 const reigns = (group: BrokerGroup, read: ServerRead): boolean => {
   const epochRecord = group.reigns.at(-1);
-  return isMaster(read) && read.replica === epochRecord?.master && read.report.incarnation === epochRecord.incarnation;
+  return (
+    isMaster(read) &&
+    read.replica === epochRecord?.master &&
+    read.report.incarnation === epochRecord.incarnation
+  );
 };
 
 /** The only master, or else the only one that has slaves. */

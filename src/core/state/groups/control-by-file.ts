@@ -51,4 +51,3 @@ export const fileOutcomeSchema = z.object({
   /** Of `release`: what is left for the operator to do. */
   notes: z.array(z.string()).optional(),
 });
-export type FileOutcome = Replicated<typeof fileOutcomeSchema>;

@@ -41,7 +41,7 @@ import { checkMasterName, FROM_SENTINELS_LEVEL, takeoverTermsSchema } from './fr
 import { refuseUnknownReplica, requireGroup } from './group-changes.ts';
 import { beginRelease, recordsAtAdoption } from './releases.ts';
 import { RESTARTS_LEVEL } from './restart-state.ts';
-import { changeText, groupChangeShape, BUSY_TIMEOUT_LEVEL, settingsAfter } from './settings.ts';
+import { BUSY_TIMEOUT_LEVEL, changeText, groupChangeShape, settingsAfter } from './settings.ts';
 import { USERS_LEVEL, userRecordSchema } from './user-record.ts';
 
 /**

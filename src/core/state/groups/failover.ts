@@ -14,6 +14,7 @@ import { reportMaster } from '../rotations/reports.ts';
 import {
   type AbortedPromotion,
   type BrokerGroup,
+  type EpochRecord,
   type FencingReason,
   fencingReasonSchema,
   type GroupPhase,
@@ -21,7 +22,6 @@ import {
   historyCandidateSchema,
   type MetadataState,
   type MutableMetadata,
-  type EpochRecord,
   type Replica,
   replicaIncarnationSchema,
   type SyncSet,
@@ -369,13 +369,9 @@ function checkOpen(
   const goesOn = epochRecord?.master === command.candidate && epochRecord.incarnation === command.incarnation;
   const site = findReplica(group, command.candidate)?.site;
   if (goesOn || site === undefined || !closedSites(state, phase.reason).has(site)) return accepted(null);
-  return refused(
-    'automaticStopped',
-    `${command.candidate} is in ${site}, where automation is paused.`,
-    {
-      field: 'candidate',
-    },
-  );
+  return refused('automaticStopped', `${command.candidate} is in ${site}, where automation is paused.`, {
+    field: 'candidate',
+  });
 }
 
 /** Validates the whole promotion, and returns the replicas as they will be afterwards. */

@@ -38,7 +38,6 @@ export const takeoverTermsSchema = z.strictObject({
   labels: labelsSchema,
   fromSentinels: fromSentinelsSchema,
 });
-export type TakeoverTerms = Replicated<typeof takeoverTermsSchema>;
 
 type Named = {
   readonly cluster: string;

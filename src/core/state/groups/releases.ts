@@ -49,9 +49,13 @@ export function usersInOf(group: BrokerGroup, id: ReplicaId): UsersIn | 'unknown
 export const checkUsersIn = (state: MetadataState, usersIn: UsersIn | undefined): Result<null> =>
   usersIn === undefined || state.featureLevel >= AS_FOUND_LEVEL
     ? accepted(null)
-    : refused('upgradeUnfinished', 'Run `pollux tier upgrade finish` before you say where users are declared.', {
-        field: 'usersIn',
-      });
+    : refused(
+        'upgradeUnfinished',
+        'Run `pollux tier upgrade finish` before you say where users are declared.',
+        {
+          field: 'usersIn',
+        },
+      );
 
 export const notGivenBack = ({ group, givenBack }: Release): readonly Replica[] =>
   group.replicas.filter(({ id }) => !givenBack.some(({ replica }) => replica === id));

@@ -74,14 +74,10 @@ function releaseReplica(
   const { retained } = group;
   if (findReplica(group, replica) === null) return refuseUnknownReplica(group, replica, 'replica');
   if (retained?.replicas.includes(replica) !== true) {
-    return refused(
-      'invalidRequest',
-      `${replica} of ${key} is not retained, so it needs no resync.`,
-      {
-        field: 'replica',
-        expected: retained?.replicas.join(', ') ?? 'a retained server',
-      },
-    );
+    return refused('invalidRequest', `${replica} of ${key} is not retained, so it needs no resync.`, {
+      field: 'replica',
+      expected: retained?.replicas.join(', ') ?? 'a retained server',
+    });
   }
   if (group.phase.kind !== 'active' || epoch !== highestEpoch(group))
     return refused(

@@ -34,8 +34,8 @@ import {
   refuseStale,
   refuseUnknownReplica,
   refuseWatchOnly,
-  requireGroup,
   requireEpoch,
+  requireGroup,
 } from './group-changes.ts';
 import { releaseOrder } from './release-plan.ts';
 import { asFoundOf, isSameServer } from './releases.ts';

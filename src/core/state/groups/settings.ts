@@ -84,9 +84,13 @@ export function busyTimeoutOf({
 export const checkBusyTimeout = (featureLevel: number, patienceMs: number | undefined): Result<null> =>
   patienceMs === undefined || featureLevel >= BUSY_TIMEOUT_LEVEL
     ? accepted(null)
-    : refused('upgradeUnfinished', 'Run `pollux tier upgrade finish` before you give a group a busy timeout.', {
-        field: 'patienceMs',
-      });
+    : refused(
+        'upgradeUnfinished',
+        'Run `pollux tier upgrade finish` before you give a group a busy timeout.',
+        {
+          field: 'patienceMs',
+        },
+      );
 
 const names = groupSettingsSchema.keyof().options;
 

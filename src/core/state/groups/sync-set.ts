@@ -36,8 +36,8 @@ import {
   refuseStale,
   refuseUnknownReplica,
   refuseWatchOnly,
-  requireGroup,
   requireEpoch,
+  requireGroup,
   rulesThatStay,
   withIncarnations,
 } from './group-changes.ts';
@@ -283,7 +283,9 @@ function groupNoteLineage(store: MutableMetadata, command: GroupNoteLineage): Re
   if (epochRecord.lineage !== command.formerLineage)
     return refuseStale(group, `lineage ${command.formerLineage}`, epochRecord.lineage);
   if (command.cut < epochRecord.cut) {
-    return refused('invalidRequest', `${group.key}: the epoch began at ${epochRecord.cut}.`, { field: 'cut' });
+    return refused('invalidRequest', `${group.key}: the epoch began at ${epochRecord.cut}.`, {
+      field: 'cut',
+    });
   }
   const { lineage, cut } = command;
   store.groups.set(group.key, {

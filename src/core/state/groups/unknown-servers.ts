@@ -32,7 +32,10 @@ const noteUnknownServerSchema = z.strictObject({
   taken: z.strictObject({ by: textSchema, detail: detailSchema, wallMs: wallMsSchema }).optional(),
 });
 
-function noteStranger(store: MutableMetadata, command: Replicated<typeof noteUnknownServerSchema>): Result<null> {
+function noteStranger(
+  store: MutableMetadata,
+  command: Replicated<typeof noteUnknownServerSchema>,
+): Result<null> {
   const { key, stranger, taken } = command;
   const found = requireGroup(store, key);
   if (!found.ok) return found;

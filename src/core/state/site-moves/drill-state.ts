@@ -25,7 +25,6 @@ export const closedIdcSchema = z.enum(['draining', 'drained']);
 export type IdcState = 'active' | Replicated<typeof closedIdcSchema>;
 
 export const drillKindSchema = z.enum(['evacuation', 'return']);
-export type DrillKind = Replicated<typeof drillKindSchema>;
 
 /**
  * `waiting` and `moving` are temporary, and the others are final. `notBegun`: the drill was aborted or paused

@@ -3,7 +3,7 @@ import { z } from 'zod';
 import { LIMITS } from '../../primitives/limits.ts';
 import { accepted, type Result, refused } from '../../primitives/refusal.ts';
 import { commandRule } from '../command-rule.ts';
-import { requireGroup, requireEpoch } from '../groups/group-changes.ts';
+import { requireEpoch, requireGroup } from '../groups/group-changes.ts';
 import {
   historyCandidateSchema,
   keptTailSchema,

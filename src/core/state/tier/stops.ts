@@ -73,7 +73,10 @@ export function automaticStop(store: MutableMetadata, { stop }: AutomaticStopCom
   if (!checked.ok) return checked;
   const others = store.stops.filter((other) => !isSameScope(other.scope, stop.scope));
   if (others.length >= LIMITS.automaticStops)
-    return refused('limitReached', `There are ${LIMITS.automaticStops} pauses of automation already; end one.`);
+    return refused(
+      'limitReached',
+      `There are ${LIMITS.automaticStops} pauses of automation already; end one.`,
+    );
   store.stops = [...others, stop];
   const until = stop.untilWallMs === null ? '' : ' until its time is over';
   const detail = `${stop.reason}${until}`;

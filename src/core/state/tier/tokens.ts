@@ -31,7 +31,9 @@ const TOKEN_REVOKED = refused(
 );
 
 const unknownToken = (id: string): Result<null> =>
-  refused('unknownToken', `No token is named ${id}; \`pollux tier token list\` shows all.`, { field: 'name' });
+  refused('unknownToken', `No token is named ${id}; \`pollux tier token list\` shows all.`, {
+    field: 'name',
+  });
 
 /** A token with two names would stay valid when one of them is revoked. */
 function checkUnused({ tokens }: MutableMetadata, sha256: string): Result<null> {

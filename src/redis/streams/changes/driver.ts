@@ -4,9 +4,9 @@ import { accepted, type Result } from '../../../core/primitives/refusal.ts';
 import { findTopic, topicKey } from '../../../core/state/queries.ts';
 import type { Topic } from '../../../core/state/state.ts';
 import { type Catalog, sum } from '../catalog.ts';
-import { STREAM_LIMITS, type MaintenanceTiming } from '../limits.ts';
-import { type AccessSettings, MasterSession } from '../master-session.ts';
+import { type MaintenanceTiming, STREAM_LIMITS } from '../limits.ts';
 import type { MaintenancePorts } from '../master-maintenance.ts';
+import { type AccessSettings, MasterSession } from '../master-session.ts';
 import { workOn } from './phases.ts';
 import type { ChangingTopic } from './survey.ts';
 

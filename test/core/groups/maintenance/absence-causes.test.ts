@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { LinkReading } from '../../../../src/core/groups/maintenance/absence-state.ts';
 import { diagnoseLink, diagnoseProbe } from '../../../../src/core/groups/maintenance/absence-causes.ts';
+import type { LinkReading } from '../../../../src/core/groups/maintenance/absence-state.ts';
 import { NO_FINDINGS, withReading } from '../../../../src/core/groups/maintenance/link-repair.ts';
 import { must } from '../../../../src/core/primitives/assert.ts';
 import { addressOf, B1, group, M, report } from '../../promotion/group-fixture.ts';

@@ -20,13 +20,13 @@ import {
   addTopic,
   bootstrap,
   type CommandOf,
+  currentMaster,
   declared,
   fence,
   Ledger,
   labelsOf,
   MAIN,
   ORDERS,
-  currentMaster,
   set,
 } from '../ledger.ts';
 
@@ -226,7 +226,11 @@ describe('group remove', () => {
         type: 'automatic.stop',
         stop: { scope, by: 'operator', reason: 'work', sinceWallMs: 1, untilWallMs: null },
       }) as const;
-    const ledger = currentMaster().accept(stop({ kind: 'all' }), stop({ kind: 'group', group: ORDERS }), remove);
+    const ledger = currentMaster().accept(
+      stop({ kind: 'all' }),
+      stop({ kind: 'group', group: ORDERS }),
+      remove,
+    );
     assert.deepEqual(
       ledger.store.stops.map(({ scope }) => scope.kind),
       ['all'],

@@ -17,6 +17,7 @@ import { encodeCommand } from '../../../../src/core/state/command-codec.ts';
 import {
   activate,
   changeSyncSet,
+  currentMaster,
   declared,
   fence,
   type Ledger,
@@ -24,7 +25,6 @@ import {
   member,
   ORDERS,
   promote,
-  currentMaster,
   set,
 } from '../ledger.ts';
 
@@ -67,7 +67,10 @@ describe('group fence', () => {
   });
 
   test('fencing again supersedes the record of the phase under way', () => {
-    for (const ledger of [currentMaster().accept(fence(2)), currentMaster().accept(fence(2), promote(2, 2))]) {
+    for (const ledger of [
+      currentMaster().accept(fence(2)),
+      currentMaster().accept(fence(2), promote(2, 2)),
+    ]) {
       ledger.accept(fence(3, { reason: 'promotionFailed', wallMs: 35 }));
       const record = ledger.record('move-2');
       assert.equal(record.outcome, 'superseded');

@@ -15,12 +15,12 @@ import {
   bootstrap,
   type CommandOf,
   changeSyncSet,
+  currentMaster,
   fence,
   Ledger,
   MAIN,
   ORDERS,
   promote,
-  currentMaster,
 } from '../ledger.ts';
 
 describe('group observe', () => {

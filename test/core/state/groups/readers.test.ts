@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { checkLevel } from '../../../../src/core/state/command.ts';
 import type { Reader } from '../../../../src/core/state/state.ts';
-import { addGroup, type CommandOf, ORDERS, currentMaster } from '../ledger.ts';
+import { addGroup, type CommandOf, currentMaster, ORDERS } from '../ledger.ts';
 
 const ADDRESS = 'reports:6379';
 const REPORTS: Reader = {

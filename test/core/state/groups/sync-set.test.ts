@@ -6,12 +6,12 @@ import {
   activate,
   type CommandOf,
   changeSyncSet,
+  currentMaster,
   declared,
   fence,
   member,
   ORDERS,
   promote,
-  currentMaster,
   set,
 } from '../ledger.ts';
 

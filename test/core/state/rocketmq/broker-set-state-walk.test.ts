@@ -231,7 +231,11 @@ class Chronicle {
     for (const { name, master, masterEpoch } of state.brokerSets.values()) {
       if (master === null) continue;
       const epochRecord = `${name}/${masterEpoch}`;
-      assert.equal(this.#masters.get(epochRecord) ?? master, master, `two masters in one epoch: ${epochRecord}`);
+      assert.equal(
+        this.#masters.get(epochRecord) ?? master,
+        master,
+        `two masters in one epoch: ${epochRecord}`,
+      );
       this.#masters.set(epochRecord, master);
     }
     if (command.type === 'brokerSet.clean' && !state.brokerSets.has(command.name)) {

@@ -11,7 +11,7 @@ import { restoreSnapshot } from '../../../../src/core/state/snapshot.ts';
 import { ROTATIONS_LEVEL } from '../../../../src/core/state/state-parts.ts';
 import { applyId, elect, IDC_A, IDC_B, registration } from '../broker-set-fixture.ts';
 import { encodeSnapshot } from '../encoded-state.ts';
-import { contentOf, drillBegin, drillNote, type Ledger, ORDERS, currentMaster } from '../ledger.ts';
+import { contentOf, currentMaster, drillBegin, drillNote, type Ledger, ORDERS } from '../ledger.ts';
 import { command, everyRotationCommand, NIGHTLY, ROTATION, scheduleRule, terms } from './rotation-fixture.ts';
 
 const upgraded = (): Ledger => currentMaster().accept({ type: 'tier.raiseLevel', level: ROTATIONS_LEVEL });

@@ -13,6 +13,7 @@ import {
   activate,
   addGroup,
   type CommandOf,
+  currentMaster,
   declared,
   drillBegin,
   drillNote,
@@ -20,7 +21,6 @@ import {
   MAIN,
   ORDERS,
   promote,
-  currentMaster,
 } from '../ledger.ts';
 
 describe('drill begin', () => {

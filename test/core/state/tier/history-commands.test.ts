@@ -3,7 +3,7 @@ import { describe, test } from 'node:test';
 import { groupKey, groupName, nodeName, siteName } from '../../../../src/core/primitives/identifiers.ts';
 import { LIMITS } from '../../../../src/core/primitives/limits.ts';
 import { LEFT_ALONE } from '../../../../src/core/state/tier/history.ts';
-import { activate, type CommandOf, declared, fence, MAIN, note, promote, currentMaster } from '../ledger.ts';
+import { activate, type CommandOf, currentMaster, declared, fence, MAIN, note, promote } from '../ledger.ts';
 
 describe('history note', () => {
   const evidence = (detail: string) => [

@@ -4,7 +4,7 @@ import { epoch, groupKey, groupName } from '../../../../src/core/primitives/iden
 import { LIMITS } from '../../../../src/core/primitives/limits.ts';
 import type { HistoryRecord } from '../../../../src/core/state/state.ts';
 import { addRecord, changeRecord, findRecord } from '../../../../src/core/state/tier/history.ts';
-import { fence, type Ledger, MAIN, promote, currentMaster } from '../ledger.ts';
+import { currentMaster, fence, type Ledger, MAIN, promote } from '../ledger.ts';
 
 const other = groupKey(MAIN, groupName('removed'));
 

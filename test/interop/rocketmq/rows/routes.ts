@@ -4,7 +4,7 @@ import { readFileSync } from 'node:fs';
 import { connect, createServer, type Socket } from 'node:net';
 import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
-import { hostAndPort } from '../../../../src/main/config.ts';
+import { hostAndPort } from '../../../../src/main/config-schema.ts';
 import { REQUEST, type RequestCode } from '../../../../src/rocketmq/wire/codes.ts';
 import { createRequest, fieldsOf, OUR_VERSION } from '../../../../src/rocketmq/wire/remoting-command.ts';
 import { RawPeer } from '../../../rocketmq/wire/raw-peer.ts';

@@ -22,7 +22,13 @@ export function oneWritable(facts: Case): BrokerOracle {
     const { key, committed } = standingOf(facts, process);
     const set = committed?.sets.get(version);
     const epochRecord = reigns.get(key);
-    if (committed == null || set === undefined || epochRecord === undefined || epochRecord.process === process) return;
+    if (
+      committed == null ||
+      set === undefined ||
+      epochRecord === undefined ||
+      epochRecord.process === process
+    )
+      return;
     if (committed.now.policy === 'async' || version < committed.givenUpBelow || count < set.waitCount) return;
     demand(
       (wroteAtMs.get(session) ?? 0) <= epochRecord.atMs,

@@ -1,3 +1,3 @@
 // caught by: core-promotion-imports
-import type { ZodType } from 'zod';
-export type Planted = ZodType;
+import type { Logger } from 'pino';
+export type Planted = Logger;
