@@ -1,6 +1,7 @@
 /**
- * A backup is four lines: the name of the format, a header in JSON, the state as a snapshot has it, and the SHA-256 of the
- * first three. It is made and stored as a stream. Only the command line reads one as a whole.
+ * A backup is four lines: the name of the format, a header in JSON, the replicated state in the format of a Raft
+ * snapshot, and the SHA-256 of the first three. It is made and stored as a stream. Only the command line reads one as a
+ * whole.
  */
 
 import { createHash, randomBytes } from 'node:crypto';
@@ -24,7 +25,7 @@ const lastLine = (sha256: string): string => `sha256 ${sha256}\n`;
 const LAST_LINE_BYTES = lastLine('0'.repeat(64)).length;
 /** The format line and the header always fit into this many bytes. */
 const HEAD_BYTES = 4_096;
-/** Ends the name of a file that is still being written. */
+/** The suffix of a backup file that is still being written. */
 export const UNFINISHED = '.unfinished';
 
 const headerSchema = z.object({
@@ -42,7 +43,7 @@ export type StoredBackup = BackupHeader & { readonly bytes: number };
 
 type Taking = { readonly release: string; readonly wallMs: number; readonly stale: boolean };
 
-/** Streams a backup of the state. It yields to the node's loop after each slice. */
+/** Streams a backup of the state. It yields to the event loop after each slice of the snapshot. */
 export async function* backupChunks(
   nodeApi: Pick<NodeApi, 'state' | 'status'>,
   { release, wallMs, stale }: Taking,
@@ -82,7 +83,7 @@ function whyNoBackup(head: Buffer): string {
     : 'it is no backup of pollux; `pollux tier backup FILE` makes one';
 }
 
-/** Checks a backup chunk by chunk, and keeps only its two ends. */
+/** Checks a backup chunk by chunk, and keeps only its first and last bytes in memory. */
 class Verifier {
   readonly #hash = createHash('sha256');
   #head: Buffer = Buffer.alloc(0);
@@ -128,7 +129,10 @@ async function mayReplace(path: string): Promise<boolean> {
   return bytesRead === 0 || buffer.toString() === NAME;
 }
 
-/** The file gets its name once it is complete, verified and on disk. Only its owner may read it. */
+/**
+ * Writes a backup to a temporary file, and renames that to `path` once it is complete, verified and on disk. Only the
+ * file's owner may read it.
+ */
 export async function storeBackup(
   path: string,
   chunks: AsyncIterable<Uint8Array>,

@@ -39,9 +39,9 @@ import type { Backup } from './backup-file.ts';
 const EPOCH_ORIGIN_WALL_MS = Date.UTC(2025, 0, 1);
 
 export type RestoreOptions = {
-  /** Values and settings that differ become those of the backup. */
+  /** If true, the backup's values and settings replace current ones that differ. */
   readonly overwrite: boolean;
-  /** Only these topics, as `cluster/topic`; everything where it is empty. */
+  /** The topics to restore, as `cluster/topic`. An empty list restores everything, not only topics. */
   readonly topics: readonly string[];
   /** The epoch to start at, instead of the one derived from the clock. */
   readonly epoch: number | null;
@@ -52,12 +52,15 @@ export type RestoreStep = {
   readonly name: string;
   readonly action: 'add' | 'overwrite' | 'keep' | 'skip' | 'refused';
   readonly detail: string;
-  /** Null where nothing is done. */
+  /** The Raft command that carries out the step, or null if the step changes nothing. */
   readonly command: Command | null;
 };
 
 export type RestorePlan = {
-  /** Set if this tier replaces a lost one. The steps must wait until a leader has reached `term`. */
+  /**
+   * The command that starts the restore, if this tier (Raft group) replaces a lost one. The steps must then wait until
+   * a leader has reached `term`.
+   */
   readonly takeover: { readonly command: Command; readonly epoch: number; readonly term: number } | null;
   readonly steps: readonly RestoreStep[];
   /** The number of items that already match the backup. */
@@ -65,8 +68,8 @@ export type RestorePlan = {
 };
 
 /**
- * One item of the backup. `held` is the tier's current version of it. Where no command is allowed, a string
- * gives the reason instead.
+ * One restorable item, such as a group or a topic. `saved` is its value in the backup, and `held` its value in the
+ * running nodes. `add` and `overwrite` are the commands that restore it, or a string that says why it is not restored.
  */
 type Item = {
   readonly kind: string;
@@ -76,18 +79,21 @@ type Item = {
   readonly add: Command | string;
   /** Omitted if `add` also overwrites. */
   readonly overwrite?: Command | string;
-  /** Shown with a step that is carried out. */
+  /** A note that the plan shows if the item is restored. */
   readonly detail?: string;
 };
 
 type Sides = {
   readonly saved: MetadataState;
   readonly held: MetadataState;
-  /** The node puts the id of the operator's token in place of `by`. */
+  /** Who makes the change, and when. The receiving node replaces `by` with the id of the operator's token. */
   readonly author: { readonly by: string; readonly wallMs: number };
 };
 
-/** The backup's epochs, by which `findRestoredMaster` recognises a server that is still in an old one. */
+/**
+ * Summarises a group's epochs in the backup. `findRestoredMaster` uses them to recognise a server whose data is from an
+ * old epoch.
+ */
 export function epochRecordsOf(group: BrokerGroup): RestoredEpochs {
   if (group.reigns.length === 0 && group.restored !== undefined) return group.restored;
   const rank = group.kind === 'http' ? group.epoch : (group.syncSets.at(-1)?.version ?? 0);
@@ -98,7 +104,10 @@ export function epochRecordsOf(group: BrokerGroup): RestoredEpochs {
   return { rank, lineages: group.reigns.map(({ lineage }) => lineage), withSharedAccounts, ...retained };
 }
 
-/** A group that this tier released is not restored, because its servers were handed back to their owner. */
+/**
+ * Whether a group that is missing now was removed by `pollux group release`. Such a group is not restored, because its
+ * servers were handed back to their owner.
+ */
 const wasReleased = ({ saved, held }: Sides, key: GroupKey): boolean =>
   saved.tierId === held.tierId || held.history.some(({ group }) => group === key);
 
@@ -141,8 +150,8 @@ function* groups(sides: Sides): Generator<Item> {
 }
 
 /**
- * The lost tier may have finished or abandoned a change of servers after the backup. So a restore only
- * reports the change.
+ * Lists the servers that were being added, drained or removed when the backup was taken. They are only reported,
+ * because the lost nodes may have finished or abandoned the change afterwards.
  */
 function* serverChanges({ saved, held }: Sides): Generator<Item> {
   for (const { key, replicas, pendingServers = [] } of saved.tierId === held.tierId
@@ -165,7 +174,8 @@ function* readers(sides: Sides): Generator<Item> {
       sides,
       (state) => new Map(state.groups.get(key)?.readers?.map((one) => [`${key}/${one.name}`, one])),
       (reader) => ({
-        // In the same tier the reader is not restored, because its password may have been revoked on purpose.
+        // If the backup is from these same nodes, the reader's account is not restored, because its password may have
+        // been revoked on purpose.
         add: isSameTier
           ? 'it was changed or removed; `pollux group reader add` sets it'
           : { type: 'reader.set', key, reader, ...sides.author },
@@ -190,8 +200,8 @@ function* brokerSets({ saved, held, author }: Sides): Generator<Item> {
       .map(({ id, address, site }) => ({ id, address, site }));
     if (brokers.length === 0) continue;
     const present = held.brokerSets.get(name);
-    // Brokers that registered at the new tier before the restore have created the set, but without the
-    // restore's jump in ids.
+    // A restore raises the set's next broker id above `restoredEpoch`. A set with a lower one was only created by
+    // brokers that registered at the new nodes, and still has to be restored.
     const isRestored = present !== undefined && (isSameTier || present.nextBrokerId > held.restoredEpoch);
     const known = { cluster, name, masterEpoch, syncStateSetEpoch, brokers, ...policyOf(set) };
     yield {
@@ -199,7 +209,7 @@ function* brokerSets({ saved, held, author }: Sides): Generator<Item> {
       name: set.key,
       saved: policyOf(set),
       held: isRestored ? policyOf(present) : undefined,
-      add: isSameTier ? 'it was cleaned; its brokers bring it back' : { type: 'restore.brokerSet', ...known },
+      add: isSameTier ? 'it was removed; it reappears when its brokers register' : { type: 'restore.brokerSet', ...known },
       overwrite: {
         type: 'brokerSet.setPolicy',
         name,
@@ -228,12 +238,12 @@ const patchTo = <Values extends object>(saved: Values | undefined, held: Values 
   ...saved,
 });
 
-/** What `topic.set` cannot change. */
+/** Returns the topic with those fields blanked that `topic.set` can change, so that the rest can be compared. */
 const fixedPartOf = (topic: Topic | undefined) => ({ ...topic, owner: '', labels: {}, retention: {} });
 
 /**
- * Keeps trimming off for a topic from a tier that never trimmed, because applications may rely on its old
- * messages.
+ * Returns the topic to restore. If the backup predates the trimming of acknowledged messages, trimming stays off for
+ * the topic, because applications may rely on its old messages.
  */
 function savedTopic({ saved, held }: Sides, topic: Topic, present: Topic | undefined): Topic {
   if (saved.featureLevel >= CONSUMERS_LEVEL || held.featureLevel < CONSUMERS_LEVEL) return topic;
@@ -281,8 +291,8 @@ function* undeclaredGroups({ saved, held, author }: Sides): Generator<Item> {
 }
 
 /**
- * Pauses are restored only with a missing group. For an existing group, the tier's pauses are newer than the
- * backup's.
+ * A consumer group's pauses are restored only if the group itself is missing. An existing group keeps its current
+ * pauses, which are newer than the backup's.
  */
 function* consumerGroups({ saved, held, author }: Sides): Generator<Item> {
   for (const [key, group] of saved.consumerGroups) {
@@ -364,8 +374,8 @@ const scopeName = (scope: StopScope): string =>
   scope.kind === 'all' ? 'everywhere' : scope.kind === 'idc' ? `IDC ${scope.site}` : scope.group;
 
 /**
- * Restores pauses of automation and closed IDCs, but only into a new tier. In the same tier the current ones
- * are newer.
+ * Restores pauses of automatic failover and evacuations of IDCs, but only onto nodes that replace lost ones. If the
+ * backup is from these same nodes, their current state is newer.
  */
 function* brakes(sides: Sides): Generator<Item> {
   if (sides.saved.tierId === sides.held.tierId) return;
@@ -377,7 +387,7 @@ function* brakes(sides: Sides): Generator<Item> {
       add:
         (stop.untilWallMs ?? Number.POSITIVE_INFINITY) > sides.author.wallMs
           ? { type: 'automatic.stop', stop }
-          : 'its time is over',
+          : 'this pause of automatic failover has expired',
     }),
   );
   yield* itemsOf(
@@ -405,7 +415,7 @@ function* brakes(sides: Sides): Generator<Item> {
   );
 }
 
-/** A schedule is restored with the windows that it has used, so that it does not run twice in one window. */
+/** A drill schedule is restored with the record of its past runs, so that it does not run twice in one time window. */
 function* schedules({ saved, held, author }: Sides): Generator<Item> {
   for (const [name, { rule, progress }] of saved.schedules) {
     const add = { type: 'schedule.set', rule, progress, ...author } as const;
@@ -491,7 +501,10 @@ function planTakeover(
     : tried;
 }
 
-/** `tier` is a fresh backup of the target tier. Planning mutates its state into the result of the restore. */
+/**
+ * Plans the restore of `backup`. `tier` is a fresh backup of the nodes to restore into; planning applies each step to
+ * that copy of their state.
+ */
 export function planRestore(backup: Backup, tier: Backup, options: RestoreOptions): Result<RestorePlan> {
   const unknown = options.topics.find((key) => !backup.state.topics.has(key));
   if (unknown !== undefined)

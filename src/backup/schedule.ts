@@ -1,6 +1,7 @@
 /**
- * Backups that a node takes by itself. File names hold tier and node, and a node removes only files with its own. So nodes
- * may share a directory, and a new, empty tier never displaces the backups from which it is to be restored.
+ * Periodic backups that a node takes by itself. A file's name holds the tier's id and the node's name, and a node
+ * deletes only files that carry both of its own. So nodes may share a directory, and a new, empty tier never deletes
+ * the backups from which it is to be restored.
  */
 
 import { mkdir, readdir, rm, stat } from 'node:fs/promises';
@@ -21,7 +22,7 @@ type SchedulePorts = {
   readonly nodeApi: Pick<NodeApi, 'state' | 'status' | 'isCurrent'>;
   readonly release: string;
   readonly wallMs: () => number;
-  /** Receives the time of the newest backup, even one from before this start, or 0 if there is none. */
+  /** Receives the time of the newest backup, even one from before the node started, or 0 if there is none. */
   readonly onNewest: (wallMs: number) => void;
   readonly logger: Record<'info' | 'error', (fields: object, message: string) => void>;
 };
@@ -40,7 +41,7 @@ export class BackupSchedule {
     this.#running = this.#run();
   }
 
-  /** Waits for a backup that is being written. */
+  /** Stops the schedule. Resolves once a backup in progress is written. */
   close(): Promise<void> {
     this.#closing.abort();
     return this.#running;
@@ -74,8 +75,8 @@ export class BackupSchedule {
       onNewest(this.#newestWallMs);
     }
     const wallMs = this.#ports.wallMs();
-    // Use the absolute difference, so that a clock that was set back does not suspend backups. A node that is
-    // cut off skips the backup, because it would only repeat the last one.
+    // Use the absolute difference, so that a clock that was set back does not suspend backups. A node that is cut off
+    // from the majority skips the backup, because its state no longer changes.
     if (Math.abs(wallMs - this.#newestWallMs) < intervalSeconds * 1_000 || !nodeApi.isCurrent()) return;
     const stamp = new Date(wallMs).toISOString().replaceAll(/[-:]|\.\d+/g, '');
     const path = join(directory, `${prefix}${stamp}.backup`);
@@ -91,7 +92,7 @@ export class BackupSchedule {
     for (const file of earlier.slice(keep - 1)) await rm(file, { force: true });
   }
 
-  /** Paths of this node's backups, newest first. What a killed process left unfinished is removed. */
+  /** Paths of this node's backups, newest first. Also deletes unfinished files that a killed process left. */
   async #tidiedFiles(prefix: string): Promise<readonly string[]> {
     const { directory } = this.#schedule;
     await mkdir(directory, { recursive: true, mode: 0o700 });

@@ -7,7 +7,7 @@ import { type AdminAnswer, AdminClient, type AdminClientOptions } from '../sdk/a
 
 /** After this time without an answer the next node is asked as well. */
 const NEXT_NODE_AFTER_MS = 200;
-/** How long a stale answer waits for a current one, once all nodes are asked. */
+/** How long to keep waiting for an up-to-date answer once all nodes are asked and only stale answers have come. */
 const STALE_WAITS_MS = 400;
 
 type Answer = AdminAnswer<StatusAnswer>;
@@ -17,7 +17,7 @@ const isCurrent = (answer: Answer): boolean => answer.ok && !answer.value.stale;
 const nodesUp = (answer: Answer): number =>
   answer.ok ? answer.value.nodes.filter(({ health }) => health?.state === 'up').length : 0;
 
-/** Prefers a current answer, then the answer of the node that sees the most nodes up, then the failure. */
+/** Picks the best answer: an up-to-date one, else that of the node that sees the most nodes up, else a failure. */
 function bestOf(answers: readonly Answer[]): Answer {
   const details = answers.flatMap((one) =>
     !one.ok && one.failure.kind === 'unreachable' ? one.failure.details : [],

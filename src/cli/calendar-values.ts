@@ -35,11 +35,14 @@ const itemsOf = (text: string): string[] =>
     .split(LIST)
     .filter((item) => item !== '');
 
-/** Accepts any prefix of at least two letters, and the plural. Monday is 0; -1 means no weekday. */
+/**
+ * Returns the weekday that `word` names (Monday is 0), or -1. Accepts any prefix of at least two letters, and the
+ * plural.
+ */
 const dayNumber = (word: string): number =>
   word.length < 2 ? -1 : DAY_NAMES.findIndex((name) => `${name}s`.startsWith(word.replace(/\.$/, '')));
 
-/** A range may go over the end of the week. Null where the item names no days. */
+/** Returns the weekdays that `item` names, or null if it names none. A range may wrap around, as `fri-mon` does. */
 function daysOf(item: string): readonly Weekday[] | null {
   const set = SETS_OF_DAYS.find(([spellings]) => spellings.test(item));
   if (set !== undefined) return set[1];
@@ -54,7 +57,7 @@ function daysOf(item: string): readonly Weekday[] | null {
 
 const inOrder = (days: readonly Weekday[]): Weekday[] => WEEKDAYS.filter((day) => days.includes(day));
 
-/** `sat,sun`, `Mon-Fri`, `Tuesday and Thursday`, `weekends`. Several options add up. */
+/** Parses weekdays such as `sat,sun`, `Mon-Fri` or `weekends`. A repeated option adds to the `earlier` days. */
 export function readWeekdays(text: string, earlier: readonly Weekday[] = []): Weekday[] {
   const items = itemsOf(text);
   const days = (items.length === 0 ? [''] : items).flatMap((item) => {
@@ -67,7 +70,7 @@ export function readWeekdays(text: string, earlier: readonly Weekday[] = []): We
   return inOrder([...earlier, ...days]);
 }
 
-/** Each has the groups `year`, `month` and `day`. */
+/** The accepted spellings of a date. Each pattern has the named groups `year`, `month` and `day`. */
 const DATE_FORMS = [
   /^(?<year>\d{4})[-/.](?<month>\d\d?)[-/.](?<day>\d\d?)$/,
   /^(?<day>\d\d?)\. ?(?<month>\d\d?)\. ?(?<year>\d{4})$/,
@@ -75,7 +78,7 @@ const DATE_FORMS = [
   /^(?<month>[a-z]{3,})\.? (?<day>\d\d?)(?:st|nd|rd|th)? (?<year>\d{4})$/,
 ];
 
-/** Null where the text has no form of a date. */
+/** Parses a date into YYYY-MM-DD. Returns null if the text does not look like a date. */
 export function dateOf(text: string): string | null {
   const parts = DATE_FORMS.map((form) => form.exec(text)?.groups).find((groups) => groups !== undefined);
   if (parts === undefined) return null;
@@ -113,7 +116,7 @@ function datesOf(item: string): string {
 
 export type QuietDays = { readonly weekdays: readonly Weekday[]; readonly dates: readonly string[] };
 
-/** Dates, ranges of dates and days of the week, in one list. Several options add up. */
+/** Parses the days on which no drill may run: dates, ranges of dates and weekdays. A repeated option adds to them. */
 export function readQuietDays(text: string, earlier: QuietDays = { weekdays: [], dates: [] }): QuietDays {
   const items = itemsOf(text);
   if (items.length === 0) throw new InvalidArgumentError('It names no day.');
@@ -132,7 +135,7 @@ const NAMED_TIMES = new Map([
   ['noon', '12:00'],
 ]);
 
-/** As HH:MM; null where the text is no time of day. */
+/** Parses a time of day into HH:MM. Returns null if the text is not a time of day. */
 export function timeOf(text: string): string | null {
   const named = NAMED_TIMES.get(text);
   if (named !== undefined) return named;
@@ -150,7 +153,7 @@ function windowEndOf(text: string): string {
   return time;
 }
 
-/** `02:00-05:00`, `22-2`, `10pm to 2:30am`. */
+/** Parses a daily time window, such as `02:00-05:00`, `22-2` or `10pm to 2:30am`. */
 export function readWindow(text: string): { readonly from: string; readonly until: string } {
   const ends = rangesOf(
     text
@@ -169,7 +172,7 @@ export function readWindow(text: string): { readonly from: string; readonly unti
   return window;
 }
 
-/** `14d`, `4 weeks`, `week`; as days. */
+/** Parses an interval such as `14d`, `4 weeks` or `week` into a number of days. */
 export function readEveryDays(text: string): number {
   if (/month/i.test(text)) throw new InvalidArgumentError('Months differ in length. Write 4w, or 30d.');
   const named = /^\s*(?:(day|daily)|week(?:ly)?)\s*$/i.exec(text);

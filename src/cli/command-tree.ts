@@ -62,7 +62,7 @@ const GROUP: Entry = {
 
 const RESYNC: Entry = {
   name: 'resync',
-  description: "OVERWRITE a retained server with the master's data, and make it a slave again",
+  description: "OVERWRITE a server that was kept detached to save its writes, and make it a slave of the master again",
   load: async () => (await import('./commands/forced-failover.ts')).serverResync,
 };
 
@@ -289,13 +289,15 @@ async function complete(command: Command, entry: Entry, isNamed: IsNamed, regist
     child,
     subcommand: command.command(child.name).description(child.description),
   }));
-  // A line without a subcommand ends in the help of `command`, which shows the arguments of every child.
+  // Without a subcommand, the help of `command` is printed. It shows every child's arguments, so all are loaded.
   const showsHelp = !command.commands.some((one) => [one.name(), ...one.aliases()].some(isNamed));
   for (const { child, subcommand } of children)
     if (showsHelp || isNamed(child.name)) await complete(subcommand, child, isNamed, register);
 }
 
-/** Adds all commands to `program`. Those that the line does not name get only a name and a description. */
+/**
+ * Adds all commands to `program`. Commands that were not typed on the command line get only a name and a description.
+ */
 export async function addCommands(program: Command, isNamed: IsNamed, register: Register): Promise<void> {
   for (const [heading, entries] of Object.entries(SECTIONS)) {
     program.commandsGroup(heading);

@@ -11,21 +11,21 @@ import { EXIT } from './outcome.ts';
 import type { CliIo } from './terminal.ts';
 
 const DEFAULT_NODE = 'http://127.0.0.1:7400';
-/** Longer content means that the wrong file was named. */
+/** The maximum length of a token. A longer text means that the wrong file was named. */
 const LONGEST_TOKEN = 1_024;
 const MOST_NODES = 16;
 
 export type ConnectionOptions = {
   readonly node?: readonly string[];
   readonly tokenFile?: string;
-  /** In seconds. */
+  /** How long to wait for each node's answer, in seconds. */
   readonly timeout: number;
 };
 
 export const usage = (message: string): CommanderError =>
   new CommanderError(EXIT.usage, 'pollux.usage', message);
 
-/** Throws CommanderError for what is a usage error. */
+/** Builds the client's options from the command line and the environment. Throws CommanderError on wrong usage. */
 export function connectionOf(io: CliIo, options: ConnectionOptions): AdminClientOptions {
   const nodes = options.node ?? nodesOfEnvironment(io.env['POLLUX_NODES']);
   if (nodes.length > MOST_NODES)

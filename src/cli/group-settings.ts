@@ -42,7 +42,7 @@ const SETTINGS: { readonly [Name in keyof Values]: Setting<Values[Name]> } = {
     option: () =>
       new Option(
         '--time-fence <seconds|off>',
-        'seconds after which a master with too few slaves refuses all writes (NOREPLICAS); --on-shortage degrade lifts that only while the nodes have a majority',
+        'a master that has too few responding slaves for this many seconds refuses all writes (Redis min-replicas-max-lag, error NOREPLICAS); with --on-shortage degrade, pollux lets it take writes again, but only while a majority of the pollux nodes is up',
       ).argParser(readTimeFence),
     text: timeFenceText,
   },
@@ -51,7 +51,7 @@ const SETTINGS: { readonly [Name in keyof Values]: Setting<Values[Name]> } = {
     option: () =>
       new Option(
         '--detection-ms <ms>',
-        `how long a master may be silent before it is suspected; if left at ${GROUP_DEFAULTS.detectionMs}, a dead host is suspected sooner and a busy master later`,
+        `how long a master may be silent before it is suspected to be down; if left at ${GROUP_DEFAULTS.detectionMs}, pollux waits less than this for a dead host, and longer for a busy master`,
       ).argParser(readCount(1)),
     text: durationText,
   },
@@ -60,7 +60,7 @@ const SETTINGS: { readonly [Name in keyof Values]: Setting<Values[Name]> } = {
     option: () =>
       new Option(
         '--patience-ms <ms>',
-        `busy timeout: how long a reachable master may be busy or unable to serve before it is suspected; if unset, ${DEFAULT_BUSY_TIMEOUT_MS}, but a changed --detection-ms applies to a busy master`,
+        `busy timeout: how long a reachable master may be busy or unable to serve before it is suspected; if unset, ${DEFAULT_BUSY_TIMEOUT_MS}, or for a busy master the value of --detection-ms if you changed that`,
       ).argParser(readCount(1)),
     text: durationText,
   },
@@ -91,14 +91,17 @@ const names = Object.keys(SETTINGS) as (keyof GroupSettings)[];
 /** The flags of all settings, for the usage error of a `group set` that names none. */
 export const SETTING_FLAGS = names.map((name) => SETTINGS[name].option().long).join(', ');
 
-/** Adds the options. A declaration gives them defaults; in a change, an omitted option keeps its value. */
+/**
+ * Adds an option for each setting to `command`. When a group is declared, omitted options get defaults. When it is
+ * changed, they have none, so the group keeps its values.
+ */
 export const withSettings = (command: Command, use: 'declaration' | 'change'): Command =>
   names.reduce((extended, name) => {
     const option = SETTINGS[name].option();
     return extended.addOption(use === 'declaration' ? option.default(DEFAULTS[name]) : option);
   }, command);
 
-/** The settings among the options of a command line, as the contract names them. */
+/** Picks the group settings out of the parsed options, under their field names in the HTTP interface. */
 export function settingsIn(options: object): Partial<GroupSettings> {
   const given = new Map<string, unknown>(Object.entries(options));
   return Object.fromEntries(
@@ -113,7 +116,7 @@ const rowOf = <Name extends keyof GroupSettings>(
   value: Values[Name],
 ): [title: string, text: string] => [SETTINGS[name].title, SETTINGS[name].text(value)];
 
-/** A title and a text for each setting that is there. */
+/** Returns a title and a formatted value for each setting that `settings` contains. */
 export const settingRows = (settings: Partial<GroupSettings>): [title: string, text: string][] =>
   names.flatMap((name) => {
     const value = settings[name];

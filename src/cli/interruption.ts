@@ -1,6 +1,7 @@
 /**
- * Ctrl-C ends the command, and never the work that it has started in the tier. So an interrupted command says what goes on, and
- * how to follow or abort it. Requests that change something are counted here, so that every command reports them when interrupted.
+ * Ctrl-C ends the command, and never the work that it has started on the nodes. So an interrupted command says what
+ * goes on, and how to follow or abort it. Requests that change something are counted here, so that every command
+ * reports them when interrupted.
  */
 import { counted } from '../core/primitives/figure-text.ts';
 import {
@@ -18,12 +19,15 @@ export class Interruption {
   #unanswered = 0;
   #accepted = 0;
 
-  /** `listen` is called once there is something to say. Until then a signal ends the process at once, also in a blocking read. */
+  /**
+   * `listen` installs the signal handler, and is called only once there is work to report. Until then a signal ends the
+   * process at once, even during a blocking read.
+   */
   constructor(listen: (message: () => string) => void) {
     this.#listen = listen;
   }
 
-  /** Sets the message for an interruption: what continues in the tier, and how to follow or abort it. */
+  /** Sets the message for an interruption: which work continues on the nodes, and how to follow or abort it. */
   say(sentence: string): void {
     this.#goesOn = sentence;
     this.#beginListening();
@@ -61,7 +65,7 @@ const isPlan = (request: object): boolean =>
   'plan' in request.body &&
   request.body.plan === true;
 
-/** The client of every command. */
+/** The HTTP client that commands use. It counts each request that changes something, for the message on Ctrl-C. */
 export class InterruptibleClient extends AdminClient {
   readonly #interruption: Interruption;
 

@@ -45,7 +45,10 @@ function wallMsOf(text: string, defaults: Defaults): number | null {
   );
 }
 
-/** `earliest`, `now`, `2h ago`, `14:30`, `yesterday 9pm`, `2027-03-01T14:30:00+01:00`, or seconds or milliseconds since 1970. */
+/**
+ * Parses a moment: `earliest`, `now`, `2h ago`, `14:30`, `yesterday 9pm`, `2027-03-01T14:30:00+01:00`, or seconds or
+ * milliseconds since 1970.
+ */
 export function readMoment(
   typed: string,
   defaults: Defaults = { nowMs: Date.now(), timeZone: new Intl.DateTimeFormat().resolvedOptions().timeZone },

@@ -9,7 +9,7 @@ const QUEUES_FORM = 'GROUP=QUEUES or GROUP=READ/WRITE';
 const wrong = (found: string, form: string): InvalidArgumentError =>
   new InvalidArgumentError(`'${found}' is not of the form ${form}.`);
 
-/** For options that may be given several times. */
+/** Turns a parser of one value into the parser of a repeatable option, which collects all values in a list. */
 export const collect =
   <Value>(read: (text: string) => Value) =>
   (text: string, earlier: readonly Value[] | undefined): readonly Value[] => [...(earlier ?? []), read(text)];
@@ -42,7 +42,7 @@ export function readReplica(text: string): ReplicaDeclaration {
   };
 }
 
-/** `orders-a=8` (8 queues) or `orders-a=8/4` (8 to read, 4 to write). */
+/** Parses a topic's queues on one group: `orders-a=8` (8 queues) or `orders-a=8/4` (8 to read, 4 to write). */
 export function readTopicQueues(text: string): TopicDeclaration['queues'][number] {
   const match = /^([^=]+)=(\d{1,6})(?:\/(\d{1,6}))?$/.exec(text);
   if (match === null) throw wrong(text, QUEUES_FORM);
@@ -60,7 +60,7 @@ export function readPair(text: string): Pair {
 
 const PLACE_FORM = 'ADDRESS=IDC, where ADDRESS is HOST:PORT or HOST';
 
-/** `10.1.0.5:6379=idc-a`, or `10.1.0.5=idc-a` for all servers of a host. */
+/** Parses an address and its IDC: `10.1.0.5:6379=idc-a`, or `10.1.0.5=idc-a` for all servers of a host. */
 export function readPlace(text: string): Pair {
   const match = /^([^=\s]+)=([^=\s]+)$/.exec(text);
   if (match === null) throw wrong(text, PLACE_FORM);
@@ -68,7 +68,7 @@ export function readPlace(text: string): Pair {
   return [address, site];
 }
 
-/** `m1@idc-a`, or `m1` where the member does not know its IDC. */
+/** Parses a consumer and its IDC: `m1@idc-a`, or `m1` if its IDC is unknown. */
 export function readMember(text: string): { readonly member: string; readonly idc: string | null } {
   const match = /^([^@,\s]+)(?:@([^@,\s]+))?$/.exec(text);
   if (match === null) throw wrong(text, 'MEMBER@IDC');
@@ -76,7 +76,7 @@ export function readMember(text: string): { readonly member: string; readonly id
   return { member, idc };
 }
 
-/** A whole number of at least `minimum`. */
+/** Returns a parser for a whole number of at least `minimum`. */
 export const readCount =
   (minimum: number) =>
   (text: string): number => {
@@ -89,7 +89,7 @@ export const readCount =
 /** Node.js fires a timer longer than 2^31 - 1 milliseconds after 1 millisecond. */
 const LONGEST_WAIT_SECONDS = Math.floor((2 ** 31 - 1) / 1_000);
 
-/** How long to wait for something. */
+/** Parses a timeout in whole seconds, up to the longest that a timer supports. */
 export function readSeconds(text: string): number {
   const seconds = readCount(1)(text);
   if (seconds > LONGEST_WAIT_SECONDS)
@@ -97,10 +97,10 @@ export function readSeconds(text: string): number {
   return seconds;
 }
 
-/** `off`, or whole seconds; 0 is off. */
+/** Parses `--time-fence` (the master's `min-replicas-max-lag`) into whole seconds. `off` becomes 0. */
 export const readTimeFence = (text: string): number => (text === 'off' ? 0 : readCount(1)(text));
 
-/** A capital `M` is refused, because a user who means months must not get minutes. */
+/** The units of a duration. A capital `M` is refused, because a user who means months must not get minutes. */
 const UNITS_MS: readonly (readonly [spellings: RegExp, unitMs: number])[] = [
   [/^(ms|milliseconds?)$/i, 1],
   [/^(s|secs?|seconds?)$/i, 1_000],
@@ -113,7 +113,7 @@ const UNITS_MS: readonly (readonly [spellings: RegExp, unitMs: number])[] = [
 ];
 const AMOUNT = /(\d{1,12}(?:\.\d+)?)\s*([a-z]+)\s*/giy;
 
-/** `500ms`, `90s`, `1h30m`, `1.5h`, `3 days`; as milliseconds. */
+/** Parses a duration such as `500ms`, `90s`, `1h30m`, `1.5h` or `3 days` into milliseconds. */
 export function readDuration(text: string): number {
   let totalMs = 0;
   for (const [, count, unit = ''] of text.trim().matchAll(AMOUNT))
@@ -123,7 +123,10 @@ export function readDuration(text: string): number {
   return Math.round(totalMs);
 }
 
-/** `512MB`, `1.5 GiB`, `2g`; as bytes. Every unit is a power of 1024, as `mb` and `gb` are in redis.conf. */
+/**
+ * Parses a size such as `512MB`, `1.5 GiB` or `2g` into bytes. Every unit is a power of 1024, as `mb` and `gb` are in
+ * redis.conf.
+ */
 export function readSize(text: string): number {
   const [, count, prefix = 'b'] = /^(\d+(?:\.\d+)?)\s*(?:([kmgt])i?b?|b|bytes?)$/i.exec(text.trim()) ?? [];
   const bytes = Math.round(Number(count) * 1_024 ** 'bkmgt'.indexOf(prefix.toLowerCase()));
@@ -132,7 +135,10 @@ export function readSize(text: string): number {
   return bytes;
 }
 
-/** Requests go to `/v1` at the root. Any other path would be dropped, and the token sent to whatever answers there. */
+/**
+ * The paths that a node's URL may have. Requests always go to `/v1` at the host's root, so any other path would be
+ * ignored, and the token sent to whichever service answers at the root.
+ */
 const ROOT_PATH = /^\/*(?:v1(?:\/.*)?)?$/;
 
 export function readNodeUrl(text: string): string {

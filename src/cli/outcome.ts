@@ -7,11 +7,11 @@ import { lineList, oneLine } from './terminal.ts';
 
 /** Exit codes of the `pollux` command. Scripts rely on them: a number never changes its meaning. */
 export const EXIT = {
-  /** It was done, or the question was answered. */
+  /** The command succeeded. */
   done: 0,
-  /** The tier refused, a plan found problems, or a move did not end as requested; nothing is left half done. */
+  /** A node refused, a plan found problems, or a move did not end as requested; nothing is left half done. */
   refused: 1,
-  /** The command line, or a file that it names, cannot be understood; nothing was asked of the tier. */
+  /** The command line, or a file that it names, cannot be understood; no change was requested. */
   usage: 2,
   /** No node answered; nothing was changed. */
   unreachable: 3,
@@ -25,9 +25,9 @@ export type Outcome = {
   readonly exit: ExitCode;
   /** Printed as one JSON value under `--json`. */
   readonly json: unknown;
-  /** Printed otherwise, to stdout when `exit` is done, else to stderr. */
+  /** The text that is printed without `--json`: to stdout on success, and to stderr on failure. */
   readonly text: string;
-  /** Printed to stdout, above `text`, although the outcome is a failure: a plan that is not fit. */
+  /** Output that goes to stdout before `text` even if the command fails, such as a plan that found problems. */
   readonly shown?: string;
 };
 
@@ -35,14 +35,14 @@ export const done = (json: unknown, text: string): Outcome => ({ exit: EXIT.done
 
 type FailureCode = 'usage' | 'unreachable' | 'outcomeUnknown';
 
-/** A failure that the command line itself reports. Refusals by the tier carry the tier's own codes. */
+/** A failure that the command line itself reports. A refusal by a node carries the node's code instead. */
 export const failed = (code: FailureCode, message: string): Outcome => ({
   exit: EXIT[code],
   json: { error: { code, message } },
   text: `pollux: ${message}`,
 });
 
-/** Advice by refusal code. The tier's messages serve all HTTP callers, so hints about flags are added here. */
+/** Advice by refusal code. The nodes' messages serve all HTTP callers, so hints about flags are added here. */
 const NEXT_STEPS: Readonly<Record<string, string>> = {
   unauthorized:
     "give the operator token by --token-file FILE, POLLUX_TOKEN_FILE or POLLUX_TOKEN; the tier's first token is the file 'operator-token' in the data directory of the node that founded the tier",
@@ -71,7 +71,7 @@ const NEXT_STEPS: Readonly<Record<string, string>> = {
   noLeader: "'pollux status' against each node shows who is up; two of three nodes are needed",
 };
 
-/** Refusals after which nobody knows whether the change was made, or something is left to put right. */
+/** Refusal codes after which the change may have been made, wholly or in part. They exit with `outcomeUnknown`. */
 const OUTCOME_UNKNOWN = new Set(['notLeader', 'timedOut', 'adoptionStopped']);
 
 export function failureOutcome(failure: AdminFailure): Outcome {

@@ -8,7 +8,7 @@ import { flawOfPassword } from '../core/primitives/secret-strength.ts';
 import { usage } from './connection.ts';
 import type { CliIo } from './terminal.ts';
 
-/** Longer content means that the wrong file was named. */
+/** The most bytes that are read as a password. More means that the wrong file was named. */
 const LONGEST_INPUT_BYTES = 8_192;
 
 export type PasswordSource = { readonly from?: string; readonly fromEnv?: string };
@@ -50,7 +50,10 @@ async function readText({ from, fromEnv }: PasswordSource, environment: CliIo['e
   return text;
 }
 
-/** White space around it is dropped, as nodes do with their secrets. Throws CommanderError for what is no password. */
+/**
+ * Reads the password, and trims white space as the nodes do with their secrets. Throws CommanderError if the password
+ * is invalid.
+ */
 export async function readPassword(source: PasswordSource, environment: CliIo['env']): Promise<string> {
   const password = (await readText(source, environment)).trim();
   const flaw = flawOfPassword(password);

@@ -1,6 +1,7 @@
 /**
- * Judges whether a pause, or its end, has reached the members of a consumer group. The leader's list of clients is not enough
- * for a pause: a member that cannot reach the tier is missing there, and reads on. So the Streams are asked too.
+ * Judges whether a pause, or its end, has reached the members of a consumer group. The leader's list of clients is not
+ * enough for a pause: a member that cannot reach pollux is missing from that list, and keeps reading. So the owners of
+ * the queues are also read from Redis.
  */
 
 import type { ClientListAnswer } from '../contract/sessions.ts';
@@ -16,7 +17,8 @@ import type { Invocation } from './register.ts';
 import { NO_PROGRESS } from './terminal.ts';
 
 /**
- * `unknowable`: waiting longer cannot settle it. `overruled`: another operator's pause or resume contradicts this one.
+ * The result of one check of a pause or resume. `unknowable`: waiting longer cannot show whether it took effect.
+ * `overruled`: another operator's pause or resume contradicts this one.
  */
 export type Finding =
   | { readonly kind: 'done'; readonly text: string; readonly warnings: readonly string[] }
@@ -39,7 +41,7 @@ const waiting = (text: string): Finding => ({ kind: 'waiting', text });
 const queuesOf = (sets: readonly QueueSet[]): string[] =>
   sets.flatMap(({ topic, group, queues }) => queues.map((queue) => `${topic}/${group}/${queue}`));
 
-/** Only the members of RocketMQ have `areQueuesKnown`. */
+/** Whether a pause of this scope applies to the member. `areQueuesKnown` is set only for RocketMQ consumers. */
 const covers = (scope: PauseScope, { member, idc, areQueuesKnown }: Member): boolean =>
   areQueuesKnown === undefined
     ? coversMember(scope, { member, idc })
@@ -54,7 +56,7 @@ export class PauseWatch {
   readonly #invocation: Invocation;
   readonly #consumerGroup: string;
   readonly #scope: PauseScope;
-  /** The lease renewals of queue owners that have no session at the tier, and when those last changed. */
+  /** The lease renewal counters of queue owners that are not connected to pollux, and when those last changed. */
   #leases: { readonly renewals: string; readonly sinceMs: number } | null = null;
   #hasSeenMembers = false;
 
@@ -108,7 +110,7 @@ export class PauseWatch {
     if (!isComplete) return waiting('a new leader has not heard from all members yet');
     if (!isDealt) return waiting('the leader is rebalancing the queues');
     if (leftOff > 0)
-      return { kind: 'unknowable', text: `the tier's list leaves off ${counted(leftOff, 'member')}` };
+      return { kind: 'unknowable', text: `the leader's list of clients leaves off ${counted(leftOff, 'member')}` };
     return clients.flatMap(({ session, idc, consumer }) =>
       consumer === null ? [] : { ...consumer, session, idc },
     );
@@ -132,14 +134,15 @@ export class PauseWatch {
     const { backlogs, problems } = streams.value;
     const onStreams = backlogs.flatMap(({ consumerGroups }) => consumerGroups);
     const heard = new Set(members.map(({ session }) => session));
-    // The Streams do not say in which IDC an owner runs.
+    // Find queue owners that pollux has no session for. Redis does not record an owner's IDC, so a pause of one IDC has
+    // to wait for all of them.
     const unheard = onStreams
       .flatMap(({ readers }) => readers)
       .filter(
         ({ session, member }) => !heard.has(session) && (scope.kind !== 'member' || scope.member === member),
       );
     if (unheard.length > 0 && !this.#haveLapsed(unheard, nowMs))
-      return waiting(`queues are owned by ${namesOf(unheard)}, of whom the tier hears nothing`);
+      return waiting(`queues are owned by ${namesOf(unheard)}, not connected to pollux`);
     const older = members.filter((member) => member.session === null && covers(scope, member));
     if (older.length > 0) {
       const why = `the older SDK of ${namesOf(older)} reports no handlers`;

@@ -42,7 +42,7 @@ function tableSection(
   );
 }
 
-/** Without the list of single moves, unless it is asked for. */
+/** Formats a drill's report for the terminal. The table of individual moves is included only with `withMoves`. */
 export function reportText(paint: Paint, report: DrillReport, { withMoves = false } = {}): string {
   const content = reportContent(report);
   const figures = content.figures.map(({ label, value, note }): [string, string] => [

@@ -1,4 +1,7 @@
-/** Polls a rotation until it ends, and prints its events. The rotation runs in the tier whether or not it is polled. */
+/**
+ * Polls a rotation until it ends, and prints its events. The rotation (a drill that evacuates each IDC in turn) runs on
+ * the nodes whether or not it is polled.
+ */
 
 import { setTimeout as pause } from 'node:timers/promises';
 import type { DrillReport, ReportGroup, ReportStep } from '../contract/drill-reports.ts';
@@ -145,7 +148,7 @@ class RotationWatch {
 }
 
 export type Following = {
-  /** Without it, until the end. */
+  /** The maximum time to wait. If it is omitted, the command waits until the rotation ends. */
   readonly waitSeconds?: number | undefined;
   /** Whether the rotation has ended as the command wanted. */
   readonly isAsAsked: (report: DrillReport) => boolean;
@@ -162,7 +165,7 @@ export async function followRotation(
   const { waitSeconds = Number.POSITIVE_INFINITY, isAsAsked, json } = following;
   const again = `'${commandLine('drill show', [id], { follow: true })}' follows it`;
   invocation.interruption.say(
-    `rotation ${id} goes on in the tier; ${again}, 'pollux drill pause' holds it, 'pollux drill abort' ends it`,
+    `rotation ${id} goes on in the tier; ${again}, 'pollux drill pause' pauses it, 'pollux drill abort' ends it`,
   );
   progress.note(`rotation ${id} goes on if you leave; ${again}, 'pollux drill abort' ends it`);
   const watch = new RotationWatch(invocation, id, waitSeconds * 1_000);
@@ -195,6 +198,6 @@ export async function followRotation(
   };
 }
 
-/** Every master has left and come back, and nothing acknowledged is lost. */
+/** Whether the rotation completed: every master moved away and back, and no acknowledged write was lost. */
 export const hasSucceeded = ({ state, totals }: DrillReport): boolean =>
   state === 'completed' && totals.lostBytes === '0';

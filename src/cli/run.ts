@@ -70,7 +70,7 @@ function print(io: CliIo, outcome: Outcome, json: boolean): void {
   if (outcome.text !== '') stream.write(`${outcome.text.trimEnd()}\n`);
 }
 
-/** Shorter lists of commands: without aliases, which are former names, and without commander's own `help`. */
+/** Commander's default help, which `HELP` shortens: it omits aliases (former names) and the `help` command. */
 const standard = new Help();
 const HELP = {
   subcommandTerm: (command: Command) =>
@@ -119,7 +119,10 @@ const interruptionOn = (io: CliIo, json: boolean): Interruption =>
     }),
   );
 
-/** Gives a command the action that connects to the tier, runs the body, and hands its outcome to `end`. */
+/**
+ * Returns the function that gives a command its action: connect to the nodes, run the body, and hand the outcome to
+ * `end`.
+ */
 const registerOn =
   (program: Command, io: CliIo, end: (outcome: Outcome) => void): Register =>
   (command, body) =>

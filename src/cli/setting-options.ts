@@ -5,7 +5,7 @@ import type { Command } from 'commander';
 import { LIMITS } from '../core/primitives/limits.ts';
 import { collect, type Pair, readDuration, readPair } from './option-values.ts';
 
-/** Stands for null, which commander would turn into an empty text. */
+/** Marks a setting that is to be unset. Null cannot be used, because commander turns it into an empty string. */
 const UNSET = 'unset';
 export type Setting = number | typeof UNSET;
 
@@ -23,7 +23,10 @@ export const inChange = (setting: Setting | undefined): number | null | undefine
 export const inDeclaration = (setting: Setting | undefined): number | undefined =>
   inChange(setting) ?? undefined;
 
-/** Nodes of older releases refuse a field that they do not know, even an empty one. */
+/**
+ * Returns `values`, or undefined if none is set, so that the request omits the field. Nodes of older releases refuse a
+ * field that they do not know, even an empty one.
+ */
 export const ifAnySet = <Values extends object>(values: Values): Values | undefined =>
   Object.values(values).some((value) => value !== undefined) ? values : undefined;
 
@@ -66,7 +69,7 @@ const TIME_UNITS = [
   ['s', 1_000],
 ] as const;
 
-/** A duration that somebody has set: exact, and in a form that can be typed again. */
+/** Formats a configured duration without rounding, in a form that the command line accepts again. */
 export function exactDurationText(durationMs: number): string {
   if (durationMs === LIMITS.longestRetentionMs) return 'forever';
   const [unit, unitMs] = TIME_UNITS.find(([, unitMs]) => durationMs > 0 && durationMs % unitMs === 0) ?? [
@@ -76,7 +79,7 @@ export function exactDurationText(durationMs: number): string {
   return `${durationMs / unitMs} ${unit}`;
 }
 
-/** What becomes of messages that all consumer groups have acknowledged. */
+/** Describes how long messages are kept once all consumer groups have acknowledged them. */
 export function keepText(keepMs: number): string {
   if (keepMs === LIMITS.longestRetentionMs) return 'kept forever';
   return keepMs === 0 ? 'trimmed at once' : `trimmed when they are ${exactDurationText(keepMs)} old`;

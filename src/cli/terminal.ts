@@ -12,7 +12,7 @@ export type CliIo = {
   readonly stdout: { write(text: string): unknown };
   readonly stderr: { write(text: string): unknown };
   readonly env: Readonly<Record<string, string | undefined>>;
-  /** Colours and rewritten progress lines are for people at a terminal only. */
+  /** Whether output goes to a terminal. Only a terminal gets colours and progress lines that are rewritten. */
   readonly isTTY: boolean;
   readonly fetch: typeof fetch;
   /** The version of this program. */
@@ -67,7 +67,7 @@ export function progressOn(io: Pick<CliIo, 'stderr' | 'isTTY'>): Progress {
   };
 }
 
-/** Colours by meaning; without a terminal every one of them leaves its text alone. */
+/** Colours a text. `Paint` has one brush for each meaning. Without a terminal, a brush returns its text unchanged. */
 type Brush = (text: string) => string;
 export type Paint = {
   readonly good: Brush;
@@ -79,15 +79,15 @@ export type Paint = {
 
 const CONTROL_SEQUENCE = '\u001b[';
 /**
- * Until they are printed, the command's own colours begin with a number that nobody outside of this process knows. They keep the
- * form of a colour, so tables give them no width.
+ * The prefix that marks the command's own colour codes until they are printed. It holds a random number, so text from
+ * outside cannot forge it. It has the form of an ANSI colour code, so tables give it no width.
  */
 const OWN_COLOUR = `${CONTROL_SEQUENCE}${2 ** 32 + Math.floor(Math.random() * 2 ** 48)};`;
 
 /** Escapes line breaks and other control characters in a value, but keeps the command's own colours. */
 export const oneLine = (text: string): string => text.split(OWN_COLOUR).map(visibleText).join(OWN_COLOUR);
 
-/** One line for each value. */
+/** Joins the values with line breaks, after escaping the control characters within each. */
 export const lineList = (values: readonly string[]): string => values.map(oneLine).join('\n');
 
 /**
@@ -126,7 +126,7 @@ const NO_BORDERS = {
   middle: '',
 };
 
-/** `rows` under `headings`; `-` stands for an empty cell. */
+/** Formats `rows` as a table under `headings`. An empty cell is printed as `-`. */
 export function table(
   paint: Paint,
   headings: readonly string[],

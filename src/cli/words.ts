@@ -32,10 +32,13 @@ export function phaseText(phase: GroupPhaseAnswer): string {
   }
 }
 
-/** A group that was declared and has had no master yet. */
+/** The status text of a group that was declared and has had no master yet. */
 export const NO_MASTER_YET = 'waiting for its first master';
 
-/** A group before its first epoch has an active phase and no master: nothing can be written to it. */
+/**
+ * Whether the group has an active master. The phase alone does not tell: a new group is `active` before it has its
+ * first master.
+ */
 export const isServing = (group: Pick<GroupSummary, 'phase' | 'master'>): boolean =>
   group.phase.kind === 'active' && group.master !== null;
 
@@ -48,7 +51,7 @@ export function paintedPhase(
   return paint.warning(group.phase.kind === 'active' ? NO_MASTER_YET : phaseText(group.phase));
 }
 
-/** Whether pollux acts on the group by itself. */
+/** Says whether automatic failover is on for the group, is stopped, or does not apply because it is watch-only. */
 export function automaticText(
   paint: Paint,
   { watchOnly, automaticStopped }: Pick<GroupSummary, 'watchOnly' | 'automaticStopped'>,
@@ -97,7 +100,7 @@ export function scopeText(scope: StopAnswer['scope']): string {
   }
 }
 
-/** Which client is promised what. Both are sentences, too long for columns. */
+/** Lists each kind of client with its protection against lost writes. The texts are too long for a table. */
 export const protectionSection = (
   paint: Paint,
   protection: readonly { readonly client: string; readonly protection: string }[],

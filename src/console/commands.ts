@@ -36,8 +36,8 @@ const VERBS = [
 const VALUED = 'to|group|idc|cluster|on-shortage|policy|replica|from|epoch';
 
 /**
- * The commands that a sentence of the tier names. Many stand in it without quotes, so a command ends at the first word
- * that is no option, no placeholder and no name. A name is one of `names`, or has a digit or a hyphen.
+ * Extracts the `pollux` commands from a node's message. Many are not quoted, so a command ends before the first word
+ * that is not an option, a placeholder or a name. A name is one of `names`, or has a digit or a hyphen.
  */
 export function commandsIn(text: string, names: readonly string[]): string[] {
   // A node of an earlier release prints a name without quotes, whatever it holds.
@@ -46,14 +46,14 @@ export function commandsIn(text: string, names: readonly string[]): string[] {
   const argument = `(?:--(?:${VALUED}) (?:${QUOTED}|${WORD})|--[a-z-]+|${name})(?![\\w-])`;
   const bare = `pollux (?:${VERBS}|(?:${NOUNS}) [a-z-]+)(?![\\w-])(?: ${argument})*`;
   const found = [...text.matchAll(new RegExp(`\`(pollux [^\`]+)\`|${bare}`, 'g'))];
-  // The sentence may quote what somebody has typed. Whatever a shell would act on is quoted.
+  // The message may contain text that a user typed, so quote every word that a shell would interpret.
   const wordOrQuoted = new RegExp(`(${QUOTED})(?= |$)|[^ ]+`, 'g');
   const safe = (line: string): string =>
     line.replace(wordOrQuoted, (word, quoted) => quoted ?? shellWord(word));
   return [...new Set(found.map(([all, enclosed = all]) => safe(enclosed)))];
 }
 
-/** The commands that an alert names, or else the one that tells more. */
+/** Returns the commands in an alert's message. If it has none, returns the command that shows the alert's subject. */
 export function commandsOfAlert(alert: AlertAnswer, isBrokerSet: boolean): string[] {
   const named = commandsIn(alert.message, [alert.group]);
   if (named.length > 0) return named;

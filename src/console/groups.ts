@@ -1,4 +1,4 @@
-/** What the page makes of a group's live figures: its place in a list, and the words for its state. */
+/** Derives a group's sort order, and the words for its state, from the live figures that a node streams. */
 
 import type { PulseFrame, PulseGroup, PulseServer } from '../contract/pulse.ts';
 import { entryOf } from '../core/alerts/catalogue.ts';
@@ -17,7 +17,10 @@ const PLANNED_REASONS: readonly string[] = ['switchover', 'adoption', 'drill', '
 export const isFailingOver = ({ move }: PulseGroup): boolean =>
   move !== null && !PLANNED_REASONS.includes(move.reason);
 
-/** The worst troubles of a group. A frame names an alert by its name, and other troubles in words. */
+/**
+ * Describes a group's `count` worst problems. The node sends an alert as its name, which is replaced by its meaning
+ * here, and any other problem as text.
+ */
 export const troublesText = ({ troubles }: PulseGroup, count = troubles.length): string =>
   troubles
     .slice(0, count)
@@ -31,8 +34,8 @@ const names = new Intl.Collator('en', { numeric: true });
 export const byName = (one: string, other: string): number => names.compare(one, other);
 
 /**
- * Trouble first, then by the cost of one more failure, then those that `steady` names, then by name. Traffic is left out:
- * rows would change places every second.
+ * Sorts groups by severity, then by the cost of one more failure, then those in `steady` (the rows already shown)
+ * first, then by name. Traffic is not used, because rows would change places every second.
  */
 export function troubleFirst(groups: Iterable<PulseGroup>, steady: readonly string[] = []): PulseGroup[] {
   const costOf = ({ nextFailure }: PulseGroup): number => COST_RANKS[nextFailure?.cost ?? 'nothing'];
@@ -65,7 +68,7 @@ export function riskOf({ nextFailure, steering }: PulseGroup): {
 
 const UNHEARD_STATES: readonly string[] = ['down', 'silent', 'failing'];
 
-/** The shape that stands for a server: it is told apart without colour. */
+/** The icon of a server. Icons differ in shape, so that they can be told apart without colour. */
 export type Shape = 'master' | 'slave' | 'outside' | 'gone';
 
 export const shapeOf = ({ role, state }: PulseServer): Shape =>

@@ -17,7 +17,9 @@ import { capitalized, listed, numberText, spanText, type Tone } from './words.ts
 
 export type Headline = {
   readonly tone: Tone;
-  /** Must contain no constantly changing figure, because a screen reader announces every change. */
+  /**
+   * The headline itself. It must hold no constantly changing figure, because a screen reader announces every change.
+   */
   readonly text: string;
   readonly detail: string;
   readonly link?: { readonly text: string; readonly href: string };
@@ -26,7 +28,7 @@ export type Headline = {
 export type Situation = {
   readonly frame: PulseFrame | null;
   readonly silentMs: number | null;
-  /** Newest first. */
+  /** The records of failovers and other moves of masters, newest first. */
   readonly stories: readonly Story[];
 };
 
@@ -86,7 +88,8 @@ function critical(frame: PulseFrame, stories: readonly Story[]): Headline | null
   const count = frame.sums.byLevel.critical;
   if (standing.length === 0) return inDoubt(first, listed(namesOf(groups), count), count);
   const story = newest(first);
-  // A frame holds only some groups. If all of them need an operator, assume that the other critical ones do too.
+  // The node's update lists only some groups. If all of those need an operator, assume that the unlisted critical
+  // groups do too.
   const total = standing.length === frame.groups.length ? count : standing.length;
   return {
     tone: 'critical',
@@ -161,8 +164,8 @@ function nodesAway({ nodes }: PulseFrame): Headline | null {
 }
 
 /**
- * An IDC that an operator has emptied takes its slaves out of their sync sets. The page shows that as part of the
- * drill, not as a fault.
+ * Whether a group's only problem is that its slaves in an evacuated IDC have left the sync set. The page shows that as
+ * part of the drill, not as a fault.
  */
 function lacksOnlyClosedIdc({ servers, troubles }: PulseGroup, { idcs }: PulseFrame): boolean {
   const away = servers.filter(({ site }) =>

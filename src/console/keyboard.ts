@@ -1,4 +1,4 @@
-/** The keys of the page. Each does what a click can do too. */
+/** The keyboard shortcuts of the console. Everything that they do can also be done with the mouse. */
 import { dialog, SECTIONS } from './navigation.ts';
 import { linkTo } from './places.ts';
 import { switchTheme, switchZone } from './preferences.ts';

@@ -1,12 +1,14 @@
 /** How much the page keeps and shows, and how long it waits. */
 export const PAGE_LIMITS = {
-  /** A node sends a frame a second. After this silence the page tries the next node. */
+  /**
+   * A node sends one frame (a status update) each second. After this long without one, the page tries the next node.
+   */
   silenceMs: 4_000,
-  /** Between two rounds in which no node answered. */
+  /** The delay before all nodes are tried again, after none of them answered. */
   retryMs: 1_000,
-  /** A background tab fetches one frame per this interval, to keep its title and icon current. */
+  /** A background tab fetches one status update per this interval, to keep its title and icon current. */
   hiddenPeekMs: 15_000,
-  /** After this many stale frames in a row, the page looks for a node that is current. */
+  /** After this many stale status updates in a row, the page looks for a node that is up to date. */
   staleFrames: 3,
   readTimeoutMs: 10_000,
   actionTimeoutMs: 30_000,

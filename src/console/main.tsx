@@ -1,4 +1,4 @@
-/** The frame of every page: navigation, the headline, and what the page says about its own connection. */
+/** The layout of every page: navigation, the headline, and what the page says about its own connection. */
 import { computed, effect } from '@preact/signals';
 import { render } from 'preact';
 import { useEffect, useRef } from 'preact/hooks';
@@ -121,7 +121,7 @@ function Bar() {
   );
 }
 
-/** Large on the home page. Every other page shows the headline as a strip, so that trouble is seen from anywhere. */
+/** The sentence that sums up the overall health. It is large on the home page, and a strip on every other page. */
 function Headline() {
   const { tone, text, detail, link } = headline.value;
   const isHome = place.value.path.length === 0;
@@ -172,7 +172,7 @@ function Main() {
   useEffect(() => {
     if (shownKey.current === pathKey.value) return;
     shownKey.current = pathKey.value;
-    // As after a real change of page: the reader starts at its top.
+    // Scroll and move the focus to the top, as the browser does when it loads a new page.
     scrollTo(0, 0);
     main.current?.focus({ preventScroll: true });
   }, [pathKey.value]);
@@ -202,7 +202,10 @@ const ICON_COLOURS: Record<Tone, string> = {
   quiet: '#6b7585',
 };
 
-/** The title and the icon tell the state from a tab in the background. The icon is inline: its node may be gone. */
+/**
+ * Shows the overall health in the browser tab's title and icon. The icon is a data URL, because the node that served
+ * the page may be down.
+ */
 function showInTab(): void {
   const tone = computed(() => headline.value.tone);
   effect(() => {

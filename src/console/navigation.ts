@@ -33,7 +33,7 @@ export function followAddress(): void {
 
 export const queryValue = (name: string): string => place.value.query.get(name) ?? '';
 
-/** A filter belongs into the link, but not into the history of the browser. */
+/** Changes the URL's query, such as a list's filter, without adding an entry to the browser's history. */
 export function changeQuery(change: Readonly<Record<string, string>>): void {
   const { path, query } = place.value;
   history.replaceState(null, '', linkTo(path, { ...Object.fromEntries(query), ...change }));

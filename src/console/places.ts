@@ -5,7 +5,7 @@ function decoded(part: string): string {
   try {
     return decodeURIComponent(part);
   } catch {
-    // Somebody has typed a name with a percent sign, which RocketMQ's names may have.
+    // The part is not URL-encoded: a user typed a name with a percent sign, as RocketMQ's names may have.
     return part;
   }
 }
@@ -18,7 +18,7 @@ export function placeOf(hash: string): Place {
   };
 }
 
-/** Empty values are left out. */
+/** Builds the URL fragment of a page. Query parameters with empty values are left out. */
 export function linkTo(path: readonly string[], query: Readonly<Record<string, string>> = {}): string {
   const text = new URLSearchParams(Object.entries(query).filter(([, value]) => value !== '')).toString();
   return `#/${path.map(encodeURIComponent).join('/')}${text === '' ? '' : `?${text}`}`;
@@ -35,5 +35,5 @@ export const whatIfLink = (target: string, cluster = ''): string => linkTo(['wha
 export const topicLink = ({ cluster, name }: { readonly cluster: string; readonly name: string }): string =>
   linkTo(['topics', cluster, name]);
 
-/** A topic of RocketMQ belongs to no one cluster. */
+/** The link to a RocketMQ topic. It names no cluster, because such a topic may span several. */
 export const rocketmqTopicLink = (name: string): string => linkTo(['topics', name]);

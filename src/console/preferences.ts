@@ -1,4 +1,4 @@
-/** What a person has chosen for this browser: light or dark, and the zone of times. */
+/** What a person has chosen for this browser: light or dark, and whether times are in UTC or local. */
 import { type Signal, signal } from '@preact/signals';
 
 function remembered<Choice extends string>(
@@ -33,7 +33,7 @@ export const prefersStillness = matching('(prefers-reduced-motion: reduce)');
 
 export function switchTheme(): void {
   const isDark = theme.value === 'system' ? prefersDark.value : theme.value === 'dark';
-  // Back at what the system has, the page follows the system again.
+  // If the switch leads to the system's own theme, follow the system again instead of fixing the theme.
   theme.value = isDark !== prefersDark.value ? 'system' : isDark ? 'light' : 'dark';
 }
 

@@ -1,4 +1,7 @@
-/** A record of the history as the page tells it. Moves of Redis masters and elections of RocketMQ have one shape here. */
+/**
+ * Converts a history record into a `Story`, the form that the console displays. Moves of Redis masters and elections in
+ * RocketMQ broker sets both become stories.
+ */
 import type { BrokerSetRecordAnswer } from '../contract/broker-set-history.ts';
 import type { HistoryRecordAnswer } from '../contract/history.ts';
 import { unreachable } from '../core/primitives/assert.ts';
@@ -8,7 +11,7 @@ import { bytesText, capitalized, spaced, type Tone } from './words.ts';
 
 type Evidence = HistoryRecordAnswer['evidence'][number];
 
-/** Times are counted from the start of the story. */
+/** One step of a failover or move. `atMs` is the time since the record's first event. */
 export type Step = { readonly label: string; readonly detail: string; readonly atMs: number };
 export type Verdict = Omit<Evidence, 'wallMs'> & { readonly atMs: number };
 
@@ -23,7 +26,7 @@ export type Candidate = {
 export type Conclusion = { readonly tone: Tone; readonly text: string; readonly detail: string };
 
 export type Story = {
-  /** Unique over both histories. */
+  /** An id that is unique across Redis records and RocketMQ elections. */
   readonly key: string;
   readonly id: string;
   readonly source: 'redis' | 'rocketmq';
@@ -33,8 +36,8 @@ export type Story = {
   readonly cause: 'failure' | 'planned' | 'firstMaster';
   readonly title: string;
   /**
-   * `standing`: the master is down, pollux does not replace it, and an operator must act. `over`: it has ended without
-   * a new master.
+   * `standing`: the master is down, pollux does not replace it, and an operator must act. `over`: the incident has
+   * ended without a new master.
    */
   readonly state: 'running' | 'moved' | 'standing' | 'over';
   readonly from: string | null;
@@ -46,7 +49,7 @@ export type Story = {
   /** The steps until the new master took writes, or as far as the move got. `afterwards` has the later ones. */
   readonly steps: readonly Step[];
   readonly afterwards: readonly Step[];
-  /** Null where no master was moved. */
+  /** The time from the first event until the new master took over, or null if no master was moved. */
   readonly tookMs: number | null;
   readonly candidates: readonly Candidate[];
   readonly conclusion: Conclusion;
@@ -83,7 +86,10 @@ const REASONS: Record<Reason, readonly [Story['cause'], string]> = {
 /** Whether the home page expands this story automatically: a failure that moves a master, or needs an operator. */
 export const isNews = ({ cause, state }: Story): boolean => cause === 'failure' && state !== 'over';
 
-/** `endsAt`: the index of the last step that belongs on the time axis. */
+/**
+ * Converts a record's observations and steps to times since its first event. `endsAt` is the index of the last step
+ * that belongs on the time axis.
+ */
 function timesOf({ evidence, steps }: Pick<HistoryRecordAnswer, 'evidence' | 'steps'>, endsAt: number) {
   const startWallMs = Math.min(...[...evidence, ...steps].map(({ wallMs }) => wallMs));
   const told = steps.map(({ step, detail, wallMs }) => ({
@@ -107,7 +113,7 @@ function timesOf({ evidence, steps }: Pick<HistoryRecordAnswer, 'evidence' | 'st
 
 type Loss = HistoryRecordAnswer['loss'];
 
-/** What is said of a loss that no proof rules out. */
+/** The conclusion to show when it is not proven that the new master holds every acknowledged write. */
 function unprovenLoss({ predictedBytes, measuredBytes }: Loss, kept: string): Conclusion {
   const bytes = measuredBytes ?? predictedBytes;
   const said = (text: string, basis: string): Conclusion => ({
@@ -144,7 +150,10 @@ function lossOf({ loss, tail, reason, steps, candidates }: HistoryRecordAnswer):
   return { tone: 'ok', text: 'Nothing that was acknowledged was lost.', detail };
 }
 
-/** Every member of a sync state set holds what the whole set has acknowledged. */
+/**
+ * The conclusion about lost messages after a RocketMQ election. Unless the election was unsafe, the new master was in
+ * the sync state set, and so holds everything that the whole set acknowledged.
+ */
 function lossOfElection({ unsafe, predictedLossBytes: bytes }: BrokerSetRecordAnswer): Conclusion {
   if (unsafe) return unprovenLoss({ predictedBytes: bytes, measuredBytes: null }, '');
   const beyond =

@@ -1,9 +1,9 @@
-/** What each IDC has written, a point a second. A second without a frame is a gap, not a zero. */
+/** The write rate of each IDC, one point per second. A second without a status update is a gap, not a zero. */
 import type { PulseFrame, PulseStart } from '../contract/pulse.ts';
 import { PAGE_LIMITS } from './limits.ts';
 
 export type Traffic = {
-  /** Of the last point, since 1970. */
+  /** The time of the last point, in seconds since 1970. */
   readonly lastSecond: number;
   readonly byIdc: ReadonlyMap<string, readonly (number | null)[]>;
 };
@@ -20,7 +20,7 @@ export function withFrame(before: Traffic, { wallMs, idcs }: Pick<PulseFrame, 'w
   if (second <= before.lastSecond) return before;
   const missed = Math.min(second - before.lastSecond - 1, PAGE_LIMITS.trafficSeconds);
   const series = idcs.map(({ name, writtenBytesPerSecond: rate }) => {
-    // Frames drift against the seconds of the clock, and so occasionally skip one.
+    // Updates drift against the clock and sometimes skip a second. Fill a single missed second with the new rate.
     const gap = Array.from({ length: missed }, () => (missed === 1 ? rate : null));
     return [
       name,

@@ -5,12 +5,15 @@ export const UNKNOWN = '–';
 
 const DAY_MS = 86_400_000;
 
-/** `busy`: something is under way, and nothing is amiss. `quiet`: nothing is known, or nothing is to be judged. */
+/**
+ * The severity that picks a status's icon and colour. `busy`: planned work is under way, and nothing is wrong. `quiet`:
+ * the status is unknown or neutral.
+ */
 export type Tone = 'ok' | 'busy' | 'warning' | 'critical' | 'quiet';
 
 export const numberText = (count: number | bigint): string => count.toLocaleString('en-US');
 
-/** `a`, `a and b`, `a, b and 3 more`. */
+/** Joins names for a sentence: `a`, `a and b`, or `a, b and 3 more`. */
 export function listed(names: readonly string[], total = names.length): string {
   const shown = total > 3 ? names.slice(0, 2) : names;
   const all = total > shown.length ? [...shown, `${numberText(total - shown.length)} more`] : shown;
@@ -25,7 +28,7 @@ export const spaced = (word: string): string =>
 
 const rounded = (value: number): string => (value < 9.95 ? value.toFixed(1) : value.toFixed(0));
 
-/** Two or three digits, so that a figure that changes every second keeps its width. */
+/** Formats a size with two or three digits, so that a figure that changes every second keeps its width. */
 export function bytesText(bytes: number | string | null): string {
   if (bytes === null) return UNKNOWN;
   let value = Number(bytes);
@@ -40,7 +43,7 @@ export function bytesText(bytes: number | string | null): string {
 export const rateText = (bytesPerSecond: number | null): string =>
   bytesPerSecond === null ? UNKNOWN : `${bytesText(bytesPerSecond)}/s`;
 
-/** As at the command line, with a digit less below 10 ms: answer times change every second. */
+/** Formats a duration as the command line does, but rounded to 0.1 ms, because response times change every second. */
 export const spanText = (durationMs: number | null): string =>
   durationMs === null ? UNKNOWN : durationText(Number(durationMs.toFixed(1)));
 
@@ -53,11 +56,11 @@ export function agoText(ageMs: number): string {
 export const offsetText = (offset: string | null): string =>
   offset === null ? UNKNOWN : numberText(BigInt(offset));
 
-/** `2027-01-31 14:02:11`. */
+/** Formats a time as `2027-01-31 14:02:11`. */
 export function timeText(wallMs: number, zone: 'utc' | 'local'): string {
   const shiftMs = zone === 'utc' ? 0 : new Date(wallMs).getTimezoneOffset() * 60_000;
   return new Date(wallMs - shiftMs).toISOString().slice(0, 19).replace('T', ' ');
 }
 
-/** Node names the code of a failed connection twice: `ECONNREFUSED connect ECONNREFUSED 10.1.0.5:6379`. */
+/** Removes the repeated code from a Node.js connection error: `ECONNREFUSED connect ECONNREFUSED 10.1.0.5:6379`. */
 export const errorText = (text: string): string => text.replace(/\b(E[A-Z]+) \w+ \1\b/g, '$1');

@@ -50,7 +50,7 @@ text { fill: var(--ink); font-size: 13px; stroke: var(--page); stroke-width: 3px
 }
 `;
 
-/** A longer name may be broken, or it would push its table off the page. */
+/** A cell with more characters than this may wrap. Otherwise it would push its table off the page. */
 const LONG_CELL_CHARACTERS = 44;
 
 const toned = ({ text, tone }: Cell): Markup =>

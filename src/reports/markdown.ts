@@ -3,9 +3,12 @@ import type { DrillReport } from '../contract/drill-reports.ts';
 import { visibleText } from '../core/primitives/visible-text.ts';
 import { type Cell, type ReportTable, reportContent } from './content.ts';
 
-/** What opens markup, a link, an entity, a formula or an emoji within a line. An arrow or a time of day opens none. */
+/**
+ * Matches the characters to escape within a line: those that start markup, a link, an entity, a formula or an emoji. An
+ * arrow (`->`) or a time of day does not match.
+ */
 const INLINE_MARKUP = /[\\`*_[\]<|~$@#&]|:(?=\/\/|[a-z+-][\w+-]*:)|(?<=www)\./gi;
-/** What opens a block at the beginning of a line. */
+/** Matches the characters that start a Markdown block, such as a list or a quote, at the beginning of a line. */
 const BLOCK_MARKUP = /^(\d*)([-+=>.)])/;
 
 const inline = (text: string): string => visibleText(text).replace(INLINE_MARKUP, '\\$&').trim();
@@ -16,7 +19,7 @@ function cellText({ text, tone }: Cell): string {
   return tone === 'bad' ? `**${inline(text)}**` : inline(text);
 }
 
-/** A longer cell does not widen its column. */
+/** The maximum width to which a column is padded, in characters. A longer cell is written in full. */
 const WIDEST_COLUMN = 48;
 
 function tableText({ columns, rows }: Pick<ReportTable, 'columns' | 'rows'>): string {

@@ -11,7 +11,7 @@ function written(value: Value): string {
   return 'markup' in value ? value.markup : value.map(written).join('');
 }
 
-/** Attributes have to stand in quotes. */
+/** A template tag that escapes its values. A value in an attribute is safe only if the attribute is quoted. */
 export const html = (parts: TemplateStringsArray, ...values: readonly Value[]): Markup => ({
   markup: parts.map((part, index) => `${part}${written(values[index] ?? null)}`).join(''),
 });

@@ -1,11 +1,14 @@
-/** The plots of a report as SVG. Marks are placed in percent of the width, so that text keeps its size on every page. */
+/**
+ * The plots of a report as SVG. Bars and labels are positioned in percent of the width, so that text keeps its size on
+ * every page.
+ */
 import type { DrillReport, ReportGroup, ReportStep } from '../contract/drill-reports.ts';
 import { counted, durationText } from '../core/primitives/figure-text.ts';
 import { groupName, longestGapOf, stepName } from './content.ts';
 import { html, type Markup } from './markup.ts';
 
 const PLOT_LIMITS = {
-  /** Groups with bars of their own. The histogram counts all. */
+  /** The most groups that get bars of their own. With more groups, a histogram of all of them is added. */
   groups: 12,
   nameCharacters: 44,
   ticks: 5,
@@ -33,7 +36,7 @@ const TICKS_MS = [
   ...[1, 2, 5, 10, 20, 60, 120, 300, 600, 1_200, 3_600, 7_200].map((seconds) => seconds * 1_000),
 ];
 
-/** The last quarter of the width is for the figure behind the longest bar. */
+/** Builds the time axis. The longest bar takes three quarters of the width, which leaves room for its label. */
 function scaleFor(longestMs: number): Scale {
   const roughMs = Math.max(1, longestMs) / PLOT_LIMITS.ticks;
   const tickMs = TICKS_MS.find((one) => one >= roughMs) ?? Math.ceil(roughMs / 3_600_000) * 3_600_000;
@@ -67,7 +70,7 @@ function shortened(text: string): string {
 
 const label = (text: string, y: number): Markup => html`<text y="${y + LABEL - 5}">${shortened(text)}</text>`;
 
-/** The shortest bar, as a share of the scale: a move of 50 ms has to be seen beside a hold of an hour. */
+/** The minimum length of a bar, as a fraction of the axis, so that a 50 ms move is visible beside a step of an hour. */
 const SHORTEST_BAR = 1 / 300;
 
 const bar = ({ at, endMs }: Scale, mark: string, fromMs: number, lengthMs: number, y: number): Markup =>
@@ -127,7 +130,7 @@ export function stepsPlot({ steps, pauses, startedWallMs }: DrillReport): Markup
   return figure('Time since the beginning', keys, frame(description, scale, steps.length * rowHeight, marks));
 }
 
-/** A bar for each IDC, below that of the prediction. */
+/** Plots each group's longest gap in acknowledged writes: a bar for the prediction, then a bar for each IDC. */
 function gapBars(title: string, groups: readonly ReportGroup[]): Markup {
   const scale = scaleFor(
     Math.max(...groups.flatMap((group) => [longestGapOf(group) ?? 0, group.predictedGapMs ?? 0])),
@@ -176,7 +179,10 @@ function histogram(title: string, gapsMs: readonly number[]): Markup {
   return figure(title, [], frame(title, scale, height, marks));
 }
 
-/** Broker sets get plots of their own: their gaps are seconds, and would flatten all others. */
+/**
+ * Plots the gaps in acknowledged writes. RocketMQ broker sets get separate plots, because their gaps last seconds and
+ * would dwarf those of the other groups.
+ */
 export function gapPlots({ groups }: DrillReport): Markup[] {
   return [false, true].flatMap((areBrokerSets) => {
     const noun = areBrokerSets ? 'RocketMQ broker set' : 'group';

@@ -11,7 +11,7 @@ import { alertLines, severityText } from '../words.ts';
 
 type ListOptions = { readonly severity?: Severity };
 
-/** Reads the status, which nodes of every release serve, and prefers a node that is current. */
+/** Takes the alerts from the status, because nodes of every release serve that. Prefers an up-to-date node. */
 async function list(
   { connection, paint, progress }: Invocation,
   { severity = 'notice' }: ListOptions,

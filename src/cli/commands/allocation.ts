@@ -18,7 +18,7 @@ import { facts, oneLine, type Paint, section, table } from '../terminal.ts';
 import { countText, yesNo } from '../words.ts';
 import { isRefusedWith, orOnRocketmq } from './rocketmq-topic.ts';
 
-/** `orders-a: 0-3 7; orders-b: 0`. */
+/** Formats queue numbers by broker group or broker set, such as `orders-a: 0-3 7; orders-b: 0`. */
 function queuesText(queues: readonly { readonly holder: string; readonly queue: number }[]): string {
   const numbersOf = new Map<string, number[]>();
   for (const { holder, queue } of queues) {
@@ -78,9 +78,9 @@ function allocationText(paint: Paint, answer: AllocationAnswer): string {
 }
 
 /**
- * The consumers of a RocketMQ group, on the command line or in a file: `CLIENT-ID@IDC`, or `CLIENT-ID@` where nobody knows
- * its IDC. Client ids have an @ of their own (`10.1.0.5@4711#1`), so the last one counts. `:zone` behind it says that the
- * consumer asks for its zone. On the command line they are separated by commas, in a file by lines.
+ * A RocketMQ consumer as `--consumers` lists it: `CLIENT-ID@IDC`, or `CLIENT-ID@` if its IDC is unknown. Client ids
+ * contain an @ themselves (`10.1.0.5@4711#1`), so the last @ is the separator. The suffix `:zone` means that the
+ * consumer runs in RocketMQ's zone mode. Entries are separated by commas, or in a file by lines.
  */
 type ListedConsumer = {
   readonly clientId: string;
@@ -97,7 +97,7 @@ function readConsumer(text: string): ListedConsumer {
   return { clientId, idc: idc === '' ? null : idc, zoneMode: zone !== undefined };
 }
 
-/** A text without an @ names a file; what cannot be read is a usage error. */
+/** Parses `--consumers`: a list, or the name of a file if the text has no @. An unreadable file is a usage error. */
 function readConsumers(text: string): readonly ListedConsumer[] {
   if (text.includes('@')) return text.split(',').map(readConsumer);
   let lines: readonly string[];
@@ -127,7 +127,7 @@ function readStrategy(text: string): Strategy {
 
 type BrokerIdc = { readonly set: string; readonly idc: string };
 
-/** A brokerName may have an = of its own, an IDC has none. */
+/** Parses `BROKER-SET=IDC`. It splits at the last `=`, because a brokerName may contain one and an IDC cannot. */
 function readBrokerIdc(text: string): BrokerIdc {
   const at = text.lastIndexOf('=');
   if (at < 1 || at === text.length - 1)
@@ -152,8 +152,9 @@ type PlanOptions = {
 };
 
 /**
- * `pollux topic plan-allocation`. For Streams: which queues would move if members came or went. For RocketMQ: what its stock
- * strategies would give each consumer by the route that it gets here, and which queues nobody, or more than one, would read.
+ * `pollux topic plan-allocation`. For Streams: which queues would move if members came or went. For RocketMQ: which
+ * queues its built-in strategies would give each consumer, given the route that pollux serves to that consumer, and
+ * which queues would have no reader or several.
  */
 export const planAllocation: Complete = (command, register) =>
   register<PlanOptions>(
@@ -234,7 +235,10 @@ function askForRocketmqPlan(
   });
 }
 
-/** Begins with the members that the masters list, unless `--consumers` names others. */
+/**
+ * Plans the allocation for a RocketMQ consumer group. Its members are those that the master brokers report, unless
+ * `--consumers` lists others.
+ */
 async function planRocketmqGroup(
   invocation: Invocation,
   topic: RocketmqTopicAnswer,
@@ -269,7 +273,8 @@ async function planRocketmqGroup(
 }
 
 /**
- * With only `--consumers`, the RocketMQ topic of that name is tried first. Otherwise the Streams topic is tried first.
+ * The name may be a topic on Redis Streams or on RocketMQ. If `--consumers` alone names the members, RocketMQ is tried
+ * first, and otherwise Streams.
  */
 async function planTopic(invocation: Invocation, topic: string, options: PlanOptions): Promise<Outcome> {
   const { client, cluster, paint } = invocation;

@@ -1,4 +1,7 @@
-/** `pollux automation`: pauses and resumes automatic failover. The tier calls such a pause a stop. Nodes keep probing. */
+/**
+ * `pollux automation`: pauses and resumes automatic failover. The HTTP interface calls such a pause a "stop". The nodes
+ * keep probing the servers during a pause.
+ */
 import { Command, Option } from 'commander';
 import type { StopScopeRequest } from '../../contract/stops.ts';
 import { commandLine } from '../../core/primitives/command-line.ts';
@@ -13,7 +16,7 @@ type Options = {
   readonly idc?: string;
   readonly group?: string;
   readonly reason?: string;
-  /** In milliseconds. */
+  /** How long the pause lasts, in milliseconds. */
   readonly for?: number;
 };
 
@@ -58,7 +61,7 @@ const listCommand = (register: Register): Command =>
 
 export const automation = subcommands(pauseCommand, resumeCommand, listCommand);
 
-/** The former spelling, in which options choose among the three subcommands. */
+/** `pollux stop-automatic`, the former spelling of `pollux automation`. Options choose pause, resume or list. */
 export const stopAutomatic: Complete = (command, register) =>
   register<Options & { readonly resume?: boolean; readonly list?: boolean }>(
     withTerms(command)

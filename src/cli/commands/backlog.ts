@@ -1,4 +1,4 @@
-/** `pollux topic backlog`: what topics hold, and who has not acknowledged it. */
+/** `pollux topic backlog`: the messages that topics hold, and which consumer groups have not acknowledged them. */
 import { Command } from 'commander';
 import type { AnswerOf, QueryInputOf } from '../../contract/endpoints.ts';
 import type { BacklogAnswer } from '../../contract/streams.ts';
@@ -101,12 +101,12 @@ function backlogText(paint: Paint, backlogs: readonly BacklogAnswer[]): string {
 }
 
 function warningsOf({ topic, group, undeclaredQueues = [], vanished = 0 }: BacklogAnswer): string[] {
-  const undeclared = `${topic} has unread messages on ${group} in queues that are not declared (${runsText(undeclaredQueues)}); 'pollux status' shows the command that takes them back`;
+  const undeclared = `${topic} has unread messages on ${group} in queues that are not declared (${runsText(undeclaredQueues)}); 'pollux status' shows the command that makes them readable again`;
   const deleted = `${counted(vanished, 'message')} of ${topic} vanished from ${group}, by FLUSHALL, DEL or eviction`;
   return [...(undeclaredQueues.length > 0 ? [undeclared] : []), ...(vanished > 0 ? [deleted] : [])];
 }
 
-/** RocketMQ's queues that hold unread messages, and that no member holds. */
+/** Lists the RocketMQ queues that have unread messages, but that no member of the consumer group reads. */
 function unreadQueuesText(paint: Paint, backlogs: readonly BacklogAnswer[]): string {
   const rows = backlogs.flatMap(({ topic, group, consumerGroups }) =>
     consumerGroups.flatMap(({ consumerGroup, queues = [] }) => {

@@ -1,4 +1,7 @@
-/** `pollux tier backup` and `pollux tier restore`. A restore is planned here, so that no node has to parse a whole state. */
+/**
+ * `pollux tier backup` and `pollux tier restore`. The command line plans the restore itself, so that no node is blocked
+ * by parsing a whole backup.
+ */
 import { createReadStream } from 'node:fs';
 import { setTimeout as pause } from 'node:timers/promises';
 import { Option } from 'commander';
@@ -17,7 +20,7 @@ import { timeText } from '../words.ts';
 const ROWS_SHOWN_PER_KIND = 20;
 const ELECTION_TIMEOUT_MS = 120_000;
 const ELECTION_LOOK_MS = 100;
-/** Leaves room for the rest of a request's body. */
+/** The most bytes of restore commands in one request. Half the HTTP limit leaves room for the rest of the body. */
 const BATCH_BYTES = LIMITS.httpBodyBytes / 2;
 
 const headerFacts = (paint: Paint, header: BackupHeader): (readonly [string, string])[] => [
@@ -119,7 +122,7 @@ function conclusion({ steps, takeover }: RestorePlan, applied: boolean): string 
     return applied ? `Restored: ${changes}.` : `Nothing was changed. --apply makes ${changes}.`;
   return applied
     ? `Restored: ${changes}. The tier now looks for each master; 'pollux status' shows where it needs you.`
-    : `Nothing was changed. --apply makes ${changes}, and takes the brokers from the tier of the backup.\nStop every node of that tier first, for good.`;
+    : `Nothing was changed. --apply makes ${changes}, and takes over the brokers from the tier that made the backup.\nStop every node of that tier first, for good.`;
 }
 
 function planText(paint: Paint, header: BackupHeader, tierId: string, plan: RestorePlan): string {
@@ -143,7 +146,10 @@ function planText(paint: Paint, header: BackupHeader, tierId: string, plan: Rest
   return `${head}\n\n${table(paint, ['ACTION', 'KIND', 'NAME', 'NOTE'], rows)}${more}`;
 }
 
-/** Steps of one request are committed in any order, so a batch has one kind: topics need their groups. */
+/**
+ * Splits the steps into requests. The steps of one request are committed in any order, so each request holds only one
+ * kind of item: a topic must not be committed before its groups.
+ */
 function* batchesOf(steps: readonly RestoreStep[]): Generator<unknown[]> {
   let batch = { kind: '', bytes: 0, commands: [] as unknown[] };
   for (const { kind, command } of steps) {
@@ -169,8 +175,9 @@ async function commit(client: AdminClient, tierId: string, steps: unknown[]): Pr
 }
 
 /**
- * Committing the takeover makes the leader step down for a higher term, perhaps before it answers. The command is
- * idempotent, so it is repeated until a leader above that term accepts it.
+ * Commits the command with which these nodes replace lost ones. It makes the leader step down so that the Raft term
+ * jumps to `term`, perhaps before the leader answers. The command is idempotent, so it is repeated until a leader above
+ * that term accepts it.
  */
 async function takeOver(
   client: AdminClient,

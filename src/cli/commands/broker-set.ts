@@ -15,7 +15,7 @@ import { type Register, subcommands } from '../register.ts';
 import { facts, type Paint, section, table } from '../terminal.ts';
 import { alertSection, protectionSection, timeText } from '../words.ts';
 
-/** `pollux broker-set elect`: as `mqadmin electMaster`, with the operator's token and a record that says who. */
+/** `pollux broker-set elect`: like `mqadmin electMaster`, but needs a token and records who asked. */
 const brokerSetElect = (register: Register): Command =>
   register<{ readonly to: number; readonly unsafe?: boolean }>(
     new Command('elect')
@@ -51,7 +51,7 @@ const reasonText = (paint: Paint, { reason, unsafe }: BrokerSetRecordAnswer): st
 const lossText = ({ predictedLossBytes }: BrokerSetRecordAnswer): string =>
   predictedLossBytes === null ? 'nobody can say' : `${predictedLossBytes} bytes`;
 
-/** In the order of the answer: newest first. */
+/** A table of elections, in the order in which the node returned them: newest first. */
 function electionTable(paint: Paint, records: readonly BrokerSetRecordAnswer[]): string {
   return table(
     paint,
@@ -112,7 +112,7 @@ function electionText(paint: Paint, record: BrokerSetRecordAnswer): string {
   ].join('');
 }
 
-/** `pollux broker-set election`: one election with evidence, candidates and what became of it at the brokers. */
+/** `pollux broker-set election`: one election, with each node's observations, the candidates and the steps. */
 const brokerSetElection = (register: Register): Command =>
   register(
     new Command('election')
@@ -173,7 +173,7 @@ const brokerSetList = (register: Register): Command =>
       if (brokerSets.length === 0) {
         return done(
           answer.value,
-          'no broker sets; a RocketMQ broker whose namesrvAddr and controllerAddr name the nodes brings one',
+          'no broker sets; a set appears once a RocketMQ broker starts with the pollux nodes as namesrvAddr and controllerAddr',
         );
       }
       const rows = brokerSets.map((set) => [
@@ -199,7 +199,7 @@ const brokerSetList = (register: Register): Command =>
     },
   );
 
-/** `pollux broker-set set`: what may be changed of a RocketMQ broker set while it runs. */
+/** `pollux broker-set set`: the settings of a RocketMQ broker set that can be changed while it runs. */
 type Change = {
   readonly policy?: (typeof BROKER_SET_POLICIES)[number];
   readonly onShortage?: (typeof ON_SHORTAGE)[number];
@@ -264,9 +264,9 @@ const brokerSetSet = (register: Register): Command =>
     },
   );
 
-/** `pollux broker-set show`: brokers, registrations, elections, and what the set's clients get. */
+/** `pollux broker-set show`: brokers, registrations, elections, and which clients are protected from loss. */
 
-/** Elections on the page; `--json` has all that are kept. */
+/** How many elections `broker-set show` prints. `--json` has all that are kept. */
 const ELECTIONS_SHOWN = 5;
 
 const brokerSetShow = (register: Register): Command =>

@@ -1,4 +1,7 @@
-/** `pollux topic clients`: the producers and consumers that the leader hears from, and those at RocketMQ's masters. */
+/**
+ * `pollux topic clients`: the producers and consumers that report to pollux's leader, and those that are connected to
+ * RocketMQ's master brokers.
+ */
 import type { ClientListAnswer } from '../../contract/sessions.ts';
 import { commandFor } from '../../core/primitives/command-line.ts';
 import { counted, runsText } from '../../core/primitives/figure-text.ts';
@@ -156,7 +159,7 @@ function measureCells({ measures, perSecond }: Client): string[] {
   ];
 }
 
-/** A histogram only says in which bucket a quantile lies. */
+/** Formats a quantile as the bound of its bucket, such as `<=5 ms`, because a histogram gives no exact value. */
 function quantileText(counts: readonly number[], bounds: readonly string[], share: number): string {
   let missing = Math.ceil(share * counts.reduce((sum, count) => sum + count, 0));
   if (missing === 0) return '';

@@ -1,4 +1,7 @@
-/** `pollux consumer-group pause` and `resume`: traffic is taken out before a deployment, and given back after it. */
+/**
+ * `pollux consumer-group pause` and `resume`: stop consumers from reading, as for a deployment, and let them read again
+ * afterwards.
+ */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Command, Option } from 'commander';
 import type { ConsumerGroupAnswer } from '../../contract/consumer-groups.ts';
@@ -57,7 +60,7 @@ export function pauseTable(paint: Paint, { pauses = [] }: Pick<ConsumerGroupAnsw
   return rows.length === 0 ? '' : table(paint, ['WHO', 'SINCE', 'BY', 'REASON'], rows);
 }
 
-/** Polls until the finding is final or the wait times out, and prints what it is waiting for. */
+/** Calls `look` until its result is no longer `waiting` or the wait times out, and prints what it is waiting for. */
 async function follow(
   { progress }: Invocation,
   waitSeconds: number,

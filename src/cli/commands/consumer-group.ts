@@ -35,7 +35,7 @@ const nameOf = ({ positionals: [name] }: CommandLine): string =>
 const WHEN_ORDERED = { wait: 'wait', 'put-aside': 'putAside' } as const;
 
 type SettingOptions = OwnerOptions & {
-  /** False with `--no-topic`. */
+  /** The topics that the group reads, or false if `--no-topic` was given. */
   readonly topic?: string[] | false;
   readonly maxAttempts?: Setting;
   readonly firstRetry?: Setting;
@@ -181,7 +181,7 @@ const retryFacts = (retry: RetryPolicy): [name: string, value: string][] => [
 
 const streamsFacts = ({ retry, maxInFlight }: ConsumerGroupAnswer): [name: string, value: string][] => [
   ...retryFacts(retry ?? DEFAULT_RETRY_POLICY),
-  ['handlers', maxInFlight ? `at most ${maxInFlight} a member` : 'as each member says'],
+  ['handlers', maxInFlight ? `at most ${maxInFlight} a member` : "limited only by each member's own setting"],
 ];
 
 const show = (register: Register): Command =>
@@ -220,7 +220,10 @@ type Undeclared = {
 /** `gaps` lists the reasons why the search may have missed undeclared groups. */
 type Search = { readonly undeclared: readonly Undeclared[]; readonly gaps: readonly string[] };
 
-/** Looks among the clients that are connected, and on the Streams for groups whose members do not run now. */
+/**
+ * Finds undeclared consumer groups: among the connected clients, and on the Redis Streams, which also show groups whose
+ * members are not running.
+ */
 async function findUndeclared(invocation: Invocation): Promise<Search> {
   const { client, cluster, progress } = invocation;
   const [sessions, streams] = await progress.during(
@@ -308,7 +311,10 @@ const list = (register: Register): Command =>
     },
   );
 
-/** Declares no topics: a group that is on a Stream holds its messages already. */
+/**
+ * Declares every undeclared consumer group. Its topics are not declared, because a Stream already keeps messages for
+ * each group that exists on it.
+ */
 async function adoptAll(invocation: Invocation, { owner, label = [] }: OwnerOptions): Promise<Outcome> {
   const { client, cluster, paint, progress } = invocation;
   const reached = await progress.during(
@@ -346,7 +352,7 @@ async function adoptAll(invocation: Invocation, { owner, label = [] }: OwnerOpti
   }
   const next = reached.value.refusesUndeclared
     ? ''
-    : "; 'pollux consumer-group undeclared refuse' keeps it so";
+    : "; 'pollux consumer-group undeclared refuse' rejects undeclared groups from now on";
   return done(
     { adopted, problems },
     `${shown}\nall consumer groups of the cluster '${cluster}' are declared${next}`,
@@ -359,7 +365,7 @@ const adopt = (register: Register): Command =>
     (invocation, { options }) => adoptAll(invocation, options),
   );
 
-/** Why refusing undeclared groups might stop an application, in any cluster. Null where nothing speaks against it. */
+/** Returns a failure if refusing undeclared consumer groups might stop an application in any cluster, or else null. */
 async function objection(invocation: Invocation): Promise<Outcome | null> {
   const { client, paint, progress } = invocation;
   const groups = await progress.during('asking for the clusters', client.call('groupList', {}));

@@ -1,4 +1,4 @@
-/** `pollux topic dead-letters`: messages that a consumer group has put aside. */
+/** `pollux topic dead-letters`: messages that a consumer group gave up on after its last failed attempt. */
 import { isUtf8 } from 'node:buffer';
 import { Command } from 'commander';
 import type { DeadLetterAnswer } from '../../contract/streams.ts';
@@ -90,7 +90,7 @@ const list = (register: Register): Command =>
     },
   );
 
-/** Text is escaped when it is printed, like all text from outside. Anything else is shown in hexadecimal. */
+/** Formats a message body. UTF-8 is returned as it is, since all output is escaped later. Binary data becomes hex. */
 function bodySection(body: Buffer): readonly [heading: string, text: string] {
   const size = counted(body.length, 'byte');
   if (isUtf8(body) && !body.includes(0)) return [`BODY, ${size}`, body.toString()];
@@ -144,8 +144,8 @@ type Action = (typeof ACTIONS)[keyof typeof ACTIONS];
 const settledText = ({ did }: Action, count: number): string => `${did} ${counted(count, 'dead letter')}`;
 
 /**
- * Handles only as many dead letters as existed at the start. A resent message may fail again, and the loop would never
- * end.
+ * Resends or drops all dead letters, but only as many as existed at the start. Otherwise a resent message that fails
+ * again would keep the loop running forever.
  */
 async function settleAll(
   { client, cluster }: Invocation,

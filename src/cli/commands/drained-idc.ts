@@ -7,10 +7,13 @@ import type { Invocation } from '../register.ts';
 import { lineList, type Paint } from '../terminal.ts';
 
 const POLL_MS = 200;
-/** Slaves leave their sync sets, and leadership moves, well within this time. */
+/**
+ * How long to wait for an evacuated IDC to drain. Its slaves normally leave their sync sets, and Raft leadership moves
+ * out of it, much sooner.
+ */
 const DRAINS_WITHIN_MS = 30_000;
 
-/** Empty for an IDC that is not evacuated. */
+/** Says whether the IDC can be switched off, and if not, why. Empty for an IDC that is not evacuated. */
 export function drainedText(paint: Paint, { name, neededBy }: IdcAnswer): string {
   if (neededBy === undefined) return '';
   if (neededBy.length === 0)
@@ -30,7 +33,10 @@ async function settledIdc({ client }: Invocation, name: string): Promise<IdcAnsw
   }
 }
 
-/** The outcome of a completed evacuation. Its exit code says that all masters were moved. */
+/**
+ * The outcome of a completed evacuation. The exit code is 0 because all masters have moved, even if the IDC cannot be
+ * switched off yet.
+ */
 export async function evacuatedOutcome(
   invocation: Invocation,
   name: string,

@@ -22,7 +22,7 @@ import { countsText, drillName, drillText, followDrill, paintedDrillOutcome } fr
 
 type Drills = { readonly drills: readonly DrillSummary[]; readonly rotations: readonly ReportSummary[] };
 
-/** A node of an earlier release knows no rotations. */
+/** Fetches the drills and the rotations. A node of an earlier release has no rotations, so that list is then empty. */
 async function askForDrills({ client }: Invocation): Promise<AdminAnswer<Drills>> {
   const drills = await client.call('drillList', {});
   if (!drills.ok) return drills;
@@ -32,7 +32,7 @@ async function askForDrills({ client }: Invocation): Promise<AdminAnswer<Drills>
   return isOlder ? { ...drills, value: { ...drills.value, rotations: [] } } : rotations;
 }
 
-/** Newest first. The steps of a rotation are not listed beside it. */
+/** Merges drills and rotations, newest first. Evacuations and returns that are steps of a rotation are left out. */
 function newestFirst({ drills, rotations }: Drills): (DrillSummary | ReportSummary)[] {
   const single = drills.filter(({ rotationId }) => !rotations.some(({ id }) => id === rotationId));
   return [...rotations, ...single].sort((one, other) => other.startedWallMs - one.startedWallMs);

@@ -1,4 +1,4 @@
-/** The table that `pollux group failover` shows with `--plan` or `--unsafe`, and `pollux server resync`. */
+/** Two things: the table of `pollux group failover --plan` or `--unsafe`, and the command `pollux server resync`. */
 import type { FailoverPlanAnswer } from '../../contract/forced-failover.ts';
 import { commandFor } from '../../core/primitives/command-line.ts';
 import { clusterName, groupName } from '../../core/primitives/identifiers.ts';

@@ -1,6 +1,6 @@
 /**
- * `pollux group add`: declares servers as one group, or with `--plan` only says what that would mean. The plan, the terms of
- * a group and the wait for its first master are shared with `group adopt` and `group take`.
+ * `pollux group add`: declares servers as one group, or with `--plan` only says what that would mean. The plan, the
+ * options and the wait for the group's first master are shared with `group adopt` and `group take`.
  */
 
 import { setTimeout as pause } from 'node:timers/promises';
@@ -30,11 +30,11 @@ export type PlannedGroup = {
   readonly kind: string;
   readonly policy: string;
   readonly onShortage: string;
-  /** Undefined where the tier chooses it. */
+  /** The master's `min-replicas-max-lag` in seconds, 0 for off, or undefined if the nodes choose the value. */
   readonly timeFenceSeconds?: number | undefined;
 };
 
-/** What was found on each server, what would change there, and what the layout survives. */
+/** What was found on each server, what would change there, and which failures the group survives. */
 export function planText(paint: Paint, group: PlannedGroup, plan: GroupPlanAnswer): string {
   const head = facts([
     ['plan for', `${group.name} (nothing was changed)`],
@@ -58,8 +58,8 @@ export function planText(paint: Paint, group: PlannedGroup, plan: GroupPlanAnswe
 }
 
 /**
- * Explains what the group does if the nodes lose their majority. The plan says so because the time fence cannot be
- * changed then.
+ * Explains what the group does if the nodes lose their majority. The plan warns of it in advance, because without a
+ * majority nobody can turn off the time fence (`min-replicas-to-write`).
  */
 function withoutMajorityLines({ kind, timeFenceSeconds }: PlannedGroup, plan: GroupPlanAnswer): string[] {
   const slaves = plan.servers.length - 1;
@@ -86,7 +86,7 @@ function withoutMajorityLines({ kind, timeFenceSeconds }: PlannedGroup, plan: Gr
   ];
 }
 
-/** With one of these problems a server was asked only for `INFO`. */
+/** Problem codes that mean that only a server's `INFO` was read, so that its settings are unknown. */
 const SETTINGS_UNREAD = ['versionTooOld', 'commandMissing', 'commandForbidden', 'managedService'];
 
 const isUnread = ({ problems }: { readonly problems: readonly { readonly code: string }[] }): boolean =>
@@ -137,7 +137,7 @@ export function changeLines(plan: GroupPlanAnswer): string {
     .join('\n');
 }
 
-/** The findings of single servers and those of the whole, each once. */
+/** Lists the problems of the whole group and those of its servers, without duplicates. */
 function problemLines(paint: Paint, plan: GroupPlanAnswer): string {
   const ofServers = plan.servers.flatMap(({ replica, inspection }) =>
     (inspection?.problems ?? []).map((problem) => ({ replica, ...problem })),
@@ -182,7 +182,10 @@ export const alignOption = (): Option =>
     "copy the master's Redis settings to the other servers, in memory and in their files",
   );
 
-/** Omits the field unless the option is given, because nodes of the first release refuse unknown fields. */
+/**
+ * The request's `alignSettings` field. It is omitted unless the option is given, because nodes of the first release
+ * refuse unknown fields.
+ */
 export const alignField = ({ alignSettings }: Pick<GroupTerms, 'alignSettings'>) =>
   alignSettings ? { alignSettings } : {};
 
@@ -192,7 +195,7 @@ export const withGroupTerms = (command: Command, use: 'declaration' | 'change' =
     .option('--owner <text>', 'the responsible team or person')
     .option('--label <name=value>', 'a label of your choice, repeatable', collect(readPair));
 
-/** Converts those options into the fields of the HTTP request. */
+/** Converts the options of `withGroupTerms` into the fields of the HTTP request. */
 export const groupTermsOf = (options: GroupTerms) => ({
   watchOnly: options.watchOnly ?? false,
   ...settingsIn(options),
@@ -209,8 +212,8 @@ type Waited =
   | { readonly kind: 'late'; readonly group: GroupDetail | null; readonly failure: AdminFailure | null };
 
 /**
- * Follows a group that was just declared until it has an active master, and says each phase. A node that does not answer for
- * a moment does not end the wait: the group goes on by itself.
+ * Follows a group that was just declared until it has an active master, and prints each phase. A failed request does
+ * not end the wait, because the nodes continue to set the group up.
  */
 export async function waitUntilActive(
   { client, cluster, progress }: Invocation,

@@ -1,6 +1,7 @@
 /**
- * `pollux group adopt`: takes over what real Sentinels watch, or with `--plan` only says what that would mean. All
- * masters are planned before the first is adopted, so that one that is not fit is known while nothing is changed.
+ * `pollux group adopt`: takes over the masters that Redis Sentinels monitor, or with `--plan` only says what that would
+ * mean. All masters are planned before the first is adopted, so that an unsuitable master is found before anything is
+ * changed.
  */
 
 import { Command, InvalidArgumentError } from 'commander';
@@ -25,12 +26,12 @@ import {
   withGroupTerms,
 } from './group-add.ts';
 
-/** `master` is the name at the Sentinels. */
+/** The plan for adopting one master. `master` is the name under which the Sentinels monitor it. */
 type Planned = { readonly master: string; readonly answer: AdoptionPlanAnswer };
 
 /**
- * A warning, because pollux cannot check clients' configuration, and open connections hide the mistake until they
- * break.
+ * The warning that is printed before a takeover. pollux cannot check the clients' configuration, and a client that
+ * lacks the nodes' addresses keeps working until its connection breaks.
  */
 const BOTH_LISTS = [
   'Every application needs both address lists before the takeover: those of the Sentinels and those of the nodes.',
@@ -93,7 +94,10 @@ const sentinelTable = (paint: Paint, { sentinels }: AdoptionAnswer): string =>
     sentinels.map(({ address, id, told }) => [address, id.slice(0, 8), told.join('; ') || 'nothing']),
   );
 
-/** A row for each value where the Sentinels disagree. Nodes of an older release name no settings. */
+/**
+ * A table of the Sentinels' settings and what each becomes in pollux. If the Sentinels disagree on a setting, each
+ * value gets a row. Empty if the node runs an older release, which reports no settings.
+ */
 function settingTable(paint: Paint, master: string, { group, masterName, settings }: AdoptionAnswer): string {
   if (settings === undefined) return '';
   const rows = settings.flatMap(({ name, values, becomes }) => {
@@ -146,7 +150,7 @@ type Options = GroupTerms &
     readonly plan?: boolean;
   };
 
-/** A master's name may have an equals sign, and a group's may not. */
+/** Parses `MASTER=GROUP`. It splits at the last `=`, because only the master's name may contain one. */
 function readGroupName(text: string): Pair {
   const [, master, group] = /^(.+)=([\w.-]+)$/.exec(text) ?? [];
   if (master !== undefined && group !== undefined) return [master, group];
@@ -248,7 +252,7 @@ async function adoptMasters(invocation: Invocation, { options }: CommandLine<Opt
   return { exit: EXIT.refused, json, text, ...(plans.length > 0 && { shown: outcome.text }) };
 }
 
-/** Shows the plans, or carries them out if all are fit. */
+/** Shows the plans, or carries them out if none has a problem and `--plan` was not given. */
 async function followPlans(
   invocation: Invocation,
   options: Options,

@@ -1,4 +1,7 @@
-/** `pollux group align`: gives a group's slaves what its master has, and changes settings on all servers for good. */
+/**
+ * `pollux group align`: copies the master's Redis settings to the slaves, or changes a setting on all servers, in
+ * memory and in their configuration files.
+ */
 
 import { setTimeout as pause } from 'node:timers/promises';
 import { Command } from 'commander';
@@ -68,8 +71,8 @@ async function askWhenFree({ client, cluster }: Invocation, group: string, body:
 const isMember = ({ role }: GroupReplica): boolean => role === 'syncSetMember';
 
 /**
- * Polls until every sync set member has rewritten its file, or the wait times out. Returns the servers whose files are
- * still pending, or null if no node answered.
+ * Polls until every sync set member has rewritten its configuration file, or the wait times out. Returns the servers
+ * whose files are still pending, or null if no node answered.
  */
 async function awaitFiles({ client, cluster }: Invocation, group: string, waitSeconds: number) {
   const deadline = performance.now() + waitSeconds * 1_000;

@@ -1,4 +1,7 @@
-/** `pollux group release`, or `remove`: gives a group's servers back, and says how Sentinels can watch them again. */
+/**
+ * `pollux group release`, or `remove`: stops managing a group, undoes pollux's changes on its servers, and prints how
+ * Sentinels can monitor them again.
+ */
 
 import { setTimeout as pause } from 'node:timers/promises';
 import { Command, Option } from 'commander';
@@ -12,7 +15,7 @@ import { lineList } from '../terminal.ts';
 import { putBackLines } from './group-adopt.ts';
 
 const POLL_MS = 200;
-/** Long enough for every node to try a silent master and a silent slave. */
+/** How long to wait for the release. Long enough for every node to time out on an unresponsive master and slave. */
 const WAIT_MS = 30_000;
 
 type Target = {
@@ -25,7 +28,7 @@ const nameOf = ({ parameters, query }: Target): string => `${query.cluster}/${pa
 /** The commands that make Sentinels monitor the released group. Empty for a group that is not Redis. */
 function monitorLines({ name, kind, master, watchOnly, fromSentinels }: GroupDetail): string[] {
   if (kind !== 'redis') return [];
-  if (master === null) return ['it has no master that Sentinels could be told of'];
+  if (master === null) return ['it has no master that Sentinels could monitor'];
   if (fromSentinels !== undefined)
     return watchOnly ? [] : ['give it back to its Sentinels', ...putBackLines(fromSentinels.sentinels)];
   const { host, port } = splitAddress(master.address);
@@ -37,7 +40,10 @@ const SENTINELS_FIRST =
 
 const BETWEEN_MASTERS = 'the group is between two masters, and a fenced server stays fenced';
 
-/** Redis servers whose adoption never ended get their former roles back. */
+/**
+ * Whether a change of master is in progress. A group that never got its first master does not count, because a release
+ * gives its Redis servers their former roles back.
+ */
 const isBetweenMasters = ({ phase, watchOnly, master }: GroupDetail): boolean =>
   phase.kind !== 'active' && !watchOnly && master !== null;
 
@@ -92,13 +98,13 @@ function resultLines(target: Target, release: ReleaseAnswer): string[] {
   ];
 }
 
-/** Null if the tier keeps no release of the group, or the node runs an older version. */
+/** Fetches the progress of the group's release. Null if the node has no record of it, or runs an older version. */
 async function readRelease({ client }: Invocation, target: Target): Promise<ReleaseAnswer | null> {
   const answer = await client.call('releaseGet', target);
   return answer.ok ? answer.value : null;
 }
 
-/** Waits until each server is given back or has a problem. */
+/** Waits until pollux's changes are undone on each server, or a problem is reported for that server. */
 async function followRelease(invocation: Invocation, target: Target): Promise<ReleaseAnswer | null> {
   const deadlineMs = performance.now() + WAIT_MS;
   for (;;) {
@@ -123,14 +129,17 @@ async function showPlan(invocation: Invocation, target: Target, group: GroupDeta
   return done({ ...group, ...(release === null ? {} : { release }) }, lineList(lines));
 }
 
-/** `group` is null if it was removed before, and some of its servers are left. */
+/**
+ * Releases the group and waits for its servers. `group` is null if an earlier release removed the group but did not
+ * reach all of its servers; those are then retried.
+ */
 async function giveBack(invocation: Invocation, target: Target, group: GroupDetail | null): Promise<Outcome> {
   const { client, progress } = invocation;
   const asked = client.call(group === null ? 'releaseRetry' : 'groupRemove', target);
   const answer = await progress.during(`releasing ${target.parameters.group}`, asked);
   if (!answer.ok) return failureOutcome(answer.failure);
   const monitor = group === null ? [] : monitorLines(group);
-  // The tier has forgotten the group, so no later command can print what its Sentinels need.
+  // The group is now deleted, so no later command can print the Sentinel commands. Print them on Ctrl-C too.
   invocation.interruption.say(
     [
       `the release of ${nameOf(target)} goes on in the tier, and cannot be aborted; 'pollux status' names servers that are not given back`,

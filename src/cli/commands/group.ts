@@ -61,7 +61,7 @@ const groupSet = (register: Register): Command =>
       const follows =
         rule === undefined
           ? ''
-          : `; '${commandLine('group show', [group], { cluster })}' shows when its sync set follows`;
+          : `; '${commandLine('group show', [group], { cluster })}' shows when its sync set has been adjusted`;
       return done(answer.value, `group ${cluster}/${group} is to have ${changed}${follows}`);
     },
   );

@@ -1,4 +1,4 @@
-/** `pollux history`: moves of masters, suspicions that moved nothing, and what operators changed. */
+/** `pollux history`: moves of masters, suspected failures that led to no failover, and what operators changed. */
 import { Command } from 'commander';
 import type { HistoryRecordAnswer } from '../../contract/history.ts';
 import { must } from '../../core/primitives/assert.ts';
@@ -42,7 +42,7 @@ const NEEDS_A_LOOK: ReadonlySet<HistoryRecordAnswer['outcome']> = new Set([
   'coolingDown',
 ]);
 
-/** A suspicion has a record too, also where no master was moved. */
+/** Formats a record's old and new master. A suspected failure has a record even if the master stayed the same. */
 const moveText = ({ from, to, outcome }: HistoryRecordAnswer): string => {
   if (to !== null || outcome === 'running') return `${from ?? 'none'} -> ${to ?? 'not chosen yet'}`;
   return outcome === 'superseded' ? `${from ?? 'none'} -> nobody` : `${from ?? 'none'}, not moved`;
@@ -52,13 +52,13 @@ const bytesText = (bytes: string | null): string => (bytes === null ? 'not known
 
 const lossText = ({ predictedBytes, measuredBytes }: HistoryRecordAnswer['loss']): string => {
   const measured =
-    measuredBytes === null ? 'not measured' : `at most ${measuredBytes} bytes by the old master's tail`;
+    measuredBytes === null ? 'not measured' : `at most ${measuredBytes} bytes by the old master's unreplicated writes`;
   return `${bytesText(predictedBytes)} predicted, ${measured}`;
 };
 
 function paintedOutcome(paint: Paint, outcome: HistoryRecordAnswer['outcome']): string {
   if (outcome === 'completed') return paint.good(outcome);
-  // The group is only watched: nothing was moved.
+  // The group is watch-only: pollux recorded the failover that it would have made, and changed nothing.
   if (outcome === 'wouldHave') return paint.warning('shadow failover');
   return NEEDS_A_LOOK.has(outcome) ? paint.warning(outcome) : outcome;
 }

@@ -1,4 +1,7 @@
-/** `pollux group failover`, `switchover` and `acknowledge`: the master of one group. */
+/**
+ * `pollux group failover`, `switchover` and `acknowledge`: commands that move one group's master, or end the cool-down
+ * after its failover.
+ */
 
 import { setTimeout as pause } from 'node:timers/promises';
 import type { MovePlan } from '../../contract/endpoints.ts';
@@ -23,8 +26,8 @@ type StartedMove = { readonly recordId: string; readonly epoch: number };
 type Following = { readonly wait: boolean; readonly waitSeconds: number };
 
 /**
- * Follows the move to its end by its history record, and says each step once it is committed. Without `wait` it only names
- * the command that follows it.
+ * Follows the move to its end by its history record, and prints each step once it is committed. Without `wait` it only
+ * prints the command that shows the move's progress.
  */
 async function followMove(
   invocation: Invocation,
@@ -158,7 +161,7 @@ export const failover: Complete = (command, register) =>
       const { to, unsafe = false, plan = false, reason, ...following } = options;
       const wish = { unsafe, ...(to === undefined ? {} : { to }) };
       const request = { parameters: { group }, query: { cluster }, body: wish };
-      // The table is progress, like the steps of the move: `--no-wait` shows neither.
+      // The table of servers is printed as progress output, so `--no-wait` omits it, as it omits the steps.
       if (plan || (unsafe && following.wait)) {
         const planned = await progress.during(`looking at ${group}`, client.call('failoverPlan', request));
         if (plan)
@@ -255,7 +258,10 @@ function movePlanText(group: string, { from, to, lagBytes, steps, waitsFor }: Mo
   return `${head}\n\n${steps.map((step, index) => `${index + 1}. ${step}`).join('\n')}`;
 }
 
-/** `pollux group acknowledge`: an operator has looked at a group's last automatic failover, and its cool-down is over. */
+/**
+ * `pollux group acknowledge`: confirms a group's last automatic failover. That ends the cool-down, which holds back the
+ * next one.
+ */
 export const acknowledge: Complete = (command, register) =>
   register<{ readonly note?: string }>(
     command

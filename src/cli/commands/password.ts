@@ -1,4 +1,7 @@
-/** `pollux group password`: passwords of the operator's users on the servers of groups. */
+/**
+ * `pollux group password`: changes the passwords of Redis ACL users, other than pollux's own, on all servers of a
+ * group.
+ */
 import { setTimeout as pause } from 'node:timers/promises';
 import { Command, Option } from 'commander';
 import type { UserPasswords } from '../../contract/passwords.ts';
@@ -58,7 +61,7 @@ async function groupsOf(
   if (!answer.ok) return answer;
   const { groups } = answer.value;
   const names = new Set(groups.map(({ name }) => name));
-  // A word that is no group may be the password, so it is neither sent nor repeated.
+  // An argument that names no group may be a password typed by mistake, so it is neither sent nor printed.
   const unknown = positionals.findIndex((word) => !names.has(word));
   const managed = groups
     .filter(({ kind, watchOnly }) => kind === 'redis' && !watchOnly)
@@ -75,8 +78,8 @@ async function groupsOf(
 }
 
 /**
- * True once the master has the change in memory and every slave has it in its file. The remaining steps wait for an
- * absent server to return, or for the master to become a slave.
+ * True once the master has the change in memory and every slave has it in its configuration or ACL file. The remaining
+ * steps wait for an absent server to return, or for the master to become a slave.
  */
 const isCarriedOut = ({ servers }: UserPasswords): boolean =>
   servers.some(({ role, inMemory }) => role === 'master' && inMemory) &&

@@ -126,7 +126,10 @@ async function follow(
   );
 }
 
-/** Asks for all plans before it begins any change, so that a refusal leaves nothing half done. */
+/**
+ * Changes the queues of `topics`. Every topic is planned before the first is changed, so that a refused plan leaves
+ * nothing half done.
+ */
 export async function changeQueues(
   invocation: Invocation,
   topics: readonly string[],

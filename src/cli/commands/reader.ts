@@ -1,4 +1,7 @@
-/** `pollux group reader`: accounts for replicas, backups and exporters that are no members. A password is never printed. */
+/**
+ * `pollux group reader`: Redis accounts for outside replicas, backup tools and metrics exporters, which read from a
+ * group without being its members. A password is never printed.
+ */
 
 import { Command, Option } from 'commander';
 import type { AnswerOf } from '../../contract/endpoints.ts';
@@ -21,7 +24,7 @@ type Options = {
 function roleOf({ replica, stream, exporter, out, from }: Options): 'replica' | 'stream' | 'exporter' {
   if (out === '-') throw usage('--out: name a file; a password is never printed');
   if (replica !== undefined) return 'replica';
-  if (!stream && !exporter) throw usage('say what reads: --replica HOST:PORT, --stream or --exporter');
+  if (!stream && !exporter) throw usage('name the kind of reader: --replica HOST:PORT, --stream or --exporter');
   if ((out ?? from) === undefined)
     throw usage('name a file: --out FILE gets a new password, --from FILE holds one that you made');
   return stream ? 'stream' : 'exporter';

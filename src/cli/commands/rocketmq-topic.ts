@@ -11,8 +11,8 @@ export const isRefusedWith = (failure: AdminFailure, ...codes: readonly string[]
   failure.kind === 'refused' && codes.includes(failure.refusal.code);
 
 /**
- * A command is meant for Streams unless the cluster has no such topic or broker group there, or cannot have one of that name.
- * It is then tried on RocketMQ. Where RocketMQ does not know the name either, the first refusal stands.
+ * Retries a command on RocketMQ after it failed on Redis Streams (`ofStreams`) because a name is unknown or invalid
+ * there. If RocketMQ does not know the name either, the failure from Streams is reported.
  */
 export async function orOnRocketmq<Value>(
   ofStreams: AdminFailure,

@@ -1,4 +1,7 @@
-/** `pollux drill schedule`: rotations that begin by themselves, within a window and never on quiet days. */
+/**
+ * `pollux drill schedule`: starts rotations (drills that evacuate each IDC in turn) automatically, within a time window
+ * and never on the days that `--quiet` excludes.
+ */
 import { Command } from 'commander';
 import type { ScheduleAnswer } from '../../contract/rotations.ts';
 import { must } from '../../core/primitives/assert.ts';
@@ -22,7 +25,7 @@ function scheduleText(paint: Paint, schedule: ScheduleAnswer): string {
   const { name, timeZone, window, weekdays, everyDays, quietWeekdays, quietDates, next, last } = schedule;
   const days = weekdays.length === WEEKDAYS.length ? 'every day' : weekdays.join(', ');
   const until = `${window.until}${window.until > window.from ? '' : ' of the next day'}`;
-  // The tier's own zone data have decided when each window opens, so its moments are shown as they are.
+  // The nodes computed the windows with their own time zone data, so print their times in UTC, unconverted.
   const utc = (wallMs: number): string => new Date(wallMs).toISOString().slice(11, 16);
   const windows = next.map(({ date, opensWallMs, closesWallMs }) => {
     const weekday = WEEKDAYS[(new Date(date).getUTCDay() + 6) % 7];
@@ -60,7 +63,10 @@ A schedule of that name is replaced as a whole. If its window is open now, the r
 /** Values of `TZ` that mean UTC. The empty one does, by POSIX. */
 const TZ_FOR_UTC = /^(:?(.*\/)?(UTC|UCT|GMT|Universal|Zulu|Greenwich)[+-]?0?)?$/i;
 
-/** Node names no zone for `TZ=CST-8` or `TZ=:/etc/localtime`, and names UTC for a `TZ` with rules of daylight saving. */
+/**
+ * Returns the name of this machine's time zone, or throws a usage error. Node.js reports no name for `TZ=CST-8` or
+ * `TZ=:/etc/localtime`, and wrongly reports UTC for a `TZ` with daylight saving rules.
+ */
 function machineTimeZone(variable: string | undefined): string {
   if (variable !== undefined && TZ_FOR_UTC.test(variable)) return 'UTC';
   const named: string | undefined = Intl.DateTimeFormat().resolvedOptions().timeZone;

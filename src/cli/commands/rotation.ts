@@ -1,4 +1,7 @@
-/** `pollux drill rotation`, `pause`, `resume` and `abort`, and the options that a rotation shares with its schedules. */
+/**
+ * `pollux drill rotation`, `pause`, `resume` and `abort`, and the options that `drill schedule` shares with them. A
+ * rotation is a drill that evacuates each IDC in turn, and moves its masters back.
+ */
 
 import { Command, Option } from 'commander';
 import type { DrillReport } from '../../contract/drill-reports.ts';
@@ -14,7 +17,7 @@ import type { Invocation, Register } from '../register.ts';
 import { followRotation, hasSucceeded } from '../rotation-watch.ts';
 import { facts, lineList, type Paint, section, table } from '../terminal.ts';
 
-/** Durations are in milliseconds, sizes in bytes. What is left out gets the tier's default. */
+/** The options of a rotation. Durations are in milliseconds, sizes in bytes. The nodes fill in omitted ones. */
 export type TermOptions = {
   readonly hold?: number;
   readonly parallel?: number;
@@ -116,7 +119,7 @@ function planText(paint: Paint, plan: RotationPlanAnswer): string {
   const stuck = plan.groups.flatMap((group) =>
     group.problem === null ? [] : [[groupName(group), group.problem]],
   );
-  const headings = ['GROUP', 'KIND', 'FROM', 'TO, AND BACK', 'PREDICTED GAP', 'BY WHAT'];
+  const headings = ['GROUP', 'KIND', 'FROM', 'TO, AND BACK', 'PREDICTED GAP', 'BASED ON'];
   return [
     `${head}\n`,
     section(paint, 'STEPS', table(paint, ['STEP', 'MASTERS', 'PREDICTED'], steps)),
@@ -236,7 +239,7 @@ export const resumeRotation = (register: Register): Command =>
       if (!answer.ok) return failureOutcome(answer.failure);
       return done(
         answer.value,
-        `rotation ${id} goes on, unless a guard still sees trouble; '${commandLine('drill show', [id], { follow: true })}' follows it`,
+        `rotation ${id} goes on, unless a stall, lag or failure pauses it again; '${commandLine('drill show', [id], { follow: true })}' follows it`,
       );
     }),
   );

@@ -22,7 +22,7 @@ const REPEAT_MS = 2_000;
 
 type Options = Waiting & { readonly plan?: true; readonly alignSettings?: true; readonly forget?: true };
 
-/** What is to become of one server. */
+/** A requested change of one server: `order` is the kind of change, and `id` is the server. */
 type Goal = { readonly order: keyof typeof ORDERS; readonly id: string };
 
 const replicaIn = ({ replicas }: GroupDetail, id: string) => replicas.find((one) => one.id === id);
@@ -80,7 +80,7 @@ function planText(paint: Paint, name: string, goals: readonly Goal[], plan: Grou
   ].join('');
 }
 
-/** Null while the change goes on by itself. */
+/** Returns the command's outcome once the change is complete or needs an operator, and null while it is running. */
 function outcomeOf(group: GroupDetail, goals: readonly Goal[]): Outcome | null {
   const ends = goals.map(({ order, id }) => ({ id, text: ORDERS[order].end(group, id) }));
   const open = ends.find(({ text }) => text === null);
@@ -89,7 +89,7 @@ function outcomeOf(group: GroupDetail, goals: readonly Goal[]): Outcome | null {
   return change?.needsOperator === true ? failed('outcomeUnknown', lineList([change.message])) : null;
 }
 
-/** A node that does not answer for a moment does not end the wait. */
+/** Polls the group and prints progress until the change ends or the wait times out. Unanswered polls are retried. */
 async function follow(
   { client, cluster, progress }: Invocation,
   name: string,

@@ -28,7 +28,7 @@ import { drainedText, evacuatedOutcome } from './drained-idc.ts';
 
 type Outlook = NonNullable<DrillPlanAnswer['rows'][number]['move']>['after'];
 
-/** `evacuation of idc-a`, `return to idc-a`. */
+/** Names a drill, such as `evacuation of idc-a` or `return to idc-a`. */
 export const drillName = ({ kind, idc }: Pick<DrillSummary, 'kind' | 'idc'>): string =>
   kind === 'evacuation' ? `evacuation of ${idc}` : `return to ${idc}`;
 
@@ -43,7 +43,7 @@ function paintedOutlook(paint: Paint, { state, waitCount }: Outlook): string {
   }
 }
 
-/** `leavesIdc`: the IDC that may be switched off afterwards, where there is one. */
+/** Formats the plan of a drill. `leavesIdc` is the IDC that is to be evacuated, or null for a return. */
 function drillPlanText(paint: Paint, name: string, leavesIdc: string | null, plan: DrillPlanAnswer): string {
   const movable = plan.rows.filter(({ move }) => move !== null).length;
   const head = facts([
@@ -107,7 +107,7 @@ export function paintedDrillOutcome(paint: Paint, outcome: DrillSummary['outcome
   return outcome === 'incomplete' ? paint.bad(outcome) : paint.warning(outcome);
 }
 
-/** `moved 3, waiting 2`: states that no group is in are left out. */
+/** Counts a drill's groups by state, such as `moved 3, waiting 2`. States without a group are left out. */
 export function countsText({ counts }: Pick<DrillSummary, 'counts'>): string {
   const shown = Object.entries(counts).filter(([, count]) => count > 0);
   return shown.map(([state, count]) => `${state} ${count}`).join(', ') || 'no groups';
@@ -172,8 +172,8 @@ type Following = { readonly wait: boolean; readonly waitSeconds: number };
 type Started = { readonly kind: 'drillStarted'; readonly drillId: string };
 
 /**
- * Follows a drill to its end, and says of each group what became of it. Without `wait` it only names the command that
- * follows it.
+ * Follows a drill to its end, and prints the result for each group. Without `wait` it only prints the command that
+ * shows the drill's progress.
  */
 export async function followDrill(
   invocation: Invocation,
@@ -329,7 +329,7 @@ export const evacuate: Complete = (command, register) =>
     },
   );
 
-/** `pollux idc return`. */
+/** The text at the end of `pollux idc return --help`. */
 const BELONGING = `
 A master belongs in the IDC that it was evacuated from, or else in the one that 'pollux idc return-rule' prefers.
 Groups that you name are moved regardless of their rule.`;
@@ -426,9 +426,9 @@ export const returnRule: Complete = (command, register) =>
       const { list, remove, prefer, afterSeconds } = options;
       if (list) return listRules(invocation);
       const scope = scopeOf(options);
-      if (scope === null) return failed('usage', 'say what is meant: --all, --group GROUP or --list');
+      if (scope === null) return failed('usage', 'name the scope: --all, --group GROUP or --list');
       if (remove) return removeRule(invocation, scope);
-      if (prefer === undefined) return failed('usage', 'say what is wanted: --prefer IDC or --remove');
+      if (prefer === undefined) return failed('usage', 'name the change: --prefer IDC or --remove');
       return setRule(invocation, scope, prefer, afterSeconds);
     },
   );

@@ -1,4 +1,4 @@
-/** `pollux status`: who is up, the tier as one node knows it, and what needs an operator. */
+/** `pollux status`: the health of all nodes, groups and servers as one node sees it, and the active alerts. */
 import type { GroupSummary } from '../../contract/groups.ts';
 import type { NodeAnswer, RecoveryAnswer, ServerAnswer, StatusAnswer } from '../../contract/status.ts';
 import { counted, durationText } from '../../core/primitives/figure-text.ts';
@@ -182,7 +182,10 @@ function brokerSetsText(
   return parts.filter((part) => part !== null).join(', ');
 }
 
-/** The most urgent first: a master, then the policy, then the slaves. */
+/**
+ * Summarises what has not recovered yet, the most urgent first: groups without a master, then degraded groups, then
+ * slaves outside their sync set.
+ */
 function recoveryText(paint: Paint, recovery: RecoveryAnswer, { level }: Health): string {
   const { fencing, promoting, withoutMaster, degraded, replicasOutside, resyncing } = recovery;
   const waiting = withoutMaster - fencing - promoting;
@@ -200,5 +203,5 @@ function recoveryText(paint: Paint, recovery: RecoveryAnswer, { level }: Health)
   const told = parts.filter(([number]) => number > 0).map(([number, what]) => `${number} ${what}`);
   if (told.length === 0) return level === 'ok' ? paint.good('complete') : 'none under way';
   const text = withoutMaster > 0 ? paint.bad(told.join(', ')) : paint.warning(told.join(', '));
-  return `${text}; 'pollux group show GROUP' says who was reached`;
+  return `${text}; 'pollux group show GROUP' shows which servers answer`;
 }

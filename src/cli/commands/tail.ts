@@ -9,7 +9,7 @@ import { type Register, subcommands } from '../register.ts';
 import { type Paint, section, table } from '../terminal.ts';
 import { yesNo } from '../words.ts';
 
-/** Only the node that keeps the file can show its commands. */
+/** The options of `group tail show`. The saved writes are in a file on one node, and only that node can show them. */
 type Options = { readonly epoch?: number; readonly limit: number };
 
 const tailShow = (register: Register): Command =>
@@ -70,7 +70,7 @@ function commandText(
 ): string {
   if (!shown.here) {
     const keeper = tails.find(({ epoch }) => epoch === shown.epoch)?.node ?? 'another node';
-    if (shown.gone) return `${keeper} no longer has the file: newer tails replace older ones`;
+    if (shown.gone) return `${keeper} no longer has the file: it keeps only the most recently saved ones`;
     const options = { cluster, epoch: shown.epoch, node: shown.keeperUrl ?? 'URL' };
     return `the file is on ${keeper}; ask there: ${commandLine('group tail show', [group], options)}`;
   }

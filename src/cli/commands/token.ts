@@ -1,6 +1,6 @@
 /**
- * `pollux tier token`: operator tokens. A new token is on disk before the tier hears of it, and is never printed. So neither a lost
- * answer nor a closed terminal loses a token that the tier has taken.
+ * `pollux tier token`: operator tokens. A new token is written to a file before it is sent to the nodes, and is never
+ * printed. So a token that the nodes have accepted survives a lost answer or a closed terminal.
  */
 
 import { randomBytes } from 'node:crypto';
@@ -24,7 +24,10 @@ const withTokenSource = (command: Command): Command =>
     .option('--out <file>', 'generate the token, and write it to this new file, readable only by you')
     .addOption(new Option('--from <file>', 'use the token in this file').conflicts('out'));
 
-/** Never overwrites: the file may hold the only token that works. */
+/**
+ * Generates a token, writes it to a new file and returns it. An existing file is never overwritten, because it may hold
+ * the only valid token.
+ */
 export function makeTokenFile(file: string): string {
   const made = randomBytes(LIMITS.madeTokenBytes).toString('base64url');
   let descriptor: number | null = null;

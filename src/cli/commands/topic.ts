@@ -70,7 +70,7 @@ const retentionFrom = <Value>(options: RetentionOptions, convert: (setting: Sett
 
 type DropLimits = Readonly<Record<'maxAgeMs' | 'maxBytes', number | null | undefined>>;
 
-/** When unread messages are dropped; null for never. */
+/** Describes the limits at which unread messages are dropped. Returns null if there is no limit. */
 function dropText({ maxAgeMs, maxBytes }: DropLimits): string | null {
   const conditions = [
     ...(maxAgeMs ? [`when they are ${exactDurationText(maxAgeMs)} old`] : []),
@@ -136,7 +136,7 @@ const NO_RETENTION =
 const onSets = (queues: TopicDeclaration['queues']) =>
   queues.map(({ group, ...counts }) => ({ set: group, ...counts }));
 
-/** Empty unless producers write to more queues than consumers read. */
+/** Returns a warning if producers write to more queues than consumers read, and otherwise an empty string. */
 function writeOnlyQueuesWarning(
   { cluster, paint }: Pick<Invocation, 'cluster' | 'paint'>,
   name: string,
@@ -208,7 +208,10 @@ const topicSet = (register: Register): Command =>
       changeTopic(invocation, must(name, 'commander requires the topic'), options),
   );
 
-/** Settings change at once. A change of queues takes its time, and has a plan of its own. */
+/**
+ * Changes a topic's settings or its queues, never both in one command: settings apply at once, whereas a change of
+ * queues is planned first and takes time.
+ */
 async function changeTopic(invocation: Invocation, topic: string, options: SetOptions): Promise<Outcome> {
   const { queues, permission, plan } = options;
   if (queues === undefined)
@@ -342,7 +345,7 @@ async function listRules({ client, paint, progress }: Invocation) {
   return done(
     answer.value,
     rules.length === 0
-      ? 'no rules: clients that ask for their zone get near broker sets, others get all'
+      ? 'no rules: clients in zone mode get the broker sets of their IDC, and other clients get all'
       : table(
           paint,
           ['TOPIC', 'NEAR'],
@@ -352,7 +355,7 @@ async function listRules({ client, paint, progress }: Invocation) {
 }
 
 const UNREAD_AFTER_REMOVAL =
-  "no consumer gets its unread messages; if it has any, 'pollux alerts' soon shows the command that takes them back";
+  "no consumer gets its unread messages; if it has any, 'pollux alerts' soon shows the command that makes them readable again";
 
 const topicRemove = (register: Register): Command =>
   register<{ readonly force?: true }>(

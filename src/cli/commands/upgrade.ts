@@ -30,7 +30,7 @@ const finish = (register: Register): Command =>
       if (!answer.ok) return failureOutcome(answer.failure);
       const byDefault = `${keepText(LIMITS.defaultKeepAcknowledgedMs)}, unless their topic has a time of its own`;
       const lines = [
-        'the upgrade is finished: the tier uses all that its nodes know',
+        'the upgrade is finished: all features of this release are enabled',
         `messages that all consumer groups have acknowledged are ${keepAcknowledged === undefined ? byDefault : keepText(keepAcknowledged)}`,
         "'pollux topic set TOPIC --keep-acknowledged DURATION' gives a topic another time",
       ];

@@ -1,4 +1,7 @@
-/** `pollux what-if`: what a failure would cost now. `pollux idc capacity`: what an IDC can carry, for that answer. */
+/**
+ * `pollux what-if`: what a failure would cost now. `pollux idc capacity`: the write rate that an IDC can handle, which
+ * `what-if` compares with the load after the failure.
+ */
 
 import { capacityKey, type FAILURE_KINDS } from '../../contract/choices.ts';
 import type { GroupForecastAnswer, WhatIfAnswer } from '../../contract/what-if.ts';
@@ -26,7 +29,7 @@ const FILLER =
 
 type Question = { readonly failure: FailureKind; readonly target?: string; readonly peer?: string };
 
-/** Returns an error message if the words cannot be parsed as a question. */
+/** Parses the arguments of `what-if` into a failure and its target. Returns an error message if that fails. */
 function readQuestion(typed: readonly string[]): Question | string {
   const words = typed.flatMap((text) => text.split(/[\s,]+/)).filter((word) => word !== '');
   const kindOf = (word: string): FailureKind | undefined =>
@@ -37,7 +40,7 @@ function readQuestion(typed: readonly string[]): Question | string {
   const rest = words.filter((word) => kindOf(word) === undefined);
   const parts = failure === 'linkCut' ? rest.flatMap((word) => word.split(/<?->|\.\.|[:/]/)) : rest;
   const names = parts.filter((word) => word !== '' && !FILLER.test(word));
-  // A site may be called `a`, and a server `master`.
+  // If every word is needed as a name, keep filler words too: a site may be called `a`, and a server `master`.
   const isBare = failure !== 'dnsGone' && parts.length === (failure === 'linkCut' ? 2 : 1);
   const [target, peer, ...more] = isBare ? parts : names;
   if (more.length > 0) return `'${names.join(' ')}' are too many names; ask about one failure at a time`;
@@ -123,7 +126,7 @@ function groupRow(paint: Paint, row: GroupForecastAnswer): string[] {
   ];
 }
 
-/** Groups with the same reason share its lines. */
+/** Lists the reason for each forecast, with the commands that help. Groups with the same reason share one entry. */
 function reasonsText(groups: readonly GroupForecastAnswer[]): string {
   const reasons = new Map<string, GroupForecastAnswer[]>();
   for (const row of groups) {
@@ -191,7 +194,7 @@ export const capacity: Complete = (command, register) =>
       if (remove && (idc === undefined || rate !== undefined))
         return failed('usage', '--remove takes an IDC and no rate: pollux idc capacity IDC --remove');
       const { client, paint, progress } = invocation;
-      // Without DNS no master moves, so this answer has the present load of every IDC.
+      // Ask what-if about a DNS outage only to get each IDC's present load: that failure moves no master.
       const asked = client.call('whatIf', { query: { failure: 'dnsGone', limit: '0' } });
       const answer = await progress.during('asking for the load', asked);
       if (!answer.ok) return failureOutcome(answer.failure);

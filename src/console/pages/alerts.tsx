@@ -1,4 +1,4 @@
-/** What needs an operator, each with the command that helps, and where automatic failover is stopped. */
+/** The alerts page: each active alert with the command that helps, and where automatic failover is stopped. */
 
 import { nameAndSeverity, subjectDetail } from '../../contract/alert-fields.ts';
 import type { AlertAnswer } from '../../contract/alerts.ts';
@@ -87,7 +87,7 @@ function Stops({ frame, stops }: { readonly frame: PulseFrame; readonly stops: P
 
 export function Alerts({ frame }: { readonly frame: PulseFrame }) {
   const { sums, health } = frame;
-  // The status is large, so it is read only where a frame leaves something out.
+  // The full status is large, so fetch it only if the streamed update omits some alerts or pauses of failover.
   const isCut = sums.alerts > frame.alerts.length || sums.stops > frame.stops.length;
   const { alerts, stops } = useAnswer('status', isCut ? {} : null, { everySeconds: 10 }).value ?? frame;
   const sets = new Set(frame.groups.filter(({ kind }) => kind === 'rocketmq').map(groupKeyOf));

@@ -1,4 +1,4 @@
-/** Drills: where the masters run, the drill that runs, and the reports and schedules. */
+/** The drills page: the masters in each IDC, the running drill, past reports, and schedules. */
 
 import type { ReportSummary } from '../../contract/drill-reports.ts';
 import type { DrillSummary } from '../../contract/drills.ts';
@@ -103,7 +103,10 @@ function Column({ idc, frame }: { readonly idc: PulseIdc; readonly frame: PulseF
   );
 }
 
-/** A column for each IDC, and a card for each master. While a drill runs, a card slides in from where it came. */
+/**
+ * A column for each IDC, and a card for each master. While a drill runs, a card slides in from the side of its master's
+ * previous IDC.
+ */
 export const Board = ({ frame }: { readonly frame: PulseFrame }) => (
   <div class={isDrilling(frame) ? 'pair board moving' : 'pair board'}>
     {frame.idcs

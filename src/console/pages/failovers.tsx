@@ -1,4 +1,4 @@
-/** The history: each record as a bar of its steps, and one record with its replay. */
+/** The failover pages: a list that draws each history record as a bar of its steps, and one record with its replay. */
 
 import { useState } from 'preact/hooks';
 import type { PulseFrame } from '../../contract/pulse.ts';
@@ -36,7 +36,7 @@ const CAUSES = [
   ['firstMaster', 'First masters'],
 ] as const;
 
-/** The parts of a bar, by the step with which each begins. */
+/** Maps the label of a failover's step to the segment of the timing bar that the step begins. */
 const PHASES: ReadonlyMap<string, string> = new Map([
   ['Suspected', 'confirming'],
   ['Fencing', 'fencing'],

@@ -1,4 +1,7 @@
-/** One group: who holds what, what the loss of each server would cost, what each node sees, and its history. */
+/**
+ * The page of one group: each server's offset, what the loss of each server would cost, what each node sees, and its
+ * history.
+ */
 
 import type { ComponentChildren } from 'preact';
 import type { BrokerSetDetail } from '../../contract/broker-sets.ts';
@@ -53,7 +56,7 @@ function Actions({ group, frame }: OfGroup & { readonly frame: PulseFrame }) {
   const hasOwnStop = frame.stops.some(
     ({ scope: one }) => one.kind === 'group' && one.group === group.name && one.cluster === group.cluster,
   );
-  // A frame has only the first stops.
+  // The streamed update lists only the first pauses of automatic failover, so this group's may be missing.
   const isStopped = hasOwnStop || (group.automaticStopped && frame.sums.stops > frame.stops.length);
   return (
     <>
@@ -85,7 +88,10 @@ function IfLost({ group, server }: OfGroup & { readonly server: PulseServer }) {
   );
 }
 
-/** The axis runs from the lowest to the highest of the offsets and the floor, with a margin at its left. */
+/**
+ * The table of a group's servers, with a bar for each offset. `floor` is the highest offset known to be acknowledged.
+ * The bars' scale runs from the lowest to the highest of these values, with a margin at its left.
+ */
 function Servers({ group, floor }: OfGroup & { readonly floor: string | null }) {
   const known = [floor, ...group.servers.map(({ offset }) => offset)].flatMap((one) =>
     one === null ? [] : [Number(one)],
@@ -127,7 +133,7 @@ function Servers({ group, floor }: OfGroup & { readonly floor: string | null }) 
       />
       <p class="muted small">
         {floor !== null &&
-          `The mark is the floor, ${offsetText(floor)}: the highest offset known to be acknowledged. No server below it is promoted. `}
+          `The tick on each bar is the highest offset known to be acknowledged, ${offsetText(floor)}. No server below it is promoted. `}
         Servers are read at different moments, so offsets differ by what is written in between.
       </p>
     </>
@@ -297,7 +303,7 @@ function Known({ group, frame }: OfGroup & { readonly frame: PulseFrame }) {
 
 export function Group({ name, frame }: { readonly name: GroupName; readonly frame: PulseFrame }) {
   const key = groupKeyOf(name);
-  // The stream refuses a name with these signs, and no group has them.
+  // The event stream refuses names that contain a slash or a comma. No group has such a name, so do not subscribe.
   const group = useGroups(/^[^/,]+\/[^/,]+$/.test(key) ? [key] : []).get(key);
   const search = useAnswer(
     'pulseGroups',

@@ -27,7 +27,7 @@ const ORDERS = [
   ['traffic', 'Traffic'],
 ] as const;
 
-/** The value of the link, if it is one of the choices. */
+/** Returns the URL's query parameter `name` if it is one of `choices`, and otherwise undefined. */
 function chosen<Value extends string>(
   name: string,
   choices: readonly (readonly [Value | '', string])[],

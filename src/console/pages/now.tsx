@@ -1,4 +1,4 @@
-/** The home page: the map, and the groups with trouble first. A failover opens its row. */
+/** The home page: the map of sites, and the groups, those with problems first. A failover expands its group's row. */
 
 import { useState } from 'preact/hooks';
 import type { PulseFrame } from '../../contract/pulse.ts';
@@ -88,7 +88,8 @@ function LastFailover({ story }: { readonly story: Story }) {
 
 export function Now({ frame }: { readonly frame: PulseFrame }) {
   const { sums } = frame;
-  // Of many groups a frame has the busiest, which change all the time. The rows stay those that were shown first.
+  // With many groups, each update lists only the busiest, and those keep changing. Keep showing the groups that were
+  // listed first, so that the rows are stable.
   const [steady] = useState(() =>
     sums.groups > frame.groups.length ? frame.groups.slice(0, PAGE_LIMITS.homeRows).map(groupKeyOf) : [],
   );

@@ -117,7 +117,8 @@ function Exports({ id }: { readonly id: string }) {
     ['Markdown', 'md', urlOf(origin.value, 'reportExport', { parameters, query: { format: 'markdown' } })],
     ['HTML', 'html', urlOf(origin.value, 'reportExport', { parameters, query: { format: 'html' } })],
   ] as const;
-  // A browser ignores `download` for another node. A tab of its own then keeps this page, and its token.
+  // Browsers ignore `download` on a link to another origin, such as another node, and navigate instead. Open a new tab,
+  // so that this page and the operator token in its memory survive.
   return files.map(([name, ending, href]) => (
     <a key={name} class="button" href={href} download={`${id}.${ending}`} target="_blank" rel="noreferrer">
       ↓ {name}

@@ -1,4 +1,4 @@
-/** Topics with the share of each group, and the route that a client gets in either IDC. */
+/** The topic pages: each topic's number of queues on each group, and the route that a client gets in each IDC. */
 
 import type { AnswerOf } from '../../contract/endpoints.ts';
 import type { PulseFrame } from '../../contract/pulse.ts';

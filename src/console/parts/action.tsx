@@ -1,4 +1,4 @@
-/** The frame of every action: the plan first, then the command that does the same, and only then the token. */
+/** The dialog of every operator action. It shows the plan, then the equivalent command, and then asks for the token. */
 import { useSignal } from '@preact/signals';
 import type { ComponentChildren, VNode } from 'preact';
 import { closeDialog, openDialog } from '../navigation.ts';
@@ -37,9 +37,9 @@ export function Action<Value>(props: {
   readonly title: string;
   readonly confirm: string;
   readonly command: string;
-  /** Null while there is no plan, or one that cannot be carried out. It is called once for each click. */
+  /** Sends the action's request, once per click. Null while there is no plan, or the plan cannot be carried out. */
   readonly run: ((origin: string, token: string) => Promise<Outcome<Value>>) | null;
-  /** The page that follows what was begun. */
+  /** Returns the link to open once the action has succeeded, such as the page that shows its progress. */
   readonly next?: (value: Value) => string;
   readonly children: ComponentChildren;
 }) {

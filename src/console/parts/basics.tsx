@@ -1,4 +1,6 @@
-/** The small parts that every page is made of. A state has a shape and a word; its colour only repeats them. */
+/**
+ * The small parts that every page is made of. A status is always shown by an icon and a word, never by colour alone.
+ */
 import { useSignal } from '@preact/signals';
 import type { ComponentChildren } from 'preact';
 import { useEffect, useId, useRef } from 'preact/hooks';
@@ -13,7 +15,7 @@ import { agoText, type Tone, timeText } from '../words.ts';
 
 type Parent = { readonly children?: ComponentChildren };
 
-/** In a square of 24: the filled outline, and the sign that is drawn on it. */
+/** The SVG paths of each status icon, in a 24 by 24 box: the filled outline, and the symbol drawn on it. */
 export const TONE_PATHS: Record<Tone, readonly [string, string]> = {
   ok: ['M12 1a11 11 0 1 0 0 22 11 11 0 0 0 0-22z', 'm7 12.5 3.5 3.5 6.5-7.5'],
   busy: ['M6 2h12a4 4 0 0 1 4 4v12a4 4 0 0 1-4 4H6a4 4 0 0 1-4-4V6a4 4 0 0 1 4-4z', 'M7 12h10m-4-4 4 4-4 4'],
@@ -149,7 +151,7 @@ export const Figures = ({ figures }: { readonly figures: readonly Figure[] }) =>
 
 export const percent = (share: number): string => `${(100 * share).toFixed(2)}%`;
 
-/** `mark` is a second figure on the same scale, such as a prediction. */
+/** A bar filled to the fraction `share`. `mark` draws a tick at a second fraction, such as a prediction. */
 export const Bar = ({ share, mark }: { readonly share: number; readonly mark?: number | undefined }) => (
   <span class="bar" aria-hidden="true">
     {share > 0 && <span style={{ width: percent(Math.min(share, 1)) }} />}
@@ -174,7 +176,7 @@ export const GroupLink = ({ cluster, name, isRow = false }: GroupName & { readon
   </a>
 );
 
-/** Shows an answer once it is there, and else why it is not. */
+/** Renders `children` with a request's answer. Without an answer, it shows a loading text or the failure. */
 export function Loaded<Value>(props: {
   readonly answer: Answer<Value>;
   readonly children: (value: Value) => ComponentChildren;
@@ -198,7 +200,7 @@ export function Command({ line }: { readonly line: string }) {
       await navigator.clipboard.writeText(line);
       copied.value = line;
     } catch {
-      // A page that came over plain HTTP has no clipboard, but may copy what is selected.
+      // A page that came over plain HTTP cannot use the Clipboard API, but may copy the selected text.
       if (document.execCommand('copy')) copied.value = line;
     }
   };
@@ -212,7 +214,7 @@ export function Command({ line }: { readonly line: string }) {
   );
 }
 
-/** The browser keeps the focus inside it, and closes it on Escape. */
+/** A modal dialog. The browser keeps the focus inside it, and closes it on Escape. */
 export function Dialog({ title, children }: Parent & { readonly title: string }) {
   const element = useRef<HTMLDialogElement>(null);
   const id = useId();

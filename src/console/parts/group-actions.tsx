@@ -32,7 +32,7 @@ function Switchover({ group }: OfGroup) {
     parameters,
     query: { cluster, ...(wanted === '' ? {} : { to: wanted }) },
   });
-  // The move goes where the plan said, also if another slave has become the best meanwhile.
+  // Promote the slave that the displayed plan names, even if another has become the best choice meanwhile.
   const to = plan.value?.to;
   return (
     <Action

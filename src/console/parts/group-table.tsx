@@ -24,7 +24,7 @@ export const Mark = ({ shape }: { readonly shape: Shape }) => (
   </svg>
 );
 
-/** In a box of 100 by 40. A link bends over the servers that stand between its ends. */
+/** The SVG path of a replication link, in a 100 by 40 box. It arcs over any servers between its two ends. */
 function linkPath(from: Spot, to: Spot): string {
   const [start, end] = [100 * from.x, 100 * to.x];
   const rise = Math.abs(from.slot - to.slot) > 1 ? 2 : 26;
@@ -123,7 +123,7 @@ function GroupRow({ group, idcs }: { readonly group: PulseGroup; readonly idcs: 
 export function GroupTable(props: {
   readonly groups: readonly PulseGroup[];
   readonly idcs: readonly string[];
-  /** Shown under the first row, or above all rows if that one is not its group's. */
+  /** An expanded failover. It is shown under its group's row, or above all rows if that group is not listed. */
   readonly opened?: { readonly groupKey: string; readonly content: ComponentChildren } | null;
 }) {
   const { groups, idcs, opened = null } = props;

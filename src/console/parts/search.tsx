@@ -1,4 +1,4 @@
-/** One box that finds groups by name, owner or server, and topics and pages. And the list of the keys. */
+/** The search dialog, which finds groups (by name, owner or server), topics and pages, and the list of shortcuts. */
 
 import { useState } from 'preact/hooks';
 import { KIND_NAMES } from '../../reports/content.ts';
@@ -11,7 +11,10 @@ import { Dialog, Facts } from './basics.tsx';
 
 type Found = { readonly name: string; readonly note: string; readonly href: string };
 
-/** Null until all answers are for the current search text, so that Enter cannot open a result of an earlier search. */
+/**
+ * Returns the search results. Null until all answers are for the current text, so that Enter cannot open a result of an
+ * earlier search.
+ */
 function useFound(search: string): readonly Found[] | null {
   const limit = PAGE_LIMITS.searchResults;
   const seldom = { everySeconds: 60 };

@@ -1,4 +1,4 @@
-/** The map: each site with its nodes and its traffic, and the answer times between them. */
+/** The map: each site with its nodes and its traffic, and the round-trip times between the sites. */
 import type { PulseFrame, PulseLink } from '../../contract/pulse.ts';
 import type { NodeAnswer } from '../../contract/status.ts';
 import { counted } from '../../core/primitives/figure-text.ts';

@@ -1,6 +1,7 @@
 /**
- * A failover as a picture: what each site said, who took over and why, the steps in time, and what was lost. Everything in
- * it follows from one number, the playhead, so that playing, dragging and pausing use the same drawing code.
+ * A failover as a picture: each site's verdict on the old master, who took over and why, the steps in time, and what
+ * was lost. Everything in it follows from one number, the playhead, so that playing, dragging and pausing use the same
+ * drawing code.
  */
 import { useSignal } from '@preact/signals';
 import type { ComponentChildren } from 'preact';

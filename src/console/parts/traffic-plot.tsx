@@ -1,4 +1,7 @@
-/** What an IDC writes, over time, with a mark at every failover. All IDCs share one scale, so they compare at a glance. */
+/**
+ * Plots the write rate of an IDC's masters over time, with a line at every failover. All IDCs share one scale, so they
+ * compare at a glance.
+ */
 import { useSignal } from '@preact/signals';
 import { useEffect, useRef } from 'preact/hooks';
 import uPlot from 'uplot';
@@ -37,7 +40,7 @@ function drawFailovers(plot: uPlot, colour: string): void {
   }
 }
 
-/** The canvas takes its colours from the style sheet, by way of three properties of its box. */
+/** The options of the plot. A canvas cannot use CSS, so its colours are read from three CSS properties of `box`. */
 function optionsFor(box: HTMLElement, onCursor: (text: string | null) => void): uPlot.Options {
   const { color, outlineColor, borderTopColor, fontFamily } = getComputedStyle(box);
   return {

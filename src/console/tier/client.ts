@@ -1,6 +1,6 @@
 /**
- * Requests to a node, typed by the contract. Only its types are imported: the schemas would bring zod into the page. The
- * compiler holds each method and path of the table below to the contract.
+ * Requests to a node, typed by the definition of the HTTP interface. Only its types are imported, because its schemas
+ * would bring zod into the page. The compiler checks each method and path below against that definition.
  */
 import type {
   AnswerOf,

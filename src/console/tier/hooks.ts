@@ -1,4 +1,4 @@
-/** How a view asks the tier for more than the frames bring. */
+/** Hooks with which a view fetches data that the frames (the node's streamed status updates) do not contain. */
 import { useSignal } from '@preact/signals';
 import { useEffect } from 'preact/hooks';
 import type { AnswerOf } from '../../contract/endpoints.ts';
@@ -14,15 +14,15 @@ export type Answer<Value> = { readonly value: Value | null; readonly failure: Fa
 type Refresh = {
   /** The refresh interval. Without it, the request is repeated whenever the replicated state changes. */
   readonly everySeconds?: number;
-  /** The answer to the last question stays until the new one is there, so a list does not flash while somebody types. */
+  /** If true, the previous answer is shown until the new one arrives, so a list does not flash while a user types. */
   readonly keepsLast?: boolean;
 };
 
 const PENDING = { value: null, failure: null } as const;
 
 /**
- * Sends a request and keeps its answer current. It refreshes only when a frame arrives, so a hidden tab sends few
- * requests. A `call` of null sends nothing.
+ * Sends a request and keeps its answer current. It refreshes only when a streamed status update arrives, so a hidden
+ * tab sends few requests. A `call` of null sends nothing.
  */
 export function useAnswer<Name extends CallName>(
   name: Name,
@@ -61,7 +61,10 @@ export function useAnswer<Name extends CallName>(
   return call !== null && (keepsLast || held.value.question === question) ? held.value : PENDING;
 }
 
-/** The groups that the frames show, with those named here among them. One view at a time may name some. */
+/**
+ * Returns the groups in the latest status update, by key, and subscribes to those in `keys` so that updates include
+ * them. Only one view at a time may pass keys.
+ */
 export function useGroups(keys: readonly string[]): ReadonlyMap<string, PulseGroup> {
   useEffect(() => stream.ask(keys), [keys.join()]);
   const { groups = [], asked = [] } = frame.value ?? {};

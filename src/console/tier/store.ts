@@ -1,4 +1,7 @@
-/** What the page knows of the tier, as signals. The stream writes them, and every view reads them. */
+/**
+ * The console's state, as signals. The event stream writes them, and every view reads them. A frame is the status
+ * update that a node sends each second.
+ */
 import { computed, signal } from '@preact/signals';
 import type { PulseFrame } from '../../contract/pulse.ts';
 import { groupKeyOf } from '../groups.ts';
@@ -9,10 +12,10 @@ import { NO_TRAFFIC } from '../traffic.ts';
 export const frame = signal<PulseFrame | null>(null);
 export const traffic = signal(NO_TRAFFIC);
 
-/** The node that the page asks. */
+/** The origin (URL) of the node that the page sends its requests to. */
 export const origin = signal(location.origin);
 
-/** How long no frame has come; null while they come. */
+/** The time since the last status update while no node answers, and null while updates arrive. */
 export const silentMs = signal<number | null>(null);
 
 /** The node that the page switched away from, and why. Cleared when the user dismisses the notice. */
@@ -20,16 +23,16 @@ export const departure = signal<{ readonly node: string; readonly why: string } 
 
 export const isStale = computed(() => silentMs.value !== null || frame.value?.stale === true);
 
-/** The current time by the tier's clock, because all displayed timestamps come from that clock. */
+/** The current time by the node's clock, because all displayed timestamps come from that clock. */
 export const nowWallMs = computed(() => (frame.value?.wallMs ?? Date.now()) + (silentMs.value ?? 0));
 
-/** The operator's token. It is written nowhere, so it ends with the tab. */
+/** The operator's token. It is kept only in memory, so it is forgotten when the tab closes. */
 export const token = signal<string | null>(null);
 
-/** Newest first. */
+/** The records of failovers and other moves of masters, newest first. */
 export const stories = signal<readonly Story[]>([]);
 
-/** The failover whose row is open on the home page. `plays`: its slow playback is still to come. */
+/** The failover whose row is open on the home page. `plays` is true until its replay has started. */
 export const featured = signal<{
   readonly key: string;
   readonly sinceMs: number;
@@ -57,7 +60,10 @@ export function closeOldStory(): void {
   if (!isCritical(stories.peek().find(({ key }) => key === open.key)?.groupKey ?? '')) featured.value = null;
 }
 
-/** A failover opens its row when it begins. Where many begin at once, the first one stays. */
+/**
+ * Stores a new or updated record. A failover that has just begun expands its group's row on the home page. If many
+ * begin at once, the first one stays expanded.
+ */
 export function receiveStory(story: Story): void {
   const before = stories.peek().find(({ key }) => key === story.key);
   const open = stories.peek().find(({ key }) => key === featured.peek()?.key);

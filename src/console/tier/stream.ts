@@ -32,7 +32,10 @@ const EVENTS: readonly PulseEvent['type'][] = [
   'recordsLeftOut',
 ];
 
-/** Reads the newest records. One that the page has missed, while it was hidden or between two nodes, opens its row. */
+/**
+ * Fetches the newest history records. If the page missed a failover while it was hidden or was switching nodes, that
+ * failover's row is expanded.
+ */
 export async function readHistory(limit: number = PAGE_LIMITS.recordsAtStart): Promise<void> {
   const query = { limit: String(limit) };
   const before = new Map(stories.peek().map((story) => [story.key, story]));
@@ -58,7 +61,7 @@ class Stream {
   #timer: ReturnType<typeof setTimeout> | undefined;
   #groups = '';
   #tierId: string | null = null;
-  /** Nodes that were tried since the last frame. */
+  /** The number of failed connection attempts since the last status update. */
   #failures = 0;
   #staleFrames = 0;
   #heardMs = performance.now();
@@ -69,7 +72,7 @@ class Stream {
     this.#open();
   }
 
-  /** Subscribes to these groups, given as `cluster/name`, so that every frame includes them. */
+  /** Subscribes to these groups, given as `cluster/name`, so that every status update includes them. */
   ask(groups: readonly string[]): void {
     if (groups.join() === this.#groups) return;
     this.#groups = groups.join();
@@ -104,7 +107,8 @@ class Stream {
     this.#leavesBecause = 'stopped answering';
     const origins = this.#origins();
     const unheardMs = performance.now() - this.#heardMs;
-    // A killed node refuses at once, and the next one answers at once. That is no reason for an alarm.
+    // Switching to the next node is usually instant, so show no alarm until all nodes were tried or the silence has
+    // lasted long.
     if (this.#failures >= origins.length || unheardMs >= PAGE_LIMITS.silenceMs) silentMs.value = unheardMs;
     origin.value = origins[(origins.indexOf(origin.peek()) + 1) % origins.length] ?? location.origin;
     this.#after(this.#failures % origins.length === 0 ? PAGE_LIMITS.retryMs : 0, () => this.#open());
@@ -114,7 +118,8 @@ class Stream {
     switch (event.type) {
       case 'start':
         if (event.tierId !== null && event.tierId !== this.#tierId) {
-          // Another tier answers at this address, as after a new start of the demonstration.
+          // A different pollux deployment may now answer at this address, as after a restart of the demo. Drop the old
+          // records.
           if (this.#tierId !== null) stories.value = [];
           this.#tierId = event.tierId;
         }
@@ -140,7 +145,7 @@ class Stream {
 
   #receiveFrame(next: PulseFrame): void {
     const node = frame.peek()?.node ?? next.node;
-    // Behind a load balancer each new stream may come from another node, and nothing has happened.
+    // Report a change of node only after a failure. Behind a load balancer, any new stream may reach another node.
     if (node !== next.node && this.#leavesBecause !== '')
       departure.value = { node, why: this.#leavesBecause };
     frame.value = next;
@@ -158,7 +163,10 @@ class Stream {
     } else this.#after(PAGE_LIMITS.silenceMs, () => this.#fail());
   }
 
-  /** A node that is cut off still sends frames. The page stays with it only while no other node is current. */
+  /**
+   * Switches to an up-to-date node, if there is one. A node that is cut off from the majority still sends status
+   * updates, but they are stale.
+   */
   async #seekCurrentNode(): Promise<void> {
     for (const other of this.#origins().filter((one) => one !== origin.peek())) {
       const answer = await request(other, 'pulseGroups', { query: { limit: '1' } });
