@@ -17,18 +17,21 @@ export const CUT_MEANINGS = {
 
 export type CutReason = keyof typeof CUT_MEANINGS;
 
-/** What only the protocol knows of a connection. The budget itself sees the bytes that wait to be written. */
+/**
+ * The measurements of a connection that only its protocol handler can supply. The budget reads the number of unsent
+ * bytes from the socket itself.
+ */
 export type Meter = {
   heldBytes(): number;
   /** True while a request has partly arrived, and the listener waits for the rest. */
   awaitsRest(): boolean;
-  /** Needed where answers are buffered in a layer above the socket, as with TLS. */
+  /** The bytes that wait to be sent. Needed where answers are buffered in a layer above the socket, as with TLS. */
   unsentBytes?(): number;
   /** True if a TLS socket wraps this one. */
   carriesTls?(): boolean;
 };
 
-/** One connection in the budget. It leaves when its socket closes. */
+/** A listener's handle for reporting one connection's use. The connection stops counting when its socket closes. */
 export type Account = {
   /** Call this after reading or writing. It may close connections, including this one. */
   measure(): void;
@@ -38,7 +41,10 @@ export type Account = {
 };
 
 export type BudgetOptions = {
-  /** A function, because listeners share the file descriptors of the process, so the limit changes. */
+  /**
+   * The listener's connection limit. It is a function, because listeners share the file descriptors of the process,
+   * so the limit changes.
+   */
   readonly mostConnections: () => number;
   readonly mostBytes: number;
   readonly onCut: (host: string, reason: CutReason, socket: Socket) => void;
@@ -77,13 +83,13 @@ type Entry = {
 };
 
 /**
- * Connections are closed until usage is down to this share, so that the next byte does not trigger another
- * sort.
+ * When the byte limit is exceeded, connections are closed until usage is down to this fraction of it. Otherwise the
+ * next byte would trigger another sort of all connections.
  */
 const SHARE_AFTER_CUTTING = 7 / 8;
 /**
- * Closing a connection does not free a request that is being served, so such requests may not take the whole
- * budget.
+ * The fraction of the byte limit that requests being served may take. It is below 1 because closing a connection
+ * does not free such a request's memory.
  */
 const RESERVABLE_SHARE = 3 / 4;
 
@@ -113,7 +119,10 @@ export class ConnectionBudget {
     return this.#bytes + this.#reservedBytes;
   }
 
-  /** Null if there is no slot for the socket, which is then closed. */
+  /**
+   * Starts to count a new connection. At the connection limit it closes another one to make room, or else closes
+   * this socket and returns null.
+   */
   admit(socket: Socket, meter: Meter): Account | null {
     const address = socket.remoteAddress ?? '';
     if (this.#entries.size >= this.#options.mostConnections()) {
@@ -142,8 +151,8 @@ export class ConnectionBudget {
   }
 
   /**
-   * Counts a request that is being served until the returned function is called, even if its connection ends before.
-   * Null if there is no room.
+   * Counts a request's bytes against the byte limit until the returned function is called, even if its connection
+   * ends before. Null if there is no room.
    */
   reserve(bytes: number): (() => void) | null {
     if (this.#reservedBytes + bytes > this.#options.mostBytes * RESERVABLE_SHARE) return null;
@@ -227,7 +236,7 @@ export class ConnectionBudget {
   #keepBudget(): void {
     const { mostBytes } = this.#options;
     if (this.bytes <= mostBytes) return;
-    // Readers may have taken their answers since they were measured.
+    // Clients may have read their answers since they were measured.
     const holders = [...this.#entries].filter(({ bytes }) => bytes > 0);
     for (const entry of holders) this.#measure(entry);
     const ranked = holders.filter(({ bytes }) => bytes > 0).sort((one, other) => costOf(other) - costOf(one));
@@ -258,8 +267,9 @@ export class ConnectionBudget {
 }
 
 /**
- * Weights size by the host's total and by time without progress. Size alone would close a broker's large
- * registration before a thousand smaller requests that never finish.
+ * Ranks connections for closing: a connection's bytes, weighted by the total bytes of its host and by its time
+ * without progress. Size alone would close a broker's large registration before a thousand smaller requests that
+ * never finish.
  */
 const costOf = ({ bytes, host, unfinishedChecks, unreadChecks }: Entry): number =>
   bytes * host.bytes * (1 + unfinishedChecks + unreadChecks) ** 2;

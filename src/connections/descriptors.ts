@@ -6,19 +6,25 @@ import { readFileSync } from 'node:fs';
 import { LIMITS } from '../core/primitives/limits.ts';
 
 /**
- * Reserved for Node itself, the log on disk, saved tails and the peer port. At most half of the limit is
- * reserved.
+ * The descriptors reserved for Node itself, the Raft log, files with old masters' unreplicated writes, and the peer
+ * port. At most half of the limit is reserved.
  */
 const OWN_DESCRIPTORS = 512;
 /** One connection probes a Redis server, and one controls it. */
 const DESCRIPTORS_PER_SERVER = 2;
-/** Shares of what is left: the most for requests to RocketMQ brokers, and the least for clients. */
+/**
+ * Fractions of the descriptors that are not reserved: the maximum for requests to RocketMQ brokers, and the minimum
+ * for clients.
+ */
 const BROKER_REQUESTS_SHARE = 1 / 8;
 const CLIENTS_SHARE = 1 / 8;
 /** Of the clients' descriptors, this share is kept for each listener, whatever the others hold. */
 const LISTENER_SHARE = 1 / 8;
 
-/** Node raises the soft limit to the hard one at start-up. Infinite if the system does not report a limit. */
+/**
+ * The process's limit of open files. Node raises the soft limit to the hard one at start-up. Infinite if the system
+ * does not report a limit.
+ */
 export function readDescriptorLimit(): number {
   try {
     const limit = /^Max open files +(\d+)/m.exec(readFileSync('/proc/self/limits', 'utf8'))?.[1];

@@ -3,16 +3,19 @@
  * `core/primitives/limits.ts`.
  */
 export const CONNECTION_LIMITS = {
-  /** Time from the first byte of a request to its last. Time spent holding an answer does not count. */
+  /**
+   * The longest time from the first byte of a request to its last. Time in which the listener itself delays an
+   * answer does not count.
+   */
   requestMs: 30_000,
   /**
    * Time within which a client has to read some of its pending answers. It is long because the kernel reports
    * progress in large steps.
    */
   readerMs: 60_000,
-  /** How often both times are checked. */
+  /** How often `requestMs` and `readerMs` are checked. */
   checkIntervalMs: 1_000,
-  /** Unfinished requests and unread answers, over all connections of a listener. */
+  /** The most bytes of unfinished requests and unread answers, over all connections of a listener. */
   httpBytes: 128 * 1024 * 1024,
   sentinelBytes: 64 * 1024 * 1024,
   /** Requests of one HTTP connection that wait behind the one that is being answered. */

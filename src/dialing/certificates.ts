@@ -13,8 +13,8 @@ export type CertificateSet = { readonly ca?: Pem; readonly cert?: Pem; readonly 
 export type RenewalLog = Record<'info' | 'warn', (fields: Record<string, unknown>, message: string) => void>;
 
 /**
- * Parses every certificate in the file, because Node silently skips authorities that it cannot parse, and
- * would then trust nobody.
+ * Returns the first certificate of a PEM file. It parses all of them, because Node silently skips authorities that
+ * it cannot parse, and would then trust nobody.
  */
 function firstCertificate(pem: Pem, what: string): X509Certificate {
   const blocks = String(pem)
@@ -43,7 +43,10 @@ function renewedContext(set: CertificateSet): SecureContext {
   return createSecureContext(set);
 }
 
-/** Contents are compared, because a renewal may keep a file's time and size, or swap a link above it. */
+/**
+ * The files' contents as one text, for detecting a renewal. Modification times and sizes would not do: a renewal
+ * may keep both, or swap a symbolic link to the directory.
+ */
 const textOf = ({ ca, cert, key }: CertificateSet): string => [ca, cert, key].join('\n');
 
 /**

@@ -1,9 +1,12 @@
-/** Node's `fetch` takes no resolver. So requests to a name go through `node:http`, on sockets of ours. */
+/**
+ * Node's `fetch` does not accept a custom DNS resolver. So requests to a host name go through `node:http`, on
+ * sockets that pollux's resolver opens.
+ */
 import { Agent, type ClientRequestArgs, type IncomingMessage, request } from 'node:http';
 import { isIP, type Socket } from 'node:net';
 import type { Resolver } from './resolver.ts';
 
-/** The same values as in Node's `fetch`. */
+/** The connect and idle timeouts, with the same values as in Node's `fetch`. */
 const CONNECT_TIMEOUT_MS = 10_000;
 const IDLE_MS = 4_000;
 
@@ -61,15 +64,16 @@ function send(
       const { message } = error.cause instanceof Error ? error.cause : error;
       reject(new NeverSentError(unresolved ?? (message || error.code)));
     });
-    // Node leaves the length out for a DELETE.
+    // Node does not set `content-length` by itself for a DELETE.
     if (typeof init.body === 'string') sent.setHeader('content-length', Buffer.byteLength(init.body));
     sent.end(init.body);
   });
 }
 
 /**
- * The subset of `fetch` that pollux uses: a URL and a text body in, a status and a body out. With
- * `isBackground` a request does not keep the process alive, which Node's `fetch` cannot offer either.
+ * Returns a replacement for `fetch` that resolves host names with `resolver`. It supports only what pollux needs: a
+ * request has a method, headers, a signal and a text body, and a response has a status and a body. With
+ * `isBackground`, a pending request does not keep the process alive; Node's `fetch` has no such option.
  */
 export function fetchThrough(resolver: Resolver, { isBackground = false } = {}): typeof fetch {
   const agents = new Map<string, Agent>(
@@ -85,8 +89,8 @@ export function fetchThrough(resolver: Resolver, { isBackground = false } = {}):
     if (!WITHOUT_BODY.includes(status) && !REDIRECTS.includes(status))
       return new Response(answer, { status });
     answer.resume();
-    // Only a proxy redirects, and it has not forwarded the request. Node's `fetch` knows which headers may
-    // follow a redirect.
+    // A redirect can only come from a proxy, which has not forwarded the request. So repeat the request with Node's
+    // `fetch`, which knows which headers may follow a redirect.
     return REDIRECTS.includes(status) ? fetch(url, init) : new Response(null, { status });
   };
 }

@@ -9,13 +9,16 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { lookup } from 'node:dns/promises';
 import { basename } from 'node:path';
 
-/** At least one address, or the code of the system's error. */
+/** The result of a DNS lookup: at least one address, or the code of the system's error. */
 export type Found = { readonly addresses: readonly string[] } | { readonly code: string };
-/** Never rejects. A caller asks for a name again only after its answer. */
+/**
+ * Resolves a host name, and never rejects. A caller must wait for the answer before it asks for the same name
+ * again.
+ */
 export type LookUp = (name: string) => Promise<Found>;
 
 export const LOOKUPS_AT_ONCE = 128;
-/** A lookup that has waited this long for its turn goes to the child. */
+/** A lookup that has waited this long for its turn goes to the child process. */
 const TURN_WITHIN_MS = 100;
 const CHILD_IDLE_MS = 30_000;
 /** A child that has failed is not started again for this long. */
@@ -39,7 +42,10 @@ async function lookUpHere(name: string): Promise<Found> {
   }
 }
 
-/** Null where no child may be started, or where the executable is an application with Node built in. */
+/**
+ * Starts the child process for lookups. Null where no child may be started, or where the executable is an
+ * application with Node built in.
+ */
 function startChild(): ChildProcess | null {
   if (!/^node(js)?[-\d]*(\.exe)?$/.test(basename(process.execPath))) return null;
   // libuv gives half of its threads to lookups.
@@ -55,7 +61,8 @@ function startChild(): ChildProcess | null {
 }
 
 /**
- * Lookups in the child never keep this process alive. If there is no child, they are made in this process.
+ * Resolves names in a child process. Lookups in the child never keep this process alive. If there is no child, they
+ * are made in this process.
  */
 function lookupsInChild(): LookUp {
   const waiting = new Map<string, (found: Found) => void>();
@@ -95,7 +102,10 @@ function lookupsInChild(): LookUp {
   };
 }
 
-/** Uses at most one of this process's two lookup threads, and leaves the other to the application. */
+/**
+ * Resolves names one at a time, and passes those that wait too long to a child process. It uses at most one of this
+ * process's two lookup threads, and leaves the other to the application.
+ */
 export function lookupsInTurn(): LookUp {
   const inChild = lookupsInChild();
   const turns = new Set<() => void>();

@@ -9,10 +9,13 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { type ConnectionOptions, connect as connectTls } from 'node:tls';
 import { LOOKUPS_AT_ONCE, type LookUp, lookupsInTurn } from './lookups.ts';
 
-/** Beyond this, the least recently used name is evicted. */
+/** The most host names that are cached. Beyond this, the least recently used name is evicted. */
 const NAMES_KEPT = 65_536;
 const REFRESH_AFTER_MS = 1_000;
-/** Most concurrent lookups for names that are already known. The rest is reserved for new names. */
+/**
+ * Most concurrent lookups for names that are already known. The rest of `LOOKUPS_AT_ONCE` is reserved for new
+ * names.
+ */
 const REFRESHES_AT_ONCE = LOOKUPS_AT_ONCE / 2;
 /**
  * If no address of a name has ever worked, its record may just have been corrected. So its refresh is awaited
@@ -36,8 +39,8 @@ export type DialOptions = {
   /** Starts with this one of the name's addresses, to find out which server each address leads to. */
   readonly addressIndex?: number | undefined;
   /**
-   * Checks the very addresses that the socket gets, so DNS cannot change between the check and the
-   * connection.
+   * Decides whether an IP address may be dialled. It checks the very addresses that the socket gets, so DNS cannot
+   * change between the check and the connection.
    */
   readonly mayDial?: (address: string) => boolean;
 };
@@ -81,7 +84,10 @@ export class Resolver {
     });
   }
 
-  /** Null once the socket has an address. Until then nothing was sent, and its failure says nothing about the server. */
+  /**
+   * Why the socket's host name is not resolved yet; null once it is. Until then nothing was sent, so a failure of
+   * the socket says nothing about the server.
+   */
   whyUnresolved(socket: Socket): string | null {
     const name = this.#unresolved.get(socket);
     if (name === undefined) return null;
@@ -136,5 +142,5 @@ function inOrder({ addresses, worked }: Entry, addressIndex: number): readonly s
   return [...addresses.slice(first), ...addresses.slice(0, first)];
 }
 
-/** One for the process, because the threads that it guards belong to the process. */
+/** The resolver that the whole process shares, because the lookup threads that it rations belong to the process. */
 export const resolver = new Resolver(lookupsInTurn());

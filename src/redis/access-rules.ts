@@ -1,7 +1,7 @@
 /**
- * The ACL users of a managed server, and their rights. Two permanent users, the keeper and the probe user,
- * are in the server's file and can neither replicate nor configure. Every user that grants something (`ns-`,
- * `repl-`, `w-`) exists in memory only, so a restart revokes it.
+ * The ACL users of a managed server, and their rights. Two permanent users, the keeper (which administers the ACL)
+ * and the probe user, are in the server's configuration file and can neither replicate nor configure. Every user
+ * that grants something (`ns-`, `repl-`, `w-`) exists in memory only, so a restart revokes it.
  */
 
 import { createHash, createHmac } from 'node:crypto';
@@ -10,7 +10,7 @@ import { type ReplicaId, type Term, term } from '../core/primitives/identifiers.
 import { type AccountsVersion, SHARED_ACCOUNTS } from '../core/state/groups/accounts.ts';
 import { EXPORTER_USER_PREFIX, READER_USER_PREFIX } from '../core/state/groups/readers.ts';
 
-/** The accounts of one version on one server. */
+/** What a derived password is valid for: one server, under one version of the scheme that derives passwords. */
 export type AccountScope = ReplicaRef & { readonly version: AccountsVersion };
 
 /**
@@ -37,21 +37,31 @@ export const passwordHashRule = (password: string): string =>
  * it while the probe user is missing.
  */
 export const KEEPER_USER = 'pollux-keeper';
-/** Permanent user: runs PING and INFO. Its presence also shows that the server's file was written safely. */
+/**
+ * Permanent user that runs PING and INFO. Its presence also shows that pollux has rewritten the server's
+ * configuration file, so that the server boots read-only.
+ */
 export const PROBE_USER = 'pollux-probe';
 /**
- * Writes the file while a server is prepared. It disables itself in the same transaction, because `CONFIG REWRITE`
- * persists every existing user. The line that stays in the file has no password and is off.
+ * Temporary user that runs `CONFIG REWRITE` when pollux prepares a server for management. It disables itself in the
+ * same transaction, because `CONFIG REWRITE` persists every existing user. The line that stays in the file has no
+ * password and is off.
  */
 export const WRITER_USER = 'pollux-writer';
-/** Prefix of the saved copy of a user that an included file may declare too (`server-file.ts`). */
+/**
+ * Name prefix under which pollux saves a copy of a user that an `include`d configuration file may also declare
+ * (`server-file.ts`).
+ */
 export const SAVED_USER_PREFIX = 'pollux-saved:';
 export const isSavedUser = (userName: string): boolean => userName.startsWith(SAVED_USER_PREFIX);
 /** Temporary user for inspecting a server without ending the control connection that a leader has there. */
 export const VISITOR_USER = 'pollux-visitor';
-/** Trims and reads the Streams on a master (`streams/`). */
+/** The user with which pollux trims and reads the Streams on a master (`streams/`). */
 export const STREAMS_USER = 'pollux-streams';
-/** Followed by a tier's id, this names the disabled user that marks the servers of that tier. */
+/**
+ * Name prefix of the disabled user that shows which pollux installation (tier) manages a server. The tier's id
+ * follows the prefix.
+ */
 export const TIER_MARK_PREFIX = 'pollux-tier-';
 /** Prefix of the disabled user that records a temporarily raised `maxclients` (`actions/room.ts`). */
 export const ROOM_MARK_PREFIX = 'pollux-room-';
@@ -89,7 +99,7 @@ const isProducerUser = (userName: string): boolean => /^w-\d+$/.test(userName);
 /** Users that replicate from this server or write to it. Deleting them stops acknowledgements. */
 export const isGrant = (userName: string): boolean =>
   isReplicationUser(userName) || isProducerUser(userName) || isReaderUser(userName);
-/** Users that a fence deletes, and that no file may hold. */
+/** True for the users that are deleted when a server is fenced. They must never be saved in its configuration file. */
 export const endsWithFence = (userName: string): boolean => isGrant(userName) || userName === STREAMS_USER;
 export const isPolluxUser = (userName: string): boolean =>
   userName === KEEPER_USER ||
@@ -125,12 +135,12 @@ export const DANGEROUS_TO_REPLICATION: readonly string[] = [
 ];
 
 /**
- * Taken from every user that does not belong to pollux, the administrator included. Any client that
- * replicates from a master counts towards its WAIT, so only members may replicate.
+ * ACL rules that forbid replication. Every user that does not belong to pollux gets them, even the administrator.
+ * Any client that replicates from a master counts towards its WAIT, so only members may replicate.
  */
 export const MAY_NOT_REPLICATE: readonly string[] = ['-psync', '-sync', '-replconf'];
 
-/** Takes replication from users outside of pollux. Repeating these commands changes nothing. */
+/** The commands that forbid replication to every user that does not belong to pollux. They are idempotent. */
 export const closeOtherAccounts = (users: readonly string[]): readonly (readonly string[])[] =>
   users.filter((name) => !isPolluxUser(name)).map((name) => ['ACL', 'SETUSER', name, ...MAY_NOT_REPLICATE]);
 
@@ -247,7 +257,10 @@ export const streamsRules = (password: string): readonly string[] =>
 export const replicationRules = (password: string): readonly string[] =>
   fresh(password, '+psync', '+sync', '+replconf', '+ping');
 
-/** A producer has the rights of a restricted `default`. `passwordRules` are hashes, or `nopass`. */
+/**
+ * The ACL rules of the user that producers write as. It has the rights of a restricted `default`. `passwordRules`
+ * are hashes, or `nopass`.
+ */
 export const producerRules = (passwordRules: readonly string[]): readonly string[] => [
   'reset',
   'on',

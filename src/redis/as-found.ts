@@ -33,7 +33,7 @@ const BUILT_IN_MODULES = ['vectorset', 'lua'];
 
 const jsonBytes = (value: unknown): number => Buffer.byteLength(JSON.stringify(value));
 
-/** Sorted by importance, because the record has a size limit and may drop users from the end. */
+/** The users to record, sorted by importance, because the record has a size limit and may drop users from the end. */
 function recordedUsers(users: readonly AccessEntry[]): ServerAsFound['users'] {
   const rank = (user: AccessEntry): number =>
     Number(user.name === 'default') * 2 + Number(concernReplication(commandRulesOf(user)));
@@ -45,7 +45,10 @@ function recordedUsers(users: readonly AccessEntry[]): ServerAsFound['users'] {
     }));
 }
 
-/** Null if the server's settings do not fit the record's size limit or schema. */
+/**
+ * The record of the server's state before adoption; null if its settings do not fit the record's size limit or
+ * schema.
+ */
 function recordOf(
   context: ActionContext,
   { report }: Inspection,
@@ -61,7 +64,8 @@ function recordOf(
     wasFenced: follows === blackholeAddress(context.settings.blackhole),
     settings: CHANGED_SETTINGS.map((name) => {
       const value = settings.get(name);
-      // Never record the fence value: a master that got it back on release would refuse all writes.
+      // Never record the unreachable `min-replicas-to-write` of a fenced server: a master that got it back on release
+      // would refuse all writes.
       return [name, name === 'min-replicas-to-write' && value === MIN_REPLICAS_OUT_OF_REACH ? '0' : value];
     }),
     login: hasLogin ? sealLogin(context.settings.steeringSecret, login) : null,

@@ -25,7 +25,7 @@ export type ClientEntry = {
 const valueIn = (line: string, separator: string, name: string): string =>
   line.split(`${separator}${name}=`, 2)[1]?.split(separator, 1)[0] ?? '';
 
-/** All connections, or those of replicas. */
+/** Lists all connections of the server, or with `type` only those of its replicas. */
 export async function listClients(
   session: ControlConnection,
   type?: 'replica',

@@ -1,6 +1,6 @@
 /**
- * Works out which commands a release gives back to a user. Redis 7.0 rewords a user's rules after every change, so rules
- * are compared by the commands that they allow.
+ * Works out which commands an ACL user gets back when pollux stops managing its server (a release). Redis 7.0
+ * rewords a user's rules after every change, so rules are compared by the commands that they allow.
  */
 import {
   type AccessEntry,
@@ -26,7 +26,7 @@ const REPLICATION_CATEGORIES: Categories = new Map(
   ['@admin', '@slow', '@dangerous'].map((name) => [name, new Set(REPLICATION_COMMANDS)]),
 );
 
-/** Selectors follow in parentheses. pollux never changes them. */
+/** The user's `+` and `-` rules, without its selectors (the rules in parentheses), which pollux never changes. */
 export function commandRulesOf({ rules }: AccessEntry): CommandRules {
   const selector = rules.findIndex((rule) => rule.startsWith('('));
   return rules.slice(0, selector < 0 ? rules.length : selector).filter((rule) => /^[+-]/.test(rule));
@@ -48,7 +48,7 @@ export const concernReplication = (rules: CommandRules): boolean =>
     (command) => rules.includes(`-${command}`) || allows(rules, command, REPLICATION_CATEGORIES),
   );
 
-/** Reads the categories that the rules name. Every command is either fast or slow. */
+/** Reads the categories that the rules name. It always reads `@fast` and `@slow`, which together list every command. */
 export async function readCategories(
   session: ControlConnection,
   rules: CommandRules,
@@ -123,8 +123,9 @@ function defaultWithoutRecord(now: CommandRules, categories: Categories): Comman
 }
 
 /**
- * Lifts the ban on replication only where that adds no privilege: the user may run `ACL SETUSER` anyway, or
- * its other rules do not allow replication.
+ * The rules after a release for a user whose original rules were not recorded. It lifts pollux's ban on replication
+ * only where that adds no privilege: the user may run `ACL SETUSER` anyway, or its other rules do not allow
+ * replication.
  */
 function otherWithoutRecord(now: CommandRules, categories: Categories): CommandRules {
   const unrestricted = now.filter((rule) => !MAY_NOT_REPLICATE.includes(rule));

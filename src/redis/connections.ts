@@ -47,7 +47,7 @@ export type Connection = {
   close(): void;
 };
 
-/** {@link openConnection} in a node, model servers in the simulator. */
+/** Opens a connection. A real node uses {@link openConnection}; the simulator connects to its model servers instead. */
 export type OpenConnection = (settings: ConnectionSettings) => Promise<Answer<Connection>>;
 
 /** `host:port` or `[v6]:port`; null for anything else. */
@@ -88,15 +88,15 @@ const LONG_ANSWERS: ReadonlyMap<string, AnswerLimit> = new Map<string, AnswerLim
 
 const limitOf = (command: Command): AnswerLimit => LONG_ANSWERS.get(command.join(' ')) ?? REDIS_LIMITS.answer;
 
-/** Name and subcommand. Arguments may hold passwords, so no message contains them. */
+/** A command's name and subcommand, for error messages. Arguments may hold passwords, so no message contains them. */
 const nameOf = (command: Command): string => {
   const [name = '', subcommand] = command;
   return /^(ACL|CLIENT|CONFIG|PUBSUB|SENTINEL)$/.test(name) ? `${name} ${subcommand ?? ''}` : name;
 };
 
 /**
- * Resolves with null if the promise takes longer. After a stall of this process timers run before sockets are read,
- * so an answer that has already arrived counts as in time.
+ * Resolves with null if the promise takes longer than `timeoutMs`. After a stall of this process timers run before
+ * sockets are read, so an answer that has already arrived counts as in time.
  */
 function within<Value>(promise: Promise<Value>, timeoutMs: number): Promise<Value | null> {
   return new Promise((resolve) => {

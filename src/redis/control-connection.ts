@@ -56,9 +56,9 @@ export type ControlConnection = {
 export type SessionSettings = {
   readonly steeringSecret: string;
   readonly tls: ConnectionOptions | null;
-  /** The account for servers that are not prepared yet. */
+  /** The operator's account, used on servers that have no pollux users yet. */
   readonly owner: Credentials;
-  /** The operator allows that account's password to be sent to any declared address. */
+  /** True if the operator allows the password of `owner` to be sent to any declared address. */
   readonly trustAddresses?: boolean;
 };
 
@@ -69,13 +69,16 @@ export type SessionTarget = SessionOrder &
     /** An operator has requested this action, so the operator's own login may be sent to the server. */
     readonly isRequested: boolean;
     /**
-     * The action only inspects a server that another tier may control, and must not end that tier's control
-     * connection.
+     * The action only inspects a server that another pollux installation may control, and must not end that
+     * installation's control connection.
      */
     readonly isVisit?: boolean;
     readonly address: string;
     readonly openConnection: OpenConnection;
-    /** Borrows this node's standing connection to the server. If absent, a new connection is opened. */
+    /**
+     * Borrows the spare connection that this node keeps open to the server (`standing-connection.ts`). If absent, a
+     * new connection is opened.
+     */
     readonly openStanding?: OpenConnection;
     readonly addressIndex?: number;
     isCurrent(): boolean;
@@ -186,7 +189,8 @@ export async function openUnprepared(
 ): Promise<Step<ControlConnection>> {
   const owner = await openOwner(settings, target);
   if (owner.ok || owner.code !== 'wrongPassword') return owner;
-  // A server that booted at another address has not had its users restored, so try the saved copy.
+  // A server that booted at another address has not had its users restored, so try the saved copy of the operator's
+  // user (`server-file.ts`).
   const login = ownerLogin(settings, target.isRequested);
   const saved =
     login === null || login.username === 'default'
@@ -227,8 +231,8 @@ export const accountCommands = (
   });
 
 /**
- * Moves all in-memory accounts to the current version in one transaction. Replication links and probes stay
- * connected; clients logged in as the keeper are disconnected.
+ * Gives all of pollux's in-memory users the passwords of the current derivation scheme, in one transaction.
+ * Replication links and probes stay connected; clients logged in as the keeper are disconnected.
  */
 async function renewAccounts(
   session: ControlConnection,
@@ -295,8 +299,8 @@ async function openVisitor(
 }
 
 /**
- * The commands that put this tier's mark on the server. Refuses if another tier that is still running manages
- * the server.
+ * The commands that create the disabled user `pollux-tier-<id>`, which marks the server as managed by this pollux
+ * installation (tier). Refuses if another tier that is still running manages the server.
  */
 async function markCommands(
   keeper: ControlConnection,
@@ -329,10 +333,11 @@ async function markCommands(
     const living = refuseLivingTier(String(clients.value), tier.id);
     if (living !== null) return living;
   }
-  // A restore promises clients higher epochs than any before. A higher term on the server shows that the
-  // restored tier started too low.
+  // After a restore from backup, clients must see higher epochs than any before. A higher term on the server shows that
+  // the restored nodes started with too low a term.
   if (tier.claim === 'restore' && knowsNewerSession(sessions, target)) return superseded(target);
-  // Terms of different tiers are not comparable, so delete the lost tier's control users with its mark.
+  // Raft terms of different tiers are not comparable, so delete the former tier's control users along with its marker
+  // user.
   const former = [...marks, ...sessions];
   return taken(former.length === 0 ? [mark] : [['ACL', 'DELUSER', ...former], mark]);
 }
@@ -370,7 +375,10 @@ async function takeOver(
   return deleted.ok ? taken(null) : deleted;
 }
 
-/** Logs the keeper's connection in as the control user, so that control needs only one client slot. */
+/**
+ * Switches a connection from the keeper's login to the control user's, so that controlling a server needs only one
+ * client slot.
+ */
 async function becomeSession(
   keeper: ControlConnection,
   settings: SessionSettings,
@@ -393,7 +401,7 @@ export async function openSession(
   settings: SessionSettings,
   target: SessionTarget,
 ): Promise<Step<ControlConnection>> {
-  // A visitor has to learn which server answers at the address now, and only a new connection shows that.
+  // An inspection has to learn which server answers at the address now, and only a new connection shows that.
   const standing = target.isVisit === true ? undefined : target.openStanding;
   const path = { ...target, openConnection: standing ?? target.openConnection };
   const current = await openKeeper(settings, path);

@@ -1,8 +1,8 @@
 /**
- * The mark in a group's data: a library with one function that does nothing, whose description names tier and
- * group. If a server boots from an AOF after its configuration file was replaced, nothing else proves which
- * group its data belongs to. A library is replicated and saved as keys are, but `SCAN`, `DBSIZE`, eviction
- * and `FLUSHALL` do not touch it.
+ * The data mark records which group a data set belongs to. It is a Redis function library with one empty function,
+ * whose description names the pollux installation (tier) and the group. If a server boots from an AOF after its
+ * configuration file was replaced, nothing else proves which group its data belongs to. A library is replicated and
+ * saved as keys are, but `SCAN`, `DBSIZE`, eviction and `FLUSHALL` do not touch it.
  *
  * A failure to write the mark never fails an action. Without the mark, such a server waits for an operator.
  */
@@ -27,7 +27,10 @@ export async function readDataMark(session: ControlConnection): Promise<Step<Dat
   return taken(group === undefined || tierId === undefined ? null : { group, tierId });
 }
 
-/** Writes the mark on a master. If the master refuses writes now, the next grant or check tries again. */
+/**
+ * Loads the library that names the data's group on a master. If the master refuses writes now, the next grant or
+ * check tries again.
+ */
 export async function markData({ target: { tier, group }, session: open }: ActionContext): Promise<void> {
   if (tier === undefined) return;
   const session = await open();
@@ -37,14 +40,17 @@ export async function markData({ target: { tier, group }, session: open }: Actio
   await session.value.ask(['FUNCTION', 'LOAD', 'REPLACE', libraryOf({ tierId: tier.id, group })]);
 }
 
-/** Deletes the mark on a master that is being released. Replication carries the deletion to its slaves. */
+/**
+ * Deletes the library that names the data's group, on a master that pollux stops managing. Replication carries the
+ * deletion to its slaves.
+ */
 export async function unmarkData(context: ActionContext): Promise<void> {
   if (context.target.tier === undefined) return;
   const session = await context.session();
   if (!session.ok) return;
   const report = await session.value.report();
   if (!report.ok || report.value.role !== 'master') return;
-  // Its slaves may be released already, and the time fence would then refuse the deletion.
+  // Its slaves may be released already, and `min-replicas-to-write` would then refuse the deletion.
   await session.value.ask(['CONFIG', 'SET', 'min-replicas-to-write', '0']);
   await session.value.ask(['FUNCTION', 'DELETE', DATA_MARK_LIBRARY]);
 }

@@ -29,7 +29,7 @@ export const blockedBy = (obstacle: Obstacle): CallFailure => ({
   obstacle,
 });
 
-/** Null for an error that may come from a dead server. */
+/** The file descriptor or certificate problem behind a socket error; null if the error may come from a dead server. */
 function obstacleOf({ code = '' }: NodeJS.ErrnoException): Obstacle | null {
   if (code === 'EMFILE' || code === 'ENFILE')
     return {
@@ -71,8 +71,8 @@ export function followDial(socket: Socket, usesTls: boolean): (failure: CallFail
 }
 
 /**
- * A server at `maxclients` sends an error and closes the connection. The reset may arrive before that error,
- * and with TLS no error is sent.
+ * True if the error suggests a full server. A server at `maxclients` sends an error and closes the connection. The
+ * reset may arrive before that error, and with TLS no error is sent.
  */
 export const isTurnedAway = (detail: string): boolean =>
   /max number of clients|ECONNRESET|EPIPE|closed by the server/.test(detail);

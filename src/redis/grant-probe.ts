@@ -1,6 +1,7 @@
 /**
- * Reads which sync set a master lets its producers write under, for a node that cannot ask a leader. It logs
- * in as the keeper and only lists the users. Opening a control connection instead would end the leader's.
+ * Reads the sync set version from the name of a master's producer user (`w-<version>`), for a node that cannot ask
+ * a leader. It logs in as the keeper and only lists the users. Opening a control connection instead would end the
+ * leader's.
  */
 
 import type { Observation } from '../core/detection/evidence.ts';
@@ -10,7 +11,10 @@ import { derivePassword, KEEPER_USER, syncSetVersionOf } from './access-rules.ts
 import type { OpenConnection } from './connections.ts';
 import type { ProberSettings } from './prober.ts';
 
-/** The observation says nothing of the server's health, and is not kept as evidence. */
+/**
+ * Returns an observation in which only `grantedVersion` matters. It says nothing about the server's health, and
+ * failure detection ignores it.
+ */
 export async function probeGrant(
   { steeringSecret, tls }: Pick<ProberSettings, 'steeringSecret' | 'tls'>,
   openConnection: OpenConnection,

@@ -8,7 +8,10 @@ import type { TimerPort } from '../core/node/ports.ts';
 import type { Connection, OpenConnection } from './connections.ts';
 
 const OVERDUE_MS = 50;
-/** Each attempt is a connection of its own, because a kernel repeats a lost SYN only after a second. */
+/**
+ * When each attempt of a check starts. Each is a connection of its own, because a kernel repeats a lost SYN only
+ * after a second.
+ */
 const ATTEMPTS_AT_MS = [0, 60, 120] as const;
 const CHECK_MS = 200;
 /**
@@ -16,7 +19,10 @@ const CHECK_MS = 200;
  * limit.
  */
 const LONGEST_ALLOWANCE_MS = 150;
-/** Bounds the sockets when a whole IDC falls silent. Further hosts are checked with their next probe. */
+/**
+ * The most concurrent host checks, which bounds the sockets when a whole IDC falls silent. Further hosts are
+ * checked with their next probe.
+ */
 const CHECKS_AT_ONCE = 64;
 
 type Probe = {
@@ -70,7 +76,10 @@ export class HostChecks {
     };
   }
 
-  /** Calls `found` once, with null where nothing was learned. The returned function cancels that. */
+  /**
+   * Checks the host when the probe becomes overdue. Calls `found` once, with null where nothing was learned. The
+   * returned function cancels the check.
+   */
   #whenOverdue(probe: Probe, found: (host: HostState | null) => void): () => void {
     const allowanceMs = Math.min(LONGEST_ALLOWANCE_MS, Math.round(2 * probe.lastAnswerMs));
     let cancel = this.#ports.timers.after(OVERDUE_MS + allowanceMs, () => {

@@ -60,7 +60,10 @@ function offsetOf(fields: InfoFields, role: ServerReport['role']): bigint | null
   return processed;
 }
 
-/** Without a backlog a master's lineage changes as soon as the first replica attaches. */
+/**
+ * True if the server has a replication backlog. Without one, a master's replication id changes as soon as the first
+ * replica attaches.
+ */
 export const hasBacklog = (fields: InfoFields): boolean => isSet(fields, 'repl_backlog_active');
 
 /**
@@ -103,7 +106,10 @@ function holdings(fields: InfoFields, report: ServerReport): Pick<ServerReport, 
   };
 }
 
-/** Omitted if a number is missing or impossible, because these numbers are written to the Raft log. */
+/**
+ * The key count, unsaved changes and AOF size. They are omitted if a number is missing or impossible, because these
+ * numbers are written to the Raft log.
+ */
 function disk(fields: InfoFields): Pick<ServerReport, 'disk'> {
   const count = (name: string): number => Number(fields.get(name));
   const keys = Number(countKeys(fields));
@@ -123,8 +129,9 @@ function disk(fields: InfoFields): Pick<ServerReport, 'disk'> {
 }
 
 /**
- * Null if the answer is not that of a master or slave, or holds impossible values. `second_repl_offset` is the first
- * byte that is no longer shared; the report holds the last shared byte.
+ * Builds a server's report from `INFO`. Null if the answer is not that of a master or slave, or holds impossible
+ * values. `second_repl_offset` is the first byte that is not shared with the former replication id; the report
+ * holds the last shared byte.
  */
 export function serverReport(fields: InfoFields): ServerReport | null {
   const role = fields.get('role');
@@ -152,7 +159,10 @@ export function serverReport(fields: InfoFields): ServerReport | null {
   return isSound(report) ? { ...report, ...holdings(fields, report), ...disk(fields) } : null;
 }
 
-/** The file whose last write failed. Whether the server refuses writes for that depends on its settings. */
+/**
+ * The persistence file (AOF or snapshot) whose last write failed, or null. Whether the server then refuses writes
+ * depends on its settings.
+ */
 export function failedFile(fields: InfoFields): DiskFailure | null {
   if (isSet(fields, 'aof_enabled') && fields.get('aof_last_write_status') === 'err') return 'appendOnlyFile';
   return fields.get('rdb_last_bgsave_status') === 'err' ? 'snapshot' : null;
@@ -173,7 +183,8 @@ export const majorVersion = (fields: InfoFields): number =>
   Number.parseInt(fields.get('redis_version') ?? '', 10) || 0;
 
 /**
- * Valkey keeps `redis_version` at 7.2.4 for old clients, and reports its real version in `valkey_version`.
+ * The server's version. Valkey keeps `redis_version` at 7.2.4 for old clients, and reports its real version in
+ * `valkey_version`.
  */
 export function versionOf(fields: InfoFields): string {
   const valkey = fields.get('valkey_version');

@@ -1,21 +1,28 @@
 /** Bounds that only this folder uses. Shared bounds are in core/primitives/limits.ts. */
 export const REDIS_LIMITS = {
-  /** Actions that may wait for one server. Further ones are refused, and the leader repeats them. */
+  /** The most actions that may be queued for one server. Further ones are refused, and the leader repeats them. */
   controlActionsWaitingPerServer: 64,
   /** Time to connect a control or administrative connection and log in. */
   controlConnectTimeoutMs: 1_000,
   /** Time for the answer to one command or transaction of a control connection. */
   controlCommandTimeoutMs: 2_000,
-  /** One answer. An `INFO` has some kilobytes, and 60 bytes more for each database that holds keys. */
+  /**
+   * The default size limit of one answer. An `INFO` has some kilobytes, and 60 bytes more for each database that
+   * holds keys.
+   */
   answer: { bytes: 1024 * 1024, values: 20_000 },
-  /** The answers to `ACL LIST` and `SENTINEL MASTERS`. A master takes about a kilobyte and 40 values. */
+  /**
+   * The size limit of the answers to `ACL LIST` and `SENTINEL MASTERS`. A master takes about a kilobyte and 40
+   * values.
+   */
   listAnswer: { bytes: 4 * 1024 * 1024, values: 160_000 },
-  /** The answer to `CLIENT LIST`: one text, with about 400 bytes for each client. */
+  /** The size limit of the answer to `CLIENT LIST`: one text, with about 400 bytes for each client. */
   clientsAnswer: { bytes: 32 * 1024 * 1024, values: 0 },
-  /** An answer with messages of applications. One message has at most 1 MB. */
+  /** The size limit of an answer that carries application messages. One message has at most 1 MB. */
   dataAnswer: { bytes: 4 * 1024 * 1024, values: 160_000 },
   /**
-   * One status or error line. Also bounds all that a server may send before its replication stream begins.
+   * The size limit of one status or error line. Also bounds all that a server may send before its replication
+   * stream begins.
    */
   answerLineBytes: 4 * 1024,
   /** Maximum nesting depth of arrays in one answer. */
@@ -29,14 +36,20 @@ export const REDIS_LIMITS = {
   /** Size and time limits for reading an old master's unreplicated writes (its tail). */
   tailBytes: 64 * 1024 * 1024,
   tailReadTimeoutMs: 5_000,
-  /** An unused control connection is given up after this time. Its socket stays open as the probe user. */
+  /**
+   * After this idle time, a control connection logs in as the probe user again. Its socket stays open as a spare
+   * connection.
+   */
   handIdleMs: 30_000,
-  /** Pings keep the server's `timeout` and firewalls from closing an idle standing connection. */
+  /**
+   * Interval between pings on the spare (standing) connection to a server. They keep the server's `timeout` and
+   * firewalls from closing it.
+   */
   standingPingEveryMs: 2_000,
   standingAnswerTimeoutMs: 60_000,
   /**
-   * Interval between attempts to open a standing connection. A raised `maxclients` (`actions/room.ts`) lasts
-   * longer than two intervals.
+   * Interval between attempts to open the spare (standing) connection. A temporary raise of `maxclients`
+   * (`actions/room.ts`) lasts longer than two intervals, so an attempt falls within it.
    */
   standingRetryMs: 400,
   /** How much of a server's error text is passed on. */

@@ -17,7 +17,7 @@ export const MANAGED_SETTINGS: readonly (readonly [name: string, value: string])
   ['replica-read-only', 'yes'],
   // Otherwise a slave evicts keys by itself, and then lacks data that its offset claims it has.
   ['replica-ignore-maxmemory', 'yes'],
-  // A fenced server follows nobody and still has to answer reads.
+  // A fenced server has no link to a master, and still has to answer reads.
   ['replica-serve-stale-data', 'yes'],
 ];
 
@@ -25,15 +25,18 @@ export const MANAGED_SETTINGS: readonly (readonly [name: string, value: string])
 export const isAsManaged = (name: string, wanted: string, found: string | undefined): boolean =>
   found === wanted || (name === 'min-replicas-max-lag' && Number(found) >= 1);
 
-/** The fence of a server that is not a master: it demands more slaves than can exist. */
+/**
+ * Settings that make a server refuse writes, by demanding more slaves than can exist. Every server but the master
+ * has them.
+ */
 export const FENCED_SETTINGS = [
   ['min-replicas-to-write', MIN_REPLICAS_OUT_OF_REACH],
   ['min-replicas-max-lag', '1'],
 ] as const;
 
 /**
- * A master's time fence: it refuses writes when too few slaves have confirmed recently. With null it never
- * stops writes by itself.
+ * The settings that make a master refuse writes when too few slaves have acknowledged recently. With null, the
+ * master never refuses writes for that reason.
  */
 export const timeFenceSettings = (fence: TimeFence | null): readonly (readonly [string, string])[] => [
   ['min-replicas-to-write', String(fence?.minimumSlaves ?? 0)],

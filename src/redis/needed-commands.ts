@@ -13,7 +13,10 @@ import { mayRun } from './prepare.ts';
 
 type Finding = Inspection['problems'][number];
 
-/** Without one of these a server cannot be fenced, promoted, followed or waited for. A dry run checks the arguments too. */
+/**
+ * Without one of these a server cannot be fenced, promoted, followed or waited for. The entries have arguments
+ * because `ACL DRYRUN` checks their number.
+ */
 export const NEEDED_COMMANDS: readonly Command[] = [
   ['REPLICAOF', 'NO', 'ONE'],
   ['CONFIG', 'REWRITE'],
@@ -29,7 +32,7 @@ export const NEEDED_COMMANDS: readonly Command[] = [
   ['WAIT', '0', '0'],
 ];
 
-/** A failover works without these. */
+/** Commands that a failover does not need. `cost` says what is lost if a server lacks one. */
 export const OPTIONAL_COMMANDS: readonly { readonly command: Command; readonly cost: string }[] = [
   { command: ['SCRIPT', 'KILL'], cost: 'pollux cannot end a script that runs without end' },
   { command: ['FUNCTION', 'LIST'], cost: 'pollux can neither mark its data nor end a function' },
@@ -84,7 +87,10 @@ async function unlistedAmong(
   return Array.isArray(entries) ? names.filter((_, at) => entries[at] === null) : undefined;
 }
 
-/** Cached per connection: the answer is long, and cannot change without a restart of the server. */
+/**
+ * The results of {@link readRenamedWrites}, cached per connection: the answer is long, and cannot change without a
+ * restart of the server.
+ */
 const renamedWrites = new WeakMap<ControlConnection, readonly string[] | undefined>();
 
 /** The renamed commands among those that a master sends its slaves. `ACL CAT` still has their standard names. */
@@ -102,8 +108,8 @@ const lackText = (names: readonly string[]): string =>
   `it does not know ${names.join(', ')}, which a failover needs`;
 
 /**
- * No field of `INFO` reliably identifies a managed service. But such services disable both CONFIG and
- * REPLICAOF.
+ * The preflight problem for missing commands, with special advice for a hosted Redis. No field of `INFO` reliably
+ * identifies a managed service. But such services disable both CONFIG and REPLICAOF.
  */
 export const lackProblem = (names: readonly string[]): Finding =>
   names.includes('CONFIG') && names.includes('REPLICAOF')
@@ -113,7 +119,10 @@ export const lackProblem = (names: readonly string[]): Finding =>
       }
     : { code: 'commandMissing', message: `${lackText(names)}. ${RENAME_ADVICE}. ${WATCH_ADVICE}` };
 
-/** The users of pollux get their rights from pollux, so only those of the operator's account matter. */
+/**
+ * Finds the needed commands that the operator's account may not run. pollux's own users need no check, because
+ * pollux sets their rights.
+ */
 async function ownerProblems(session: ControlConnection, owner: string): Promise<Step<Finding[]>> {
   const answers = await Promise.all(OWNER_COMMANDS.map((command) => mayRun(session, owner, command)));
   const error = answers.find((answer) => !answer.ok);
@@ -128,7 +137,10 @@ async function ownerProblems(session: ControlConnection, owner: string): Promise
   return taken([{ code: 'commandForbidden', message }]);
 }
 
-/** For preflight. `owner` is the operator's account, if `session` is logged in with it. */
+/**
+ * The preflight check for renamed and forbidden commands. `owner` is the operator's account, if `session` is logged
+ * in with it.
+ */
 export async function tryCommands(
   session: ControlConnection,
   owner: string | null,

@@ -6,7 +6,7 @@
 import type { Obstacle, ServerReport } from '../core/detection/evidence.ts';
 import type { ControlOutcome } from '../core/promotion/control.ts';
 
-/** Where a connection or a command failed. */
+/** How a connection attempt or a command failed. */
 export type CallFailure = {
   readonly ok: false;
   readonly kind: 'connectionRefused' | 'silent' | 'disconnected' | 'answeredError';

@@ -1,11 +1,11 @@
 /**
- * Prepares a server by writing its file. From then on it boots as a read-only replica of nobody, keeps its
- * data, and knows only the permanent users (keeper and probe). The file never holds grants, so a restart
- * revokes them.
+ * Prepares a server for management by rewriting its configuration file. From then on it boots as a read-only
+ * replica of nobody, keeps its data, and knows only the permanent users (keeper and probe). The file never holds
+ * users that may replicate or produce (grants), so a restart deletes them.
  *
- * The file is written while the server follows the blackhole (an address that refuses connections) and no
- * grant is in memory. The file of a running master in a prepared group is never written, because that would
- * remove its fence from the file.
+ * The file is written while the server follows the blackhole (an address that refuses connections) and no grant is
+ * in memory. The file of a running master in a prepared group is never written, because that would remove the lines
+ * that make it boot read-only.
  */
 
 import { z } from 'zod';
@@ -82,7 +82,7 @@ async function allowedAmong<Item>(
 export const keptCommands = (session: ControlConnection): Promise<Step<readonly Command[]>> =>
   allowedAmong(HARMLESS_ADMIN_COMMANDS, (command) => mayRun(session, 'default', dryRunForm(command)));
 
-/** A dry run also checks the number of arguments. */
+/** Adds placeholder arguments to a command, because `ACL DRYRUN` also checks the number of arguments. */
 function dryRunForm(command: Command): Command {
   switch (command.join(' ')) {
     case 'client unblock':
@@ -118,11 +118,11 @@ async function openAccounts(
 export async function proveWritable(context: ActionContext, owner: ControlConnection): Promise<Step<null>> {
   const users = await owner.askForStrings(['ACL', 'USERS']);
   if (!users.ok) return users;
-  // A managed server may be a running master. A rewrite would remove the fence from its file.
+  // A managed server may be a running master. A rewrite would remove the lines that make it boot read-only.
   if (users.value.includes(KEEPER_USER)) return taken(null);
   const { settings, target } = context;
-  // If the group is then refused, nothing would restore saved users. So users are left out of this file only
-  // if the operator has said that an included file declares them.
+  // If preflight then refuses the group, pollux would never restore users that this rewrite leaves out. So they are
+  // left out only if the operator has said that an included file declares them.
   const write = await planFileWrite(owner, () => savesUsers(target) && target.usersIn !== 'unknown');
   if (!write.ok) return write;
   const { commands, leftOut } = write.value;
@@ -156,8 +156,9 @@ async function writeInOwnersPlace(
 }
 
 /**
- * First contact with a server that does not know the keeper of this secret. The server is refused unchanged if
- * another pollux manages it, if its users have names that belong to pollux, or if its file cannot be written.
+ * Creates `pollux-keeper` on a server that does not accept this installation's login yet. The server is refused
+ * unchanged if another pollux manages it, if its users have names that belong to pollux, or if its file cannot be
+ * written.
  */
 export async function adoptServer(context: ActionContext): Promise<Step<null>> {
   const { settings, target } = context;
@@ -169,7 +170,8 @@ export async function adoptServer(context: ActionContext): Promise<Step<null>> {
       "The operator's login is sent only while a group is being added: remove the group and add it again";
     return { ...adopted, detail: `${adopted.detail}. ${advice}` };
   }
-  // The first release used shared passwords. Such a tier may have prepared the server and then been lost.
+  // The first pollux release used the same passwords on all servers. An installation of that release may have prepared
+  // this server and then been lost, so try those passwords.
   const renewed = await openSession(settings, { ...target, fileVersion: SHARED_ACCOUNTS });
   if (!renewed.ok) return adopted;
   renewed.value.close();
@@ -208,7 +210,10 @@ export function foreignUsers(users: readonly string[]) {
   return stop('refused', 'reservedUserNames', `these users' names are reserved: ${reserved.join(', ')}`);
 }
 
-/** Writes the first file of a fenced server, and checks the result. Closes `session`. */
+/**
+ * Rewrites a fenced server's configuration file for the first time, so that it boots read-only, and checks the
+ * result. Closes `session`.
+ */
 export async function makeFileSafe(context: ActionContext, session: ControlConnection): Promise<Step<null>> {
   const written = await writeServerFile(context, session, { first: true });
   return written.ok ? verifyPrepared(context) : written;
@@ -239,7 +244,7 @@ async function verifyPrepared(context: ActionContext): Promise<Step<null>> {
 
 export type Preparation = {
   readonly prepared: boolean;
-  /** The keeper exists and accepts the password of this secret. */
+  /** True if `pollux-keeper` exists and accepts the password derived from this installation's steering secret. */
   readonly knowsKeeper: boolean;
   readonly missing: readonly string[];
 };

@@ -112,8 +112,9 @@ async function ask(connection: Connection, timeoutMs: number, clock: ClockPort):
 }
 
 /**
- * Moves a connection from the operator's account to the probe user as soon as the server knows that user. A fenced
- * server ends the connections of the operator's account, and an ended probe looks like a dead server.
+ * Switches a connection's login from the operator's account to the probe user as soon as the server knows that
+ * user. Fencing a server closes the connections of the operator's account, and an ended probe looks like a dead
+ * server.
  */
 function movingToProbeUser(connection: Connection, { username, password }: Login): Connection {
   let login: 'due' | 'done' = 'due';
@@ -137,13 +138,16 @@ function movingToProbeUser(connection: Connection, { username, password }: Login
   };
 }
 
-/** Once a group is adopted, only a server that knows this replica's passwords gives evidence. */
+/**
+ * True once the group's adoption is complete. From then on, a probe counts only if the server accepts the passwords
+ * that were derived for it.
+ */
 const needsOwnLogin = ({ accounts }: ControlTarget): boolean =>
   accounts?.tier !== undefined && accounts.tier.claim !== 'adoption';
 
 /**
- * A managed server answers a login with no error other than a wrong password or `maxclients`. Any other error
- * comes from another program or an old Redis.
+ * True if a login error cannot come from a managed server. Such a server answers a login with no error other than a
+ * wrong password or `maxclients`. Any other error comes from another program or an old Redis.
  */
 const isStrangeLoginError = (error: string): boolean =>
   error.includes('ERR unknown command') ||
@@ -178,9 +182,9 @@ function loginsFor(
 }
 
 /**
- * A watch-only group has no probe user, and trying it would fill the server's ACL LOG. A managed server that
- * accepts none of the logins counts as refusing connections: an unknown server at a dead master's address
- * must not make that master look alive.
+ * Connects, tries each login in turn, and probes once. A group that pollux only watches has no probe user, and
+ * trying that user would fill the server's ACL LOG. A managed server that accepts none of the logins counts as
+ * refusing connections: an unknown server at a dead master's address must not make that master look alive.
  */
 async function probeOnNewConnection(
   ports: ProberPorts,
@@ -220,8 +224,8 @@ async function probeOnNewConnection(
 const namedConnections = new WeakSet<Connection>();
 
 /**
- * Names the connection before its first probe, so that a tier never mistakes its own probe for another
- * tier's.
+ * Puts this pollux installation's id into the connection's name before the first probe, so that the nodes never
+ * mistake their own probes for another installation's.
  */
 function nameAfterTier(connection: Connection, { accounts }: ControlTarget): void {
   if (accounts?.tier === undefined || namedConnections.has(connection)) return;
@@ -288,7 +292,7 @@ function watchServer(
   };
 
   const probeEstablished = async (established: Connection): Promise<void> => {
-    // The connection may have been opened before the feature level that introduced connection names.
+    // The connection may have been opened before an upgrade enabled connection names.
     if (!target.watchOnly) nameAfterTier(established, current.target);
     const { outcome } = await ask(established, settings.probeTimeoutMs, ports.clock);
     // A closed connection is reported by `lost`, and must not be reported twice.

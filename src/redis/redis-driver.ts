@@ -46,7 +46,7 @@ export type RedisDriverOptions = {
    * The shared secret, read from a file. The passwords of all users that pollux creates are derived from it.
    */
   readonly steeringSecret: string;
-  /** Used only to inspect and adopt servers that are not prepared. Without it `default` is used. */
+  /** Used only to inspect and adopt servers that have no pollux users yet. Without this account, `default` is used. */
   readonly admin: { readonly username: string; readonly password: string } | null;
   /** Password of `default` and of the producers' users; null if applications need none. */
   readonly applicationPassword: string | null;
@@ -72,7 +72,7 @@ export type RedisDriverPorts = {
   readonly clock: ClockPort;
   readonly timers: TimerPort;
   readonly logger: DriverLogger;
-  /** Real connections by default. */
+  /** Opens connections to servers. The default uses real sockets; the simulator passes its own. */
   readonly openConnection?: OpenConnection;
   readonly readStream?: ReadStream;
   /** Stores the unreplicated writes (tails) of old masters. By default they are discarded. */
@@ -138,7 +138,8 @@ const isPreflight = (action: ControlAction): boolean =>
   action.kind === 'inspect' && action.readGrant !== true;
 
 /**
- * Performs an action, plus the check of the server's address and the update of the data mark that go with it.
+ * Performs an action, and where the action calls for it, checks that the address leads to one server and updates
+ * the function library that names the data's group (`data-mark.ts`).
  */
 async function performWithIdentity(
   context: ActionContext,
@@ -157,7 +158,10 @@ async function performWithIdentity(
   return outcome;
 }
 
-/** Runs an action as the visitor user. The connection is opened on first use and closed with the action. */
+/**
+ * Runs an action as the temporary user `pollux-visitor`, which leaves any leader's control connection open. The
+ * connection is opened on first use and closed with the action.
+ */
 async function performAsVisitor(
   context: ActionContext,
   action: ControlAction,
@@ -190,7 +194,7 @@ function createSessionHolder(settings: DriverSettings, timers: TimerPort) {
   const startIdling = (key: string): (() => void) => timers.after(REDIS_LIMITS.handIdleMs, () => drop(key));
   return {
     close: () => [...held.keys()].forEach(drop),
-    /** A connection that does not answer the PING closes itself, so the next action does not wait for it. */
+    /** Pings the cached connection. One that does not answer closes itself, so the next action does not wait for it. */
     test: (address: string): void => void held.get(address)?.session.ask(['PING']),
     take: async (target: SessionTarget) => {
       const key = target.address;
@@ -232,7 +236,10 @@ function settingsFrom(options: RedisDriverOptions): DriverSettings & { readonly 
   };
 }
 
-/** A request without accounts does not say when its adoption began, so all of the adoption counts as requested. */
+/**
+ * The server that a request targets, with its account settings. A request without `accounts` does not say until
+ * when the operator's login may be sent, so the login is always allowed for it.
+ */
 function serverOf({ target: { accounts, ...server }, action }: ControlRequest, wallMs: number) {
   const { version = SHARED_ACCOUNTS, fileVersion = SHARED_ACCOUNTS, upstreams = [] } = accounts ?? {};
   const isRequested =

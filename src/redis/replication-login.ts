@@ -1,6 +1,6 @@
 /**
- * The login with which a released slave follows its master. Its login from before adoption may not work any
- * more: a former master had none, and passwords change.
+ * The login with which a slave follows its master once pollux stops managing it (a release). Its login from before
+ * adoption may not work any more: a former master had none, and passwords change.
  */
 import { z } from 'zod';
 import { type GroupKey, replicaId } from '../core/primitives/identifiers.ts';
@@ -20,7 +20,10 @@ export const NO_LOGIN: ReplicationLogin = { user: '', password: '' };
  */
 export const FALLBACK_USER = 'released-replica';
 
-/** The purpose names no group, because a sealed login moves with its server into another group. */
+/**
+ * The label under which logins are encrypted (`sealText`). It names no group, because an encrypted login moves with
+ * its server into another group.
+ */
 const PURPOSE = 'replication login';
 
 export const sealLogin = (steeringSecret: string, login: ReplicationLogin): string =>

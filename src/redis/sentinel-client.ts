@@ -116,16 +116,16 @@ function slavesIn(master: string, text: string): Result<readonly string[]> {
 }
 
 export type SentinelClientOptions = {
-  /** Null for Sentinels without a password. */
+  /** The login at the Sentinels; null if they need no password. */
   readonly login: Credentials;
-  /** The account for data servers that are not prepared. */
+  /** The operator's account, used on data servers that have no pollux users yet. */
   readonly owner: Credentials;
   readonly tls: ConnectionOptions | null;
 };
 
 type SentinelClientPorts = {
   readonly logger: DriverLogger;
-  /** Real connections by default. */
+  /** Opens connections to Sentinels and servers. The default uses real sockets. */
   readonly openConnection?: OpenConnection;
 };
 
@@ -134,7 +134,7 @@ const word = z
   .string()
   .max(LIMITS.opaqueCharacters)
   .regex(/^\P{C}*$/u);
-/** Field, value, field, value ... */
+/** Parses one record of a SENTINEL reply, a flat list of alternating field names and values, into a map. */
 const recordSchema = z
   .array(word)
   .max(256)

@@ -1,7 +1,7 @@
 /**
- * This node's connections to the servers that it watches. Any node may become the leader just when a server
- * accepts no new connections. So every node keeps a standing connection to each server, in addition to that
- * of its probes, and reports the obstacles that keep it from connecting.
+ * This node's connections to the servers that it watches. Any node may become the leader just when a server accepts
+ * no new connections. So every node keeps a spare ("standing") connection open to each server, in addition to the
+ * one for its probes, and reports the obstacles that keep it from connecting.
  */
 import type { ConnectionOptions } from 'node:tls';
 import type { WatchTarget } from '../core/context/effects.ts';
@@ -25,7 +25,7 @@ type AccessPorts = {
 
 type Server = {
   target: WatchTarget;
-  /** The process that answered the last probe. */
+  /** The run id of the process that answered the last probe. */
   incarnation: Incarnation | null;
   standing: StandingConnection | null;
   /** Why the last attempt to connect failed, and when; null after a success. */
@@ -46,7 +46,10 @@ const SERVER_FULL: Obstacle = {
  */
 const REASON_HOLDS_MS = 2_000;
 
-/** Only a server whose adoption is complete is certain to have the probe user. */
+/**
+ * True if pollux has finished adopting the server. Only a server whose adoption is complete is certain to have the
+ * probe user.
+ */
 const isManaged = ({ watchOnly, accounts }: WatchTarget): boolean =>
   !watchOnly && accounts?.tier !== undefined && accounts.tier.claim !== 'adoption';
 
@@ -83,7 +86,7 @@ export class ServerAccess {
       if (this.#byAddress.get(server.target.address) !== server) giveUpPlace(server);
   }
 
-  /** Opens a new connection, and records why that failed. */
+  /** Opens a new connection, and records the reason if the attempt fails. */
   readonly openNew: OpenConnection = async (settings) => {
     const opened = await this.#ports.openConnection(settings);
     const server = this.#byAddress.get(settings.address);
@@ -98,7 +101,8 @@ export class ServerAccess {
   };
 
   /**
-   * Lends out the standing connection. If it is not free, opens a new one, which becomes the standing one.
+   * Opens the connection for a control action by borrowing this node's spare (standing) connection. If the spare is
+   * in use or closed, opens a new connection, which becomes the spare.
    */
   readonly openForSession: OpenConnection = async (settings) => {
     const { address, credentials, timeoutMs } = settings;
@@ -118,8 +122,9 @@ export class ServerAccess {
   };
 
   /**
-   * A probe closes its connection after a timeout. If a client has since taken that slot on a full server,
-   * the probe uses the standing connection.
+   * Opens a connection for a probe. A probe closes its connection after a timeout, and on a server at `maxclients`
+   * another client may then take the freed client slot. If the server turns the new connection away, the probe is
+   * sent over this node's spare (standing) connection instead.
    */
   readonly openForProbe: OpenConnection = async (settings) => {
     const opened = await this.openNew(settings);
@@ -143,7 +148,10 @@ export class ServerAccess {
     });
   };
 
-  /** Maintains the standing connection, and adds to the observation any obstacle to connecting. */
+  /**
+   * Called with every probe result. Keeps the spare (standing) connection open, and adds to the result whatever
+   * prevents new connections, such as a certificate error or `maxclients`.
+   */
   observed(observation: Observation): Observation {
     const server = this.#byReplica.get(replicaKey(observation.ref));
     if (server === undefined) return observation;
@@ -186,7 +194,8 @@ export class ServerAccess {
     };
     const hadFailed = server.failed !== null;
     let opened = await this.openNew(settings);
-    // Fencing ends a connection that is just logging in. Only a second attempt tells that from a full server.
+    // Fencing a server kills connections that are just logging in, which looks like `maxclients`. A second attempt
+    // tells the two apart.
     if (!opened.ok && !hadFailed && opened.obstacle === undefined && isTurnedAway(opened.detail)) {
       server.failed = null;
       opened = await this.openNew(settings);

@@ -38,7 +38,10 @@ export const createUsers = (users: readonly AccessEntry[]): readonly Command[] =
 
 export const namesOf = (users: readonly AccessEntry[]): readonly string[] => users.map(({ name }) => name);
 
-/** `default` cannot be deleted, so the main file always gets it. */
+/**
+ * True for the operator's users other than `default`. Only they can be left out of the main file, because `default`
+ * cannot be deleted.
+ */
 export const isNamedUser = ({ name }: AccessEntry): boolean => name !== 'default' && !isPolluxUser(name);
 
 const savedCopyOf = ({ name, rules }: AccessEntry): AccessEntry => ({
@@ -75,7 +78,10 @@ export async function restoreSavedUsers(session: ControlConnection): Promise<Ste
 }
 
 export type FileWrite = {
-  /** To be run in one transaction. Afterwards the users in memory are the same as before. */
+  /**
+   * The commands that write the files, to be run in one transaction. Afterwards the users in memory are the same as
+   * before.
+   */
   readonly commands: readonly Command[];
   /** Users that are deleted during the write, which closes their connections. */
   readonly leftOut: readonly AccessEntry[];
@@ -123,12 +129,12 @@ export function explainWrite(written: Step<unknown>): Step<null> {
 }
 
 /**
- * Writes the file of a managed server that is not a master, so that it boots fenced. A slave of `followed` is
- * detached only within one transaction, so it needs only a partial resync. Closes `session`, because the
- * control user must not get into the file.
+ * Writes the file of a managed server that is not a master, so that it boots fenced. If it is a slave, `followed`
+ * is its master's address. The slave is detached and reattached within one transaction, so it needs only a partial
+ * resync. Closes `session`, because the control user must not get into the file.
  *
- * Without `followed` the server has to be fenced already. The presence of the probe user means that the file
- * is safe, so a failed write of the `first` file deletes that user.
+ * Without `followed` the server has to be fenced already. The presence of the probe user means that the server
+ * boots fenced, so that user is deleted again if the `first` write fails.
  */
 export async function writeServerFile(
   { settings, target }: ActionContext,
@@ -163,7 +169,7 @@ export async function writeServerFile(
         ['masteruser', ''],
         ['masterauth', ''],
       ]),
-      // Also on a fenced server: somebody may have attached it by hand a moment ago.
+      // Sent even to a server that is already fenced: somebody may have attached it by hand a moment ago.
       ['REPLICAOF', settings.blackhole.host, String(settings.blackhole.port)],
       ...createUsers(copies),
       ...write.value.commands,
@@ -178,6 +184,9 @@ export async function writeServerFile(
   return explainWrite(written);
 }
 
-/** `usersIn` is missing during an upgrade. Nodes of an older release would not restore saved users. */
+/**
+ * True if the operator's users are written to the file as copies under reserved names. False during an upgrade,
+ * when `usersIn` is missing, because nodes of an older release would not restore saved users.
+ */
 export const savesUsers = ({ usersIn }: ActionContext['target']): boolean =>
   usersIn !== undefined && usersIn !== 'main-file';

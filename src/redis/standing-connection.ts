@@ -1,7 +1,7 @@
 /**
- * A connection that reserves a client slot for this node at a server. While idle it is logged in as the probe
- * user, which can control nothing and which no new term deletes. A control connection borrows it and logs in
- * as it would on a new connection, so the ordering of terms still applies.
+ * A connection that reserves a client slot for this node at a server. While idle it is logged in as the probe user,
+ * which can control nothing and which no new leader deletes. A control connection borrows it and logs in as it
+ * would on a new connection, so the ordering of terms still applies.
  */
 import type { Command, Connection, Credentials, Reply } from './connections.ts';
 import { failure } from './connections.ts';
@@ -39,8 +39,8 @@ export class StandingConnection {
   }
 
   /**
-   * Sends a command that every user may run. The timeout is long, because a timeout closes the connection and
-   * loses the slot.
+   * Sends a command that every user may run. The timeout is long, because a timeout closes the connection and gives
+   * up this node's client slot at the server.
    */
   ask(command: Command): Promise<Answer<Reply>> {
     return this.#call(command, REDIS_LIMITS.standingAnswerTimeoutMs);

@@ -17,11 +17,15 @@ function readTable(path: string): Promise<string> {
 
 const hexPort = (port: number): string => port.toString(16).toUpperCase().padStart(4, '0');
 
-/** Also false where the system does not provide the table. */
+/**
+ * True if the remote host has acknowledged every byte sent on the socket. False if it has not, or if the system has
+ * no `/proc/self/net/tcp`.
+ */
 export async function isDelivered({ localPort, remotePort, remoteFamily }: Socket): Promise<boolean> {
   if (localPort === undefined || remotePort === undefined) return false;
   const table = await readTable(`/proc/self/net/${remoteFamily === 'IPv6' ? 'tcp6' : 'tcp'}`);
-  // Both ports, the state "established", the unacknowledged bytes, seven other columns, the retransmission timeout.
+  // The pattern matches both ports, the state "established", the unacknowledged bytes, seven other columns, and the
+  // retransmission timeout.
   const row = `:${hexPort(localPort)} \\w+:${hexPort(remotePort)} 01 (\\w+):\\w+(?: +\\S+){7} (\\d+)`;
   const rows = [...table.matchAll(new RegExp(row, 'g'))];
   // A real kernel never has a timeout of 0. A sandbox that fills the table with zeros proves nothing.

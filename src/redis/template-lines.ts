@@ -19,7 +19,7 @@ import { tierMark } from './tier-mark.ts';
 
 export type TemplateLines = {
   readonly settings: readonly string[];
-  /** With hashes, never passwords. */
+  /** The `user` lines for pollux's users. They hold password hashes, never passwords. */
   readonly users: readonly string[];
   /** Rules to append to the operator's own `user default` line. */
   readonly defaultRules: string;

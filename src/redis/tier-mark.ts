@@ -1,7 +1,7 @@
 /**
- * Tells tiers apart that have the same steering secret, as after a copied configuration. A server carries the
- * mark of the tier that controls it: a disabled user. A tier names its probe connections after that mark,
- * which shows whether the tier is still running.
+ * Distinguishes pollux installations (tiers) that have the same steering secret, as after a copied configuration.
+ * Each managed server has a disabled user, `pollux-tier-<id>`, that names its tier: the tier's mark. The tier gives
+ * its probe connections the same name, so `CLIENT LIST` shows whether it is still running.
  */
 import { PROBE_USER, TIER_MARK_PREFIX } from './access-rules.ts';
 import type { Command } from './connections.ts';
@@ -20,12 +20,15 @@ export const otherTierMarks = (users: readonly string[], tierId: string): readon
 export const tierOfMark = (mark: string): string =>
   mark.slice(TIER_MARK_PREFIX.length).slice(0, TIER_ID_CHARACTERS);
 
-/** Every user may send `HELLO`, so the probe user needs no further right. */
+/**
+ * The command that names a probe connection after its pollux installation. Every user may send `HELLO`, so the
+ * probe user needs no further right.
+ */
 export const nameProbe = (tierId: string): Command => ['HELLO', '2', 'SETNAME', tierMark(tierId)];
 
 /**
- * A refusal if the answer to `CLIENT LIST` shows probes of another tier. Probes of older releases have no
- * name, and count as another tier's.
+ * A refusal if the answer to `CLIENT LIST` shows probes of another pollux installation (tier). Probes of older
+ * releases have no name, and count as another tier's.
  */
 export function refuseLivingTier(clientList: string, tierId: string): Stop | null {
   const addresses = clientList.split('\n').flatMap((line) => {

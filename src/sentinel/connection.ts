@@ -87,11 +87,11 @@ function findSubcommand(request: readonly string[]): Found | Reply {
   return command === undefined ? unknownSubcommand('SENTINEL', name) : { command, words: request.slice(2) };
 }
 
-/** How long a client may take to read the rest when its connection ends. */
+/** How long a client may take to read its remaining replies when its connection ends. */
 const ENDING_MS = 5_000;
 /**
- * Client libraries need fewer subscriptions. Each further one is charged to the listener's budget at the
- * maximum name length.
+ * How many subscriptions of a client are not counted against the listener's memory limit. Client libraries need
+ * fewer than this. Each further one is counted at the maximum name length.
  */
 const FREE_SUBSCRIPTIONS = 16;
 const BUG = error('ERR this node met a bug of its own; its log says more');
@@ -108,7 +108,10 @@ export class Connection {
   readonly #socket: Socket;
   readonly #ports: ConnectionPorts;
   readonly #reader = new RequestReader();
-  /** Null if the listener's budget had no slot; the socket is then already closed. */
+  /**
+   * This connection's entry in the listener's resource limits. Null if the listener was at its connection limit;
+   * the socket is then already closed.
+   */
   readonly #account: Account | null;
   /** A command is under way. */
   #isBusy = false;
@@ -143,7 +146,7 @@ export class Connection {
     socket.on('close', () => ports.onEnd());
   }
 
-  /** Null while the client has no subscription. */
+  /** The client's subscriptions, with a key that clients with identical ones share; null while it has none. */
   subscriber(): (Subscriber & { readonly key: string }) | null {
     const { protocol, user, channels, patterns } = this.session;
     if (user === null || subscriptionsOf(this.session) === 0) return null;

@@ -17,7 +17,10 @@ export class GroupDirectory {
     this.#defaultCluster = defaultCluster;
   }
 
-  /** Returns UTF-8 bytes as a latin1 string, like all text in this listener. */
+  /**
+   * The group's master name for Sentinel clients. Its UTF-8 bytes are returned as a latin1 string, like all text in
+   * this listener.
+   */
   nameOf(group: Pick<BrokerGroup, 'cluster' | 'name' | 'fromSentinels'>): string {
     const name = masterNameOf(group, this.#defaultCluster);
     return /[^ -~]/.test(name) ? Buffer.from(name).toString('latin1') : name;
@@ -54,7 +57,10 @@ export class GroupDirectory {
 
 export type Address = { readonly host: string; readonly port: string };
 
-/** One spelling everywhere, because clients compare addresses as text. IPv6 has no brackets. */
+/**
+ * A server's address as clients are told it. Every reply spells it the same way, because clients compare addresses
+ * as text. IPv6 has no brackets.
+ */
 export const addressOf = ({ endpoints }: Pick<Replica, 'endpoints'>): Address =>
   splitAddress(endpoints.announced ?? endpoints.client);
 

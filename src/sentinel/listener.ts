@@ -1,6 +1,6 @@
 /**
  * The Sentinel listener. Redis clients ask any node for their master, as they would ask a Sentinel. Queries are
- * answered from applied state and this node's evidence. Changes are submitted to the node.
+ * answered from applied state and this node's probe results. Changes are submitted to the node.
  */
 
 import { createServer, type Server, type Socket } from 'node:net';
@@ -143,7 +143,7 @@ function sessionOf(id: number, socket: Socket, listener: ListenerView): Session 
   };
 }
 
-/** Clients with the same subscriptions share one buffer, however many there are. */
+/** Sends events to all subscribers. Clients with the same subscriptions share one buffer, however many there are. */
 function publishTo(connections: Iterable<Connection>, publications: readonly Publication[]): void {
   const made = new Map<string, Buffer>();
   for (const connection of connections) {

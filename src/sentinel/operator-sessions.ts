@@ -10,7 +10,10 @@ import type { SentinelUser } from './users.ts';
 
 const REVOKED = error('NOAUTH the operator token of this connection was revoked or rotated');
 
-/** Judged by this node's applied state, without asking the leader. */
+/**
+ * True if the user logged in with an operator token that is no longer valid. It is judged by this node's applied
+ * state, without asking the leader.
+ */
 export const isRevoked = ({ nodeApi }: ListenerView, { operator, tokenSha256 = '' }: SentinelUser): boolean =>
   operator !== null && !isTokenValid(nodeApi.state(), { id: operator, sha256: tokenSha256 });
 

@@ -35,25 +35,28 @@ export type SentinelListenerPorts = {
 
 export type SentinelListenerOptions = {
   readonly self: NodeName;
-  /** The listeners of the tier that clients may use, this node's included. Nodes without one are left out. */
+  /** The Sentinel listeners of all pollux nodes, including this one. Nodes without a listener are left out. */
   readonly peers: readonly SentinelPeer[];
-  /** Nodes of the tier, with or without such a listener. A verdict takes a majority of them. */
+  /**
+   * The number of pollux nodes, with or without a Sentinel listener. A majority of them must agree that a master is
+   * down.
+   */
   readonly nodes: number;
-  /** True if this node has a connection to that one. */
+  /** True if this node has a connection to `node`. */
   readonly isConnected: (node: NodeName) => boolean;
   /** Groups of this cluster have their own name here, those of others `cluster/name`. */
   readonly defaultCluster: ClusterName;
   readonly users: readonly SentinelUserSettings[];
   /** How long subscribers stay at a node that cannot confirm that it is current. */
   readonly subscriberTimeoutMs: number;
-  /** Shown by INFO. */
+  /** The pollux version, which INFO shows. */
   readonly version: string;
 };
 
 export type SentinelUserSettings = {
   /** `default` is the user of clients that name none. */
   readonly name: string;
-  /** Null if no password is needed, which only `default` may have. */
+  /** The user's password; null if none is needed, which is allowed only for `default`. */
   readonly password: string | null;
   /** Glob patterns of master names. Masters that match none of them do not exist for this user. */
   readonly groups: readonly string[];
@@ -65,7 +68,7 @@ export type SentinelUserSettings = {
 export const nodeId = (tierId: string, node: string): string =>
   createHash('sha256').update(`${tierId}/${node}`).digest('hex').slice(0, 40);
 
-/** How long the evidence is cached, because a client may ask for many records at once. */
+/** How long the probe results are cached, because a client may ask for many records at once. */
 export const SIGHTINGS_AGE_MS = 100;
 
 export type Sighting = {

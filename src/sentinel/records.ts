@@ -20,7 +20,7 @@ type Common = {
   readonly port: string;
   readonly runId: string;
   readonly flags: readonly string[];
-  /** Null outside of a failover. */
+  /** Sentinel's `failover-state`; null outside of a failover. */
   readonly failoverState: string | null;
   /** Time since the last answer; 0 while a probe is pending. */
   readonly ageMs: number;
@@ -29,7 +29,10 @@ type Common = {
   readonly downAfterMs: number;
 };
 
-/** A node has one connection to each server and shares it with nobody. */
+/**
+ * Sentinel's fields about its link to a server. They are constants here, because a node does not share links
+ * between groups.
+ */
 const LINK: Fields = [
   ['link-pending-commands', '0'],
   ['link-refcount', '1'],
@@ -65,7 +68,7 @@ const FAILOVER_TIMEOUT_MS = 180_000;
 /** What a Sentinel calls `down-after-milliseconds`. */
 export const downAfterMsOf = (group: BrokerGroup): number => group.patienceMs ?? busyTimeoutOf(group).busyMs;
 
-/** A verdict takes a majority of all nodes. */
+/** How many nodes must agree that a master is down: a majority of all nodes. */
 export const quorumOf = (nodes: number): number => Math.floor(nodes / 2) + 1;
 
 type MasterSeen = {
@@ -75,7 +78,7 @@ type MasterSeen = {
   /** The master is new, and takes no writes yet. */
   readonly awaitsSlaves: boolean;
   readonly slaves: number;
-  /** Nodes of the tier, this one included, and those with a Sentinel listener. */
+  /** `nodes` counts all pollux nodes, including this one. `listeners` counts those with a Sentinel listener. */
   readonly nodes: number;
   readonly listeners: number;
 };
@@ -87,7 +90,10 @@ export function lastMaster(group: BrokerGroup): Replica {
   return master;
 }
 
-/** A master that this node cannot reach by design does not count as down. */
+/**
+ * True if clients are told that the master is down. A master to which this node never had a route, as at the
+ * witness, does not count as down for that reason.
+ */
 export const isMasterDown = ({ group, sighting }: Pick<MasterSeen, 'group' | 'sighting'>): boolean =>
   group.phase.kind !== 'active' || isMasterHidden(group) || sighting?.standing === 'suspect';
 
@@ -149,7 +155,7 @@ export function masterRecord(seen: MasterSeen): Fields {
   ];
 }
 
-/** pollux's own fields. They follow Sentinel's, where known clients ignore them. */
+/** pollux's own fields. They come after Sentinel's fields, where known clients ignore them. */
 function promises(group: BrokerGroup, master: Replica): Fields {
   const waitCount = waitCountForAnyMaster(group);
   return [

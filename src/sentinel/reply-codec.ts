@@ -5,7 +5,7 @@ import { matchesGlob } from './glob.ts';
 import { bulk, type Protocol, printable, type Reply } from './reply.ts';
 import { type SentinelUser, sees } from './users.ts';
 
-/** A line break would end the line early. */
+/** Replaces line breaks, which would end a RESP status or error line early. */
 const oneLine = (text: string): string => text.replace(/[\r\n]+/g, ' ');
 
 export function encodeReply(reply: Reply, protocol: Protocol): string {
@@ -55,7 +55,7 @@ export type Subscriber = {
   readonly patterns: ReadonlySet<string>;
 };
 
-/** Clients with the same key get the same bytes. */
+/** A key for a client's protocol, visible groups and subscriptions. Clients with the same key get the same bytes. */
 export const subscriberKey = ({ protocol, user, channels, patterns }: Subscriber): string =>
   JSON.stringify([protocol, user.groups, [...channels], [...patterns]]);
 

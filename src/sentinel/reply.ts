@@ -14,9 +14,9 @@ export type Reply =
   /** RESP2 has two nulls, and `array` is the one for arrays. RESP3 has one. */
   | { readonly kind: 'null'; readonly of: 'bulk' | 'array' }
   | { readonly kind: 'array'; readonly items: readonly Reply[] }
-  /** In RESP2 an array of keys and values. */
+  /** A RESP3 map; in RESP2 an array of keys and values. */
   | { readonly kind: 'map'; readonly pairs: readonly (readonly [Reply, Reply])[] }
-  /** In RESP2 an array, in RESP3 out of band. */
+  /** A pub/sub message: an array in RESP2, and an out-of-band push in RESP3. */
   | { readonly kind: 'push'; readonly items: readonly Reply[] }
   /** Several replies to one command: SUBSCRIBE answers once for each channel. */
   | { readonly kind: 'sequence'; readonly items: readonly Reply[] };

@@ -102,7 +102,7 @@ const ASTERISK = 0x2a;
 const DOLLAR = 0x24;
 const ZERO = 0x30;
 const LINE_END_BYTES = 2;
-/** Longer numbers are rare and go through a regular expression. */
+/** The most digits that the parser's fast path reads. Longer numbers are rare and go through a regular expression. */
 const MOST_PLAIN_DIGITS = 6;
 /** The limits of a Redis server for clients that have not logged in. */
 const UNAUTHENTICATED_CLIENT = { words: 10, wordBytes: 16 * 1024 } as const;
@@ -121,7 +121,10 @@ export class RequestReader {
   #requestBytes = 0;
   #isTrusted = true;
 
-  /** `isTrusted`: false until the client has logged in, if it has to. */
+  /**
+   * Sets whether the client has logged in, or needs no login. If not, the smaller limits for unauthenticated
+   * clients apply.
+   */
   trust(isTrusted: boolean): void {
     this.#isTrusted = isTrusted;
   }
@@ -211,7 +214,7 @@ export class RequestReader {
     return line === null ? INCOMPLETE : brokenBy(`expected '$', got '${line.charAt(0)}'`);
   }
 
-  /** The number in a head. NaN if it is invalid, null if its line is incomplete. */
+  /** Reads the number in a `*<count>` or `$<length>` line. NaN if it is invalid, null if its line is incomplete. */
   #takeCount(): number | 'tooLong' | null {
     const plain = this.#takePlainCount();
     if (plain !== null) return plain;

@@ -45,7 +45,7 @@ export class UserRegistry {
     return this.#known.find(({ user, hash }) => user.name === DEFAULT_USER && hash === null)?.user ?? null;
   }
 
-  /** `isOpen`: the user needs no password. */
+  /** Lists all users. `isOpen` means that the user needs no password. */
   list(): { readonly name: string; readonly isOpen: boolean }[] {
     return this.#known.map(({ user, hash }) => ({ name: user.name, isOpen: hash === null }));
   }
@@ -56,7 +56,10 @@ export class UserRegistry {
     return this.#known.some(({ hash }) => hash !== null && timingSafeEqual(hash, presented));
   }
 
-  /** Null for a wrong name or password. A user without a password accepts any, like `nopass` on a server. */
+  /**
+   * The user that the name and password log in as; null if either is wrong. A user without a password accepts any,
+   * like `nopass` on a server.
+   */
   authenticate(
     name: string,
     password: string,
@@ -82,15 +85,15 @@ export const sees = (user: SentinelUser, masterName: string): boolean =>
 
 /** The state of one client. Commands read and change it, but only the connection writes to the client. */
 export type Session = {
-  /** Unique in the life of the process. Clients can ask for it. */
+  /** The id that CLIENT ID returns. It is unique in the life of the process. Clients can ask for it. */
   readonly id: number;
   /** `host:port` of the client. */
   readonly address: string;
-  /** `host:port` that it has connected to. */
+  /** `host:port` of this listener that the client has connected to. */
   readonly localAddress: string;
   readonly sinceMs: number;
   protocol: Protocol;
-  /** Null until the client has logged in, if it has to. */
+  /** The client's user; null while a required login is still missing. */
   user: SentinelUser | null;
   name: string;
   library: string;

@@ -1,4 +1,7 @@
-/** Restores the saved users of a server that has restarted, and tells the leader how the server booted. */
+/**
+ * After a server's restart, recreates its ACL users from the copies in its configuration file (`server-file.ts`),
+ * and tells the leader how the server booted.
+ */
 import type { ServerReport } from '../../core/detection/evidence.ts';
 import type { ControlOutcome } from '../../core/promotion/control.ts';
 import { isGrant, isReplicationUser, isSavedUser } from '../access-rules.ts';
@@ -19,8 +22,8 @@ async function restore(context: ActionContext, report: ServerReport): Promise<Co
   const isFenced = report.follows?.address === blackholeAddress(settings.blackhole);
   const hasNoIncludes = includedUsers !== 'all' && includedUsers.length === 0;
   if (isFenced && hasNoIncludes && (target.usersIn === 'unknown' || target.usersIn === 'main-file')) {
-    // No included file declares users, so write them under their own names. If this fails, the file keeps the
-    // saved copies, which is safe.
+    // No included file declares users, so write the users into the main file under their own names. If this fails, the
+    // file keeps the saved copies, which is safe.
     await writeServerFile({ ...context, target: { ...target, usersIn: 'main-file' } }, session.value, {});
   }
   return { kind: 'done', report, includedUsers };
@@ -46,9 +49,9 @@ async function readBoot({ settings }: ActionContext, session: ControlConnection)
 }
 
 /**
- * Every restarted server is revoked before it is attached or promoted, so its users are restored here at the
- * latest. The extra reads are pipelined with the first command of `revoke`, and add no round trip to a
- * failover.
+ * Runs `revoke` (which fences the server), and then recreates ACL users from their saved copies. Every restarted
+ * server is revoked before it is attached or promoted, so no server misses this step. The extra reads are pipelined
+ * with the first command of `revoke`, and add no round trip to a failover.
  */
 export async function withUsersRestored(
   context: ActionContext,

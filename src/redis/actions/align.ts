@@ -1,6 +1,7 @@
 /**
- * Reads a server's profile, and gives it settings of its master. Nothing here uses MULTI, because a master whose memory is
- * full refuses every transaction, and raising its limit has to work then.
+ * Reads a server's profile (version, settings, users and modules), and copies settings of its master to it. Nothing
+ * here uses MULTI, because a master whose memory is full refuses every transaction, and raising its limit has to
+ * work then.
  */
 
 import { LIMITS } from '../../core/primitives/limits.ts';
@@ -49,14 +50,20 @@ async function readValues(
   return taken(Object.fromEntries(sound));
 }
 
-/** Every module has a line of the same name, so the parsed fields hold only the last. */
+/**
+ * The modules in a raw `INFO` answer. Every module's line starts with `module:`, so `parseInfo` would keep only the
+ * last.
+ */
 const modulesIn = (info: string): ServerProfile['modules'] =>
   [...info.matchAll(/^module:name=([^,\s]{1,64}),ver=(\d{1,16})/gm)]
     .map(([, name = '', version = '']) => ({ name, version }))
     .filter(({ name }) => !BUILT_IN_MODULES.includes(name))
     .slice(0, LIMITS.modulesPerServer);
 
-/** `further` names settings to read in addition to the compared ones. */
+/**
+ * Reads a server's version, settings, users and modules. `further` names settings to read beyond those that pollux
+ * always compares within a group.
+ */
 export async function readProfile(
   context: ActionContext,
   session: ControlConnection,
@@ -87,7 +94,7 @@ export async function readProfile(
   });
 }
 
-/** One command, so the server takes all values or none. */
+/** Sets all values with one `CONFIG SET`, so that the server accepts all of them or none. */
 const setValues = async (session: ControlConnection, values: SettingValues): Promise<Step<unknown>> =>
   Object.keys(values).length === 0 ? taken(null) : session.ask(setCommand(Object.entries(values)));
 
@@ -101,7 +108,7 @@ export async function applyCarry(
 }
 
 /**
- * One command per setting, so that a value which this Redis version refuses does not block the others. A
+ * Sends one `CONFIG SET` per setting, so that a value which this Redis version refuses does not block the others. A
  * later check reports the remaining difference.
  */
 export async function setEach(session: ControlConnection, missed: SettingValues): Promise<Step<unknown>> {
@@ -109,7 +116,7 @@ export async function setEach(session: ControlConnection, missed: SettingValues)
   return answers.find((answer) => !answer.ok && answer.reason !== 'refused') ?? taken(null);
 }
 
-/** Applies the aligned settings that the server has missed, then reads its profile for the periodic check. */
+/** Applies the group-wide setting changes that the server has missed, then reads its profile for the periodic check. */
 export async function lookAtProfile(
   context: ActionContext,
   session: ControlConnection,
@@ -134,8 +141,8 @@ export async function align(
 }
 
 /**
- * A slave of a full cache holds about as much as its `maxmemory`. If it holds more than this margin allows,
- * its master must have had a higher limit.
+ * The margin by which a slave's data may exceed its own `maxmemory`. With equal limits, a slave holds at most about
+ * that limit. If it exceeds the margin, its master must have had a higher limit.
  */
 const OVER_LIMIT = { factor: 1.25, slackBytes: 1024 * 1024 } as const;
 

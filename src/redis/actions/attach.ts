@@ -29,8 +29,8 @@ export async function attach(context: ActionContext, action: Attach): Promise<Co
   const session = opened.value;
   const before = await expectIncarnation(session, action.expectedIncarnation);
   if (!before.ok) return failed(before);
-  // A master may hold the only copy of acknowledged writes. So it must be revoked, and its offset read,
-  // before it follows another server.
+  // A master may hold the only copy of acknowledged writes. So it must be fenced, and its offset read, before it
+  // follows another server.
   if (before.value.role === 'master')
     return failed(stop('mismatch', 'isMaster', 'it is a master and not revoked'));
   const renewed = await renewUsersIfBehind(context, session, action.expectedIncarnation);
@@ -59,7 +59,7 @@ export async function grant(context: ActionContext, action: Grant): Promise<Cont
   if (!users.ok) return failed(users);
   if (!unknownPeers.ok) return failed(unknownPeers);
   const { removals, additions } = grantChange(context, users.value, action.members, action.producer);
-  // A leader that died during a planned move left the master without pings.
+  // Reset the ping period: a leader that died during a switchover may have left the master's pings suspended.
   const settings: (readonly [string, string])[] = [['repl-ping-replica-period', PING_PERIOD.running]];
   const laterFence = action.awaitsJoiner === true ? (action.producer?.timeFence ?? null) : null;
   if (action.producer !== null && laterFence === null)
@@ -71,8 +71,8 @@ export async function grant(context: ActionContext, action: Grant): Promise<Cont
   ]);
   if (laterFence !== null) raiseFenceAfterJoin(session, laterFence);
   const [changed, granted, report] = await answers;
-  // The joining slave got no user, so the fence must not be raised. Closing the connection cancels the queued
-  // commands.
+  // The joining slave got no replication user, so `min-replicas-to-write` must not be raised. Closing the connection
+  // cancels the queued commands.
   if (!changed.ok && laterFence !== null) session.close();
   if (!changed.ok) return failed(changed);
   if (!granted.ok) return failed(granted);
@@ -82,13 +82,13 @@ export async function grant(context: ActionContext, action: Grant): Promise<Cont
   return after.ok ? done(after.value) : failed(after);
 }
 
-/** A joining slave that has caught up attaches within this time. */
+/** How long the master waits for a joining slave to attach. That is enough for a slave that has caught up. */
 const JOINS_WITHIN_MS = 300;
 
 /**
- * Queues WAIT and the new fence on the master, so the master raises its fence even if it is cut off now.
- * Later actions queue behind the two commands. Their answers are not awaited, because the joining slave is
- * attached only after this action returns. The next grant confirms the fence.
+ * Sends WAIT followed by the new `min-replicas-to-write`, so that the master applies the setting even if it loses
+ * contact with this node now. Later actions queue behind the two commands. Their answers are not awaited, because
+ * the joining slave is attached only after this action returns. The next `grant` action confirms the setting.
  */
 function raiseFenceAfterJoin(session: ControlConnection, fence: TimeFence): void {
   void session.ask(['WAIT', String(fence.minimumSlaves), String(JOINS_WITHIN_MS)]);

@@ -36,12 +36,13 @@ import { watchedBySentinel } from './inspect.ts';
 import { closeRoomLeftOpen } from './room.ts';
 
 /**
- * Detects whether somebody had a server write its file. Redis cannot show its file, but it counts the commands that
- * it ran. On a prepared server only pollux may write the file, and only while the server is prepared.
+ * The `INFO` counters that reveal whether somebody made a server rewrite its configuration or ACL file. Redis
+ * cannot show its files, but it counts the commands that it ran. On a managed server, only pollux may run these
+ * two.
  */
 const WRITES_FILE = ['cmdstat_config|rewrite', 'cmdstat_acl|save'] as const;
 
-/** `CONFIG RESETSTAT` sets both back to 0. */
+/** Reads the server's counts of file rewrites and of OOM errors. `CONFIG RESETSTAT` resets both to 0. */
 async function readCounters(
   session: ControlConnection,
 ): Promise<Step<Pick<ServerCheck, 'fileWrites' | 'outOfMemoryErrors'>>> {
@@ -59,7 +60,10 @@ type Deviation = Omit<Finding, 'mended'> & { readonly repair: readonly Command[]
 
 const PUT_RIGHT = 'find out who changed it';
 
-/** A master has its group's time fence. Any other server has a `min-replicas-to-write` that cannot be met. */
+/**
+ * The settings that the server should have. A master has its group's `min-replicas-to-write` and
+ * `min-replicas-max-lag`. Any other server has a `min-replicas-to-write` that cannot be met.
+ */
 const settingsOf = ({ master }: Check): readonly (readonly [string, string])[] => [
   ...MANAGED_SETTINGS.filter(([name]) => name !== 'min-replicas-max-lag'),
   ...(master === null ? FENCED_SETTINGS : timeFenceSettings(master.producer.timeFence)),
@@ -88,7 +92,10 @@ async function settingDeviations(
   );
 }
 
-/** Users outside of pollux that could replicate, and `default` if it could administrate. */
+/**
+ * Finds users with too many rights: any user outside of pollux that may replicate, and `default` if it may run
+ * administrative commands.
+ */
 async function rightDeviations(
   { settings, target }: ActionContext,
   session: ControlConnection,
@@ -127,7 +134,10 @@ async function rightDeviations(
   return taken(deviations);
 }
 
-/** Other users that may administrate, apart from `default`. The leader notices new ones. */
+/**
+ * The operator's users, apart from `default`, that may run `CONFIG REWRITE`. The leader watches this list for new
+ * ones.
+ */
 async function administratorsAmong(
   session: ControlConnection,
   names: readonly string[],
@@ -165,7 +175,7 @@ function standingUserDeviations(
   });
 }
 
-/** On a master: exactly the users that the leader named may replicate and write. */
+/** Checks on a master that exactly the users that the leader named may replicate and write. */
 async function grantDeviations(
   context: ActionContext,
   session: ControlConnection,
@@ -317,7 +327,8 @@ const fileNotWritten = ({ code, detail }: Stop): Finding => ({
 });
 
 /**
- * Writes the file, and returns the server's count of file writes afterwards. `follows` is the slave's master.
+ * Rewrites a slave's configuration file, and returns the server's count of file writes afterwards. `follows` is the
+ * slave's master.
  */
 async function writeFile(
   context: ActionContext,

@@ -25,7 +25,10 @@ import { producerPasswordRules } from '../users/renewal.ts';
 export type Blackhole = { readonly host: string; readonly port: number };
 
 export type DriverSettings = SessionSettings & {
-  /** The operator's own administrator, whose connections end while a server is prepared; null if there is none. */
+  /**
+   * The operator's own administrator, whose connections end when pollux prepares a server for management; null if
+   * there is none.
+   */
   readonly adminUsername: string | null;
   readonly applicationPassword: string | null;
   readonly blackhole: Blackhole;
@@ -74,13 +77,13 @@ export async function transactAndReport(
 }
 
 /**
- * True for the users that a grant replaces. A grant without `producer` goes to a slave, which keeps the users
- * of its readers.
+ * True for the replication, producer and reader users that a `grant` action replaces. An action without `producer`
+ * goes to a slave, which keeps the users of its readers (outside replicas and backups).
  */
 const isReplaced = (name: string, producer: ProducerGrant | null): boolean =>
   isGrant(name) && !(producer === null && isReaderUser(name));
 
-/** Grants to remove and grants to set. */
+/** The ACL commands that remove, and that create, the users that may replicate from a server or write to it. */
 export type GrantChange = { readonly removals: readonly Command[]; readonly additions: readonly Command[] };
 
 /**
@@ -112,7 +115,7 @@ export function grantChange(
   };
 }
 
-/** Reads the users back, so that the result is what the server really has. */
+/** Reads the users back from the server, and fails unless its replication and producer users are the requested ones. */
 export async function verifyGrants(
   session: ControlConnection,
   members: readonly ReplicaId[],
@@ -130,8 +133,9 @@ export async function verifyGrants(
 }
 
 /**
- * Commands that kill every replica connection whose user is not that of one of `members`, such as a replica
- * that was attached by hand. The connections of readers are left out: they end with their users.
+ * Commands that kill every replica connection whose user is not that of one of `members`, such as a replica that
+ * was attached by hand. Declared readers (outside replicas and backups) are spared: their connections close when
+ * their users are deleted.
  */
 export async function killUnknownClients(
   session: ControlConnection,

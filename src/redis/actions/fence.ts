@@ -1,7 +1,7 @@
 /**
- * Revokes a server: afterwards it acknowledges nothing and helps no other server to acknowledge. One
- * transaction does it, so the fence is never half applied. The report is read afterwards, because an earlier
- * offset may still grow.
+ * Fences (revokes) a server: afterwards it acknowledges nothing and helps no other server to acknowledge. One
+ * transaction does it, so the fence is never half applied. The report is read afterwards, because an earlier offset
+ * may still grow.
  */
 import type { ServerReport } from '../../core/detection/evidence.ts';
 import type { ControlAction, ControlOutcome } from '../../core/promotion/control.ts';
@@ -24,11 +24,12 @@ type FenceOptions = {
 };
 
 /**
- * An unreachable `min-replicas-to-write` is a second lock: it also refuses writes if somebody makes this
- * server a master by hand. Replica connections are killed by type as well, because one that logged in as
- * `default` before would go on replicating.
+ * The commands that fence a server: they delete its replication and producer users, and make it follow an address
+ * that refuses connections. A `min-replicas-to-write` that cannot be met is a second lock: it also refuses writes
+ * if somebody makes this server a master by hand. Replica connections are killed by type as well, because one that
+ * logged in as `default` before would go on replicating.
  *
- * `killClients` ends the connections of every user that does not belong to pollux. Programs may use the
+ * `killClients` ends the connections of every user that does not belong to pollux. Applications may use the
  * operator's account too, and an open connection would keep them at the old master.
  */
 export function fenceCommands(settings: DriverSettings, options: FenceOptions): readonly Command[] {
@@ -110,7 +111,10 @@ const pauseCommand = (forMs: number): Command => [
 const UNPAUSE: Command = ['CLIENT', 'UNPAUSE'];
 const RESUME: readonly Command[] = [UNPAUSE, setPingPeriod(PING_PERIOD.running)];
 
-/** Well below the command timeout, which closes the connection. */
+/**
+ * How long `CLIENT PAUSE` may go unanswered before it is cancelled. This is well below the command timeout, which
+ * would close the connection.
+ */
 const TAKE_BACK_AFTER_MS = 1_000;
 
 /**
@@ -163,8 +167,8 @@ export async function endingLeftoverHold(
 }
 
 /**
- * The transaction that is pipelined with this pause ends it. This duration matters only if that transaction
- * is lost or refused.
+ * The duration of the write pause that lets a master at `maxmemory` accept MULTI ({@link evenIfFull}). The
+ * transaction that follows ends the pause, so the duration matters only if that transaction is lost or refused.
  */
 const QUEUEING_PAUSE_MS = 500;
 

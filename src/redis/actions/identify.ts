@@ -1,7 +1,7 @@
 /**
- * Collects facts about the server that answers at an address; `core/promotion/identity.ts` judges them.
- * Preflight and the periodic check use a subset: whether the address leads to exactly one server, and whether
- * another running tier manages it. Nothing here ends a control connection.
+ * Collects facts about the server that answers at an address; `core/promotion/identity.ts` judges them. Preflight
+ * and the periodic check use a subset: whether the address leads to exactly one server, and whether another running
+ * pollux installation (tier) manages it. Nothing here ends a control connection.
  */
 import { LIMITS } from '../../core/primitives/limits.ts';
 import type { ControlOutcome, Finding } from '../../core/promotion/control.ts';
@@ -15,7 +15,10 @@ import { failed, type Step, type Stop, stop, taken } from '../outcome.ts';
 import { otherTierMarks, refuseLivingTier, tierMark, tierOfMark } from '../tier-mark.ts';
 import type { ActionContext } from './context.ts';
 
-/** New connections whose run ids are compared. Two expose a round robin; more also expose most random choices. */
+/**
+ * How many new connections are opened to one address, to compare the run ids behind it. Two expose a round robin;
+ * more also expose most random choices.
+ */
 const SAMPLES = { preflight: 8, identify: 3, check: 2 } as const;
 /**
  * A server that started empty counts as empty for this long. Writes that it accepted meanwhile are discarded.
@@ -25,7 +28,10 @@ const JUST_STARTED_SECONDS = 10n;
 const ONE_SERVER_ADVICE =
   'give each server an address of its own, without a load balancer or a round-robin name';
 
-/** The run ids that new connections meet. Servers that do not know the keeper count as one further process. */
+/**
+ * The run ids that `count` new connections to the address reach. All servers that reject the login of
+ * `pollux-keeper` count as one further process.
+ */
 async function sampleProcesses(
   count: number,
   open: (addressIndex: number) => Promise<Step<ControlConnection>>,
@@ -39,7 +45,10 @@ async function sampleProcesses(
   return (await Promise.all(Array.from({ length: count }, sample))).flat();
 }
 
-/** No field of INFO gives the number of keys loaded from an AOF, so a server with an AOF never qualifies. */
+/**
+ * True if the server has just started without data, from the same configuration file as before. Always false with
+ * an AOF, because no field of INFO gives the number of keys loaded from it.
+ */
 function hasJustStartedEmpty(fields: InfoFields, lastConfigFile: string | null): boolean {
   const uptimeSeconds = integerField(fields, 'uptime_in_seconds');
   return (
@@ -64,7 +73,10 @@ type Visit = {
   readonly lastConfigFile: string | null;
 };
 
-/** `INFO` is sent first: if it shows that loading has finished, the data mark read after it is reliable. */
+/**
+ * Reads the facts that identify a server. `INFO` is sent first: if it shows that loading has finished, then the
+ * function library that names the data's group (`data-mark.ts`) is loaded too, and is read reliably.
+ */
 async function readIdentity(
   { settings, target }: ActionContext,
   { session, knowsKeeper, lastConfigFile }: Visit,
@@ -101,7 +113,10 @@ async function readIdentity(
   });
 }
 
-/** `lastConfigFile` is the `config_file` that this node's probe last saw for the replica. */
+/**
+ * Finds out which server answers at the address. `lastConfigFile` is the `config_file` that this node's probe last
+ * saw for the replica.
+ */
 export async function identify(
   context: ActionContext,
   lastConfigFile: string | null,
@@ -128,7 +143,10 @@ async function findLivingTier(context: ActionContext, tierId: string): Promise<S
   return clients.ok ? refuseLivingTier(String(clients.value), tierId) : null;
 }
 
-/** Adds to an inspection the problems with the address, and the marks that the server would get. */
+/**
+ * Adds to an inspection the problems with the address, and the two ownership markers (a disabled user and a
+ * function library) that adoption would put on the server.
+ */
 export async function vetAddress(context: ActionContext, outcome: ControlOutcome): Promise<ControlOutcome> {
   const { settings, target } = context;
   if (target.tier === undefined || outcome.kind !== 'inspected') return outcome;
@@ -177,7 +195,8 @@ export async function checkWithAddress(
     check(),
     sampleProcesses(SAMPLES.check, (addressIndex) => openKeeper(settings, { ...target, addressIndex })),
   ]);
-  // If the check had to repair the keeper, the samples' logins failed too, and prove nothing.
+  // If the check had to repair `pollux-keeper`, the sampling connections could not log in, so their result proves
+  // nothing.
   if (outcome.kind !== 'checked' || outcome.check.findings.some(({ mended }) => mended)) return outcome;
   // If the control connection still answers, the server has not restarted, so another run id means another
   // server.

@@ -1,6 +1,6 @@
 /**
- * Checks whether a server can be adopted, and what that would change. It only reads. Whether the server's file can be
- * written is proved when the server is prepared, before anything else is changed.
+ * Checks whether a server can be adopted, and what that would change. It only reads. Whether its configuration file
+ * is writable is tested before anything else on the server is changed.
  */
 
 import type { ControlOutcome, DeclaredServer, Inspection } from '../../core/promotion/control.ts';
@@ -27,7 +27,7 @@ const RIGHTS_ADVICE = `Give the nodes an administrator's account as redis.admin.
 const PASSWORD_ADVICE =
   "Give the server's password to every node: redis.applicationPassword for the user default, redis.admin for another one";
 
-/** Problems that the answer to `INFO` alone shows. */
+/** The obstacles to adoption that can be seen in the answer to `INFO`, without any other command. */
 export function infoProblems(fields: InfoFields): readonly Problem[] {
   const problems: Problem[] = [];
   const add = (code: string, message: string): void => {
@@ -48,7 +48,7 @@ export function infoProblems(fields: InfoFields): readonly Problem[] {
   if (!fields.get('config_file')) {
     add(
       'noConfigFile',
-      'The server was started without a configuration file; a fence could not survive a restart.',
+      'The server was started without a configuration file, so it could not stay read-only after a restart.',
     );
   }
   if (fields.get('loading') === '1')
@@ -67,7 +67,10 @@ function persistenceOf(settings: ReadonlyMap<string, string>): Inspection['persi
   return aof ? 'aof' : 'none';
 }
 
-/** Sentinels subscribe to their channel on every server that they watch, and name their connections. */
+/**
+ * True if a Sentinel watches the server. Sentinels subscribe to their channel on every server that they watch, and
+ * name their connections.
+ */
 export async function watchedBySentinel(session: ControlConnection): Promise<Step<boolean>> {
   const subscribers = await session.ask(['PUBSUB', 'NUMSUB', '__sentinel__:hello']);
   if (!subscribers.ok && subscribers.reason !== 'refused') return subscribers;
@@ -122,15 +125,15 @@ async function openForLooking(context: ActionContext): Promise<Step<Looking>> {
   const session = await context.session();
   if (session.ok) return taken({ session: session.value, owned: false, owner: null });
   if (session.code !== 'notPrepared' || allowed.ok) return session;
-  // The first release used shared passwords. Such a tier may have prepared the server and then been lost. An
-  // inspection does not renew the accounts.
+  // The first pollux release used the same passwords on all servers. An installation of that release may have prepared
+  // this server and then been lost, so try those passwords. An inspection does not replace them.
   const older = await openSession(context.settings, { ...context.target, version: SHARED_ACCOUNTS });
   if (older.ok) return taken({ session: older.value, owned: true, owner: null });
   const advice = allowed.code === 'wrongPassword' ? PASSWORD_ADVICE : RIGHTS_ADVICE;
   return { ...allowed, detail: `${allowed.detail}. ${advice}` };
 }
 
-/** An old server, or one that lacks commands, cannot be asked for more than `INFO` shows. */
+/** Inspects the server. If it is too old or lacks commands, the inspection holds only what `INFO` shows. */
 async function look(context: ActionContext, { session, owner }: Looking): Promise<Step<Inspection>> {
   const fields = await session.info([]);
   if (!fields.ok) return fields;
@@ -206,7 +209,10 @@ async function lookCloser(
   });
 }
 
-/** A server that cannot keep its fence over a restart must not join a group, so this is checked first. */
+/**
+ * Adds a problem if the server's configuration file is not writable. Such a server would not stay fenced over a
+ * restart, so it must not join a group.
+ */
 async function withWritableFile(
   context: ActionContext,
   session: ControlConnection,
@@ -218,7 +224,7 @@ async function withWritableFile(
   const written = await proveWritable(context, session);
   if (written.ok) return taken(inspection);
   if (written.code !== 'notWritable' && written.code !== 'noConfigFile') return written;
-  const message = `The configuration file ${inspection.configFile ?? ''} cannot be written, so a fence could not survive a restart: ${written.detail}`;
+  const message = `The configuration file ${inspection.configFile ?? ''} cannot be written, so the server could not stay read-only after a restart: ${written.detail}`;
   return taken({ ...inspection, problems: [...inspection.problems, { code: written.code, message }] });
 }
 
@@ -257,7 +263,7 @@ export async function inspect(
   try {
     const carried = carry === undefined ? taken(null) : await applyCarry(context, session, carry);
     if (!carried.ok)
-      return failed({ ...carried, detail: `it did not take what the master has: ${carried.detail}` });
+      return failed({ ...carried, detail: `copying the master's settings failed: ${carried.detail}` });
     const found = await look(context, opened.value);
     const reach = { servers, mayTry: owned && mayWrite };
     const looked = found.ok ? await withReach(context, session, found.value, reach) : found;
@@ -271,7 +277,10 @@ export async function inspect(
   }
 }
 
-/** For a restore: of two servers that run as masters, the one with the later sync set was promoted later. */
+/**
+ * Reads the newest sync set version from the server's `w-<version>` users. A restore from backup needs it: of two
+ * servers that run as masters, the one with the higher version was promoted later.
+ */
 export async function readGrant(context: ActionContext): Promise<ControlOutcome> {
   const session = await context.session();
   if (!session.ok) return failed(session);

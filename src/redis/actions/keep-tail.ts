@@ -1,11 +1,11 @@
 /**
- * Saves an old master's unreplicated writes (its tail: everything beyond the offset at which the next epoch
- * began) before the server is fenced. Later is too late: a fenced server answers PSYNC with NOMASTERLINK, and
- * it discards the tail when it follows the new master.
+ * Saves an old master's unreplicated writes (its tail: everything beyond the offset at which the new master took
+ * over) before the server is fenced. Later is too late: a fenced server answers PSYNC with NOMASTERLINK, and it
+ * discards the tail when it follows the new master.
  *
- * First one transaction disarms the server: it disconnects slaves and clients, and refuses writes. The tail
- * then cannot grow, so delaying the fence loses nothing. There is one attempt per process, and the leader
- * fences the server next whether or not the tail could be read.
+ * First one transaction disarms the server: it disconnects slaves and clients, and refuses writes. The tail then
+ * cannot grow, so delaying the fence loses nothing. There is one attempt per process, and the leader fences the
+ * server next whether or not the tail could be read.
  */
 
 import type { ServerReport } from '../../core/detection/evidence.ts';
@@ -25,7 +25,8 @@ import { type ActionContext, expectIncarnation } from './context.ts';
 type KeepTail = Extract<ControlAction, { kind: 'keepTail' }>;
 
 /**
- * `username` is the server's own replication user, which is free because no server replicates from itself.
+ * Disconnects slaves and clients, refuses further writes, and creates `username` so that this node can read the
+ * backlog. That is the server's own replication user, which is free because no server replicates from itself.
  */
 async function disarm(
   session: ControlConnection,
@@ -50,8 +51,10 @@ function expectTail(report: ServerReport, { lineage, cut }: KeepTail): Step<null
   if (report.role !== 'master')
     return stop('mismatch', 'notVerified', 'it is fenced already, so its backlog cannot be read');
   if (report.lineage !== lineage)
-    return stop('mismatch', 'notVerified', `its history is ${report.lineage} now, ${lineage} was expected`);
-  return report.offset > cut ? taken(null) : stop('mismatch', 'behind', 'it holds nothing beyond the cut');
+    return stop('mismatch', 'notVerified', `its replication id is ${report.lineage}, not ${lineage}`);
+  return report.offset > cut
+    ? taken(null)
+    : stop('mismatch', 'behind', 'it holds nothing past the offset at which the new master took over');
 }
 
 async function read(
@@ -88,7 +91,7 @@ async function read(
   return bytes.ok ? taken({ bytes: bytes.value, offset }) : stopFrom(bytes);
 }
 
-/** Parses in small steps, so that it does not delay consensus. */
+/** Counts the commands in the saved bytes. It parses in small steps, so that it does not delay consensus. */
 async function countCommands({ timers }: ActionContext, bytes: Buffer): Promise<ParsedTail> {
   const parser = new TailParser(bytes, { commands: 0, bytes: 0 });
   while (!parser.advance(LIMITS.tailBytesParsedAtOnce))
@@ -98,7 +101,8 @@ async function countCommands({ timers }: ActionContext, bytes: Buffer): Promise<
 
 export async function keepTail(context: ActionContext, action: KeepTail): Promise<ControlOutcome> {
   const { tails } = context;
-  if (tails === null) return failed(stop('refused', 'notWritable', 'this node keeps no tails'));
+  if (tails === null)
+    return failed(stop('refused', 'notWritable', 'this node does not store unreplicated writes'));
   const opened = await context.session();
   if (!opened.ok) return failed(opened);
   const session = opened.value;
@@ -131,7 +135,10 @@ export async function keepTail(context: ActionContext, action: KeepTail): Promis
   return { kind: 'tailKept', tail: outcome };
 }
 
-/** A full or read-only disk loses the tail, but must not harm the node. */
+/**
+ * Stores the unreplicated writes on this node's disk. If the disk is full or read-only they are lost, but the node
+ * keeps running.
+ */
 async function putAside(
   tails: TailPort,
   note: TailNote,

@@ -1,4 +1,7 @@
-/** Reads and repairs the link between a slave and its upstream. Nothing here grants anything. */
+/**
+ * Reads and repairs the link between a slave and its upstream. Nothing here gives anybody the right to replicate or
+ * write.
+ */
 
 import { isReceiving } from '../../core/detection/suspicion.ts';
 import type { ReplicaId } from '../../core/primitives/identifiers.ts';
@@ -17,7 +20,7 @@ import { withRoom } from './room.ts';
 /** A slave tries to connect once a second, so `maxclients` stays raised for a little longer than that. */
 const ROOM_OPEN = { checks: 12, intervalMs: 100 } as const;
 
-/** 0 for anything that is no count, so that peers can parse the outcome. */
+/** Parses a non-negative integer. Anything else becomes 0, so that other nodes can still parse the action's outcome. */
 const countOf = (text: string | undefined): number => (/^\d{1,15}$/.test(text ?? '') ? Number(text) : 0);
 
 async function connectionsOf(
@@ -88,9 +91,9 @@ export async function dropLink(session: ControlConnection, slave: ReplicaId): Pr
 }
 
 /**
- * Redis ignores `REPLICAOF` for the server that it follows already. So the same transaction first points the
- * slave at the blackhole. That aborts a link, a handshake or a transfer, and keeps the offset for a partial
- * resync.
+ * Makes a slave reconnect to its upstream. Redis ignores `REPLICAOF` for the server that it follows already. So the
+ * same transaction first points the slave at an address that refuses connections (the blackhole). That aborts a
+ * link, a handshake or a transfer, and keeps the offset for a partial resync.
  */
 export async function reconnect(
   { settings, target }: ActionContext,

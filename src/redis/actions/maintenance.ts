@@ -12,8 +12,8 @@ import { readPrograms } from './programs.ts';
 import { admitReaders, pointReader, releaseReader } from './readers.ts';
 
 /**
- * A server that is busy with a script accepts AUTH, but not ACL SETUSER. So if no control connection can be
- * opened, this logs in as the existing control user of this term.
+ * Kills the running script or function. A server that is busy with a script accepts AUTH, but not ACL SETUSER. So
+ * if no control connection can be opened, this logs in as the existing control user of this term.
  */
 async function endScript(context: ActionContext): Promise<ControlOutcome> {
   const { settings, target } = context;

@@ -16,7 +16,10 @@ const NEARLY_FULL_SHARE = 0.8;
 /** Commands whose reply a client cannot request again. */
 const TAKES_DATA =
   /pop|^(b?lmove|getdel|hgetdel|getset|set|xreadgroup|x(auto)?claim|eval(sha)?|fcall|exec|wait)$/;
-/** Replicas, monitors and subscribers get a stream without an end. */
+/**
+ * The `CLIENT LIST` flags of replicas, monitors and subscribers. Their output never ends, so a move does not wait
+ * for it.
+ */
 const STREAMING_FLAGS = /[SMOP]/;
 
 const receiversAmong = (clients: readonly ClientEntry[]): Receiver[] =>
@@ -35,8 +38,8 @@ const receiversAmong = (clients: readonly ClientEntry[]): Receiver[] =>
     .slice(0, LIMITS.receiversPerMove);
 
 /**
- * A slave whose login is refused continues as `default`, and is denied these commands. That happens to every
- * slave that has just left the sync set.
+ * The commands of a slave's handshake. A slave whose login is refused continues as `default`, and is denied them.
+ * That happens to every slave that has just left the sync set.
  */
 const SLAVE_HANDSHAKE = ['replconf', 'psync', 'sync'];
 /** Client libraries send these on every new connection, and ignore a denial. So do consumers of earlier releases. */

@@ -1,6 +1,6 @@
 /**
- * Makes a fenced member the master of a new epoch. Repeating it on that master changes nothing: its members keep
- * their links, and its lineage stays.
+ * Promotes a fenced member of the sync set to master of a new epoch. Repeating the action on that master changes
+ * nothing: its slaves stay connected, and its replication id stays the same.
  */
 
 import type { ServerReport } from '../../core/detection/evidence.ts';
@@ -28,14 +28,16 @@ import {
 import { openWithRoom } from './room.ts';
 
 /**
- * With these settings Redis delays the snapshot, so it does not fork during the short-lived PSYNC. They are
- * also Redis's defaults, in case the command that restores the old values is lost.
+ * With these settings Redis delays the snapshot, so it does not fork during the brief PSYNC that
+ * {@link startBacklog} sends. They are also Redis's defaults, in case the command that restores the old values is
+ * lost.
  */
 const DELAYED_SYNC = ['repl-diskless-sync', 'yes', 'repl-diskless-sync-delay', '5'] as const;
 
 /**
- * Opens the stream and waits for the backlog. It does not wait for the answer to PSYNC, which comes only with a
- * snapshot. A replica without `eof` would make the server write a snapshot file at once.
+ * Sends PSYNC as a replica would, and waits until the master has created its replication backlog. It does not wait
+ * for the answer to PSYNC, which comes only with a snapshot. A replica that does not announce `capa eof` would make
+ * the server write a snapshot file at once.
  */
 async function openStream(
   session: ControlConnection,
@@ -61,10 +63,10 @@ const configSet = (settings: ReadonlyMap<string, string>): Command => [
 ];
 
 /**
- * Gives a new master its final lineage, if it has no backlog. A master that never had a replica gets a new
- * replication id when the first one attaches (measured on 7.0.15). The committed lineage has to be the one
- * that its members will have, so pollux itself attaches for a moment. It never acknowledges, because its link
- * never gets beyond waiting for a snapshot. It logs in as the server's own replication user, which is free
+ * Gives a new master its final replication id, if it has no backlog. A master that never had a replica gets a new
+ * replication id when the first one attaches (measured on 7.0.15). The id that is committed to the Raft log has to
+ * be the one that the slaves will have, so pollux itself attaches for a moment. It never acknowledges, because its
+ * link never gets beyond waiting for a snapshot. It logs in as the server's own replication user, which is free
  * because no server replicates from itself.
  */
 async function startBacklog(session: ControlConnection, context: ActionContext): Promise<Step<null>> {
@@ -92,7 +94,10 @@ async function startBacklog(session: ControlConnection, context: ActionContext):
 
 type Promote = Extract<ControlAction, { kind: 'promote' }>;
 
-/** A candidate is promoted only in the state in which it was revoked and read. */
+/**
+ * Fails unless the candidate is still as the leader last read it: fenced, not loading, and at the expected offset
+ * or beyond.
+ */
 function expectCandidate(report: ServerReport, action: Promote, blackhole: string): Step<null> {
   if (report.loading) return stop('mismatch', 'loading', 'the server is loading its data set');
   if (report.offset < action.minimumOffset) {
@@ -157,8 +162,9 @@ type Looked = {
 };
 
 /**
- * The verifying reads are pipelined with the transaction, because clients are waiting for a master. Only a
- * server without a backlog is read again, after its backlog was started.
+ * Runs the promotion's transaction and verifies the result. The verifying reads are pipelined with the transaction,
+ * because clients are waiting for a master. Only a server without a backlog is read again, after its backlog was
+ * started.
  */
 async function makeMaster(
   session: ControlConnection,

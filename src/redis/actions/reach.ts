@@ -1,9 +1,10 @@
 /**
- * Preflight: can this server follow the others of its group? That a node reaches them proves little. A server has its own
- * DNS, tries only the first address of a name, and has its own settings for TLS.
+ * Preflight: can this server follow the others of its group? It is not enough that a pollux node reaches them. A
+ * server has its own DNS, tries only the first address of a name, and has its own settings for TLS.
  *
- * Only `REPLICAOF` makes a server connect. So in a trial it follows each of the others for a moment, with a login that does
- * not exist. No data can flow, and the refused login in the other's `ACL LOG` proves that it reached that very server.
+ * Only `REPLICAOF` makes a server connect. So in a trial it follows each of the others for a moment, with a login
+ * that does not exist. No data can flow, and the refused login in the other's `ACL LOG` proves that it reached that
+ * very server.
  */
 import { randomUUID } from 'node:crypto';
 import { isIP } from 'node:net';
@@ -20,7 +21,10 @@ import { type ActionContext, pause } from './context.ts';
 
 type Finding = Inspection['problems'][number];
 
-/** A server connects at once, and again every second. */
+/**
+ * The duration and polling interval of a trial. After `REPLICAOF`, Redis connects at once, and retries every
+ * second.
+ */
 const TRIAL = { withinMs: 2_500, intervalMs: 10 } as const;
 /** Redis blocks while it waits for DNS. The command that ends the trial has to outlast that. */
 const TRIAL_ANSWER_TIMEOUT_MS = 120_000;
@@ -219,6 +223,6 @@ export async function withReach(
   if (problem !== null || doubtful.length === 0) return taken(read);
   if (!bearsTrial(inspection)) return taken(withFindings(read, [], notTried(doubtful)));
   if (mayTry) return runTrial(context, session, read, doubtful);
-  const trial = `follow ${doubtful.map(({ replica }) => replica).join(', ')} for a moment, without taking data, to prove that it gets there`;
+  const trial = `follow ${doubtful.map(({ replica }) => replica).join(', ')} for a moment, without taking data, to prove that it can connect`;
   return taken({ ...read, changes: [trial, ...read.changes] });
 }

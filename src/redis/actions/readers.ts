@@ -1,9 +1,10 @@
 /**
- * Readers: their users on a group's servers, and the upstream of outside replicas.
+ * Manages readers: outside replicas, backups and exporters that use a group without being members. This file sets
+ * their ACL users on the group's servers, and chooses which slave an outside replica follows.
  *
- * Invariant: a master has no user of a reader that may replicate. Any client that replicates from a master
- * counts for `WAIT` and `min-replicas-to-write`. These users are grants: only a slave gets them, and every
- * fence and promotion deletes them.
+ * Invariant: no reader has a user on a master that may replicate. Any client that replicates from a master counts
+ * for `WAIT` and `min-replicas-to-write`. So only slaves get such users, and fencing or promoting a server deletes
+ * them.
  */
 
 import type { ServerReport } from '../../core/detection/evidence.ts';
@@ -32,7 +33,10 @@ import { type ActionContext, blackholeAddress, transactAndReport } from './conte
 const REPLICATES = ['+psync', '+sync', '+replconf', '+ping'];
 const LOOKS = ['+info', '+role', '+lastsave', '+select', '+dbsize', '+client|setname'];
 
-/** No role has `CONFIG GET`. Redis cannot limit it to some settings, and it shows `masterauth` and `requirepass`. */
+/**
+ * The ACL rules for each kind of reader. None gets `CONFIG GET`: Redis cannot limit it to some settings, and it
+ * shows `masterauth` and `requirepass`.
+ */
 const RIGHTS: Readonly<Record<Reader['role'], readonly string[]>> = {
   replica: REPLICATES,
   stream: [...REPLICATES, ...LOOKS, '+bgsave'],
@@ -75,14 +79,17 @@ function unseal({ settings, group }: ActionContext, sealed: string): Step<string
     : taken(text);
 }
 
-/** An outside replica gets a password for each slave, as members do. Null for a reader that has none yet. */
+/**
+ * The password of a reader's user on this server; null if the reader has none yet. An outside replica gets a
+ * different derived password on each slave, as members do.
+ */
 function passwordOf(context: ActionContext, reader: Reader): Step<string> | null {
   if (reader.role === 'replica')
     return taken(derivePassword(context.settings.steeringSecret, context.target, readerUser(reader)));
   return reader.sealedPassword === null ? null : unseal(context, reader.sealedPassword);
 }
 
-/** Makes the users of readers on this server exactly those of `readers`. Connections of those that stay go on. */
+/** Makes the users of readers on this server exactly those of `readers`. Readers that remain keep their connections. */
 export async function admitReaders(
   context: ActionContext,
   session: ControlConnection,
@@ -120,7 +127,7 @@ type OutsideReplica = {
   readonly session: ControlConnection;
   readonly report: ServerReport;
   readonly upstream: Upstream;
-  /** Its upstream before pollux first changed it; null until that is committed. */
+  /** The replica's upstream before pollux first repointed it; null until it is recorded in the replicated state. */
   readonly origin: Upstream | null;
 };
 
@@ -235,7 +242,10 @@ export const pointReader = (
     return follow(context, replica, { address: source.address, username, password });
   });
 
-/** An outside replica of a released group follows the master, with the login that it had before. */
+/**
+ * When pollux stops managing a group, points an outside replica at the master, with the login that it had
+ * originally.
+ */
 export const releaseReader = (
   context: ActionContext,
   task: MaintenanceTask<'releaseReader'>,

@@ -1,8 +1,10 @@
 /**
- * Gives a server back to its operator: the commands that pollux took from its users, its settings, and a login for its
- * master. Passwords, keys and channels of users are never touched, so changes to them stay.
+ * Ends pollux's management of a server. It restores the commands that pollux took from the server's users and the
+ * original settings, and sets a login with which the server can follow its master. Passwords, keys and channels of
+ * users are never touched, so changes to them stay.
  *
- * The server then writes its file without the users of pollux. If that fails the keeper stays, for another try.
+ * The server then writes its file without the users of pollux. If that fails the user `pollux-keeper` stays, so
+ * that the release can be retried.
  */
 
 import type { ControlOutcome } from '../../core/promotion/control.ts';
@@ -133,7 +135,10 @@ export async function chooseLogins(
 /** The server's upstream before and after its release; null for a master. */
 type RoleChange = { readonly before: string | null; readonly after: string | null };
 
-/** A release overwrites no data that may be the only copy, and leaves no second master writable. */
+/**
+ * Decides whom the server follows after the release. The choice never overwrites data that may be the only copy,
+ * and never leaves a second master writable.
+ */
 async function planRole(
   context: ActionContext,
   session: ControlConnection,
@@ -248,8 +253,9 @@ async function writeLastFile(
 }
 
 /**
- * The address may belong to another server by now, so this does not count as an operator's request for the
- * purpose of sending the operator's login.
+ * Handles the release of a server that rejects the login of `pollux-keeper`, and changes nothing there. The address
+ * may belong to another server by now, so the operator's login is sent only if it could also be sent without an
+ * operator's request.
  */
 async function withoutKeeper({ settings, target }: ActionContext): Promise<ControlOutcome> {
   const opened = await openOwner(settings, { ...target, isRequested: false });

@@ -1,10 +1,9 @@
 /**
- * Lets a connection into a server that is at `maxclients`, by raising the limit briefly ("opening a room").
- * Freeing a slot instead would cost an application its connection, and another client would take the slot
- * first.
+ * Lets a connection into a server that is at `maxclients`, by raising the limit briefly ("opening a room"). Freeing
+ * a slot instead would cost an application its connection, and another client would take the slot first.
  *
- * Meanwhile the name of a disabled user records both limits. So if this node dies, the next leader can
- * restore the original.
+ * Meanwhile the name of a disabled user records the original and the raised limit. So if this node dies, the next
+ * leader can restore the original.
  */
 
 import type { ControlOutcome } from '../../core/promotion/control.ts';
@@ -18,12 +17,15 @@ import { readSettings } from '../prepare.ts';
 import type { ActionContext } from './context.ts';
 
 /**
- * How far the limit is raised. Clients that were turned away reconnect too, so a few slots would not be
+ * How much is added to `maxclients`. Clients that were turned away reconnect too, so a few slots would not be
  * enough.
  */
 const FURTHER_PLACES = 1_000;
 
-/** How many slots a master that is full at its promotion frees for its slaves and writers. */
+/**
+ * How many client slots are freed for slaves and writers if a server is at `maxclients` when it is promoted: a
+ * fraction of `maxclients`, with a minimum.
+ */
 const FREED = { share: 0.1, least: 16 } as const;
 
 type Room = { readonly limit: number; readonly raised: number };
@@ -49,7 +51,7 @@ async function closeRoom(session: ControlConnection, room: Room): Promise<Step<n
   return unmarked.ok ? taken(isRaised ? room.limit : current.value) : unmarked;
 }
 
-/** Restores a limit that an interrupted action has left raised. */
+/** Restores a `maxclients` that an interrupted action has left raised. */
 export async function closeRoomLeftOpen(session: ControlConnection): Promise<Step<unknown>> {
   const users = await session.askForStrings(['ACL', 'USERS']);
   if (!users.ok) return users;
@@ -87,7 +89,7 @@ async function endSurplus(
   return session.transact(surplus.map(killCommand));
 }
 
-/** Keeps the limit raised until `enter` has finished. */
+/** Keeps `maxclients` raised until `enter` has finished. */
 export async function withRoom(
   context: ActionContext,
   session: ControlConnection,
@@ -107,9 +109,10 @@ export async function withRoom(
 }
 
 /**
- * A slave that read-only clients have filled would turn away slaves and writers once it is the master. So its
- * newest clients are disconnected right after the promotion, before the new master is announced. The client
- * count is pipelined with the reads of `promote`, and costs no round trip.
+ * Runs `promote`, and frees client slots if needed. A slave that read-only clients have filled to `maxclients`
+ * would turn away slaves and writers once it is the master. So its newest clients are disconnected right after the
+ * promotion, before the new master is announced. The client count is pipelined with the reads of `promote`, and
+ * costs no round trip.
  */
 export async function withPlacesFreed(
   context: ActionContext,

@@ -1,7 +1,7 @@
 /**
- * Takes over a process that was identified at a replica's address: it gets this replica's keeper, is fenced,
- * and is prepared again. The fence comes before the file write, so even a server with a read-only file stops
- * taking writes.
+ * Takes control of a Redis process that pollux has identified at a declared server's address. The process gets that
+ * server's `pollux-keeper` user, is fenced, and has its configuration file rewritten. Fencing comes first, so even
+ * a server with a read-only file stops taking writes.
  */
 import type { ControlAction, ControlOutcome } from '../../core/promotion/control.ts';
 import { SHARED_ACCOUNTS } from '../../core/state/groups/accounts.ts';
@@ -20,7 +20,10 @@ import { revoke } from './fence.ts';
 
 type Take = Extract<ControlAction, { kind: 'take' }>;
 
-/** The run id is read on the connection that makes the change, because the next one may reach another server. */
+/**
+ * Creates `pollux-keeper` on the expected process. The run id is read on the connection that makes the change,
+ * because another connection may reach another server.
+ */
 async function giveKeeper(
   { settings, target }: ActionContext,
   action: Take,
@@ -45,8 +48,9 @@ async function giveKeeper(
 }
 
 /**
- * A server that was prepared under another group or replica name accepts only the keeper password of that
- * name. That password is valid on another server too, so it is sent only at an operator's request.
+ * Creates `pollux-keeper` with the operator's account or, failing that, with a former keeper password. A server
+ * that was prepared under another group or replica name accepts only the keeper password of that name. That
+ * password is valid on another server too, so it is sent only at an operator's request.
  */
 async function gainAccess(context: ActionContext, action: Take): Promise<Step<unknown>> {
   const { settings, target } = context;

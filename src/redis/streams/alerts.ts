@@ -18,7 +18,7 @@ import type { UndeclaredQueues } from './undeclared.ts';
 export type TopicFindings = Pick<Retained, 'hold' | 'nearLimit'> & {
   readonly topic: Topic;
   readonly hasReaders: boolean;
-  /** Measured only while memory is short, and 0 otherwise. */
+  /** The topic's size on this master. It is measured only while memory is short, and is 0 otherwise. */
   readonly bytes: number;
   readonly deadLetters: readonly {
     readonly consumerGroup: string;
@@ -30,7 +30,7 @@ export type TopicFindings = Pick<Retained, 'hold' | 'nearLimit'> & {
 export type ShortMemory = {
   readonly usedBytes: number;
   readonly limitBytes: number;
-  /** Null without `maxmemory`: the limit is then the memory of the host. */
+  /** The `maxmemory-policy`. Null without `maxmemory`: the limit is then the memory of the host. */
   readonly policy: string | null;
 };
 
@@ -52,7 +52,7 @@ type Findings = {
   readonly failure: string | null;
 };
 
-/** Null while the master has enough memory. */
+/** The master's memory use and limit if the use is near the limit; otherwise null. */
 export function shortMemoryOf(info: InfoFields): ShortMemory | null {
   const bytes = (name: string): number => Number(info.get(name) ?? 0);
   const usedBytes = bytes('used_memory') - bytes('mem_not_counted_for_evict');
@@ -86,7 +86,7 @@ function whyKept(state: MetadataState, { topic, hold, hasReaders }: TopicFinding
   return `It keeps acknowledged messages for ${Math.round(keepMs / 1_000)} s. Shorten that: ${commandFor(topic, 'topic set', { 'keep-acknowledged': 'TIME' })}`;
 }
 
-/** Names the largest consumer of the memory. */
+/** The alert's sentence about what takes the most memory: a topic, dead letters, delayed messages or other keys. */
 function memoryReason({ state, topics, delayedBytes }: Findings, usedBytes: number): string {
   const users = [
     {
@@ -123,7 +123,10 @@ function memoryText(findings: Findings): string | null {
   return `${head} ${memoryReason(findings, memory.usedBytes)}`;
 }
 
-/** Streams have no expiry, so the `volatile` policies leave them alone. */
+/**
+ * The alert text if the master is about to evict queues. Streams have no expiry, so the `volatile` policies leave
+ * them alone.
+ */
 const evictionText = ({ group, memory }: Findings): string | null =>
   memory?.policy?.startsWith('allkeys') === true
     ? `${group.master} is near maxmemory, and its policy ${memory.policy} evicts whole queues with their unread messages. Have it refuse writes instead: ${commandFor(group, 'group align', { set: 'maxmemory-policy=noeviction' })}`

@@ -30,8 +30,8 @@ type BacklogTask = {
   readonly streams: readonly FoundStream[];
   readonly consumerGroups: readonly Pick<ConsumerBacklog, 'consumerGroup' | 'owner'>[];
   /**
-   * Limits how many counts run at once, so that the master serves other clients in between. Null after the
-   * deadline.
+   * Runs `count` when its turn comes, or returns null if the deadline has passed. Only a few counts run at once, so
+   * that the master serves other clients in between.
    */
   inTurn<Value>(count: () => Promise<Value>): Promise<Value | null>;
 };
@@ -55,8 +55,8 @@ const countedReply = z.tuple([integerReply, entryIdReply.nullable(), integerRepl
 const spanMs = (from: string, to: string): number => wallMsOf(to) - wallMsOf(from) + 1;
 
 /**
- * Counts the entries on whichever side of `firstUnread` spans less time. At the deadline, the rest is
- * estimated by assuming that entries are spread evenly over time.
+ * Returns the number of unread entries. It counts the entries on whichever side of `firstUnread` spans less time.
+ * At the deadline, the rest is estimated by assuming that entries are spread evenly over time.
  */
 async function countUnread(
   task: BacklogTask,

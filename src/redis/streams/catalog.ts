@@ -20,7 +20,7 @@ export function queueCountOn(topic: Topic, key: GroupKey): number {
   return queues === undefined ? 0 : Math.max(queues.readQueues, queues.writeQueues);
 }
 
-/** Null for a consumer group that nobody has declared. */
+/** The declared owner of a consumer group; null if nobody has declared the group. */
 export const ownerOf = (state: MetadataState, { cluster }: Topic, consumerGroup: string): string | null =>
   state.consumerGroups.get(`${cluster}/${consumerGroup}`)?.owner ?? null;
 
@@ -87,7 +87,7 @@ export type FoundStream = Pick<QueueSeen, 'queue' | 'consumerGroups'> & {
   readonly length: number;
 };
 
-/** Each group is a list of names and values in turn. */
+/** The reply to `XINFO GROUPS`, in which each group is a list of alternating names and values. */
 const groupsReply = z.array(
   z
     .array(z.unknown())

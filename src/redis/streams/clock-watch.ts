@@ -46,7 +46,11 @@ export class ClockWatch {
     this.#clock = clock;
   }
 
-  /** `mayRecord` is false while a node of an older release could lead, which would miss the delayed messages that a jump sets aside. */
+  /**
+   * Returns the master's corrected time, and records a jump of its clock on the master. Recording a jump moves the
+   * delayed messages to another key, which older releases do not read. So `mayRecord` is false while a node of an
+   * older release could become the leader.
+   */
   async read(session: MasterSession, mayRecord: boolean): Promise<Result<MasterTime>> {
     const askedMs = Math.floor(this.#clock.now().wallMs);
     const read = await readClock(session);

@@ -26,7 +26,7 @@ export function partsOfId(id: string): { readonly group: string; readonly entryI
   return { group: id.slice(0, colon), entryId: id.slice(colon + 1) };
 }
 
-/** Lists are in the order of entry ids, and then of broker groups. */
+/** Sorts dead letters by entry id, and then by broker group. */
 export function inListOrder(one: DeadLetter, other: DeadLetter): number {
   const rank = ({ id }: DeadLetter): string => {
     const { group, entryId } = partsOfId(id);
@@ -73,7 +73,10 @@ async function read(session: MasterSession, of: Subscription, range: Range): Pro
   return rows.ok ? accepted(rows.value.map((row) => deadLetterOf(session.group.name, row))) : rows;
 }
 
-/** `after` may be the id of a dead letter on another broker group. */
+/**
+ * Lists up to `count` dead letters that sort after the id `after`, which may be the id of a dead letter on another
+ * broker group.
+ */
 export async function listDeadLetters(
   session: MasterSession,
   of: Subscription,

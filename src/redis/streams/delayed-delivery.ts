@@ -20,8 +20,9 @@ export async function hasDelayedMessages(session: MasterSession): Promise<Result
 }
 
 /**
- * Moves the due messages, and returns what is left. While nothing is due it only reads. `nodesMs` gives the
- * nodes' time, or null while clock jumps cannot be recorded; the master's clock then decides alone.
+ * Moves the due messages, and returns whether the remaining ones are due, still waiting, or none. While nothing is
+ * due it only reads. `nodesMs` gives the nodes' time, or null while clock jumps cannot be recorded; the master's
+ * clock then decides alone.
  */
 export async function moveDueMessages(
   session: MasterSession,

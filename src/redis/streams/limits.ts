@@ -18,7 +18,7 @@ export const MAINTENANCE_TIMING = {
   droppedShownMs: 600_000,
   /** Maintenance must fail for this long before it raises an alert. Failovers and elections end sooner. */
   failingMs: 30_000,
-  /** A consumer group may hold trimming back for this long without an alert. */
+  /** A consumer group may block trimming with unacknowledged messages for this long without an alert. */
   heldMs: 3_600_000,
   /**
    * How long an owned queue may make no progress before an alert: `stalledMs` if other messages wait behind
@@ -29,17 +29,17 @@ export const MAINTENANCE_TIMING = {
   /** Interval between steps of a queue change. Consumers of an ordered topic wait for the next step. */
   changeMs: 100,
   /**
-   * Minimum time from the route change until a queue retires. It is twice the time for which producers trust
-   * a route, to allow for a late answer from a node and a late write.
+   * Minimum time from the route change until an old queue is removed. It is twice the time for which producers
+   * trust a route, to allow for a late answer from a node and a late write.
    */
   changeOverMs: 2 * ROUTE_TRUSTED_MS,
 };
 export type MaintenanceTiming = Readonly<typeof MAINTENANCE_TIMING>;
 
 export const STREAM_LIMITS = {
-  /** The tier's budget for one round: this many queues with traffic, and as many without. */
+  /** How many queues the leader maintains per round, over all masters: this many with traffic, and as many without. */
   queuesPerRound: 2_000,
-  /** With more masters that carry topics, rounds take longer. */
+  /** If more masters than this have topics, the interval between rounds grows in proportion. */
   mastersPerRound: 200,
   topicsAtOnce: 64,
   /** How many queue changes the leader works on at once; the others take turns. */
@@ -52,18 +52,15 @@ export const STREAM_LIMITS = {
   scriptsPerQueue: 100,
   movesAtOnce: 8,
   countsAtOnce: 4,
-  /**
-   * How many masters without topics the tier visits in one round. With more of them, each is visited less
-   * often.
-   */
+  /** How many masters without topics the leader visits in one round. With more of them, each is visited less often. */
   idleMastersPerRound: 4,
   scan: {
-    /** One step blocks the master for about a millisecond at most. */
+    /** The `COUNT` of one `SCAN` call (a step). One step blocks the master for about a millisecond at most. */
     keysPerStep: 1_000,
     stepsPerRound: 4,
     /**
-     * Pause after a scan, per step that it took. This is ten times a step's share of a round, so a large
-     * master is being scanned for about a tenth of the time.
+     * The pause after a complete scan, per `SCAN` call that it took. A call accounts for 250 ms of scanning (four
+     * per round), so a large master is being scanned for about a tenth of the time.
      */
     restPerStepMs: 2_500,
     /** Pause after a refused `SCAN`, so that a server on which it is renamed rarely sees the error. */
@@ -75,19 +72,17 @@ export const STREAM_LIMITS = {
   commandTimeoutMs: 5_000,
   /** Time for slaves to confirm an operator's change. */
   confirmTimeoutMs: 3_000,
-  /** Alerts begin at this share of `maxmemory` or of a retention limit. */
+  /** Alerts begin at this fraction of `maxmemory` or of a retention limit. */
   warningShare: 0.8,
-  /**
-   * The memory alert names messages as the cause only if they take at least this share of the used memory.
-   */
+  /** The memory alert names messages as the cause only if they take at least this fraction of the used memory. */
   blamedShare: 0.2,
   /** The memory alert blames a consumer group that is this far behind, rather than the retention time. */
   laggingMs: 5_000,
   /** Most alerts of one name for the topics or consumer groups of one master. */
   alertsPerName: 32,
   /**
-   * Alert thresholds per consumer group, topic and master. Below `count`, `sizeSamples.estimate` covers every
-   * block, so the size is exact.
+   * The number and size of dead letters that raise an alert, per consumer group, topic and master. Below `count`,
+   * `sizeSamples.estimate` covers every block, so the size is exact.
    */
   deadLettersForAlert: { count: 100, bytes: 16 * 1024 * 1024 },
   /**
@@ -96,9 +91,12 @@ export const STREAM_LIMITS = {
    * arbitrarily wrong where the size of messages has changed.
    */
   sizeSamples: { estimate: 200, exact: 1_000_000 },
-  /** A topic with a size limit is measured less often as its largest queue grows, so that the cost stays the same. */
+  /**
+   * Sets the pause between size measurements of a topic with a size limit: the bytes of its largest queue divided
+   * by this rate. So measuring costs the same at any size.
+   */
   measuredBytesPerSecond: 100_000_000,
-  /** A Stream takes about this much however few messages it has, so no size limit cuts it further. */
+  /** A Stream takes about this much however few messages it has, so no size limit trims it below this. */
   leastQueueBytes: 8 * 1024,
   /** Most operator requests that one node serves at once. */
   requestsAtOnce: 4,

@@ -24,8 +24,8 @@ export function startStreamMaintenance(
   let topicsOnAll = 1;
   let carrierCount = 1;
   const carriers = (): number => carrierCount;
-  // Half of the budget is shared equally and half by topic count, so a master with many topics starves no
-  // other.
+  // A master's fraction of the queues that are maintained per round. Half of them are divided equally among the masters
+  // and half by topic count, so a master with many topics starves no other.
   const shareOf = (key: GroupKey): number =>
     (1 / carrierCount + Math.min(1, topicsOn(key) / topicsOnAll)) / 2;
   const keepOnly = (keys: readonly GroupKey[]): void => {
@@ -50,10 +50,11 @@ export function startStreamMaintenance(
   let changes: QueueChangeDriver | null = null;
   const follow = (): void => {
     const { role, term } = nodeApi.status();
-    // Alerts are cleared when the term changes, so the notice period before a drop has to start again.
+    // Alerts are cleared when the term changes, so the warning time before unacknowledged messages are dropped has to
+    // start again.
     if (term !== lastTerm) keepOnly([]);
     lastTerm = term;
-    // Nodes at a lower feature level would mistake `pollux-streams` for one of the operator's users.
+    // Nodes of an older release would mistake `pollux-streams` for one of the operator's users.
     const isInCharge = role === 'leader' && nodeApi.state().featureLevel >= CONSUMERS_LEVEL;
     const { groups, featureLevel } = nodeApi.state();
     const keys = isInCharge

@@ -43,13 +43,13 @@ type Shared = MaintenancePorts & {
   readonly catalog: Catalog;
   /** The maintenance of all masters, including this one. */
   readonly masters: ReadonlyMap<GroupKey, MasterMaintenance>;
-  /** A master's part of the tier's budget, from 0 to 1. */
+  /** The fraction of `queuesPerRound` that this master gets, from 0 to 1. */
   shareOf(key: GroupKey): number;
   /** How many masters carry topics. */
   carriers(): number;
 };
 
-/** Kept for each topic that has Streams here. */
+/** What the leader remembers between rounds about a topic that has Streams on this master. */
 type TopicRun = {
   consumerGroups: readonly string[] | null;
   messages: number;
@@ -82,8 +82,8 @@ export class MasterMaintenance {
   readonly #scan: UndeclaredScan;
   readonly #vanishWatch: VanishWatch;
   /**
-   * Keyed by the topic object, which a change of settings replaces. Such a topic starts afresh, with a new
-   * notice period.
+   * The state of each topic between rounds. The key is the topic object, which a change of settings replaces. A
+   * changed topic therefore starts afresh, and operators are warned again before messages are dropped.
    */
   readonly #runs = new Map<Topic, TopicRun>();
   /** Topics that were seen to have no Stream here. */
@@ -124,7 +124,7 @@ export class MasterMaintenance {
       void this.#shared.nodeApi.submit({ type: 'streamAlerts', group: this.#key, alerts: [] });
   }
 
-  /** `step` returns the pause before its next run. */
+  /** Runs `step` repeatedly. `step` returns the pause before its next run. */
   #repeat(step: () => Promise<number>, delayMs: number): void {
     if (this.#isClosed) return;
     const run = (): void => void step().then((pauseMs) => this.#repeat(step, pauseMs * this.#stretch()));
@@ -167,7 +167,10 @@ export class MasterMaintenance {
     return this.#failure?.code === 'brokerRefused' ? sweepMs : roundMs;
   }
 
-  /** A master without topics keeps no connection while there is nothing to do on it. */
+  /**
+   * Closes the connection and postpones the next round. A master without topics keeps no connection while there is
+   * nothing to do on it.
+   */
   #rest(): void {
     const { masters, timing } = this.#shared;
     const idleMs = Math.max(
@@ -212,7 +215,8 @@ export class MasterMaintenance {
     this.#delayedBytes =
       memory === null ? 0 : await this.#bytesOf(session, [delayedKey(session.group.cluster)]);
     const topics = this.#dueTopics();
-    // Runs at least once, because delayed messages need the clock record even when no topic is due.
+    // Runs at least once, because delayed messages need jumps of the master's clock to be recorded even when no topic
+    // is due.
     for (let at = 0; at === 0 || at < topics.length; at += STREAM_LIMITS.topicsAtOnce) {
       const askedMs = this.#nowMs();
       const time = await this.#clock.read(session, this.#areAllNodesUpgraded());
@@ -231,8 +235,8 @@ export class MasterMaintenance {
   }
 
   /**
-   * The topics for this round: the busy ones, and the next part of the sweep over all topics. Each of the two
-   * lists is limited to this master's share of the tier's budget.
+   * The topics for this round: the busy ones, and the next part of the sweep over all topics. Each of the two lists
+   * is limited to this master's fraction of `queuesPerRound`.
    */
   #dueTopics(): readonly Topic[] {
     const { shareOf, timing } = this.#shared;
@@ -350,7 +354,8 @@ export class MasterMaintenance {
   }
 
   /**
-   * Reports the read positions, from which the leader learns which consumers read without having a session.
+   * Reports the read positions, from which the leader learns which consumers read without being registered with
+   * pollux.
    */
   #tellPositions(topic: Topic, streams: readonly FoundStream[], lastIds: Retained['lastIds']): void {
     const queues = streams.flatMap(({ key, queue, length, consumerGroups }) => {
@@ -366,7 +371,7 @@ export class MasterMaintenance {
     this.#shared.logger.warn(fields, 'a retention limit dropped unacknowledged messages');
   }
 
-  /** Only alerts need the size, so a failure counts as 0. */
+  /** The estimated total size of the keys. Only alerts need it, so a failure counts as 0. */
   async #bytesOf(session: MasterSession, keys: readonly string[]): Promise<number> {
     const sizes = await measure(session, keys, STREAM_LIMITS.sizeSamples.estimate);
     return sizes.ok ? sum(sizes.value) : 0;
@@ -452,8 +457,8 @@ export class MasterMaintenance {
   }
 
   /**
-   * Starts the notice period, and logs the topic, because only the first few topics get an alert of their
-   * own.
+   * Starts the warning time that must pass before a retention limit drops messages. Also logs the topic, because
+   * only the first few topics get an alert of their own.
    */
   #noteWarning(topic: Topic, run: TopicRun, isShown: boolean): void {
     const limit = run.findings?.nearLimit ?? null;

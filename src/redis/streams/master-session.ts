@@ -1,7 +1,7 @@
 /**
- * A connection to the master of a managed group, as the user that may access the keys `pollux:*`. The keeper
- * creates that user in memory, and only on the process that is this tier's master of the current epoch. A
- * server without keys does not get the user.
+ * A connection to the master of a managed group, as the user that may access the keys `pollux:*`. pollux creates
+ * that user in memory, and only on the process that its state names as the current master. A server without keys
+ * does not get the user.
  */
 import type { ConnectionOptions } from 'node:tls';
 import { z } from 'zod';
@@ -27,7 +27,10 @@ export type AccessPorts = {
   readonly openConnection: OpenConnection;
 };
 
-/** The part of the node API that this connection needs. The governance worker can offer no more. */
+/**
+ * The part of the node API that this connection needs. The governance worker thread also uses this class, and has
+ * only this part.
+ */
 type SessionPorts = Omit<AccessPorts, 'nodeApi'> & {
   readonly nodeApi: Pick<NodeApi, 'isCurrent'> & {
     state(): Pick<MetadataState, 'tierId' | 'featureLevel' | 'groups'>;
@@ -164,8 +167,8 @@ export class MasterSession {
   }
 
   /**
-   * Refuses to send if the epoch has ended, the group was released, or this node cannot confirm that it is
-   * current.
+   * Refuses to send if the epoch has ended, the group was released, or this node cannot confirm that its state is
+   * up to date.
    */
   async ask<Value>(command: Command, reply: z.ZodType<Value>): Promise<Result<Value>> {
     if (this.#currentGroup() === null) return notActive(this.group.key);

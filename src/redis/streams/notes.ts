@@ -8,7 +8,7 @@ import type { NotePlace } from '../../core/streams/keys.ts';
 import { WRITE_FIELD_SCRIPT } from '../../core/streams/trimming.ts';
 import { integerReply, type MasterSession, script, textReply } from './master-session.ts';
 
-/** A note that is missing or unreadable counts as `absent`. */
+/** Reads a JSON value that the leader has stored on the master. Returns `absent` if it is missing or unreadable. */
 export async function readNote<Value>(
   session: MasterSession,
   { key, field }: NotePlace,

@@ -25,7 +25,7 @@ import {
   wallMsOf,
 } from './master-session.ts';
 
-/** An entry id that is further ahead of this node's clock cannot be used as a time. */
+/** An entry id that is more than this far ahead of this node's clock does not show when its message was written. */
 const FUTURE_ID_MS = 60_000;
 
 type Masters = AccessPorts & {
@@ -56,7 +56,10 @@ const targetReply = z.tuple([
 ]);
 const countedReply = z.tuple([integerReply, optionalId, integerReply]);
 
-/** As the end of a range, an id without a sequence number includes all entries of its millisecond. */
+/**
+ * The entry id that stands for the target position `to`. As the end of a range, an id without a sequence number
+ * includes all entries of its millisecond.
+ */
 const boundOf = (to: Reposition['to']): string =>
   to === 'now' ? '+' : to === 'earliest' || to === 0 ? '0-0' : String(to - 1);
 

@@ -163,7 +163,7 @@ async function forget(
   if (visit.catalog.declaredFor(topic).includes(consumerGroup))
     return refused(
       'invalidRequest',
-      `${consumerGroup} is declared with topic ${topic.name}, and would still hold it back. First change its topics with \`pollux consumer-group set\`, or run: ${commandFor({ ...topic, name: consumerGroup }, 'consumer-group remove')}`,
+      `${consumerGroup} is declared with topic ${topic.name}, and would still keep it from being trimmed. First change its topics with \`pollux consumer-group set\`, or run: ${commandFor({ ...topic, name: consumerGroup }, 'consumer-group remove')}`,
     );
   const parts = await allOf(partsOf(visit, topic));
   if (!parts.ok) return parts;

@@ -41,12 +41,15 @@ export type RetentionTask = {
   readonly lastSize: Size | null;
   /** Called before each script, so that a newly declared consumer group takes effect at once. */
   knownGroups(): readonly string[];
-  /** True once the alert has warned operators for the whole notice period. */
+  /** True once the alert has been raised for `noticeMs`, so that unacknowledged messages may be dropped. */
   mayDrop(): boolean;
   onDropped(messages: number): void;
 };
 
-/** The oldest unacknowledged message. `consumerGroup` is null where no group reads the topic. */
+/**
+ * What blocks trimming: the age of the oldest unacknowledged message, and the consumer group that has not
+ * acknowledged it. `consumerGroup` is null where no group reads the topic.
+ */
 export type Hold = { readonly consumerGroup: string | null; readonly ageMs: number };
 
 type Trimmed = {
@@ -174,7 +177,10 @@ async function drop(
   return accepted(null);
 }
 
-/** The size to which the largest queues are cut, so that all fit. A small queue loses nothing for a large one. */
+/**
+ * The size to which the largest queues are trimmed, so that all queues together fit into `maxBytes`. Queues below
+ * that size lose nothing.
+ */
 function queueAllowance(sizes: readonly number[], maxBytes: number): number {
   let bytesLeft = maxBytes;
   for (const [at, size] of sizes.toSorted((one, other) => one - other).entries()) {
@@ -204,7 +210,7 @@ function sizeOf(queueSizes: readonly number[], nowMs: number): Size {
   return { bytes: sum(queueSizes), dueMs: nowMs + pauseSeconds * 1_000 };
 }
 
-/** A limit that is not set is infinite. */
+/** A topic's retention limits as numbers. A limit that is not set is infinite. */
 export function limitsOf(topic: Topic): {
   keepMs: number;
   maxAgeMs: number;

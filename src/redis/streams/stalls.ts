@@ -1,5 +1,5 @@
 /**
- * Finds queues that have an owner and do not advance. A member renews its lease and reports to the tier while
+ * Finds queues that have an owner and do not advance. A member renews its lease and reports to pollux even while
  * its handlers hang, so only the consumer group's position on the Stream shows progress.
  */
 import { z } from 'zod';
@@ -14,17 +14,17 @@ import { type FoundStream, sum } from './catalog.ts';
 import type { MaintenanceTiming } from './limits.ts';
 import { allOf, type MasterSession, textReply } from './master-session.ts';
 
-/** One consumer group on one queue that has messages left for it. */
+/** The progress of one consumer group on one queue in which it has unread or pending messages. */
 export type Progress = {
   readonly stream: string;
   readonly queue: number;
   readonly consumerGroup: string;
   readonly pending: number;
   readonly hasUnread: boolean;
-  /** Every read and every acknowledgement changes it. */
+  /** A fingerprint of the group's position, which every read and every acknowledgement changes. */
   readonly position: string;
   readonly sinceMs: number;
-  /** The owner, once the queue counts as stalled. */
+  /** The member that owns the queue, once the queue counts as stalled; otherwise null. */
   readonly stalledAt: string | null;
 };
 
@@ -43,7 +43,8 @@ export type Stall = { readonly topic: Topic; readonly consumerGroup: string; rea
 const fieldsReply = z.array(textReply.nullable());
 
 /**
- * The member that owns the queue. Null without an owner, or if the queue waits at its cut for other queues.
+ * The member that owns the queue. Null without an owner, or if the owner has to wait, during a queue change, until
+ * the older messages of other queues are finished.
  */
 async function ownerAtFault({ session, topic }: Look, one: Progress): Promise<Result<string | null>> {
   const { stream, consumerGroup, pending } = one;

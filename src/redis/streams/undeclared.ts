@@ -1,6 +1,6 @@
 /**
- * Finds the Streams of one master that hold unread messages and that no topic declares. Only a SCAN finds
- * them all. It runs a few steps in each round, and is filtered to Streams under the prefix.
+ * Finds the Streams of one master that hold unread messages and that no topic declares. Only a SCAN finds them all.
+ * It runs a few steps in each round, and is filtered to Streams with pollux's key prefix.
  */
 import { z } from 'zod';
 import type { ClusterName, TopicName } from '../../core/primitives/identifiers.ts';
@@ -26,7 +26,10 @@ const undeclaredSchema = z.array(
 );
 export type UndeclaredQueues = z.output<typeof undeclaredSchema>[number];
 
-/** The leader's last findings. Some of those queues may have been declared since. */
+/**
+ * Reads the undeclared queues that the leader last found and stored on the master. Some of those queues may have
+ * been declared since.
+ */
 export const readUndeclared = (session: MasterSession): Promise<Result<UndeclaredQueues[]>> =>
   readNote(session, undeclaredNote(session.group.cluster), undeclaredSchema, []);
 
@@ -58,7 +61,7 @@ export class UndeclaredScan {
   #pass: { cursor: string; steps: number } | null = null;
   #passDueMs = -Infinity;
   #recheckDueMs = -Infinity;
-  /** The note on the master, as JSON. */
+  /** The JSON of the findings that are stored on the master, kept to skip a write when nothing has changed. */
   #stored = '';
 
   constructor(group: Pick<BrokerGroup, 'key' | 'cluster'>, ports: Ports) {
@@ -82,8 +85,8 @@ export class UndeclaredScan {
   }
 
   /**
-   * Makes queues that have just lost their declaration candidates, without a scan. Returns true if there are
-   * any.
+   * Notices queues that are no longer declared, and schedules them for a check without waiting for a scan. Returns
+   * true if the topics have changed and any check is pending.
    */
   followDeclarations(): boolean {
     const topics = this.#ports.catalog.topicsByGroup().get(this.#group.key) ?? NO_TOPICS;
@@ -98,7 +101,7 @@ export class UndeclaredScan {
     return this.#candidates.size > 0;
   }
 
-  /** Does one round's share of the work. */
+  /** Does one round's work: a few `SCAN` calls, and a check of some of the Streams that they found. */
   async advance(session: MasterSession): Promise<Result<unknown>> {
     if (session.group.epoch !== this.#epoch) this.#pass = null;
     this.#epoch = session.group.epoch;

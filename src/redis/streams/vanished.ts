@@ -16,7 +16,10 @@ import type { MaintenanceTiming } from './limits.ts';
 import { allOf, entryIdReply, integerReply, type MasterSession, script } from './master-session.ts';
 import { limitsOf } from './retention.ts';
 
-/** `lastId` is null if the extent was not read by a script. `added` is then only a lower bound. */
+/**
+ * A Stream's length, its first and last ids, and how many entries were ever added. `lastId` is null if the extent
+ * was not read by a script. `added` is then only a lower bound.
+ */
 type Extent = {
   readonly added: number;
   readonly firstId: string | null;
@@ -38,8 +41,8 @@ function isGone(before: Extent, now: Extent | undefined): boolean {
 }
 
 /**
- * Null for a Stream that was just deleted. For a topic that is never trimmed, the script runs only when a
- * Stream has become shorter.
+ * Reads a Stream's current extent; null if the Stream was just deleted. For a topic that is never trimmed, the
+ * script runs only when a Stream has become shorter.
  */
 async function lookAt(
   session: MasterSession,
@@ -77,14 +80,14 @@ type Ports = {
 export class VanishWatch {
   readonly #ports: Ports;
   /**
-   * The comparison restarts when the topic changes, and with a new master, which may lack unacknowledged
-   * writes.
+   * Each topic's Streams as the previous round saw them. The comparison restarts when the topic changes, and with a
+   * new master, which may lack unacknowledged writes.
    */
   readonly #seen = new WeakMap<
     Topic,
     { readonly epoch: number; readonly streams: ReadonlyMap<string, Seen> }
   >();
-  /** By the name of the topic. */
+  /** The recent losses of messages, by topic name. */
   readonly #losses = new Map<string, Loss & { readonly atMs: number }>();
 
   constructor(ports: Ports) {
@@ -104,7 +107,7 @@ export class VanishWatch {
     topic: Topic,
     streams: readonly FoundStream[],
   ): Promise<Result<unknown>> {
-    // A change of queues empties the Streams that it retires.
+    // A change of queues empties the Streams that it removes, which is no loss.
     if (topic.change !== undefined) return accepted(null);
     const { epoch } = session.group;
     const last = this.#seen.get(topic);

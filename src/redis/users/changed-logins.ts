@@ -1,6 +1,6 @@
 /**
- * The passwords that an operator has changed, decrypted. Only a release needs them, because the configuration
- * of nodes and servers may still contain the old ones.
+ * The passwords that an operator has changed, decrypted. They are needed only when pollux stops managing a group,
+ * because the configuration of nodes and servers may still contain the old ones.
  */
 
 import { recordOf } from '../../core/state/groups/user-record.ts';

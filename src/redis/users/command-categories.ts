@@ -1,6 +1,7 @@
 /**
- * What `ACL CAT` answers on Redis 7.0, the oldest supported server. Every later server has these commands too, so they
- * are the common ground on which rights are compared. A command with subcommands is listed by those.
+ * What `ACL CAT` answers on Redis 7.0, the oldest supported server. Every later server has these commands too, so
+ * they are the common ground on which rights are compared. A command with subcommands appears only as its
+ * subcommands, such as `acl|list`.
  */
 const LISTED: Readonly<Record<string, string>> = {
   admin: `

@@ -1,7 +1,7 @@
 /**
- * Gives a server the changes of its group's users that it has missed, or has lost with a restart. This
- * happens before it is attached or promoted, and at every check. A manual change on this server alone is left
- * in place, and the leader reports it.
+ * Applies the group's ACL user changes to a server that has missed them, or has lost them in a restart. This
+ * happens before it is attached or promoted, and at every check. A manual change on this server alone is left in
+ * place, and the leader reports it.
  */
 
 import type { Incarnation } from '../../core/primitives/identifiers.ts';
@@ -48,8 +48,8 @@ function wantedPasswords(user: RecordedUser, found: readonly string[], server: S
   if (isFormer && (server.isRestarted || lacksNew)) return passwords;
   const heldRevision = server.isRestarted && change !== null ? server.fileRevision : server.revision;
   if (heldRevision >= passwordsRevision) return found;
-  // Somebody may have set a password by hand since the last check. Keep it during the overlap, so that its
-  // applications get the same time to switch as all others.
+  // Somebody may have set a password by hand since the last check. Keep it while old and new passwords are both valid,
+  // so that its applications get the same time to switch as all others.
   return change?.overlap == null ? passwords : addPasswords(found, [...passwords, change.password.hash]);
 }
 
@@ -59,7 +59,10 @@ function wantedUser(user: RecordedUser, found: ServerUser, server: Server): Serv
   return { ...(areRightsOutdated ? user : found), passwords: wantedPasswords(user, found.passwords, server) };
 }
 
-/** False if the node that took the operator's request has another steering secret. Such a change reaches no server. */
+/**
+ * True if this node can decrypt the user's new password. It cannot if the node that took the operator's request has
+ * another steering secret. Such a change is applied to no server.
+ */
 const isReadable = (sealing: Sealing, { change }: RecordedUser): boolean =>
   change === null || openPassword(sealing, change.password) !== null;
 
@@ -77,8 +80,9 @@ function producerPasswords(context: Renewing): readonly string[] {
 }
 
 /**
- * Producers have the passwords of `default`. Where `default` never had the nodes' `applicationPassword`, it may be a
- * public account with few rights. Producers then keep the configured password until an operator changes it.
+ * The password rules of the producers' user, which normally has the passwords of `default`. Where `default` never
+ * had the nodes' `applicationPassword`, it may be a public account with few rights. Producers then keep the
+ * configured password until an operator changes it.
  */
 export const producerPasswordRules = (context: Renewing): readonly string[] =>
   passwordRules(context, producerPasswords(context));
@@ -112,10 +116,16 @@ const OTHER_SECRET =
 const WENT_BACK =
   'ACL LOAD or a manual change restored a former password; to return to that password, use pollux group password change';
 
-/** `revision` is that of the user record, or null if it could not be applied to the server. */
+/**
+ * `revision` is the version of the group's recorded users that the server now has; null if they could not be
+ * applied.
+ */
 type Renewed = { readonly revision: number | null; readonly findings: readonly Finding[] };
 
-/** A user that the server refuses is a finding and no failure, because it must not hold up a failover. */
+/**
+ * Brings the server's users up to date. If the server rejects a user's rules, that is reported as a finding and
+ * does not fail the action, because it must not hold up a failover.
+ */
 export async function renewUsers(
   context: Renewing,
   session: ControlConnection,

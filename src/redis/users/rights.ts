@@ -19,7 +19,10 @@ function splitRules(rules: string): { readonly own: string[]; readonly selectors
   return { own: own.split(' '), selectors };
 }
 
-/** Allowed commands by name. Rules about other names, such as those of modules, stay as they are, with their sign. */
+/**
+ * The names of the commands that the rules allow. A rule about a name that Redis 7.0 does not know, such as a
+ * module's command, is included as it is, with its `+` or `-`.
+ */
 function allowedBy(words: readonly string[]): ReadonlySet<string> {
   const allowed = new Set<string>();
   const others = new Map<string, string>();

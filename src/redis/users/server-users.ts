@@ -1,4 +1,4 @@
-/** Reads and sets the operator's users of a server. Password hashes leave this folder only sealed. */
+/** Reads and sets the operator's users of a server. Password hashes leave this folder only encrypted (sealed). */
 
 import type { GroupKey } from '../../core/primitives/identifiers.ts';
 import { LIMITS } from '../../core/primitives/limits.ts';
@@ -32,7 +32,7 @@ export type Sealing = {
   readonly target: { readonly group: GroupKey };
 };
 
-/** A sealed text shows its length, so shorter passwords are filled up with line breaks. */
+/** Encryption reveals a text's length, so shorter passwords are padded to this length with line breaks. */
 const PADDED_PASSWORD_CHARACTERS = 64;
 
 const seal = ({ settings, target }: Sealing, text: string): string =>
@@ -45,13 +45,13 @@ export const sealPassword = (sealing: Sealing, password: string): SealedPassword
   text: seal(sealing, password.padEnd(PADDED_PASSWORD_CHARACTERS, '\n')),
 });
 
-/** Null if a node with another steering secret sealed it. */
+/** Decrypts a password; null if a node with another steering secret encrypted it. */
 export const openPassword = (sealing: Sealing, { text }: SealedPassword): string | null =>
   open(sealing, text)?.replace(/\n+$/, '') ?? null;
 
 export const isPasswordRule = (word: string): boolean => word === ANY_PASSWORD || word.startsWith('#');
 
-/** Sealed hashes as the words of `ACL SETUSER`. */
+/** Decrypts password hashes into arguments for `ACL SETUSER`. */
 export const passwordRules = (sealing: Sealing, passwords: readonly string[]): readonly string[] =>
   passwords.flatMap((sealed) => (sealed === ANY_PASSWORD ? sealed : (open(sealing, sealed) ?? [])));
 
@@ -74,7 +74,10 @@ export function userAmong(sealing: Sealing, entries: readonly AccessEntry[], nam
   return entry === undefined ? userNamed([], name) : serverUser(sealing, entry);
 }
 
-/** Null if there are more users, or longer rules, than the tier compares and stores. */
+/**
+ * The operator's users on a server; null if there are more of them, or longer rules, than pollux compares and
+ * stores.
+ */
 export function serverUsers(sealing: Sealing, entries: readonly AccessEntry[]): readonly ServerUser[] | null {
   const own = entries.filter(({ name }) => !isPolluxUser(name));
   const isTooLong = (value: unknown): boolean => Buffer.byteLength(JSON.stringify(value)) > LIMITS.usersBytes;
@@ -104,7 +107,7 @@ export function userCommands(
   return commands;
 }
 
-/** Gives a server these users of its master, in memory. */
+/** Copies these users of the master to a server, in memory only. */
 export async function carryUsers(
   sealing: Sealing,
   session: ControlConnection,

@@ -21,7 +21,10 @@ export const LONGEST_PAUSE_MS = 60_000;
 const SYNTAX = error('ERR syntax error');
 const isPositive = (text: string): boolean => /^[1-9]\d{0,18}$/.test(text);
 
-/** No replica ever connects to this listener. */
+/**
+ * The filter for a client type. `master` and `replica` match nothing, because no server ever connects to this
+ * listener.
+ */
 function fitsType(type: string): Fits | Reply {
   switch (type.toLowerCase()) {
     case 'normal':
@@ -93,7 +96,10 @@ function listFilter([name, ...values]: readonly string[]): ClientFilter | Reply 
 
 export const UNFIT_NAME = error('ERR Client names cannot contain spaces, newlines or special characters.');
 
-/** Printable, without blanks and of limited length, so that a list of clients stays readable. */
+/**
+ * True if a client name is printable, without blanks and of limited length, so that a list of clients stays
+ * readable.
+ */
 export const isFitName = (name: string): boolean =>
   name.length <= LIMITS.sentinelNameCharacters && /^[!-~]*$/.test(name);
 
@@ -155,8 +161,8 @@ const onOrOff = ([mode = '', ...more]: readonly string[]): Reply =>
   more.length === 0 && /^(on|off)$/i.test(mode) ? OK : error('ERR syntax error');
 
 /**
- * Holds the commands of all clients except operators, who must be able to end the pause. No other client
- * writes here, so the mode WRITE holds nothing.
+ * CLIENT PAUSE delays the commands of all clients except operators, who must be able to end the pause. Only
+ * operators can change anything here, so the mode WRITE delays nothing.
  */
 function pause({ listener, user }: Call, [time, mode = 'all', ...more]: readonly string[]): Reply {
   if (time === undefined || more.length > 0) return wrongNumber('client|pause');

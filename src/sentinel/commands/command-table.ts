@@ -34,7 +34,10 @@ import { patternSubscribe, patternUnsubscribe, publish, subscribe, unsubscribe }
 const byName = (commands: readonly Command[]): ReadonlyMap<string, Command> =>
   new Map(commands.map((command) => [command.name, command]));
 
-/** Clients ask for details to learn which words are keys. There are none here, and an empty reply says so. */
+/**
+ * COMMAND and its subcommands. Clients ask for details to learn which arguments are keys. No command here takes
+ * keys, so the reply is empty.
+ */
 const commandInfo: Command = {
   name: 'command',
   words: [0, MANY],
@@ -76,7 +79,7 @@ export const COMMANDS = byName([
   patternUnsubscribe,
 ]);
 
-/** By full name, such as `sentinel|master`. */
+/** The subcommands of SENTINEL by full name, such as `sentinel|master`. */
 export const SUBCOMMANDS = byName([
   checkQuorum,
   configuration,

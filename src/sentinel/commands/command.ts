@@ -28,7 +28,7 @@ export type ListenerView = {
   readonly sightings: Sightings;
   readonly held: HeldReplies;
   readonly startedMs: number;
-  /** Since the start, for INFO. */
+  /** Counters since the listener started, shown by INFO. */
   readonly totals: {
     connections: number;
     rejected: number;
@@ -37,7 +37,7 @@ export type ListenerView = {
     bytesIn: number;
     bytesOut: number;
   };
-  /** Set by CLIENT PAUSE. */
+  /** The monotonic time until which CLIENT PAUSE delays commands. */
   readonly pause: { untilMs: number };
   readonly mostConnections: () => number;
   /** The sessions of all connected clients. */
@@ -59,9 +59,9 @@ export type Call = {
 export type Command = {
   /** In lower case; `sentinel|master` for a subcommand. */
   readonly name: string;
-  /** Least and most words behind the name. */
+  /** The minimum and maximum number of arguments after the command's name. */
   readonly words: readonly [least: number, most: number];
-  /** True by default. */
+  /** Set to false for a command that a client may call before it has logged in. */
   readonly needsLogin?: false;
   /** True for the few commands that a subscribed RESP2 client may call. */
   readonly whileSubscribed?: true;
@@ -83,13 +83,16 @@ export const NO_PERMISSION = error(
  */
 export const NOT_CURRENT = error('LOADING this node cannot confirm that it is current; ask another one');
 
-/** The connection ends after this reply. */
+/** Returns the reply, and has the connection closed once the reply is written. */
 export function sendAway({ session }: Call, reply: Reply): Reply {
   session.isEnding = true;
   return reply;
 }
 
-/** Wraps a command that needs the other nodes: it is refused unless this node is current. */
+/**
+ * Wraps a command that needs the other nodes: it is refused unless this node can confirm that its state is up to
+ * date.
+ */
 export const whileCurrent =
   (run: Command['run']): Command['run'] =>
   (call) =>

@@ -1,5 +1,5 @@
 /**
- * Decides which masters a reply may name, and holds replies during a switch. The rule is in
+ * Decides which masters a reply may name, and delays replies during a change of master. The rule is in
  * `core/node/discovery.ts`.
  */
 
@@ -11,12 +11,15 @@ import { sees } from '../users.ts';
 import { type Call, type Command, type ListenerView, NOT_CURRENT, namedGroup, sendAway } from './command.ts';
 
 /**
- * How long a reply is held for fencing and promotion together. Most failovers take less, and most clients
- * wait longer for a Sentinel.
+ * The longest that a reply is delayed while the old master is fenced and the new one promoted. Most failovers take
+ * less, and most clients wait longer for a Sentinel.
  */
 const SWITCH_HOLD_MS = 400;
 
-/** The group with the master that this node may name; null if there is none. */
+/**
+ * The group as this node may show it to clients; null if the node cannot vouch for any master of it. If the node's
+ * own probes prove which server is the master, that server replaces the one in its state.
+ */
 function shown({ nodeApi }: ListenerView, group: BrokerGroup): BrokerGroup | null {
   const standing = nodeApi.masterStanding(group.key);
   if (standing.kind === 'unproven') return null;
@@ -26,8 +29,8 @@ function shown({ nodeApi }: ListenerView, group: BrokerGroup): BrokerGroup | nul
 }
 
 /**
- * Omits groups without a master that may be named. A client that misses its group in a list asks another
- * node.
+ * The user's groups, without those for which this node cannot vouch for a master. A client that misses its group in
+ * a list asks another node.
  */
 export const shownGroups = ({ listener, user }: Call): BrokerGroup[] =>
   listener.directory.list(listener.nodeApi.state(), user).flatMap((group) => shown(listener, group) ?? []);
@@ -41,13 +44,19 @@ function provesAnyMaster({ listener, user }: Call): boolean {
   return false;
 }
 
-/** For commands that name no group. They are refused at a node that can name no master to this user. */
+/**
+ * Wraps a command that names no group. It is refused if this node's state may be stale and its probes prove the
+ * master of none of the user's groups.
+ */
 export const whileOfUse =
   (run: Command['run']): Command['run'] =>
   (call) =>
     call.listener.nodeApi.isCurrent() || provesAnyMaster(call) ? run(call) : sendAway(call, NOT_CURRENT);
 
-/** For commands whose first word names a group. Only a current node can say that there is no such group. */
+/**
+ * Wraps a command whose first argument names a group. Only a node that knows its state to be up to date may answer
+ * that there is no such group.
+ */
 export const aboutGroup =
   (unknown: Reply, run: (call: Call, group: BrokerGroup) => Reply): Command['run'] =>
   (call) => {
@@ -57,7 +66,10 @@ export const aboutGroup =
     return group === null ? sendAway(call, NOT_CURRENT) : run(call, group);
   };
 
-/** Phases that have lasted through a whole hold. Further replies are not held for a stalled failover. */
+/**
+ * Failover phases that have outlasted the longest delay of a reply. Such a failover is stalled, so further replies
+ * are not delayed.
+ */
 const stuckPhases = new WeakSet<GroupPhase>();
 
 function isBetweenEpochs({ nodeApi }: ListenerView, key: GroupKey): boolean {
@@ -76,7 +88,7 @@ async function awaitSwitch(listener: ListenerView, { key, phase }: BrokerGroup):
 }
 
 /**
- * Holds the reply while the group changes its master, so that the client gets one that takes writes. Some
+ * Delays the reply while the group changes its master, so that the client gets a master that takes writes. Some
  * clients pass an error on to the application, whereas a timeout makes them ask another node.
  */
 export const afterSwitch =

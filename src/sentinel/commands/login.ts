@@ -12,7 +12,7 @@ const NO_PASSWORD = error(
   'ERR AUTH <password> called without any password configured for the default user. Are you sure your configuration is correct?',
 );
 
-/** Logs the client in; null if that worked. */
+/** Logs the client in. Returns null on success, and otherwise the error reply. */
 function logIn({ listener, session }: Call, name: string, password: string): Reply | null {
   const user = listener.users.authenticate(name, password, listener.nodeApi.state().tokens);
   if (user === null) {
@@ -23,7 +23,7 @@ function logIn({ listener, session }: Call, name: string, password: string): Rep
   return null;
 }
 
-/** With one word, that is the password of `default`. */
+/** AUTH [user] password. With a single argument, the user is `default`. */
 export const auth: Command = {
   name: 'auth',
   words: [1, 2],

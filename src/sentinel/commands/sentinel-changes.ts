@@ -34,12 +34,12 @@ const TAKES_EFFECT_MS = 5_000;
  */
 const RIVAL_MONITOR_MS = 1_000;
 /**
- * Retries after two preflights have collided on a server. The other one may be slow, or may have been refused
- * too.
+ * How MONITOR retries if its preflight finds another preflight running on the same server. The other one may be
+ * slow, or may have been refused too.
  */
 const AFTER_COLLISION = { waitMs: 5_000, tries: 3 } as const;
 
-/** Digits without a sign except `-`, in 64 bits, as Redis reads numbers; null for anything else. */
+/** Parses a signed 64-bit integer as Redis does (no `+`, no leading zeros); null for anything else. */
 function integerIn(text: string): number | null {
   if (!/^(?:0|-?[1-9]\d{0,18})$/.test(text)) return null;
   const value = BigInt(text);
@@ -62,7 +62,7 @@ function wrongWords([, ip = '', portText = '', quorumText = '']: readonly string
 
 type Named = Pick<AdoptionTerms, 'cluster' | 'name'>;
 
-/** A group's own name, or `cluster/name`; null for an invalid name. */
+/** Parses a master name, which is a group's own name or `cluster/name`; null for an invalid name. */
 function nameIn({ listener: { options } }: Call, text: string): Named | null {
   const slash = text.indexOf('/');
   const cluster = slash < 0 ? options.defaultCluster : clusterName(text.slice(0, slash));
@@ -75,7 +75,9 @@ function nameIn({ listener: { options } }: Call, text: string): Named | null {
 }
 
 /**
- * The strongest policy for this layout that never stops writes. Users of Sentinels do not wait for acknowledgements.
+ * The settings of a group that SENTINEL MONITOR declares: the strongest write policy that its IDCs allow, relaxed
+ * when too few slaves are left. Writes must never stop, because applications written for Sentinel do not wait for
+ * acknowledgements.
  */
 const termsOf = (named: Named, sites: ReadonlySet<string>): AdoptionTerms => ({
   ...named,
@@ -115,8 +117,8 @@ const hasServer = (group: BrokerGroup, address: string): boolean =>
   !group.watchOnly && group.replicas.some(({ endpoints }) => Object.values(endpoints).includes(address));
 
 /**
- * Setup scripts send MONITOR to every Sentinel, in turn or at once. All nodes share one group, so each has to
- * answer OK.
+ * Setup scripts send MONITOR to every Sentinel, in turn or at once. Here the first call declares the group for all
+ * nodes, and the repeated calls have to answer OK too.
  */
 async function declareOnce(call: Call, named: Named, master: string, by: string): Promise<Reply> {
   const { nodeApi, held } = call.listener;
@@ -174,7 +176,10 @@ const ELSEWHERE: Readonly<Record<string, string>> = {
   'primary-reboot-down-after-period': 'a restarted master is fenced and never waited for',
 };
 
-/** pollux decides these itself. Setup scripts set them, so any valid value is accepted, without effect. */
+/**
+ * The options of SENTINEL SET that pollux decides itself. Setup scripts set them, so any valid value is accepted,
+ * without effect.
+ */
 const DECIDED: ReadonlySet<string> = new Set(['quorum', 'failover-timeout', 'parallel-syncs']);
 
 type Wish = { readonly downAfterMs: number | null };
@@ -199,9 +204,8 @@ function wishOf(options: readonly string[]): Wish | Reply {
 }
 
 /**
- * SENTINEL SET commits `down-after-milliseconds` as the group's busy timeout (`patienceMs`). Below the
- * feature level that introduced it, it sets the detection time. Nothing is changed unless all options are
- * valid.
+ * SENTINEL SET commits `down-after-milliseconds` as the group's busy timeout (`patienceMs`). Until an upgrade has
+ * enabled busy timeouts, it sets `detectionMs` instead. Nothing is changed unless all options are valid.
  */
 export const set: Command = {
   name: 'sentinel|set',

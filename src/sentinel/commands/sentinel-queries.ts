@@ -39,7 +39,10 @@ export const master: Command = {
   run: afterSwitch(namedGroup, aboutGroup(NO_SUCH_MASTER, recordOf)),
 };
 
-/** A list of several groups is not held, because the clients of all other groups would wait too. */
+/**
+ * The user's only group; null if there are none or several. SENTINEL MASTERS waits for a failover only with a
+ * single group, because otherwise the clients of all other groups would wait too.
+ */
 function onlyGroup({ listener, user }: Call): BrokerGroup | null {
   const [only = null, another] = listener.directory.list(listener.nodeApi.state(), user);
   return another === undefined ? only : null;
@@ -54,7 +57,10 @@ export const masters: Command = {
   ),
 };
 
-/** A group is replaced when it changes, so the reply for each object is made once. */
+/**
+ * The cached replies to GET-MASTER-ADDR-BY-NAME. The state replaces a group's object when it changes, so an entry
+ * is never outdated.
+ */
 const answers = new WeakMap<BrokerGroup, Reply>();
 
 function answerOf(group: BrokerGroup): Reply {
@@ -67,8 +73,8 @@ function answerOf(group: BrokerGroup): Reply {
 }
 
 /**
- * While a failover is stalled this is the last master's address, because some clients cannot start without
- * one. That server is fenced by then and accepts no writes.
+ * SENTINEL GET-MASTER-ADDR-BY-NAME. While a failover is stalled it returns the last master's address, because some
+ * clients cannot start without one. That server is fenced by then and accepts no writes.
  */
 export const getMasterAddress: Command = {
   name: 'sentinel|get-master-addr-by-name',
@@ -103,8 +109,8 @@ export const sentinels: Command = {
 };
 
 /**
- * SENTINEL CKQUORUM tells whether the group could be promoted now without loss. The leader answers from the evidence
- * of all nodes, by the rule of every failover.
+ * SENTINEL CKQUORUM tells whether the group could be promoted now without loss. The leader answers from the probe
+ * results of all nodes, by the same rule that a real failover uses.
  */
 export const checkQuorum: Command = {
   name: 'sentinel|ckquorum',
@@ -131,7 +137,7 @@ export const checkQuorum: Command = {
   }),
 };
 
-/** SENTINEL IS-MASTER-DOWN-BY-ADDR gives this node's own evidence and never a vote. */
+/** SENTINEL IS-MASTER-DOWN-BY-ADDR says whether this node considers the master down. It never grants a vote. */
 export const isMasterDownByAddress: Command = {
   name: 'sentinel|is-master-down-by-addr',
   words: [4, 4],
@@ -148,7 +154,7 @@ export const isMasterDownByAddress: Command = {
   }),
 };
 
-/** SENTINEL INFO-CACHE lists each master without a text, because a node keeps only what it parsed. */
+/** SENTINEL INFO-CACHE lists each master without its INFO text, because a node keeps only the parsed fields. */
 export const infoCache: Command = {
   name: 'sentinel|info-cache',
   words: [0, MANY],

@@ -35,7 +35,7 @@ type Change = {
   readonly name: string;
   readonly before: BrokerGroup | null;
   readonly after: BrokerGroup | null;
-  /** The number of nodes for a verdict, which `+odown` names. */
+  /** How many nodes must agree that a master is down. `+odown` shows this number. */
   readonly quorum: number;
   /** True if this node has already published that the last master is down. */
   readonly isToldDown: boolean;
@@ -73,7 +73,7 @@ type Tell = (channel: string, payload: string) => Publication;
 const slaves = (group: BrokerGroup): readonly Replica[] =>
   group.replicas.filter((replica) => replica.id !== group.master && isAnnounced(replica));
 
-/** Planned moves begin while the master is alive. */
+/** True if the change of master was planned, so that the old master was alive when it began. */
 function isPlanned(reason: FencingReason): boolean {
   switch (reason) {
     case 'switchover':
@@ -155,7 +155,7 @@ function switched(
     tell('+failover-state-reconf-slaves', who),
     ...(isToldDown ? [tell('-odown', who)] : []),
     tell('+switch-master', `${name} ${from.host} ${from.port} ${to.host} ${to.port}`),
-    // The last master comes last, as the slave that it has to become.
+    // The old master is announced last, as a slave of the new one.
     ...[...others, old].filter(isAnnounced).map((slave) => tell('+slave', slaveText(name, slave, master))),
   ];
 }
@@ -164,7 +164,7 @@ const follows = (group: BrokerGroup, slave: Replica): boolean =>
   isActive(group.phase) && isCaughtUp(group, slave);
 
 /**
- * The failover is over once all slaves follow the new master, apart from those that are down and the last master,
+ * The failover is over once all slaves follow the new master, apart from those that are down and the old master,
  * which may never return. A Sentinel waits for the same ones.
  */
 export const isOver = (
@@ -175,7 +175,7 @@ export const isOver = (
   isActive(group.phase) &&
   slaves(group).every((slave) => slave.id === lastMaster || isDown(slave.id) || follows(group, slave));
 
-/** Slaves that now follow this epoch's master. */
+/** The events for slaves that have just caught up with the current master. */
 function caughtUp(name: string, before: BrokerGroup, after: BrokerGroup, tell: Tell): Publication[] {
   if (after.phase.kind !== 'active') return [];
   const master = masterOfEpoch(after);

@@ -1,9 +1,8 @@
 /**
- * Disconnects the subscribers of a node that is cut off, because that node would miss a switch. When the node
- * has been unable to confirm that it is current for too long, it closes their connections, as a restarting
- * Sentinel does, and they go to another node. Clients that find none may come back while this node's own
- * probes prove a master. They are disconnected again when such a proof ends, so that they ask for the master
- * again.
+ * Disconnects the subscribers of a node that is cut off, because that node would miss a change of master. When the
+ * node has been unable to confirm that its state is up to date for too long, it closes their connections, as a
+ * restarting Sentinel does, and they go to another node. Clients that find none may come back while this node's own
+ * probes prove a master. They are disconnected again when such a proof ends, so that they ask for the master again.
  */
 
 import type { NodeApi } from '../../core/node/node-api.ts';
@@ -13,8 +12,9 @@ import { LIMITS } from '../../core/primitives/limits.ts';
 export const LOOK_INTERVAL_MS = 250;
 
 /**
- * An election takes two or three election timeouts, and a split vote two more. It must not drive away all subscribers
- * of the tier, because some clients come back to a node only a minute later.
+ * How many election timeouts a node may be out of date before it disconnects its subscribers. An election takes two
+ * or three, and a split vote two more. An election must not drive away the subscribers of all nodes, because some
+ * clients come back to a node only a minute later.
  */
 const ELECTION_TIMEOUTS = 10;
 const SHORTEST_TIMEOUT_MS = 5_000;
@@ -26,7 +26,7 @@ export type StaleWatchPorts = {
   readonly nodeApi: Pick<NodeApi, 'isCurrent'>;
   readonly clock: ClockPort;
   readonly timeoutMs: number;
-  /** One text for each group and its proven master. */
+  /** The masters that this node's own probes prove, each as the text `<group> <master>`. */
   readonly provenMasters: () => ReadonlySet<string>;
   /** Disconnects a batch of subscribers, and returns how many. */
   readonly endSubscribers: () => number;

@@ -1,4 +1,8 @@
-/** Route fences and cuts on the masters of a topic. `core/streams/queue-changes.ts` has the scripts. */
+/**
+ * The two markers that a queue change sets on a topic's masters. The route fence makes a master refuse writes that
+ * use an older route. A cut is the id of a queue's last entry before the change; consumers wait there, to keep
+ * messages in order. `core/streams/queue-changes.ts` has the scripts.
+ */
 import type { GroupKey } from '../../../core/primitives/identifiers.ts';
 import { keyClassOf } from '../../../core/primitives/queue-counts.ts';
 import { accepted, type Result, refused } from '../../../core/primitives/refusal.ts';
@@ -15,7 +19,7 @@ import {
 import { allOf, integerReply, type MasterSession, script } from '../master-session.ts';
 import { type ChangingTopic, type QueueSurvey, type Survey, streamKeysOn } from './survey.ts';
 
-/** The tier and the log index on whose behalf a script runs. */
+/** The pollux installation's id and the Raft log index of the change for which a script runs. */
 export type Revision = { readonly tierId: string; readonly index: number };
 
 type Call = {
@@ -57,8 +61,8 @@ export async function seal(
 }
 
 /**
- * The queues in which a consumer group may read beyond the cut, because it has finished the old queues of
- * every key that now maps there.
+ * The queues in which a consumer group may now read messages written after the change (beyond the cut), because it
+ * has finished the old queues of every key that now maps there.
  */
 function passableCuts(topic: ChangingTopic, { queues }: Survey, consumerGroup: string): QueueSurvey[] {
   // A producer of a strict topic counts only the queues of its own IDC, so any two queues may share a key.
@@ -103,7 +107,10 @@ export const clearCuts = (
 ): Promise<Result<unknown>> =>
   run(session, topic, revision, { source: CLEAR_CUTS_SCRIPT, keys: cutKeysOn(topic, session.group.key) });
 
-/** An abort, a removal of the topic or a restore may leave cuts behind, which would stop consumers for ever. */
+/**
+ * Deletes the markers (cuts) at which consumers wait during a queue change, if no change needs them. An abort, a
+ * removal of the topic or a restore may leave them behind, which would stop consumers for ever.
+ */
 export async function clearLeftoverCuts(
   session: MasterSession,
   state: MetadataState,

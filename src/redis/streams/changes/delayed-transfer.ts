@@ -1,4 +1,7 @@
-/** Delayed messages may wait for a year, so those of a retiring queue are moved to a queue that remains. */
+/**
+ * Delayed messages may wait for a year, so those of a queue that is being removed are moved to a queue that
+ * remains.
+ */
 import { z } from 'zod';
 import { must } from '../../../core/primitives/assert.ts';
 import { accepted, type Result } from '../../../core/primitives/refusal.ts';
@@ -10,13 +13,17 @@ import { allOf, integerReply, type MasterSession, script } from '../master-sessi
 import { confirm } from './cuts.ts';
 import type { ChangingTopic, QueueSurvey, SessionOf } from './survey.ts';
 
-/** The members are binary, decoded as one character per byte. */
+/**
+ * One page of delayed messages: the next cursor, and sorted set members with their scores. The members are binary,
+ * decoded as one character per byte.
+ */
 const pageReply = z.tuple([z.string(), z.array(z.tuple([z.string(), z.string()]))]);
 const prefixOf = (stream: string): string => `${stream.length}:${stream}`;
 
 /**
- * Each message is confirmed by the target's slaves before it is removed from the source. An interruption may
- * duplicate a message, but never loses one.
+ * Moves the delayed messages of the `retiring` queues to queues that remain. Each message is confirmed by the
+ * target's slaves before it is removed from the source. An interruption may duplicate a message, but never loses
+ * one.
  */
 export async function transferDelayed(
   topic: ChangingTopic,

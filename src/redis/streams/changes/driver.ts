@@ -19,7 +19,7 @@ type Ports = MaintenancePorts & {
 type Run = {
   /** The phase that this leader saw last, and since when. */
   phase: { readonly sinceIndex: number; readonly seenAtMs: number } | null;
-  /** Infinite while a step is under way. */
+  /** When the next step is due; infinite while a step is under way. */
   dueAtMs: number;
   failure: string | null;
 };
@@ -28,9 +28,9 @@ const isChanging = (topic: Topic | null): topic is ChangingTopic => topic?.chang
 
 export class QueueChangeDriver {
   readonly #ports: Ports;
-  /** By the key of each topic that changes. */
+  /** The progress of each changing topic, by topic key. */
   readonly #runs = new Map<string, Run>();
-  /** Shared by all changes, and closed when none is left. */
+  /** The connections to masters, by group. All changes share them, and they are closed when no change is left. */
   readonly #sessions = new Map<GroupKey, Promise<Result<MasterSession>>>();
   #stepsUnderWay = 0;
   #stopTimer: (() => void) | null = null;
@@ -101,7 +101,7 @@ export class QueueChangeDriver {
     if (this.#isClosed) this.#closeSessions();
   }
 
-  /** True if the next phase can begin at once. */
+  /** Does one step of the current phase. Returns true if the next phase can begin at once. */
   async #step(topic: ChangingTopic, run: Run): Promise<Result<boolean>> {
     const { nodeApi, clock, timing, catalog } = this.#ports;
     const { cluster, name } = topic;

@@ -30,14 +30,17 @@ export type Step = {
   readonly revision: Revision;
   readonly declaredGroups: readonly string[];
   readonly sessionOf: SessionOf;
-  /** True once no producer with the old route can still write without checking the fence. */
+  /** True once no producer with the old route can still write without the master checking its route's version. */
   readonly haveProducersChangedOver: boolean;
 };
 
 /** The next phase; null if the current one is not finished. */
 type Progress = Promise<Result<NextPhase | null>>;
 
-/** Existing consumer groups get the new queues from their first message, whatever `startFrom` their code has. */
+/**
+ * Creates the existing consumer groups on the new queues, so that they read from the first message, whatever
+ * `startFrom` their code sets.
+ */
 async function prepare({ topic, sessionOf }: Step): Progress {
   const masters = await mastersOf(topic, sessionOf);
   if (!masters.ok) return masters;
@@ -62,8 +65,9 @@ async function prepare({ topic, sessionOf }: Step): Progress {
 }
 
 /**
- * Producers are blocked during this phase. So if any master fails, the change returns to `preparing` at once,
- * and they write to the old queues again.
+ * Makes every master refuse writes that use the old route, and records each queue's last entry. Producers are
+ * blocked during this phase. So if any master fails, the change returns to `preparing` at once, and they write to
+ * the old queues again.
  */
 async function sealAll({ topic, revision, sessionOf }: Step): Progress {
   const sealed = await allOf(
@@ -84,7 +88,10 @@ const isHeldUp = (survey: Survey): boolean =>
   survey.withDeadLetters.length > 0 ||
   retiringOf(survey).some(({ unfinished }) => unfinished.length > 0);
 
-/** The fence comes first and the survey last, so no message can arrive unseen between them. */
+/**
+ * Empties the queues that the change removes. It first makes their masters refuse writes that use the old route,
+ * and reads the queues again last, so no message can arrive unnoticed.
+ */
 async function retire(step: Step, before: Survey): Progress {
   const { topic, revision, declaredGroups, sessionOf } = step;
   const retiring = retiringOf(before);
@@ -122,7 +129,8 @@ async function drain(step: Step): Progress {
     if (!opened.ok) return opened;
     if (isNeeded) return accepted(null);
   }
-  // A second cut would overwrite the first, so an abort of an ordered topic's change takes effect only here.
+  // An abort of an ordered topic's change takes effect only here, once consumers have finished the old messages.
+  // Reversing earlier would overwrite each queue's record of where those messages end (its cut).
   if (topic.change.abort === 'requested') return accepted('reversed');
   if (retiringOf(survey).length === 0) return accepted('finished');
   return step.haveProducersChangedOver && !isHeldUp(survey) ? retire(step, survey) : accepted(null);

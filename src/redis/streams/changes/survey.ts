@@ -32,7 +32,10 @@ export type QueueSurvey = {
   readonly isRetiring: boolean;
   /** The consumer groups that have not acknowledged all of its messages. */
   readonly unfinished: readonly string[];
-  /** Null without a cut. `unfinished` counts only the messages up to the cut. */
+  /**
+   * Progress relative to the queue's cut, its last entry before the change; null if none is recorded. `unfinished`
+   * names the consumer groups with unacknowledged messages up to the cut, `passed` those that may read beyond it.
+   */
   readonly cut: { readonly unfinished: readonly string[]; readonly passed: readonly string[] } | null;
 };
 
@@ -96,7 +99,10 @@ async function surveyQueue(
   });
 }
 
-/** `declared`: the consumer groups that are declared with the topic. They count although no Stream may know them. */
+/**
+ * Reads every consumer group's progress on the topic's queues. `declared` names the groups that are declared with
+ * the topic, which count even if they exist on no Stream yet.
+ */
 export async function surveyOf(
   topic: ChangingTopic,
   declared: readonly string[],
@@ -127,7 +133,10 @@ export async function surveyOf(
   return accepted({ consumerGroups, queues: queues.value, withDeadLetters });
 }
 
-/** A topic that nobody reads yet keeps its messages, and their order, for its first consumer group. */
+/**
+ * True if the old queues hold messages but the topic has no consumer group. Such a topic keeps its messages, and
+ * their order, for its first consumer group.
+ */
 export const lacksReaders = ({ consumerGroups, queues }: Survey): boolean =>
   consumerGroups.length === 0 && queues.some(({ length }) => length > 0);
 
