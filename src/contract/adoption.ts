@@ -76,7 +76,7 @@ const adoptionSchema = z.object({
     .array(
       z.object({
         name: z.string(),
-        /** Several values if the Sentinels disagree, and none if they do not report the setting. */
+        /** The values that the Sentinels report for the setting: several if they disagree, none if none reports it. */
         values: z.array(z.object({ value: z.string(), sentinels: z.array(z.string()) })),
         becomes: z.string(),
       }),
@@ -84,7 +84,7 @@ const adoptionSchema = z.object({
     .optional(),
   policy: writePolicySchema,
   onShortage: onShortageSchema,
-  /** Address of the master now. */
+  /** The address of the current master. */
   master: z.string(),
   servers: z.array(
     z.object({
@@ -109,19 +109,22 @@ const adoptionSchema = z.object({
     z.object({
       code: z.string(),
       message: z.string(),
-      /** `takeover`: the finding forbids managing the group, but it can still be added as watch-only. */
+      /**
+       * What the finding rules out. `takeover`: pollux cannot manage the group, but the group can still be added as
+       * watch-only.
+       */
       forbids: z.enum(['nothing', 'takeover', 'everything']),
     }),
   ),
 });
 
-/** `plan` when the request said so, else `committed`. */
+/** The answer is a `plan` if the request has `plan: true`. Otherwise it confirms the committed adoption. */
 const adoptionAnswerSchema = z.discriminatedUnion('kind', [
   z.object({
     kind: z.literal('plan'),
     adoption: adoptionSchema,
     fit: z.boolean(),
-    /** Null where nothing is to be changed on a server. */
+    /** The changes that pollux would make on the Redis servers; null if no server is to be changed. */
     plan: groupPlanSchema.nullable(),
   }),
   committedSchema.extend({ adoption: adoptionSchema }),
@@ -131,7 +134,7 @@ export type AdoptionRequest = z.input<typeof adoptionRequestSchema>;
 export type AdoptionAnswer = z.infer<typeof adoptionSchema>;
 export type AdoptionPlanAnswer = Extract<z.infer<typeof adoptionAnswerSchema>, { kind: 'plan' }>;
 
-/** The lines of the endpoint table for what real Sentinels watch. */
+/** The endpoints that list and adopt the masters of existing Redis Sentinels. */
 export const adoptionEndpoints = {
   /** Changes nothing, but needs a token because it makes the node connect to an address from the request. */
   sentinelMasters: {

@@ -8,7 +8,10 @@ export function nameAndSeverity(alert: AlertAnswer): { readonly name: string; re
   return { name, severity };
 }
 
-/** The part of the subject within its group, such as `topic orders`; empty for a whole group or a node. */
+/**
+ * Names the server, topic, consumer group or application that an alert is about, such as `topic orders`. Empty for an
+ * alert about a whole group or a node.
+ */
 export function subjectDetail({ subject }: AlertAnswer): string {
   const { server, topic, consumerGroup, application } = subject ?? {};
   const parts = { server, topic, 'consumer group': consumerGroup, application };

@@ -18,19 +18,27 @@ const subjectSchema = z.object({
 });
 
 export const alertSchema = z.object({
-  /** Derived from name and subject, so it is the same on every node and each time that the alert is raised. */
+  /**
+   * The alert's id. It is derived from `name` and `subject`, so it is the same on every node and each time that the
+   * alert is raised.
+   */
   id: z.string().optional(),
-  /** A name keeps its meaning; later releases add further ones. */
+  /** The kind of alert. A name keeps its meaning across releases, and later releases add further names. */
   name: z.string().optional(),
   severity: z.enum(SEVERITIES).optional(),
   subject: subjectSchema.optional(),
   cluster: knownNameSchema,
   group: knownNameSchema,
-  /** Only in an alert about a node. Its `cluster` is then `(tier)`, which is no valid name, and `group` repeats the node. */
+  /**
+   * The pollux node that the alert is about, if it is about one. `cluster` then holds the placeholder `(tier)`, and
+   * `group` repeats the node's name.
+   */
   node: knownNameSchema.optional(),
-  /** One of eleven coarse classes. Released clients accept no other value. */
+  /**
+   * The alert's class, which is coarser than `name`. The list is fixed, because released clients accept no other value.
+   */
   code: z.enum(ALERT_CODES),
-  /** Repeats the name, where that differs from the code. */
+  /** A copy of `name`, present only if it differs from `code`. */
   cause: z.string().optional(),
   /** What happened, and the command that helps. */
   message: z.string(),
@@ -43,13 +51,16 @@ export const alertListAnswerSchema = z.object({
   /** The most severe first. */
   alerts: z.array(alertSchema),
   leftOut: countSchema,
-  /** The node cannot confirm that it is current. After 10 s without a leader it lists only alerts about nodes. */
+  /**
+   * True if the answering node cannot confirm that its state is up to date. After 10 s without a leader it lists only
+   * alerts about nodes.
+   */
   stale: z.boolean(),
 });
 
 /**
  * A server-sent event. Every node sends all alerts that it lists, so a reader needs only one node. After a
- * disconnection it has to fetch the list again.
+ * disconnection the reader has to fetch the list again.
  */
 export const alertEventSchema = z.object({
   type: z.enum(['alertRaised', 'alertCleared']),

@@ -1,4 +1,4 @@
-/** Giving all Redis servers of a group the same settings. */
+/** Schemas for `pollux group align`, which gives all Redis servers of a group the same settings. */
 import { z } from 'zod';
 import { LIMITS } from '../core/primitives/limits.ts';
 import { committedSchema, knownNameSchema, nameSchema } from './scalars.ts';
@@ -17,7 +17,7 @@ export const alignRequestSchema = z.strictObject({
     })
     .meta({ maxProperties: LIMITS.serverSettingsAtOnce })
     .default({}),
-  /** Only this server is changed; null: all. */
+  /** The only server to change. Null changes all servers of the group. */
   replica: nameSchema.nullable().default(null),
   /** Allows a memory limit below the master's current memory use. */
   unsafe: z.boolean().default(false),
@@ -41,7 +41,7 @@ const alignmentPlanSchema = z.object({
     .readonly(),
 });
 
-/** `plan` when the request said so, else `committed`. */
+/** The answer is a `plan` if the request has `plan: true`. Otherwise it confirms the committed change. */
 export const alignAnswerSchema = z.discriminatedUnion('kind', [
   z.object({ kind: z.literal('plan'), plan: alignmentPlanSchema }),
   committedSchema,

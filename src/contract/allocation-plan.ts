@@ -1,6 +1,6 @@
 /**
  * Predicts which queues of a RocketMQ topic each consumer gets from a stock allocation strategy, given the route that
- * this tier sends it. The plan names queues with no reader or with two. Nothing is stored.
+ * pollux sends it. The plan names queues with no reader or with two. Nothing is stored.
  */
 import { z } from 'zod';
 import { LIMITS } from '../core/primitives/limits.ts';
@@ -29,16 +29,24 @@ export const allocationPlanRequestSchema = z.strictObject({
         idc: nameSchema.nullable().default(null),
         /** The consumer runs with `rocketmq.zone.mode=true`. */
         zoneMode: z.boolean().default(false),
-        /** The consumer uses pollux's Java library. Default: whether its client id has the library's mark. */
+        /**
+         * The consumer uses pollux's Java library. Default: whether its client id has the format that the library gives
+         * it.
+         */
         usesLibrary: z.boolean().optional(),
       }),
     )
     .max(LIMITS.consumersPerAllocationPlan),
-  /** The pauses of this group are applied to the consumers that use the library. */
+  /**
+   * A consumer group whose pauses the plan takes into account. They affect only consumers with pollux's Java library.
+   */
   consumerGroup: brokerNameSchema.optional(),
-  /** The strategy of the consumers without the library. */
+  /** The strategy of the consumers without pollux's Java library. */
   strategy: stockStrategySchema.default('AVG'),
-  /** The nearness rule to assume. Default: the topic's current rule. */
+  /**
+   * The nearness rule to assume, which decides how far routes favour the client's own IDC. Default: the topic's current
+   * rule.
+   */
   near: topicNearRuleSchema.optional(),
   /** For MACHINE_ROOM_NEARBY: the IDC that the clients' resolver gives for each set. Default: its master's IDC. */
   rooms: z
@@ -58,7 +66,7 @@ export const allocationPlanAnswerSchema = z.object({
   /** True if every queue has exactly one owner, whichever broker each consumer asks for the group's members. */
   sound: z.boolean(),
   stale: z.boolean(),
-  /** Readable queues of the topic. */
+  /** The number of the topic's readable queues. */
   queues: countSchema,
   consumers: z.array(
     z.object({

@@ -3,13 +3,13 @@
  * optionally with the previous allocation, so that as few queues as possible move.
  *
  * A consumer without a session polls with a POST that has `consumerGroup` and no `previous`. It thereby joins that
- * group, and the answer holds its share of the queues.
+ * group, and the answer holds the queues that are assigned to it.
  */
 import { z } from 'zod';
 import { LIMITS } from '../core/primitives/limits.ts';
 import { clusterQuerySchema, countSchema, knownNameSchema, nameSchema, revisionSchema } from './scalars.ts';
 
-/** A member without an IDC gets only queues of IDCs that have no members. */
+/** A member of a consumer group. A member without an IDC gets only queues of IDCs that have no members. */
 export const memberSchema = z.strictObject({ member: nameSchema, idc: nameSchema.nullable().default(null) });
 
 const membersExpected = 'member@idc, separated by commas, such as m1@idc-a,m2@idc-b';

@@ -23,11 +23,11 @@ export const backupEndpoints = {
     summary:
       'Commit the steps that `pollux tier restore` has planned; their format may change between releases',
     body: z.strictObject({
-      /** The id of the tier for which the plan was made. */
+      /** The id of the tier (the Raft group of pollux nodes) for which the restore was planned. */
       tierId: z.string().max(LIMITS.opaqueCharacters),
       steps: z.array(z.unknown()).min(1).max(LIMITS.restoreStepsAtOnce),
     }),
-    /** One entry for each step; null if the step was committed. */
+    /** For each step, why it was refused; null if the step was committed. */
     answer: z.object({ refusals: z.array(errorAnswerSchema.shape.error.nullable()) }),
   },
 } as const satisfies Record<string, EndpointShape>;

@@ -1,4 +1,4 @@
-/** The lines of the endpoint table for RocketMQ's broker sets and the routes of its topics. */
+/** The HTTP endpoints for RocketMQ broker sets, and for the routes of RocketMQ topics. */
 import { z } from 'zod';
 import { allocationPlanAnswerSchema, allocationPlanRequestSchema } from './allocation-plan.ts';
 import {
@@ -41,7 +41,7 @@ export const brokerSetEndpoints = {
     ...ofBrokerSet,
     method: 'PATCH',
     path: '/v1/broker-sets/:brokerSet',
-    summary: 'Change the policy, shortage rule, detection time or unclean election of a broker set',
+    summary: 'Change the write policy, behaviour with too few slaves, detection time or unclean election of a broker set',
     body: brokerSetChangeSchema,
     answer: committedSchema,
   },
@@ -49,7 +49,7 @@ export const brokerSetEndpoints = {
     ...write,
     ...ofBrokerSet,
     path: '/v1/broker-sets/:brokerSet/elect',
-    summary: 'Make a broker the master of its set; answered once it is',
+    summary: 'Make a broker the master of its set, and answer when it has been elected',
     body: electRequestSchema,
     answer: electAnswerSchema,
   },
@@ -58,7 +58,7 @@ export const brokerSetEndpoints = {
     parameters: none,
     query: brokerSetHistoryQuerySchema,
     path: '/v1/broker-set-history',
-    summary: 'Elections of RocketMQ broker sets and masters lost, newest first, with evidence and steps',
+    summary: 'Elections and lost masters of RocketMQ broker sets, newest first, with evidence and steps',
     answer: brokerSetHistoryAnswerSchema,
   },
   brokerSetHistoryGet: {

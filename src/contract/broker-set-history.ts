@@ -24,7 +24,7 @@ export const brokerSetRecordSchema = z.object({
   reason: z.enum(['firstMaster', 'adoption', 'masterLost', 'masterBack', 'operator', 'drill', 'epochAhead']),
   masterEpoch: countSchema,
   from: countSchema.nullable(),
-  /** Null: nobody could be elected. */
+  /** The id of the elected broker; null if no broker could be elected. */
   to: countSchema.nullable(),
   by: z.string(),
   /** An operator accepted the loss of messages. */
@@ -34,21 +34,24 @@ export const brokerSetRecordSchema = z.object({
     z.object({
       id: countSchema,
       site: knownNameSchema.nullable(),
-      /** Null if the broker could not be probed. */
+      /** The newest master epoch that the candidate reported; null if it could not be probed. */
       epoch: countSchema.nullable(),
       maxOffset: decimalSchema.nullable(),
       chosen: z.boolean(),
       detail: z.string(),
     }),
   ),
-  /** Null if the loss is unknown. */
+  /** The predicted loss of acknowledged messages, in bytes; null if it is unknown. */
   predictedLossBytes: decimalSchema.nullable(),
-  /** Also lists acknowledged role changes, and suspicions in this epoch that led to no election. */
+  /**
+   * The election's timeline. It includes the role changes that brokers acknowledged, and the times in this epoch when
+   * the master was suspected to be dead but no election followed.
+   */
   steps: z.array(recordStepSchema),
   wallMs: wallMsSchema,
 });
 
-/** Newest first. */
+/** A list of history records, newest first. */
 export const brokerSetHistoryAnswerSchema = z.object({ records: z.array(brokerSetRecordSchema) });
 
 export type BrokerSetRecordAnswer = z.infer<typeof brokerSetRecordSchema>;

@@ -1,6 +1,6 @@
 /**
- * RocketMQ broker sets: their state in the tier as Controller and as NameServer, the evidence about their brokers,
- * and which clients are protected from loss. A brokerName is unique over all clusters, so it identifies a set.
+ * RocketMQ broker sets: what pollux stores about them as their Controller and NameServer, the heartbeats of their
+ * brokers, and which clients are protected from loss. A brokerName is unique over all clusters, so it identifies a set.
  */
 import { z } from 'zod';
 import { alertSchema } from './alerts.ts';
@@ -20,7 +20,7 @@ export const brokerSetPolicySchema = z.enum(BROKER_SET_POLICIES);
 
 const brokerIdSchema = z.int().min(1).max(Number.MAX_SAFE_INTEGER);
 
-/** Fields that are left out stay as they are; at least one has to be there. */
+/** A change of a broker set's settings. Omitted fields stay unchanged, and at least one field is required. */
 export const brokerSetChangeSchema = z
   .strictObject({
     policy: brokerSetPolicySchema.optional(),
@@ -35,7 +35,7 @@ export const brokerSetChangeSchema = z
 export const electRequestSchema = z.strictObject({
   /** Id of the broker that is to be master. */
   to: brokerIdSchema,
-  /** Accepts the loss of messages that only members of the sync state set hold. */
+  /** Allows the election of a broker outside the sync state set, which may lack acknowledged messages. */
   unsafe: z.boolean().default(false),
 });
 
@@ -47,20 +47,26 @@ export const electAnswerSchema = z.object({
   masterEpoch: countSchema,
 });
 
-/** What the tier keeps as the set's Controller. */
+/** The state that pollux keeps for a broker set in its role as RocketMQ Controller. */
 const controlledSchema = z.object({
   masterEpoch: countSchema,
-  /** Broker ids in ascending order. Each of these brokers holds every acknowledged message. */
+  /** The ids of the in-sync brokers, in ascending order. Each of these brokers holds every acknowledged message. */
   syncStateSet: z.array(countSchema),
   syncStateSetEpoch: countSchema,
   policy: brokerSetPolicySchema,
   onShortage: onShortageSchema,
-  /** The policy wants a member outside the master's IDC, and the set has brokers there, but none is in sync. */
+  /**
+   * True if the policy requires an in-sync broker outside the master's IDC, and the set has brokers there, but none of
+   * them is in sync.
+   */
   degraded: z.boolean(),
-  /** Ids or epochs were adopted from the brokers, so the next election compares the logs of all brokers. */
+  /**
+   * True if pollux took broker ids or epochs over from the brokers' own reports, or if the last members of the sync
+   * state set were removed. The next election compares the logs of all brokers.
+   */
   unproven: z.boolean(),
   detectionMs: millisecondsSchema,
-  /** Any broker may be elected while no member of the sync state set is alive. Omitted if that is off. */
+  /** True if any broker may be elected while no member of the sync state set is alive. Omitted otherwise. */
   uncleanElection: z.boolean().optional(),
   automaticStopped: z.boolean(),
 });
@@ -68,17 +74,23 @@ const controlledSchema = z.object({
 export const brokerSetSummarySchema = z.object({
   cluster: knownNameSchema,
   name: knownNameSchema,
-  /** The id is 0 for a set that only registers. `site` is null if neither zone nor address range gives an IDC. */
+  /**
+   * The current master. Its id is 0 if the set uses pollux only as its NameServer. `site` is null if neither zone nor
+   * address range gives an IDC.
+   */
   master: z.object({ id: countSchema, site: knownNameSchema.nullable(), address: z.string() }).nullable(),
   brokers: countSchema,
-  /** Null: its brokers only register with the NameServer, and nothing fails over. */
+  /**
+   * The Controller's state of the set. Null if its brokers use pollux only as their NameServer, so that there is no
+   * failover.
+   */
   controlled: controlledSchema.nullable(),
 });
 
 const brokerSchema = z.object({
-  /** Null for a broker that has registered, but has no id from the Controller. */
+  /** The id that the Controller gave the broker; null if the broker has only registered with the NameServer. */
   id: countSchema.nullable(),
-  /** Empty until the broker has reported its address. */
+  /** The broker's address; empty until the broker has reported it. */
   address: z.string(),
   haAddress: z.string().nullable(),
   site: knownNameSchema.nullable(),
@@ -86,7 +98,9 @@ const brokerSchema = z.object({
   /** The broker's registration with the NameServer; null if it is not registered. */
   registration: z
     .object({
-      /** 0 for the master. Null if another broker has taken its id since. */
+      /**
+       * The registered `brokerId`, which is 0 for the master. Null if another broker has since registered with that id.
+       */
       brokerId: countSchema.nullable(),
       zone: z.string().nullable(),
       version: countSchema,
@@ -104,13 +118,19 @@ const brokerSchema = z.object({
       ageMs: millisecondsSchema,
     })
     .nullable(),
-  /** Omitted if no node has received a heartbeat of the broker. A period is null until it is measured. */
+  /**
+   * The broker's measured intervals, each null until it is measured. Omitted if no node has received a heartbeat from
+   * the broker.
+   */
   periods: z
     .object({
       heartbeatMs: millisecondsSchema.nullable(),
       /** The interval at which the broker asks the Controller for its role. */
       rolePollMs: millisecondsSchema.nullable(),
-      /** The silence after which this broker would be suspected as master: at least three heartbeats. */
+      /**
+       * How long this broker may be silent as master before it is suspected to be dead: at least three heartbeat
+       * intervals.
+       */
       detectionMs: millisecondsSchema,
     })
     .optional(),
@@ -120,12 +140,15 @@ const brokerSchema = z.object({
 
 export const brokerSetDetailSchema = brokerSetSummarySchema.omit({ brokers: true }).extend({
   brokers: z.array(brokerSchema),
-  /** `wiped` and `added` come from `mqadmin wipeWritePerm` and `addWritePerm`. Null if the set is not registered. */
+  /**
+   * The set's write permission in routes. `wiped` and `added` come from `mqadmin wipeWritePerm` and `addWritePerm`.
+   * Null if the set is not registered.
+   */
   writePermission: z.enum(['asRegistered', 'wiped', 'added']).nullable(),
   topics: countSchema,
-  /** Newest first. */
+  /** The set's elections, newest first. */
   elections: z.array(brokerSetRecordSchema),
-  /** Which clients are protected, and by what, a line each. */
+  /** For each kind of client, a sentence on how it is protected against the loss of messages. */
   protection: z.array(z.object({ client: z.string(), protection: z.string() })),
   alerts: z.array(alertSchema),
   stale: z.boolean(),
@@ -139,9 +162,9 @@ export const brokerSetListAnswerSchema = z.object({
 export const topicNearRuleSchema = z.enum(TOPIC_NEAR_RULES);
 
 export const topicNearRequestSchema = z.strictObject({
-  /** `*`: every topic without a rule of its own. */
+  /** The topic that the rule applies to. `*` sets the default for all topics without a rule of their own. */
   topic: rocketmqTopicSchema,
-  /** Null removes the rule. */
+  /** The topic's new nearness rule (see `TOPIC_NEAR_RULES`). Null removes its rule. */
   near: topicNearRuleSchema.nullable(),
 });
 

@@ -7,15 +7,25 @@ export const WRITE_POLICIES = ['async', 'any-one', 'majority', 'cross-idc', 'all
 export const ON_SHORTAGE = ['block', 'degrade'] as const;
 export const BROKER_KINDS = ['redis', 'http', 'rocketmq'] as const;
 
-/** `local`: as current as the answering node. `linearizable`: reflects every change committed before the request. */
+/**
+ * How fresh a read is. `local`: it shows the answering node's state, which may lag. `linearizable`: it reflects every
+ * change committed before the request.
+ */
 export const CONSISTENCIES = ['local', 'linearizable'] as const;
-/** `strict`: only brokers of the client's own IDC. `prefer`: the other IDC as fallback. */
+/**
+ * Which brokers a client may use. `strict`: only those in its own IDC. `prefer`: those in the other IDC too, as a
+ * fallback.
+ */
 export const NEAR_RULES = ['prefer', 'strict'] as const;
 
-/** `cross-idc`: the sync state set keeps a member outside the master's IDC. `all`: the master alone decides. */
+/**
+ * Rules for a broker set's sync state set. `cross-idc`: it keeps a member outside the master's IDC. `all`: the master
+ * chooses the members, as with RocketMQ's own Controller.
+ */
 export const BROKER_SET_POLICIES = ['cross-idc', 'all'] as const;
 /**
- * Nearness rules for the route of a RocketMQ topic.
+ * Which broker sets the route of a RocketMQ topic offers to a client. A set is near if its master is in the client's
+ * IDC, and far otherwise.
  * - `prefer`: far broker sets are not writable while a near one takes writes.
  * - `client`: all sets, unless the client runs in zone mode.
  * - `strict`: near sets only.
@@ -40,5 +50,7 @@ export const USERS_IN = ['main-file', 'include', 'include-except-default'] as co
  */
 export const FAILURE_KINDS = ['lost', 'linkCut', 'diskFull', 'frozen', 'lagging', 'dnsGone'] as const;
 
-/** The key that declares an IDC's write capacity. Its value is a whole number of bytes a second. */
+/**
+ * The key under which the key-value store holds an IDC's write capacity. Its value is a whole number of bytes a second.
+ */
 export const capacityKey = (idc: string): string => `capacity.${idc}`;

@@ -24,7 +24,7 @@ const delayMsSchema = z.int().min(1).max(LIMITS.longestRetryDelayMs);
 
 const retryShape = {
   maxAttempts: z.int().min(1).max(LIMITS.attemptsPerMessage),
-  /** The delay doubles with each attempt. */
+  /** The delay before the first retry. It doubles with each further attempt. */
   firstRetryMs: delayMsSchema,
   longestRetryMs: delayMsSchema,
   /** After the last attempt, an ordered queue keeps retrying (`wait`) or makes a dead letter (`putAside`). */
@@ -33,11 +33,11 @@ const retryShape = {
 
 /** The messages of these topics are kept for the group, even before its first member has started. */
 const topicsSchema = z.array(brokerNameSchema).max(LIMITS.topicsPerConsumerGroup);
-/** Handlers that one member runs at once. */
+/** The maximum number of message handlers that one member runs concurrently. */
 const maxInFlightSchema = z.int().min(1).max(LIMITS.handlersPerMember);
 
 const declarationSchema = z.strictObject({
-  /** `%` and `|` are allowed only on RocketMQ, and a dot only on Streams. */
+  /** The consumer group's name. `%` and `|` are allowed only on RocketMQ, and a dot only on Redis Streams. */
   name: brokerNameSchema,
   owner: noteSchema.default(''),
   labels: labelsSchema.default({}),
@@ -65,7 +65,7 @@ const changeSchema = z.strictObject({
 const scopeSchema = z.discriminatedUnion('kind', [
   z.strictObject({ kind: z.literal('group') }),
   z.strictObject({ kind: z.literal('idc'), idc: nameSchema }),
-  /** On RocketMQ: a client id, or an instance name. */
+  /** A single member. On RocketMQ it is named by its client id or its instance name. */
   z.strictObject({
     kind: z.literal('member'),
     member: z
@@ -86,7 +86,10 @@ const pauseAnswerSchema = z.object({
   sinceWallMs: wallMsSchema,
 });
 
-/** The optional fields are missing until the tier's upgrade is finished. */
+/**
+ * A consumer group in an answer. On nodes upgraded from an older release, the optional fields are missing until `pollux
+ * tier upgrade finish`.
+ */
 const answerSchema = z.object({
   cluster: knownNameSchema,
   name: knownNameSchema,
@@ -97,11 +100,14 @@ const answerSchema = z.object({
   paused: z.boolean(),
   pauses: z.array(pauseAnswerSchema).optional(),
   topics: z.array(knownNameSchema).optional(),
-  /** With the defaults filled in. */
+  /** The group's retry settings, with the defaults filled in. */
   retry: z.object(retryShape).optional(),
-  /** Null if the group sets no limit, so that each member's own limit applies. */
+  /**
+   * The limit of concurrent handlers for each member. Null if the group sets none, so that each member's own limit
+   * applies.
+   */
   maxInFlight: countSchema.nullish(),
-  /** Only in a RocketMQ cluster: the sets whose masters get the group and its pause. */
+  /** Only in a RocketMQ cluster: the broker sets on whose masters pollux creates and pauses the group. */
   brokerSets: z.array(knownNameSchema).optional(),
 });
 
@@ -138,7 +144,7 @@ const repositioning = {
       z.strictObject({ wallMs: z.int().min(0).max(LATEST_DATE_MS) }),
       z.strictObject({ agoMs: millisecondsSchema.int() }),
     ]),
-    /** Default: all topics that the group reads. */
+    /** The topics to rewind or skip. Default: all topics that the group reads. */
     topics: z.array(rocketmqTopicSchema).min(1).max(LIMITS.topicsPerConsumerGroup).optional(),
     plan: z.boolean().default(false),
   }),

@@ -1,6 +1,7 @@
 /**
- * The report of a rotation, an evacuation or a return. It shows predictions beside outcomes for each step and group,
- * and grows while the drill runs. An unknown figure is null.
+ * The report of a drill: an evacuation (all masters leave an IDC), a return (they move back), or a rotation (both, for
+ * each IDC in turn). It shows predictions beside outcomes for each step and group, and grows while the drill runs. An
+ * unknown figure is null.
  */
 import { z } from 'zod';
 import { drillMoveStateSchema, placeSchema } from './drills.ts';
@@ -14,12 +15,14 @@ const stepSchema = z.object({
   idc: knownNameSchema,
   /** `incomplete`: a master was not moved. `skipped`: the rotation was aborted before the step began. */
   state: z.enum(['waiting', 'running', 'completed', 'incomplete', 'aborted', 'skipped']),
-  /** The id for `GET /v1/drills/:id`. Null for a hold, and before the step begins. */
+  /**
+   * The id for `GET /v1/drills/:id`. Null before the step begins, and for a hold (the wait while an IDC is evacuated).
+   */
   drillId: z.string().nullable(),
   predictedMs: millisecondsSchema.nullable(),
   startedWallMs: wallMsSchema.nullable(),
   endedWallMs: wallMsSchema.nullable(),
-  /** From its start to its end, without `pausedMs`. Null until it has ended. */
+  /** The step's duration, without `pausedMs`. Null until the step has ended. */
   tookMs: millisecondsSchema.nullable(),
   pausedMs: millisecondsSchema,
   /** The number of masters that the step has to move, and has moved. Before it begins, `groups` is from the plan. */
@@ -28,8 +31,9 @@ const stepSchema = z.object({
 });
 
 /**
- * Who measured a gap. `producers`: SDK producers in that IDC. `tier`: the tier itself, as the longest time for which
- * a move kept the group from acknowledging. That excludes the time that clients need to find the new master.
+ * Who measured a gap, the time in which no write was acknowledged. `producers`: SDK producers in the gap's IDC. `tier`:
+ * the pollux nodes, as the longest time for which a move kept the group from acknowledging. That excludes the time that
+ * clients need to find the new master.
  */
 const gapSourceSchema = z.enum(['producers', 'tier']);
 
@@ -39,9 +43,9 @@ const groupMoveSchema = z.object({
   state: drillMoveStateSchema,
   from: knownNameSchema,
   to: knownNameSchema.nullable(),
-  /** How long the group acknowledged no write, as measured by the tier. */
+  /** How long the group acknowledged no write, as measured by the pollux nodes. */
   heldMs: millisecondsSchema.nullable(),
-  /** In `/v1/history`, or for a broker set in `/v1/broker-set-history`. */
+  /** The id of the move's record in `/v1/history`, or for a broker set in `/v1/broker-set-history`. */
   recordId: z.string().nullable(),
   detail: z.string(),
   /** When the last attempt at this move began; null if there was none. */
@@ -91,11 +95,12 @@ export const rotationTermsSchema = z.object({
 
 const pauseSchema = z.object({
   /**
-   * `stall`: a group acknowledges no writes. `lag`: a slave is far behind. `failure`: a group fails over, or lacks a
-   * server. `programErrors`: clients of a moved group get errors. `stopped`: automation is paused.
+   * Why the drill paused. `stall`: a group acknowledges no writes. `lag`: a slave is far behind. `failure`: a group
+   * fails over, or lacks a server. `programErrors`: clients of a moved group get errors. `stopped`: automation is
+   * paused.
    */
   cause: z.enum(['operator', 'stall', 'lag', 'failure', 'programErrors', 'stopped']),
-  /** What the guard observed, or the operator's reason. */
+  /** What the guard (the automatic check that paused the drill) observed, or the operator's reason. */
   detail: z.string(),
   by: z.string(),
   step: countSchema,
@@ -112,15 +117,15 @@ export const reportSummarySchema = z.object({
   /** The schedule that started the rotation. */
   schedule: z.string().nullable(),
   /**
-   * `goingBack`: the drill was aborted by an operator or a guard, and masters return. The last three states are
-   * final.
+   * `goingBack`: an operator or an automatic check has aborted the drill, and the masters are moving back. The last
+   * three states are final.
    */
   state: z.enum(['running', 'paused', 'goingBack', 'completed', 'incomplete', 'aborted']),
   /** One or two sentences on what the drill is doing or waiting for, or on how it ended. */
   headline: z.string(),
   startedWallMs: wallMsSchema,
   endedWallMs: wallMsSchema.nullable(),
-  /** No move begins after this time. Null without a schedule. */
+  /** The end of the schedule's time window, after which no move begins. Null if no schedule started the drill. */
   windowClosesWallMs: wallMsSchema.nullable(),
   /** Index of the current step; null once the drill has ended. */
   step: countSchema.nullable(),
@@ -132,25 +137,28 @@ export const reportSummarySchema = z.object({
   /** Totals over all groups, including those that the report omits. */
   totals: z.object({
     groups: countSchema,
-    /** The number of groups whose master is another server than at the start. */
+    /** The number of groups whose master is now a different server than at the start of the drill. */
     away: countSchema,
     predictedMs: millisecondsSchema.nullable(),
     tookMs: millisecondsSchema.nullable(),
-    /** The longest gap of any broker group. The next field is the same for RocketMQ broker sets. */
+    /**
+     * The longest time for which any broker group acknowledged no write. The next field gives the same figure for
+     * RocketMQ broker sets.
+     */
     longestGapMs: millisecondsSchema.nullable(),
     longestBrokerSetGapMs: millisecondsSchema.nullable(),
-    /** Null if it is unknown for any group. */
+    /** An upper bound of the acknowledged bytes that were lost; null if the loss of some group is unknown. */
     lostBytes: decimalSchema.nullable(),
   }),
 });
 
 export const drillReportSchema = reportSummarySchema.extend({
-  /** Null for an evacuation or a return. */
+  /** The settings with which the rotation was started; null for a single evacuation or return. */
   terms: rotationTermsSchema.nullable(),
-  /** The IDCs of the tier, in the order of each group's `gaps`. */
+  /** All IDCs, in the order of each group's `gaps`. */
   idcs: z.array(knownNameSchema),
   pauses: z.array(pauseSchema),
-  /** Groups with a problem first, then by longest gap. */
+  /** One row for each group: first those with a problem, then those with the longest write outage. */
   groups: z.array(reportGroupSchema),
   /** The number of omitted groups. Only the newest report keeps all its groups. */
   leftOff: countSchema,

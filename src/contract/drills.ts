@@ -34,7 +34,7 @@ const drillAbortRequestSchema = z.strictObject({ idc: nameSchema });
 /** The drill is committed and runs in the background. `GET /v1/drills/:id` shows its progress. */
 const drillStartedSchema = z.object({ kind: z.literal('drillStarted'), drillId: z.string() });
 
-/** A broker of a RocketMQ set is named by its id, such as "2". */
+/** A server and its site. A broker of a RocketMQ set is named by its id, such as "2". */
 export const placeSchema = z.object({ replica: knownNameSchema, site: knownNameSchema });
 
 /** True where `group` names a RocketMQ broker set; left out otherwise. */
@@ -51,15 +51,17 @@ const drillPlanRowSchema = z.object({
   group: knownNameSchema,
   ...brokerSetMark,
   from: placeSchema,
-  /** Null: the group could not be moved at this moment, and `problem` says why. */
+  /** The planned move of the master. Null if the master cannot be moved at the moment; `problem` says why. */
   move: z
     .object({
       to: placeSchema,
       lagBytes: decimalSchema,
       why: z.string(),
-      /** What the policy can promise with the old master as a slave. */
+      /** Whether the group meets its write policy after the move, with the old master as a slave. */
       after: policyOutlookSchema,
-      /** The same with all servers of the old master's IDC switched off; null if the master stays in that IDC. */
+      /**
+       * Like `after`, but with all servers of the old master's IDC switched off; null if the master stays in that IDC.
+       */
       withoutOldIdc: policyOutlookSchema.nullable(),
     })
     .nullable(),
@@ -115,20 +117,20 @@ const drillMoveSchema = z.object({
 });
 
 const drillDetailSchema = drillSummarySchema.extend({
-  /** Empty unless this is the newest drill. */
+  /** The state of each group's move. It is kept only for the newest drill, and is empty for older ones. */
   moves: z.array(drillMoveSchema),
   /** The first few groups whose move did not end as requested. */
   troubles: z.array(z.object({ cluster: knownNameSchema, group: knownNameSchema, detail: z.string() })),
 });
 
-/** Newest first. */
+/** A list of drills, newest first. */
 const drillListAnswerSchema = z.object({ drills: z.array(drillSummarySchema) });
 
 export const idcSchema = z.object({
   name: knownNameSchema,
   /**
-   * `draining`: the IDC is still in use. `drained`: it is safe to shut down. In both states it gets a master only if
-   * no server elsewhere is proven to hold all acknowledged writes.
+   * `draining`: the IDC is being evacuated, but something still depends on it. `drained`: the IDC is safe to shut down.
+   * In both states it gets a master only if no server elsewhere is proven to hold all acknowledged writes.
    */
   state: z.enum(['active', 'draining', 'drained']),
   masters: countSchema,
@@ -136,7 +138,7 @@ export const idcSchema = z.object({
   neededBy: z.array(z.object({ message: z.string(), needsOperator: z.boolean() })).optional(),
 });
 
-/** `group` names a group in the cluster of the query. */
+/** What a return rule applies to: all groups, or one group of the cluster that `?cluster=` names. */
 const ruleScopeSchema = z.discriminatedUnion('kind', [
   z.strictObject({ kind: z.literal('all') }),
   z.strictObject({ kind: z.literal('group'), group: nameSchema }),
@@ -145,7 +147,10 @@ const ruleScopeSchema = z.discriminatedUnion('kind', [
 const returnRuleRequestSchema = z.strictObject({
   scope: ruleScopeSchema,
   preferredIdc: nameSchema,
-  /** Masters return automatically once that IDC has been healthy for this long. Null: only on an operator's command. */
+  /**
+   * Masters return automatically once `preferredIdc` has been healthy for this long. Null: only on an operator's
+   * command.
+   */
   returnAfterMs: z.int().min(LIMITS.returnAfterAtLeastMs).max(LIMITS.returnAfterMs).nullable().default(null),
 });
 
@@ -173,7 +178,7 @@ export type IdcAnswer = z.infer<typeof idcSchema>;
 export type ReturnRuleScope = z.input<typeof ruleScopeSchema>;
 export type ReturnRuleAnswer = z.infer<typeof returnRuleListAnswerSchema>['rules'][number];
 
-/** Lines of the table of endpoints about moving masters out of an IDC and back. */
+/** The endpoints that move masters out of an IDC and back. */
 export const drillEndpoints = {
   drillList: {
     ...read,
@@ -230,7 +235,7 @@ export const drillEndpoints = {
     ...write,
     ...ofCluster,
     path: '/v1/return-rules',
-    summary: 'Set the preferred IDC of the tier or of a group',
+    summary: 'Set the preferred IDC of all groups or of one group',
     body: returnRuleRequestSchema,
     answer: committedSchema,
   },
@@ -238,7 +243,7 @@ export const drillEndpoints = {
     ...write,
     ...ofCluster,
     path: '/v1/return-rules/remove',
-    summary: 'Remove the preferred IDC of the tier or of a group',
+    summary: 'Remove the preferred IDC of all groups or of one group',
     body: returnRuleRemovalSchema,
     answer: committedSchema,
   },

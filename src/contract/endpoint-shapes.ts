@@ -4,7 +4,7 @@ import { clusterQuerySchema } from './scalars.ts';
 
 export type EndpointShape = {
   readonly method: 'GET' | 'POST' | 'PATCH' | 'DELETE';
-  /** Parameters are written `:name`. */
+  /** The URL path, in which parameters are written `:name`. */
   readonly path: string;
   readonly summary: string;
   /** True if the request changes something, so a client must not repeat it while its outcome is unknown. */
@@ -13,7 +13,7 @@ export type EndpointShape = {
   readonly needsToken: boolean;
   readonly parameters: z.ZodType;
   readonly query: z.ZodType;
-  /** Null where a request has no body. */
+  /** The schema of the request body; null if the endpoint takes none. */
   readonly body: z.ZodType | null;
   readonly answer: z.ZodType;
   readonly successStatus: 200 | 201 | 202;
@@ -46,7 +46,7 @@ export const remove = {
   successStatus: 200,
   answerKind: 'json',
 } as const;
-/** No parameters and no query. */
+/** For an endpoint without path parameters and without a query string. */
 export const bare = { parameters: none, query: none } as const;
-/** No parameters, `?cluster=`. */
+/** For an endpoint without path parameters whose query string takes only `?cluster=`. */
 export const ofCluster = { parameters: none, query: clusterQuerySchema } as const;

@@ -97,7 +97,10 @@ const movePlanSchema = z.object({
   to: knownNameSchema,
   lagBytes: decimalSchema,
   steps: z.array(z.string()),
-  /** Present only while this move is already running and has not fenced the master yet. */
+  /**
+   * Present only while this move is already running and has not stopped the master's writes yet: what the move is
+   * waiting for.
+   */
   waitsFor: z.string().optional(),
 });
 
@@ -131,7 +134,7 @@ const tierEndpoints = {
     ...read,
     ...bare,
     path: '/v1/status',
-    summary: 'This node, all nodes, groups, alerts and stops of automatic action',
+    summary: 'This node, all nodes, groups, alerts and pauses of automation',
     answer: statusAnswerSchema,
   },
   nodes: {
@@ -168,14 +171,14 @@ const tierEndpoints = {
     ...read,
     ...bare,
     path: '/v1/automatic-stops',
-    summary: 'Where automatic action is stopped',
+    summary: 'The current pauses of automation',
     answer: stopListAnswerSchema,
   },
   stopAdd: {
     ...write,
     ...ofCluster,
     path: '/v1/automatic-stops',
-    summary: 'Stop automatic action everywhere, for an IDC or for a group',
+    summary: 'Pause automation everywhere, for an IDC or for a group',
     body: stopRequestSchema,
     answer: committedSchema,
     successStatus: 201,
@@ -184,7 +187,7 @@ const tierEndpoints = {
     ...write,
     ...ofCluster,
     path: '/v1/automatic-stops/resume',
-    summary: 'Lift a stop of automatic action',
+    summary: 'Resume paused automation',
     body: resumeRequestSchema,
     answer: committedSchema,
   },
@@ -193,7 +196,7 @@ const tierEndpoints = {
     parameters: none,
     query: changesQuerySchema,
     path: '/v1/changes',
-    summary: 'What operators changed, newest first: stops of automatic action, settings of groups, tokens',
+    summary: 'What operators changed, newest first: pauses of automation, settings of groups, tokens',
     answer: changeListAnswerSchema,
   },
   historyList: {
@@ -287,7 +290,7 @@ const groupEndpoints = {
     ...ofGroup,
     method: 'PATCH',
     path: '/v1/groups/:group',
-    summary: 'Change the write policy, what happens on shortage, detection time or cool-down',
+    summary: 'Change the write policy, behaviour with too few slaves, detection time or cool-down',
     body: groupChangeSchema,
     answer: committedSchema,
   },
@@ -327,7 +330,7 @@ const groupEndpoints = {
     ...write,
     ...ofGroup,
     path: '/v1/groups/:group/failover',
-    summary: 'Move the master by force; proven lossless unless "unsafe": true',
+    summary: 'Force a failover; it needs proof that no acknowledged write is lost, unless "unsafe": true',
     body: failoverRequestSchema,
     answer: moveStartedSchema,
     successStatus: 202,
@@ -418,7 +421,7 @@ const topicEndpoints = {
     summary: 'Which member reads which queues, by IDC',
     answer: allocationAnswerSchema,
   },
-  /** Needs no token, because consumers without a session call it and applications have none. */
+  /** Needs no operator token: consumers poll this endpoint, and applications have no token. */
   allocate: {
     ...ofTopic,
     method: 'POST',

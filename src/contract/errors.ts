@@ -18,7 +18,7 @@ export const errorAnswerSchema = z.object({
     message: z.string(),
     /** Path of the offending input, such as `replicas.0.site`. */
     field: z.string().optional(),
-    /** What would have been accepted. */
+    /** A description of the values that the offending input accepts. */
     expected: z.string().optional(),
   }),
 });

@@ -41,11 +41,14 @@ export const serverReportSchema = z.strictObject({
   follows: z.strictObject(follows).nullable().default(null),
 });
 
-/** The response form of the report, which allows unknown fields. */
+/** A server's report as it appears in answers. Unlike the request form, it allows unknown fields. */
 export const reportedSchema = z.object({
   ...report,
   follows: z.object(follows).nullable(),
-  /** The data of a Redis server that follows no master. `lastSave` is null if it has not saved since its start. */
+  /**
+   * A summary of the data on a Redis server that replicates from no master. `lastSave` is null if it has not saved
+   * since its start.
+   */
   holds: z
     .object({ keys: z.number(), lastSave: z.string().nullable(), backlogBytes: z.number().optional() })
     .optional(),

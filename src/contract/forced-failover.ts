@@ -1,4 +1,7 @@
-/** The plan of a forced failover, and the release of a server that such a failover has retained. */
+/**
+ * The plan of a forced failover, and the resync of a server that such a failover has retained: kept detached, because
+ * it may hold the only copy of some writes.
+ */
 import { z } from 'zod';
 import { type EndpointShape, read, write } from './endpoint-shapes.ts';
 import { clusterQuerySchema, committedSchema, countSchema, knownNameSchema, nameSchema } from './scalars.ts';
@@ -6,18 +9,21 @@ import { clusterQuerySchema, committedSchema, countSchema, knownNameSchema, name
 const serverSchema = z.object({
   replica: knownNameSchema,
   site: knownNameSchema,
-  /** In words: whether the server was the last master, was in the last sync set, or is retained. */
+  /**
+   * In words: whether the server was the last master, was in the last sync set, or is being kept detached to preserve
+   * its data.
+   */
   membership: z.string(),
-  /** Null if the server did not answer. */
+  /** The data that the server holds; null if it did not answer. */
   holds: z
     .object({
-      /** The server's run id differs from the committed one. */
+      /** True if the server has restarted: its run id differs from the one that pollux has recorded. */
       restarted: z.boolean(),
       offset: z.string(),
       keys: countSchema.nullable(),
-      /** Null without an append-only file. */
+      /** The size of the server's append-only file; null if it has none. */
       appendOnlyBytes: countSchema.nullable(),
-      /** Null if the server has not saved since its start, or does not report it. */
+      /** The server's last save to disk. Null if it has not saved since its start, or does not report it. */
       lastSave: z.string().nullable(),
     })
     .nullable(),
@@ -27,9 +33,9 @@ const serverSchema = z.object({
 
 const failoverPlanSchema = z.object({
   kind: z.literal('failoverPlan'),
-  /** Null where nobody would be promoted. */
+  /** The server that would be promoted; null if none would. */
   chosen: knownNameSchema.nullable(),
-  /** What may be lost, or why nobody is chosen. */
+  /** Which writes may be lost, or why no server would be promoted. */
   detail: z.string(),
   /** Servers that would stay detached, with their data, until `pollux server resync`. */
   retained: z.array(knownNameSchema),
@@ -54,7 +60,7 @@ export const forcedFailoverEndpoints = {
   replicaRelease: {
     ...write,
     path: '/v1/groups/:group/replicas/:replica/release',
-    summary: 'Let a retained server follow the master again, which overwrites its data',
+    summary: 'Let a server that a failover left detached follow the master again, which overwrites its data',
     parameters: z.strictObject({ group: nameSchema, replica: nameSchema }),
     query: clusterQuerySchema,
     body: null,

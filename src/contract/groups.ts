@@ -23,7 +23,7 @@ import {
 } from './scalars.ts';
 
 export const replicaDeclarationSchema = z.strictObject({
-  /** Unique within the cluster; `<group>-<position>` counted from 1 where it is left out. */
+  /** The server's id, unique within the cluster. Default: `<group>-<position>`, with positions counted from 1. */
   id: nameSchema.optional(),
   site: nameSchema,
   endpoints: z.strictObject({
@@ -46,14 +46,17 @@ const settingsShape = {
     .int()
     .min(0)
     .max(LIMITS.timeFenceSeconds)
-    .meta({ description: 'seconds without its slaves after which a master stops; 0: it does not' }),
-  /** How long a master may be silent before it is suspected. */
+    .meta({ description: 'seconds without enough slaves after which a master refuses writes; 0 turns this off' }),
+  /** How long a master may be silent before it is suspected to be dead. */
   detectionMs: detectionMsSchema,
   /** The busy timeout: how long a master may leave commands unanswered while its host accepts connections. */
   patienceMs: z.int().min(LIMITS.shortestDetectionMs).max(LIMITS.longestBusyTimeoutMs).optional(),
   /** How long after an automatic failover no further one starts, unless an operator acknowledges it. 0 turns it off. */
   cooldownMs: z.int().min(0).max(LIMITS.longestCooldownMs),
-  /** Where the servers' users are declared. Without it pollux writes files that are valid either way. */
+  /**
+   * Which configuration file declares the servers' ACL users: the main file or an included one. If it is not given,
+   * pollux writes files that are valid in both cases.
+   */
   usersIn: z.enum(USERS_IN).optional(),
 };
 
@@ -112,7 +115,7 @@ export const groupPlanSchema = z.object({
       replica: knownNameSchema,
       site: knownNameSchema,
       address: addressSchema,
-      /** Null if the server did not answer; `error` says why. */
+      /** What pollux found on the server. Null if it did not answer; `error` then says why. */
       inspection: inspectionSchema.nullable(),
       error: z.string().nullable(),
     }),
@@ -124,13 +127,13 @@ export const groupPlanSchema = z.object({
   waitCount: countSchema,
 });
 
-/** `plan` when the declaration said so, else `committed`. */
+/** The answer is a `plan` if the request has `plan: true`. Otherwise it confirms the committed change. */
 export const groupAddAnswerSchema = z.discriminatedUnion('kind', [
   z.object({ kind: z.literal('plan'), plan: groupPlanSchema }),
   committedSchema,
 ]);
 
-/** Fields that are left out stay as they are; at least one has to be there. */
+/** A change of a group's settings. Omitted fields stay unchanged, and at least one field is required. */
 export const groupChangeSchema = z
   .strictObject(settingsShape)
   .partial()
@@ -192,12 +195,12 @@ export const groupSummarySchema = z.object({
   timeFenceSeconds: settingsShape.timeFenceSeconds,
   /** The current epoch, or the last one during a failover; 0 before the first. */
   epoch: epochSchema,
-  /** Null before the first epoch. During a failover, this is still the old master. */
+  /** The group's master; null if it has never had one. During a failover, this is still the old master. */
   master: z.object({ replica: knownNameSchema, site: knownNameSchema, address: addressSchema }).nullable(),
   phase: groupPhaseSchema,
   replicas: countSchema,
   syncSetVersion: countSchema.nullable(),
-  /** Acknowledgements that a producer waits for now; null while nothing can be acknowledged. */
+  /** The `WAIT` count: how many slaves must confirm a write now. Null while no write can be acknowledged. */
   waitCount: countSchema.nullable(),
   degraded: z.boolean(),
   automaticStopped: z.boolean(),
@@ -212,7 +215,10 @@ export const groupReplicaSchema = z.object({
     announced: addressSchema.nullable(),
   }),
   priority: z.int(),
-  /** The run id of the process that pollux has fenced and admitted; null before that. */
+  /**
+   * The run id that pollux recorded when it revoked the server's write access and admitted it to the group. Null until
+   * then.
+   */
   incarnation: z.string().nullable(),
   /** The server's own `replica-priority`. Present only for a slave whose value is not the default. */
   replicaPriority: z.int().optional(),
@@ -228,7 +234,9 @@ export const groupReplicaSchema = z.object({
 const serverChangeSchema = z.object({
   replica: knownNameSchema,
   address: addressSchema,
-  /** Today: preparing, joining, draining, drained, leaving, releasing or away. */
+  /**
+   * The stage of the change. Its current values are preparing, joining, draining, drained, leaving, releasing or away.
+   */
   stage: z.string(),
   message: z.string(),
   /** The change cannot continue without an operator; `message` says what to do. */
@@ -245,11 +253,14 @@ export const groupDetailSchema = groupSummarySchema.extend({
   /** Servers that are being added, drained or removed; left out if there is none. */
   serverChanges: z.array(serverChangeSchema).optional(),
   capabilities: z.object({ canRevoke: z.boolean(), syncSetAuthor: z.enum(['pollux', 'master']) }),
-  /** The sync sets that may still acknowledge writes, oldest first. */
+  /**
+   * The versions of the sync set (the slaves that confirm writes) under which writes may still be acknowledged, oldest
+   * first.
+   */
   syncSets: z.array(syncSetSchema),
   /** A `WAIT` count that satisfies the policy under every possible master, for clients that send `WAIT` themselves. */
   waitCountAnyMaster: countSchema.nullable(),
-  /** The highest offset that is known to be acknowledged. */
+  /** The highest replication offset up to which writes are known to have been acknowledged. */
   floor: decimalSchema,
   /** The group's epochs, each with its master and the offset at which it began. */
   reigns: z.array(
@@ -268,19 +279,28 @@ export const groupDetailSchema = groupSummarySchema.extend({
       candidate: knownNameSchema,
       incarnation: z.string(),
       cut: decimalSchema,
-      /** The replication id that the candidate began as master; null until a server with that id has been probed. */
+      /**
+       * The new replication id that the candidate got on becoming master; null until a server with that id has been
+       * probed.
+       */
       lineage: z.string().nullable(),
     }),
   ),
-  /** Which clients are protected, and by what, a line each. */
+  /** For each kind of client, a sentence on how it is protected against the loss of writes. */
   protection: z.array(z.object({ client: z.string(), protection: z.string() })),
-  /** The automatic failover that started the current cool-down, and its end; null without a cool-down. */
+  /**
+   * The current cool-down, which holds back further automatic failovers: the failover that started it, and when it
+   * ends. Null if there is none.
+   */
   cooldown: z
     .object({ recordId: z.string(), sinceWallMs: wallMsSchema, untilWallMs: wallMsSchema })
     .nullable(),
   owner: z.string(),
   labels: z.record(z.string(), z.string()),
-  /** For an adopted group: its name at the Sentinels, and the commands that make each of them watch it again. */
+  /**
+   * For a group taken over from Sentinels: its name at the Sentinels, and the commands that make each of them watch it
+   * again.
+   */
   fromSentinels: z
     .object({
       name: z.string(),

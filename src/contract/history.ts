@@ -1,4 +1,7 @@
-/** History records: changes of a group's master, and suspicions that led to none, each with its evidence. */
+/**
+ * History records: changes of a group's master, and suspected failures that led to no change, each with the nodes'
+ * probe results.
+ */
 import { z } from 'zod';
 import { LIMITS } from '../core/primitives/limits.ts';
 import {
@@ -50,8 +53,8 @@ export const historyRecordSchema = z.object({
   /**
    * For a move: `running`, `completed`, `superseded` by another move, or `reinstated` (the old master stays).
    *
-   * For a suspicion: `refuted`, `held` (slaves still receive from the master), `undecided`, or `carriedOut` (a move
-   * followed, in a record of its own). If the master was dead but not replaced: `unprovable`, `automaticStopped`,
+   * For a suspected failure: `refuted`, `held` (slaves still receive from the master), `undecided`, or `carriedOut` (a
+   * move followed, in a record of its own). If the master was dead but not replaced: `unprovable`, `automaticStopped`,
    * `coolingDown`, or `wouldHave` for a watch-only group.
    */
   outcome: z.enum([
@@ -81,7 +84,7 @@ export const historyRecordSchema = z.object({
     z.object({
       replica: knownNameSchema,
       site: knownNameSchema,
-      /** Null if the server's offset was not read. */
+      /** The candidate's replication offset; null if it was not read. */
       offset: decimalSchema.nullable(),
       epoch: epochSchema,
       chosen: z.boolean(),
@@ -90,7 +93,7 @@ export const historyRecordSchema = z.object({
   ),
 });
 
-/** Newest first. */
+/** A list of history records, newest first. */
 export const historyListAnswerSchema = z.object({ records: z.array(historyRecordSchema) });
 
 export type HistoryRecordAnswer = z.infer<typeof historyRecordSchema>;
@@ -112,8 +115,8 @@ export const changeListAnswerSchema = z.object({
         'returnRuleSet',
       ]),
       /**
-       * Released clients refuse unknown values of `change`. A newer kind is therefore `groupSet` there, and named
-       * here.
+       * The real kind of a change that `change` cannot name. Released clients refuse unknown values of `change`, so
+       * that field says `groupSet` for all newer kinds.
        */
       kind: z.string().optional(),
       by: z.string(),

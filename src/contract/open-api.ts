@@ -9,7 +9,7 @@ type JsonObject = { readonly [name: string]: unknown };
 const isJsonObject = (value: unknown): value is JsonObject =>
   typeof value === 'object' && value !== null && !Array.isArray(value);
 
-/** JSON schema of what may be sent (`input`) or of what is answered (`output`). */
+/** Converts a zod schema to the JSON schema of a request (`input`) or of an answer (`output`). */
 function jsonSchema(schema: z.ZodType, io: 'input' | 'output'): JsonObject {
   const { $schema: _dialect, ...rest } = z.toJSONSchema(schema, { io, unrepresentable: 'any' });
   return rest;

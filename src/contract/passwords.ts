@@ -1,4 +1,7 @@
-/** Passwords of the operator's users on the servers of a group. No answer holds a password or its hash. */
+/**
+ * Passwords of the Redis ACL users that the operator (not pollux) has created on a group's servers. No answer holds a
+ * password or its hash.
+ */
 import { z } from 'zod';
 import { LIMITS } from '../core/primitives/limits.ts';
 import { type EndpointShape, read, write } from './endpoint-shapes.ts';
@@ -47,7 +50,7 @@ export const passwordEndpoints = {
     ...write,
     ...ofGroup,
     path: '/v1/groups/:group/passwords',
-    summary: 'Give a user a new password on all servers; its former ones end after keepOldMs',
+    summary: 'Give a user a new password on all servers; its former passwords expire after keepOldMs',
     body: z.strictObject({
       user: userSchema,
       // The handler validates the password, because a schema's error message would repeat it.
@@ -63,7 +66,7 @@ export const passwordEndpoints = {
     ...write,
     ...ofGroup,
     path: '/v1/groups/:group/passwords/finish',
-    summary: 'End the former passwords of a user now',
+    summary: 'Expire the former passwords of a user now',
     body: z.strictObject({ user: userSchema }),
     answer: committedSchema,
     successStatus: 202,

@@ -25,7 +25,10 @@ import { stopSchema } from './stops.ts';
 /** The maximum sizes of the lists in one frame or answer. */
 export const PULSE_SIZES = {
   worstGroups: 50,
-  /** If a tier has more groups than fit into a frame, healthy groups fill the frame only up to this number. */
+  /**
+   * If not all groups fit into a frame (one update of the stream), healthy groups are added only until the frame lists
+   * this many.
+   */
   fewestGroups: 12,
   askedGroups: 50,
   alerts: 20,
@@ -46,14 +49,20 @@ const pulseServerSchema = z.object({
   address: z.string(),
   /** The role in the replicated state. A `slave` is in the sync set. */
   role: z.enum(['master', 'slave', 'outside']),
-  /** Today: up, down, silent, failing, loading, resyncing, unlinked, wrongRole or unknown. */
+  /**
+   * The server's health. Its current values are up, down, silent, failing, loading, resyncing, unlinked, wrongRole or
+   * unknown.
+   */
   state: z.string(),
   detail: z.string(),
   /** The last observed replication offset. */
   offset: decimalSchema.nullable(),
-  /** Bytes that the master had at an earlier probe and this slave still lacked. A lag shorter than one probe is 0. */
+  /**
+   * The slave's replication lag: bytes that the master had at an earlier probe and that the slave still lacked. A lag
+   * shorter than one probe interval shows as 0.
+   */
   lagBytes: offsetSchema.nullable(),
-  /** The minimum age of the oldest of those bytes. */
+  /** The slave's lag as a time: the oldest byte that it lacks is at least this old. */
   lagMs: millisecondsSchema.nullable(),
 });
 
@@ -61,7 +70,7 @@ const pulseServerSchema = z.object({
 const nextFailureSchema = z.object({
   /** `nothing`: writes continue or resume by themselves. `stop`: they stall. `loss`: acknowledged ones may be lost. */
   cost: z.enum(['nothing', 'stop', 'loss']),
-  /** The server or IDC whose loss costs that; null where the cost is `nothing`. */
+  /** The server or IDC whose loss would have the effect in `cost`; null where the cost is `nothing`. */
   of: knownNameSchema.nullable(),
   detail: z.string(),
 });
@@ -77,9 +86,12 @@ const pulseGroupSchema = z.object({
   troubles: z.array(z.string()),
   /** Only broker sets are `masterless`. A group that is fencing or promoting still shows its old master. */
   phase: z.enum(['active', 'fencing', 'promoting', 'masterless']),
-  /** The failover or move that runs, with its history record. */
+  /** The failover or switchover in progress, with the id of its history record. */
   move: z.object({ recordId: z.string(), reason: z.string() }).nullable(),
-  /** Who controls the group. `watchOnly`: not pollux. `routesOnly`: a broker set that only registers here. */
+  /**
+   * Who controls the group. `watchOnly`: not pollux. `routesOnly`: a broker set that uses pollux only as its
+   * NameServer.
+   */
   steering: z.enum(['managed', 'watchOnly', 'routesOnly']),
   /** `epoch` and `policy` are null for `routesOnly`. */
   epoch: countSchema.nullable(),
@@ -88,12 +100,18 @@ const pulseGroupSchema = z.object({
   waitCount: countSchema.nullable(),
   degraded: z.boolean(),
   automaticStopped: z.boolean(),
-  /** No further automatic failover comes until then, unless the last one is acknowledged. */
+  /**
+   * The end of the cool-down after an automatic failover. No further one starts before then, unless an operator
+   * acknowledges the last.
+   */
   coolingDownUntilWallMs: wallMsSchema.nullable(),
   servers: z.array(pulseServerSchema),
   /** Growth of the replication offset in the last second. A Redis master pings its slaves, so it is never quite 0. */
   writtenBytesPerSecond: rateSchema,
-  /** Null while the group has no working master, and if pollux does not manage it. */
+  /**
+   * What one more failure would do to the group. Null while the group has no working master, and if pollux does not
+   * manage it.
+   */
   nextFailure: nextFailureSchema.nullable(),
   alerts: countSchema,
 });
@@ -107,11 +125,11 @@ const pulseLinkSchema = z.object({
 });
 
 const pulseIdcSchema = idcSchema.extend({
-  /** Unlike in the status, masters of RocketMQ count too. */
+  /** The number of masters in this IDC. Unlike in `/v1/status`, RocketMQ masters count too. */
   masters: countSchema,
-  /** The sum over the masters in this IDC; null if none of them is measured. */
+  /** The total write rate of the masters in this IDC; null if none of them is measured. */
   writtenBytesPerSecond: rateSchema,
-  /** Masters that the rate leaves out. */
+  /** The number of masters whose write rate is unknown, and is missing from `writtenBytesPerSecond`. */
   unmeasuredMasters: countSchema,
 });
 
@@ -121,17 +139,17 @@ const pulseFrameSchema = z.object({
   /** The node that answers. */
   node: knownNameSchema,
   leader: knownNameSchema.nullable(),
-  /** This node cannot confirm that it is current. */
+  /** True if this node cannot confirm that its state is up to date. */
   stale: z.boolean(),
-  /** It rises whenever the replicated state changes. */
+  /** The last Raft log index that this node has applied. It rises whenever the replicated state changes. */
   appliedIndex: countSchema,
-  /** As in the status. */
+  /** The overall health, as in `/v1/status`. */
   health: z.object({ level: levelSchema, reasons: z.array(z.string()) }),
   nodes: z.array(nodeSchema),
-  /** One for each pair of nodes. */
+  /** The network link between each pair of nodes. */
   links: z.array(pulseLinkSchema),
   idcs: z.array(pulseIdcSchema),
-  /** Of all groups and broker sets. */
+  /** Totals over all groups and broker sets, including those that the frame does not list. */
   sums: z.object({
     groups: countSchema,
     byKind: z.record(groupKindSchema, countSchema),
@@ -148,17 +166,20 @@ const pulseFrameSchema = z.object({
     alerts: countSchema,
     stops: countSchema,
   }),
-  /** The worst groups: by level, then by the cost of one more failure, then by traffic. A small tier lists all. */
+  /**
+   * The worst groups: by level, then by the cost of one more failure, then by traffic. If there are few groups, all are
+   * listed.
+   */
   groups: z.array(pulseGroupSchema),
   /** The groups that the query names, if they exist. */
   asked: z.array(pulseGroupSchema),
-  /** Alerts about nodes first, then critical ones. */
+  /** The first few active alerts: those about pollux nodes, then critical ones, then the rest. */
   alerts: z.array(alertSchema),
-  /** Pauses of automation. Those for the whole tier or an IDC come first. */
+  /** Pauses of automation. Those for all groups or for an IDC come first. */
   stops: z.array(stopSchema),
-  /** The evacuation or return that runs, or ran last. */
+  /** The running or most recent drill that moves masters out of an IDC or back. */
   drill: drillSummarySchema.nullable(),
-  /** The rotation that runs, or ran last. */
+  /** The running or most recent rotation, a drill that evacuates each IDC in turn. */
   rotation: reportSummarySchema.nullable(),
 });
 
@@ -181,7 +202,7 @@ const pulseEventSchema = z.discriminatedUnion('type', [
   /** A new or changed history record. It is sent whole, and replaces the record with the same id. */
   z.object({ type: z.literal('record'), record: historyRecordSchema }),
   z.object({ type: z.literal('brokerSetRecord'), record: brokerSetRecordSchema }),
-  /** More records changed than the stream carries: read the history again. */
+  /** More records have changed than the stream can carry, so the client has to fetch the history again. */
   z.object({ type: z.literal('recordsLeftOut'), count: countSchema }),
 ]);
 
@@ -198,7 +219,10 @@ const pulseQuerySchema = z.strictObject({
 });
 
 const pulseGroupsQuerySchema = z.strictObject({
-  /** Each word must occur in the name, cluster or owner, or in a server's id or address. Case is ignored. */
+  /**
+   * Search words. Each must occur in the group's name, cluster or owner, or in a server's id or address. Case is
+   * ignored.
+   */
   search: z.string().max(LIMITS.textCharacters).default(''),
   kind: groupKindSchema.optional(),
   /** Only groups at this level or a worse one. */
@@ -212,7 +236,7 @@ const pulseGroupsQuerySchema = z.strictObject({
 
 const pulseGroupsAnswerSchema = z.object({
   groups: z.array(pulseGroupSchema),
-  /** Groups that match, on all pages. */
+  /** The number of matching groups, over all pages. */
   total: countSchema,
   stale: z.boolean(),
 });

@@ -14,7 +14,10 @@ const readerNameSchema = nameSchema.max(LIMITS.readerNameCharacters);
 
 const readerDeclarationSchema = z.strictObject({
   name: readerNameSchema,
-  /** `replica`: a Redis server that pollux points to a slave. `stream`: a backup or change capture. */
+  /**
+   * `replica`: an outside Redis server that pollux makes replicate from one of the group's slaves. `stream`: a backup
+   * or change-capture tool.
+   */
   role: z.enum(['replica', 'stream', 'exporter']),
   /** The address of a reader with the role `replica`. */
   address: addressSchema.nullable().default(null),
@@ -30,7 +33,7 @@ const readerListAnswerSchema = z.object({
     z.object({
       name: knownNameSchema,
       role: z.string(),
-      /** Its user on the servers of the group. */
+      /** The name of the reader's ACL user on the group's servers. */
       user: z.string(),
       address: z.string().nullable(),
       /** The message of the reader's current alert, if any. */
@@ -59,7 +62,7 @@ export const readerEndpoints = {
     body: readerDeclarationSchema,
     answer: committedSchema.extend({
       user: z.string(),
-      /** The user that pollux needs on a password-protected replica, in order to point it to a slave. */
+      /** The user that pollux needs on a password-protected replica, in order to set its replication source. */
       pointer: z.object({ name: z.string(), rights: z.string() }),
     }),
     successStatus: 201,

@@ -4,7 +4,7 @@ import { type EndpointShape, read, remove, write } from './endpoint-shapes.ts';
 import { clusterQuerySchema, committedSchema, knownNameSchema, nameSchema } from './scalars.ts';
 
 const releaseAnswerSchema = z.object({
-  /** False while the group is declared. The answer is then a plan. */
+  /** Whether the release has begun. While it is false, the group is still declared and the answer is only a plan. */
   begun: z.boolean(),
   servers: z.array(
     z.object({

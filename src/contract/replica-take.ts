@@ -10,7 +10,7 @@ const replicaPlanSchema = z.object({
   keys: z.number(),
   /** The evidence that the server belongs to the group, or against it. */
   finding: z.string(),
-  /** pollux managed it already, so there was nothing to do. */
+  /** True if pollux was already managing this server, so that there was nothing to do. */
   managed: z.boolean(),
   /** The server holds keys that are not proven to be the group's. */
   needsUnsafe: z.boolean(),

@@ -1,4 +1,7 @@
-/** RocketMQ's topics: those that brokers have registered, those that the tier keeps, and the route of one in an IDC. */
+/**
+ * RocketMQ's topics: those that brokers have registered, those that are declared in pollux, and the route that a client
+ * in a given IDC gets for a topic.
+ */
 
 import { z } from 'zod';
 import { LIMITS } from '../core/primitives/limits.ts';
@@ -38,7 +41,7 @@ const topicSchema = z.object({
   /** `cluster` is null for a set of which no broker is registered. */
   queues: z.array(setQueuesSchema.extend({ cluster: knownNameSchema.nullable() })),
   permission: permissionSchema,
-  /** The topic is ordered, so routes never redirect its producers. */
+  /** The topic is ordered, so its routes never send producers to other broker sets, which would reorder messages. */
   order: z.boolean(),
   near: topicNearRuleSchema,
   attributes: z.record(z.string(), z.string()),
@@ -90,20 +93,20 @@ export const rocketmqTopicEndpoints = {
     summary: 'Topics that RocketMQ brokers have registered, with their queues on each broker set',
     answer: z.object({
       topics: z.array(z.object({ name: z.string(), queues: z.array(setQueuesSchema) })),
-      /** More topics match: a longer `search` finds them. */
+      /** True if more topics match than are listed. A more specific `search` finds them. */
       hasMore: z.boolean(),
     }),
   },
   rocketmqRoute: {
     ...read,
     parameters: z.strictObject({ topic: rocketmqTopicSchema }),
-    /** Default: the IDC of the caller's address. */
+    /** `idc` is the IDC of the client whose route is wanted. Default: the IDC of the caller's address. */
     query: z.strictObject({ idc: nameSchema.optional() }),
     path: '/v1/rocketmq-topics/:topic/route',
     summary: 'The route that a RocketMQ client in an IDC gets, near broker sets first',
     answer: z.object({
       sets: z.array(routeSetSchema),
-      /** No near set takes writes, so producers write to far sets. */
+      /** True if no broker set in the client's IDC takes writes, so that producers write to sets in another IDC. */
       fellBack: z.boolean(),
       idc: knownNameSchema.nullish(),
     }),
@@ -127,7 +130,10 @@ export const rocketmqTopicEndpoints = {
       queues: declaredQueuesSchema,
       permission: permissionSchema.default('readWrite'),
       order: z.boolean().default(false),
-      /** Default: `prefer`, if the topic is new and no rule applies to it yet. */
+      /**
+       * The topic's nearness rule (see `TOPIC_NEAR_RULES`). Default: `prefer`, if the topic is new and no rule applies
+       * to it yet.
+       */
       near: topicNearRuleSchema.optional(),
       attributes: attributesSchema.default({}),
       owner: noteSchema.default(''),
@@ -151,7 +157,7 @@ export const rocketmqTopicEndpoints = {
   rocketmqTopicRemove: {
     ...remove,
     ...ofTopic,
-    /** With a cluster, a topic of that name in another one is unknown. */
+    /** If `cluster` is given, the request is refused unless the topic is in that cluster. */
     query: z.strictObject({
       cluster: brokerNameSchema.optional(),
       force: z.enum(['true', 'false']).default('false'),

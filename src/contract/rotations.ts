@@ -1,4 +1,7 @@
-/** Rotations, their schedules and their reports. A rotation evacuates each IDC in turn, holds, and returns into it. */
+/**
+ * Rotations, their schedules and their reports. A rotation takes each IDC in turn: it moves all masters out, waits, and
+ * moves them back.
+ */
 import { z } from 'zod';
 import { WEEKDAYS } from '../core/primitives/calendar.ts';
 import { GUARD_DEFAULTS, LIMITS, ROTATION_DEFAULTS } from '../core/primitives/limits.ts';
@@ -29,9 +32,12 @@ const guardsRequestSchema = z.strictObject({
   stallMs: durationSchema(1).default(GUARD_DEFAULTS.stallMs),
   /** The rotation pauses when a member of a sync set lags behind its master by more than this. */
   lagBytes: z.int().min(1).default(GUARD_DEFAULTS.lagBytes),
-  /** After a guard's pause, the rotation resumes once all has been healthy for this long. Null: only by an operator. */
+  /**
+   * After an automatic pause, the rotation resumes once everything has been healthy for this long. Null: only an
+   * operator resumes it.
+   */
   resumeAfterMs: durationSchema(0).nullable().default(GUARD_DEFAULTS.resumeAfterMs),
-  /** The rotation aborts when a guard's pause lasts this long. Null: never. */
+  /** The rotation aborts when an automatic pause lasts this long. Null: never. */
   giveUpAfterMs: durationSchema(1_000).nullable().default(GUARD_DEFAULTS.giveUpAfterMs),
 });
 
@@ -60,17 +66,17 @@ const rotationPlanSchema = z.object({
     }),
   ),
   predictedMs: millisecondsSchema,
-  /** Groups with a problem come first. Each master leaves its IDC once, and returns. */
+  /** The planned move of each group, those with a problem first. Each master leaves its IDC once, and returns. */
   groups: z.array(
     z.object({
       cluster: knownNameSchema,
       group: knownNameSchema,
       kind: movedKindSchema,
       from: placeSchema,
-      /** Null if the master could not be moved now; `problem` says why. */
+      /** The server that would become master. Null if the master cannot be moved now; `problem` then says why. */
       to: placeSchema.nullable(),
       predictedGapMs: millisecondsSchema.nullable(),
-      /** What the prediction rests on. */
+      /** Which earlier measurements `predictedGapMs` is based on, in words. */
       basis: z.string(),
       problem: z.string().nullable(),
     }),
@@ -93,17 +99,17 @@ const datesSchema = z
 const weekdaysSchema = z.array(z.enum(WEEKDAYS)).max(WEEKDAYS.length);
 
 const scheduleRequestSchema = z.strictObject({
-  /** A schedule of that name is replaced. */
+  /** The schedule's name. An existing schedule with this name is replaced. */
   name: nameSchema,
-  /** Such as Europe/Berlin or UTC. All times and dates of the schedule are those of this zone. */
+  /** The time zone of all times and dates in the schedule, such as Europe/Berlin or UTC. */
   timeZone: z.string().min(1).max(LIMITS.nameCharacters),
   /** Moves begin only within this window. If `until` is not after `from`, the window closes on the next day. */
   window: z.strictObject({ from: timeSchema, until: timeSchema }),
   /** The weekdays on which the window opens. */
   weekdays: weekdaysSchema.min(1).default([...WEEKDAYS]),
-  /** Days from one run to the next, at least. */
+  /** The minimum number of days from one run to the next. */
   everyDays: z.int().min(1).max(366).default(1),
-  /** Nothing moves on these days. A window that reaches into one closes at midnight. */
+  /** Weekdays on which no master is moved. A window that would reach into such a day closes at midnight. */
   quietWeekdays: weekdaysSchema.default([]),
   quietDates: z.array(datesSchema).max(LIMITS.quietDatesPerSchedule).default([]),
   terms: rotationRequestSchema.prefault({}),
@@ -140,7 +146,7 @@ export const rotationEndpoints = {
     changes: false,
     needsToken: false,
     path: '/v1/rotation-plans',
-    summary: 'What a rotation would do, with the predicted time of each step and gap of each group',
+    summary: 'What a rotation would do, with the predicted duration of each step and write outage of each group',
     body: rotationRequestSchema,
     answer: rotationPlanSchema,
   },

@@ -1,6 +1,7 @@
 /**
- * The route of a topic for clients in one IDC, nearest groups first. `stale` means that the node could not confirm
- * that it is current. A client that has seen a higher `revision` of the same incarnation keeps its own route.
+ * The route of a topic for clients in one IDC, nearest groups first. `stale` means that the node could not confirm that
+ * its state is up to date. A client that already has a route with a higher `revision.index` and the same
+ * `revision.incarnation` keeps that route.
  */
 import { z } from 'zod';
 import { LIMITS } from '../core/primitives/limits.ts';
@@ -39,7 +40,7 @@ export const routeWriteSchema = z.object({
   syncSetVersion: countSchema,
   user: z.string(),
   waitCount: countSchema,
-  /** The rule in force is weaker than the policy asks for. */
+  /** True if too few slaves are left, so that writes are acknowledged with fewer copies than the policy asks for. */
   degraded: z.boolean(),
   policy: writePolicySchema,
 });
@@ -55,7 +56,10 @@ export const routeGroupSchema = z.object({
   readQueues: countSchema,
   writeQueues: countSchema,
   master: z.object({ replica: knownNameSchema, idc: knownNameSchema, address: addressSchema }).nullable(),
-  /** Only in a stale answer: whether probes of the group's servers prove that `master` is still the master. */
+  /**
+   * Only in an answer with `stale: true`: whether probes of the group's servers prove that `master` is still the
+   * master.
+   */
   masterProven: z.boolean().optional(),
   slaves: z.array(
     z.object({

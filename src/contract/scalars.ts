@@ -50,7 +50,7 @@ export const millisecondsSchema = z.number().min(0);
 /** Text that a person wrote, such as a reason or an owner. */
 export const noteSchema = z.string().max(LIMITS.textCharacters);
 
-/** Names with a short text each; bounded in count and size. */
+/** Labels: a map from names to short texts, limited in number and size. */
 export const labelsSchema = z
   .record(
     z
@@ -82,20 +82,20 @@ export const indexText = z
 export const clusterQuerySchema = z.strictObject({ cluster: nameSchema.default(DEFAULT_CLUSTER) });
 
 /**
- * A version of the tier's state. A client keeps the highest that it has seen. `index` is comparable only within one
- * incarnation; a restore starts a new one.
+ * A version of the replicated state. A client keeps the highest that it has seen. Two values of `index` are comparable
+ * only if their `incarnation` is the same; a restore from a backup changes it.
  */
 export const revisionSchema = z.object({
   incarnation: z.string(),
   index: countSchema,
-  /** Present only in a restored tier. It grows with each restore. */
+  /** A number that grows with each restore from a backup. Omitted if the state has never been restored. */
   restoredEpoch: countSchema.optional(),
 });
 
-/** Answer to a change: it is in the replicated log, at this index. */
+/** The answer to a successful change, with the index at which it was committed to the Raft log. */
 export const committedSchema = z.object({ kind: z.literal('committed'), index: countSchema });
 
-/** How long a master may be silent before it is suspected. */
+/** How long a master may be silent before it is suspected to be dead. */
 export const detectionMsSchema = z.int().min(LIMITS.shortestDetectionMs).max(LIMITS.longestDetectionMs);
 
 export const permissionSchema = z.enum(PERMISSIONS);

@@ -1,4 +1,4 @@
-/** Changing the servers of a running group. */
+/** Endpoints that add, replace, drain and remove servers of a running group. */
 import { z } from 'zod';
 import { type EndpointShape, write } from './endpoint-shapes.ts';
 import { groupAddAnswerSchema, replicaDeclarationSchema } from './groups.ts';
@@ -24,7 +24,7 @@ export const serverChangeEndpoints = {
     body: z.strictObject({
       /** Without an id, the server gets the next free `<group>-<number>`. */
       server: replicaDeclarationSchema,
-      /** This replica is removed once the new one has caught up. */
+      /** The id of a server to remove once the new server has caught up. */
       replaces: nameSchema.nullable().default(null),
       /** Give the new server the master's settings and users, in memory and in its file. */
       alignSettings: z.boolean().default(false),

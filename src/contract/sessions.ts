@@ -1,4 +1,7 @@
-/** Sessions of producers and consumers, the list of them, and previews of who would read which Stream. */
+/**
+ * Sessions of producers and consumers, the list of these clients, and previews of which consumer would read which
+ * queue.
+ */
 import { z } from 'zod';
 import { LIMITS } from '../core/primitives/limits.ts';
 import {
@@ -118,10 +121,16 @@ export const sessionAssignmentSchema = z.object({
 }) satisfies z.ZodType<SessionAssignment>;
 
 const clientSchema = z.object({
-  /** Left out for a client of Streams. On RocketMQ `session` is the client id, and `application` a producer's group. */
+  /**
+   * `rocketmq` for a RocketMQ client; omitted for a client of Redis Streams. On RocketMQ `session` is the client id,
+   * and `application` a producer's group.
+   */
   kind: z.literal('rocketmq').exactOptional(),
   cluster: knownNameSchema,
-  /** Null for a consumer without a session. The other fields that such a consumer does not report are null too. */
+  /**
+   * The session's id. Null for a consumer that only polls for its queues; the other fields that such a consumer does
+   * not report are null too.
+   */
   session: z.string().nullable(),
   application: z.string().nullable(),
   version: z.string().nullable(),
@@ -136,15 +145,18 @@ const clientSchema = z.object({
       sizeBytes: histogramOf(BUCKETS.sizeBytes).readonly(),
     })
     .nullable(),
-  /** Messages sent or handled a second, between the client's last reports. */
+  /** Messages that the client sent or handled per second, between the client's last reports. */
   perSecond: z.number().nullable(),
   problems: problemsSchema,
-  /** Null for a producer. */
+  /** The client's state as a member of a consumer group; null for a producer. */
   consumer: z
     .object({
       consumerGroup: knownNameSchema,
       member: knownNameSchema,
-      /** 0 for a RocketMQ consumer without pollux's library. */
+      /**
+       * The newest version of the queue allocation rule that the consumer supports; 0 for a RocketMQ consumer without
+       * pollux's Java library.
+       */
       allocationRule: countSchema,
       isDeclared: z.boolean(),
       isPaused: z.boolean(),
@@ -152,28 +164,34 @@ const clientSchema = z.object({
       isActive: z.boolean(),
       /** The member is paused, has released all queues, and reports no running handler. */
       isDrained: z.boolean(),
-      /** The queues that the tier has assigned to the member. */
+      /** The queues that pollux has assigned to the member. */
       assigned: queuesSchema,
       /** The queues that the member has claimed. */
       held: queuesSchema,
       runningHandlers: countSchema.nullable(),
-      /** Only on RocketMQ. False for a member that did not answer, or that reads by POP. */
+      /**
+       * Whether the member's queues are known. Present only on RocketMQ, and false for a member that did not answer, or
+       * that reads by POP.
+       */
       areQueuesKnown: z.boolean().exactOptional(),
     })
     .nullable(),
 });
 
 const clientListSchema = z.object({
-  /** False for some seconds after an election: clients may be missing. */
+  /**
+   * Whether the list has all clients. False for some seconds after a Raft election, until they have reported to the new
+   * leader.
+   */
   isComplete: z.boolean(),
   /** Whether the rebalance is done. False for a moment after a join or a pause, until `assigned` reflects it. */
   isDealt: z.boolean(),
   clients: listOf(clientSchema),
-  /** Clients that did not fit into the answer. */
+  /** The number of clients that did not fit into the answer. */
   leftOff: countSchema,
   /** Consumer groups that have members and no declaration. */
   undeclared: listOf(z.object({ cluster: knownNameSchema, consumerGroup: knownNameSchema })),
-  /** Why the clients of RocketMQ broker sets are missing. */
+  /** The errors that kept the clients of some RocketMQ broker sets out of the list. */
   problems: problemsSchema.optional(),
 });
 
@@ -203,7 +221,10 @@ const streamPlanSchema = z.object({
       after: countSchema.nullable(),
     }),
   ),
-  /** The owner of each queue. Members may share a name, so `isMoved` says whether an owner loses it. */
+  /**
+   * The owner of each queue. Members may share a name, so `isMoved` says whether the queue changes owner even if
+   * `before` equals `after`.
+   */
   queues: listOf(
     allocatedQueueSchema.extend({
       before: knownNameSchema.nullable(),
@@ -211,7 +232,7 @@ const streamPlanSchema = z.object({
       isMoved: z.boolean(),
     }),
   ),
-  /** Queues of the group's other topics that would move too. */
+  /** The number of queues of the consumer group's other topics that would move too. */
   movedInOtherTopics: countSchema,
   /** IDCs that have queues of the topic, and no member afterwards. */
   idcsWithoutConsumers: listOf(knownNameSchema),
@@ -221,7 +242,10 @@ export type ClientListAnswer = z.infer<typeof clientListSchema>;
 export type StreamPlanAnswer = z.infer<typeof streamPlanSchema>;
 
 export const sessionEndpoints = {
-  /** Applications have no token. A report may be repeated, and nothing of it is replicated. */
+  /**
+   * Needs no operator token, because applications have none. A client may safely repeat a report, and nothing of it
+   * goes into the Raft log.
+   */
   clientSession: {
     ...read,
     ...ofCluster,

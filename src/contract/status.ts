@@ -19,7 +19,7 @@ export const nodeStatusSchema = z.object({
   appliedIndex: countSchema,
   lastIndex: countSchema,
   snapshotIndex: countSchema,
-  /** Since this node last heard from a leader; null when it never did. */
+  /** The time since this node last heard from a leader; null if it never has. */
   leaderHeardMsAgo: millisecondsSchema.nullable(),
 });
 
@@ -28,7 +28,7 @@ const healthShape = {
   /** `up`, or a word for the problem. Later releases may add words. */
   state: z.string(),
   detail: z.string(),
-  /** The time since any node last heard from it. */
+  /** The time since any node last heard from this node or server. */
   heardMsAgo: millisecondsSchema.nullable(),
   restartedMsAgo: millisecondsSchema.nullable(),
   version: z.string().nullable(),
@@ -53,10 +53,10 @@ export const nodeSchema = z.object({
   site: knownNameSchema,
   siteKind: z.enum(['idc', 'witness']),
   httpUrl: z.string(),
-  /** The node that answers. */
+  /** True for the node that sends this answer. */
   self: z.boolean(),
   leader: z.boolean(),
-  /** Earlier releases leave it out. */
+  /** The node's health. Answers from earlier releases omit it. */
   health: z.object({ ...healthShape, lagEntries: countSchema.nullable() }).optional(),
 });
 
@@ -69,7 +69,10 @@ export const recoverySchema = z.object({
   /** The number of groups in each phase of a failover or move. */
   fencing: countSchema,
   promoting: countSchema,
-  /** Groups that take no writes: those in the two phases above, and those that never had a master. */
+  /**
+   * The number of groups that take no writes: those that are `fencing` or `promoting`, and those that never had a
+   * master.
+   */
   withoutMaster: countSchema,
   /** Groups that acknowledge writes with fewer slaves than their policy asks for. */
   degraded: countSchema,
@@ -86,7 +89,10 @@ const brokerSetCountsSchema = z.object({
   degraded: countSchema,
 });
 
-/** `open` means that the node's configuration sets no address ranges for that purpose. */
+/**
+ * Whether access at the RocketMQ listener is limited to address ranges. `open`: the node's configuration sets no
+ * ranges.
+ */
 const rocketmqAccessSchema = z.object({
   /** Who may delete topics, move masters and the like at the RocketMQ listener: `rocketmq.operatorRanges`. */
   operatorRequests: z.enum(['open', 'limited']),
@@ -95,7 +101,7 @@ const rocketmqAccessSchema = z.object({
 });
 
 export const statusAnswerSchema = z.object({
-  /** Null before the tier was founded. */
+  /** The id of the tier, the Raft group of pollux nodes. Null until the nodes have first formed that group. */
   tierId: z.string().nullable(),
   node: nodeStatusSchema,
   stale: z.boolean(),
@@ -103,28 +109,31 @@ export const statusAnswerSchema = z.object({
   sites: z.array(z.object({ name: knownNameSchema, kind: z.enum(['idc', 'witness']) })),
   /** The sites that host brokers. */
   idcs: z.array(idcSchema),
-  /** The evacuation or return that runs, or ran last; null before the first. */
+  /** The running or most recent drill that moves masters out of an IDC or back; null before the first. */
   drill: drillSummarySchema.nullable(),
-  /** The running rotation, if any. */
+  /** The running rotation (a drill that evacuates each IDC in turn), if any. */
   rotation: reportSummarySchema.nullable().optional(),
   groups: z.array(groupSummarySchema),
   counts: z.object({ groups: countSchema, topics: countSchema, consumerGroups: countSchema }),
-  /** Counts of groups and servers that are still recovering; all zero in a healthy tier. */
+  /** Counts of groups and servers that are still recovering; all zero when everything is healthy. */
   recovery: recoverySchema,
-  /** The RocketMQ broker sets whose Controller is this tier. */
+  /** Counts of the RocketMQ broker sets that use pollux as their Controller. */
   brokerSets: brokerSetCountsSchema,
-  /** The answering node's settings; null if it has no RocketMQ listener. Nodes of 0.1.0 may omit it. */
+  /**
+   * The access limits of the answering node's RocketMQ listener; null if it has no such listener. Nodes of 0.1.0 may
+   * omit it.
+   */
   rocketmqAccess: rocketmqAccessSchema.nullable().optional(),
   /**
    * This node's alerts about nodes and the leader's alerts, most severe first. A follower has the leader's first 256.
    */
   alerts: z.array(alertSchema),
   /**
-   * `critical`: writes are stalled somewhere, or no failover is possible. Earlier releases omit this and the next
-   * two.
+   * The overall health. `critical`: writes are stalled somewhere, or no failover is possible. Earlier releases omit
+   * `health`, `servers` and `leftOut`.
    */
   health: z.object({ level: z.enum(['ok', 'warning', 'critical']), reasons: z.array(z.string()) }).optional(),
-  /** Servers with a problem come first. */
+  /** The Redis servers and brokers with their health, those with a problem first. */
   servers: z.array(serverSchema).optional(),
   /** The number of servers and alerts that did not fit into their lists. */
   leftOut: z.object({ servers: countSchema, alerts: countSchema }).optional(),

@@ -3,7 +3,9 @@ import { z } from 'zod';
 import { LIMITS } from '../core/primitives/limits.ts';
 import { brokerNameSchema, knownNameSchema, nameSchema, noteSchema, wallMsSchema } from './scalars.ts';
 
-/** `group` names a Redis group or a RocketMQ broker set in the cluster of the query. */
+/**
+ * What a pause applies to. `group` names a Redis group or a RocketMQ broker set in the cluster that `?cluster=` names.
+ */
 export const stopScopeSchema = z.discriminatedUnion('kind', [
   z.strictObject({ kind: z.literal('all') }),
   z.strictObject({ kind: z.literal('idc'), site: nameSchema }),
@@ -13,7 +15,7 @@ export const stopScopeSchema = z.discriminatedUnion('kind', [
 export const stopRequestSchema = z.strictObject({
   scope: stopScopeSchema,
   reason: noteSchema.default(''),
-  /** The stop expires after this time. Without it, the stop lasts until an operator resumes automation. */
+  /** How long automation stays paused. If this is omitted, the pause lasts until an operator resumes automation. */
   forMs: z.int().min(1).max(LIMITS.longestStopMs).optional(),
 });
 export const resumeRequestSchema = z.strictObject({ scope: stopScopeSchema });
@@ -29,7 +31,7 @@ export const stopSchema = z.object({
   by: z.string(),
   reason: z.string(),
   sinceWallMs: wallMsSchema,
-  /** Null if the stop does not expire. */
+  /** When the pause of automation expires; null if it does not. */
   untilWallMs: wallMsSchema.nullable(),
 });
 

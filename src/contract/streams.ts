@@ -94,7 +94,10 @@ const deadLetterSchema = z.object({
 export type BacklogAnswer = z.infer<typeof backlogSchema>;
 export type DeadLetterAnswer = z.infer<typeof deadLetterSchema>;
 
-/** Any program may make a group on a Stream, with more characters than a declared name has. */
+/**
+ * A topic and one of its consumer groups. Any program can create a group on a Redis Stream, so this allows more kinds
+ * of characters than the name of a declared group does.
+ */
 const subscriptionSchema = z.strictObject({ topic: nameSchema, consumerGroup: brokerNameSchema });
 const ofSubscription = { parameters: subscriptionSchema, query: clusterQuerySchema } as const;
 

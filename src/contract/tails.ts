@@ -16,25 +16,33 @@ export const keptTailSchema = z.object({
   file: z.string(),
   sha256: z.string(),
   lineage: z.string(),
-  /** `cut` is the offset at which the new epoch began, and `offset` the end of the old master's stream. */
+  /**
+   * `cut` is the replication offset at which the new master took over, and `offset` is the old master's last offset.
+   */
   cut: decimalSchema,
   offset: decimalSchema,
   bytes: countSchema,
   complete: z.boolean(),
   writes: countSchema,
-  /** Deletions of a single key. Each may be a client's write, or the master's own expiry of that key. */
+  /**
+   * The number of saved commands that delete a single key. Each may be a client's write, or the master's own expiry of
+   * that key.
+   */
   perhapsExpiries: countSchema,
   others: countSchema,
 });
 
 export const tailQuerySchema = clusterQuerySchema.extend({
-  /** The epoch that replaced the old master. Default: the newest epoch with a saved tail. */
+  /**
+   * Selects the failover by the epoch of its new master. Default: the newest one from which unreplicated writes were
+   * saved.
+   */
   epoch: countText(1, 999_999_999).optional(),
   limit: countText(1, LIMITS.tailCommandsShown).default(100),
 });
 
 export const tailAnswerSchema = z.object({
-  /** All tails that the history records, newest first. */
+  /** All saved files of this group's unreplicated writes that the history records, newest first. */
   tails: z.array(keptTailSchema.extend({ epoch: epochSchema, recordId: z.string() })),
   shown: z
     .object({

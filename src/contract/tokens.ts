@@ -16,9 +16,9 @@ const tokenListAnswerSchema = z.object({
   tokens: z.array(
     z.object({
       name: knownNameSchema,
-      /** When it was added, or last rotated. */
+      /** When the token was added, or last rotated. */
       createdWallMs: wallMsSchema,
-      /** The request came with this token. */
+      /** True for the token that authorized this request. */
       own: z.boolean(),
     }),
   ),
@@ -39,7 +39,7 @@ export const tokenEndpoints = {
     ...write,
     ...bare,
     path: '/v1/tokens',
-    summary: 'Add an operator token that the caller has made; the tier keeps its hash',
+    summary: 'Add an operator token that the caller has made; pollux stores only its hash',
     body: z.strictObject({ name: nameSchema, token: tokenSchema }),
     answer: committedSchema,
     successStatus: 201,
@@ -48,7 +48,7 @@ export const tokenEndpoints = {
     ...write,
     ...ofToken,
     path: '/v1/tokens/:name/rotate',
-    summary: 'Replace an operator token; the former one ends at once',
+    summary: 'Replace an operator token; the former token becomes invalid at once',
     body: z.strictObject({ token: tokenSchema }),
     answer: committedSchema,
   },
@@ -56,7 +56,7 @@ export const tokenEndpoints = {
     ...remove,
     ...ofToken,
     path: '/v1/tokens/:name',
-    summary: 'End an operator token at once; refused for the token of the request',
+    summary: 'Revoke an operator token at once; refused for the token of the request',
     answer: committedSchema,
   },
 } as const satisfies Record<string, EndpointShape>;

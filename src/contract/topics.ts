@@ -39,7 +39,7 @@ export const topicDeclarationSchema = z.strictObject({
   retention: z.strictObject(retentionShape).partial().optional(),
 });
 
-/** Null removes a label; those that are left out stay. */
+/** A change of labels. Null removes a label, and omitted labels stay unchanged. */
 export const labelsChangeSchema = z.record(labelsSchema.keyType, labelsSchema.valueType.nullable());
 
 /** Omitted fields stay unchanged, and null restores the default. */
@@ -59,7 +59,7 @@ export const topicAnswerSchema = z.object({
   cluster: knownNameSchema,
   name: knownNameSchema,
   queues: z.array(z.object(topicQueuesSchema.shape)),
-  /** Only while the queues change: the groups of the old and of the new ones. */
+  /** Present only while the topic's queues are being changed: the broker groups that hold its old or its new queues. */
   changingGroups: z.array(knownNameSchema).optional(),
   permission: permissionSchema,
   order: z.boolean(),
@@ -68,7 +68,10 @@ export const topicAnswerSchema = z.object({
   source: z.enum(['declared', 'reported']),
   owner: z.string(),
   labels: z.record(z.string(), z.string()),
-  /** Null is no limit. Missing until the tier's upgrade is finished: nothing is trimmed before that. */
+  /**
+   * The topic's retention settings, in which null means no limit. After an upgrade from a release without retention,
+   * they are missing and nothing is trimmed until `pollux tier upgrade finish`.
+   */
   retention: z
     .object({
       keepAcknowledgedMs: countSchema,

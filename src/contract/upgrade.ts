@@ -1,4 +1,4 @@
-/** Which release runs on each node, and the end of an upgrade. */
+/** Endpoints that show the release of each node, and that finish a rolling upgrade. */
 import { z } from 'zod';
 import { LIMITS } from '../core/primitives/limits.ts';
 import { bare, type EndpointShape, read, write } from './endpoint-shapes.ts';
@@ -15,9 +15,15 @@ const memberReleaseSchema = z.object({
 });
 
 const upgradeAnswerSchema = z.object({
-  /** The feature level that the tier uses. The other nodes refuse a node whose release does not support it. */
+  /**
+   * The feature level in use: the number that says which features all nodes may use. The nodes refuse a node whose
+   * release does not support it.
+   */
   featureLevel: countSchema,
-  /** False while some node supports a higher level than the tier uses. Until then, every node can be downgraded. */
+  /**
+   * Whether the upgrade is finished. False while some node supports a higher feature level than the one in use. As long
+   * as it is false, every node can be downgraded.
+   */
   finished: z.boolean(),
   nextStep: z.string(),
   members: z.array(memberReleaseSchema),
@@ -38,7 +44,10 @@ export const upgradeEndpoints = {
     summary:
       'Enable the features of the new release once all nodes run it; no node can be downgraded after that',
     query: z.strictObject({
-      /** Applied to every existing topic, in the same command that makes the tier begin to trim. */
+      /**
+       * How long all existing topics keep acknowledged messages. Finishing the upgrade turns on the trimming of such
+       * messages, so this retention is set in the same Raft command.
+       */
       keepAcknowledgedMs: z
         .string()
         .regex(/^\d+$/, { error: 'a whole number of milliseconds' })

@@ -61,15 +61,18 @@ const groupForecastSchema = z.object({
   /** The reason in sentences. */
   detail: z.string(),
   master: placedSchema.nullable(),
-  /** The master afterwards; null where there is none. */
+  /** The group's master after the failure; null if it would have none. */
   nextMaster: placedSchema.nullable(),
-  /** Servers that become master instead if they have a higher offset at that moment. */
+  /** Servers that become master instead of `nextMaster` if they have a higher offset at that moment. */
   otherCandidates: z.array(placedSchema),
-  /** Among the groups that fail over, from 1. Groups that move at about the same time share a place. */
+  /**
+   * The group's position in the order of failovers, counted from 1. Groups that move at about the same time get the
+   * same number.
+   */
   order: countSchema.nullable(),
   /** Roughly how long no write is acknowledged. Null: until an operator acts, or the failure ends. */
   pauseMs: millisecondsSchema.nullable(),
-  /** Writes are acknowledged by fewer servers than the policy asks for, afterwards. */
+  /** True if, after the failure, writes are acknowledged by fewer servers than the policy asks for. */
   degraded: z.boolean(),
   /**
    * The worst loss of acknowledged writes. `none`: proven to be none. `possible`: the policy promises nothing.
@@ -89,19 +92,24 @@ const tierForecastSchema = z.object({
   /** The nodes that still form a majority together. Without a majority, the nodes that still run. */
   nodesLeft: z.array(knownNameSchema),
   leader: knownNameSchema.nullable(),
-  /** The possible leaders afterwards. With several, an election decides. With none, the tier has no leader. */
+  /**
+   * The possible leaders afterwards. With several, an election decides. If the list is empty, no leader can be elected.
+   */
   nextLeaders: z.array(knownNameSchema),
-  /** Roughly how long the tier has no leader. Null: until nodes return. */
+  /** Roughly how long the pollux nodes have no Raft leader. Null: until nodes return. */
   leaderlessMs: millisecondsSchema.nullable(),
   detail: z.string(),
 });
 
-/** Rates are bytes a second that masters write to their slaves. */
+/**
+ * An IDC's load before and after the failure. The rates are the bytes per second that its masters replicate to their
+ * slaves.
+ */
 const idcLoadSchema = z.object({
   idc: knownNameSchema,
   masters: countSchema,
   mastersAfter: countSchema,
-  /** Null: not measured. */
+  /** The IDC's current write rate; null if it has not been measured. */
   bytesPerSecond: countSchema.nullable(),
   bytesPerSecondAfter: countSchema.nullable(),
   declaredBytesPerSecond: countSchema.nullable(),
@@ -114,7 +122,10 @@ const idcLoadSchema = z.object({
 const whatIfAnswerSchema = z.object({
   /** The failure as the node interpreted it. `text` completes a sentence after "If", such as `IDC idc-a is lost`. */
   question: z.object({ failure: z.enum(FAILURE_KINDS), text: z.string(), command: z.string() }),
-  /** `ok`: all groups recover by themselves without loss. `critical`: some do not, or the tier loses its majority. */
+  /**
+   * `ok`: all groups recover by themselves without loss. `critical`: some do not, or the pollux nodes lose their Raft
+   * majority.
+   */
   level: z.enum(['ok', 'warning', 'critical']),
   /** The answer in a sentence or two. */
   verdict: z.string(),
@@ -126,9 +137,9 @@ const whatIfAnswerSchema = z.object({
   loss: z.object({ groups: countSchema, bytes: countSchema.nullable() }),
   /** Groups that do not recover, then the others in order of recovery. Unaffected ones only with `all` or `search`. */
   groups: z.array(groupForecastSchema),
-  /** Groups that did not fit into the list. */
+  /** The number of groups that did not fit into `groups`. */
   leftOut: countSchema,
-  /** The IDCs that are left. */
+  /** The load on each IDC that survives the failure. */
   idcs: z.array(idcLoadSchema),
   /** Existing problems, and the assumptions of the forecast. */
   notes: z.array(z.string()),

@@ -24,7 +24,7 @@ export type RemoteNode = Pick<BirpcReturn<NodeCalls>, keyof NodeCalls>;
 /** How this node reaches brokers. */
 export type BrokerPorts = StreamsPorts &
   Pick<SamplePorts, 'idcOfClient'> & {
-    /** Null on a node without settings for Redis. */
+    /** The settings for connecting to Redis servers; null if this node has none. */
     readonly redis: AccessSettings | null;
     readonly accessOfCluster: (cluster: string | null) => BrokerAccess;
     readonly mayDial: AddressFilter;
@@ -42,7 +42,11 @@ export const connectorOf =
       work,
     );
 
-/** Only topics with a member or an offset count. Otherwise two samples would keep an abandoned topic alive in each other. */
+/**
+ * Returns, by consumer group, the topics that it reads at other broker sets. A topic counts only if a member subscribes
+ * to it or the group has an offset in it. Otherwise the samples of two sets would keep copying an abandoned topic from
+ * each other.
+ */
 function topicsElsewhere(others: readonly SetSample[]): SamplePorts['topicsElsewhere'] {
   const topics = new Map<string, string[]>();
   for (const { groups } of others) {
@@ -80,7 +84,10 @@ async function atSet(
   };
 }
 
-/** All changes of queues together have the budget of one master. */
+/**
+ * Runs one round of a topic's queue change. All queue changes together may send as many requests per second as one
+ * master may receive.
+ */
 async function changeQueues(
   ports: JobPorts,
   job: Extract<Job, { kind: 'queueChange' }>,

@@ -26,7 +26,8 @@ export type SetPlace = {
 };
 
 /**
- * A set with a master. `master` and `topics` are fingerprints that change when the master or its topics do.
+ * A RocketMQ broker set that has a master. `master` and `topics` are fingerprints that change when the master or its
+ * topics do.
  */
 export type WatchedSet = SetPlace & { readonly master: string; readonly topics: string };
 
@@ -44,13 +45,16 @@ export type AlertContext = {
   readonly declaredSets: ReadonlySet<GroupName>;
 };
 
-/** The node, as the worker calls it. */
+/** The functions of the node that the worker thread can call. */
 export type NodeCalls = {
-  /** Null unless this node leads. */
+  /** The broker sets to sample and reconcile periodically; null unless this node is the Raft leader. */
   watchedSets(): readonly WatchedSet[] | null;
-  /** `mustBeCurrent` is for jobs that write: the task is then read after a read barrier. */
+  /**
+   * The part of the state that a job at one broker set needs. Jobs that write pass `mustBeCurrent`, so that the state
+   * is read after a Raft read barrier.
+   */
   setTask(set: GroupName, mustBeCurrent: boolean): Promise<Result<SetTask>>;
-  /** Empty unless this node leads. */
+  /** One job for each running change of a RocketMQ topic's queues; empty unless this node is the Raft leader. */
   queueChanges(): readonly QueueChangeOrder[];
   queueChangeTask(topic: string): Promise<Result<QueueChangeTask>>;
   streamsTask(group: GroupKey, topics: readonly string[]): Promise<Result<StreamsTask>>;
@@ -71,21 +75,27 @@ export type BacklogOrder = {
   readonly declarations: readonly Declaration[];
 };
 
-/** The cluster determines the account and certificates that are used for the brokers. */
+/**
+ * A request to wait until a slave has copied its master's topics, groups and offsets. The cluster determines the
+ * account and certificates that are used for the brokers.
+ */
 export type CopyOrder = {
   readonly cluster: string | null;
   readonly slaveAddress: string;
   readonly masterAddress: string;
 };
 
-/** One topic on one broker set. `isDeclared`: the consumer group in question is declared with the topic. */
+/**
+ * One topic on one broker set. `isDeclared`: the declaration of the consumer group that is being rewound or skipped
+ * lists this topic.
+ */
 export type TopicAtSet = Pick<SetTask, 'cluster' | 'set' | 'masterAddress' | 'slaveAddresses'> & {
   readonly topic: string;
   readonly writeQueues: number;
   readonly isDeclared: boolean;
 };
 
-/** The worker, as its node calls it. */
+/** The functions of the worker thread that its node can call. */
 export type WorkerCalls = {
   backlogs(order: BacklogOrder): Promise<Result<BacklogPage>>;
   clients(
@@ -105,5 +115,5 @@ export type WorkerCalls = {
 /** The result of a job. `restMs` is the rate limit: the time from the job's start before it may run again. */
 export type JobOutcome = { readonly finding: Result<Finding>; readonly restMs: number };
 
-/** The one port for all kinds of brokers. It does not reject. */
+/** Runs a job at any kind of broker. The promise never rejects: a failure is part of the outcome. */
 export type JobRunner = (job: Job) => Promise<JobOutcome>;

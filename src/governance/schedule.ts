@@ -16,7 +16,7 @@ import type { SharedResults } from './shared-results.ts';
 /** Alerts are evaluated at most this often, and only after a new result. */
 const JUDGE_EVERY_MS = 5_000;
 
-/** A set as the last tick saw it, and when its master or its topics last changed. */
+/** A broker set's master and topics at the last tick, and when its master or its topics last changed. */
 type Seen = Pick<WatchedSet, 'master' | 'topics'> & { readonly changedMs: number };
 
 export class Schedule {
@@ -25,7 +25,7 @@ export class Schedule {
   readonly #nowMs: () => number;
   readonly #consumerAlerts = new ConsumerAlerts();
   #seen = new Map<GroupName, Seen>();
-  /** By alert id: since when a job at a set has been failing. */
+  /** Since when each failing job has been failing, by the id of the alert that it would raise. */
   #failingSinceMs = new Map<string, number>();
   #judged = { atMs: Number.NEGATIVE_INFINITY, revision: -1, sets: 0 };
 
@@ -43,7 +43,7 @@ export class Schedule {
     for (const order of await this.#node.queueChanges()) void this.#results.refresh(order);
     const { atMs, revision, sets: judgedSets } = this.#judged;
     const isNews = revision !== this.#results.revision || judgedSets !== sets.length;
-    // Before the first results, a new worker would clear alerts that still hold.
+    // Wait until every set has a result. Otherwise a newly started worker would clear alerts whose cause persists.
     const isComplete = sets.every(({ set }) => this.#results.outcomeOf({ kind: 'rocketmq', set }) !== null);
     if (!isNews || !isComplete || this.#nowMs() - atMs < JUDGE_EVERY_MS) return;
     this.#judged = { atMs: this.#nowMs(), revision: this.#results.revision, sets: sets.length };

@@ -21,7 +21,7 @@ import type { JobOutcome, JobRunner, Order } from './ports.ts';
 export type SharedOutcome = JobOutcome & { readonly ageMs: number };
 
 export type Peers = {
-  /** Null where the node did not answer in time. */
+  /** Runs the job on another node. Returns null if that node did not answer in time. */
   run(node: NodeName, job: Job, isForced: boolean): Promise<SharedOutcome | null>;
   /** Sends the outcome to all other nodes except `except`, which gets it as the answer to its call. */
   share(job: Job, outcome: SharedOutcome, except: NodeName | null): void;
@@ -60,7 +60,7 @@ class SingleFlight<Value> {
 }
 
 export class SharedResults {
-  /** Rises with every finding that is stored. */
+  /** A counter that rises whenever a job's outcome is stored. */
   revision = 0;
   readonly #ports: Ports;
   readonly #entries = new Map<string, Entry>();
@@ -83,7 +83,7 @@ export class SharedResults {
     return newest && this.#aged(newest);
   }
 
-  /** The newest finding, even if the job has failed since. */
+  /** The job's newest successful result, even if the job has failed since. */
   lastFinding<Of extends Job>(job: Of): Aged<FindingOf<Of['kind']>> | null {
     const found = this.#entries.get(jobKey(job))?.lastFinding;
     if (found?.value.kind !== job.kind) return null;
@@ -93,7 +93,7 @@ export class SharedResults {
     };
   }
 
-  /** The newest finding, or why the last try gave none. */
+  /** The job's newest result, or the error if its last run failed. */
   read<Of extends Job>(job: Of): Result<Aged<FindingOf<Of['kind']>>> {
     const [outcome, found] = [this.outcomeOf(job), this.lastFinding(job)];
     if (outcome?.finding.ok === false) return outcome.finding;
@@ -102,7 +102,7 @@ export class SharedResults {
       : accepted(found);
   }
 
-  /** Refreshes the result, unless its rest period is still running. */
+  /** Has the job run again, unless the minimum interval since its last run (`restMs`) is not over yet. */
   refresh({ job, nodes }: Order, isForced = false): Promise<void> {
     if (!isForced && this.#isResting(this.#entries.get(jobKey(job))?.newest)) return Promise.resolve();
     return this.#refreshes.run(jobKey(job), isForced, async () => {
@@ -127,7 +127,7 @@ export class SharedResults {
     });
   }
 
-  /** Runs the job here, for this node or for `requester`. */
+  /** Runs the job on this node. `requester` is the other node that asked for it, if any. */
   async runHere(job: Job, isForced: boolean, requester: NodeName | null): Promise<SharedOutcome> {
     const own = this.#entries.get(jobKey(job))?.own;
     if (own && !isForced && this.#isResting(own)) return this.#aged(own);

@@ -26,7 +26,8 @@ export async function sampleStreams(
   group: GroupKey,
   { state, topics, owners }: StreamsTask,
 ): Promise<Result<FindingOf<'streams'>>> {
-  // The node has just confirmed that this state is current. A fence or a release ends the connection at the server.
+  // The node has just confirmed that this state is current. If the master is fenced or its group released meanwhile,
+  // the server closes this connection.
   const nodeApi = { state: () => state, status: () => ({ node: self }), isCurrent: () => true };
   const opened = await MasterSession.open(settings, { nodeApi, clock, openConnection }, group);
   if (!opened.ok) return opened;

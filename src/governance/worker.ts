@@ -19,7 +19,7 @@ import { SharedResults } from './shared-results.ts';
 
 const TICK_MS = 1_000;
 
-/** False if the timeout came first. */
+/** Waits for `work` for at most `limitMs`, and returns whether it finished. */
 async function isDoneWithin(work: Promise<unknown>, limitMs: number): Promise<boolean> {
   const timer = new AbortController();
   try {
@@ -34,7 +34,7 @@ type Samples<Of extends Job> = {
   readonly problems: Refusal[];
 };
 
-/** Has the samples renewed where the budget allows it, and returns the newest ones. */
+/** Refreshes the samples whose rate limit allows it, and returns the newest ones. */
 async function samplesOf<Of extends Job>(
   results: SharedResults,
   orders: readonly Order<Of>[],
@@ -136,7 +136,7 @@ export function serveNode(port: MessagePort, brokers: BrokerPorts, others: reado
   const tick = async (): Promise<void> => {
     if (node.$closed) return;
     await schedule.tick().catch(logBug);
-    // The port alone keeps the thread alive.
+    // The timer is unref'd, so that the thread ends when its message port closes.
     setTimeout(tick, TICK_MS).unref();
   };
   port.once('close', () => node.$close());

@@ -31,7 +31,7 @@ export function authorize(
   if (tokens.size === 0) {
     return refused(
       'noLeader',
-      'This node does not know the tier yet; nothing was changed. Try again shortly.',
+      'This node has not received the replicated state yet; nothing was changed. Try again shortly.',
     );
   }
   const hash = createHash('sha256').update(presented, 'utf8').digest();
@@ -67,16 +67,20 @@ export class Authorization {
     return passed.ok ? authorize(this.#nodeApi.state().tokens, header) : passed;
   }
 
-  /** Calls `work` with the token's id, in the same turn that validated it. The id is empty if no token is needed. */
+  /**
+   * Calls `work` with the token's id, in the same turn of the event loop that validated the token. The id is empty if
+   * no token is needed.
+   */
   async run<Outcome>(
     endpoint: Endpoint,
     header: string | undefined,
     work: (by: string) => Promise<Outcome>,
   ): Promise<Outcome | Extract<Result<never>, { readonly ok: false }>> {
     if (!endpoint.needsToken) return work('');
-    // Heartbeats skip the barrier. A node that refused them during an election would report a living broker as silent.
+    // Brokers' heartbeats skip the read barrier. A node that refused them during an election would report a living
+    // broker as silent.
     const passed = endpoint === ENDPOINTS.heartbeat ? accepted(null) : await this.#barrier.pass();
-    // The last surviving node of a tier must still serve a backup, so it checks against the tokens that it knows.
+    // A node that has lost its Raft majority must still serve a backup, so it checks against the tokens that it knows.
     if (!passed.ok && endpoint !== ENDPOINTS.backup) return passed;
     const operator = authorize(this.#nodeApi.state().tokens, header);
     return operator.ok ? work(operator.value.by) : operator;

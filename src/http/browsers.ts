@@ -8,7 +8,7 @@ import type { IncomingMessage, ServerResponse } from 'node:http';
 export type NodePlace = { readonly httpUrl: string; readonly otherHosts: readonly string[] };
 
 const LOOPBACK_HOSTS = ['localhost', '127.0.0.1', '[::1]'];
-/** Chromium keeps the answer to a preflight no longer than this. */
+/** How long browsers may cache the answer to a CORS preflight. This is the maximum that Chromium accepts. */
 const PREFLIGHT_SECONDS = 7_200;
 
 /**
@@ -27,8 +27,8 @@ export function originsOfNode({ httpUrl, otherHosts }: NodePlace): string[] {
 }
 
 /**
- * A content security policy cannot name an IPv6 address or a host with an underscore, so it allows any host at that
- * port.
+ * A node's URL as a source for the content security policy. A policy cannot name an IPv6 address or a host with an
+ * underscore, so for those the source allows any host at the node's port.
  */
 function sourceOf(httpUrl: string): string {
   const { origin, protocol, hostname, port } = new URL(httpUrl);

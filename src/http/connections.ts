@@ -14,9 +14,9 @@ import { refused } from '../core/primitives/refusal.ts';
 
 export const JSON_TYPE = 'application/json; charset=utf-8';
 
-/** Longer than the minute for which load balancers keep a connection. */
+/** How long an idle connection stays open. It exceeds the usual idle timeout of load balancers, one minute. */
 const KEEP_ALIVE_MS = 72_000;
-/** Node's default header limit. A pipelined request that waits is charged this many bytes. */
+/** Node's default header limit. Each waiting pipelined request counts as this many bytes of its connection's memory. */
 const HEAD_BYTES = 16 * 1024;
 
 type Handler = (request: IncomingMessage, response: ServerResponse) => void;
@@ -24,9 +24,9 @@ type Handler = (request: IncomingMessage, response: ServerResponse) => void;
 type Usage = {
   /** The socket's `bytesRead` when the last head or body was complete. Further bytes belong to an incomplete head. */
   parsedBytes: number;
-  /** Announced bytes of bodies that have not ended. */
+  /** The total announced size of the request bodies that are still arriving. */
   bodyBytes: number;
-  /** Requests that wait behind the one that is being answered. */
+  /** The number of requests that wait behind the one that is being answered. */
   pipelined: number;
 };
 
@@ -43,7 +43,7 @@ export class HttpConnections {
   createServer(handler: Handler): Server {
     const server = createServer({
       requestTimeout: CONNECTION_LIMITS.requestMs,
-      // Node swaps the two timeouts if this one is longer, which its default is.
+      // Node swaps `headersTimeout` and `requestTimeout` if the former is longer, as it would be by default.
       headersTimeout: CONNECTION_LIMITS.requestMs,
       connectionsCheckingInterval: CONNECTION_LIMITS.checkIntervalMs,
       keepAliveTimeout: KEEP_ALIVE_MS,
@@ -79,7 +79,7 @@ export class HttpConnections {
         Math.min(HEAD_BYTES, socket.bytesRead - usage.parsedBytes) +
         usage.bodyBytes +
         usage.pipelined * HEAD_BYTES,
-      // Node's parser enforces the request timeout, so the budget does not have to.
+      // Node's parser enforces the request timeout, so `ConnectionBudget` need not time incomplete requests.
       awaitsRest: () => false,
     });
     if (account !== null) this.#clients.set(socket, { account, usage });
@@ -117,9 +117,9 @@ function answerInTurn(client: Client, response: ServerResponse, handler: Handler
 }
 
 /**
- * Charges a request's body to the connection. To keep a connection alive, Node reads and drops the body of a request
- * that was answered early. This is allowed only for a body within the limit. Closing in that case too could reset the
- * connection before the client has read the refusal.
+ * Counts a request's body towards the connection's memory. If a request is answered before its body has arrived, Node
+ * reads and drops the body to keep the connection alive. An oversized body closes the connection instead. A smaller one
+ * does not, because closing could reset the connection before the client has read the refusal.
  */
 function expectBody({ account, usage }: Client, request: IncomingMessage, response: ServerResponse): void {
   const { socket } = request;
@@ -152,8 +152,8 @@ function brokenRequestOf(code: string | undefined): readonly [status: string, me
 }
 
 /**
- * `localhost` may have an address of each family, and a server listens on one. This opens the others where the system
- * allows it, and hands their connections to that server, so that they have the same limits.
+ * `localhost` may have an address of each family, and a server listens on one. This listens on the other addresses
+ * where the system allows it, and hands their connections to that server, so that they have the same limits.
  */
 export async function listenOnRestOfLocalhost(server: Server): Promise<readonly TcpServer[]> {
   const bound = server.address();

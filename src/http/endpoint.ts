@@ -43,9 +43,9 @@ export type HttpListenerPorts = {
   readonly nodeFindings?: () => readonly NodeFinding[];
   /** The HTTP URL of each node, from this node's configuration file. */
   readonly httpUrls: ReadonlyMap<NodeName, string>;
-  /** Without it the listener serves no console, and allows no other origin. */
+  /** The web console. Without it the listener serves no console, and allows no other origin. */
   readonly console?: {
-    /** Null where the console was not built. */
+    /** The console's static files; null if the console was not built. */
     readonly files: ConsoleFiles | null;
     /** Whether a page of this origin may read answers and send actions. */
     readonly isOwnOrigin: (origin: string) => boolean;
@@ -53,13 +53,13 @@ export type HttpListenerPorts = {
   readonly clock: ClockPort;
   readonly timers: TimerPort;
   readonly guard: ListenerGuard;
-  /** Shown in `/v1/status`; null on a node without a RocketMQ listener. */
+  /** The access limits of the RocketMQ listener, shown in `/v1/status`; null on a node without a RocketMQ listener. */
   readonly rocketmqAccess: RocketmqAccessAnswer | null;
   /** Encrypts a password with `redis.steeringSecret`; null on a node without that secret. */
   readonly sealPassword: ((group: GroupKey, password: string) => SealedPassword) | null;
-  /** Asks real Sentinels, whose groups can be adopted. */
+  /** A client for existing Redis Sentinels, used to take their masters over. */
   readonly sentinels: SentinelPort;
-  /** Missing on a node without settings for Redis. */
+  /** Access to the Streams on Redis masters; missing on a node without settings for Redis. */
   readonly streams?: StreamsPort | undefined;
   readonly governance: GovernancePort;
   /** IDC of a client's IP address by the node's table of ranges; null where none fits. */
@@ -70,18 +70,24 @@ export type HttpListenerPorts = {
   readonly peers: () => ReadonlyMap<NodeName, PeerRelease>;
   /** Ping times in milliseconds, by sending node and answering node; null for a ping without an answer. */
   readonly answerTimes?: () => ReadonlyMap<string, ReadonlyMap<string, number | null>>;
-  /** The highest one-minute write rate of an IDC since this node started, in bytes a second; null before the first. */
+  /**
+   * The highest one-minute write rate of an IDC since this node started, in bytes a second; null until a whole minute
+   * has been measured.
+   */
   readonly provenRate?: (idc: SiteName) => number | null;
   readonly nodeAlerts: () => readonly Alert[];
   /** Body of `/metrics`, with its content type. */
   readonly metrics: () => Promise<{ readonly contentType: string; readonly text: string }>;
   /** Reads a file of an old master's unreplicated writes; null if this node does not have it. */
   readonly tails: (file: string) => Promise<Uint8Array | null>;
-  /** Called for a bug met while a request was served; the client gets internalError without the detail. */
+  /** Called when serving a request throws an unexpected error; the client gets internalError without the detail. */
   readonly onBug: (error: Error, request: { readonly method: string; readonly url: string }) => void;
 };
 
-/** `lookedOnly` marks a plan. Nothing was changed, so the status is 200 and not the endpoint's `successStatus`. */
+/**
+ * A handler's result. `lookedOnly` is set if the request only asked for a plan. Nothing was changed, so the status is
+ * 200 and not the endpoint's `successStatus`.
+ */
 export type Outcome<Answer> =
   | { readonly ok: true; readonly value: Answer; readonly lookedOnly?: true }
   | { readonly ok: false; readonly refusal: Refusal };
@@ -186,7 +192,7 @@ export function parsePart<Schema extends z.ZodType>(
     : { ok: false, refusal: refusalOfIssues(part, input, parsed.error.issues) };
 }
 
-/** A reply that does not fit the request is a bug of this node. */
+/** Throws for a reply of the wrong kind for its request, which is a bug in this node. */
 export function unexpectedReply(request: ClientRequest['type'], reply: ReplyValue): never {
   throw new InvariantError(`request ${request} was answered with ${reply.kind}`);
 }
@@ -218,7 +224,7 @@ export async function proposeForSets(
   if (taken === null || taken.ok) return committed;
   return refused(
     'timedOut',
-    `The tier has stored the change and keeps trying, but not every master has taken it. ${taken.refusal.message}`,
+    `pollux has stored the change and keeps trying, but not every master has taken it. ${taken.refusal.message}`,
   );
 }
 
@@ -247,7 +253,7 @@ export async function readBarrier(ports: HttpListenerPorts): Promise<Result<null
   return reply.value.kind === 'current' ? accepted(null) : unexpectedReply('readBarrier', reply.value);
 }
 
-/** Names in a request have passed the contract's schema, so they may become identifiers here. */
+/** The key of the group that a request names. The schema has already validated both names. */
 export const keyOf = (query: { readonly cluster: string }, group: string): GroupKey =>
   groupKey(clusterName(query.cluster), groupName(group));
 
@@ -288,7 +294,10 @@ export function requireIdc(state: MetadataState, idc: string, field: string): Re
   });
 }
 
-/** Refuses if this node's `steeringSecret` differs from the others', which could not decrypt what it encrypts. */
+/**
+ * Refuses if this node's `steeringSecret` differs from that of the other nodes, because they could not decrypt what
+ * this node encrypts.
+ */
 export function checkSteeringSecret({ nodeApi, nodeFindings }: HttpListenerPorts): Result<null> {
   const own = nodeFindings?.().find(
     ({ node, name }) => name === 'steeringSecretDiffers' && node === nodeApi.status().node,

@@ -14,7 +14,7 @@ import { visibleJson } from '../core/primitives/visible-text.ts';
 import { keyParts } from './endpoint.ts';
 import { alertAnswer } from './endpoints/alerts.ts';
 
-/** `of` is named in the refusal, such as `events`. */
+/** The limits of one event stream. `of` is the stream's name in the refusal message, such as `events`. */
 type ReaderLimits = { readonly of: string; readonly readers: number; readonly bytesPerReader: number };
 
 /** The open responses of one event stream, each with the reader's subscription. */
@@ -64,7 +64,7 @@ export class StreamReaders<Asked> {
     return true;
   }
 
-  /** The parts are one event. A reader that has left meanwhile is skipped. */
+  /** Sends one event, given in parts, to one reader. A reader that has left meanwhile is skipped. */
   send(reader: ServerResponse, ...parts: readonly (string | Uint8Array)[]): void {
     if (!this.#readers.has(reader)) return;
     const bytes = parts.reduce((sum, part) => sum + part.length, reader.writableLength);
@@ -120,7 +120,7 @@ function viewsOf(
   }
 }
 
-/** Proxies drop connections that are silent for a minute. */
+/** The interval of keep-alive comments. Proxies drop connections that are silent for a minute. */
 const KEEP_ALIVE_MS = 15_000;
 
 const frameOf = (event: TierEventAnswer | AlertEventAnswer): string =>

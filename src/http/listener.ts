@@ -124,7 +124,10 @@ function createServer(ports: HttpListenerPorts): FastifyInstance {
   return server;
 }
 
-/** Endpoints parse the query themselves, because the router would also parse it for cached routes. */
+/**
+ * Replaces Fastify's query parsing, which would also run for cached routes that do not need it. Each endpoint parses
+ * its own query.
+ */
 const NO_QUERY: Record<string, never> = Object.freeze({});
 
 function sendRefusal(reply: FastifyReply, refusal: Refusal): FastifyReply {
@@ -221,7 +224,8 @@ function registerEndpoints(server: FastifyInstance, ports: HttpListenerPorts, pu
   ]);
   const pulseGroups = serve(ENDPOINTS.pulseGroups, async ({ query }) => accepted(await pulse.search(query)));
   for (const [name, served] of Object.entries({ ...SERVED_ENDPOINTS, pulseGroups })) {
-    // Large answers have their own limit, so that requests waiting for one cannot crowd out operators' changes.
+    // Large answers have their own limit, so that requests waiting for such an answer cannot crowd out operators'
+    // changes.
     const others = LARGE_ANSWERS.has(served.endpoint) ? largeAnswers : requests;
     registerEndpoint(server, ports, served, ofTheirOwn.get(name) ?? others, authorization);
   }
@@ -304,7 +308,7 @@ export class InFlight {
   readonly #what: string;
   #count = 0;
 
-  /** `what` is named in the refusal, such as `requests`. */
+  /** `what` names the limited requests in the refusal message, such as `heartbeats`. */
   constructor(limit: number, what: string) {
     this.#limit = limit;
     this.#what = what;
@@ -346,8 +350,8 @@ function registerOperationalPages(server: FastifyInstance, ports: HttpListenerPo
   // Generated at the first request, because generating it would slow a node's start.
   let openApi: Buffer | undefined;
   registerHealthPage(server, '/healthz', (reply) => reply.send({ status: 'ok' }));
-  // A node is ready when its state is current, it knows a leader, and the tier has recorded its data directory. Only
-  // after that record would the tier notice that the node has lost its disk.
+  // A node is ready when its state is current, it knows a leader, and its data directory is recorded in the replicated
+  // state. Without that record, the other nodes would not notice that the node has lost its disk.
   registerHealthPage(server, '/readyz', (reply) => {
     const current = ports.nodeApi.isCurrent();
     const { leader, node } = ports.nodeApi.status();
@@ -371,7 +375,10 @@ function registerOperationalPages(server: FastifyInstance, ports: HttpListenerPo
   });
 }
 
-/** `OPTIONS` gets the status of `GET`: a load balancer that checks with it would otherwise find every node up. */
+/**
+ * Registers a health check. `OPTIONS` gets the same status as `GET`, because a load balancer that checks with `OPTIONS`
+ * would otherwise find every node up.
+ */
 function registerHealthPage(
   server: FastifyInstance,
   path: (typeof OPERATIONAL_PATHS)[number],
@@ -402,7 +409,10 @@ const pathOf = (url: string): string => url.split('?', 1)[0] ?? '';
 const servedAt = (path: string): readonly ServedPath[] =>
   SERVED_PATHS.filter(({ pattern }) => pattern.test(path));
 
-/** For the header `allow`; empty for an unknown path. `HEAD` comes with `GET`, and `OPTIONS` with every path. */
+/**
+ * The methods that a path takes, for the `allow` header; empty for an unknown path. `HEAD` comes with `GET`, and
+ * `OPTIONS` with every path.
+ */
 function methodsOfPath(url: string): readonly string[] {
   const served = url === WHOLE_SERVER ? SERVED_PATHS : servedAt(pathOf(url));
   const methods = served.flatMap(({ method }) => (method === 'GET' ? ['GET', 'HEAD'] : [method]));

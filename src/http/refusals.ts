@@ -126,12 +126,15 @@ export function refusalOfError(error: HttpError): Refusal | null {
 /** An error of zod. It becomes a refusal that names the field and what is accepted there. */
 type Issue = z.core.$ZodIssue;
 
-/** How much of a wrong value a message repeats. */
+/** How many characters of an invalid value a refusal message quotes. */
 const SHOWN_CHARACTERS = 60;
 
 const UNITS: Readonly<Record<string, string>> = { string: 'characters', array: 'entries', record: 'entries' };
 
-/** `part` is where the input came from: `body`, `query` or `path`. Only the first issue is reported. */
+/**
+ * Turns zod's validation errors into a refusal. `part` is where the input came from: `body`, `query` or `path`. Only
+ * the first issue is reported.
+ */
 export function refusalOfIssues(part: string, input: unknown, issues: readonly Issue[]): Refusal {
   const issue = issues[0];
   if (issue === undefined) return refused('invalidRequest', `The ${part} is not as documented.`).refusal;

@@ -1,7 +1,7 @@
 /**
  * Answers for routes, the listener's busiest path. The answer to a URL is cached with its parsed query. It is valid
- * while no change affects routes, and while the node is current. Invariant: only URLs that
- * passed the contract's schemas are cached, so a hit is as well validated as a miss.
+ * while no change affects routes, and while the node can confirm that its state is up to date. Invariant: only URLs
+ * that passed the contract's schemas are cached, so a hit is as well validated as a miss.
  */
 
 import { ENDPOINTS } from '../contract/endpoints.ts';
@@ -56,7 +56,7 @@ export class RouteNews {
   readonly #nodeApi: NodeApi;
   readonly #limit: number;
   readonly #waiting = new Set<Waiting>();
-  /** When each group last changed, as far as this listener has seen it. */
+  /** The log index at which each group's routes last changed, as far as this listener has seen it. */
   readonly #changedAt = new Map<GroupKey, number>();
   readonly #unsubscribe: () => void;
 
@@ -81,7 +81,8 @@ export class RouteNews {
   ): Promise<void> {
     const found = findTopic(this.#nodeApi.state(), topic.cluster, topic.topic);
     const groups = new Set(found?.queues.map(({ group }) => group) ?? []);
-    // A group may have changed before this listener started. The index of the last change of any route is used then.
+    // If this listener has seen no change of a group, the group may have changed before the listener started. So assume
+    // that it changed with the last change of any route.
     const revision = this.#nodeApi.routesRevision();
     const isNews = [...groups].some((group) => (this.#changedAt.get(group) ?? revision) > after);
     if ((isNews && this.#canBeWritten(groups)) || groups.size === 0 || this.#waiting.size >= this.#limit)
@@ -157,8 +158,8 @@ const routeView = (nodeApi: NodeApi, route: Route): RouteAnswer => ({
 });
 
 /**
- * Cached as text, because Node sends a string in one write with the headers, but a Buffer separately, which is
- * slower.
+ * An encoded route answer. It is cached as text, because Node sends a string in one write with the headers, but a
+ * Buffer separately, which is slower.
  */
 export type ReadyRoute = { readonly text: string; readonly byteLength: number };
 
@@ -181,7 +182,9 @@ type AskedRoute = {
 /** Longer URLs are answered but not cached. Two names of full length and the other parameters fit. */
 const REMEMBERED_URL_CHARACTERS = 512;
 
-/** A URL contains no space, so these keys never equal a URL. */
+/**
+ * The cache key of a URL's answer for clients in one IDC. A URL contains no space, so such a key never equals a URL.
+ */
 const placedKey = (url: string, idc: SiteName | null): string => `${url} ${idc ?? ''}`;
 
 /** The IDC of a client that named none, from its address. Null at the witness site, which is not an IDC. */
@@ -219,7 +222,10 @@ export class RouteAnswers {
     return placed.revision === nodeApi.routesRevision() && nodeApi.isCurrent() ? placed.body : null;
   }
 
-  /** Makes the answer. Refusals: invalidRequest, those of `routeOf`, those of a read barrier. */
+  /**
+   * Builds the answer to a route request, and caches it if possible. It refuses an invalid request, and passes on the
+   * refusals of `routeOf` and of the read barrier.
+   */
   async answer(url: string, parameters: unknown, address: string | undefined): Promise<Result<ReadyRoute>> {
     const known = this.#entries.get(url);
     const asked =

@@ -78,7 +78,7 @@ export class Governance implements GovernancePort {
       send: (to, bytes) => (this.#shares() ? send(to, bytes) : undefined),
       log,
     });
-    // A tier without RocketMQ starts no worker before somebody asks for a backlog.
+    // Without RocketMQ broker sets there are no periodic jobs, so the worker starts only when a request needs it.
     const watch = (): void =>
       void (this.#leads() && nodeApi.state().namedSets.size > 0 && this.#worker.started());
     this.#watch = setInterval(watch, WATCH_EVERY_MS).unref();
@@ -149,7 +149,10 @@ export class Governance implements GovernancePort {
     return this.#ports.nodeApi.status().role === 'leader';
   }
 
-  /** A node of an older release would close the peer connection on receiving a worker's message. */
+  /**
+   * Whether workers may send messages to other nodes. A node of an older release would close the peer connection on
+   * receiving one.
+   */
   #shares(): boolean {
     return this.#ports.nodeApi.state().featureLevel >= GOVERNANCE_LEVEL;
   }
@@ -174,7 +177,10 @@ export class Governance implements GovernancePort {
     return answer;
   }
 
-  /** The read barrier keeps a lagging node from acting on a former master or on outdated declarations. */
+  /**
+   * Passes a Raft read barrier and checks the feature level. The barrier keeps a lagging node from acting on a former
+   * master or on outdated declarations.
+   */
   async #current(level: number): Promise<Result<unknown>> {
     const { nodeApi } = this.#ports;
     const current = await nodeApi.submit({ type: 'readBarrier' });

@@ -30,7 +30,10 @@ export function declarationsFor(
     : [...consumerGroups.values()].filter(({ cluster }) => clusters.has(cluster));
 }
 
-/** Refuses while any of the sets has no master. */
+/**
+ * Lists each topic on each of its broker sets, with the brokers' addresses. Refuses while any of those sets has no
+ * master.
+ */
 export function topicsAtSets(
   state: MetadataState,
   topics: readonly string[],
@@ -90,8 +93,9 @@ function jobsOf(group: GroupKey, topics: readonly Topic[]): string[][] {
 }
 
 /**
- * A RocketMQ topic's name is global across clusters. All sets of the topic's clusters are read, because any
- * of them may hold the reports of its consumers.
+ * The RocketMQ broker sets that a backlog query has to sample. A topic's name is global across clusters, so these are
+ * all sets of the clusters that have the topic: any of them may be the one at which its consumers were asked for their
+ * queues.
  */
 function setsOfQuery(
   state: MetadataState,

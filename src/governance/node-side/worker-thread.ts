@@ -8,7 +8,10 @@ import type { NodeCalls, WorkerCalls } from '../ports.ts';
 
 /** A worker that keeps crashing is restarted with exponential backoff. */
 const RESTART_MS = { first: 500, longest: 30_000 } as const;
-/** Longer than any call takes. A worker that answers no ping within this time is ended. */
+/**
+ * The timeout of calls to the worker, longer than any call should take. A worker that answers no ping within this time
+ * is ended.
+ */
 const CALL_TIMEOUT_MS = 40_000;
 const PING_EVERY_MS = 10_000;
 
@@ -26,7 +29,7 @@ export class WorkerThread {
     this.#node = node;
   }
 
-  /** Starts the worker if necessary. Null during the backoff after it has ended. */
+  /** Starts the worker if necessary. Returns null while a crashed worker waits for its restart. */
   started(): RemoteWorker | null {
     if (this.#running === null && performance.now() >= this.#notBeforeMs) this.#start();
     return this.#running?.calls ?? null;

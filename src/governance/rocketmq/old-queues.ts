@@ -1,6 +1,6 @@
 /**
- * Finds what still needs the queues that a topic gives up at one master: unread messages, and delayed ones
- * that will be written there.
+ * Finds what prevents the removal of a topic's old queues from one master: unread messages, and delayed ones that will
+ * be written there.
  */
 import { counted } from '../../core/primitives/figure-text.ts';
 import { accepted, type Result } from '../../core/primitives/refusal.ts';
@@ -18,13 +18,16 @@ export type TopicAtMaster = {
   readonly set: string;
   readonly topic: string;
   readonly topicNames: ReadonlySet<string>;
-  /** By `topic@group`, then by queue. */
+  /** The committed consumer offsets, by `topic@group` and then by queue. */
   readonly offsets: ReadonlyMap<string, ReadonlyMap<string, number>>;
 };
 
 export type Extent = { readonly queue: number; readonly minOffset: number; readonly maxOffset: number };
 
-/** A topic's statistics leave out the queues beyond its counts, so those are asked for one by one. */
+/**
+ * Reads the lowest and highest offset of each queue. The broker's topic statistics omit queues beyond the topic's
+ * current queue count, so those are requested one by one.
+ */
 export async function extentsOf(
   { master, topic }: Pick<TopicAtMaster, 'master' | 'topic'>,
   queues: readonly number[],
@@ -51,7 +54,10 @@ const unreadIn = (extents: readonly Extent[], offsets: ReadonlyMap<string, numbe
     0,
   );
 
-/** A broker deletes the retry topics of POP consumers together with their topic. */
+/**
+ * Counts the unread messages in a group's POP retry topics. They matter because a broker deletes those retry topics
+ * together with the main topic.
+ */
 async function unreadRetries(at: TopicAtMaster, group: string): Promise<Result<number>> {
   const names = ['_', '+'].map((separator) => `${RETRY_PREFIX}${group}${separator}${at.topic}`);
   const counts = await askForEach(
@@ -105,11 +111,15 @@ async function countTimers({ master, topic }: TopicAtMaster): Promise<Result<num
   const request = { code: ADMIN_REQUEST.getTimerMetrics, emptyCode: RESPONSE.requestCodeNotSupported };
   const metrics = await master.read(timerMetricsSchema, request);
   if (metrics.ok) return accepted(metrics.value.timingCount.get(topic)?.count ?? 0);
-  // A broker without its timer wheel says so only in the remark.
+  // A broker without its timer wheel has no timer messages. It has no error code for that, so the error text is
+  // matched.
   return metrics.refusal.message.includes('timer message store is null') ? accepted(0) : metrics;
 }
 
-/** A delayed message is written to the queue that its producer chose, whether or not the topic still has that queue. */
+/**
+ * Describes the delayed and timer messages that the master has yet to deliver. Such a message is written to the queue
+ * that its producer chose, whether or not the topic still has that queue.
+ */
 export async function delayObstacles(
   at: TopicAtMaster,
   delayEnds: readonly number[],

@@ -44,7 +44,7 @@ import {
 export type QueueChangePorts = {
   readonly connectTo: (cluster: string) => Connect;
   readonly propose: (command: Command) => Promise<Result<unknown>>;
-  /** The previous round, from any node. */
+  /** The result of the previous round, whichever node ran it. */
   readonly before: Aged<QueueChangeRound> | null;
   readonly clientPollMs: number;
   readonly wallMs: number;
@@ -107,7 +107,7 @@ class Round {
     const { change, sets } = this.#task;
     const { before } = this.#ports;
     let isSettled = sets.every(({ isRouted }) => isRouted);
-    // Sets that take writes come first, so that producers always have a queue.
+    // The broker sets that take writes in this phase are updated first, so that producers always have a queue.
     const isWritten = ({ place }: Held): number => Number(place.declared.queues[0]?.writeQueues !== 0);
     for (const held of this.#held.toSorted((one, other) => isWritten(other) - isWritten(one))) {
       const changed = await this.#atMaster(held, (at) => this.#apply(at, held));
@@ -150,7 +150,10 @@ class Round {
     return this.#ports.connectTo(cluster)(masterAddress, (master) => work({ ...held, master }));
   }
 
-  /** A set that is new to the topic gets the settings that the topic and its groups have on the others. */
+  /**
+   * The requests that create or update the topic and its consumer groups on one master. A broker set that is new to the
+   * topic gets the settings that they have on the topic's other sets.
+   */
   #settingsFor({ place, topic, config, groups }: Held): AdminRequest[] {
     const { from } = this.#task.change;
     const isNew = (set: string): boolean => countsOn(from, set).readQueues === 0;
@@ -173,8 +176,9 @@ class Round {
   }
 
   /**
-   * Without an offset, a consumer with `CONSUME_FROM_LAST_OFFSET` would skip the messages that a new queue
-   * received before the consumer discovered it.
+   * The requests that commit a starting offset for each consumer group in each new queue. Without an offset, a consumer
+   * with `CONSUME_FROM_LAST_OFFSET` would skip the messages that a new queue received before the consumer discovered
+   * it.
    */
   async #offsetsFor(at: TopicAtMaster): Promise<Result<AdminRequest[]>> {
     const { from, to, phase } = this.#task.change;
@@ -187,8 +191,8 @@ class Round {
     const commits = this.#readers.flatMap((consumerGroup) =>
       extents.value.flatMap(({ queue, minOffset, maxOffset }) => {
         const offset = at.offsets.get(`${at.topic}@${consumerGroup}`)?.get(String(queue));
-        // A queue that the topic had in the past may still hold old messages. Release 4 also keeps offsets
-        // after a deletion.
+        // A queue that the topic had in the past may still hold old messages. RocketMQ 4 also keeps consumer offsets
+        // after a topic is deleted.
         const isUnused = phase === 'preparing' && queue >= Math.max(readQueues, writeQueues);
         if (offset !== undefined && !(isUnused && offset > maxOffset)) return [];
         const fields = {
@@ -203,7 +207,7 @@ class Round {
     return accepted(commits);
   }
 
-  /** True if the master lacked anything. */
+  /** Sends the missing settings and offsets to a master and its slaves. Returns true if the master lacked any. */
   async #apply(at: TopicAtMaster, held: Held): Promise<Result<boolean>> {
     const settings = this.#settingsFor(held);
     const commits = await this.#offsetsFor(at);
@@ -216,13 +220,13 @@ class Round {
     };
     const done = await tell(at.master);
     if (!done.ok) return done;
-    // A slave that fails here is repaired by a later round, should it be elected.
+    // Errors of slaves are ignored. If such a slave becomes master, a later round sends it what it lacks.
     const { cluster, slaveAddresses } = held.place;
     await Promise.all(slaveAddresses.map((address) => this.#ports.connectTo(cluster)(address, tell)));
     return accepted(true);
   }
 
-  /** The sets on which the topic gives up queues, with their numbers. */
+  /** The broker sets from which queues of the topic are removed, each with the ids of those queues. */
   #retiring() {
     const { from, to } = this.#task.change;
     return this.#held.flatMap((held) => {
@@ -234,8 +238,9 @@ class Round {
   }
 
   /**
-   * `delayEnds` is read once, when the last producer has switched to the new route. Later delayed messages
-   * cannot be for old queues.
+   * Lists the unread and delayed messages that still prevent removing the old queues. `delayEnds`, the end offset of
+   * each delay level, is read once, when the last producer has switched to the new route. Later delayed messages cannot
+   * be for old queues.
    */
   async #oldQueueObstacles(
     delayEnds: DelayEnds,
@@ -246,8 +251,8 @@ class Round {
         const noted = isClosed ? [] : delayEnds?.[position];
         const ends = noted ? accepted(noted) : await readDelayEnds(at.master);
         if (!ends.ok) return ends;
-        // Delayed messages first, then unread ones: a message that becomes due in between is seen by one of
-        // the two.
+        // Delayed messages first, then unread ones: a message that becomes due in between is seen by one of the two
+        // checks.
         const delayed = isClosed ? accepted([]) : await delayObstacles(at, ends.value);
         if (!delayed.ok) return delayed;
         const unread = await unreadObstacles(at, old, this.#readers);
@@ -270,7 +275,7 @@ class Round {
     const goOn = (next: NextPhase): Result<Verdict> => accepted({ next, waitsFor: [], delayEnds: null });
     const wait = (what: string): Result<Verdict> =>
       accepted({ next: null, waitsFor: [what], delayEnds: null });
-    // A producer may miss one poll.
+    // Wait for two route polls, because a producer may miss one.
     const havePolled = settledMs >= 2 * clientPollMs + LIMITS.rocketmqPollSlackMs;
     switch (phase) {
       case 'preparing': {
@@ -283,7 +288,7 @@ class Round {
       }
       case 'draining': {
         if (this.#retiring().length === 0) return goOn('finished');
-        if (!havePolled) return wait('producers have time to change over');
+        if (!havePolled) return wait('producers have time to fetch the new route');
         const found = await this.#oldQueueObstacles(delayEnds);
         if (!found.ok) return found;
         return found.value.waitsFor.length === 0 ? goOn('closing') : accepted({ ...found.value, next: null });

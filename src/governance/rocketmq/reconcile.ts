@@ -1,7 +1,7 @@
 /**
- * Applies the tier's declarations to a RocketMQ master: topics, consumer groups and pauses. A newly elected
- * master also gets the topics that are in the routes but that it had not copied yet. It holds their messages,
- * and nobody can read them until it has the topic.
+ * Applies to a RocketMQ master what is declared in pollux: topics, consumer groups and pauses. A newly elected master
+ * also gets the topics that are in the routes but that it had not copied yet. It holds their messages, and nobody can
+ * read them until it has the topic.
  */
 import { GOVERNANCE_LIMITS } from '../../core/governance/limits.ts';
 import type { Reconciled, TopicTraits } from '../../core/governance/samples.ts';
@@ -38,7 +38,7 @@ export function declaredChange(declared: DeclaredTopic, held: TopicConfig | unde
   const wanted = Object.entries(declared.attributes).map(
     ([name, value]) => [name.replace(/^\+/, ''), value] as const,
   );
-  // Release 4 knows no attributes, so they would differ for ever.
+  // RocketMQ 4 has no topic attributes. They are not compared there, or the topic would be updated in every round.
   const added = wanted.filter(
     ([name, value]) => held === undefined || (held.attributes && held.attributes[name] !== value),
   );
@@ -56,7 +56,10 @@ export function declaredChange(declared: DeclaredTopic, held: TopicConfig | unde
   return isSame && added.length === 0 ? null : config;
 }
 
-/** Of the topics that the routes have and the master lacks, those that it lost by its election. An operator deleted the others. */
+/**
+ * Of the topics that are in the routes but missing on the master, returns those that it had not yet copied when it was
+ * elected. The others count as deleted by an operator.
+ */
 function lostByElection(
   { election }: SetTask,
   missing: readonly string[],
@@ -211,8 +214,9 @@ class Reconciler {
   }
 
   /**
-   * Records which topics are ordered, because registrations do not bring that into the state. Retry topics
-   * are skipped: brokers mark them as ordered too, but routes never redirect them.
+   * Records in the replicated state which topics are ordered, because pollux does not take that from the brokers'
+   * registrations. Retry topics are skipped: brokers mark them as ordered too, but pollux never redirects their
+   * producers anyway.
    */
   async #noteOrdered(traits: readonly TopicTraits[]): Promise<void> {
     const { set, orderedTopics: noted } = this.#task;
@@ -232,14 +236,14 @@ class Reconciler {
   }
 
   /**
-   * Records the master's `minInSyncReplicas`. The answer also holds the broker's secrets, so nothing else of
-   * it is kept. If the account may not read it, only this note is lost.
+   * Records the master's `minInSyncReplicas`. The answer also holds the broker's secrets, so nothing else of it is
+   * kept. If pollux's account may not read the broker's configuration, nothing is recorded and the job continues.
    */
   async #noteMinInSync(): Promise<void> {
     const { set: name, election } = this.#task;
     const config = election && (await this.#master.ask({ code: ADMIN_REQUEST.getBrokerConfig }));
     const [, digits] = (config?.ok && /^minInSyncReplicas=(\d{1,4})$/m.exec(config.value.toString())) || [];
-    // 1 is the default, and no sync state set is smaller.
+    // An unrecorded value counts as 1, the broker's default, which every sync state set satisfies.
     if (digits === undefined || Number(digits) === (election?.minInSyncReplicas ?? 1)) return;
     await this.#ports.propose({ type: 'brokerSet.noteWrites', name, minInSyncReplicas: Number(digits) });
   }

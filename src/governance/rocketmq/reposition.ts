@@ -1,9 +1,10 @@
 /**
  * Rewinds or skips a consumer group at RocketMQ's masters. It reads every master before it changes any.
  *
- * A running member would overwrite a committed offset, so it has to be told by request 222. With `useServerSideResetOffset`,
- * the default from release 5.2 on, that request takes an offset for one queue, and the member gets it with its next pull.
- * Other brokers take only a time for all write queues, and send the offsets to the members that are connected.
+ * A running member would overwrite a committed offset, so it has to be told by the broker, through request 222 (reset
+ * offset). With `useServerSideResetOffset`, the default from RocketMQ 5.2 on, that request takes an offset for one
+ * queue, and the member gets it with its next pull. Other brokers take only a time for all write queues, and send the
+ * offsets to the members that are connected.
  */
 import {
   type QueueReposition,
@@ -18,10 +19,13 @@ import { allOffsetsSchema, consumeStatsSchema } from '../../rocketmq/wire/messag
 import type { TopicAtSet } from '../ports.ts';
 import { askEach, askForEach, type Connect, readExtents, readMembers } from './requests.ts';
 
-/** `serverSide` and `clientSide` are the two forms of request 222. */
+/**
+ * How offsets are moved. `commit` just commits them. `serverSide` and `clientSide` are the reset request (222) with and
+ * without `useServerSideResetOffset`.
+ */
 type Method = 'commit' | 'serverSide' | 'clientSide';
 
-/** `isPastTarget`: the group has acknowledged messages from after the time. */
+/** `isPastTarget`: the group has acknowledged messages that are newer than the target time. */
 type PlannedQueue = {
   readonly row: QueueReposition;
   readonly offset: number;
@@ -55,8 +59,8 @@ async function planQueues(
   if (!extents.ok) return extents;
   return askForEach(stats.value.offsetTable, async ([{ queueId }, { consumerOffset, pullOffset = 0 }]) => {
     const { minOffset = 0, maxOffset = 0, lastUpdateTimestamp } = extents.value.get(queueId) ?? {};
-    // Release 4 returns the last message for any time after it. With `clientSide` the broker does that search
-    // itself, so the plan has to show the same result.
+    // For a time after a queue's last message, RocketMQ 4 returns that message instead of the end of the queue. With
+    // `clientSide` the broker does that search itself, so the plan has to show the same result.
     const isAfterLast = method !== 'clientSide' && Number(to) > (lastUpdateTimestamp || Number.NaN);
     const fields = { topic, queueId, timestamp: to };
     const found =
@@ -93,7 +97,10 @@ async function planQueues(
   });
 }
 
-/** Why the request that tells connected members would not do what was asked; null if it would. */
+/**
+ * Why a client-side reset, in which the broker sends new offsets to connected members, cannot do the requested move;
+ * null if it can.
+ */
 function clientSideObstacle(
   { place, queues }: Planned,
   { direction }: Reposition,
@@ -116,12 +123,12 @@ async function plan(master: AdminConnection, place: TopicAtSet, order: Repositio
     return refused('invalidRequest', `${consumerGroup} broadcasts: each member keeps its own offsets.`);
   const offsets = await master.read(allOffsetsSchema, { code: ADMIN_REQUEST.getAllConsumerOffsets });
   if (!offsets.ok) return offsets;
-  // The answer holds the broker's secrets too, so nothing else of it is kept.
+  // The broker's configuration includes its secrets, so only `useServerSideResetOffset` is read from it.
   const config = await master.ask({ code: ADMIN_REQUEST.getBrokerConfig });
   if (!config.ok) return config;
   const hasMembers = connectionSet.length > 0 && subscriptionTable.has(place.topic);
-  // Such a broker ignores commits while an earlier reset waits for a pull, so it gets a reset even without
-  // members.
+  // A broker with server-side resets ignores commits while an earlier reset waits for a pull, so it gets a reset even
+  // without members.
   const isServerSide = /^useServerSideResetOffset=true$/m.test(config.value.toString());
   const method = isServerSide ? 'serverSide' : hasMembers ? 'clientSide' : 'commit';
   const queues = await planQueues(master, place, order, { method, hasMembers });
@@ -167,7 +174,8 @@ async function move(connect: Connect, planned: Planned, order: Reposition): Prom
   }[method];
   const done = await connect(place.masterAddress, (master) => askEach(master, requests));
   if (!done.ok) return [done.refusal];
-  // Slaves copy offsets only every 12 s, those of release 5.5.0 never, and one of them may be the next master.
+  // Commit the offsets on the slaves too, since one of them may be the next master. By themselves they copy offsets
+  // only every 12 s, and in RocketMQ 5.5.0 never.
   const copied = await Promise.all(
     place.slaveAddresses.map((address) => connect(address, (slave) => askEach(slave, commits))),
   );

@@ -1,4 +1,4 @@
-/** What the jobs at RocketMQ brokers share. */
+/** Admin requests and helpers that all jobs at RocketMQ brokers use. */
 import pLimit from 'p-limit';
 import { GOVERNANCE_LIMITS } from '../../core/governance/limits.ts';
 import { accepted, type Result } from '../../core/primitives/refusal.ts';
@@ -25,7 +25,10 @@ export type Connect = <Value>(
   work: (broker: AdminConnection) => Promise<Result<Value>>,
 ) => Promise<Result<Value>>;
 
-/** All values, a few requests at a time. After the first refusal nothing more is asked. */
+/**
+ * Calls `ask` for each item, a few at a time, and returns all values. After the first failure it starts no further
+ * call, and returns a failure.
+ */
 export async function askForEach<Item, Value>(
   items: Iterable<Item>,
   ask: (item: Item) => Promise<Result<Value>>,
@@ -45,7 +48,7 @@ export const askEach = (
   requests: readonly AdminRequest[],
 ): Promise<Result<unknown>> => askForEach(requests, (request) => broker.ask(request));
 
-/** Empty where no member is connected to this broker. */
+/** Reads the members of a consumer group that are connected to this broker. The list is empty if there are none. */
 export const readMembers = (broker: AdminConnection, consumerGroup: string) =>
   broker.read(consumerConnectionsSchema, {
     code: ADMIN_REQUEST.getConsumerConnections,
@@ -53,7 +56,9 @@ export const readMembers = (broker: AdminConnection, consumerGroup: string) =>
     emptyCode: RESPONSE.consumerNotOnline,
   });
 
-/** The offsets that each queue stores, by its number. Empty where the broker lacks the topic. */
+/**
+ * Reads the lowest and highest offset of each queue of a topic, by queue id. Empty where the broker lacks the topic.
+ */
 export async function readExtents(broker: AdminConnection, topic: string) {
   const request = { code: ADMIN_REQUEST.getTopicStats, fields: { topic }, emptyCode: RESPONSE.topicNotExist };
   const stats = await broker.read(topicStatsSchema, request);
@@ -67,7 +72,7 @@ export async function readTopics(broker: AdminConnection): Promise<Result<Readon
   return all.ok ? accepted(all.value.topicConfigTable) : all;
 }
 
-/** Asks for all groups: a request for a single one would create it. */
+/** Reads the settings of all consumer groups. A request for a single one would create it. */
 export async function readGroups(broker: AdminConnection): Promise<Result<ReadonlyMap<string, GroupConfig>>> {
   const all = await broker.read(allGroupsSchema, { code: ADMIN_REQUEST.getAllGroups });
   return all.ok ? accepted(all.value.subscriptionGroupTable) : all;
@@ -81,7 +86,10 @@ export function updateTopic(topic: string, { attributes, ...config }: TopicConfi
   };
 }
 
-/** The request replaces the whole record, except for the attributes, which it lists as changes. */
+/**
+ * Builds the request that creates or updates a consumer group. It replaces the whole record, except for the attributes,
+ * which it lists as changes.
+ */
 export const updateGroup = (groupName: string, config: GroupConfig | undefined): AdminRequest => ({
   code: ADMIN_REQUEST.updateGroup,
   body: jsonBody({ ...config, groupName, attributes: {} }),

@@ -25,13 +25,16 @@ import {
 } from '../../rocketmq/wire/messages/admin.ts';
 import { askForEach, readExtents, readGroups, readMembers, SYSTEM_GROUP } from './requests.ts';
 
-/** Every client has this producer, a consumer too. */
+/** The internal producer group that every RocketMQ client registers, even one that only consumes. */
 const INNER_PRODUCER = 'CLIENT_INNER_PRODUCER';
 
 export type SamplePorts = {
   readonly clock: ClockPort;
   readonly idcOfClient: (clientId: string, address: string) => SiteName | null;
-  /** By consumer group: the topics that it reads at other sets. It may have neither a member nor an offset at this one. */
+  /**
+   * The topics that each consumer group reads at other broker sets. The group may have neither a member nor an offset
+   * at this one.
+   */
   readonly topicsElsewhere: ReadonlyMap<string, readonly string[]>;
   /** The previous sample of this master, and the newest samples of the other masters in its cluster. */
   readonly before: Aged<SetSample> | null;
@@ -46,7 +49,10 @@ class SetSampler {
   readonly #task: SetTask;
   readonly #ports: SamplePorts;
   readonly #extents = new Map<string, Promise<Result<Extents>>>();
-  /** By `topic@group`, then by queue. Other answers give 0 for a queue without an offset. */
+  /**
+   * The committed offsets, by `topic@group` and then by queue. Only this table tells a missing offset from 0; the
+   * broker's statistics give 0 for both.
+   */
   #offsets: ReadonlyMap<string, ReadonlyMap<string, number>> = new Map();
 
   constructor(broker: AdminConnection, task: SetTask, ports: SamplePorts) {
@@ -88,7 +94,9 @@ class SetSampler {
     });
   }
 
-  /** A retry topic that nothing was written to needs no request. */
+  /**
+   * Counts the stored messages of each topic. A retry topic that was never written to counts as 0 without a request.
+   */
   #topics(groups: readonly SampledGroup[]): Promise<Result<SetSample['topics'][number][]>> {
     const written = new Set(
       groups
@@ -155,8 +163,9 @@ class SetSampler {
   }
 
   /**
-   * Asked without a topic, the broker reports only topics in which the group has an offset. That omits
-   * exactly the topics that go unread, so each `expected` topic is asked for by name.
+   * Reads a consumer group's offsets in each of its topics. Asked without a topic, the broker reports only topics in
+   * which the group has an offset. That omits exactly the topics that go unread, so each `expected` topic is asked for
+   * by name.
    */
   async #positions(
     consumerGroup: string,
@@ -241,7 +250,10 @@ class SetSampler {
     );
   }
 
-  /** Brokers before 4.9.4 do not list producers, and the sample is worth having without them. */
+  /**
+   * Lists the connected producers. A failure gives an empty list, because brokers before 4.9.4 do not support the
+   * request.
+   */
   async #producers(): Promise<SetSample['producers']> {
     const all = await this.#broker.read(allProducersSchema, { code: ADMIN_REQUEST.getAllProducers });
     return [...(all.ok ? all.value.data : [])]
@@ -255,8 +267,9 @@ class SetSampler {
   }
 
   /**
-   * Adds each member's own report (request 307). A consumer that does not answer occupies one of the few
-   * concurrent requests until its timeout, which bounds how many of the broker's threads this can block.
+   * Adds each member's own report of its queues and subscriptions (request 307, consumer running info). A consumer that
+   * does not answer occupies one of the few concurrent requests until its timeout, which bounds how many of the
+   * broker's threads this can block.
    */
   async #withReports(
     groups: readonly SampledGroup[],

@@ -14,7 +14,10 @@ import type { CopyOrder } from '../ports.ts';
 import { askForEach, type Connect, readGroups, readTopics } from './requests.ts';
 
 const LOOK_EVERY_MS = 500;
-/** Shorter than the node's own timeout, because the node then holds the election without this answer. */
+/**
+ * How long to wait for the slave to catch up. It is shorter than the node's timeout for this call, after which the node
+ * would hold the election without the answer.
+ */
 const WAIT_MS = LIMITS.slaveCopyMs - 3_000;
 
 /** The fields of the request that commits an offset. */
@@ -25,11 +28,17 @@ type Offset = {
   readonly commitOffset: number;
 };
 
-/** The keys of both maps are readable names, for messages to operators. */
+/**
+ * A broker's topic and group settings, and its consumer offsets. The keys of both maps are readable names, for messages
+ * to operators.
+ */
 type Metadata = {
   readonly settings: ReadonlyMap<string, string>;
   readonly offsets: ReadonlyMap<string, Offset>;
-  /** Slaves fail to parse the offsets of such a master, and so never copy them (release 5.5.0, apache/rocketmq 10284). */
+  /**
+   * True if the broker's offsets include a `pullOffsetTable`. Slaves fail to parse that, and so never copy the offsets
+   * of such a master (RocketMQ 5.5.0, apache/rocketmq 10284).
+   */
   readonly hasPullOffsets: boolean;
 };
 

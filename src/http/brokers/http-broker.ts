@@ -1,9 +1,10 @@
 /**
- * One broker that registers over HTTP: its last report, its orders (the role that it is to take), and its held
- * heartbeats.
+ * One broker that registers over HTTP: its last report, its orders (the role that it is to take), and the heartbeats
+ * whose answers are being held (long polling).
  *
  * - A process gets only orders for its own run id that are newer than those it last confirmed.
- * - If this node has no orders for it, a broker that never had any is fenced, and any other keeps its role.
+ * - If this node has no orders for the broker, the broker keeps its role. One that has never had orders is fenced: it
+ *   is told to acknowledge no writes.
  * - One action runs at a time. It is done when a heartbeat confirms its orders and the report matches them.
  */
 
@@ -31,7 +32,7 @@ function refuseBefore(action: ControlAction, report: ServerReport): Failed | nul
   return null;
 }
 
-/** The outcome of an action, judged by the first report that confirms its orders. */
+/** Whether an action succeeded, judged by the broker's report in the first heartbeat that confirms the action. */
 function outcomeAfter(action: ControlAction, report: ServerReport): ControlOutcome {
   const refusal = refuseBefore(action, report);
   if (refusal !== null) return refusal;
@@ -81,7 +82,7 @@ function contradiction(action: ControlAction, report: ServerReport): string | nu
  */
 type OrdersId = { readonly term: number; readonly steerId: number };
 
-/** For a process that has just started and has no orders yet: it starts fenced. */
+/** The id of the first orders for a broker process that has just started. They tell it to acknowledge no writes. */
 const BOOT_ORDERS: OrdersId = { term: 0, steerId: 0 };
 
 const ordersText = ({ term, steerId }: OrdersId): string => `${term}.${steerId}`;
@@ -95,7 +96,7 @@ function parseOrdersText(text: string | null): OrdersId | null {
 const isNewer = (one: OrdersId, other: OrdersId | null): boolean =>
   other === null || one.term > other.term || (one.term === other.term && one.steerId > other.steerId);
 
-/** Orders without their id and the time of the next heartbeat. */
+/** The role that a broker is told to take: a heartbeat's answer without its id and without `nextHeartbeatMs`. */
 type OrderedState = Omit<HeartbeatOrders, 'orders' | 'nextHeartbeatMs'>;
 
 const FENCED = { role: 'fenced', follow: null, accept: [] } as const;
@@ -105,7 +106,7 @@ const fencedAt = (epoch: Epoch): OrderedState => ({ ...FENCED, epoch });
 type OrderContext = {
   /** Highest known epoch of the group. */
   readonly epoch: Epoch;
-  /** Null if no replica of the group has this address. */
+  /** Finds the group's server with this address; null if there is none. */
   readonly replicaAt: (address: string) => ReplicaId | null;
   /** The last orders that this node gave the broker; null if it gave none. */
   readonly current: OrderedState | null;
@@ -154,7 +155,10 @@ function stateReported(context: Pick<OrderContext, 'epoch' | 'replicaAt' | 'repo
   };
 }
 
-/** A broker has to send its next heartbeat within this share of the detection time, held answers included. */
+/**
+ * A broker has to send its next heartbeat within this fraction of the detection time, including the time for which its
+ * answer was held.
+ */
 const HEARD_WITHIN_DETECTION = 1 / 3;
 
 type Orders = { readonly id: OrdersId; readonly incarnation: Incarnation; readonly state: OrderedState };
@@ -187,7 +191,10 @@ type BrokerContext = {
 export class HttpBroker {
   readonly target: WatchTarget;
   readonly #context: BrokerContext;
-  /** The time of the last heartbeat, or the start of watching. Silence counts from here. */
+  /**
+   * The time of the last heartbeat, or, before the first, the time when this node began to watch the broker. Silence
+   * counts from here.
+   */
   heardMs: number;
   silenceToldMs: number | null = null;
   report: ServerReport | null = null;
@@ -283,8 +290,8 @@ export class HttpBroker {
     if (underWay === null) return;
     const placed = this.#orders;
     const isPlaced = placed !== null && placed.id === underWay.id;
-    // A revocation applies to any process of this broker, so it is placed again after a restart. Every other action
-    // names its process.
+    // A `revoke` applies to whichever process of the broker is running, so it is ordered again after a restart. Every
+    // other action names the run id that it is meant for.
     if (isPlaced && placed.incarnation === report.incarnation) return;
     const refusal = refuseBefore(underWay.action, report);
     if (refusal !== null) {
@@ -339,7 +346,10 @@ export class HttpBroker {
     return { ...state, orders: ordersText(seen), nextHeartbeatMs };
   }
 
-  /** Without `nextHeartbeatMs` the next heartbeat is due when a third of the detection time is over. */
+  /**
+   * Answers these held heartbeats. Without `nextHeartbeatMs`, the next one is due a third of the detection time after
+   * the held one arrived.
+   */
   #release(released: readonly Held[], nextHeartbeatMs?: number): void {
     this.#held = this.#held.filter((held) => !released.includes(held));
     for (const { heartbeat, sinceMs, answer, cancelTimer } of released) {

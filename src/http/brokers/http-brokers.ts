@@ -1,7 +1,7 @@
 /**
- * Watches and controls brokers that register over HTTP. It opens no connections: heartbeats are the evidence, and
- * their answers carry the orders. All state is in memory. A new leader therefore knows no orders, and lets a broker
- * keep the role that an earlier leader gave it.
+ * Watches and controls brokers that register over HTTP. It opens no connections: heartbeats show that a broker is
+ * alive, and their answers carry its orders (the role to take). All state is in memory. A new leader therefore knows no
+ * orders, and lets a broker keep the role that an earlier leader gave it.
  */
 
 import type { WatchTarget } from '../../core/context/effects.ts';
@@ -21,15 +21,21 @@ import { HttpBroker } from './http-broker.ts';
 
 type HttpBrokersPorts = { readonly clock: ClockPort; readonly timers: TimerPort };
 
-/** How often silent brokers are looked for. A silence is reported at most this much late. */
+/**
+ * The interval of the check for brokers whose heartbeats have stopped, which is also the delay that it adds to
+ * detection.
+ */
 const SILENCE_CHECK_MS = 50;
 /**
- * The most silences that one check reports for the first time, and repeats. Reporting 30,000 brokers at once would
- * block the event loop for long enough to cause an election.
+ * How many silent brokers one check reports at most: newly silent ones (`first`), and ones reported before (`again`).
+ * Reporting 30,000 brokers at once would block the event loop for long enough to cause an election.
  */
 const SILENCES_PER_CHECK = { first: 1_024, again: 128 } as const;
 
-/** A living broker sends its next heartbeat well within this time. The coordinator waits longer. */
+/**
+ * How long a broker has to confirm an action. A living broker sends its next heartbeat well within this time. The
+ * leader's own timeout for the action is longer.
+ */
 const CONTROL_TIMEOUT_MS = 2_500;
 
 const replicaKey = (ref: ReplicaRef): string => `${ref.group}#${ref.replica}`;
@@ -77,7 +83,10 @@ export class HttpBrokers implements DriverPort {
     this.#handler = handler;
   }
 
-  /** Passes a heartbeat on as this node's evidence. A replica that is not watched is ignored. */
+  /**
+   * Reports a heartbeat to this node's failure detection, like a successful probe. A replica that is not watched is
+   * ignored.
+   */
   note(heartbeat: Heartbeat): void {
     const broker = this.#brokers.get(replicaKey(heartbeat));
     if (broker === undefined) return;
@@ -108,7 +117,10 @@ export class HttpBrokers implements DriverPort {
     return accepted(await broker.hold(heartbeat));
   }
 
-  /** Answers held heartbeats, so that a living broker sends the next one at once. That one is the fresh probe. */
+  /**
+   * Answers held heartbeats, so that a living broker sends the next one at once. That heartbeat serves as the probe's
+   * result.
+   */
   async probeFresh(
     target: { readonly group: GroupKey; readonly replica: ReplicaId },
     timeoutMs: number,
@@ -248,7 +260,7 @@ function dismiss(broker: HttpBroker): void {
   broker.abandon(unreachable('it is not watched any more'));
 }
 
-/** A heartbeat answers no probe, so its answer time is 0. */
+/** Turns a heartbeat's report into a probe result. No request was sent, so the answer time is 0. */
 const answered = (report: ServerReport): Extract<Observation['outcome'], { kind: 'answered' }> => ({
   kind: 'answered',
   answerMs: 0,

@@ -82,7 +82,7 @@ export const allocateMany = serveBody(ENDPOINTS.allocate, async ({ parameters, q
   return preview.ok && previous === undefined ? await coordinated(ports, preview.value) : preview;
 });
 
-/** Handles a request that may be the poll of a consumer without a session, which gets its share from the leader. */
+/** Handles a request that may be the poll of a consumer without a session, whose queues the leader assigns. */
 async function coordinated(
   { nodeApi }: HttpListenerPorts,
   preview: AllocationAnswer,
@@ -165,7 +165,7 @@ function allocate({ nodeApi }: HttpListenerPorts, wanted: Wanted): Result<Alloca
 
 type WantedPlan = z.output<typeof allocationPlanRequestSchema>;
 
-/** For a RocketMQ topic: what the consumers get by one of RocketMQ's own strategies. */
+/** Predicts which queues of a RocketMQ topic each consumer gets under one of RocketMQ's own allocation strategies. */
 export const allocationPlan = serveBody(ENDPOINTS.allocationPlan, async ({ body, ports: { nodeApi } }) => {
   const state = nodeApi.state();
   const consumers = consumersOf(state, body);
@@ -232,7 +232,7 @@ function consumersOf(state: MetadataState, body: WantedPlan): Result<readonly Pl
     const known = idc === null ? accepted(null) : requireIdc(state, idc, `consumers.${position}.idc`);
     if (!known.ok) return known;
     const member = { clientId, idc: idc === null ? null : siteName(idc) };
-    // While the whole group is paused, the plan shows how it will read afterwards.
+    // While the whole group is paused, the plan shows the allocation that it will have once it is resumed.
     const isPaused = declared.some((group) => !isWhollyPaused(group) && isPausedMember(group, member));
     consumers.push({ ...member, zoneMode, usesLibrary, isPaused });
   }
@@ -265,7 +265,10 @@ function strategyFor(
   }
 }
 
-/** The stock strategy throws if its resolver names no machine room, and then allocates nothing at all. */
+/**
+ * Models RocketMQ's MACHINE_ROOM_NEARBY strategy. Refuses unknown IDCs, because the real strategy throws if its
+ * resolver names no machine room, and then allocates nothing at all.
+ */
 function nearby(
   state: MetadataState,
   { topic, rooms }: WantedPlan,

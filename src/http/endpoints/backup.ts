@@ -15,7 +15,7 @@ export const backup = serve(ENDPOINTS.backup, async ({ query, ports }) => {
   if (stale && query.allowStale === 'false') {
     return refused(
       'noLeader',
-      'No majority confirms that this node is current. If the others are lost, `pollux tier backup FILE --allow-stale` takes what it has.',
+      'No majority confirms that this node is current. If the others are lost, `pollux tier backup FILE --allow-stale` backs up the state that this node has.',
     );
   }
   const sending = SENDING.get(ports) ?? new Set();
@@ -57,8 +57,8 @@ const STEP_TYPES = [
 type Step = Extract<Command, { type: (typeof STEP_TYPES)[number] | 'group.add' }>;
 
 /**
- * Allows `group.add` only for a watch-only or a restored group, because any other would fence servers without a
- * preflight. Refuses a command with an `author`, which the caller could forge.
+ * Allows `group.add` only for a watch-only or a restored group, because any other would block writes on servers that
+ * pollux has not checked first. Refuses a command with an `author`, which the caller could forge.
  */
 const isStep = (command: Command): command is Step =>
   command.type === 'group.add'

@@ -48,12 +48,12 @@ function brokerSetProtection(set: BrokerSet | null): ProtectionLine[] {
     },
     {
       client: 'producers that got any other status, such as FLUSH_SLAVE_TIMEOUT',
-      protection: 'nothing: the message may be lost, and may be there all the same; send it again',
+      protection: 'nothing: the message may or may not have been stored; send it again',
     },
     {
       client: 'all producers, where a broker lacks one of these settings',
       protection:
-        'nothing: its master acknowledges what nobody else has. pollux cannot see the settings, and cannot fence an unmodified broker: a master that is cut off takes writes until it is reached',
+        'nothing: its master acknowledges what nobody else has. pollux cannot see the settings, and cannot fence an unmodified broker: an isolated master takes writes until pollux reaches it again',
     },
     {
       client: 'consumers',
@@ -73,10 +73,10 @@ function whereNow(set: BrokerSet): string {
   if (set.syncStateSet.length < 2)
     return '; now the master is its only member, so nothing is acknowledged until a slave is back';
   if (hasRemoteMember(set)) return '; now one of them is in another IDC';
-  return '; now none of them is known to be in another IDC, so the loss of one IDC can take them all';
+  return '; now none of them is known to be in another IDC, so the loss of one IDC can destroy all copies';
 }
 
-/** An election, or the loss of a master without a successor. */
+/** Converts a history record (an election, or the loss of a master without a successor) to its HTTP form. */
 export const brokerSetRecordView = ({ name, ...record }: BrokerSetRecord): BrokerSetRecordAnswer => ({
   ...record,
   brokerSet: name,
@@ -89,7 +89,7 @@ export const brokerSetRecordView = ({ name, ...record }: BrokerSetRecord): Broke
   steps: [...record.steps],
 });
 
-/** A set whose Controller is this tier (`controlled`), that has registered with it (`named`), or both. */
+/** A broker set that uses pollux as its Controller (`controlled`), as its NameServer (`named`), or as both. */
 type KnownSet = {
   readonly cluster: string;
   readonly name: GroupName;
@@ -173,7 +173,7 @@ const registrationView = (registration: Registration | undefined): BrokerRow['re
   return { brokerId: brokerId === NO_ROLE_ID ? null : brokerId, zone, version, timeoutMs, complete };
 };
 
-/** Brokers with an id of the controller come first, then those that only registered. */
+/** Lists a set's brokers: first those with an id from the Controller, then those known only to the NameServer. */
 function brokersOf({ controlled, registrations }: KnownSet): BrokerRow[] {
   const byAddress = new Map(registrations.map((registration) => [registration.address, registration]));
   const rows: BrokerRow[] = [];
@@ -254,7 +254,7 @@ function seenOf(
   };
 }
 
-/** Counts only sets whose controller the tier is. */
+/** Counts the broker sets that use pollux as their Controller, for `/v1/status`. */
 export function brokerSetCounts(state: MetadataState) {
   const sets = [...state.brokerSets.values()];
   return {
@@ -273,7 +273,10 @@ function requireSet(state: MetadataState, text: string) {
     : accepted(set);
 }
 
-/** Refuses a set that only registered here, because the tier can neither change nor move it. */
+/**
+ * Finds a broker set whose Controller is pollux. Refuses one that uses pollux only as its NameServer, because pollux
+ * can neither change its settings nor elect its master.
+ */
 function requireControlled(state: MetadataState, text: string): Result<BrokerSet> {
   const set = requireSet(state, text);
   if (!set.ok) return set;
@@ -377,7 +380,7 @@ export const topicNearSet = serveBody(ENDPOINTS.topicNearSet, ({ body: { topic, 
   propose(ports, { type: 'naming.setTopicNear', topic, near, by, wallMs: ports.clock.now().wallMs }),
 );
 
-/** Newest first. */
+/** Lists the history records of broker sets, newest first. */
 export const brokerSetHistory = serve(ENDPOINTS.brokerSetHistory, ({ query, ports: { nodeApi } }) => {
   const state = nodeApi.state();
   const { brokerSet, limit } = query;

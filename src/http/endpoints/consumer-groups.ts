@@ -130,7 +130,7 @@ type ChangeCall = {
   readonly ports: HttpListenerPorts;
 };
 
-/** Which group is changed, by whom and when. */
+/** The fields that all commands on a consumer group share: which group is changed, by whom and when. */
 const changeOf = ({ parameters, query, by, ports }: ChangeCall) => ({
   cluster: clusterName(query.cluster),
   name: consumerGroupName(parameters.consumerGroup),

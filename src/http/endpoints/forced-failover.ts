@@ -1,4 +1,7 @@
-/** The plan of a forced failover, and the release of a server that such a failover has retained. */
+/**
+ * The plan of a forced failover, and the resync of a server that such a failover has kept detached to preserve its
+ * data.
+ */
 import { ENDPOINTS } from '../../contract/endpoints.ts';
 import { replicaId } from '../../core/primitives/identifiers.ts';
 import { accepted } from '../../core/primitives/refusal.ts';
@@ -18,7 +21,7 @@ import {
 export const failoverPlan = serveBody(
   ENDPOINTS.failoverPlan,
   async ({ parameters, query, body, ports: { nodeApi } }) => {
-    // A leader of an older release does not know the request.
+    // Check the feature level first, because a leader of an older release does not know this request.
     const known = checkLevels(
       { type: 'failover plans' },
       { command: RESTARTS_LEVEL },

@@ -73,7 +73,10 @@ function redisLines(group: BrokerGroup, terms: WriteTerms | null): ProtectionLin
   ];
 }
 
-/** Redis measures a slave's silence in whole seconds and checks once a second, so the fence acts this much later. */
+/**
+ * An isolated master may take writes for this many seconds beyond its `min-replicas-max-lag`, because Redis measures a
+ * slave's lag in whole seconds and checks it only once a second.
+ */
 const FENCE_ACTS_WITHIN_SECONDS = 2;
 
 function withoutWaiting(group: BrokerGroup, terms: WriteTerms | null): string {
@@ -81,14 +84,14 @@ function withoutWaiting(group: BrokerGroup, terms: WriteTerms | null): string {
   const fence = set === null ? null : timeFenceOf(group, set);
   if (fence === null) {
     const why =
-      group.timeFenceSeconds === 0 ? 'the time fence is off' : `the rule asks for no slave (${group.policy})`;
-    return `nothing: ${why}, so an isolated master takes writes until it is reached, and all of them can be lost`;
+      group.timeFenceSeconds === 0 ? 'the time fence is off' : `no slave has to confirm writes (${group.policy})`;
+    return `nothing: ${why}, so an isolated master takes writes until pollux reaches it again, and all of them can be lost`;
   }
   const { minimumSlaves, maximumLagSeconds } = fence;
   const slaves = `${minimumSlaves} ${minimumSlaves === 1 ? 'slave confirms' : 'slaves confirm'}`;
-  const stops = `a master to which fewer than ${slaves} stops within ${maximumLagSeconds + FENCE_ACTS_WITHIN_SECONDS} s`;
+  const stops = `if fewer than ${slaves} its writes, a master stops within ${maximumLagSeconds + FENCE_ACTS_WITHIN_SECONDS} s`;
   const now = terms === null ? ' (the group has no active master now)' : '';
-  return `a time fence only${now}: ${stops}; what it took until then, or just before it died, can be lost`;
+  return `a time fence only${now}: ${stops} (min-replicas-to-write); writes that it accepted until then, or just before it died, can be lost`;
 }
 
 const reportedLines = (group: BrokerGroup): ProtectionLine[] => [
@@ -98,7 +101,7 @@ const reportedLines = (group: BrokerGroup): ProtectionLine[] => [
   },
 ];
 
-/** Offsets are decimal text: JSON numbers would lose digits. */
+/** Converts a server's report to its HTTP form. Offsets become decimal text, because JSON numbers would lose digits. */
 const reportView = ({
   disk: _inFailoverPlans,
   diskFailure: _inAlerts,
@@ -121,7 +124,7 @@ const evidenceView = (row: EvidenceRow): EvidenceAnswer => ({
   outcome: outcomeView(row.outcome),
 });
 
-/** A group in a list. */
+/** The summary of a group that lists and the status show. */
 export function groupSummaryView(state: MetadataState, group: BrokerGroup): GroupSummary {
   const master = masterOf(group);
   const terms = writeTermsOf(group);
@@ -193,7 +196,10 @@ function groupDetailView(
   };
 }
 
-/** Uses this node's wall clock, so it is approximate: the leader also counts how long it has watched the group. */
+/**
+ * The group's cool-down after an automatic failover; null if it is over. Its end is approximate, since it uses this
+ * node's wall clock: the leader also counts how long it has watched the group.
+ */
 function cooldownView({ cooldown, cooldownMs }: BrokerGroup, wallMs: number): GroupDetail['cooldown'] {
   if (cooldown === null) return null;
   const untilWallMs = cooldown.sinceWallMs + cooldownMs;

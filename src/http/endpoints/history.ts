@@ -16,7 +16,7 @@ const tailView = ({ cut, offset, ...tail }: KeptTail) => ({
   offset: offset.toString(),
 });
 
-/** The answer for one record: a move, or a suspicion that led to none. */
+/** Converts a history record (a change of master, or a suspected failure that led to none) to its HTTP form. */
 export const historyView = (record: HistoryRecord): HistoryRecordAnswer => ({
   ...record,
   ...keyParts(record.group),
@@ -76,14 +76,17 @@ export const historyGet = serve(ENDPOINTS.historyGet, ({ parameters, ports: { no
     : accepted(historyView(record));
 });
 
-/** Parses a tail in small steps, so that it does not delay consensus. */
+/** Parses a file of an old master's unreplicated writes in small steps, so that it does not delay consensus. */
 async function firstCommands(bytes: Uint8Array, limit: number): Promise<ParsedTail> {
   const parser = new TailParser(bytes, { commands: limit, bytes: LIMITS.tailBytesShown });
   while (!parser.advance(LIMITS.tailBytesParsedAtOnce)) await pause();
   return parser.result();
 }
 
-/** Every node lists all tails from the history, but shows the commands only of those whose file it has. */
+/**
+ * Lists the saved unreplicated writes of a group's old masters. Every node can list the files, but only the node that
+ * has a file can show the commands in it.
+ */
 export const tailGet = serve(ENDPOINTS.tailGet, async ({ parameters, query, ports }) => {
   const { nodeApi, tails, httpUrls } = ports;
   const state = nodeApi.state();

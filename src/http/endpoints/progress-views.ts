@@ -18,7 +18,7 @@ const NEEDS_SHOWN = 20;
 type ReportOf = (group: GroupKey, replica: ReplicaId) => ServerReport | null;
 type Progress = Omit<ServerChange, 'replica' | 'address'>;
 
-/** The newest report of each server that answers some node. */
+/** Returns a lookup of each server's newest probe report, for the servers that at least one node can reach. */
 function reportsIn(evidence: readonly EvidenceRow[]): ReportOf {
   const reports = new Map<string, ServerReport>();
   for (const row of evidence.toSorted((one, other) => other.ageMs - one.ageMs))
@@ -29,7 +29,7 @@ function reportsIn(evidence: readonly EvidenceRow[]): ReportOf {
 
 function catchUpText({ key, master, replicas }: BrokerGroup, id: ReplicaId, reportOf: ReportOf): string {
   const report = reportOf(key, id);
-  if (report === null) return 'it answers no node';
+  if (report === null) return 'no pollux node can reach it';
   const upstream = replicas.find(({ endpoints }) => endpoints.replication === report.follows?.address)?.id;
   if (report.loading) return 'it loads a snapshot';
   if (upstream === undefined) return 'it waits for its turn to copy the data';
@@ -74,7 +74,7 @@ function pendingProgress(
   return {
     stage: 'away',
     ...unless(
-      `it did not answer, and boots fenced. If it returns, '${remove}' gives it back; --forget drops its record`,
+      `it did not answer, and will still refuse writes after a restart. If it returns, '${remove}' restores its settings; --forget drops its record`,
     ),
   };
 }

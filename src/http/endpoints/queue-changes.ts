@@ -69,7 +69,10 @@ function notesOf(topic: Topic, to: Topic['queues']): string[] {
   return [ofOrder, ...(retiresQueues(topic.queues, to) ? [ofOldQueues] : [])];
 }
 
-/** Releases before 0.2 know neither the route fence nor cuts. */
+/**
+ * Whether a client's SDK is too old for a safe queue change. Before 0.2, a master cannot refuse its writes for using an
+ * outdated route, and its consumers do not finish old queues before reading new ones.
+ */
 const isOutdated = (version: string | null): boolean => version === null || /^0\.[01]\./.test(version);
 
 async function warningsOf(ports: HttpListenerPorts, topic: Topic, to: Topic['queues']): Promise<string[]> {

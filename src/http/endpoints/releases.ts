@@ -8,7 +8,7 @@ import { planRelease } from '../../core/state/groups/release-plan.ts';
 import { keyOf, propose, requireGroup, serve } from '../endpoint.ts';
 
 const DURING_UPGRADE =
-  'Until `pollux tier upgrade finish`, each server is tried once and keeps its role. Only the log names one that is away.';
+  'Until `pollux tier upgrade finish`, each server is tried once and keeps its role. An unreachable server is reported only in the log.';
 
 export const releaseGet = serve(ENDPOINTS.releaseGet, ({ parameters, query, ports: { nodeApi } }) => {
   const key = keyOf(query, parameters.group);

@@ -22,7 +22,10 @@ type Call = {
   readonly ports: HttpListenerPorts;
 };
 
-/** A duration counts back from this node's clock, which is checked against those of the other nodes. */
+/**
+ * Resolves the target time of a rewind or skip. `agoMs` counts back from this node's clock, which is checked against
+ * those of the other nodes.
+ */
 function timeOf(to: Body['to'], nowMs: number): Result<Reposition['to']> {
   if (typeof to === 'string') return accepted(to);
   if ('agoMs' in to) return accepted(Math.max(0, nowMs - to.agoMs));
@@ -30,7 +33,10 @@ function timeOf(to: Body['to'], nowMs: number): Result<Reposition['to']> {
   return to.wallMs > nowMs ? refused('invalidRequest', why, { field: 'to' }) : accepted(to.wallMs);
 }
 
-/** The topics in which the group has a position or a declaration. Refuses if a master is down, as it may hide one. */
+/**
+ * The topics in which the consumer group has an offset, or that its declaration lists. Refuses if a master is down,
+ * because the list could then be incomplete.
+ */
 async function topicsReadBy({ ports, query, parameters }: Call): Promise<Result<readonly string[]>> {
   const { consumerGroup } = parameters;
   const topics = new Set<string>();
@@ -94,7 +100,7 @@ async function atBrokers(
   return port.ok ? port.value.reposition(streams, order) : port;
 }
 
-/** Returns a note if the history could not be written. */
+/** Writes the rewind or skip into the history. Returns a note for the operator if that failed. */
 async function record(
   { ports, query, by }: Call,
   { direction, consumerGroup, to }: Reposition,
@@ -153,7 +159,7 @@ async function reposition(
     const messages = new Set(problems.map(({ message }) => message));
     return refused(
       'timedOut',
-      `${[...messages].join(' ')} A part may be done. Repeat the command to finish all queues.`,
+      `${[...messages].join(' ')} Some queues may already have been moved. Repeat the command to finish all queues.`,
     );
   }
   const toWallMs = typeof to.value === 'number' ? to.value : null;

@@ -42,7 +42,7 @@ export function checkCluster(state: MetadataState, cluster: string, name: string
       ? accepted(null)
       : refused(
           'upgradeUnfinished',
-          'The tier gives RocketMQ brokers groups and pauses only after `pollux tier upgrade finish`.',
+          'pollux creates and pauses consumer groups on RocketMQ brokers only after `pollux tier upgrade finish`.',
         );
   }
   if (home === undefined || hasStreams(state, cluster)) return accepted(null);
@@ -69,7 +69,7 @@ export function checkSettings(
   return refused('invalidRequest', why, { field });
 }
 
-/** Refuses to remove a paused group, because the tier could then never lift the pause at the brokers. */
+/** Refuses to remove a paused group, because pollux could then never lift the pause at the brokers. */
 export function checkRemoval(state: MetadataState, cluster: string, name: string): Result<null> {
   const group = requireConsumerGroup(state, cluster, name);
   return group.ok && isWhollyPaused(group.value) && brokerSetsOf(state, cluster).length > 0
@@ -106,6 +106,6 @@ export async function checkScope(
     return mayBeMeant && markOf(member.clientId) === null;
   });
   if (deaf === undefined) return accepted(null);
-  const why = `Member ${deaf.session} does not use pollux's Java library, and would read on. Nothing was changed. Pause the whole group, or stop that member.`;
+  const why = `Member ${deaf.session} does not use pollux's Java library, and would keep reading. Nothing was changed. Pause the whole group, or stop that member.`;
   return refused('invalidRequest', why, { field: 'scope' });
 }

@@ -48,7 +48,7 @@ function consequencesOf(
       ),
       ...where(
         retiresQueues,
-        'An old queue is removed when every consumer group has read it, including its delayed messages. The tier does not see open transactions, unacknowledged POP messages or broadcasting consumers.',
+        'An old queue is removed when every consumer group has read it, including its delayed messages. pollux does not see open transactions, unacknowledged POP messages or broadcasting consumers.',
       ),
       ...where(
         leavesSets,
@@ -134,8 +134,8 @@ export async function abortOnRocketmq(
   const to =
     change === undefined ? [] : layoutAfterAbort(change).filter(({ writeQueues }) => writeQueues > 0);
   if (!committed.ok) return committed;
-  // Reconcile the former sets directly. The change's own next round needs all masters, and a new one that is down may
-  // be the reason for the abort.
+  // Update the masters of the topic's original broker sets at once. The change's next round needs the masters of all
+  // sets, and the abort may be due to a new set whose master is down.
   void ports.governance.reconcile(groupsOf(to));
   return accepted({ to });
 }

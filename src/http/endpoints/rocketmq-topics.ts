@@ -123,7 +123,8 @@ const rocketmqTopicGet = serve(ENDPOINTS.rocketmqTopicGet, ({ parameters, ports:
 });
 
 /**
- * Refuses unknown sets. The state machine does not, because a restore declares topics before brokers have registered.
+ * Refuses queues on unknown broker sets. The state machine does not check this, because a restore declares topics
+ * before brokers have registered.
  */
 function knownQueues<Queues extends { readonly set: string }>(
   state: MetadataState,

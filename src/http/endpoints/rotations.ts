@@ -41,7 +41,7 @@ const BASES: Readonly<Record<Prediction['basis'], string>> = {
   default: 'a default: no move of its kind was measured yet',
 };
 
-/** Groups that one warning names. */
+/** The maximum number of groups that one warning names. */
 const NAMES_SHOWN = 3;
 
 function warningOf(rows: readonly DrillPlanRow[], what: string): string[] {
@@ -66,9 +66,9 @@ function warningsOf(state: MetadataState, { rows, findings }: Plan): string[] {
     ),
     ...warningOf(
       withoutOldIdc('degraded').filter(({ isBrokerSet }) => !isBrokerSet),
-      'During a hold these go on with fewer copies than their policy asks for',
+      'While an IDC is evacuated, these groups acknowledge writes with fewer copies than their policy asks for',
     ),
-    ...warningOf(withoutOldIdc('blocked'), 'These acknowledge nothing if the evacuated IDC is switched off'),
+    ...warningOf(withoutOldIdc('blocked'), 'These groups acknowledge no writes if the evacuated IDC is switched off'),
     ...warningOf(
       rows.filter(({ isBrokerSet }) => isBrokerSet),
       'RocketMQ moves without loss only with allAckInSyncStateSet=true, which pollux cannot see',

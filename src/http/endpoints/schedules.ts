@@ -78,7 +78,7 @@ function checkWindows(state: MetadataState, schedule: Schedule): Result<null> {
   if (takesMs < longestMs) return accepted(null);
   return refused(
     'invalidRequest',
-    `The window is open for ${durationText(longestMs)}, and a rotation needs ${durationText(takesMs)} with the reserve for its way back. Widen the window, or shorten the hold.`,
+    `The window is open for ${durationText(longestMs)}, and a rotation needs ${durationText(takesMs)} including a reserve for moving the masters back. Widen the window, or shorten the hold.`,
     { field: 'window' },
   );
 }

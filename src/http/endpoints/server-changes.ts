@@ -1,4 +1,4 @@
-/** Servers of a running group are added, replaced, removed and drained. */
+/** Endpoints that add, replace, remove and drain servers of a running group. */
 import { ENDPOINTS } from '../../contract/endpoints.ts';
 import type { ClientReply, ClientRequest } from '../../core/context/requests.ts';
 import { replicaId } from '../../core/primitives/identifiers.ts';
@@ -45,8 +45,8 @@ async function submit(
 }
 
 /**
- * Chooses an id. A server that pollux has already prepared accepts only the credentials of its former id, so it keeps
- * that id. Any other server gets a number above those in use.
+ * Chooses the id of a server that is being added. A server that pollux has already configured accepts only the
+ * credentials of its former id, so it keeps that id. Any other server gets a number above those in use.
  */
 function idFor({ groups }: MetadataState, group: BrokerGroup, address: string): string {
   const pending = pendingOf(group).map(({ server }) => server);

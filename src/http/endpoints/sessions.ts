@@ -1,4 +1,7 @@
-/** Sessions of producers and consumers. The leader keeps them, and decides how long it holds an answer. */
+/**
+ * Sessions of producers and consumers. The leader keeps the sessions, and decides how long the answer to a client's
+ * long poll is held.
+ */
 import { ENDPOINTS } from '../../contract/endpoints.ts';
 import type { ClientList } from '../../core/context/session-requests.ts';
 import { clusterName } from '../../core/primitives/identifiers.ts';
@@ -19,8 +22,8 @@ import { inSlices } from '../pulse/turns.ts';
 import { idcOfClient } from '../routes.ts';
 
 /**
- * Whether this node assigns queues itself. Masters stay readable without a leader, so consumers must be able to
- * start.
+ * Whether this node assigns queues itself, because there has been no Raft leader for a while. Masters stay readable
+ * without a leader, so consumers must be able to start.
  */
 export const rebalancesWithoutLeader = ({ nodeApi }: Pick<HttpListenerPorts, 'nodeApi'>): boolean =>
   !nodeApi.isCurrent() &&
@@ -29,14 +32,14 @@ export const rebalancesWithoutLeader = ({ nodeApi }: Pick<HttpListenerPorts, 'no
 
 const clientSession = serveBody(ENDPOINTS.clientSession, async ({ query, body, address, ports }) => {
   const state = ports.nodeApi.state();
-  // A node that has just started knows no IDC yet.
+  // Skip the check of the IDC on a node that has just started, because it knows no IDCs yet.
   const known =
     body.idc === null || state.tierId === null ? accepted(null) : requireIdc(state, body.idc, 'idc');
   if (!known.ok) return known;
   const cluster = clusterName(query.cluster);
   const report = { ...body, idc: body.idc ?? idcOfClient(ports, address) };
-  // Without a leader, only a consumer's first report is answered here. Later ones fail, so that it keeps looking for a
-  // leader.
+  // Without a leader, only a consumer's first report is answered here. Later ones fail, so that the consumer keeps
+  // looking for a leader.
   if (report.consumer !== null && report.ordersSeen === null && rebalancesWithoutLeader(ports)) {
     const consumer = assignmentWithoutLeader(state, cluster, { ...report, ...report.consumer });
     const { wallMs } = ports.clock.now();

@@ -45,7 +45,10 @@ export function drillSummaryView(drill: Drill | null): DrillSummary | null {
 /** The steps of a move's history record that are added to a drill's rows: changed settings, and errors of clients. */
 const REPORTED_STEPS: readonly string[] = ['aligned', PROGRAM_STEPS.after];
 
-/** A drill's row is not updated after its group has moved, so later client errors are added from the history. */
+/**
+ * Lists each group's move in the newest drill. A move's entry in the state is not updated once the master has moved, so
+ * later client errors are added from the history.
+ */
 function moveViews({ drillMoves, history }: MetadataState): DrillDetail['moves'] {
   const moves = history.filter(({ reason }) => reason === 'switchover');
   const stepsOf = new Map(moves.map(({ group, epoch, steps }) => [`${group} ${epoch}`, steps]));

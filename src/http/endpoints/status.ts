@@ -1,4 +1,4 @@
-/** The state of this node and of the tier. */
+/** Endpoints for the status of this node, of the other pollux nodes, and of all groups and servers. */
 
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import type { IdcAnswer } from '../../contract/drills.ts';
@@ -23,7 +23,10 @@ import { newestRotationView } from './report-views.ts';
 import { drillSummaryView } from './site-moves.ts';
 import { stopView } from './stops.ts';
 
-/** The most servers that the status lists. This keeps the largest tier's status within the clients' size limit. */
+/**
+ * The most servers that the status lists. This keeps the answer within the size that clients accept, even in the
+ * largest installation.
+ */
 const MOST_SERVERS = 3_000;
 
 const count = (groups: readonly BrokerGroup[], wanted: (group: BrokerGroup) => boolean): number =>
@@ -35,7 +38,10 @@ const outsideOf = (group: BrokerGroup): number =>
 const isResyncing = ({ outcome }: EvidenceRow): boolean =>
   outcome.kind === 'answered' && (outcome.report.loading || outcome.report.follows?.syncing === true);
 
-/** Groups that are not back to normal, by the replicated state, and resyncs, by this node's own evidence. */
+/**
+ * Counts the groups that are still recovering (from the replicated state) and the servers in a full resync (from this
+ * node's own probes).
+ */
 function recoveryView(
   state: MetadataState,
   self: NodeName,
@@ -60,7 +66,10 @@ function nodeHealthView(health: NodeHealth | undefined, version: string | null):
   return { state, detail, heardMsAgo, restartedMsAgo, lagEntries, version };
 }
 
-/** The nodes of the tier. Their URLs come from this node's configuration, or else from the founding of the tier. */
+/**
+ * Lists all pollux nodes. Their URLs come from this node's configuration, or else are those recorded when the Raft
+ * group was first formed.
+ */
 export function nodesOf({ nodeApi, httpUrls, version, peers }: HttpListenerPorts): NodeAnswer[] {
   const { node, leader } = nodeApi.status();
   const state = nodeApi.state();
@@ -100,7 +109,10 @@ function rankOf(server: ServerHealth): number {
   return server.restartedMsAgo ?? Number.MAX_SAFE_INTEGER;
 }
 
-/** Yields to the event loop between its stages, because each of them iterates over all servers. */
+/**
+ * Builds the health, servers and alerts of the status. It yields to the event loop between its stages, because each of
+ * them iterates over all servers.
+ */
 async function healthView({
   nodeApi,
   nodeAlerts,

@@ -18,7 +18,10 @@ const checkStreamsLevel = ({ nodeApi }: HttpListenerPorts): Result<null> =>
 const isRocketmqTopic = (state: MetadataState, cluster: string, topic: string): boolean =>
   state.topicQueues.has(topic) && !requireTopic(state, cluster, topic).ok;
 
-/** Passes a read barrier first, so that a lagging node does not connect to former masters or released servers. */
+/**
+ * Returns the access to Redis Streams. It passes a read barrier first, so that a lagging node does not connect to
+ * former masters or to servers that pollux no longer manages.
+ */
 export async function currentStreams(ports: HttpListenerPorts): Promise<Result<StreamsPort>> {
   const current = await readBarrier(ports);
   if (!current.ok) return current;
@@ -59,7 +62,10 @@ async function withSubscription<Value>(
     : topic;
 }
 
-/** Refuses while a consumer runs, because it would recreate its group and read everything a second time. */
+/**
+ * Refuses to delete a consumer group while one of its consumers runs, because that consumer would recreate its group
+ * and read everything a second time.
+ */
 async function checkAbandoned(
   ports: HttpListenerPorts,
   { topic, consumerGroup }: Subscription,
@@ -80,7 +86,8 @@ async function checkAbandoned(
 export const streamHandlers = {
   backlogList: serve(ENDPOINTS.backlogList, async ({ query, ports }) => {
     const { cluster, topic } = query;
-    // A topic that was declared through another node just now has to be found. RocketMQ is sampled without a majority too.
+    // The read barrier finds a topic that was just declared through another node. If the barrier fails, RocketMQ
+    // backlogs are served anyway.
     const current = await readBarrier(ports);
     const state = ports.nodeApi.state();
     const isOfRocketmq =

@@ -8,7 +8,7 @@ import { MAKE_SECRET_COMMAND, weaknessOfToken } from '../../core/primitives/secr
 import type { PresentedToken } from '../../core/state/tier/tokens.ts';
 import { type HttpListenerPorts, propose, serve, serveBody, withFieldNamed } from '../endpoint.ts';
 
-/** Records name this author for what the tier did by itself. */
+/** The author that history records name for pollux's automatic actions. No token may have this name. */
 const AUTOMATIC_AUTHOR = 'pollux';
 
 type Caller = { readonly by: string; readonly ports: HttpListenerPorts };

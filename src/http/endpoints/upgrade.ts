@@ -1,4 +1,4 @@
-/** Which release runs on each node, and the end of an upgrade. */
+/** Endpoints that show the release of each node, and that finish a rolling upgrade. */
 
 import { ENDPOINTS } from '../../contract/endpoints.ts';
 import { LIMITS } from '../../core/primitives/limits.ts';

@@ -36,7 +36,10 @@ function rowView(row: Row): GroupForecastAnswer {
   };
 }
 
-/** The IDC's declared capacity. The key-value can hold any text, so an invalid one counts as undeclared. */
+/**
+ * The IDC's declared capacity. The key-value store accepts any text, so a value that is not a valid rate counts as
+ * undeclared.
+ */
 function declaredRate(nodeApi: NodeApi, idc: SiteName): number | null {
   const text = nodeApi.state().keyValues.get(capacityKey(idc));
   const parsed = ENDPOINTS.whatIf.query.shape.capacityBytesPerSecond.safeParse(text);

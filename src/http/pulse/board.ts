@@ -55,13 +55,19 @@ type Entry = {
   servers: number;
   unwell: readonly ServerHealth[];
   masterSite: SiteName | null;
-  /** Averaged over a minute, so that rows do not change places every second. */
+  /** The group's write rate, averaged over a minute so that rows do not change places every second. */
   bytesPerSecond: number | null;
   rateStep: number;
   cost: Cost;
-  /** The cached forecast if its cost is `nothing`. Its text names no server, so it can be reused. */
+  /**
+   * The cached forecast of one more failure, kept only if that failure would do no harm (cost `nothing`). Its text
+   * names no server, so it can be reused.
+   */
   noCost: PulseGroup['nextFailure'];
-  /** The inputs of `cost`. The cost is reused for `forecastKeptMs` while these and the subject stay the same. */
+  /**
+   * A fingerprint of the inputs from which `cost` was computed. The cost is reused for `forecastKeptMs` while the
+   * fingerprint and the group's state stay the same.
+   */
   costBasis: string;
   costMs: number;
   /** The searchable text of the group, built for the first search. */
@@ -70,11 +76,11 @@ type Entry = {
 
 export type GroupSums = Omit<PulseFrame['sums'], 'topics' | 'alerts' | 'stops'>;
 
-/** Worst first. */
+/** The health levels and, below, the costs of one more failure, each sorted worst first. */
 const LEVELS: readonly PulseGroup['level'][] = ['critical', 'warning', 'ok'];
 const COSTS: readonly Cost[] = ['loss', 'stop', 'unknown', 'nothing'];
 const RANKED_OVER_MS = 60_000;
-/** Rates within this factor of each other may rank alike. */
+/** For ranking, write rates are rounded down to a power of this factor, so that similar rates rank alike. */
 const RATE_STEP = 4;
 const NO_ALERTS: readonly Alert[] = [];
 
@@ -84,7 +90,10 @@ const RATE_STEPS = 100;
 const ENTRIES_PER_STEP = 64;
 const CALM_ROWS_PER_STEP = 10;
 
-/** The lowest rank comes first, and entries of one rank are in the order of their names. */
+/**
+ * The rank of an entry in each sort order. The lowest rank comes first, and entries of one rank are in the order of
+ * their names.
+ */
 const RANKS: Readonly<Record<PulseGroupsQuery['order'], (entry: Entry) => number>> = {
   trouble: ({ level, cost, rateStep }) =>
     (LEVELS.indexOf(level) * COSTS.length + COSTS.indexOf(cost)) * RATE_STEPS - rateStep,
@@ -112,7 +121,7 @@ function* subjectsOf({ groups, brokerSets, namedSets }: MetadataState): Generato
     if (!brokerSets.has(value.name)) yield { kind: 'routesOnly', value };
 }
 
-/** The subject's current value in the state; null if it was removed. */
+/** Looks the group or broker set up in the current state; null if it was removed. */
 function current(state: MetadataState, { kind, value }: Subject): Subject | null {
   if (kind !== 'group') return setNamed(state, value.name);
   const group = state.groups.get(value.key);
@@ -143,7 +152,7 @@ function newEntry(subject: Subject): Entry {
   };
 }
 
-/** The ids and addresses of its servers. */
+/** The ids and addresses of a group's or broker set's servers, for the search. */
 function serverWords({ kind, value }: Subject): string[] {
   if (kind === 'group')
     return value.replicas.flatMap(({ id, endpoints }) => [id, endpoints.client, endpoints.announced ?? '']);
@@ -184,7 +193,7 @@ const noSums = (): GroupSums => ({
 
 export class GroupBoard {
   readonly #ports: Pick<HttpListenerPorts, 'nodeApi' | 'clock'>;
-  /** Groups by their key, and broker sets by their name, which has no slash. */
+  /** All entries: groups by `cluster/name`, and broker sets by name. A name has no slash, so the two cannot collide. */
   readonly #entries = new Map<string, Entry>();
   #byName: readonly Entry[] = [];
   /** The entries in the order of the state at the last refresh, which saves most map look-ups. */
@@ -242,7 +251,7 @@ export class GroupBoard {
     return yield* this.#page(all, { order: 'trouble', offset: 0, limit: Math.min(wanted, worstGroups) });
   }
 
-  /** A group and a broker set may have the same key. */
+  /** The rows for a `cluster/name` key. There may be two, since a group and a broker set can have the same key. */
   *named(key: string): Steps<PulseGroup[]> {
     const { group: name } = keyParts(parseGroupKey(key));
     const found = [this.#entries.get(key), this.#entries.get(name)];
@@ -301,7 +310,8 @@ export class GroupBoard {
     const calmEveryRounds = Math.ceil(size / calmGroupsPerSecond);
     const followsLastRound = nowMs - this.#refreshedMs < 2 * frameEveryMs;
     const wellBasis = this.#basisOf([]);
-    // The figures are read once for the whole pass. Slightly old figures only make a silence look shorter.
+    // The probe results are read once for the whole pass. If they are slightly old, a server only seems to have been
+    // silent for less time than it has.
     const figures = this.#ports.nodeApi.figures();
     return ({ subject, cost, costBasis, judgedMs }, position) => {
       if (judgedMs > nowMs - everyMs + frameEveryMs / 2) return false;
@@ -399,7 +409,7 @@ export class GroupBoard {
     return rows;
   }
 
-  /** Null if the group is gone. */
+  /** Builds an entry's full row from the current state; null if the group has been removed. */
   #row(entry: Entry, seen: Seen): PulseGroup | null {
     const now = current(seen.state, entry.subject);
     if (now === null) return null;

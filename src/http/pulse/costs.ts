@@ -1,6 +1,7 @@
 /**
- * What one more failure would cost each group. A forecast takes about a millisecond, and a large tier has few different
- * layouts. So groups that differ in nothing but their names and offsets share one forecast.
+ * What one more failure would cost each group. A forecast takes about a millisecond, and most groups have the same
+ * settings and placement of servers (their layout). So groups that differ in nothing but their names and offsets share
+ * one forecast.
  */
 import type { PulseGroup } from '../../contract/pulse.ts';
 import type { ServerFigures } from '../../core/node/server-health.ts';
@@ -66,14 +67,20 @@ const tierText = ({ leader, nodes, stops, avoided }: Present): string =>
   JSON.stringify([leader, nodes, stops.length, stops.at(-1), [...avoided]]);
 
 export class FailureCosts {
-  /** At most one entry for each group. It is cleared with each generation, and after `forecastKeptMs`. */
+  /**
+   * The cached forecasts, by layout (see `layoutOf`). The cache is cleared when `generation` rises, and after
+   * `forecastKeptMs`.
+   */
   readonly #byLayout = new Map<string, NextFailure>();
   #generation = 0;
   #tier = '';
   #sinceMs = -Infinity;
   #forecastMsLeft = 0;
 
-  /** Rises when the leader, the nodes or the stops change. Costs of an earlier generation are invalid. */
+  /**
+   * A counter that rises when the leader, the nodes or the pauses of automation change. Costs of an earlier generation
+   * are invalid.
+   */
   get generation(): number {
     return this.#generation;
   }
@@ -89,7 +96,8 @@ export class FailureCosts {
   }
 
   /**
-   * The shared forecast, whose text may name another group's servers. `later`: this pass has used up its time budget.
+   * Returns the forecast that all groups with this layout share, so its text may name another group's servers. Returns
+   * `later` if this pass has used up its time budget.
    */
   costOf(subject: Subject, servers: readonly ServerFigures[], seen: Seen): NextFailure | 'later' {
     const view = viewOf(subject, servers, seen);
@@ -104,7 +112,10 @@ export class FailureCosts {
     return this.#byLayout.get(layout) ?? null;
   }
 
-  /** A forecast with this group's own text. Only the cost `nothing` can be shared, because the others name servers. */
+  /**
+   * A forecast with this group's own text. A cached one is used only if its cost is `nothing`, because the texts of
+   * other costs name servers.
+   */
   inWords(subject: Subject, servers: readonly ServerFigures[], seen: Seen): NextFailure {
     const view = viewOf(subject, servers, seen);
     if (view === null) return null;

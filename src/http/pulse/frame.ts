@@ -1,4 +1,7 @@
-/** Builds one frame: everything that the console shows of the tier, except the groups that one reader asked for. */
+/**
+ * Builds one frame, the update that the console gets each second: everything that it shows, except the groups that one
+ * reader asked for.
+ */
 
 import { PULSE_SIZES, type PulseFrame, type PulseIdc, type PulseLink } from '../../contract/pulse.ts';
 import { type Alert, isCritical } from '../../core/alerts/board.ts';
@@ -20,7 +23,10 @@ import { LARGE_STEP } from './turns.ts';
 
 export type SharedFrame = Omit<PulseFrame, 'asked'>;
 
-/** Both ends measure a link. The lower time is shown, because it says more about the network than about a busy node. */
+/**
+ * The link between each pair of nodes. Both ends measure its ping time. The lower time is shown, because it says more
+ * about the network than about a busy node.
+ */
 function linksOf({ nodeApi, answerTimes }: HttpListenerPorts): PulseLink[] {
   const times = answerTimes?.();
   const names = [...nodeApi.state().members.keys()];

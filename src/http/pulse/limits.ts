@@ -3,25 +3,41 @@ export const PULSE_LIMITS = {
   frameEveryMs: 1_000,
   readers: 64,
   /**
-   * The most unsent bytes for one reader, beyond the kernel's buffer. That is some twenty frames of an ordinary tier.
+   * The most unsent bytes for one reader, beyond the kernel's buffer. That is some twenty frames of an ordinary
+   * installation.
    */
   bytesPerReader: 1024 * 1024,
-  /** Searches that run or wait. */
+  /** The maximum number of searches that are running or waiting. */
   searchesAtOnce: 16,
-  /** A time slice lasts `shareOfTurn` of the event loop's last turn, within these bounds. */
+  /**
+   * The length of a time slice for the console's work: the fraction `shareOfTurn` of the event loop's last turn, within
+   * these bounds.
+   */
   sliceMs: { shortest: 2, longest: 20, shareOfTurn: 0.5 },
-  /** The most groups that are evaluated again each second without a committed change. A larger tier takes longer. */
+  /**
+   * The maximum number of unchanged groups whose health is evaluated again each second. With more groups, each is
+   * evaluated less often.
+   */
   groupsPerSecond: 1_000,
-  /** The same for calm groups, which were healthy and still look so. This renews their rates and failure costs. */
+  /**
+   * Like `groupsPerSecond`, but for calm groups: those that were healthy and still pass a quick check. Evaluating them
+   * renews their rates and failure costs.
+   */
   calmGroupsPerSecond: 10,
-  /** Calm groups get a quick check each second. In a tier with more groups than this, every other second. */
+  /**
+   * With up to this many groups, each healthy group gets a quick check every second. With more, it gets one every other
+   * second.
+   */
   looksEachSecond: 500,
-  /** The time that one frame may spend on new forecasts. The remaining layouts wait for the next frame. */
+  /** The time that one frame may spend on new forecasts. The remaining forecasts wait for the next frame. */
   forecastMsPerFrame: 100,
   /** The cost of a failure is forecast anew after this long, although nothing seems to have changed. */
   forecastKeptMs: 20_000,
   recordsEveryMs: 100,
-  /** The most records of each history that are sent in one interval. The newest are chosen. */
+  /**
+   * The most records of each history (of groups, and of broker sets) that are sent in one interval. The newest are
+   * chosen.
+   */
   recordsAtOnce: 10,
   /** A slave that lags by this much is shown as a problem. */
   lagOfTroubleMs: 2_000,

@@ -24,7 +24,7 @@ type EncodedFrame = {
   readonly madeMs: number;
   /** The encoded event up to its last field, `asked`, which differs for each reader. */
   readonly head: Buffer;
-  /** The rows of each key that a reader has asked for, as JSON. */
+  /** The rows of the groups that readers have asked for, as JSON, by `cluster/name`. */
   readonly asked: Map<string, readonly string[]>;
 };
 
@@ -80,7 +80,7 @@ export class Pulse {
     return this.#readers.admit();
   }
 
-  /** Takes over an admitted response. `asked`: keys of groups and broker sets. */
+  /** Takes over an admitted response. `asked` names the groups and broker sets that each of its frames must include. */
   add(response: ServerResponse, asked: readonly string[]): void {
     if (!this.#readers.add(response, { asked: [...new Set(asked)], sent: null })) return;
     const { nodeApi, clock, version } = this.#ports;
@@ -128,7 +128,8 @@ export class Pulse {
   *#measure(): Steps<void> {
     const { nodeApi, clock } = this.#ports;
     const now = clock.now();
-    // A rate comes from the master's last samples, so figures that are a few turns old are good enough.
+    // A rate comes from the master's last samples, so figures that are a few turns of the event loop old are good
+    // enough.
     const figures = nodeApi.figures();
     this.#traffic.note(yield* sumTraffic(nodeApi.state(), (group) => figures.bytesPerSecond(group)), now);
   }

@@ -108,7 +108,10 @@ function standingOfGroup(group: BrokerGroup, { state, present }: Seen): Standing
   };
 }
 
-/** Brokers acknowledge by their own settings, which nobody outside can see. So a set has no wait count. */
+/**
+ * The status fields of a broker set's row. `waitCount` is null, because RocketMQ brokers acknowledge by their own
+ * settings, which pollux cannot see.
+ */
 const standingOfSet = (set: BrokerSet | null, hasMaster: boolean, { state }: Seen): Standing => ({
   phase: hasMaster ? 'active' : 'masterless',
   move: null,
@@ -144,7 +147,7 @@ const serverView = ({
   lagMs: lag?.ms ?? null,
 });
 
-/** `alerts` holds only the alerts of this group. */
+/** Builds the row of one group or broker set. `alerts` must hold only the alerts of this group. */
 export function rowOf(
   subject: Subject,
   servers: readonly ServerFigures[],

@@ -1,4 +1,7 @@
-/** What was written to each IDC, a point a second. It is measured whether or not a page is open, and kept in memory. */
+/**
+ * The history of each IDC's write rate, one point a second. It is measured whether or not a console is open, and kept
+ * in memory.
+ */
 import { PULSE_SIZES, type PulseStart } from '../../contract/pulse.ts';
 import type { IdcTraffic } from '../../core/detection/write-rates.ts';
 import type { SiteName } from '../../core/primitives/identifiers.ts';
@@ -7,7 +10,7 @@ import { PULSE_LIMITS } from './limits.ts';
 
 type Series = { readonly points: (number | null)[]; proven: number | null };
 
-/** Null unless the whole span was measured. */
+/** The mean of the last `seconds` points; null if any of them is missing. */
 function lastMean(points: readonly (number | null)[], seconds: number): number | null {
   const known = points.slice(-seconds).filter((point) => point !== null);
   return known.length < seconds ? null : Math.round(known.reduce((sum, point) => sum + point, 0) / seconds);
@@ -45,7 +48,7 @@ export class TrafficLog {
     return this.#series.get(idc)?.proven ?? null;
   }
 
-  /** `wallMs` is used as the time of the last point if there is no point yet. */
+  /** The recorded points of all IDCs. `wallMs` is used as the time of the last point if there is no point yet. */
   history(wallMs: number): PulseStart['traffic'] {
     return {
       lastWallMs: this.#last?.wallMs ?? wallMs,

@@ -3,12 +3,15 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import { advance, type Steps, VALUE_WORK_BYTES } from '../../core/primitives/steps.ts';
 import { PULSE_LIMITS } from './limits.ts';
 
-/** The clock is checked after this much work. A step that yields this value therefore forces a check. */
+/**
+ * The amount of work after which a time slice checks whether its time is up. A step yields this value to force that
+ * check.
+ */
 export const LARGE_STEP = 16 * VALUE_WORK_BYTES;
 
 /**
- * Slices grow with the event loop's turns. With the shortest slices, a busy node would send no frames just when
- * operators need them.
+ * Runs `steps` in time slices, which get longer when the event loop is busy. If they stayed short, a busy node would
+ * send no frames just when operators need them.
  */
 export async function inSlices<Result>(steps: Steps<Result>): Promise<Result> {
   const { shortest, longest, shareOfTurn } = PULSE_LIMITS.sliceMs;
@@ -26,7 +29,10 @@ export async function inSlices<Result>(steps: Steps<Result>): Promise<Result> {
 
 type Job = () => Promise<void>;
 
-/** The callers bound the queues: one tick, one first frame for new readers, and the admitted searches. */
+/**
+ * Runs the console's jobs one at a time. Its queues need no limit, because callers add at most one periodic frame, one
+ * first frame for new readers, and the admitted searches.
+ */
 export class Turns {
   readonly #waiting: Record<'frame' | 'search', Job[]> = { frame: [], search: [] };
   #isRunning = false;
