@@ -35,7 +35,10 @@ export function lifting({ scope }: AutomaticStop, group: Pick<BrokerGroup, 'clus
 
 export const authorOf = ({ by, reason }: AutomaticStop): string => (reason === '' ? by : `${by} (${reason})`);
 
-/** `fate` says what happened to the master, and begins the message. */
+/**
+ * The reason to hold a failover back while an operator has paused automation. `fate` says what happened to the master,
+ * and begins the message.
+ */
 export function stopBrake(group: BrokerGroup, fate: string, stop: AutomaticStop): Brake {
   return {
     outcome: 'automaticStopped',
@@ -45,7 +48,7 @@ export function stopBrake(group: BrokerGroup, fate: string, stop: AutomaticStop)
   };
 }
 
-/** The brake that applies when every candidate with the most data is in an IDC where automatic action is stopped. */
+/** The reason to hold a failover back if all candidates with the most data are in IDCs where automation is paused. */
 export function closedBrake(
   state: Pick<MetadataState, 'stops'>,
   group: BrokerGroup,
@@ -72,12 +75,13 @@ export function closedBrake(
 }
 
 /**
- * The cool-down guards against a flapping network, where a live master looks silent. So it delays a failover only for a
- * silent master. A process that ended, or a whole IDC that is unreachable, is a new fault however soon it follows, and
- * waiting would only prolong the outage.
+ * The reason to hold a failover back during the cool-down after the previous one, or null. The cool-down guards against
+ * a flapping network, where a live master looks silent. So it delays a failover only for a silent master. A process
+ * that ended, or a whole IDC that is unreachable, is a new fault however soon it follows, and waiting would only
+ * prolong the outage.
  *
- * Every failover is proven lossless, with or without a cool-down. A missing brake therefore costs a short interruption
- * at worst, while a needless one costs an outage.
+ * Every failover is proven lossless, with or without a cool-down. Failing over too soon therefore costs a short
+ * interruption at worst, while waiting needlessly costs an outage.
  */
 export function cooldownBrake(
   group: BrokerGroup,
@@ -99,8 +103,8 @@ export function cooldownBrake(
 }
 
 /**
- * The cool-down ends by the record's wall time or by this leader's monotonic time, whichever is earlier, so that a
- * wrong clock cannot prolong it.
+ * The time left of the cool-down after a failover. It ends by the recorded wall time or by this leader's monotonic
+ * time, whichever is earlier, so that a wrong clock cannot prolong it.
  */
 export function cooldownLeftMs({ cooldown, cooldownMs }: BrokerGroup, run: GroupRun, now: Instant): number {
   if (cooldown === null) return 0;

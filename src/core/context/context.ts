@@ -50,7 +50,7 @@ export type CoordinatorOptions = {
   /** Prefix of record ids; random for each process, so that ids never repeat. */
   readonly idPrefix: string;
   readonly probeIntervalMs: number;
-  /** The longest time between two route requests of a RocketMQ producer. Left out, a drill does not wait for producers. */
+  /** The longest time between two route requests of a RocketMQ producer. If unset, drills do not wait for producers. */
   readonly clientPollMs?: number;
 };
 
@@ -62,7 +62,7 @@ export type Leadership = {
   readonly leaseUntilMs: number;
 };
 
-/** A command that was proposed and not seen applied within this time is proposed again by its rule. */
+/** If a proposed command is not applied within this time, the group's rules run again, and may propose it again. */
 const PROPOSAL_TIMEOUT_MS = 2_000;
 /**
  * Exponential backoff before a failed action on a server is retried, so that a thousand unreachable servers cost the
@@ -228,7 +228,9 @@ export class Context {
     return told?.kind === 'answered' ? told.report : null;
   }
 
-  /** Every node publishes the change to its own readers. Only the leader logs it, so that the tier's logs have it once. */
+  /**
+   * Publishes an alert's change to this node's subscribers. Only the leader also logs it, so that it is logged once.
+   */
   #alertChanged(change: AlertChange): void {
     const { alert } = change;
     const fields = { id: alert.id, group: alert.subject.group, ...releasedName(alert) };
@@ -281,13 +283,15 @@ export class Context {
     return others.length === 0 ? null : others.some(({ node }) => this.hears(node, now));
   }
 
-  /** The incarnation (process) of the replica's last answer to this node. Null if it has never answered here. */
+  /** The run id (incarnation) in the replica's last answer to this node. Null if it has never answered this node. */
   seenIncarnation(group: GroupKey, replica: ReplicaId): Incarnation | null {
     return this.evidenceStore.of({ group, replica })?.answered?.report.incarnation ?? null;
   }
 }
 
-/** Longer than it takes to commit a declaration and to probe its servers. */
+/**
+ * How long a server stays reserved for a group: longer than it takes to commit the declaration and probe its servers.
+ */
 const CLAIMED_FOR_MS = 5_000;
 
 /**
@@ -324,7 +328,8 @@ export function createPreflightClaims() {
 }
 
 /**
- * A server that was told to replicate shows within this time that it has started. A running resync has no time limit.
+ * A server that was told to replicate loses its resync slot unless it starts within this time, and also if it is silent
+ * for this long. A running resync has no time limit.
  */
 const BEGINS_WITHIN_MS = 5_000;
 

@@ -2,9 +2,10 @@
  * Orders the leader's actions on servers. At most one action is in flight for each server, and each has an id and a
  * timeout. If this node cannot reach a server, another node relays the action. Callers issue nothing without a lease.
  *
- * An action that has timed out may still be delayed in a node or in the network. On the same path, later actions stay
- * in order behind it. When the path to a server changes, the new path gets a higher number, and drivers use that number
- * to shut out actions that arrive late on an older path.
+ * An action's "path" is the node that performs it: this one, or a relay. An action that has timed out may still be
+ * delayed in a node or in the network. On the same path, later actions stay in order behind it. When the path to a
+ * server changes, the new path gets a higher number, and drivers use that number to shut out actions that arrive late
+ * on an older path.
  */
 
 import { type ReplicaRef, replicaKey } from '../detection/evidence.ts';
@@ -19,8 +20,8 @@ import type { CoordinatorEffect } from './effects.ts';
 /** After this long without a result an action counts as failed; it may still arrive, and every action is idempotent. */
 const CONTROL_TIMEOUT_MS = 3_000;
 /**
- * For slow actions: reading an old master's unreplicated writes, and preparing or releasing a server (dozens of round
- * trips).
+ * The timeout of slow actions: reading an old master's unreplicated writes, and preparing or releasing a server (dozens
+ * of round trips).
  */
 const LONG_TIMEOUT_MS = 12_000;
 
@@ -51,8 +52,8 @@ type Outstanding = {
   /** The group's phase at the time when the action was issued. */
   readonly phaseKey: string;
   /**
-   * If set, it receives the outcome instead of the handler of the group's phase, as in the preflight of an undeclared
-   * group.
+   * If set, this callback receives the outcome, instead of the handler of the group's phase. Preflight uses it, for
+   * example, as its group is not in the state yet.
    */
   readonly onOutcome: ((outcome: ControlOutcome) => void) | null;
 };
@@ -101,13 +102,13 @@ type Where = {
   readonly ref: ReplicaRef;
   readonly address: string;
   readonly broker: BrokerKind;
-  /** For a server whose group is no longer in the state. */
+  /** The accounts that the server is to have. Needed if the state cannot supply them, as for a removed group. */
   readonly accounts?: ServerAccounts;
 };
 
 /**
- * Omits version 1 of the accounts, because a node of the first release may relay the request and does not know that
- * field.
+ * The target of a control request. It omits `accounts` if they have version 1, because a node of the first release may
+ * relay the request and does not know that field.
  */
 const targetOf = ({ ref, address }: Where, accounts: ServerAccounts | undefined): ControlRequest['target'] =>
   accounts === undefined || accounts.version === SHARED_ACCOUNTS

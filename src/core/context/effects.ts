@@ -16,7 +16,8 @@ export type WatchTarget = ControlTarget & {
   readonly kind: BrokerKind;
   readonly detectionMs: number;
   /**
-   * The address that its slaves replicate from, so that a driver can map addresses to servers. Defaults to `address`.
+   * The address that this server's slaves replicate from, so that a driver can map addresses to servers. Defaults to
+   * `address`.
    */
   readonly replicationAddress?: string;
   /** pollux has created no users on this server, so the driver may log in only with the operator's account. */

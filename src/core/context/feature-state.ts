@@ -1,6 +1,7 @@
 /**
- * Lets a feature keep its own state for each group, without a field in `GroupRun`. The feature declares the state in its
- * own file, and reads it through the returned function. The state is created at its first use and ends with the run.
+ * Lets a feature keep its own state for each group, without a field in `GroupRun`. The feature declares the state in
+ * its own file, and reads it through the returned function. The state is created at its first use, and is dropped with
+ * the group's `GroupRun`, at the latest when the Raft term ends.
  */
 
 import type { ReplicaId } from '../primitives/identifiers.ts';
@@ -19,7 +20,7 @@ export type FeatureStates = Map<Feature<unknown>, unknown>;
 export function featureState<State>(feature: Feature<State>) {
   return ({ features }: { readonly features: FeatureStates }): State => {
     if (!features.has(feature)) features.set(feature, feature.create());
-    // Only the line above writes the entry of this feature.
+    // The cast is safe, because only the line above writes this feature's entry.
     return features.get(feature) as State;
   };
 }

@@ -3,8 +3,8 @@
  * those of detection, failover and the sync set. Other features keep their state in their own files
  * (`feature-state.ts`).
  *
- * A run ends with the term. A new leader starts from the committed phase and from evidence, and issues the actions
- * again.
+ * This state is dropped when the Raft term ends. A new leader starts from the committed phase and from probe results,
+ * and issues the actions again.
  */
 
 import type { ConfirmedDeath, Round } from '../detection/confirmation.ts';
@@ -18,14 +18,17 @@ import type { Requester } from './effects.ts';
 import type { FeatureStates } from './feature-state.ts';
 import type { MoveProgress } from './move-run.ts';
 
-/** A server that may be dead, with the incarnation (process) that the suspicion is about. */
+/** A server that may be dead, with the run id (incarnation) of the suspected process. */
 export type Suspect = { readonly ref: ReplicaRef; readonly incarnation: Incarnation };
 
 /** A planned move of the master role (a switchover), between its request and the commit of FENCING. */
 export type PlannedMove = MoveProgress & {
   readonly to: ReplicaId;
   readonly by: string;
-  /** Null if pollux began the move itself, as in a drill. Its outcome is then read from the group's state. */
+  /**
+   * Who waits for the answer. Null if pollux began the move itself, as in a drill, and reads its outcome from the
+   * state.
+   */
   readonly requester: Requester | null;
   /** The slave was still connecting to the master when the move was asked for. */
   readonly awaitsLink?: boolean;
@@ -43,10 +46,11 @@ export type GroupRun = {
   phaseKey: string;
   phaseSinceMs: number;
   /**
-   * When a command for this group was proposed that is not applied yet. Until then, no rule decides on the old state.
+   * When the leader proposed a command for this group that is not applied yet, or null. The group's rules wait for it,
+   * so that none decides on outdated state.
    */
   proposedAtMs: number | null;
-  /** The type of that command. Another command that is applied meanwhile, such as a client's, does not end the wait. */
+  /** The type of the awaited command. Applying a command of another type, such as a client's, does not end the wait. */
   proposedType: CommandType | null;
   round: Round<Suspect> | null;
   /** The earliest start of the next confirmation round. */
@@ -57,22 +61,22 @@ export type GroupRun = {
   confirmed:
     | (ConfirmedDeath & {
         readonly replica: ReplicaId;
-        /** The outcome that the history already has for this death. */
+        /** The outcome that was already written to the history for this death, so that it is not written twice. */
         readonly noted: SuspicionOutcome | null;
       })
     | null;
   /** The replicas that were fenced in this phase, with the report that each gave after its fence. */
   readonly reads: Map<ReplicaId, ServerReport>;
   /**
-   * The replicas that were seen in a full resync shortly before they were fenced, with their lineage and offset at that
-   * time. Their data may be incomplete unless they have advanced from there.
+   * The replicas that were seen in a full resync shortly before they were fenced, with their replication id and offset
+   * at that time. Their data may be incomplete unless they have advanced from there.
    */
   readonly wasSyncing: Map<ReplicaId, Pick<ServerReport, 'lineage' | 'offset'>>;
   /** Replicas known to be fenced in this epoch, with the process that was fenced. */
   readonly fenced: Map<ReplicaId, Incarnation>;
   /**
-   * The newest grant that the master has confirmed: which slaves may replicate from it, and which sync set producers
-   * write under.
+   * The access that the master last confirmed having granted: which slaves may replicate from it, and under which
+   * version of the sync set producers write.
    */
   granted: ControlProgress['granted'];
   /**
@@ -83,7 +87,7 @@ export type GroupRun = {
   readonly attached: Map<ReplicaId, { readonly address: string; readonly atMs: number }>;
   /** Retry backoff: no action is issued on the replica before this time. */
   readonly retryAtMs: Map<ReplicaId, number>;
-  /** Failures in a row, by server. */
+  /** How many actions in a row have failed on each server. */
   readonly failures: Map<ReplicaId, number>;
   /** The highest offset in this epoch that enough servers were seen to hold for an acknowledgement. */
   floor: bigint;
@@ -120,8 +124,8 @@ export const phaseKeyOf = (group: BrokerGroup): string =>
 
 /**
  * Resets the state that belonged to the previous phase. Fenced servers stay known as fenced until the next fencing
- * begins. The floor of the old epoch is kept until the next epoch is active, because the choice of a candidate needs
- * it.
+ * begins. The old epoch's highest acknowledged offset (`floor`) is kept until the next epoch is active, because the
+ * choice of a candidate needs it.
  */
 export function enterPhase(run: GroupRun, group: BrokerGroup, nowMs: number): void {
   const key = phaseKeyOf(group);
@@ -175,14 +179,14 @@ export function noteResync(run: GroupRun, replica: ReplicaId, report: ServerRepo
 }
 
 /**
- * Whether a full resync that was seen earlier may have been interrupted. A server adopts its master's lineage, or
- * advances on its own lineage, only once the resync is complete. Either therefore proves completion, even if no probe
- * saw it.
+ * Whether a full resync that was seen earlier may have been interrupted. A server adopts its master's replication id,
+ * or advances its offset under its own, only once the resync is complete. So a change of the id or the offset proves
+ * completion, even if no probe saw the resync end.
  */
 export function mayBeCutShort(run: GroupRun, replica: ReplicaId, report: ServerReport): boolean {
   const before = run.wasSyncing.get(replica);
   if (before === undefined) return false;
   if (report.lineage === before.lineage) return report.offset <= before.offset;
-  // A server that was made a master by hand has a new lineage, but still only the data of its former one.
+  // A server that was made a master by hand has a new replication id, but still only the data that it had before.
   return report.secondLineage === before.lineage;
 }

@@ -35,7 +35,7 @@ const alertSubjectSchema: z.ZodType<AlertSubject> = z.discriminatedUnion('kind',
   z.object({ kind: z.literal('application'), application: z.string() }),
 ]);
 
-/** An alert in the form that released nodes read. They neither read nor send `severity` and `subject`. */
+/** An alert as the leader sends it to other nodes. Older releases neither read nor send `severity` and `subject`. */
 const sharedAlertSchema = z.object({
   ...ofGroup,
   code: z.enum(ALERT_CODES),
@@ -57,8 +57,8 @@ const alertsMessageSchema = z.object({
   /** The leader's alerts, or the most severe `LIMITS.alertsShared` of them. */
   alerts: sharedAlertsSchema,
   /**
-   * Only if there are more alerts than that: all with an id above `after`, up to `upTo` or to the end. Successive messages
-   * carry successive pages.
+   * Set only if there are more than `LIMITS.alertsShared` alerts: those with an id above `after`, up to `upTo` or to
+   * the end. Successive messages carry successive pages.
    */
   page: z.object({ after: z.string(), upTo: z.string().nullable(), alerts: sharedAlertsSchema }).optional(),
 });
@@ -102,7 +102,7 @@ const brokerSeenSchema = brokerRefSchema.extend({
   ageMs: millisecondsSchema,
   /** The connection of that contact has closed since. */
   closed: z.boolean(),
-  /** From feature level 6 on. */
+  /** The broker's newest heartbeat. It is sent from feature level 6 on. */
   heartbeat: heartbeatSeenSchema.optional(),
 });
 export type BrokerSeen = Message<typeof brokerSeenSchema>;
@@ -192,10 +192,10 @@ export const coordinatorMessageSchema = z.discriminatedUnion('type', [
     incarnation: incarnationSchema,
   }),
   z.object({ type: z.literal('confirmReply'), ...confirmReplyShape, ref: replicaRefSchema }),
-  /** The sender's newest observations, for the table of evidence by observer. */
+  /** The sender's newest probe results, which every node keeps for each sender and server. */
   z.object({
     type: z.literal('evidence'),
-    /** Earlier releases send none, and ignore it. */
+    /** The sender's own state. Earlier releases do not send this field, and ignore it. */
     sender: nodeReportSchema.optional(),
     observations: z
       .array(z.object({ observation: observationSchema, ageMs: millisecondsSchema }))

@@ -18,6 +18,6 @@ export type MoveProgress = {
    * writes are paused.
    */
   receivers: readonly Receiver[] | null;
-  /** When one of those connections was last seen to have flushed its replies. */
+  /** When a connection in `receivers` was last seen to have sent all its replies. */
   sentMs: number;
 };

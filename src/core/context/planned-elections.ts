@@ -23,8 +23,8 @@ export type PlannedElections = {
   /** Whether the master role could be moved now without loss, and to which broker. */
   plan(set: BrokerSet, wish: ElectionWish, now: Instant): Result<ElectionTarget>;
   /**
-   * Waits until that broker has copied its master's metadata, probes the brokers again, and elects it if its lag is
-   * still small.
+   * Starts a planned election of broker `to`. It waits until the broker has copied its master's metadata, probes the
+   * brokers again, and elects the broker if its lag is still small.
    */
   begin(set: BrokerSet, to: number, by: string, now: Instant): void;
   /** Whether a search for a master is running, for whatever reason, or an election is waiting for its commit. */

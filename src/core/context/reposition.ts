@@ -5,7 +5,7 @@ export type Reposition = {
   /** A rewind never moves a queue's position forward, and a skip never moves it back. */
   readonly direction: 'rewind' | 'skip';
   readonly consumerGroup: string;
-  /** The group goes on with the first message that was stored at this wall time or later. */
+  /** The consumer group continues with the first message that was stored at this wall time or later. */
   readonly to: number | 'earliest' | 'now';
   readonly isPlan: boolean;
 };

@@ -55,7 +55,7 @@ const brokerSetRequestSchema = z.discriminatedUnion('kind', [
     masterBrokerId: countSchema,
     masterEpoch: countSchema,
     syncStateSet: z.array(countSchema).max(LIMITS.brokersPerSet),
-    /** The epoch of the set that this one replaces. */
+    /** The epoch of the sync state set that the new one replaces. */
     syncStateSetEpoch: countSchema,
   }),
 ]);
@@ -63,7 +63,10 @@ export type BrokerSetRequest = Message<typeof brokerSetRequestSchema>;
 
 const isCount = (value: number): boolean => Number.isSafeInteger(value) && value >= 0;
 
-/** Brokers supply these numbers and lists. Checked before forwarding, as the leader would close the connection over them. */
+/**
+ * Checks the ids, epochs and lists that a broker has supplied. This must happen before the request is forwarded,
+ * because the leader closes its connection to a node that sends invalid ones.
+ */
 export function checkBrokerSetRequest(request: BrokerSetRequest): Result<null> {
   const { kind } = request;
   const numbers =
@@ -102,7 +105,7 @@ export type GroupPlan = {
     readonly replica: ReplicaId;
     readonly site: SiteName;
     readonly address: string;
-    /** Null when it did not answer; `error` says why. */
+    /** What preflight read from the server. Null if it did not answer, and `error` then says why. */
     readonly inspection: Inspection | null;
     readonly error: string | null;
   }[];
@@ -120,7 +123,7 @@ export type AlignmentPlan = {
     readonly changes: readonly string[];
     /** Differences that aligning does not repair, each with its remedy. */
     readonly left: readonly string[];
-    /** Why it could not be read. */
+    /** Why the server's settings could not be read, or null. */
     readonly error: string | null;
   }[];
 };
@@ -128,14 +131,14 @@ export type AlignmentPlan = {
 /** The report of a self-registering broker. The reply may be held open for up to `holdMs`. */
 const heartbeatSchema = replicaRefSchema.extend({
   report: serverReportSchema,
-  /** The newest orders that the broker has carried out. The reply is held until there are newer ones. */
+  /** The newest instructions that the broker has carried out. The reply is held back until there are newer ones. */
   ordersSeen: z.string().nullable(),
   holdMs: millisecondsSchema,
 });
 export type Heartbeat = Message<typeof heartbeatSchema>;
 
 export type HeartbeatOrders = {
-  /** Opaque; the broker repeats it as `ordersSeen` once it acts accordingly. */
+  /** An opaque id of these instructions. The broker returns it as `ordersSeen` once it has carried them out. */
   readonly orders: string;
   readonly role: 'master' | 'slave' | 'fenced';
   readonly epoch: Epoch;
@@ -160,7 +163,7 @@ export type DrillPlanRow = {
   readonly group: GroupKey;
   readonly isBrokerSet?: true;
   readonly from: Place;
-  /** Null: it could not be moved at this moment, and `problem` says why. */
+  /** The move that would be made. Null if the group cannot be moved now, and `problem` then says why. */
   readonly move: {
     readonly to: Place;
     readonly lagBytes: bigint;
@@ -169,7 +172,7 @@ export type DrillPlanRow = {
     readonly withoutOldIdc: PolicyOutlook | null;
   } | null;
   readonly problem: { readonly code: RefusalCode; readonly message: string } | null;
-  /** What a return would wait for before it begins this group: health, a stop, a cool-down. Null: nothing. */
+  /** What a return would wait for before moving this group (healthy servers, a pause, a cool-down), or null. */
   readonly waitsFor: string | null;
 };
 
@@ -195,13 +198,16 @@ export type FailoverPlan = {
   })[];
 };
 
-/** An invalid command would crash the leader that proposes it. */
+/** A forwarded command is validated on arrival, because an invalid one would crash the leader that proposes it. */
 const commandSchema = z.custom<Command>((value) => checkCommand(value as Command).ok, 'expected a command');
 const moveShape = { group: groupKeySchema, to: replicaIdSchema.nullable() };
 
 /** The requests that a follower forwards to the leader. */
 export const forwardedRequestSchema = z.discriminatedUnion('type', [
-  /** One command, which its rule checks when it is applied. `untilApplied` delays the reply until this node has applied it. */
+  /**
+   * Proposes one command, which is validated when it is applied. `untilApplied` delays the reply until the node that
+   * was asked has applied it.
+   */
   z.object({ type: z.literal('propose'), command: commandSchema, untilApplied: z.boolean().optional() }),
   /**
    * Answered once this node has applied everything that was committed before the request. With `isLeaseEnough`, a leader that
@@ -213,7 +219,7 @@ export const forwardedRequestSchema = z.discriminatedUnion('type', [
     type: z.literal('addGroup'),
     declaration: declarationSchema,
     planOnly: z.boolean(),
-    /** For a plan: also prove that the configuration files are writable, if a Sentinel is the group's only problem. */
+    /** With `planOnly`: also test that the configuration files are writable, if a Sentinel is the only problem. */
     proveWritable: z.boolean().optional(),
     alignSettings: z.boolean().optional(),
     by: z.string(),
@@ -230,7 +236,10 @@ export const forwardedRequestSchema = z.discriminatedUnion('type', [
   z.object({ type: z.literal('failoverPlan'), ...moveShape, unsafe: z.boolean() }),
   /** A planned move without loss. `planOnly` only reports what would happen. */
   z.object({ type: z.literal('switchover'), ...moveShape, by: z.string(), planOnly: z.boolean() }),
-  /** Takes the server at a replica's address. `unsafe` accepts the loss of keys that are not proven to be the group's. */
+  /**
+   * Takes control of the server at a replica's address. `unsafe` accepts the loss of keys that are not proven to be the
+   * group's.
+   */
   z.object({
     type: z.literal('takeReplica'),
     ...replicaRefSchema.shape,
@@ -262,21 +271,21 @@ export const forwardedRequestSchema = z.discriminatedUnion('type', [
     idc: siteNameSchema,
     groups: z.array(groupKeySchema).max(LIMITS.groupsPerNamedDrill).nullable(),
   }),
-  /** The part of a rotation's plan that needs the leader's evidence. */
+  /** Asks for the part of a rotation's plan that needs the leader's probe results. */
   z.object({ type: z.literal('rotationPlan'), terms: rotationTermsSchema }),
   /** Adopts a watch-only group: runs preflight, then commits unless `planOnly`. */
   z.object({
     type: z.literal('takeGroup'),
     group: groupKeySchema,
     terms: takeoverTermsSchema.optional(),
-    /** Null: the server that is observed to be the master. */
+    /** The first master. Null means the server that is observed to be the master. */
     preferredMaster: replicaIdSchema.nullable(),
     planOnly: z.boolean(),
     proveWritable: z.boolean().optional(),
     alignSettings: z.boolean().optional(),
     by: z.string(),
   }),
-  /** Applies `set` to all servers, or to `replica` alone, and aligns them with the master. */
+  /** Sets the values in `set` on all servers, or on `replica` alone, and copies the master's settings to them. */
   z.object({
     type: z.literal('alignGroup'),
     group: groupKeySchema,
@@ -333,7 +342,10 @@ export type ReplyValue =
 
 export type ClientReply = Result<ReplyValue>;
 
-/** A leader of an older release would ignore `alignSettings`, and end the connection over `alignGroup`. */
+/**
+ * Refuses a request to align settings until all nodes are upgraded. A leader of an older release would ignore
+ * `alignSettings`, and would close the connection on receiving `alignGroup`.
+ */
 export function checkAlignmentLevel(request: ClientRequest, featureLevel: number): Result<null> {
   const aligns =
     request.type === 'alignGroup' || ('alignSettings' in request && request.alignSettings === true);

@@ -3,7 +3,7 @@
  * on a connection of its own and reports the result. Failures are values too, so `ask` never rejects.
  */
 
-/** One line of a broker's epoch file. The running epoch's end is 2^63 - 1 on the wire. */
+/** One line of a broker's epoch file. For the current epoch, the broker sends 2^63 - 1 as `endOffset`. */
 export type BrokerEpoch = {
   readonly epoch: number;
   readonly startOffset: bigint;
@@ -26,8 +26,9 @@ export type BrokerAsk =
       readonly syncStateSetEpoch: number;
     }
   /**
-   * To a slave: acknowledged once it has the topics, groups and offsets that its master has now. `answeredError` if it does
-   * not copy them in time, and `silent` if they cannot be compared. No other node relays it.
+   * Waits until a slave has copied the topics, groups and offsets that its master has now, and is then `acknowledged`.
+   * The answer is `answeredError` if the slave does not copy them in time, and `silent` if they cannot be compared.
+   * This request is never relayed through another node.
    */
   | { readonly kind: 'awaitCopy'; readonly masterAddress: string }
   /** NOTIFY_MIN_BROKER_ID_CHANGE (905): the broker with the smallest id acts as master. No other node relays it. */
@@ -38,7 +39,7 @@ export type BrokerAsk =
       readonly minBrokerAddress: string;
       /** The address of the broker that went offline. */
       readonly offlineAddress: string | null;
-      /** Where slaves replicate from, should the smallest id be the master's. */
+      /** The address that slaves replicate from, if the broker with the smallest id is the real master. */
       readonly haAddress: string | null;
     };
 
@@ -65,7 +66,7 @@ export type BrokerAnswer =
   | { readonly kind: 'disconnected'; readonly error: string }
   | { readonly kind: 'silent'; readonly waitedMs: number };
 
-/** Something at the address speaks RocketMQ's protocol. */
+/** Whether the answer shows that something at the address speaks RocketMQ's protocol. */
 export const hasAnswered = ({ kind }: BrokerAnswer): boolean =>
   kind === 'answered' || kind === 'answeredError' || kind === 'acknowledged';
 

@@ -11,8 +11,8 @@ const countsSchema = z.array(countSchema);
 const queuesSchema = z.array(z.object({ topic: z.string(), group: z.string(), queues: countsSchema }));
 
 /**
- * The type is written by hand, because the SDK shares it and must not depend on zod. The listener that received the report
- * has already bounded its size.
+ * A client's session report. Its type is written by hand, because the SDK shares it and must not depend on zod. The
+ * listener that received the report has already bounded its size.
  */
 const reportSchema: z.ZodType<SessionReport> = z.object({
   session: z.string(),
@@ -66,7 +66,10 @@ const allocationPollSchema = z.object({
 });
 export type AllocationPoll = Message<typeof allocationPollSchema>;
 
-/** Any client may send these, so forwarding them to the leader has its own quota, apart from operators' requests. */
+/**
+ * The requests of producers and consumers. Any client may send them, so forwarding them to the leader has its own
+ * quota, apart from operators' requests.
+ */
 export const SESSION_REQUEST_SCHEMAS = [
   z.object({ type: z.literal('clientSession'), cluster: clusterNameSchema, report: reportSchema }),
   allocationPollSchema,
@@ -85,7 +88,7 @@ export const isSessionRequest = (request: { readonly type: string }): request is
 export type QueueSeen = {
   readonly topic: string;
   readonly queue: number;
-  /** `0-0` while the Stream is empty. */
+  /** The id of the Stream's last entry, or `0-0` while the Stream is empty. */
   readonly lastId: string;
   readonly consumerGroups: readonly {
     readonly name: string;
@@ -119,7 +122,10 @@ export const SAMPLED_ALERTS = [
 
 export type SampledAlert = Extract<AlertFinding, { name: (typeof SAMPLED_ALERTS)[number] }>;
 
-/** Reports of Stream maintenance and the governance worker to their own node. A follower refuses them, and never forwards them. */
+/**
+ * Reports that Stream maintenance and the governance worker make to their own node. A follower refuses them, and never
+ * forwards them.
+ */
 export type MaintenanceRequest =
   /** All alerts about the Streams of a broker group. */
   | {
@@ -129,7 +135,7 @@ export type MaintenanceRequest =
     }
   /** All alerts of the governance worker. */
   | { readonly type: 'sampledAlerts'; readonly alerts: readonly SampledAlert[] }
-  /** Any part of the Streams of a broker group, just read at its master. */
+  /** The consumer groups' positions in some or all Streams of a broker group, as just read from its master. */
   | { readonly type: 'queuesSeen'; readonly group: GroupKey; readonly queues: readonly QueueSeen[] };
 
 /** `contract/sessions.ts` explains the fields. */
@@ -172,13 +178,16 @@ export type PolledShare = { readonly member: string; readonly queues: readonly Q
 
 export type SessionReply =
   | { readonly kind: 'sessionOrders'; readonly orders: SessionAssignment }
-  /** Null: the listed members share the whole topic, as in a preview. */
+  /** Each polling member's queues. Null means that the listed members divide the whole topic, as in a preview. */
   | { readonly kind: 'polledShares'; readonly shares: readonly PolledShare[] | null }
   | { readonly kind: 'clientList'; readonly list: ClientList };
 
 type Counts = Readonly<Record<string, number>>;
 
-/** For `/metrics`. No key is a name that a client chose. Totals count while this node leads. */
+/**
+ * Counts of clients, queues and messages, for `/metrics`. No key is a name that a client chose. The totals grow only
+ * while this node leads.
+ */
 export type ClientFigures = {
   readonly clients: Counts;
   readonly queues: Counts;

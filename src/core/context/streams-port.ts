@@ -13,7 +13,7 @@ export type DeadLetter = {
   readonly member: string;
   readonly messageId: string;
   readonly key: string | null;
-  /** As stored: a JSON object. */
+  /** The message's properties as they are stored: the text of a JSON object. */
   readonly properties: string | null;
   readonly bodyBytes: number;
   readonly bodyBase64: string;

@@ -1,6 +1,6 @@
 /**
  * Supervises an active group: the health of its master, planned moves, and its sync set. Each step is derived from the
- * committed state and from evidence, so a new leader continues where the last one stopped.
+ * committed state and from probe results, so a new leader continues where the last one stopped.
  */
 
 import { aboutGroup, aboutServer } from '../alerts/subject.ts';
@@ -67,13 +67,14 @@ export function superviseActive(
   run: GroupRun,
   now: Instant,
 ): void {
-  // Always. A failover below relies on the newest floor and checkpoint.
+  // Always runs, because a failover below needs the newest acknowledged offset (the floor) and checkpoint.
   recordFloor(context, group, run);
   proposeCheckpoint(context, group, run, now);
-  // Always, because these servers are outside the sync set and may still take writes as masters.
+  // Always runs, because these servers are outside the sync set and may still take writes as masters.
   driveRetainedServers(context, group, run, now);
   drivePendingServers(context, group, run, now);
-  // Always, so that alerts stay current and no failed move keeps writes paused. Later steps read the absences.
+  // Always runs, to keep alerts current and to end a failed move's write pause. Later steps use the absences found
+  // here.
   alertOnDrainedServers(context, group, now);
   alertOnAbsentSlaves(context, group, run, now);
   abortFailedMove(context, group, run, now);
@@ -84,16 +85,16 @@ export function superviseActive(
   // Failover comes first: it probes the master, and may propose the fence. A suspect master keeps its sync set.
   if (suspectMaster(context, confirmations, group, run, now)) return;
 
-  // These two block nothing, so they run before the changes that do.
+  // These two steps never hold up a later one, so they run before the steps that may end the pass.
   proposeDriftNotes(context, group, run, now);
   attachToEndedMaster(context, group, run, now);
 
-  // One change at a time. The lineage goes first, because offsets prove nothing until it is committed.
+  // One change at a time. A changed replication id is committed first, because offsets prove nothing until then.
   if (proposeLineage(context, group, run, now)) return;
   if (driveMove(context, group, run, now)) return;
   if (proposeNextStage(context, group, run, now)) return;
 
-  // Replication. Links are repaired before the sync set gives up on a slave, and readers come after members.
+  // Replication. Broken links are repaired before a slave is removed from the sync set. Outside readers come last.
   alertOnDegraded(context, group, run, now);
   repairLinks(context, group, run, now);
   driveSyncSet(context, group, run, now);
@@ -141,7 +142,10 @@ function nextStep(context: Context, group: BrokerGroup, run: GroupRun, now: Inst
   });
 }
 
-/** The chain grants that are still valid. A grant is only in the member's memory, so a restart loses it. */
+/**
+ * For each member, the replicas that it currently allows to catch up from it (chained replication). Such a grant is
+ * only in the member's memory, so a restart loses it.
+ */
 function chained(
   context: Context,
   group: BrokerGroup,
@@ -226,8 +230,8 @@ function alertOnDegraded(context: Context, group: BrokerGroup, run: GroupRun, no
 }
 
 /**
- * Why no write can be acknowledged, or null. An epoch may begin with too few members, in which case there is no `hold`
- * step to report it.
+ * Why no write can be acknowledged, or null. The planner normally reports too few members with a `hold` step, but not
+ * if the epoch began with too few, so that case is checked here.
  */
 function shortageOf(group: BrokerGroup, run: GroupRun, step: ChangeStep, now: Instant): string | null {
   if (step.kind === 'hold') return `${step.detail}. ${shortageText(group, run, now)}`;
@@ -238,8 +242,8 @@ function shortageOf(group: BrokerGroup, run: GroupRun, step: ChangeStep, now: In
 }
 
 /**
- * Only some steps report a shortage. So the alert is cleared only once enough members are present, not after any other
- * step.
+ * Raises or clears the alert that too few slaves are left for the policy. Only some steps report that, so a null
+ * `message` clears the alert only if enough members are present.
  */
 function setShortageAlert(
   context: Context,
@@ -325,7 +329,7 @@ function perform(context: Context, group: BrokerGroup, run: GroupRun, step: Chan
 function mayCatchUp(context: Context, group: BrokerGroup, replica: ReplicaId, now: Instant): boolean {
   const ref = { group: group.key, replica };
   if (context.resyncs.admits(ref, (one) => context.evidenceStore.of(one), now.monotonicMs)) return true;
-  // The group's other absent slaves are queued behind this one.
+  // Too many resyncs are running, so this slave must wait. Mark all of the group's absent slaves as waiting.
   for (const absence of absencesOf(context.run(group.key, now)).values()) absence.queuedMs = now.monotonicMs;
   return false;
 }
@@ -436,7 +440,7 @@ export function onActiveControlDone(
     return;
   }
   if (action.kind === 'check') {
-    // A check has its own schedule, so its failure causes no retry backoff and no alert about other actions.
+    // Periodic checks have their own schedule, so a failed one starts no retry backoff and raises no alert here.
     if (outcome.kind === 'checked') serverChecked(context, group, run, replica, action, outcome.check, now);
     else fileAttempted(run, replica, action, false, now);
     return;
@@ -459,7 +463,7 @@ export function onActiveControlDone(
   if (action.kind === 'grant' && replica !== group.master)
     run.chainGrants.set(replica, { incarnation: action.expectedIncarnation, inbound: action.members });
   if (action.kind === 'attach') {
-    // Repeating the same attach is rate-limited.
+    // If the replica was already told to follow this address, wait before telling it once more.
     if (run.attached.get(replica)?.address === action.masterAddress)
       run.retryAtMs.set(replica, now.monotonicMs + REATTACH_MS);
     run.attached.set(replica, { address: action.masterAddress, atMs: now.monotonicMs });
@@ -529,7 +533,10 @@ export function proposeLineage(context: Context, group: BrokerGroup, run: GroupR
 
 /** The wait after the first failed rejoin. Each further failure doubles it. */
 const REJOIN_WAIT_MS = { first: 5_000, longest: 120_000 } as const;
-/** A member that is removed within `removeAfterMs` plus this time of its admission never had a link to the master. */
+/**
+ * A member that is removed within `removeAfterMs` plus this margin after its admission counts as a failed rejoin: it is
+ * taken never to have connected to the master.
+ */
 const SLACK_MS = 1_500;
 
 type Rejoin = {

@@ -1,6 +1,7 @@
 /**
- * Maintains a group's checkpoint, against which the servers' disks are measured after a restart. The leader renews it
- * in memory with every probe. It also commits it periodically, because a power cut may stop the nodes together with the
+ * Maintains a group's checkpoint: a recent replication offset, with the sizes that the servers' append-only files had
+ * then. After a restart, it shows whether a server's disk still holds all data. The leader renews the checkpoint in
+ * memory with every probe. It also commits it periodically, because a power cut may stop the nodes together with the
  * servers.
  */
 
@@ -16,10 +17,12 @@ import type { BrokerGroup } from '../state/state.ts';
 
 /** The interval between two commits for a group whose data changes. An idle group commits none. */
 const COMMIT_EVERY_MS = 1_000;
-/** The limit for the whole tier. With more groups than this, each commits less often. */
+/** The most checkpoints committed per second, over all groups. With more groups than this, each commits less often. */
 const COMMITS_PER_SECOND = 20;
 
-/** Whether all nodes know checkpoints and retained servers. */
+/**
+ * Whether the feature level allows checkpoints, and keeping a server fenced because it may hold the only copy of data.
+ */
 export const knowsRestarts = (context: Context): boolean => context.state().featureLevel >= RESTARTS_LEVEL;
 
 /** The leader's newest checkpoint, the reports that it was computed from, and when one may next be committed. */
@@ -34,14 +37,16 @@ function newestCheckpoint(group: BrokerGroup, run: GroupRun): Checkpoint | undef
   return seen !== null && seen.epoch === activeSyncSet(group)?.epoch ? seen : group.checkpoint;
 }
 
-/** The group with the floor and the checkpoint that this leader has seen, committed or not. */
+/**
+ * The group, with the newest acknowledged offset (floor) and checkpoint that this leader has seen, committed or not.
+ */
 export const asLastSeen = (group: BrokerGroup, run: GroupRun): BrokerGroup => ({
   ...group,
   ...(run.floor > group.floor ? { floor: run.floor } : {}),
   checkpoint: newestCheckpoint(group, run),
 });
 
-/** The parts of a checkpoint that a restart is judged by. Replication pings change none of them. */
+/** The parts of a checkpoint that matter after a restart, as a comparable string. Replication pings change none. */
 const essenceOf = ({ syncSetVersion, offset, files }: Checkpoint): string =>
   JSON.stringify([
     syncSetVersion,

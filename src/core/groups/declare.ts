@@ -50,8 +50,8 @@ import { accountsForPreflight, leftBehind, proveFilesInTurn, withRecords } from 
 import { withFirstUsers } from './users-watch.ts';
 
 /**
- * Turns an unfit plan into a refusal. The first problem gives the code and the field, and the message lists all
- * problems.
+ * Turns a plan in which preflight found problems into a refusal. The first problem gives the code and the field, and
+ * the message lists all problems.
  */
 export function refusalOfPlan(
   declaration: GroupDeclaration,
@@ -192,7 +192,9 @@ function firstMaster(
   return { replica: only?.replica ?? willing?.replica ?? declaration.replicas[0]?.id ?? null, problems: [] };
 }
 
-/** A server with data of another lineage than the first master's would lose that data in the resync. */
+/**
+ * Reports each server that holds data under another replication id than the first master's: a resync would erase it.
+ */
 function foreignData(inspected: readonly Inspected[], master: ReplicaId): Problem[] {
   const lineage = inspected.find(({ replica }) => replica === master)?.inspection.report.lineage;
   return inspected
@@ -351,10 +353,11 @@ type Adoption = {
   readonly declaration: GroupDeclaration;
   readonly planOnly: boolean;
   /**
-   * For a plan: also test that each server can rewrite its file, provided that a watching Sentinel is the only problem.
+   * With `planOnly`: also test that each server can rewrite its configuration file. The test is skipped if preflight
+   * finds any problem other than a Sentinel that still watches the servers.
    */
   readonly proveWritable: boolean;
-  /** Servers are aligned once their files are proven writable. */
+  /** Copy the master's settings to the other servers, once their configuration files have proven writable. */
   readonly alignSettings: boolean;
   readonly commandOf: (master: ReplicaId | null, at: Instant) => Command;
 };
@@ -379,7 +382,7 @@ function commitPlan(
   }
   const adoption = withFirstUsers(context, plan, withRecords(commandOf(plan.master, now), plan));
   context.emit({ kind: 'propose', requester, command: adoption });
-  // Commit the notes now, because the master may die before its first periodic check.
+  // Commit the differences between the servers now, because the master may die before the first periodic check.
   const notes = context.state().featureLevel < SERVER_NOTES_LEVEL ? null : firstNotes(key, plan);
   if (notes !== null) context.emit({ kind: 'propose', requester: null, command: notes });
   for (const command of readerCommands(context.state(), declaration, plan, now.wallMs))
@@ -387,8 +390,9 @@ function commitPlan(
 }
 
 /**
- * Preflight has up to three rounds: inspect, test that the files can be written, and align. Each needs a fit plan from
- * the one before.
+ * Runs preflight, and then returns the plan or proposes the group. Preflight has up to three rounds: inspect the
+ * servers, test that their configuration files can be written, and copy the master's settings. A round runs only if the
+ * one before found no problem.
  */
 function lookAndCommit(
   context: Context,
@@ -499,8 +503,8 @@ export function inspectAll(
     .map(({ node }) => node)
     .filter((node) => node !== self && context.hears(node, currentInstant()));
   for (const { id, endpoints } of declaration.replicas) {
-    // Files are written one server at a time, so start with the path that worked. A failing one would cost a timeout
-    // for each server.
+    // Files are written one server at a time, so begin with the node that last reached this server. Trying a node that
+    // cannot reach the servers would cost a timeout for each of them.
     const first = proveWritable ? context.dispatcher.lastVia({ group: key, replica: id }) : null;
     look(id, endpoints.client, [...new Set([first, null, ...others])]);
   }
@@ -573,7 +577,7 @@ export function failover(context: Context, requester: Requester, request: Failov
     reply(refused('busy', `Another move of ${group.key} is under way.`));
     return;
   }
-  // Offsets cannot be compared across the epochs since a backup, so the operator has to name the server.
+  // Offsets cannot be compared across the epochs since pollux's backup, so the operator must name the new master.
   const needsName = isBeingRestored(group) && request.to === null;
   if (
     group.phase.kind !== 'active' &&

@@ -38,8 +38,9 @@ import { alertOnRetained } from './retained.ts';
 const COLLECTION_MS = 1_000;
 
 /**
- * Even with a complete proof, wait until this time for servers whose fence is still in flight. Each server that is read
- * starts the new epoch as a member, and with too few members the policy would be degraded at once.
+ * Even when a candidate is proven complete, wait for fences in flight until this long after the phase began. Only
+ * servers whose offset was read can start the new epoch in the sync set, and with too few the group would be degraded
+ * at once.
  */
 const LATE_READS_MS = 250;
 
@@ -66,7 +67,7 @@ export function driveFencing(
 
 /** Failover step "collect": fences each remaining server. The fence's result includes the server's offset. */
 function collect(context: Context, group: BrokerGroup, phase: Fencing, run: GroupRun, now: Instant): void {
-  // The servers of a restored group are prepared already, and any of them may be a deposed master with clients.
+  // After a restore from pollux's backup, the servers need no preparing, and any may be a former master with clients.
   const isRestored = isBeingRestored(group);
   const prepare = phase.reason === 'adoption' && !isRestored;
   for (const id of revocable(group, phase, run))
@@ -115,9 +116,9 @@ export function onFencingControlDone(
 }
 
 /**
- * The servers that a planned move stops waiting for, also after its promotion has failed. Once the old master is read,
- * its offset alone is the proof, so every silent server can be skipped. Before that, only servers whose process has
- * ended are skipped.
+ * The servers whose offsets a switchover, or the retry after a failed promotion, no longer waits for. Once the old
+ * master's offset is read, a candidate only has to reach it, so every silent server can be skipped. Before that, only
+ * servers whose process has ended are skipped.
  */
 function dropouts(
   context: Context,
@@ -208,7 +209,7 @@ function predictedLossBytes(
     case 'async':
       return worstCaseBytes(context, group, run, choice.cut);
     case 'unsafe':
-      // The offset of a server that is on no known lineage cannot be compared.
+      // The candidate's replication id belongs to no known epoch, so its offset cannot be compared.
       return choice.cutEpoch === null ? null : worstCaseBytes(context, group, run, choice.cut);
     default:
       return unreachable(choice.ground);

@@ -69,7 +69,7 @@ export function checkLoss(
   );
 }
 
-/** The choice that would follow if these servers were revoked now. */
+/** The candidate that a failover would choose if the servers in `reads` were fenced now. */
 function foresee(
   context: Context,
   group: BrokerGroup,
@@ -87,7 +87,7 @@ function foresee(
   } as const;
   return chooseEligible({
     eligibility: eligibilityNow(context, group, now, reads, now.monotonicMs),
-    // The floor may be newer than these reports.
+    // Ignore the highest acknowledged offset (the floor): writes go on, so it may be newer than these reports.
     group: { ...group, phase, givenUp: abortedWith(group), floor: 0n },
     reads: reads.map((read) => ({ ...read, report: { ...read.report, role: 'slave' } })),
     avoided: new Set(context.state().idcStates.keys()),

@@ -1,7 +1,7 @@
 /**
- * The conditions that a planned move waits for. Waiting is free while writes still flow, so the move first measures the
- * slave's speed and lets long replies drain. Once writes are held (paused), it waits only for the remaining lag and
- * replies.
+ * The conditions that a planned move waits for. Waiting costs clients nothing while writes still flow, so the move
+ * first measures the slave's speed and lets the master finish sending long replies. Once writes are held (paused), it
+ * waits only for the remaining lag and replies.
  */
 
 import type { Context } from '../context/context.ts';
@@ -28,12 +28,13 @@ export type Obstacle = { readonly code: RefusalCode; readonly why: string };
 const SHORT_HOLD_SOUGHT_MS = 4_000;
 const EXPECTED_HOLD_MS = { short: 100, long: LIMITS.catchUpMs / 2 } as const;
 /**
- * The end of a long reply may still be in the kernel's send buffer, where resetting the connection would discard it.
+ * How long a move waits after the master's last reply was sent. The end of a long reply may still be in the kernel's
+ * send buffer, where resetting the connection would discard it.
  */
 const LINGER_MS = 200;
-/** While writes are held, replies that a program can ask for again are waited for this long. */
+/** How long a move, with writes paused, waits for the master to send replies that a client could request again. */
 const REPEATABLE_REPLIES_MS = 600;
-/** A server that misses this many probes is not counted on. */
+/** A server that misses this many probes in a row counts as silent for a move. */
 const MISSED_PROBES = 3;
 
 const evidenceOf = (
@@ -49,7 +50,7 @@ const overdueAfterMs = (context: Context, { answerMs }: ReplicaEvidence): number
 export const followsNow = ({ follows }: ServerReport, master: Replica): boolean =>
   follows?.linkUp === true && !follows.syncing && follows.address === master.endpoints.replication;
 
-/** The server's connection has died, and it refuses new ones. */
+/** Whether the server's process has ended: the probe's connection was closed, and new ones are refused. */
 export function hasEnded(context: Context, group: BrokerGroup, id: ReplicaId): boolean {
   const evidence = evidenceOf(context, group, id);
   return evidence?.link === 'down' && evidence.newest.outcome.kind === 'refused';
@@ -72,8 +73,8 @@ export function hasDroppedOut(context: Context, group: BrokerGroup, id: ReplicaI
 }
 
 /**
- * Whether the slave dropped out before this epoch began. It must not join the sync set on its last report, or writes
- * would wait for it.
+ * Whether the slave has been silent since before this epoch began, and so was never fenced. It must not join the sync
+ * set on the strength of its last report, or writes would wait for it.
  */
 export function hasMissedTheFence(
   context: Context,
@@ -105,8 +106,8 @@ export function currentOffset(
 }
 
 /**
- * How long the slave needs for `lagBytes` at its measured speed. Its offset jumps with each large value, so a speed counts only
- * if it was measured over twice as many bytes.
+ * How long the slave needs to replicate `lagBytes` at its measured speed. Its offset jumps with each large value, so
+ * the result is infinite unless the speed was measured over at least twice `lagBytes`.
  */
 function catchUpMs(first: OffsetAt, newest: OffsetAt, lagBytes: bigint): number {
   if (lagBytes <= 0n) return 0;
@@ -162,8 +163,8 @@ function obstacleToHold(
 }
 
 /**
- * The master's offset is final while writes are held, so a slave that is linked to it and has reached that offset has
- * all data.
+ * What the move still waits for once writes are paused, or null. The master's offset no longer changes, so a slave that
+ * is connected to the master and has reached that offset has all data.
  */
 function obstacleToFence(
   context: Context,
@@ -187,7 +188,7 @@ function obstacleToFence(
   return stillSending(group, awaited);
 }
 
-/** Null where the move can take its next step: hold writes, or fence. */
+/** What keeps the move from its next step, which is to pause writes or to fence. Null if nothing does. */
 export const obstacleOf = (
   context: Context,
   group: BrokerGroup,
@@ -205,8 +206,8 @@ export function progressText(context: Context, group: BrokerGroup, move: Planned
 }
 
 /**
- * Reads continue while writes are held, and produce new replies. So a connection counts as drained once any reading
- * shows it without unsent replies.
+ * Updates the list of client connections whose replies the move waits for. Reads continue while writes are paused, and
+ * produce new replies. So a connection leaves the list for good once any reading shows it without unsent replies.
  */
 export function notePrograms(move: PlannedMove, read: ProgramsRead, now: Instant): void {
   const newest = { atMs: now.monotonicMs, read };

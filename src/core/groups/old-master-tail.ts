@@ -1,8 +1,8 @@
 /**
- * Saves the unreplicated writes (the tail beyond the cut) of an old master that returns and still acts as a master. No
- * policy acknowledged them, but its clients may want them, and they are lost once it follows its successor. So one
- * attempt, with a timeout, saves them to a file. The server is then fenced in any case, and the history says why if the
- * attempt failed.
+ * Saves the unreplicated writes of an old master that returns and still acts as a master. They are its "tail": the part
+ * of its replication stream beyond the "cut", the offset at which the new master took over. No policy acknowledged
+ * them, but its clients may want them, and they are lost once it follows its successor. So one attempt, with a timeout,
+ * saves them to a file. The server is then fenced in any case, and the history says why if the attempt failed.
  */
 
 import type { Context } from '../context/context.ts';
@@ -16,12 +16,15 @@ import type { BrokerGroup, EpochRecord, KeptTail } from '../state/state.ts';
 import { findMove } from '../state/tier/history.ts';
 import { addStep } from './detection/records.ts';
 
-const CAVEAT = 'an offset beyond the cut alone proves no loss: pings and expiry move it, too';
+const CAVEAT = 'extra bytes do not prove that writes were lost: pings and expiries also advance the offset';
 
-/** The process of each old master for which the one attempt has been made. */
+/** For each old master, the run id of the process whose unreplicated writes pollux has already tried to save. */
 const tailsTriedOf = statePerReplica<Incarnation>();
 
-/** The epoch that replaced this process as the master, if the process holds writes beyond that epoch's cut. */
+/**
+ * The epoch that replaced this process as the master. Null unless the process still acts as a master, and its offset is
+ * beyond the one at which its successor took over.
+ */
 function cutOffBy(group: BrokerGroup, replica: ReplicaId, report: ServerReport): EpochRecord | null {
   const own = group.reigns.findLastIndex(
     (epochRecord) =>
@@ -33,7 +36,7 @@ function cutOffBy(group: BrokerGroup, replica: ReplicaId, report: ServerReport):
   return next !== undefined && report.role === 'master' && report.offset > next.cut ? next : null;
 }
 
-/** Starts saving the tail if there is one. Returns true if the server's fence has to wait for that. */
+/** Starts saving an old master's unreplicated writes, if it has any. Returns true if its fence must wait for that. */
 export function keepsTail(
   context: Context,
   group: BrokerGroup,
@@ -61,12 +64,13 @@ function textOf(tail: KeptTail): string {
   const { replica, node, file, bytes, cut, offset, writes, perhapsExpiries, others, complete } = tail;
   const whole = complete ? '' : ` of ${offset - cut}`;
   return (
-    `${replica} held ${bytes}${whole} bytes beyond the cut ${cut}: ${writes} writes, ${perhapsExpiries} deletions that may be ` +
-    `expiries, ${others} other commands; kept on ${node} as ${file} (${CAVEAT})`
+    `${replica} held ${bytes}${whole} bytes beyond offset ${cut}, where its successor took over: ` +
+    `${writes} writes, ${perhapsExpiries} deletions that may be expiries, ` +
+    `${others} other commands; kept on ${node} as ${file} (${CAVEAT})`
   );
 }
 
-/** Records the outcome. Even after a failure, the server is not asked for its tail again. */
+/** Records whether the unreplicated writes were saved. There is no second attempt, even after a failure. */
 export function onTailControlDone(
   context: Context,
   group: BrokerGroup,
@@ -89,7 +93,7 @@ export function onTailControlDone(
     });
     return;
   }
-  const why = outcome.kind === 'failed' ? outcome.detail : 'it did not say';
-  const detail = `the tail of ${ref.replica} beyond the cut ${action.cut} was not kept: ${why}; it was fenced all the same`;
+  const why = outcome.kind === 'failed' ? outcome.detail : 'no reason was given';
+  const detail = `the unreplicated writes of ${ref.replica} beyond offset ${action.cut} were not saved: ${why}; it was fenced all the same`;
   addStep(context, record, { step: 'tailNotKept', detail, measuredLossBytes: null }, now);
 }

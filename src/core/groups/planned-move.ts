@@ -45,7 +45,7 @@ import {
 } from './program-errors.ts';
 import { PROBE_NOW_TIMEOUT_MS, probeNow } from './promoting.ts';
 
-/** Writes must be held within this time, so that the requester is answered before the request times out. */
+/** A move gives up unless it can pause writes within this time, so that the request is answered before it times out. */
 const HOLD_WITHIN_MS = 6_000;
 /** The move is aborted if the master does not answer for this long. */
 const MASTER_SILENT_MS = 2_000;
@@ -55,7 +55,8 @@ const PROBE_EVERY_MS = 5;
 const FRESH_PROBES_FOR_MS = 100;
 const READ_PROGRAMS_EVERY_MS = 20;
 /**
- * Writes are resumed if the target slave falls silent. It may only have stalled briefly, so the move tries once more.
+ * How often one move may pause writes. Writes are resumed if the target slave falls silent. It may only have stalled
+ * briefly, so the move tries once more.
  */
 const HOLDS_PER_MOVE = 2;
 
@@ -115,7 +116,7 @@ export const openMove = (
   sentMs: Number.NEGATIVE_INFINITY,
 });
 
-/** The plan of a group whose move is open: that move, and what it waits for. */
+/** The answer to `--plan` while a move is already under way: that move, and what it waits for. */
 export function openMovePlan(
   context: Context,
   group: BrokerGroup,
@@ -266,7 +267,7 @@ function fenceForMove(
   run.move = null;
 }
 
-/** Returns true if the outcome is fully handled here, and concerns nothing but moves. */
+/** Handles the outcome of an action that concerns a move. Returns true if the caller need not handle it any further. */
 export function onMoveControlDone(
   context: Context,
   group: BrokerGroup,
@@ -300,7 +301,7 @@ function holdAnswered(
     const why = `the master did not hold writes back: ${outcome.detail}`;
     abortMove(context, group, run, { code, why }, now);
   } else if (outcome.kind !== 'done' || outcome.report?.incarnation !== masterIncarnation(group)) {
-    const why = 'the master runs as another process';
+    const why = 'the master has restarted, or another server answers at its address';
     abortMove(context, group, run, { code: 'brokerRefused', why }, now);
   } else move.held = { atMs: now.monotonicMs, offset: outcome.report.offset };
 }
@@ -334,7 +335,8 @@ export function abortMove(
  */
 
 /**
- * What the group's write policy could promise under another master. It uses the same calculation as the real sync set.
+ * Whether the group's write policy would be met with this master and these members. It uses the same calculation as the
+ * real sync set.
  */
 export function policyOutlook(
   group: BrokerGroup,
@@ -354,10 +356,10 @@ export function policyOutlook(
   if (!short)
     return { state: 'met', waitCount, detail: `${policy} is met: ${waitCount} of ${names} acknowledge` };
   if (onShortage === 'block') {
-    const detail = `${policy} cannot be met with ${names}: nothing is acknowledged until members return`;
+    const detail = `${policy} cannot be met with ${names}: no write is acknowledged until enough slaves are back`;
     return { state: 'blocked', waitCount: null, detail };
   }
-  const detail = `${policy} cannot be met: acknowledged by the master and ${names} until members return`;
+  const detail = `${policy} cannot be met: until enough slaves are back, writes are acknowledged by the master ${members.length === 0 ? 'alone' : `and ${names}`}`;
   return { state: 'degraded', waitCount, detail };
 }
 
@@ -370,7 +372,7 @@ export type MoveQuestion = {
   /** IDCs that get no master, unless `to` names a server there. */
   readonly avoided: ReadonlySet<SiteName>;
   readonly eligibility?: ReadonlyMap<ReplicaId, Eligibility>;
-  /** Members that are still connecting to the master count too. */
+  /** If true, members that are still connecting to the master are candidates too. */
   readonly awaitsLink?: boolean;
   /** Each server's recent report. Null if it does not answer. */
   readonly reportOf: (replica: ReplicaId) => ServerReport | null;
@@ -382,13 +384,13 @@ export type MoveTarget = {
   readonly lagBytes: bigint;
   /** Why this target was chosen, in one sentence. */
   readonly why: string;
-  /** The policy's outlook after the move, with the old master as a slave. */
+  /** Whether the write policy is met after the move, with the old master as a slave. */
   readonly after: PolicyOutlook;
-  /** The outlook if every server in the old master's IDC is switched off. Null if the master stays in that IDC. */
+  /** Whether the policy is met with all servers in the old master's IDC off. Null if the master stays in that IDC. */
   readonly withoutOldIdc: PolicyOutlook | null;
 };
 
-/** A smaller lag does not rank slaves, because who is ahead changes with every probe. */
+/** A lag up to this size counts as none when slaves are ranked, because which one is ahead changes with every probe. */
 export const CLOSE_BYTES = 16n * 1024n * 1024n;
 
 const far = ({ lagBytes }: Candidate): bigint => (lagBytes > CLOSE_BYTES ? lagBytes : 0n);
@@ -402,8 +404,8 @@ const PREFERENCES = [
 ] as const;
 
 /**
- * Compares two candidates by drift, version and `replica-priority`, and returns the first difference. A negative
- * `order` prefers `one`.
+ * Compares two candidates by how far their settings differ from the master's, by version and by `replica-priority`, and
+ * returns the first difference. A negative `order` prefers `one`.
  */
 function preference({ eligibility }: MoveQuestion, one: Candidate, other: Candidate) {
   const [mine, theirs] = [eligibility?.get(one.to.id), eligibility?.get(other.to.id)];
@@ -414,8 +416,8 @@ function preference({ eligibility }: MoveQuestion, one: Candidate, other: Candid
 }
 
 /**
- * Ranks by priority, then lag, then name. The policy's outlook is no criterion, because it depends on which IDCs are
- * left and not on the master.
+ * Ranks candidates by priority, then lag, then name. Whether the write policy would be met is no criterion, because
+ * that depends on which IDCs are left and not on the master.
  */
 const better = (one: Candidate, other: Candidate): number =>
   one.to.priority - other.to.priority ||

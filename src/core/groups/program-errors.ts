@@ -26,16 +26,16 @@ import { addStep, recordOfFailover } from './detection/records.ts';
 import { hasMaintenance, pacedMs } from './maintenance/tasks.ts';
 
 /**
- * If the old master has ever returned such errors, it is observed this long before the move, to see whether it still
- * does.
+ * If the old master has ever returned one of the watched errors, it is observed this long before the move, to see
+ * whether it still does.
  */
 const BASELINE_MS = 500;
 /** Programs find the new master and show their errors within this time. */
 const TRIAL_MS = 2_500;
 const READ_EVERY_MS = { inTrial: 250, later: 1_000 } as const;
-/** Errors that begin later are not put down to the move. */
+/** How long the new master's errors are watched. Errors that begin later are not blamed on the move. */
 const WATCH_MS = 60_000;
-/** An error that has not grown for this long has ended. */
+/** An error counts as ended once its counter has not grown for this long. */
 const QUIET_MS = 10_000;
 /**
  * An error counts only if it grows in this many readings. One burst is normal, because libraries load a script after
@@ -46,9 +46,9 @@ const LASTING_READINGS = 2;
 /** Tracks the errors that client programs get from the new master after a planned move. */
 type ErrorWatch = {
   readonly epoch: number;
-  /** An earlier leader made the move. */
+  /** Whether an earlier Raft leader made the move. */
   readonly isInherited: boolean;
-  /** Errors that the old master answered too. */
+  /** The errors that the old master returned too. They are not blamed on the move. */
   readonly errorsBefore: readonly ProgramError[];
   /** How many scripts the old master had cached. Null if this leader has not read that. */
   readonly scriptsBefore: number | null;
@@ -63,7 +63,7 @@ type ErrorWatch = {
   >;
 };
 
-/** `decidedEpoch`: the newest epoch for which this leader has decided whether it needs a watch. */
+/** The group's current error watch, and the newest epoch for which this leader has decided whether one is needed. */
 export const errorsRunOf = featureState<{ watch: ErrorWatch | null; decidedEpoch: number | null }>({
   create: () => ({ watch: null, decidedEpoch: null }),
 });
@@ -87,7 +87,10 @@ export const askForPrograms = (
     now,
   );
 
-/** NOSCRIPT does not count while the script cache is growing, because programs are then loading their scripts. */
+/**
+ * How much an error's counter grew between two readings. NOSCRIPT does not count while the script cache is growing,
+ * because programs are then loading their scripts.
+ */
 function growthOf(code: ProgramError, before: ProgramsRead, after: ProgramsRead): number {
   if (code === 'NOSCRIPT' && after.cachedScripts > before.cachedScripts) return 0;
   return (after.errors[code] ?? 0) - (before.errors[code] ?? 0);
@@ -98,7 +101,7 @@ export const needsBaseline = ({ programs }: MoveProgress): boolean =>
   programs.newest.atMs - programs.first.atMs < BASELINE_MS &&
   Object.values(programs.first.read.errors).some((count) => count > 0);
 
-/** `programs`: what was read of the old master. */
+/** Creates the error watch for a new epoch. `programs` are the old master's counters from before the move. */
 export function newErrorWatch(epoch: number, programs: MoveProgress['programs']): ErrorWatch {
   const errorsBefore = PROGRAM_ERRORS.filter(
     (code) => programs !== null && growthOf(code, programs.first.read, programs.newest.read) > 0,
@@ -109,8 +112,8 @@ export function newErrorWatch(epoch: number, programs: MoveProgress['programs'])
 }
 
 /**
- * Continues an earlier leader's watch. Errors that it has recorded may still be occurring, however long ago the move
- * was.
+ * Continues the error watch of an earlier Raft leader, from the move's history record. If that leader recorded errors,
+ * they may still be occurring, however long ago the move was.
  */
 function inheritedWatch(record: HistoryRecord | null, run: GroupRun, now: Instant): ErrorWatch | null {
   if (record?.reason !== 'switchover') return null;
@@ -132,8 +135,8 @@ function watchOf(group: BrokerGroup, run: GroupRun): ErrorWatch | null {
 }
 
 /**
- * Runs once for each epoch and leader. It records this leader's baseline for later leaders, or continues an earlier
- * leader's watch.
+ * Starts the error watch, once for each epoch and Raft leader. If this leader made the move, it records for later
+ * leaders which errors the old master returned too. Otherwise it continues the earlier leader's watch.
  */
 export function beginErrorWatch(context: Context, group: BrokerGroup, run: GroupRun, now: Instant): void {
   if (errorsRunOf(run).decidedEpoch === group.epoch || !readsPrograms(context, group)) return;

@@ -1,7 +1,7 @@
 /**
- * The phase PROMOTE: makes exactly the committed process the master, at or above the cut, with exactly the new sync
- * set. ACTIVE is then committed with the new master's lineage. Any mismatch aborts the promotion, and the group is
- * fenced again in a further epoch.
+ * The phase PROMOTE: makes exactly the committed process the master, with exactly the new sync set, provided that its
+ * offset is at least the one for which it was chosen (the cut). ACTIVE is then committed with the new master's
+ * replication id. Any mismatch aborts the promotion, and the group is fenced again in a further epoch.
  */
 
 import { aboutServer } from '../alerts/subject.ts';
@@ -28,7 +28,7 @@ export const PROBE_NOW_TIMEOUT_MS = 100;
 
 /**
  * Probes one server at once. It is used where waiting for the next periodic probe would be most of the clients'
- * downtime. The result is ordinary evidence.
+ * downtime. The result is handled like that of a periodic probe.
  */
 export function probeNow(context: Context, group: BrokerGroup, id: ReplicaId): void {
   const replica = must(findReplica(group, id), 'who is looked at is a replica of its group');
@@ -95,8 +95,8 @@ function hasLeftPlannedMove(context: Context, group: BrokerGroup, phase: Promoti
 }
 
 /**
- * A candidate that is silent for a detection time goes through confirmation like a master. If it is dead, the promotion
- * is aborted.
+ * Suspects a candidate that is silent for the group's detection time, and has the other nodes confirm that, as for a
+ * master. If the candidate is dead, the promotion is aborted.
  */
 function watchCandidate(
   context: Context,

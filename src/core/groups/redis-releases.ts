@@ -1,7 +1,7 @@
 /**
- * Carries out the committed releases, which restore the Redis servers of a removed group as they were found. First the
- * master reports which replication logins it will accept. The slaves get those while their links are still up. The
- * master is released last, so the slaves reconnect at once.
+ * Releases the Redis servers of a removed group: restores the configuration that they had before pollux managed them.
+ * First the master reports which replication logins it will accept. The slaves get those while their links are still
+ * up. The master is released last, so the slaves reconnect at once.
  *
  * A release sends the operator's passwords, and an address may later belong to somebody else. So servers are tried only
  * for a short time after the operator's request. An alert names each server that remains.
@@ -22,9 +22,9 @@ import type { BrokerGroup, MetadataState, Release, Replica } from '../state/stat
 
 /** Servers are tried for this long after the operator's request. A finished release stays visible for the same time. */
 const REQUEST_MS = 120_000;
-/** Between two tries at one server, and between two proposals of one result. */
+/** The pause between two attempts on one server, and between two proposals of one result. */
 const RETRY_MS = 2_000;
-/** Between two passes over all releases. */
+/** The interval between two passes over all releases. */
 const PASS_INTERVAL_MS = 100;
 
 type Failure = Extract<ControlOutcome, { kind: 'failed' }>;
@@ -61,8 +61,8 @@ export function isDeclaredAgain({ groups }: MetadataState, key: GroupKey, server
 }
 
 /**
- * A refusal is not retried, because each try could disconnect clients. The exception is `loading`, which ends by
- * itself.
+ * Whether a failure waits for the operator. A server's refusal is not retried, because each try could disconnect
+ * clients. The exception is `loading`, which ends by itself.
  */
 const needsOperator = (failure: Failure | null): boolean =>
   failure?.reason === 'refused' && !failure.detail.startsWith('loading');
@@ -73,7 +73,7 @@ const alertText = (group: BrokerGroup, { id, endpoints }: Replica, failure: Fail
 
 export class RedisReleases {
   readonly #context: Context;
-  /** At most one for each release in the state. */
+  /** The progress of each release in the state, by group. */
   readonly #runs = new Map<GroupKey, Run>();
   #passedMs = Number.NEGATIVE_INFINITY;
 
@@ -147,7 +147,10 @@ export class RedisReleases {
     }
   }
 
-  /** Without an answer of the master, the slaves get the logins that they were found with. */
+  /**
+   * Asks the master which replication logins it will accept, and returns true while the release waits for that. If the
+   * master does not answer, the slaves get the logins that they had before pollux managed them.
+   */
   #awaitsLogins(release: Release, task: Task, now: Instant): boolean {
     const { group, logins, givenBack } = release;
     const { key, replicas } = group;
@@ -189,7 +192,10 @@ export class RedisReleases {
     this.#context.emit({ kind: 'propose', command, requester: null });
   }
 
-  /** Nobody probes the servers of a removed group, so the paths through all reachable nodes are tried in turn. */
+  /**
+   * The nodes through which an action is tried in turn, where null is this node. Nobody probes the servers of a removed
+   * group, so it is unknown which node reaches them.
+   */
   #paths(now: Instant): readonly (NodeName | null)[] {
     const { self, voters } = this.#context.options;
     const others = voters.map(({ node }) => node).filter((node) => node !== self);

@@ -1,7 +1,8 @@
 /**
- * Releases the servers of a removed group that has no committed release (compare `redis-releases.ts`): self-registering
- * brokers, and Redis servers while the tier's upgrade is unfinished. Each server is tried once, and a failure is
- * logged. Every node remembers the servers for a while, because the leader may change around the commit of the removal.
+ * Releases the servers of a removed group if the state keeps no record of the release (compare `redis-releases.ts`).
+ * That is so for self-registering brokers, and for Redis servers until an upgrade of pollux is finished. Each server is
+ * tried once, and a failure is logged. Every node remembers the servers for a while, because the leader may change
+ * around the commit of the removal.
  */
 
 import type { Context } from '../context/context.ts';
@@ -14,7 +15,7 @@ import { AS_FOUND_LEVEL } from '../state/groups/as-found.ts';
 import type { BrokerGroup, Replica } from '../state/state.ts';
 import { isDeclaredAgain } from './redis-releases.ts';
 
-/** Longer than an election. Releasing a server twice does no harm. */
+/** How long a node remembers a server to release: longer than a Raft election. Releasing one twice does no harm. */
 const NOTED_FOR_MS = 15_000;
 
 type Release = { readonly group: BrokerGroup; readonly server: Replica; readonly untilMs: number };
@@ -52,7 +53,7 @@ export function createReleases(context: Context) {
 
   const isOver = (release: Release, now: Instant): boolean => {
     if (!isDeclaredAgain(context.state(), release.group.key, release.server)) return issue(release, now);
-    fails(release, 'declared again meanwhile');
+    fails(release, 'the server or its group was declared again meanwhile');
     return true;
   };
 
@@ -64,13 +65,16 @@ export function createReleases(context: Context) {
   };
 
   return {
-    /** Call this before the group's evidence is dropped, because the evidence says which node reaches each server. */
+    /**
+     * Queues the release of a removed group's servers. Call it before the group's probe results are dropped, because
+     * they show which node reaches each server.
+     */
     removed(group: BrokerGroup, now: Instant): void {
       if (group.watchOnly || context.state().releases.get(group.key)?.group === group) return;
       const untilMs = now.monotonicMs + NOTED_FOR_MS;
       waiting.push(...group.replicas.map((server) => ({ group, server, untilMs })));
       const tooMany = waiting.length - LIMITS.releasesWaiting;
-      for (const release of waiting.splice(0, Math.max(0, tooMany))) fails(release, 'too many others wait');
+      for (const release of waiting.splice(0, Math.max(0, tooMany))) fails(release, 'too many other servers wait to be released');
       proceed(now);
     },
     proceed,

@@ -1,6 +1,6 @@
 /**
- * A group that was restored from a backup, before its master is known. Nothing is fenced meanwhile, so a running master
- * serves the clients that it has. Once the master is committed, the group is adopted as usual (`fencing.ts`).
+ * Finds the master of a group after pollux's own state was restored from a backup. Nothing is fenced meanwhile, so a
+ * running master keeps serving its clients. Once the master is committed, the group is adopted as usual (`fencing.ts`).
  */
 
 import { aboutGroup, aboutServer } from '../alerts/subject.ts';
@@ -18,7 +18,7 @@ import type { BrokerGroup } from '../state/state.ts';
 
 type GrantRead = Pick<ServerReport, 'lineage'> & { readonly syncSetVersion: number | null };
 
-/** The sync set version that the lost tier had granted to each running master. */
+/** For each running master, the version of the sync set that pollux had given it before the state was lost. */
 const grantsReadOf = statePerReplica<GrantRead>();
 
 export function seekRestoredMaster(context: Context, group: BrokerGroup, run: GroupRun, now: Instant): void {
@@ -32,7 +32,7 @@ export function seekRestoredMaster(context: Context, group: BrokerGroup, run: Gr
     context.propose(run, { type: 'restore.master', ...master, wallMs: now.wallMs }, now);
     return;
   }
-  // Probes have only just begun.
+  // Raise no alert yet, because probes have only just begun.
   if (now.monotonicMs - run.phaseSinceMs < group.detectionMs) return;
   const seen = servers.map((server) => standingText(group, server)).join('; ') || 'no server answers';
   const force = commandFor(group, 'group failover', { unsafe: true, to: 'SERVER', reason: 'why' });

@@ -1,7 +1,7 @@
 /**
- * Retained servers may hold the only copy of writes that the master lacks. Each stays fenced, follows no master, and
- * has an alert. An operator releases it with `pollux server resync`. The leader releases it by itself only if it has
- * nothing to lose.
+ * Handles retained servers: those that pollux does not resync, because they may hold the only copy of writes that the
+ * master lacks. Each stays fenced, follows no master, and has an alert. An operator allows its resync with `pollux
+ * server resync`. The leader allows it by itself only if the server has no data to lose.
  */
 import { aboutServer } from '../alerts/subject.ts';
 import type { Context } from '../context/context.ts';
@@ -34,7 +34,7 @@ function alertText(context: Context, group: BrokerGroup, { id, endpoints }: Repl
   ].join(' ');
 }
 
-/** One alert for each retained server. */
+/** Raises an alert for each server that stays fenced because it may hold the only copy of some writes. */
 export function alertOnRetained(context: Context, group: BrokerGroup, now: Instant): void {
   const retained = retainedOf(group);
   for (const replica of group.replicas) {
@@ -77,8 +77,8 @@ function driveRetainedServer(
 }
 
 /**
- * Fences each retained server that returns, because it may still be a master with clients. Proposes its release if it
- * has nothing to lose.
+ * Fences each retained server (see above) that answers again, because it may still be a master with clients. If it has
+ * no data that the master lacks, proposes to let it resync.
  */
 export function driveRetainedServers(
   context: Context,

@@ -23,8 +23,8 @@ import type { BrokerGroup, MetadataState } from '../state/state.ts';
 import { serverWatchesOf } from './server-watches.ts';
 
 /**
- * A restarted server is usually fenced at once, which also restores its users. If it is not fenced within this time,
- * they are restored separately.
+ * How long the leader waits before it restores the ACL users of a restarted server in an action of its own. Usually the
+ * server is fenced sooner, which restores them too.
  */
 const RESTORE_AFTER_MS = 200;
 const RESTORE_RETRY_MS = 5_000;
@@ -70,8 +70,8 @@ const hasPassed = (outcome: ControlOutcome | undefined): boolean =>
   outcome.inspection.problems.every(({ code }) => code === 'watchedBySentinel');
 
 /**
- * Adds to a failure which files the test has already rewritten. They now declare the users, and no adoption follows to
- * remove them.
+ * Adds to a failed write test which servers' files it has already rewritten. CONFIG REWRITE has copied their ACL users
+ * into these files, and as the group is not adopted, pollux will not remove them again.
  */
 function namingWritten(outcome: ControlOutcome, written: readonly ReplicaId[]): ControlOutcome {
   if (written.length === 0) return outcome;
@@ -113,9 +113,9 @@ export function proveFilesInTurn(
 }
 
 /**
- * Reacts to a server that has just lost all its slaves. `ACL LOAD` may be the cause, since it deletes the replication
- * users (grants), which are in no file. So a master is checked at once, and a member gets its grant again. Call this
- * before the observation is recorded.
+ * Reacts to a server that has just lost all its slaves. `ACL LOAD` may be the cause, since it deletes the slaves'
+ * replication users, which are in no file. So a master is checked at once, and a slave that feeds others gets those
+ * users again. Call this before the observation is recorded.
  */
 export function noticeLostGrants(context: Context, group: BrokerGroup, { ref, outcome }: Observation): void {
   if (group.kind !== 'redis' || outcome.kind !== 'answered' || outcome.report.connectedSlaves > 0) return;
@@ -149,7 +149,7 @@ export function restoreUsersAfterRestart(
   }
 }
 
-/** Records what an action has revealed about how the server booted. That is valid in every phase. */
+/** Records what an action has revealed about how the server booted. It applies in every phase of the group. */
 export function noteBoot(
   context: Context,
   group: BrokerGroup,

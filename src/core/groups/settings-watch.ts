@@ -1,10 +1,11 @@
 /**
- * The periodic check of the settings and users that the no-loss promise depends on (`src/redis/actions/check.ts`).
+ * The periodic check of the settings and users that lossless failover depends on (`src/redis/actions/check.ts`).
  * Servers are checked one at a time, and only while the group has nothing more urgent to do. A finding raises an alert
  * until a later check no longer sees it. Repairs are recorded in the epoch's history.
  *
- * Two findings need a baseline, and so are detected only from this leader's first check of a process: a file that
- * somebody else has rewritten, and a new administrator. Such a file is rewritten only on a slave, where that is safe.
+ * Two findings are changes since this leader's first check of a process, so earlier ones go unnoticed: a configuration
+ * file that somebody else has rewritten, and a new administrator. pollux repairs such a file only on a slave, where
+ * that is safe.
  */
 
 import { aboutGroup, aboutServer } from '../alerts/subject.ts';
@@ -35,19 +36,19 @@ import { usersChecked, usersRunOf, watchUsers } from './users-watch.ts';
 const LOOK_EVERY_MS = 10_000;
 /** After failures to write a file, the retry interval doubles at most this many times. */
 const FILE_DOUBLINGS = 6;
-/** Probes show by then whether a slave that wrote its file follows its master again. */
+/** The pause between two slaves' file rewrites. By then, probes show whether the first follows its master again. */
 const NEXT_FILE_AFTER_MS = 500;
-/** A new epoch has settled within this time. */
+/** The wait before the first check in a new epoch. By then the slaves have attached to the new master. */
 const FIRST_LOOK_AFTER_MS = 1_000;
-/** The limit for the whole tier. With many servers, each is checked less often. */
+/** The most checks per second, over all groups. With many servers, each is checked less often. */
 const LOOKS_PER_SECOND = 50;
 const SERVERS_PER_GROUP = 3;
 
 type Check = Extract<ControlAction, { kind: 'check' }>;
 
 /**
- * A check takes a dozen round trips, and later actions on the server queue behind it. So no check begins during a
- * planned move, or while writers wait for the slaves of a new epoch to attach.
+ * Whether a planned move is open, or writers wait for the slaves of a new epoch to attach. No check begins then,
+ * because a check takes a dozen round trips, and later actions on the server queue behind it.
  */
 function areWritersWaiting(context: Context, group: BrokerGroup, run: GroupRun, now: Instant): boolean {
   if (run.move !== null) return true;
@@ -82,7 +83,7 @@ export function watchServers(context: Context, group: BrokerGroup, run: GroupRun
     if (!context.control(group, run, id, renewsFile ? { ...check, writeFile: true } : check, now)) continue;
     watch.askedAccounts = version;
     watch.askedUsersRevision = usersRevision;
-    // A check that installs users is repeated soon, because it may fail, and in a large tier the next regular one is
+    // A check that installs users is repeated soon, because it may fail, and with many groups the next regular one is
     // minutes away.
     const bringsUsers = progressOf(recordOf(group), id).revision < usersRevision;
     watch.dueMs = now.monotonicMs + (bringsUsers ? LOOK_EVERY_MS : everyMs);
@@ -115,13 +116,13 @@ function nextFileToRenew(
 }
 
 /**
- * Raises an alert for each server that refuses the probe's login. It gives no report, so no check or action would ever
- * name it.
+ * Raises an alert for each server that refuses the probe's login. Such a server is never checked or reconfigured, so no
+ * other alert would name it.
  */
 export function alertOnLockedOut(context: Context, group: BrokerGroup, now: Instant): void {
   for (const { id, endpoints } of group.replicas) {
     const outcome = context.evidenceStore.of({ group: group.key, replica: id })?.newest.outcome;
-    // From that feature level on, `identity/` raises a more precise alert.
+    // From `IDENTITY_LEVEL` on, `identity/` raises a more precise alert instead.
     if (outcome !== undefined && isLockedOut(outcome) && context.state().featureLevel < IDENTITY_LEVEL) {
       const advice =
         'Another server listens there, or its file was replaced: see Passwords in docs/guides/manage-redis.md';
@@ -255,8 +256,8 @@ const fileRepaired: Finding = {
 };
 
 /**
- * A running master's file cannot be rewritten, because that would remove the `replicaof` line which makes it boot
- * fenced.
+ * The finding that somebody else has rewritten a server's file. pollux cannot repair the file of a running master,
+ * because rewriting it would remove the `replicaof` line which makes the server boot fenced.
  */
 const fileFinding = (group: BrokerGroup, replica: ReplicaId): Finding => ({
   ...fileRepaired,
@@ -294,7 +295,9 @@ function show(context: Context, group: BrokerGroup, run: GroupRun, now: Instant)
   );
 }
 
-/** A full master answers probes like any other. Its count of OOM errors shows that it refuses writes. */
+/**
+ * Alerts if the master has refused writes at `maxmemory`. Only its count of OOM errors shows that, and no probe does.
+ */
 function noteOutOfMemory(
   context: Context,
   group: BrokerGroup,

@@ -1,7 +1,8 @@
 /**
- * Keeps a group's record of ACL users in step with its servers. The checks of `settings-watch.ts` install the record on
- * each server and report the server's users. From those reports the leader learns changes that were made by hand,
- * commits each server's progress, and expires former passwords.
+ * Keeps a group's record of ACL users, in the replicated state, in step with its servers. The checks of
+ * `settings-watch.ts` install the record on each server and report the server's users. From those reports the leader
+ * copies changes that were made by hand into the record ("learns" them), commits which revision each server has, and
+ * expires former passwords.
  *
  * A change is learnt only once the master and all members have it. No failover or planned move waits for these
  * commands.
@@ -34,11 +35,17 @@ import { activeSyncSet } from '../state/queries.ts';
 import type { BrokerGroup } from '../state/state.ts';
 import { serverWatchesOf } from './server-watches.ts';
 
-/** A command that is not applied by then is proposed again. */
+/** A command that is not applied within this time is proposed again. */
 const PROPOSE_AGAIN_MS = 2_000;
-/** If the same change is still not learnt after this many attempts, the state is assumed to have no room for it. */
+/**
+ * If a change of users is still not in the record after `attempts` proposals, the replicated state is assumed to be
+ * full, and the next proposal waits for `againAfterRefusalMs`.
+ */
 const LEARNING = { attempts: 3, againAfterRefusalMs: 600_000 } as const;
-/** The time that is left is committed in steps. A change of leaders prolongs it by one step at most. */
+/**
+ * The time for which an old password stays valid is counted down in committed steps. A change of leader prolongs it by
+ * one step at most.
+ */
 const COUNTDOWN = { steps: 16, shortestStepMs: 1_000, longestStepMs: 600_000 } as const;
 
 /** The result of the last check of one server process. */
@@ -53,9 +60,9 @@ type UsersLook = {
   readonly fileRevision: number;
   /** Null if the server has more users than pollux can record. */
   readonly users: readonly ServerUser[] | null;
-  /** Its users have changed since this leader first saw it, or had its file written. */
+  /** The server's users have changed since this leader first checked it, or last had its file written. */
   readonly isUnsaved: boolean;
-  /** The users of another server have changed since, so its own may have changed too. */
+  /** Another server's users have changed since this check, so this server's may have changed too. */
   isStale: boolean;
   /** The server has just restarted, and may have lost a change that the record does not have yet. */
   isJustRestarted: boolean;
@@ -91,7 +98,10 @@ export const usersRunOf = featureState<UsersRun>({
   forgetReplica: ({ looks }, id) => looks.delete(id),
 });
 
-/** An adoption begins the record with the first master's users, so that a change before the first check is noticed too. */
+/**
+ * Adds the first master's ACL users to the command that adopts a group, so that even a change before the first periodic
+ * check is noticed.
+ */
 export function withFirstUsers(context: Context, { servers, master }: GroupPlan, command: Command): Command {
   const users = servers.find(({ replica }) => replica === master)?.inspection?.profile?.users;
   const isAdoption = command.type === 'group.add' || command.type === 'group.take';
@@ -219,8 +229,8 @@ function progressCommand(group: BrokerGroup, { looks }: UsersRun, now: Instant):
 }
 
 /**
- * Counts down the overlap of an old and a new password. It starts when the master accepts the new one, because no
- * application can switch earlier.
+ * Counts down the time in which both an old and a new password are valid. The countdown starts when the master accepts
+ * the new password, because no application can switch earlier.
  */
 function countdownCommand(group: BrokerGroup, { countdowns }: UsersRun, now: Instant): Command | null {
   const record = recordOf(group);
@@ -244,8 +254,8 @@ function countdownCommand(group: BrokerGroup, { countdowns }: UsersRun, now: Ins
 }
 
 /**
- * The slaves whose files need rewriting. That includes one that was corrected by hand, but not a change that only some
- * servers have.
+ * The slaves whose files lack their current ACL users. A change that was made by hand counts only once all these
+ * servers have the same users.
  */
 function unsavedSlaves(record: UserRecord, [master, ...slaves]: readonly UsersLook[]): readonly ReplicaId[] {
   const areAlike = slaves.every(({ users }) => areSameUsers(users, master?.users ?? null));
@@ -258,7 +268,10 @@ const NOT_KEPT =
   `pollux cannot keep the ACL users of this group, so a restart may undo changes made by hand. It keeps at most ${LIMITS.usersPerGroup} ` +
   `users and ${LIMITS.usersBytes} bytes a group, within groupBytes of the tier. Delete unused users (ACL DELUSER), or release unused groups`;
 
-/** The command that learns the next change. If there is none, marks the slaves whose files need rewriting. */
+/**
+ * The command that copies the next change of users from the servers into the record. If there is none, this notes which
+ * slaves' files need rewriting, and returns null.
+ */
 function compareWithRecord(
   context: Context,
   group: BrokerGroup,

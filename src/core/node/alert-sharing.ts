@@ -11,8 +11,8 @@ import { LIMITS } from '../primitives/limits.ts';
 import type { MetadataState } from '../state/state.ts';
 
 /**
- * An election takes less than this. A node that has no leader for longer hides the mirrored alerts, because nobody
- * updates them any more: they might call a server dead that has come back.
+ * How long a node without a leader still shows the last leader's alerts. An election takes less. After that the node
+ * hides them, because nobody updates them any more: they might call a server dead that has come back.
  */
 export const SHOWN_WITHOUT_LEADER_MS = 10_000;
 

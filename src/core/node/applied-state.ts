@@ -49,7 +49,9 @@ export class AppliedState {
     this.#routesRevision = loaded.store.appliedIndex;
   }
 
-  /** Null for an entry without a command. A command that cannot be read is a broken invariant and throws. */
+  /**
+   * Applies one entry, and returns its command and result, or null if it has no command. Throws on an unreadable one.
+   */
   apply(entry: RaftEntry): AppliedCommand | null {
     const { store, budget } = this.#loaded;
     const command = entry.kind === 'empty' ? null : decodeCommand(entry.data, entry.index);

@@ -169,7 +169,7 @@ export class Coordinator {
     const before = context.leadership;
     context.leadership = next;
     if (before.leading === next.leading && before.term === next.term) return [];
-    // All work of the previous term is void. The next leader starts from the committed phase and from evidence.
+    // All work of the previous term is void. The next leader starts from the committed phase and from probe results.
     context.dispatcher.abandonAll('leadership moved');
     this.#relay.clear();
     this.#confirmations.clear();
@@ -436,7 +436,7 @@ export class Coordinator {
   /** Publishes the change that a group's command has made. Drivers get their new targets once, at the next tick. */
   #announce(type: CommandType, key: GroupKey, group: BrokerGroup | null, index: number): void {
     if (type === 'group.remove') this.#context.forgetGroup(key);
-    // The logins of probes change with each step of an adoption, and with the accounts in a file.
+    // The logins that probes use change during an adoption and with a server's accounts, so renew the probe targets.
     if (group === null || group.master === null || type === 'group.noteAccounts') this.#watched = false;
     if (group !== null) announceGroup(this.#context, type, group, index);
   }

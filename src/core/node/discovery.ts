@@ -1,7 +1,7 @@
 /**
- * Decides which master of a group this node may name to clients. A node whose state is current uses that state, as soon
- * as a new master accepts writes. Any other node relies on what the servers' own reports prove
- * (`core/promotion/epoch-proof.ts`).
+ * Decides which master of a group this node may name to clients. A node whose replicated state is up to date
+ * ("current") uses that state, as soon as a new master accepts writes. Any other node relies on what the servers' own
+ * reports prove (`core/promotion/epoch-proof.ts`).
  */
 
 import type { Context } from '../context/context.ts';
@@ -14,23 +14,27 @@ import { findGroup, findReplica } from '../state/queries.ts';
 import type { BrokerGroup } from '../state/state.ts';
 
 export type MasterStanding =
-  /** The node is current, so the master in its state is the right one. */
+  /** This node's state is up to date, so the master in it is the right one. */
   | { readonly kind: 'committed' }
-  /** The node is current. The master is new, and refuses writes until its slaves have attached. */
+  /** This node's state is up to date, but the master is new, and refuses writes until its slaves have attached. */
   | { readonly kind: 'awaitsSlaves' }
-  /** The node is not current, but the servers' reports prove that this server is the master. */
+  /** This node's state may be stale, but the servers' reports prove that this server is the master. */
   | { readonly kind: 'proven'; readonly master: ReplicaId }
   | { readonly kind: 'unproven' };
 
 const COMMITTED: MasterStanding = { kind: 'committed' };
 const UNPROVEN: MasterStanding = { kind: 'unproven' };
 
-/** A report counts for one probe interval and this long, from the moment at which it was asked for. */
+/** A server's report counts as proof for one probe interval plus this time, from when the probe was sent. */
 const REPORT_SLACK_MS = 400;
-/** Reading which sync set a master was granted needs a new connection, so it is done less often than probing. */
+/**
+ * The schedule for reading which version of the sync set a master has. That needs a new connection, so it is done less
+ * often than probing.
+ */
 const GRANT_READS = { everyMs: 700, validMs: 2_000, groupsPerTick: 10 } as const;
 /**
- * After this time the group counts as short of slaves. Its master is named anyway, so that clients can at least read.
+ * How long a new master is hidden from clients while its slaves attach. After this time it is named anyway, so that
+ * clients can at least read.
  */
 export const SLAVES_AWAITED_MS = 5_000;
 

@@ -1,7 +1,7 @@
 /**
- * Ends stops of automatic action when they expire. Every node reads the remaining time of a stop once, and then counts
- * it down in monotonic time. So a stop lasts as long as was requested, even if all clocks are changed or the leader
- * changes.
+ * Ends an operator's pause of automation (a "stop") when it expires. Every node reads the remaining time of a stop
+ * once, and then counts it down in monotonic time. So a stop lasts as long as was requested, even if all clocks are
+ * changed or the leader changes.
  */
 import type { Context } from '../context/context.ts';
 import type { Instant } from '../primitives/instant.ts';
@@ -19,7 +19,10 @@ export class ExpiringStops {
     this.#context = context;
   }
 
-  /** Call this only on a node that is current. A node that has just started does not know the tier's time yet. */
+  /**
+   * Proposes the end of each stop that has expired. Call this only while the node's state is up to date: a node that
+   * has just started does not know the time that the nodes have agreed on (`tier-clock.ts`).
+   */
   proceed(now: Instant): void {
     const context = this.#context;
     const mayPropose = now.monotonicMs - this.#proposedMs >= AGAIN_MS && context.leads(now);

@@ -35,7 +35,7 @@ type LeaderFeature = {
   proposalsRefused?(): void;
 };
 
-/** The list, and by name those features that also handle requests or messages. */
+/** All features in the order of their hooks, and by name those that also handle requests or messages. */
 export type LeaderFeatures = {
   readonly all: readonly LeaderFeature[];
   readonly drills: DrillDriver;
@@ -64,7 +64,7 @@ export function createLeaderFeatures(context: Context): LeaderFeatures {
       leadershipChanged: () => redisReleases.clear(),
       applied: ({ command }, _index, now) => redisReleases.applied(command, now),
     },
-    // Before drills: a rotation's pause then precedes the next move in the log, and the state refuses that move.
+    // Rotations run before drills, so that a pause precedes the next move in the log, and that move is refused.
     {
       tick: (now) => rotations.tick(now),
       leadershipChanged: () => rotations.clear(),

@@ -40,14 +40,14 @@ export class LeaderWatch {
     if (status.term === message.term && status.leader === from) this.#heardMs = nowMs;
   }
 
-  /** Null before a leader was ever heard. */
+  /** The time since this node last heard from a leader. Null if it never has. */
   heardAgoMs(nowMs: number): number | null {
     if (this.#leading) return 0;
     return this.#heardMs === null ? null : nowMs - this.#heardMs;
   }
 
   update(status: RaftStatus, nowMs: number): LeadershipChange {
-    // A node that steps down has had a leader until now.
+    // If this node was the leader, it has "heard from the leader" until now, even if it is stepping down.
     if (this.#leading) this.#heardMs = nowMs;
     const leads = status.role === 'leader';
     const change = {
@@ -62,7 +62,8 @@ export class LeaderWatch {
 }
 
 /**
- * How many of a follower's queries may be in flight. A late answer to an older query still gives a bound on staleness.
+ * How many of a follower's queries for the leader's commit index may be in flight. A late answer to an older query
+ * still gives a bound on staleness.
  */
 const QUESTIONS_UNDER_WAY = 4;
 /** Queries to the leader in each election timeout. Two answers may be late before the state counts as stale. */
@@ -80,8 +81,8 @@ export class Currency {
   #nextMs = Number.NEGATIVE_INFINITY;
   #told: { readonly index: number; readonly atMs: number } | null = null;
   /**
-   * The time up to which the state was known to be current before the newest answer. It applies until that answer's
-   * index is applied.
+   * The time as of which this node's state was known to be up to date, before the leader's newest answer arrived. It is
+   * used until the commit index in that answer is applied.
    */
   #caughtUpMs: number | null = null;
 
@@ -103,7 +104,10 @@ export class Currency {
     this.#nextMs = nowMs + this.#electionTimeoutMs / QUESTIONS_PER_TIMEOUT;
   }
 
-  /** Returns false if `id` belongs to no query of this follower. `index` is null for a refusal. */
+  /**
+   * Records the leader's commit index, which is null if the leader refused the query. Returns false if `id` belongs to
+   * no query of this follower.
+   */
   answered(id: number, index: number | null, appliedIndex: number): boolean {
     const question = this.#asked.find((asked) => asked.id === id);
     if (question === undefined) return false;

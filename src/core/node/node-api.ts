@@ -39,7 +39,7 @@ export type NodeStatus = {
   readonly leaderHeardMsAgo: number | null;
 };
 
-/** Includes the node's timing settings, from which forecasts compute how long a failover takes. */
+/** This node's measurements, with its timing settings, from which forecasts compute how long a failover takes. */
 export type NodeFigures = GroupFigures & { readonly timing: Timing };
 
 export type NodeApi = {
@@ -50,14 +50,14 @@ export type NodeApi = {
   state(): MetadataState;
   /** Log index of the newest change that any route depends on. Rises only when a route may differ. */
   routesRevision(): number;
-  /** False where this node cannot confirm that it is current: answers from it carry `stale: true`. */
+  /** Whether this node can confirm that its state is up to date. If it cannot, its answers carry `stale: true`. */
   isCurrent(): boolean;
   /** Whether clients may be told a master of this group, and which. */
   masterStanding(group: GroupKey): MasterStanding;
   status(): NodeStatus;
-  /** This node's own evidence (and, on the leader, the others'), newest per replica and observer. */
+  /** The newest probe result for each replica and probing node: this node's own, and those that others have shared. */
   evidence(): readonly EvidenceRow[];
-  /** The evidence of all observers about these RocketMQ brokers. */
+  /** Each node's last contact with these RocketMQ brokers. */
   brokerEvidence(refs: readonly BrokerRef[]): readonly BrokerEvidenceRow[];
   /** Which nodes are up, as this node sees it. It works without a leader. */
   nodeHealth(): NodesView;
@@ -72,7 +72,7 @@ export type NodeApi = {
   brokerHeard(heard: BrokerHeard): void;
   submit(request: ClientRequest): Promise<ClientReply>;
   subscribe(listener: (event: TierEvent) => void): () => void;
-  /** Calls after each input that has applied entries or a snapshot, until the returned function is called. */
+  /** Calls `listener` after each input that applied entries or a snapshot. The returned function unsubscribes it. */
   onApplied(listener: () => void): () => void;
 };
 

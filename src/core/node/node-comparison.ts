@@ -12,7 +12,10 @@ export const STEERING_SETTING = 'redis.steeringSecret';
 /** The prefix of a value that is the digest of a secret or a list. Messages never show such a value. */
 export const DIGEST_MARK = '#';
 
-/** Above the error of a measurement and the tolerance of the tier's clock together. */
+/**
+ * A node's clock is reported as wrong if it is this far from the time that the nodes have agreed on. This exceeds the
+ * error of a measurement plus the tolerance in `tier-clock.ts`.
+ */
 const CLOCK_DIFFERS_MS = 2_000;
 
 type Stated = { readonly node: NodeName; readonly value: string };
@@ -20,8 +23,8 @@ type Stated = { readonly node: NodeName; readonly value: string };
 type Difference = Stated & { readonly setting: string; readonly others: readonly Stated[] };
 
 /**
- * Votes and read barriers carry the clock too, so that a new leader or a follower has the tier's time before it uses
- * it.
+ * Whether the message carries the sender's clock. Besides the periodic messages, votes and read barriers do, so that a
+ * new leader or a follower knows the nodes' agreed time before it uses it.
  */
 function carriesClock(sent: PeerMessage): boolean {
   switch (sent.kind) {
@@ -55,11 +58,13 @@ const causeOf = ({ setting }: Difference): keyof typeof ADVICE =>
   setting === STEERING_SETTING ? 'steeringSecretDiffers' : 'configurationDiffers';
 
 const clockMessage = (node: NodeName, aheadMs: number): string =>
-  `The clock of ${node} is ${Math.round(Math.abs(aheadMs) / 1_000)} s ${aheadMs > 0 ? 'ahead of' : 'behind'} the tier's time. ` +
+  `The clock of ${node} is ${Math.round(Math.abs(aheadMs) / 1_000)} s ${aheadMs > 0 ? 'ahead of' : 'behind'} the time that the nodes agree on. ` +
   `Stops and cool-downs are not affected, but the timestamps in the log of ${node} and its checks of certificates are. ` +
   'Synchronise the clocks of the machines (NTP); no restart is needed.';
 
-/** Every `machine` is an instant by this machine's own clocks. */
+/**
+ * Compares this node with its peers. Each `machine` parameter is the time by this machine's own, uncorrected clocks.
+ */
 export class NodeComparison {
   readonly clock: TierClock;
   readonly #self: NodeName;
@@ -90,7 +95,9 @@ export class NodeComparison {
     if (settings !== undefined) this.#peers.set(from, { settings, atMs: machine.monotonicMs });
   }
 
-  /** At most one for each node and cause. */
+  /**
+   * The nodes whose settings or clocks differ from the others'. There is at most one finding for each node and cause.
+   */
   findings(machine: Instant): readonly NodeFinding[] {
     const differences = this.#differences(machine.monotonicMs);
     const clocks = this.clock.aheadMs(machine);

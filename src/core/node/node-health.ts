@@ -23,7 +23,7 @@ export type NodeHealth = {
   /** How many log entries the node is behind the most advanced one. */
   readonly lagEntries: number | null;
   readonly restartedMsAgo: number | null;
-  /** The nodes that are up, but from which this node receives nothing. */
+  /** The nodes that are up, but from which the node in this row receives nothing. */
   readonly unheard: readonly NodeName[];
 };
 
@@ -44,7 +44,10 @@ export type NodeFinding = {
 
 /** After a longer gap between two ticks, this node may have missed messages. */
 const LONGEST_TICK_GAP_MS = 700;
-/** Longer than {@link PEER_SILENT_MS}, so that a node which has just died is not taken for a broken link. */
+/**
+ * A link between two nodes counts as broken after this much silence. It is longer than {@link PEER_SILENT_MS}, so that
+ * a node which has just died is not taken for a broken link.
+ */
 const LINK_SILENT_MS = 2_000;
 /** The time that nodes are given to reconnect to a returning node, to elect a leader, or to finish a write. */
 const SETTLE_MS = 3_000;
@@ -57,7 +60,7 @@ export const msAgo = (atMs: number, now: Instant): number | null =>
 export class NodeWatch {
   readonly #context: Context;
   readonly #restartedMs: number;
-  /** Both have at most one entry for each voter. */
+  /** The newest report of each other node. This map and the next have at most one entry for each voter. */
   readonly #received = new Map<NodeName, Received>();
   readonly #upSinceMs = new Map<NodeName, number>();
   #tickedMs = -Infinity;
@@ -161,14 +164,14 @@ export class NodeWatch {
 const ageIn = ({ heard }: NodeReport, node: NodeName): number =>
   heard.find((one) => one.node === node)?.ageMs ?? Infinity;
 
-/** `problem`: why this node has no connection to the silent one. Null if it has a connection. */
+/** Advice for a silent node. `problem` is why this node has no connection to it, or null if it has one. */
 function silenceAdvice(problem: string | null): string {
   if (problem?.includes('ECONNREFUSED')) return 'Its host refuses connections to its peer port: start it';
   const seen = problem === null ? 'Nothing arrives on its connection' : `Connecting to it fails (${problem})`;
   return `${seen}. Check its process, its log, its disk and the network`;
 }
 
-/** `spare`: how many more nodes may fail before the majority is lost. */
+/** This node's own problem, if any. `spare` is how many more nodes may fail before the majority is lost. */
 function ownFinding({ self: node, nodes, leaderlessMs, stalledMs }: NodesView, spare: number): NodeFinding[] {
   if (stalledMs >= SETTLE_MS) {
     const message = `Node ${node} is stalled, so its answers are out of date. Check its disk and its host, and ask another node`;
@@ -184,12 +187,12 @@ function ownFinding({ self: node, nodes, leaderlessMs, stalledMs }: NodesView, s
   return [{ node, name: 'noLeader', message }];
 }
 
-/** `problemOf`: why this node has no connection to another one. */
+/** The problems of all nodes that need an operator. `problemOf` says why this node has no connection to another one. */
 export function nodeFindings(view: NodesView, problemOf: (node: NodeName) => string | null): NodeFinding[] {
   const { nodes } = view;
   const left = nodes.filter(({ state }) => state !== 'silent').length;
   const spare = left - (Math.floor(nodes.length / 2) + 1);
-  const stake = spare === 0 ? ' The tier is down to its last majority: stop no other node.' : '';
+  const stake = spare === 0 ? ' The remaining nodes are the last majority: stop no other node.' : '';
   const others = nodes.flatMap(({ node, site, state, unheard }): NodeFinding[] => {
     if (state === 'silent') {
       const message = `Node ${node} (${site}) is silent.${stake} ${silenceAdvice(problemOf(node))}`;

@@ -55,7 +55,7 @@ export function waitsForDisk(input: NodeInput, raft: Pick<RaftCore, 'mayStepAhea
 }
 
 /**
- * Whether this input would never be repeated, so that a full inbox must not drop it. Most such inputs answer this
+ * Whether nobody would send this input again, so that a full inbox must not drop it. Most such inputs answer this
  * node's own requests, whose number is bounded. Other inputs may be dropped: peers resend, probes repeat, and clients
  * get a refusal.
  */
@@ -84,7 +84,7 @@ export class Inbox {
     this.#limit = limit;
   }
 
-  /** False where the inbox is full. */
+  /** Queues the input. Returns false, and drops the input, if the inbox is full. */
   add(input: NodeInput): boolean {
     if (this.#waiting.length >= this.#limit && !comesOnce(input)) return false;
     this.#waiting.push(input);
@@ -123,7 +123,8 @@ export class NodeLoop {
   readonly #currency: Currency;
   readonly #comparison: NodeComparison;
   /**
-   * For each follower that came back with an older copy of its disk: until when its readmission is not proposed again.
+   * For each follower that came back with an older copy of its disk: the earliest time at which its readmission may be
+   * proposed again.
    */
   readonly #lettingIn = new Map<NodeName, number>();
 
@@ -160,7 +161,7 @@ export class NodeLoop {
     return this.#step(input, this.tierTime(machine)).map((effect) => comparison.annotate(effect, machine));
   }
 
-  /** `machine` is an instant by this machine's own clocks. */
+  /** Converts `machine`, the time by this machine's own clocks, to the time that the nodes have agreed on. */
   tierTime(machine: Instant): Instant {
     return this.#comparison.clock.timeAt(machine);
   }
@@ -185,12 +186,12 @@ export class NodeLoop {
   }
 
   /**
-   * If a write takes longer than an election timeout, all inputs wait and the node falls silent. Otherwise its
-   * followers would keep a leader that cannot commit anything.
+   * Whether the input has to wait for the disk write in progress. If a write takes longer than an election timeout, all
+   * inputs wait and the node falls silent. Otherwise its followers would keep a leader that cannot commit anything.
    */
   #waits(input: NodeInput, now: Instant): boolean {
     if (this.#persistOut === null || input.kind === 'persisted') return false;
-    // The pending batch may itself be waiting for the slices of its snapshot.
+    // Snapshot work never waits, because the pending batch may hold a snapshot that has to be decoded first.
     if (input.kind === 'snapshotSlice' || input.kind === 'snapshotStaged') return false;
     const waitedMs = now.monotonicMs - this.#persistOut.sinceMs;
     return waitedMs >= this.#options.raft.electionTimeoutMs || waitsForDisk(input, this.#raft);
@@ -203,7 +204,7 @@ export class NodeLoop {
       return;
     }
     if (this.#inbox.add(input) || input.kind !== 'request') return;
-    // Peers resend and probes repeat themselves; only a client has to be told.
+    // The inbox is full. Peers resend and probes repeat, so only a client needs a refusal.
     const why = 'This node waits for its disk and its inbox is full; try again shortly.';
     this.#out.push({ kind: 'reply', requestId: input.requestId, reply: refused('overloaded', why) });
   }
@@ -438,7 +439,7 @@ export class NodeLoop {
     }
   }
 
-  /** `sendsLater`: start the write now, and let the leader keep batching its messages. */
+  /** Takes Raft's next batch and starts writing it. With `sendsLater`, the leader keeps batching its messages. */
   #takeBatch(sendsLater: boolean, now: Instant): void {
     const ready = this.#raft.takeReady(sendsLater);
     this.#noticeLeadership(now);
@@ -538,7 +539,10 @@ export class NodeLoop {
     }
   }
 
-  /** Called before messages are sent, because one of them may end this node's lease. */
+  /**
+   * Passes Raft's current leadership and lease on to the coordinator and to clients. It is called before messages are
+   * sent, because one of them may end this node's lease.
+   */
   #noticeLeadership(now: Instant): void {
     const status = this.#raft.status();
     const { term, leader, leaseUntilMs, commitIndex } = status;

@@ -48,7 +48,7 @@ export function createPendingRequests(requestTimeoutMs: number) {
   const size = (): number => proposals.size + forwards.size + reads.size + barriers.length;
 
   return {
-    /** `unappended`: the number of commands that are not appended yet, and so are not counted here. */
+    /** Whether too many requests are in flight. `unappended` adds the commands that are not in the log yet. */
     isFull: (unappended: number): boolean => size() + unappended >= LIMITS.requestsInFlight,
 
     waitForCommit(index: number, term: number, requester: Requester, nowMs: number): void {
@@ -145,7 +145,7 @@ export class Outgoing {
     this.push({ kind: 'send', to, message: { kind: 'coordinator', message } });
   }
 
-  /** To a client of this node, or to the node that passed its client's request on. */
+  /** Sends the reply to a client of this node, or to the node that forwarded its client's request. */
   answer(requester: Requester, reply: ClientReply): void {
     if (requester.kind === 'local') {
       this.push({ kind: 'reply', requestId: requester.requestId, reply });
@@ -179,7 +179,8 @@ export class Proposals {
   #unappended: Proposal[] = [];
 
   /**
-   * `checkLevel` says whether all members of the tier know a command. Every command passes it before it is appended.
+   * `checkLevel` says whether the feature level allows a command, that is, whether all nodes know it. Every command is
+   * checked with it before it is appended.
    */
   constructor(checkLevel: (command: Command) => Result<null>) {
     this.#checkLevel = checkLevel;
@@ -213,8 +214,8 @@ export class Proposals {
   }
 
   /**
-   * A refused command without a requester is logged as an error: the rule that proposed it should have checked the
-   * feature level.
+   * Whether the feature level allows the command. If not, its requester is refused. Without a requester an error is
+   * logged, because the rule that proposed the command should have checked the level.
    */
   #isKnownToAll({ command, requester }: Proposal, out: Outgoing): boolean {
     const checked = this.#checkLevel(command);

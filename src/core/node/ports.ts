@@ -44,7 +44,7 @@ type PeerContent =
  */
 export type ClockPort = { now(): Instant };
 
-/** Timers. Tests and the simulator move their time themselves. */
+/** Timers. Tests and the simulator implement them on simulated time. */
 export type TimerPort = {
   /** Runs `action` once after `delayMs`. The returned function cancels it. */
   after(delayMs: number, action: () => void): () => void;
@@ -84,9 +84,9 @@ export type TailNote = Omit<KeptTail, 'node' | 'file' | 'sha256'> & {
   readonly epoch: Epoch;
 };
 
-/** Stores such tails. When its limits are reached, it deletes the oldest. */
+/** Stores the unreplicated writes of old masters. When its limits are reached, it deletes the oldest. */
 export type TailPort = {
-  /** Resolves when it survives a power cut. */
+  /** Stores the writes. Resolves once they would survive a power cut. */
   keep(note: TailNote, bytes: Uint8Array): Promise<Pick<KeptTail, 'node' | 'file' | 'sha256'>>;
 };
 
@@ -130,7 +130,7 @@ export type NodeInput =
   | { readonly kind: 'stalled'; readonly stalledMs: number }
   /** Transfer leadership before a planned stop. */
   | { readonly kind: 'handOver' }
-  /** The loop has got every input that was there when it asked for `settle`. */
+  /** Marks the end of a batch: the loop has received every input that was queued when it asked for `settle`. */
   | { readonly kind: 'settle' };
 
 /** The coordinator's effects that reach the ports unchanged. */
@@ -169,7 +169,10 @@ export type NodeOptions = {
   /** How long a client's request may wait before it is told that its outcome is unknown. */
   readonly requestTimeoutMs: number;
   readonly entriesBeforeSnapshot: number;
-  /** Tests set this and the next two below the defaults of `primitives/limits.ts`. */
+  /**
+   * The size of applied entries after which a snapshot is taken. This and the next two fields default to the values in
+   * `primitives/limits.ts`, and tests set them lower.
+   */
   readonly bytesBeforeSnapshot?: number;
   /** How many inputs may wait for the disk. */
   readonly inboxInputs?: number;

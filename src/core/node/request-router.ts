@@ -59,8 +59,8 @@ type RequestRouterParts = {
   readonly out: Outgoing;
   readonly takeId: () => number;
   /**
-   * Whether all members of the tier know the command. A leader of an older release would close the connection
-   * otherwise.
+   * Whether all nodes know the command. It must not be forwarded otherwise, because a leader of an older release would
+   * close the connection.
    */
   readonly checkLevel: (command: Command) => Result<null>;
   /** How many commands wait for the next append, and are not in `pending` yet. */
@@ -155,7 +155,9 @@ export class RequestRouter {
       );
   }
 
-  /** Fails the forwarded reports at once, so that clients report to the next leader before it rebalances. */
+  /**
+   * Fails the forwarded session requests at once, so that clients reach the next leader before it rebalances queues.
+   */
   leaderChanged(): void {
     for (const requester of this.#sessionForwards.takeAll())
       this.#parts.out.answer(requester, LEADER_CHANGED);
@@ -164,7 +166,7 @@ export class RequestRouter {
   #routeSession(requester: Requester, request: SessionRequest, now: Instant): Result<null> {
     const { raft, applied, out, takeId, isCurrent, decide } = this.#parts;
     if (applied.state().featureLevel < CONSUMERS_LEVEL) {
-      // A node that is behind must not send clients back to reading without a session.
+      // This node's feature level may be stale, and `upgradeUnfinished` makes clients read without a session.
       if (!isCurrent(now)) return refused('noLeader', NO_LEADER);
       const why =
         'The tier keeps no sessions before its upgrade is finished: run `pollux tier upgrade finish`.';

@@ -35,7 +35,7 @@ import type { BrokerGroup, Replica } from '../state/state.ts';
 import { msAgo } from './node-health.ts';
 import { SHARE_INTERVAL_MS, SHARED_AT_ONCE } from './watching.ts';
 
-/** `docs/guides/monitoring.md` says what each means. */
+/** The states that a server can be shown in. `docs/guides/monitoring.md` says what each means. */
 export const SERVER_STATES = [
   'up',
   'down',
@@ -52,24 +52,26 @@ type Condition = { readonly state: (typeof SERVER_STATES)[number]; readonly deta
 
 export type ServerHealth = Condition & {
   readonly cluster: ClusterName;
-  /** A broker group, or a broker set of RocketMQ. */
+  /** The name of the server's Redis group, or of its RocketMQ broker set. */
   readonly group: GroupName;
   readonly id: string;
   readonly site: SiteName | null;
   readonly address: string;
-  /** By the replicated state. `outside`: a slave that is not in the sync set. */
+  /** The server's role according to the replicated state. `outside` is a slave that is not in the sync set. */
   readonly role: 'master' | 'slave' | 'outside';
   readonly heardMsAgo: number | null;
   readonly lagBytes: bigint | null;
   readonly version: string | null;
-  /** Null unless this node has seen two processes of it. */
+  /** The time since the server's last restart. Null unless this node has seen its run id change. */
   readonly restartedMsAgo: number | null;
 };
 
 export type ServerFigures = {
   readonly health: ServerHealth;
   readonly offset: bigint | null;
-  /** Unlike `health.lagBytes`, without what was written between two probes. */
+  /**
+   * The slave's lag. Unlike `health.lagBytes`, it excludes what was written between the master's and the slave's probe.
+   */
   readonly lag: Lag | null;
 };
 
@@ -100,23 +102,25 @@ const SILENT: Condition = { state: 'silent', detail: 'frozen, busy, cut off, or 
 
 type Sighting = { readonly node: NodeName; readonly said: ProbeOutcome; readonly seenMs: number };
 type LastReport = { readonly ref: ReplicaRef; report: ServerReport; seenMs: number; restartedMs: number };
-/** `listenedMs`: how long this node has listened without a gap. */
+/** The current time, and how long this node has been receiving messages without being stalled. */
 type Moment = { readonly now: Instant; readonly listenedMs: number };
 type BrokerEvidenceOf = (ref: BrokerRef) => readonly BrokerEvidenceRow[];
-/** `brokers`: the number of brokers about which the nodes share evidence. */
+/**
+ * The inputs for judging brokers. `brokers` is the number of brokers whose contacts the nodes share with each other.
+ */
 type BrokersSeen = Moment & { readonly evidenceOf: BrokerEvidenceOf; readonly brokers: number };
 
 const isAnswer = ({ said }: Sighting): boolean =>
   said.kind === 'answered' || said.kind === 'answeredError' || isLockedOut(said);
 
 /**
- * Nodes share their evidence in batches, so in a large tier the newest shared result for a server may be this much
- * older.
+ * The extra age of another node's probe result. Nodes share at most `atOnce` results in a message, so with many
+ * servers, each server's turn comes less often.
  */
 const sharingDelayMs = (servers: number, atOnce: number): number =>
   Math.floor(servers / atOnce) * SHARE_INTERVAL_MS;
 
-/** The two offsets are read at different moments, so a slave may seem to be ahead. */
+/** A slave's lag, but never below 0: the two offsets are read at different moments, so a slave may seem to be ahead. */
 const bytesBehind = (master: bigint, slave: bigint): bigint => (master > slave ? master - slave : 0n);
 
 const roleOf = (isMaster: boolean, isMember: boolean): ServerHealth['role'] =>
@@ -291,7 +295,7 @@ export class ServerWatch {
       return { state: 'failing', detail: answer.said.error, answeredMs: answer.seenMs };
     const refusal = current.find(({ said }) => said.kind === 'refused')?.said;
     if (refusal?.kind === 'refused') return { state: 'down', detail: refusal.error };
-    // One late answer is no silence.
+    // A single late answer does not make the server count as silent.
     const last = this.#last.get(ref.group, ref.replica);
     if (last !== undefined && now.monotonicMs - last.seenMs < limitMs)
       return conditionOfReport(group, replica, last.report);
@@ -299,7 +303,7 @@ export class ServerWatch {
     if (unasked[0] !== undefined && unasked.length === current.length)
       return { state: 'unknown', detail: unasked[0].obstacle.detail };
     const watchedMs = now.monotonicMs - (context.watchingSinceMs.get(group.key) ?? Infinity);
-    // A witness may have no route to any server.
+    // Call a server silent only if some node has a view of it, because a witness may have no route to any server.
     const hasObserver = ownMs > -Infinity || told.length > 0;
     return hasObserver && Math.min(listenedMs, watchedMs) >= limitMs ? SILENT : UNKNOWN;
   }
@@ -308,7 +312,7 @@ export class ServerWatch {
 type KnownBroker = Pick<ServerHealth, 'id' | 'site' | 'role'> & {
   readonly ref: BrokerRef;
   readonly masterAddress: string | undefined;
-  /** Silence after which it is shown as silent, unless its heartbeats are further apart. */
+  /** The broker is shown as silent after this time without contact, or later if its heartbeats are further apart. */
   readonly limitMs: number;
 };
 

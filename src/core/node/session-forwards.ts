@@ -7,14 +7,14 @@ import type { SessionRequest } from '../context/session-requests.ts';
 import { SESSION_LIMITS } from '../sessions/limits.ts';
 
 export class SessionForwards {
-  /** In the order of their deadlines. */
+  /** The forwarded requests by forward id, in the order of their deadlines. */
   readonly #waiting = new Map<
     number,
     { readonly requester: Requester; readonly bytes: number; readonly deadlineMs: number }
   >();
   #bytes = 0;
 
-  /** False where there is no room. */
+  /** Records a forwarded request. Returns false if too many requests, or too many bytes, are waiting already. */
   add(forwardId: number, requester: Requester, request: SessionRequest, nowMs: number): boolean {
     const bytes = JSON.stringify(request).length;
     if (this.#waiting.size >= SESSION_LIMITS.forwards || this.#bytes + bytes > SESSION_LIMITS.forwardBytes)

@@ -61,7 +61,7 @@ export class Snapshots {
   beginIfDue(): void {
     if (this.#work.kind !== 'none' || !this.#isLogLong() || !this.#fits()) return;
     const state = this.#applied.state();
-    // A node that replays a long log would take one large snapshot after the other.
+    // Wait while a long log is being replayed, or the node would take one large snapshot after another.
     if (this.#raft.status().commitIndex - state.appliedIndex > LIMITS.entriesPerAppend) return;
     const steps = writeSnapshot(state, this.#applied.budget().snapshotBytes(), this.#sliceBytes);
     const written = advance(steps, this.#sliceBytes);
@@ -116,7 +116,7 @@ export class Snapshots {
     this.#read(this.#work);
   }
 
-  /** The batch with the leader's snapshot is on disk. */
+  /** Makes the leader's snapshot the state, once the batch that holds it is on disk. */
   restore(): void {
     const loaded = this.#work.kind === 'read' ? this.#work.loaded : null;
     this.#applied.restore(must(loaded, 'a snapshot is read before it goes to the disk'));
@@ -154,8 +154,8 @@ export class Snapshots {
   }
 
   /**
-   * An older release without a size budget may have left a state larger than peers accept. The node keeps serving, so
-   * that data can be removed.
+   * Whether the state is small enough for a snapshot. An older release without a size budget may have left a state
+   * larger than peers accept. The node then takes no snapshot but keeps serving, so that data can be removed.
    */
   #fits(): boolean {
     const bytes = this.#applied.budget().snapshotBytes();

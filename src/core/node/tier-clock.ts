@@ -1,6 +1,6 @@
 /**
- * The wall-clock time that all nodes share. One node sets the end of a stop, a cool-down or a request, and another node
- * may have to judge it, so no single machine's clock may decide.
+ * The wall-clock time that all nodes agree on: the "tier's time". One node sets the end of a pause of automation, a
+ * cool-down or a request, and another node may have to judge it, so no single machine's clock may decide.
  *
  * Nodes measure each other's clocks by round trips. The tier's time advances with monotonic time, and is adjusted only
  * when a majority of the clocks is ahead of it or behind it. With all nodes present it is their median. Leases and
@@ -9,21 +9,21 @@
 import type { NodeName } from '../primitives/identifiers.ts';
 import type { Instant } from '../primitives/instant.ts';
 
-/** A machine's clock that is this near to the tier's time is used as it is. */
+/** If this machine's clock is within this distance of the agreed time, the node uses its own clock uncorrected. */
 const NEAR_MS = 1_000;
 /** Smaller corrections are measurement noise, and are ignored. */
 const SMALLEST_STEP_MS = 250;
-/** A measurement is off by up to half of its round trip. Slower ones are dropped. */
+/** Clock readings with a longer round trip are dropped, because a reading is off by up to half of its round trip. */
 const LONGEST_ROUND_TRIP_MS = 1_000;
 /** How long a peer's clock reading and settings stay valid. Peers send them twice a second. */
 export const PEER_WORD_MS = 5_000;
 
-/** Travels with messages that nodes send anyway. */
+/** The sender's clocks and its view of the agreed time. It is piggybacked on messages that nodes send anyway. */
 export type ClockNote = Instant & {
   readonly tierMs: number;
-  /** Most clocks have once agreed on the sender's tier time. */
+  /** Whether a majority of the nodes' clocks has ever agreed with the sender's `tierMs`. */
   readonly isConfirmed: boolean;
-  /** `monotonicMs` of the receiver's last note, plus the time for which the sender has held it. */
+  /** For measuring the round trip: `monotonicMs` of the receiver's last note, plus the time since that note arrived. */
   readonly echoMs: number | null;
 };
 
@@ -31,16 +31,16 @@ export type ClockNote = Instant & {
 type TierTime = { readonly originMs: number; readonly isConfirmed: boolean };
 type Reading = { readonly atMs: number; readonly wallOriginMs: number; readonly tier: TierTime };
 
-/** Every `machine` is an instant by this machine's own clocks. */
+/** Computes the agreed time. Each `machine` parameter is the time by this machine's own, uncorrected clocks. */
 export class TierClock {
   readonly #self: NodeName;
   readonly #majority: number;
-  /** By peer: its monotonic time in its last note, minus ours at the arrival. */
+  /** For each peer, the monotonic time in its last note minus this node's monotonic time when that note arrived. */
   readonly #echoes = new Map<NodeName, number>();
   readonly #readings = new Map<NodeName, Reading>();
   /**
-   * Null until a majority of the clocks was measured. It stays null in a tier of one, and among releases that send no
-   * clock.
+   * The agreed time. Null until a majority of the clocks was measured. It stays null if there is only one node, and
+   * among releases that send no clock.
    */
   #time: TierTime | null = null;
 
@@ -83,7 +83,7 @@ export class TierClock {
     this.#agree(machine);
   }
 
-  /** How far the clock of each machine is ahead of the tier's time, this one included. */
+  /** How far the clock of each machine, this one included, is ahead of the agreed time. */
   aheadMs(machine: Instant): ReadonlyMap<NodeName, number> {
     const originMs = this.timeAt(machine).wallMs - machine.monotonicMs;
     return new Map(this.#current(machine).map(([node, reading]) => [node, reading.wallOriginMs - originMs]));
@@ -101,8 +101,8 @@ export class TierClock {
     const clocks = readings.map(({ wallOriginMs }) => wallOriginMs).sort((one, other) => one - other);
     const [earliestMs, latestMs] = [clocks.at(-this.#majority), clocks.at(this.#majority - 1)];
     if (earliestMs === undefined || latestMs === undefined) return;
-    // If the clocks are tied, keep the time that was confirmed before. Without one, take the earliest, so that nothing
-    // expires too soon.
+    // If no majority of the clocks is ahead or behind, keep the time that was confirmed before. Without a confirmed
+    // one, take the earliest, so that nothing expires too soon.
     const confirmed = readings.filter(({ tier }) => tier.isConfirmed);
     const keptMs = Math.min(
       ...(confirmed.length > 0 ? confirmed : readings).map(({ tier }) => tier.originMs),

@@ -1,6 +1,6 @@
 /**
- * The health level of the whole tier, with its reasons: the first line of `pollux status`, its `--check`, and
- * `pollux_health`.
+ * The overall health level of the nodes and all their groups, with its reasons: the first line of `pollux status`, its
+ * `--check`, and `pollux_health`.
  */
 
 import { type Alert, isCritical, isTrouble } from '../alerts/board.ts';
@@ -37,7 +37,7 @@ export function groupTrouble(group: BrokerGroup): Trouble | null {
 /** Yielding costs more than checking a healthy group, so this many are checked between two yields. */
 const CALM_GROUPS_PER_STEP = 16;
 
-/** Yields null for healthy groups and broker sets, so that the caller can pause. */
+/** Yields the problems that the replicated state shows, and null for healthy groups, so that the caller can pause. */
 function* stateTroubles({ groups, brokerSets, namedSets, stops }: MetadataState): Generator<Trouble | null> {
   let looked = 0;
   for (const group of groups.values()) {
@@ -88,7 +88,10 @@ function reasonOf(what: string, all: ReadonlySet<string>): string {
   return `${what}: ${named.join(', ')}${more}`;
 }
 
-/** One reason for each kind of trouble, the critical ones first. `servers` may leave out those that are well. */
+/**
+ * Computes the health level, with one reason for each kind of problem, the critical ones first. `servers` may leave out
+ * the healthy ones.
+ */
 export function* judgeHealth(
   nodeApi: HealthApi,
   servers: Iterable<ServerHealth>,

@@ -7,7 +7,10 @@ import { accepted, type Result, refused } from '../primitives/refusal.ts';
 import { mayDecide } from './leader-watch.ts';
 import type { NodeApi } from './node-api.ts';
 
-/** Clients try another node after `noLeader`. The barrier's own refusal might call the outcome unknown. */
+/**
+ * The refusal if the read barrier fails. It replaces the barrier's own, which might say that the outcome is unknown.
+ * Its code `noLeader` makes clients try another node.
+ */
 const UNCONFIRMED = refused(
   'noLeader',
   'This node reaches no leader, so it cannot confirm the operator token; nothing was changed. Try again shortly.',
@@ -21,13 +24,15 @@ export class TokenBarrier {
     this.#nodeApi = nodeApi;
   }
 
-  /** A leader within its lease has applied every change that was answered. */
+  /**
+   * Whether a read barrier is needed. A leader with a valid lease needs none: it has applied every acknowledged change.
+   */
   isNeeded(): boolean {
     const nodeApi = this.#nodeApi;
     return !(nodeApi.isCurrent() && mayDecide(nodeApi.status(), nodeApi.state()));
   }
 
-  /** Accepts once the state holds every change that was answered before the call. */
+  /** Resolves once this node has applied every change that was acknowledged before the call, or else with a refusal. */
   async pass(): Promise<Result<null>> {
     if (!this.isNeeded()) return accepted(null);
     const isLeaseEnough = this.#nodeApi.status().role !== 'leader';

@@ -40,7 +40,10 @@ function nodesThatControl(context: Context, sinceMs: number, now: Instant): read
   ];
 }
 
-/** Null where this leader is fit, or no other node is. `outvotedBy`: see `NodeComparison`. */
+/**
+ * The node to transfer leadership to. Null if this leader is fit, or no other node is. `outvotedBy` are the nodes of
+ * the majority, if this node's Redis settings differ from theirs.
+ */
 export function successorOfUnfitLeader(
   context: Context,
   outvotedBy: readonly NodeName[],

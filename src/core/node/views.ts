@@ -8,7 +8,7 @@ import type { ServerView, View } from '../what-if/present.ts';
 import type { NodeApi } from './node-api.ts';
 import type { GroupFigures, ServerFigures, ServerHealth } from './server-health.ts';
 
-/** Long enough that one burst does not decide whether an IDC can carry the load. */
+/** The write rate is averaged over this time, so that one burst does not decide whether an IDC can carry the load. */
 const LOAD_OVER_MS = 10_000;
 
 const NO_ANSWER: ReadonlySet<ServerHealth['state']> = new Set(['down', 'silent', 'unknown']);
@@ -20,7 +20,7 @@ const seenAs = ({ id, site, address, state }: ServerHealth) => ({
   isUp: !NO_ANSWER.has(state),
 });
 
-/** `servers`: the figures of the group, for a caller that has them already. */
+/** The view of a Redis group. A caller that already has the group's figures can pass them as `servers`. */
 export const viewOfGroup = (
   figures: GroupFigures,
   group: BrokerGroup,
@@ -53,7 +53,7 @@ function brokerView(figures: GroupFigures, { health }: ServerFigures): ServerVie
   };
 }
 
-/** Null where the tier knows no RocketMQ broker set of that name. */
+/** The view of a RocketMQ broker set. Null if the state has no set of that name. */
 export function viewOfBrokerSet(
   figures: GroupFigures,
   { brokerSets, namedSets }: Pick<MetadataState, 'brokerSets' | 'namedSets'>,

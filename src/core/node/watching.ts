@@ -27,7 +27,7 @@ import type { NodesView } from './node-health.ts';
 export const isDeclared = (context: Context, { group, replica }: ReplicaRef): boolean =>
   findGroup(context.state(), group)?.replicas.some(({ id }) => id === replica) === true;
 
-/** Every replica of every group. As a side effect, evidence about removed replicas is dropped. */
+/** The servers to probe: every replica of every group. Also drops the probe results of removed replicas. */
 export function watchTargets(context: Context, now: Instant): WatchTarget[] {
   const { groups } = context.state();
   const targets: WatchTarget[] = [];
@@ -54,7 +54,7 @@ export function watchTargets(context: Context, now: Instant): WatchTarget[] {
   return targets;
 }
 
-/** Published on every node, as each of them applies the same command. */
+/** Publishes a group's change to this node's subscribers. Every node does so, as each applies the same command. */
 export function announceGroup(context: Context, type: CommandType, group: BrokerGroup, index: number): void {
   const phase = group.phase.kind;
   const epoch = group.phase.kind === 'active' ? group.epoch : group.phase.epoch;
@@ -69,9 +69,9 @@ export function announceGroup(context: Context, type: CommandType, group: Broker
   context.emit({ kind: 'publish', event: { type: 'routesChanged', index, group: group.key, epoch } });
 }
 
-/** Observations in one message to another node; further ones follow in the next messages. */
+/** The most probe results in one message to another node. Further ones follow in the next messages. */
 export const SHARED_AT_ONCE = 500;
-/** How often a node shares its evidence with the other nodes. */
+/** The interval at which a node sends its probe results to the other nodes. */
 export const SHARE_INTERVAL_MS = 500;
 
 function standingOf(
@@ -83,7 +83,7 @@ function standingOf(
   return now.monotonicMs - evidence.heardAtMs < detectionMs ? 'alive' : 'suspect';
 }
 
-/** Evidence as a table for operators: this node's own first, then that of the others, without undeclared groups. */
+/** The probe results as a table for operators: this node's own first, then the others'. Removed groups are left out. */
 export function evidenceRows(context: Context, now: Instant): EvidenceRow[] {
   const rows: EvidenceRow[] = [];
   for (const { ref, evidence } of context.evidenceStore.entries()) {
@@ -127,7 +127,8 @@ type SharedObservations = Extract<CoordinatorMessage, { type: 'evidence' }>['obs
 const HOST_IS_GONE = { kind: 'silent', waitedMs: 0, host: 'gone' } as const;
 
 /**
- * The TCP check of a host ends before the probe that triggered it, so the newest outcome may still be an older answer.
+ * The probe result to send to other nodes. It says so if the host is gone, even if the newest probe is an older answer:
+ * the TCP check of a host ends before the probe that triggered it.
  */
 function sharedOutcome(evidence: ReplicaEvidence): ProbeOutcome {
   const { outcome } = evidence.newest;
@@ -179,13 +180,13 @@ export function shareWithOthers(
 
 /** A leader that has heard no broker for this long has no broker access. */
 export const UNHEARD_MS = 3_000;
-/** Nothing can be proposed during a transfer of leadership, so a failed transfer is not repeated sooner than this. */
+/** The pause before another transfer of leadership is tried. Nothing can be proposed during one, even if it fails. */
 const AGAIN_AFTER_MS = 10_000;
 
 /** How often a leader checks its broker access. */
 const LOOK_EVERY_MS = 500;
 
-/** RocketMQ brokers as this node and the others hear them. */
+/** Whether this node receives messages from any RocketMQ broker, and which other node does. */
 type HeardBrokers = {
   hearsBrokers(now: Instant): boolean;
   nodeThatHears(now: Instant): NodeName | null;
@@ -193,9 +194,9 @@ type HeardBrokers = {
 
 /**
  * The node that should lead instead of this one, or null. A leader that reaches no broker hands over to a node that
- * does. This is typically the witness, which often has no route to the brokers: it would never suspect a master that it
- * has never heard, and could not see a slave catch up. The times of the last check and the last transfer are kept in
- * the context.
+ * does. Such a leader is typically the witness, which often has no route to the brokers: it would never suspect a
+ * master that it has never reached, and could not see a slave catch up. The times of the last check and the last
+ * transfer are kept in the context.
  */
 export function successorWithBrokerAccess(
   context: Context,

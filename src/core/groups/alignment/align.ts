@@ -32,7 +32,7 @@ import { checkAgain } from './drift.ts';
 
 type AlignGroup = Extract<ClientRequest, { type: 'alignGroup' }>;
 
-/** What the steps of one request share. */
+/** The data that all steps of one align request need. */
 type Alignment = {
   readonly context: Context;
   readonly requester: Requester;
@@ -43,7 +43,7 @@ type Alignment = {
   readonly currentInstant: () => Instant;
 };
 
-/** Every server that was asked is in exactly one of the two maps. */
+/** The servers' answers. Every server that was asked is in exactly one of the two maps. */
 type Answers = {
   readonly profiles: Map<ReplicaId, ServerProfile>;
   readonly failures: Map<ReplicaId, string>;
@@ -90,8 +90,8 @@ function checkRequest(context: Context, { group: key, set, replica }: AlignGroup
 }
 
 /**
- * The answering processes that pollux has admitted or fenced. Any other process may be an unknown server at that
- * address.
+ * The run id of each server that answers and that pollux has admitted or fenced. Any other process is left out, as it
+ * may be an unknown server at a member's address.
  */
 function knownProcesses(context: Context, group: BrokerGroup, now: Instant): Alignment['processes'] {
   const processes = new Map<ReplicaId, Incarnation>();
@@ -103,7 +103,7 @@ function knownProcesses(context: Context, group: BrokerGroup, now: Instant): Ali
   return processes;
 }
 
-/** Sends the `align` action to these servers in parallel. A null value only reads the server's profile. */
+/** Sends the `align` action to the servers in `orders`, in parallel. A null entry only reads that server's settings. */
 function ask(
   { context, group, request, processes, currentInstant }: Alignment,
   orders: ReadonlyMap<ReplicaId, Carry | null>,
@@ -237,7 +237,7 @@ export function alignGroup(
   });
 }
 
-/** One server gets the requested values first. If it refuses one, nothing has changed anywhere. */
+/** Applies the requested values, to one server first. If that server refuses a value, no other server is changed. */
 function change(alignment: Alignment, before: ReadonlyMap<ReplicaId, ServerProfile>): void {
   const { request, master } = alignment;
   const first = request.replica ?? master;

@@ -1,8 +1,8 @@
 /**
  * Compares the slaves of a running group with their master. Settings come from the periodic check
  * (`settings-watch.ts`), while clocks, versions and `replica-announced` come with every probe. Each difference raises
- * an alert, and those that matter to a failover are committed as notes. A new leader keeps a committed note until it
- * has seen both servers itself.
+ * an alert. Differences that matter to a failover are also committed to the replicated state, as "notes" on the server.
+ * A new leader keeps a committed note until it has compared the slave and the master itself.
  */
 
 import { aboutServer } from '../../alerts/subject.ts';
@@ -34,7 +34,8 @@ import { serverWatchesOf } from '../server-watches.ts';
 
 const COMPARE_EVERY_MS = 250;
 /**
- * An answer that was delayed in this node makes the server's clock seem behind, so this many readings have to agree.
+ * The number of readings that must agree before a clock counts as wrong. One is not enough, because a reply that this
+ * node handles late makes the server's clock seem behind.
  */
 const CLOCK_READINGS = 3;
 /** A note that was proposed and is not applied is proposed again after this time. */
@@ -53,7 +54,7 @@ type Comparison = {
   >;
   readonly evictedAlone: Map<ReplicaId, Incarnation>;
   readonly clockReadings: Map<ReplicaId, readonly { readonly atMs: number; readonly aheadMs: number }[]>;
-  /** The notes as they should be. They are proposed when they differ from the committed ones. */
+  /** Each server's notes according to the latest comparison. They are proposed if the committed ones differ. */
   readonly notes: Map<ReplicaId, ServerNotes>;
 };
 
@@ -81,15 +82,15 @@ type Scope = {
   readonly now: Instant;
 };
 
-/** Forgets a server's profile, and makes its next check due. */
+/** Forgets the settings that were read from a server (its profile), so that the periodic check reads them again now. */
 export function checkAgain(run: GroupRun, id: ReplicaId): void {
   const watch = serverWatchesOf(run).get(id);
   if (comparisonOf(run).profiles.delete(id) && watch !== undefined) watch.dueMs = 0;
 }
 
 /**
- * The next slave whose file needs the aligned settings. A slave detaches from its master to write its file, so all
- * members must be linked first.
+ * The next slave whose configuration file must be rewritten after `group align`, or null. A slave detaches from its
+ * master to write its file, so none is returned unless all members are connected.
  */
 export function nextFileToAlign(
   context: Context,
@@ -111,8 +112,8 @@ export function nextFileToAlign(
 }
 
 /**
- * Adds a slave's pending alignment to its check. A master needs none, because it was given the missed settings at its
- * promotion.
+ * Returns `check`, extended by the settings from `group align` that this slave has yet to apply or save. A master's
+ * check is unchanged, because the master got any missed settings at its promotion.
  */
 export function withAlignment(group: BrokerGroup, id: ReplicaId, check: Check): Check {
   const replica = findReplica(group, id);
@@ -121,7 +122,7 @@ export function withAlignment(group: BrokerGroup, id: ReplicaId, check: Check): 
   return { ...check, alignment: { id: replica.pendingAlignment.id, missed } };
 }
 
-/** Records the profile that a check has read. */
+/** Records the settings and version (the profile) that a periodic check has read from a server. */
 export function profileChecked(
   { context, group, run, now }: Omit<Scope, 'master'>,
   replica: ReplicaId,
@@ -166,7 +167,7 @@ function driftText({ context, group }: Scope, differences: readonly Difference[]
   return lines.join('. ');
 }
 
-/** Compares two profiles once, after either was read. */
+/** Compares a slave's settings with the master's, and returns its updated notes. Runs only if one was newly read. */
 function compareSettings(scope: Scope, slave: Replica, notes: ServerNotes): ServerNotes {
   const { profiles } = comparisonOf(scope.run);
   const [model, own] = [profiles.get(scope.master), profiles.get(slave.id)];
@@ -210,7 +211,10 @@ function compareClock(scope: Scope, { id }: Replica, noted: ServerNotes['clock']
 
 type ClockNote = NonNullable<ServerNotes['clock']>;
 
-/** If two clocks differ, the one that is further from the nodes' time is taken to be wrong. */
+/**
+ * How far the master's clock is ahead of this node's. Of a master and a slave whose clocks differ, the one further from
+ * the nodes' time is taken to be wrong.
+ */
 const masterAheadMs = ({ aheadMs, aheadOfNodeMs }: ClockNote): number => aheadOfNodeMs - aheadMs;
 const isMasterOdd = (clock: ClockNote): boolean =>
   Math.abs(masterAheadMs(clock)) > Math.abs(clock.aheadOfNodeMs);
@@ -234,8 +238,8 @@ function masterClockText({ group, run }: Scope): string | null {
 }
 
 /**
- * Explains why a slave cannot load the master's snapshot. A member on the master's lineage is exempt, as a partial
- * resync may be enough for it.
+ * Why a slave cannot load the master's snapshot, or null. Also null for a member that shares the master's replication
+ * id, as a partial resync may be enough for it.
  */
 function snapshotText({ context, group, master, now }: Scope, { id }: Replica): string | null {
   const [model, own] = [context.freshReport(group, master, now), context.freshReport(group, id, now)];
@@ -280,7 +284,7 @@ const areSame = (one: ServerNotes, other: ServerNotes): boolean =>
   one.clock?.aheadMs === other.clock?.aheadMs &&
   one.clock?.aheadOfNodeMs === other.clock?.aheadOfNodeMs;
 
-/** Drops the profiles that a promotion or a restart may have changed. */
+/** Forgets the settings read from servers that have since been promoted or restarted, as they may have changed. */
 function forgetOutdated({ context, group, run, master }: Scope): void {
   const comparison = comparisonOf(run);
   if (comparison.epoch !== group.epoch) {

@@ -26,7 +26,7 @@ export type ComparisonTerms = {
 
 type Finding = Omit<PlanFinding, 'replica'> & { readonly kind: 'problem' | 'warning' | 'change' };
 
-/** Keeps the servers that have a profile. Nodes of the first release do not read one. */
+/** The inspected servers whose settings (profile) were read. Nodes of the first release do not read them. */
 const profiled = (
   servers: readonly { readonly replica: ReplicaId; readonly inspection: Inspection | null }[],
 ): Profiled[] =>
@@ -71,8 +71,8 @@ function clockFindings(
 }
 
 /**
- * A server on the master's lineage keeps its data, so that copy must be complete. Any other server must be able to load
- * the master's snapshot.
+ * Problems with a slave's copy of the data. A server with the master's replication id keeps its data, so that data must
+ * be complete. Any other server must be able to load the master's snapshot.
  */
 function copyFindings(master: Profiled, other: Profiled): Finding[] {
   if (other.report.lineage === master.report.lineage) {
@@ -88,7 +88,10 @@ function copyFindings(master: Profiled, other: Profiled): Finding[] {
   return [{ kind: 'problem', code: 'cannotLoadSnapshot', message }];
 }
 
-/** Naming a slave as the first master promotes it, so it must be able to keep all data of the current master. */
+/**
+ * Problems that would lose data if the operator names a current slave as the group's first master. That promotes the
+ * slave, so it must be able to keep all data of the current master.
+ */
 function firstMasterFindings(
   first: Profiled,
   servers: readonly Profiled[],
@@ -153,12 +156,15 @@ export function compareInspected(
     problems,
     warnings: ofKind('warning'),
     changes: ofKind('change'),
-    /** The survival table must not count on a promotion of these. */
+    /** The servers that would not be promoted. The plan's table of survivable failures must not count on them. */
     barred: new Set(barred.map(({ replica }) => replica)),
   };
 }
 
-/** Adds the alignment to each server's planned changes. It is listed first, because an adoption aligns first. */
+/**
+ * Adds the settings to be copied from the master to each server's planned changes. They are listed first, because they
+ * are applied first.
+ */
 export const withChanges = (
   servers: GroupPlan['servers'],
   aligned: readonly PlanFinding[],
@@ -184,7 +190,7 @@ export function carriesOf(plan: GroupPlan): ReadonlyMap<ReplicaId, Carry> {
   return new Map(differing.map(({ replica, profile }) => [replica, carryFor(model, profile)]));
 }
 
-/** The command that commits preflight's comparison as the group's first notes. */
+/** The command that commits the differences between the servers that preflight found, as the group's first notes. */
 export function firstNotes(key: GroupKey, plan: GroupPlan): Command | null {
   const model = masterProfile(plan);
   if (model === undefined) return null;

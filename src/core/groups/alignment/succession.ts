@@ -16,9 +16,9 @@ import { findRecord } from '../../state/tier/history.ts';
 import { addStep } from '../detection/records.ts';
 
 /**
- * The eligibility for promotion of every server that was read or that answers. A fenced group may wait long after its
- * servers were read, so a newer probe takes precedence: it shows a priority or a clock that an operator has fixed
- * since. `readAtMs` is roughly when the reads were made.
+ * For every server that answers probes or is in `reads`: whether its priority, clock and data allow its promotion. A
+ * fenced group may wait long after `reads` were taken, so a newer probe takes precedence: it shows a priority or a
+ * clock that an operator has fixed since. `readAtMs` is roughly when `reads` were taken.
  */
 export function eligibilityNow(
   context: Context,
@@ -63,8 +63,8 @@ export function allBarredText(
 }
 
 /**
- * Prevents the fence while all slaves are barred from promotion, unless the master has restarted and is a candidate
- * itself.
+ * The reason not to begin an automatic failover if no slave may be promoted, or else null. Also null if the master has
+ * restarted as a slave, because it is then a candidate itself.
  */
 export function barredBrake(
   context: Context,
@@ -81,8 +81,8 @@ export function barredBrake(
 type Order = { readonly to: ReplicaId | null; readonly unsafe: boolean };
 
 /**
- * Whether the operator has named a server that is barred only by its priority. That loses no data, so it needs no
- * `--unsafe`.
+ * Whether the operator has named a server that only its `replica-priority` excludes from promotion. Promoting it loses
+ * no data, so it needs no `--unsafe`.
  */
 export const overrulesPriority = (
   context: Context,
@@ -123,8 +123,8 @@ type Candidacy = {
 };
 
 /**
- * The settings that a candidate gets at its promotion. The first master, and a master that stays in its role, keep
- * their own.
+ * The settings that a candidate gets at its promotion: the group's memory limit, and any that it missed in a `group
+ * align`. A group's first master gets none, and neither does a master that stays in its role.
  */
 export function inheritanceFor(
   group: BrokerGroup,

@@ -88,7 +88,7 @@ function probeAndReport(
   });
 }
 
-/** A short probe gets this time, beside the three round trips to connect, log in and ask. */
+/** The timeout of a short probe is this time plus three round trips: to connect, to log in and to ask. */
 const SHORT_PROBE_MS = 30;
 
 /**
@@ -140,8 +140,8 @@ export function observerOf(
 }
 
 /**
- * The address at which the slaves follow their master. In a watch-only group it may differ from the declared one, and
- * the shared lineage shows that it is the same server.
+ * The address from which the slaves replicate. In a watch-only group it may differ from the master's declared address.
+ * The slaves' replication id then shows that it is the same server.
  */
 function followedAddress({ evidenceStore }: Context, group: BrokerGroup, declared: string): string {
   if (!group.watchOnly) return declared;

@@ -15,8 +15,8 @@ import type { BrokerGroup } from '../../state/state.ts';
 /** An absent member is waited for at least this long, whatever the detection time. */
 export const REMOVE_AFTER_AT_LEAST_MS = 2_000;
 /**
- * A slave counts as lost only if the master still answered this long after it. If both were lost together, the group
- * needs a failover instead.
+ * A slave counts as lost only if the master still answered this long after the slave's last answer. If both were lost
+ * together, the group needs a failover instead.
  */
 const MASTER_OUTLIVES_MS = 300;
 

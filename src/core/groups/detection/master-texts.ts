@@ -1,6 +1,6 @@
 /**
- * The wording of alerts about a suspect master. They never call a server dead that answers, or advise starting one that
- * runs.
+ * The wording of alerts about a suspect master. An alert never calls a server dead if it answers, and never advises
+ * starting a server that is running.
  */
 
 import type { Context } from '../../context/context.ts';
@@ -41,7 +41,7 @@ export function heldAdvice(context: Context, group: BrokerGroup, now: Instant): 
   if (answersWithError(context, group, id)) return `It runs: see its log. If the error persists, ${move}`;
   const outcome = context.evidenceStore.of({ group: group.key, replica: id })?.newest.outcome;
   if (wasNotAsked(outcome))
-    return `It may be well: do not restart it. The leader cannot ask it: ${outcome.obstacle.detail}`;
+    return `It may be healthy: do not restart it. The leader cannot probe it: ${outcome.obstacle.detail}`;
   const feedsSlaves = group.replicas.some((slave) => {
     const said = context.freshReport(group, slave.id, now);
     return said?.follows?.address === endpoints.replication && isReceiving(said);

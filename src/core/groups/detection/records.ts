@@ -53,8 +53,8 @@ export const suspicionHistoryOf = featureState<SuspicionHistory>({
 });
 
 /**
- * Records that a confirmation round ended without a failover, subject to the record's backoff and the tier's rate
- * limit.
+ * Writes to the history that a confirmation round ended without a failover. The line is skipped if the record's backoff
+ * or the rate limit over all groups does not allow one yet.
  */
 export function noteSuspicion(
   context: Context,
@@ -87,7 +87,9 @@ export function noteSuspicion(
   });
 }
 
-/** Handles a round that reached no quorum. If that lasts, it raises the alert and is recorded. */
+/**
+ * Handles a confirmation round without a quorum. After `UNDECIDED_MS` of those, it alerts and writes to the history.
+ */
 export function noteUndecided(
   context: Context,
   group: BrokerGroup,
@@ -102,7 +104,7 @@ export function noteUndecided(
   endUndecided(context, group, run, now);
 }
 
-/** Raises the alert that a suspect master is not being replaced. An operator may know more than pollux does. */
+/** Raises the alert that a suspect master is not being replaced, so that an operator who knows more can act. */
 export function raiseHeld(context: Context, group: BrokerGroup, why: string, now: Instant): void {
   const message = `Master ${group.master} is suspected, but its failover is held back: ${why}. ${heldAdvice(context, group, now)}`;
   context.alerts.raise('held', aboutGroup(group.key), message, now);
@@ -117,7 +119,7 @@ export function endUndecided(context: Context, group: BrokerGroup, run: GroupRun
   noteSuspicion(context, group, run, undecided.noted, now);
 }
 
-/** Records that a master answers again which was found dead but was not replaced. */
+/** Writes to the history that a master answers again, after it was confirmed dead but not replaced. */
 export function noteAnswersAgain(context: Context, group: BrokerGroup, run: GroupRun, now: Instant): void {
   const history = suspicionHistoryOf(run);
   const { note } = history;
@@ -188,8 +190,8 @@ export const recordOfFailover = (context: Context, group: BrokerGroup): HistoryR
   findMove(context.state(), group.key, group.epoch);
 
 /**
- * The bytes that a former master holds beyond the cut. Null if it came back with another lineage, as it may after a
- * restart, because its offset is then not comparable.
+ * The bytes that the former master holds beyond the offset at which the new master took over. Null if it came back with
+ * another replication id, as it may after a restart, because its offset is then not comparable.
  */
 function tailBytes(group: BrokerGroup, report: ServerReport): bigint | null {
   const [before, running] = group.reigns.slice(-2);
@@ -199,12 +201,12 @@ function tailBytes(group: BrokerGroup, report: ServerReport): bigint | null {
 
 function tailText(record: HistoryRecord, bytes: bigint | null): string {
   if (bytes === null) return 'under another replication id, so its unreplicated writes cannot be measured';
-  if (bytes === 0n) return 'nothing beyond the cut';
+  if (bytes === 0n) return 'it holds nothing that its successor lacks';
   const lost =
     record.loss.predictedBytes === 0n
       ? 'none of it acknowledged under the policy'
       : 'acknowledged writes may be among them';
-  return `${bytes} bytes beyond the cut, pings and expiries included; ${lost}`;
+  return `${bytes} bytes that its successor lacks, pings and expiries included; ${lost}`;
 }
 
 export function noteFencedReturn(
@@ -223,7 +225,10 @@ export function noteFencedReturn(
 
 type Line = { readonly step: string; readonly detail: string; readonly measuredLossBytes: bigint | null };
 
-/** A record takes each step once, or with `once: 'line'` once for each distinct detail. A full record takes nothing. */
+/**
+ * Whether the line may be added: the record must have room, and must not have a step of that name yet. With `once:
+ * 'line'`, a step may repeat with a different detail.
+ */
 function mayAddStep({ steps }: HistoryRecord, line: Line, once: 'step' | 'line'): boolean {
   if (steps.length >= LIMITS.stepsPerRecord) return false;
   const asKept = historyStep(line.step, 0, line.detail);

@@ -33,8 +33,8 @@ export function whyUnread(context: Context, group: BrokerGroup, replica: Replica
 }
 
 /**
- * The bytes between the best candidate and the highest known offset, which is the floor or the master's last seen
- * offset. Null if there is no candidate.
+ * How many bytes the best candidate may lack. It is measured against the highest known offset: the highest acknowledged
+ * one (the floor), or the master's last seen one. Null if there is no candidate.
  */
 export function worstCaseBytes(
   context: Context,
@@ -56,7 +56,7 @@ export function worstCaseBytes(
 }
 
 type Shortfall = {
-  /** What the proof lacks, and why servers that answer do not count. */
+  /** Why no promotion can be proven lossless, including why any server that answers does not count for the proof. */
   readonly detail: string;
   readonly missing: readonly ReplicaId[];
   /** The offset of the best server that counts for the proof. Null if none does. */
@@ -73,7 +73,7 @@ export function toBeNamed(
   if (!knowsRestarts(context)) {
     if (bestOffset !== null) return null;
     const among = notToldApart(reads);
-    if (among.length > 0) return { why: 'Offsets do not tell who holds most', among };
+    if (among.length > 0) return { why: 'The offsets do not show which server has the most data', among };
   }
   const best = leastLoss(group, reads);
   const why = best === null ? null : reasonToName(group, best, reads);
@@ -100,7 +100,7 @@ function restartText(group: BrokerGroup, reads: readonly ServerRead[]): string[]
   return [`The group recovers by itself once it finds all data on ${restart.awaited.join(' and ')}.`];
 }
 
-/** `reads`: the servers that answer. */
+/** The full explanation, ending with the operator's next step. `reads` are the reports of the servers that answer. */
 export function shortfallText(
   context: Context,
   committed: BrokerGroup,

@@ -101,7 +101,7 @@ export function suspectMaster(
   }
 }
 
-/** The grounds of suspicion under which the master still answers, or did a moment ago. */
+/** For each ground of suspicion: whether the master may still be running, because it answers or did a moment ago. */
 const MAY_BE_RUNNING: Readonly<Record<Extract<Suspicion, { kind: 'suspect' }>['path'], boolean>> = {
   gone: true,
   readOnly: true,
@@ -128,14 +128,14 @@ function suspicionOf(
   if (!MAY_BE_RUNNING[path]) return suspicion;
   const isHostLost = path === 'gone';
   const { now } = observer;
-  // A slave that was lost together with the master still has a recent report.
+  // A slave that was lost together with the master still has a recent report, so count only those that answered later.
   const outlived = ({ replica }: ServerRead): boolean =>
     (context.evidenceStore.of({ group: group.key, replica })?.answered?.atMs ?? 0) > lostByMs(observer);
   const reachable = reachableReads(context, group, run, now, group.master);
   const reads = isHostLost ? reachable.filter(outlived) : reachable;
   const prediction = predictSet(group, reads);
-  // Under a policy that needs no acknowledgement, the master may still be serving next to a slave that this node cannot
-  // reach.
+  // If the policy needs no slave's acknowledgement, and a slave is unreachable too, the master may be cut off together
+  // with that slave and still be serving. So do not hurry the failover.
   const missesSlave = isHostLost && reads.length !== observer.followers.length;
   const isProven = prediction.provable && !(prediction.nothingPromised && missesSlave);
   const isBraked = cooldownLeftMs(group, run, now) > 0 || isAutomaticStopped(context.state(), group) !== null;
@@ -157,7 +157,7 @@ export function confirmDeath(
   if (run.round !== null) context.log('warn', 'master.suspected', { group, replica, suspicion });
 }
 
-/** The incarnation (process) of the current epoch's master. */
+/** The run id (incarnation) of the current epoch's master. */
 export function masterIncarnation(group: BrokerGroup): Incarnation {
   return must(group.reigns.at(-1), 'an active group has an epoch').incarnation;
 }
@@ -229,8 +229,9 @@ function leaveAlone(
 }
 
 /**
- * Failover step "predict": fences the group if a lossless promotion is expected and no brake applies. Otherwise the
- * group is left alone, because its master may come back by itself.
+ * Failover step "predict": fences the group if a lossless promotion is expected and nothing holds automatic failovers
+ * back, such as a cool-down or an operator's pause. Otherwise the group is left alone, because its master may come back
+ * by itself.
  */
 function predictPromotion(
   context: Context,
@@ -315,7 +316,7 @@ export function fence(
     reason: order.reason,
     by: order.by,
   });
-  // Commit the floor first, because a different leader may have to choose the candidate.
+  // First commit the highest acknowledged offset (the floor), as another leader may have to choose the candidate.
   if (group.phase.kind === 'active' && run.floor > group.floor) {
     const command = {
       type: 'group.raiseFloor',
@@ -357,7 +358,10 @@ export function reachableReads(
   });
 }
 
-/** Raises the leader's in-memory floor to the highest offset that enough servers hold for an acknowledgement. */
+/**
+ * Raises the group's floor, the highest offset known to be acknowledged, in the leader's memory. An offset counts once
+ * as many servers hold it as an acknowledgement needs.
+ */
 export function recordFloor(context: Context, group: BrokerGroup, run: GroupRun): void {
   const reports = new Map<ReplicaId, ServerReport>();
   for (const { id } of group.replicas) {
@@ -386,5 +390,5 @@ export function assess(context: Context, key: GroupKey, now: Instant): ClientRep
   );
 }
 
-/** Callers show `detail` only if `provable` is false. */
+/** The `detail` of an assessment whose proof succeeded. Callers show it only if `provable` is false nonetheless. */
 const NOTHING_PROMISED = 'the policy promises nothing: acknowledged writes may be on the master alone';

@@ -33,7 +33,7 @@ const DISK_FAILURES: Readonly<Record<DiskFailure, string>> = {
   appendOnlyFile: 'cannot write its append-only file',
 };
 
-/** When a remedy may next be tried. */
+/** When the leader may next try to kill the master's script, or to switch over from a master whose disk fails. */
 const remedyOf = featureState({ create: () => ({ dueMs: 0 }) });
 
 type Subject = {
@@ -46,7 +46,10 @@ type Subject = {
 const TROUBLES = ['masterBusy', 'scriptRuns', 'cannotPersist'] as const;
 type Trouble = { readonly cause: (typeof TROUBLES)[number]; readonly message: string };
 
-/** Runs in every phase, so that the alert is cleared when a failover begins. */
+/**
+ * Alerts on a master that is reachable but does not serve, and tries the remedies. It runs in every phase, so that the
+ * alert is cleared when a failover begins.
+ */
 export function superviseUnableMaster(
   context: Context,
   group: BrokerGroup,
@@ -80,7 +83,7 @@ function handleTrouble(subject: Subject): Trouble | null {
 
 const nameOf = ({ id, endpoints }: Replica): string => `Master ${id} (${endpoints.client})`;
 
-/** Says what pollux is going to do, or whose stop of automatic action prevents it. */
+/** The alert's sentence on what pollux will do next or, if automation is paused, on who paused it. */
 function outlook({ context, group }: Subject, remedy: string, afterMs: number): string {
   const stop = isAutomaticStopped(context.state(), group);
   return stop === null
@@ -131,7 +134,10 @@ function handleDiskFailure(subject: Subject, failure: string, isDue: boolean): T
   return { cause: 'cannotPersist', message };
 }
 
-/** The slave that a switchover would choose, or else another one. Its disk has to work, and its IDC has to be open. */
+/**
+ * The slave to switch over to: the one that a switchover would choose, or else any other that could take over. Its disk
+ * must work, and automatic failovers into its IDC must not be paused. Null if there is none.
+ */
 function successor({ context, group, now }: Subject): ReplicaId | null {
   const closed = closedSites(context.state(), 'masterLost');
   for (const to of [null, ...group.replicas.map(({ id }) => id)]) {

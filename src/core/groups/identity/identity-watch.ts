@@ -1,8 +1,8 @@
 /**
- * Checks which server answers at an address whenever a probe or an action raises doubt. A server that proves to be the
- * group's is taken back. Any other server is left alone, named in an alert, and hidden from clients. This runs in every
- * phase and under every brake, because a server whose old configuration file was restored takes writes until it is
- * fenced.
+ * Checks which server answers at an address whenever a probe or an action raises doubt. If the server proves to be the
+ * group's, pollux takes control of it again. Any other server is left alone, named in an alert, and hidden from
+ * clients. This runs in every phase, even while automation is paused, because a server whose old configuration file was
+ * restored takes writes until it is fenced.
  */
 
 import { aboutServer } from '../../alerts/subject.ts';
@@ -27,9 +27,12 @@ import {
   unknownServerText,
 } from './unknown-server-texts.ts';
 
-/** The backoff between identity checks while the doubt lasts. The longest pause is below the default time fence. */
+/**
+ * The backoff between identity checks while the doubt lasts. The longest pause is shorter than the default
+ * `min-replicas-max-lag` that pollux sets.
+ */
 const ASK_AGAIN_MS = { first: 100, longest: 2_000 } as const;
-/** A note that was proposed and is not applied by then is proposed again. */
+/** A `group.noteStranger` command that is still not applied after this time is proposed again. */
 const PROPOSE_AGAIN_MS = 1_000;
 
 /** State of the identity check for one address. */
@@ -40,7 +43,7 @@ type IdentityWatch = {
   proposeDueMs: number;
   /** The process that was last confirmed to be this group's managed server. */
   managed: Incarnation | null;
-  /** The server has refused an action because it carries the mark of another tier. */
+  /** The server has refused an action because another pollux tier has marked it as its own. */
   isDisputed: boolean;
 };
 
@@ -70,7 +73,7 @@ export function watchIdentities(
   for (const replica of group.replicas) watchReplica({ context, group, replica, now, newest }, run);
 }
 
-/** Records that a server refused an action because it carries another tier's mark. Probes do not show that. */
+/** Records that a server refused an action because another pollux tier has claimed it. Probes do not show that. */
 export function noteDispute(run: GroupRun, { ref, outcome }: ControlDone): void {
   if (outcome.kind === 'failed' && outcome.detail.startsWith('otherTier:'))
     watchOf(run, ref.replica).isDisputed = true;
@@ -95,7 +98,8 @@ function watchReplica(subject: Subject, run: GroupRun): void {
   watch.questions = 0;
   watch.dueMs = 0;
   if (replica.stranger === 'otherTier') return;
-  // A server whose file could not be written answers like any other. Its alert lasts as long as its process.
+  // A server whose configuration file could not be rewritten answers normally, so keep that alert until the server
+  // stops.
   if (!isNotTaken(subject) || outcome.kind === 'refused') setAlert(subject, null);
   if (replica.stranger === undefined) return;
   const answers =
@@ -134,8 +138,8 @@ function heed(subject: Subject, watch: IdentityWatch, outcome: ControlOutcome): 
 }
 
 /**
- * Whether the rest of the group has lost this server too. A wrong `steeringSecret` also locks a node out, and that must
- * not hide a working server from clients.
+ * Whether no other node reaches this server, and no server of its group replicates from it. A refused login is not
+ * enough to hide a server from clients: a wrong `steeringSecret` on this node has the same effect.
  */
 function isCutOffFromItsGroup(subject: Subject): boolean {
   const { context, group, replica, now } = subject;
@@ -152,7 +156,7 @@ function isCutOffFromItsGroup(subject: Subject): boolean {
 function applyIdentity(subject: Subject, watch: IdentityWatch, identity: ServerIdentity): void {
   const { context, group, replica } = subject;
   const { incarnation } = identity.report;
-  // pollux has controlled the committed process, even if CONFIG RESETSTAT has erased the statistics that show it.
+  // If the state has this run id, pollux has controlled the process, even if CONFIG RESETSTAT has erased the traces.
   const wasSteered = identity.wasSteered || incarnation === replica.incarnation;
   const verdict = judgeIdentity(group, { ...identity, wasSteered }, context.state().groups.values());
   const leftAlone = `${holdingsText(identity)} answers there and is left alone`;
@@ -201,7 +205,7 @@ const IDENTITY_ALERTS = [
 const isNotTaken = ({ context, group, replica }: Subject): boolean =>
   context.alerts.find('notTaken', aboutServer(group.key, replica.id)) !== null;
 
-/** An address has one of these alerts at a time. */
+/** Raises one identity alert for the address, and clears all others. Null clears them all. */
 function setAlert(
   { context, group, replica, now }: Subject,
   alert: { readonly name: (typeof IDENTITY_ALERTS)[number]; readonly text: string } | null,
@@ -226,7 +230,7 @@ function noteStranger(
   watch: IdentityWatch,
   stranger: NonNullable<Replica['stranger']> | null,
 ): void {
-  // A server that another tier has taken stays marked as such, even after that tier has released it.
+  // A server that another pollux tier has taken keeps the cause `otherTier`, even after that tier has released it.
   const isNoted =
     stranger === 'otherServer' ? replica.stranger !== undefined : (replica.stranger ?? null) === stranger;
   if (isNoted || now.monotonicMs < watch.proposeDueMs) return;

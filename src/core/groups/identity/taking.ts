@@ -18,7 +18,7 @@ import { findGroup, findReplica } from '../../state/queries.ts';
 import type { BrokerGroup, Replica } from '../../state/state.ts';
 import { holdingsText, unknownServerAdvice, unknownServerText } from './unknown-server-texts.ts';
 
-/** A replica as the state has it at `now`. Callbacks get the current time from `newest`. */
+/** The replica to act on, as the state describes it at `now`. Callbacks get the current time from `newest`. */
 export type Subject = {
   readonly context: Context;
   readonly group: BrokerGroup;
@@ -29,10 +29,10 @@ export type Subject = {
 
 export const refOf = ({ group, replica }: Subject): ReplicaRef => ({ group: group.key, replica: replica.id });
 
-/** Nodes share their probe results twice a second. An older result is ignored. */
+/** Another node's probe result is ignored once it is this old. Nodes share their results twice a second. */
 const PEER_REPORT_MS = 1_500;
 
-/** If the server is silent towards this node, returns another node that reaches it but whose login it refuses. */
+/** Another node that reaches the server but is refused at login. Null unless this node's own probes get no answer. */
 export function lockedOutPeer(subject: Subject): NodeName | null {
   const { context, now } = subject;
   const ref = refOf(subject);
@@ -47,7 +47,7 @@ type OnOutcome = (outcome: ControlOutcome, subject: Subject) => void;
 
 const notDone = (detail: string): ControlOutcome => ({ kind: 'failed', reason: 'superseded', detail });
 
-/** `onOutcome` is called exactly once, whatever phase the group has by then. */
+/** Runs an action on the subject's server. `onOutcome` is called exactly once, whatever phase the group has by then. */
 export function controlSubject(subject: Subject, action: ControlAction, onOutcome: OnOutcome): void {
   const { context, group, replica, now, newest } = subject;
   const where = { ref: refOf(subject), address: replica.endpoints.client, broker: group.kind };
@@ -79,8 +79,8 @@ function findManaged(context: Context, ref: ReplicaRef): Result<Pick<Subject, 'g
 }
 
 /**
- * Whether this process is the current master. Only a committed fence may end an epoch, so taking it restores its users
- * but keeps its role.
+ * Whether this process is the current master. Taking over such a process restores its users but leaves it the master,
+ * because only a committed fence may end an epoch.
  */
 function isCurrentMaster({ phase, reigns }: BrokerGroup, process: Incarnation): boolean {
   if (phase.kind === 'fencing') return false;
@@ -94,7 +94,7 @@ type TakeOrder = {
   readonly request: { readonly by: string; readonly formerNames: readonly ReplicaRef[] } | null;
 };
 
-/** Fences and prepares the process that was identified. The ordinary rules attach it afterwards. */
+/** Fences and prepares the process that was identified. Supervision of the sync set attaches it to the master later. */
 export function takeServer(
   subject: Subject,
   { identity, why, request }: TakeOrder,

@@ -43,18 +43,19 @@ const MEGABYTE = 1024 * 1024;
 /** The advice is to raise a limit to this multiple of the value that was too small. */
 const HEADROOM = 4;
 /**
- * Redis's default. An aborted resync does not show how much a complete one needs, so the advice is never below this.
+ * Redis's default limit for a replica's output buffer. pollux never advises a lower one, because an aborted resync does
+ * not show how much a complete one needs.
  */
 const DEFAULT_OUTPUT_LIMIT_BYTES = 256 * MEGABYTE;
 const JOINS_BY_ITSELF = 'It joins by itself afterwards';
 
 const megabytes = (bytes: number): string => `${Math.ceil(bytes / MEGABYTE)}mb`;
 
-/** `default` may not configure a managed server, so a setting is changed through pollux. */
+/** The command that changes a setting. It goes through pollux, as Redis's `default` user may not run CONFIG SET. */
 const setCommand = (group: Group, setting: string): string =>
   commandFor(group, 'group align', { set: setting });
 
-/** For a server of which no node has a report. `outcome`: the leader's newest probe. */
+/** Diagnoses a server of which no node has a recent report. `outcome` is the result of the leader's newest probe. */
 export function diagnoseProbe(outcome: ProbeOutcome | null): Diagnosis {
   if (outcome?.kind === 'answeredError') {
     const remedy = isFullError(outcome.error)
@@ -69,15 +70,15 @@ export function diagnoseProbe(outcome: ProbeOutcome | null): Diagnosis {
   const seen =
     outcome?.kind === 'refused'
       ? 'It refuses connections: start it'
-      : 'No node hears it: check its process, its host and the network';
+      : 'No pollux node gets an answer from it: check its process, its host and the network';
   return { cause: 'noAnswer', advice: `${seen}. ${JOINS_BY_ITSELF}` };
 }
 
-/** For a server that answers, but replicates from no server of its group. */
+/** Diagnoses a server that answers, but replicates from no server of its group. */
 export function diagnoseDetached(report: ServerReport, isQueued: boolean): Diagnosis {
   if (report.loading) return { cause: 'loading', advice: JOINS_BY_ITSELF };
   return isQueued
-    ? { cause: 'resyncQueued', advice: `Other servers of the tier resync first. ${JOINS_BY_ITSELF}` }
+    ? { cause: 'resyncQueued', advice: `Too many other servers are resyncing. ${JOINS_BY_ITSELF}` }
     : { cause: 'notAttached', advice: 'pollux keeps trying. The log of the leading node says what fails' };
 }
 
@@ -89,7 +90,7 @@ function outputLimitBytes({ outputLimit, backlogBytes }: LinkEnd, seconds: numbe
   return Math.min(hard, softBytes > 0 && seconds >= softSeconds ? softBytes : Infinity);
 }
 
-/** Null until a resync has failed. */
+/** Diagnoses why a slave's full resyncs keep failing. Null until a second resync has begun. */
 function diagnoseResyncs(
   group: Group,
   upstream: Replica,
@@ -101,7 +102,7 @@ function diagnoseResyncs(
   const seconds = (last.atMs - first.atMs) / 1_000 / (resyncs.count - 1);
   const writtenBytes = Number(last.offset - first.offset) / attempts;
   const limitBytes = outputLimitBytes(last, seconds);
-  // Readings do not fall on the start of an attempt, so the figure is rough.
+  // `writtenBytes` is rough, as readings do not coincide with the start of a resync. So half the limit is enough.
   if (writtenBytes >= limitBytes / 2) {
     const tooSmallBytes = Math.max(writtenBytes, limitBytes, last.outputLimit.hardBytes);
     const wantedBytes = Math.max(HEADROOM * tooSmallBytes, DEFAULT_OUTPUT_LIMIT_BYTES);
@@ -149,7 +150,7 @@ function diagnoseFull(group: Group, { id }: Replica, { upstream, upstreamError }
   };
 }
 
-/** For a slave whose upstream is a master, or a slave that is receiving. */
+/** Diagnoses a slave whose upstream is healthy, that is, a master or a slave that itself receives the stream. */
 export function diagnoseLink(
   group: Group,
   report: ServerReport,

@@ -11,9 +11,9 @@ export type LinkReading = LinkEnd & { readonly atMs: number };
 export type LinkFindings = {
   readonly slave: LinkEnd | null;
   readonly upstream: LinkReading | null;
-  /** Why the upstream could not be read, or could make no room. */
+  /** Why the upstream could not be read, or why its `maxclients` could not be raised. */
   readonly upstreamError: string | null;
-  /** The upstream has no place for a further connection. */
+  /** The upstream is at `maxclients`, and accepts no further connection. */
   readonly isFull: boolean;
   /** The full resyncs that this slave has begun, with the upstream's readings at the first and the last of them. */
   readonly resyncs: {
@@ -21,7 +21,7 @@ export type LinkFindings = {
     readonly first: LinkReading;
     readonly last: LinkReading;
   } | null;
-  /** The link came up after one of these resyncs. */
+  /** Whether the link has come up after one of the resyncs in `resyncs`. */
   readonly cameUp: boolean;
 };
 
@@ -35,7 +35,7 @@ export type LinkRepair = {
   rounds: number;
   /** When the link was last seen to work, or was last reconnected. */
   progressMs: number;
-  /** Snapshots that were given up because they stalled. */
+  /** How many snapshot transfers pollux has restarted because they stalled. */
   stalls: number;
   /** Since the upstream was last read, the slave was seen to receive a snapshot. */
   sawSnapshot: boolean;
@@ -43,12 +43,12 @@ export type LinkRepair = {
 
 /** A slave that acknowledges no writes, because it is outside the sync set or receives nothing on its link. */
 export type Absence = {
-  /** When it was last seen to be absent. */
+  /** When the slave was last seen to be absent. */
   seenMs: number;
   /** For a link that reports `up` but delivers nothing: when its last byte arrived, and when the leader noticed. */
   silence: { readonly sinceMs: number; readonly noticedMs: number } | null;
   repair: LinkRepair | null;
-  /** When it last had to wait, because too many servers of the tier resync. */
+  /** When the slave last had to wait for its resync, because too many servers of all groups were resyncing. */
   queuedMs: number | null;
   /** The alert that is currently raised. Its text is next updated at `alertDueMs`. */
   shown: { readonly cause: AlertName; readonly summary: string } | null;

@@ -1,6 +1,6 @@
 /**
  * Raises an alert for each slave that acknowledges no writes. It does so even while the policy is met, because the
- * group then survives fewer failures than its plan said.
+ * group then survives fewer failures than it was set up for.
  */
 
 import { isNamed } from '../../alerts/board.ts';
@@ -27,10 +27,10 @@ import { type Absence, absencesOf } from './absence-state.ts';
 import { canFeed, NO_FINDINGS, reportBeforeStall, upstreamOf } from './link-repair.ts';
 import { pacedMs } from './tasks.ts';
 
-/** A quick restart raises no alert. */
+/** A slave must be absent this long before its alert is raised, so that a quick restart raises none. */
 const ALERT_AFTER_MS = 5_000;
 const REWORD_EVERY_MS = 1_000;
-/** A slave that is absent again within this time continues its absence, so that a link which flaps is diagnosed. */
+/** A slave's absence is forgotten once it has been back this long. A flapping link thus counts as one absence. */
 const STABLE_AFTER_MS = 2_000;
 
 const acknowledges = (group: BrokerGroup, replica: ReplicaId, report: ServerReport | null): boolean =>
@@ -81,7 +81,7 @@ function noteSilence(absence: Absence, report: ServerReport, nowMs: number): voi
   else if (isReceiving(report)) absence.silence = null;
 }
 
-/** Null where the cause is not this server's, or has an alert of its own. */
+/** Why the slave is absent. Null if the fault is its upstream's, or if another alert covers the cause. */
 function diagnose(
   context: Context,
   group: BrokerGroup,
@@ -138,7 +138,10 @@ function clearAlert(context: Context, group: BrokerGroup, replica: ReplicaId, ab
   absence.shown = null;
 }
 
-/** During a failover no slave has a link, and the failover's own alerts say which servers are missing. */
+/**
+ * Forgets all absences and clears their alerts. During a failover no slave has a link, and the failover's own alerts
+ * say which servers are missing.
+ */
 export function forgetAbsences(context: Context, group: BrokerGroup, run: GroupRun): void {
   for (const [id, absence] of absencesOf(run)) clearAlert(context, group, id, absence);
   absencesOf(run).clear();

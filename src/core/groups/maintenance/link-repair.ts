@@ -26,10 +26,10 @@ import {
 } from './absence-state.ts';
 import { hasMaintenance, issueMaintenance, type MaintenanceOrder, pacedMs } from './tasks.ts';
 
-/** A healthy slave connects to a new master sooner than this, so it needs no repair round. */
+/** The wait before the first repair round. A healthy slave connects to a new master sooner, and needs no repair. */
 const FIRST_ROUND_AFTER_MS = 400;
 const NEXT_ROUND_MS = { first: 1_000, longest: 3_000 } as const;
-/** A handshake that takes longer is restarted. */
+/** A replication handshake that takes longer than this is restarted. */
 const HANDSHAKE_MS = 5_000;
 /**
  * A snapshot transfer that delivers nothing for this long is restarted. The time doubles, so that a slow transfer
@@ -37,7 +37,10 @@ const HANDSHAKE_MS = 5_000;
  */
 const SNAPSHOT_STALL_MS = { first: 10_000, longest: 3_600_000 } as const;
 
-/** A slave that cannot create the file for a snapshot blocks for 5 s at each attempt. */
+/**
+ * How long a silent slave's last report is still used. A slave that cannot create the file for a snapshot blocks for 5
+ * s at each attempt.
+ */
 const STALL_MS = 8_000;
 
 export const NO_FINDINGS: LinkFindings = {
@@ -51,7 +54,7 @@ export const NO_FINDINGS: LinkFindings = {
 
 export const isFullError = (error: string): boolean => error.includes('max number of clients');
 
-/** The server of its group that a slave follows; null for a fenced one. */
+/** The server of the group from which a slave replicates. Null if there is none, as for a fenced slave. */
 export const upstreamOf = (group: BrokerGroup, report: ServerReport | null): Replica | null =>
   group.replicas.find(({ endpoints }) => endpoints.replication === report?.follows?.address) ?? null;
 
@@ -59,14 +62,15 @@ export const upstreamOf = (group: BrokerGroup, report: ServerReport | null): Rep
 export const canFeed = (report: ServerReport | null): boolean =>
   report !== null && (report.role === 'master' || isReceiving(report));
 
-/** Whether this leader has given the slave a user on that upstream. */
+/** Whether this leader has created the slave's replication user on `upstream`. */
 function isGranted(group: BrokerGroup, run: GroupRun, slave: ReplicaId, upstream: ReplicaId): boolean {
   const grant = upstream === group.master ? run.granted : run.chainGrants.get(upstream);
   return grant?.inbound.includes(slave) === true;
 }
 
 /**
- * A server that was just stalled has neither sent nor read pings. Its links recover by themselves with the next ping.
+ * Whether the server failed to answer a probe a moment ago. It has then neither sent nor read replication pings, so its
+ * links look dead, but they recover by themselves with the next ping.
  */
 function wasJustSilent(context: Context, group: BrokerGroup, replica: ReplicaId, now: Instant): boolean {
   if (context.viaFor(group, replica, now) !== null) return false;
@@ -148,7 +152,7 @@ function trackLink(absence: Absence, report: ServerReport, upstream: ReplicaId, 
 
 function takeStep(context: Context, link: Link, now: Instant): void {
   const { repair, group } = link;
-  // A silent link needs no reading, and writes may be waiting for it.
+  // A link that is up but delivers nothing is dropped without a diagnosis, because writes may be waiting for it.
   const first = silentLinkForMs(link.report) > 0 ? 'dropLink' : 'readSlave';
   const step = link.isStalled ? 'readUpstream' : (repair.step ?? first);
   const { server, task, next } = orderFor(step, link, now.monotonicMs);
@@ -170,7 +174,7 @@ function takeStep(context: Context, link: Link, now: Instant): void {
 }
 
 type Step = LinkRepair['step'];
-/** `next` records the outcome, and returns the next step of this round. */
+/** One repair step as a task for a server. `next` records the outcome, and returns the next step of this round. */
 type Order = Pick<MaintenanceOrder, 'server' | 'task'> & { readonly next: (outcome: ControlOutcome) => Step };
 
 function orderFor(step: NonNullable<Step> | 'readSlave', link: Link, nowMs: number): Order {
@@ -225,7 +229,7 @@ function noteError(repair: LinkRepair, outcome: ControlOutcome): null {
 function slaveRead(repair: LinkRepair, outcome: ControlOutcome): Step {
   if (outcome.kind !== 'linkRead') return null;
   const before = repair.findings.slave ?? outcome.end;
-  // A snapshot that fails within milliseconds falls between two probes.
+  // Probes miss a snapshot transfer that fails within milliseconds, but the count of received bytes shows it.
   if (outcome.end.receivedBytes > before.receivedBytes) repair.sawSnapshot = true;
   repair.findings = { ...repair.findings, slave: outcome.end };
   return 'readUpstream';
@@ -283,7 +287,7 @@ function remedyFor({ group, run, repair }: Link, upstream: LinkReading, nowMs: n
   const snapshotStalls = idleMs >= pauseMs(SNAPSHOT_STALL_MS, repair.stalls + 1);
   if (snapshotStalls || nowMs - repair.progressMs >= HANDSHAKE_MS) {
     if (snapshotStalls) repair.stalls += 1;
-    // A resync that pollux ends says nothing about the servers' settings.
+    // pollux itself ends this resync, so it must not count as a sign of wrong settings on the servers.
     repair.findings = { ...repair.findings, resyncs: null, cameUp: false };
     return 'dropLink';
   }

@@ -14,11 +14,11 @@ import type { BrokerGroup, Replica } from '../../state/state.ts';
 import { hasMaintenance, issueMaintenance, pacedMs } from './tasks.ts';
 
 const LOOK_EVERY_MS = 500;
-/** A first DNS lookup, or making room on a full server, takes less than this. */
+/** An obstacle raises its alert after this time. A first DNS lookup, or raising `maxclients`, takes less. */
 const ALERT_AFTER_MS = 2_500;
 const ROOM_EVERY_MS = 10_000;
 
-/** A node of a later release may report an obstacle that this one does not know. */
+/** The alert for an obstacle. An unknown cause, which a node of a later release may report, gets `cannotConnect`. */
 const alertNameOf = (cause: string) =>
   (['nameNotResolved', 'certificate', 'serverFull', 'noDescriptor'] as const).find(
     (name) => name === cause,
@@ -49,7 +49,7 @@ function blockedNodes(
   return (
     [own, ...context.observerReports.of(ref).filter(({ node }) => context.hears(node, now))]
       .flatMap(({ node, said }) => (said?.obstacle === undefined ? [] : [{ ...said.obstacle, node }]))
-      // A proxy in front of a dead server drops connections, too.
+      // Dropped connections mean a full server only if a node reaches it: a proxy for a dead server drops them too.
       .filter(({ cause }) => cause !== 'serverFull' || isReached)
       // A witness needs no access to servers, and often does not know their names.
       .filter(({ cause, node }) => cause !== 'nameNotResolved' || !isWitness(node) || node === own.node)
@@ -83,7 +83,10 @@ export function watchObstacles(context: Context, group: BrokerGroup, run: GroupR
       context.alerts.clear(alertNameOf(cause), aboutServer(group.key, replica));
 }
 
-/** Making room blocks other actions on the server for a second, so it is skipped during a failover or a move. */
+/**
+ * Briefly raises `maxclients` on a full server, and returns whether the task was issued. That blocks other actions on
+ * the server for a second, so it is skipped during a failover or a move.
+ */
 function makeRoom(
   context: Context,
   group: BrokerGroup,

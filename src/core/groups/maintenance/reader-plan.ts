@@ -47,7 +47,10 @@ function outsidersOf({ replicas }: Declared, { servers }: GroupPlan): readonly F
   });
 }
 
-/** A program that reads the replication stream but has no listener of its own announces port 0. */
+/**
+ * Describes a replica that is not a member as a reader. Port 0 means a program that only reads the replication stream,
+ * and has no listener of its own.
+ */
 function readerAt(address: string): Reader {
   const name = address
     .replace(/[^\w.]+/g, '-')
@@ -68,7 +71,7 @@ export const readerAddCommand = (
     out: 'FILE',
   });
 
-/** A group that is only watched may have readers already. */
+/** The readers that the state already has for this group. A watch-only group may have some before its adoption. */
 const declaredReaders = (state: MetadataState, { cluster, name }: Declared): readonly Reader[] =>
   state.groups.get(groupKey(cluster, name))?.readers ?? [];
 
@@ -162,8 +165,8 @@ export function withReaders(state: MetadataState, declaration: Declared, plan: G
 }
 
 /**
- * The commands that register the readers found in preflight. They follow the group's declaration, so that no reader is
- * cut off silently.
+ * The commands that register the readers found in preflight. They are proposed right after the group's declaration, so
+ * that no reader is disconnected without an alert.
  */
 export const readerCommands = (
   state: MetadataState,

@@ -1,7 +1,8 @@
 /**
- * Serves the readers of an active group. Their ACL users exist only in memory, so each new process needs them again.
- * Readers replicate from members of the sync set and never from the master, where `WAIT` would count them as copies. An
- * outside replica is pointed to such a member.
+ * Serves the readers of an active group: outside replicas, backups and exporters that are not members. Their ACL users
+ * exist only in a server's memory, so a restarted server needs them again. Readers replicate from slaves in the sync
+ * set and never from the master, where `WAIT` would count them as copies. pollux points each outside replica to such a
+ * slave.
  */
 
 import { aboutServer } from '../../alerts/subject.ts';
@@ -22,19 +23,19 @@ import { readerAddCommand } from './reader-plan.ts';
 import { hasMaintenance, issueMaintenance, pacedMs } from './tasks.ts';
 
 /**
- * Users are set again this often, because `ACL LOAD` and a rewrite of the file delete them. Outside replicas are
- * checked equally often.
+ * The readers' ACL users are set again at this interval, because `ACL LOAD` and a rewrite of the configuration file
+ * delete them. Outside replicas are checked at the same interval.
  */
 const REPEAT_MS = 5_000;
 const RETRY_MS = 1_000;
-/** Longer than a failover, so that a failover raises no alert about a reader. */
+/** A reader's problem raises an alert after this time. It is longer than a failover, so a failover raises none. */
 const ALERT_AFTER_MS = 5_000;
 /** A replica that gets no link to one slave within this time is pointed to another. */
 const NEXT_SOURCE_AFTER_MS = 15_000;
 
 /** The last attempt to set the readers' ACL users on one server. */
 type Admission = {
-  /** The epoch, the process and its membership at that time. */
+  /** The epoch, the server's run id, and whether the server was in the sync set, at the time of the attempt. */
   readonly key: string;
   readonly readers: readonly Reader[];
   dueMs: number;
@@ -55,7 +56,7 @@ type ReaderWatch = {
 
 const admissionsOf = statePerReplica<Admission>();
 
-/** Keyed by the reader's ACL user. */
+/** The state of each reader's supervision, by the name of the reader's ACL user. */
 const readerWatchesOf = featureState({ create: () => new Map<ReplicaId, ReaderWatch>() });
 
 export function driveReaders(context: Context, group: BrokerGroup, run: GroupRun, now: Instant): void {
@@ -113,7 +114,7 @@ function admitReaders(
   const incarnation = context.freshReport(group, id, now)?.incarnation;
   if (incarnation === undefined) return;
   const isSource = isMember(group, { replica: id, incarnation });
-  // Any other process may be an unknown server at this address.
+  // Skip a process that pollux has neither admitted nor fenced: it may be an unknown server at this address.
   if (!isSource && incarnation !== server.incarnation && incarnation !== run.fenced.get(id)) return;
   const { readers = [] } = group;
   const key = `${group.epoch} ${incarnation} ${isSource}`;
@@ -147,7 +148,7 @@ function pointingTask(
   const offered = sources.map(({ id, endpoints }) => ({ replica: id, address: endpoints.replication }));
   const hasWaited = stuck !== null && now.monotonicMs - stuck.sinceMs >= NEXT_SOURCE_AFTER_MS;
   const next = (offered.findIndex(({ address }) => address === stuck?.address) + 1) % offered.length;
-  // The lineage from before the adoption is in no epoch record, so take it from the master's second replication id.
+  // No epoch records the replication id from before the adoption, so use the master's second replication id.
   const earlier = group.master === null ? null : context.freshReport(group, group.master, now)?.secondLineage;
   return {
     kind: 'pointReader',

@@ -6,7 +6,7 @@ import type { ControlOutcome } from '../../promotion/control.ts';
 import { MAINTENANCE_LEVEL, type MaintenanceTask } from '../../promotion/maintenance.ts';
 import type { BrokerGroup, Replica } from '../../state/state.ts';
 
-/** A tier with many groups repeats a task less often, so that it stays within this rate. */
+/** The most groups for which a task is repeated in one second. With more groups, `pacedMs` lengthens the interval. */
 const GROUPS_PER_SECOND = 100;
 
 export const pacedMs = (context: Context, wantedMs: number): number =>
@@ -17,10 +17,10 @@ export const hasMaintenance = (context: Context, group: BrokerGroup): boolean =>
 
 export type MaintenanceOrder = {
   readonly server: Replica;
-  /** The task goes to this outside replica instead, through a node that reaches `server`. */
+  /** If set, the task goes to this outside replica instead of `server`, through a node that reaches `server`. */
   readonly outside?: { readonly id: Replica['id']; readonly address: string };
   readonly task: MaintenanceTask;
-  /** Not called if a more urgent action overtakes the task. */
+  /** Receives the task's outcome. It is not called if a more urgent action on the server overtakes the task. */
   readonly onOutcome: (outcome: ControlOutcome) => void;
 };
 

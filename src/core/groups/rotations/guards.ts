@@ -1,6 +1,7 @@
 /**
- * The guards that pause a rotation, evaluated from this leader's evidence. A node that is down is no reason to pause:
- * the tier is built to work without one, and a drill may well stop it.
+ * The guards of a rotation, the drill that evacuates each IDC in turn: health checks on this leader's probe results,
+ * whose findings pause the rotation. A pollux node that is down is no reason to pause: pollux is built to work without
+ * one, and a drill may well stop it.
  */
 
 import { isNamed } from '../../alerts/board.ts';
@@ -22,7 +23,7 @@ import { type Movable, movableKey } from '../../state/site-moves/drill-state.ts'
 import type { BrokerGroup, Replica } from '../../state/state.ts';
 import { isLinkedTo } from '../site-moves/return-watch.ts';
 
-/** Slaves reconnect, and catch up after a burst, within this time. */
+/** How long a server's problem is tolerated. Slaves reconnect, and catch up after a burst, within this time. */
 const PASSING_MS = 3_000;
 const BLIP_MS = 1_000;
 /** A one-off event, such as a failover, counts as a finding for this long. */
@@ -130,7 +131,7 @@ function* ofSet(look: Look, set: BrokerSet): Generator<Finding> {
 
 function* findingsOf(look: Look): Generator<Finding> {
   const { groups, brokerSets, stops } = look.context.state();
-  // A stop would block the return, so no evacuation begins under one.
+  // No evacuation begins while an operator has paused automation, because the pause would block the return.
   for (const stop of stops.slice(0, 1))
     yield finding('stopped', '', `automatic action is stopped by ${authorOf(stop)}`);
   for (const alert of look.context.alerts.list()) {
@@ -149,8 +150,8 @@ export type Verdict = {
   /** The first finding that has lasted long enough to pause a rotation. */
   readonly lasting: Finding | null;
   /**
-   * There are only momentary findings, such as a late answer. A large tier always has some, and must still count as
-   * healthy.
+   * True if there are no findings, or only momentary ones such as a late answer. With many servers there are always
+   * some of those, and the system must still count as healthy.
    */
   readonly isWell: boolean;
 };
@@ -200,7 +201,7 @@ export class Guards {
     return found !== null;
   }
 
-  /** Producers have waited for a group for too long. */
+  /** Records the finding that producers have waited too long for a group's acknowledgement. */
   stalled(group: GroupKey, idc: string | null, forMs: number, now: Instant): void {
     const where = idc === null ? ' to a producer' : ` to a producer in ${idc}`;
     this.#event = { finding: stall(group, forMs, where), atMs: now.monotonicMs };
@@ -222,7 +223,7 @@ function findingIn(command: Command, stallMs: number): Finding | null {
       `broker set ${name} failed over (${commandLine('broker-set election', [recordId])})`,
     );
   }
-  // Broker sets are exempt, because each of their moves takes seconds, as the plan has said.
+  // A long write pause of a broker set is no finding: its moves always take seconds, as the drill's plan says.
   if (command.type === 'drill.note' && command.isBrokerSet !== true && (command.heldMs ?? 0) > stallMs)
     return stall(command.group, command.heldMs ?? 0);
   return null;

@@ -1,6 +1,6 @@
 /**
- * Adds the producers' measurements to the newest report: the longest gap between acknowledgements for each group and
- * IDC. Its commands are rate-limited.
+ * Adds the producers' measurements to the newest drill report: the longest gap between acknowledgements for each group
+ * and IDC. The commands that do so are rate-limited.
  */
 import type { Context } from '../../context/context.ts';
 import { type GroupKey, type SiteName, siteName } from '../../primitives/identifiers.ts';
@@ -11,7 +11,9 @@ import type { Report } from '../../state/rotations/report-state.ts';
 
 const NOTE_EVERY_MS = 250;
 const COMMANDS_AT_ONCE = 8;
-/** An evacuation or a return ends with its last move. Producers report that move's gap within this time. */
+/**
+ * How long an ended evacuation or return still accepts gaps. Producers report the gap of its last move only afterwards.
+ */
 const LATE_MS = 6_000;
 
 export type HeardGap = {
@@ -23,7 +25,7 @@ export type HeardGap = {
 
 type Longest = { readonly group: GroupKey; readonly idc: SiteName; readonly longestMs: number };
 
-/** When its last step ended; null while one is left. */
+/** When the last step of the report's drill ended. Null while a step is left. */
 export const stepsEndedWallMs = (report: Report): number | null =>
   currentStep(report) >= 0
     ? null
@@ -32,7 +34,9 @@ export const stepsEndedWallMs = (report: Report): number | null =>
 export class MeasuredGaps {
   readonly #context: Context;
   #reportId = '';
-  /** Gaps that are longer than those in the report. There is at most one for each row and IDC. */
+  /**
+   * Measured gaps that are longer than those in the report, and not yet committed. At most one for each group and IDC.
+   */
   readonly #unnoted = new Map<string, Longest>();
   #notedMs = Number.NEGATIVE_INFINITY;
 
@@ -44,7 +48,7 @@ export class MeasuredGaps {
     this.#unnoted.clear();
   }
 
-  /** The report that takes gaps at this moment. */
+  /** The drill report to which measured gaps are added now, or null. */
   openReport(now: Instant): Report | null {
     const report = this.#context.state().reports.at(-1);
     if (report === undefined || report.endedWallMs === null) return report ?? null;

@@ -1,6 +1,7 @@
 /**
- * Drives a rotation from step to step. It compares the committed state with the evidence and proposes the next command,
- * so a new leader needs no hand-over. The moves themselves are made by `../site-moves`.
+ * Drives a rotation, the drill that evacuates each IDC in turn, from step to step. It compares the committed state with
+ * the probe results and proposes the next command, so a new leader needs no hand-over. The moves themselves are made by
+ * `../site-moves`.
  */
 import type { Context } from '../../context/context.ts';
 import type { PlannedElections } from '../../context/planned-elections.ts';
@@ -22,20 +23,20 @@ import { type HeardGap, MeasuredGaps, stepsEndedWallMs } from './measured-gaps.t
 import { Scheduler } from './scheduler.ts';
 
 const LOOK_EVERY_MS = 40;
-/** Longer than the driver's own interval, because the guards scan every server of the tier. */
+/** The interval between two evaluations of the guards. It exceeds `LOOK_EVERY_MS`, because they scan every server. */
 const GUARD_EVERY_MS = 250;
 /** A command that was not seen applied within this time is proposed again. */
 const PROPOSAL_TIMEOUT_MS = 2_000;
-/** Producers report a gap repeatedly. One that ended longer ago than this has already been handled. */
+/** Producers report each gap in their acknowledgements repeatedly. One that ended longer ago than this is ignored. */
 const STALL_IS_NEWS_MS = 2_000;
-/** A gap that never ends must not keep the report open. */
+/** After its last step, a rotation waits at most this long for producers to report their gaps in acknowledgements. */
 const GAPS_TIMEOUT_MS = 10_000;
-/** An evacuation, its hold and its return. */
+/** The steps for each IDC: its evacuation, the time that it stays empty (the hold), and the return. */
 const STEPS_PER_IDC = 3;
-/** Findings that a plan names. */
+/** The most findings of the guards that a rotation's plan lists. */
 const FINDINGS_SHOWN = 8;
 
-/** Whether every producer that measures has reported after that moment. */
+/** Whether every producer that measures gaps in its acknowledgements has reported after `wallMs`. */
 type AreHeardUpTo = (wallMs: number, now: Instant) => boolean;
 
 const NOTHING_FOUND: Verdict = { first: null, lasting: null, isWell: true };
@@ -50,7 +51,7 @@ export class RotationDriver {
   #lookedMs = Number.NEGATIVE_INFINITY;
   #verdict = NOTHING_FOUND;
   #guardedMs = Number.NEGATIVE_INFINITY;
-  /** Since when the guards have found the tier healthy. */
+  /** Since when the guards have found no problem, or only momentary ones. */
   #wellSinceMs: number | null = null;
   /** When this leader first saw the rotation in its current step and pause state. */
   #seen = { phase: '', sinceMs: 0 };
@@ -166,8 +167,8 @@ export class RotationDriver {
   }
 
   /**
-   * The longer of the wall time and this leader's monotonic time, so that a clock that is set back cannot prolong the
-   * hold.
+   * How long the IDC has been kept empty. It is the longer of the wall time and this leader's monotonic time, so that a
+   * clock that is set back cannot prolong the step.
    */
   #heldForMs({ startedWallMs, pausedMs }: Step, now: Instant): number {
     return Math.max(now.wallMs - (startedWallMs ?? now.wallMs) - pausedMs, this.#seenForMs(now));
@@ -200,7 +201,7 @@ export class RotationDriver {
   }
 }
 
-/** How much of its window a rotation needs at this step to bring its masters back in time. */
+/** How much of its scheduled time window a rotation still needs, at this step, to bring the masters back in time. */
 function reservedMs({ steps }: Rotation, index: number, pause: Pause | null): number {
   const first = index - (index % STEPS_PER_IDC);
   const ofIdc = steps.slice(first, first + STEPS_PER_IDC);

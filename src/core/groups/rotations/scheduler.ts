@@ -1,7 +1,7 @@
 /**
- * Begins scheduled rotations. A window is due until the state records it as used or missed, so a new leader continues
- * where the last one stopped. Within the window, a run waits for guards and other obstacles as long as it would still
- * fit.
+ * Begins scheduled rotations. A schedule's time window is due until the state records it as used or missed, so a new
+ * leader continues where the last one stopped. If a guard or anything else prevents the start, the scheduler keeps
+ * trying for as long as the rotation would still fit into the window.
  */
 import type { Context } from '../../context/context.ts';
 import { durationText } from '../../primitives/figure-text.ts';
@@ -67,7 +67,7 @@ export class Scheduler {
 }
 
 function whyTooLate({ opensWallMs, closesWallMs }: Window, takesMs: number, { wallMs }: Instant): string {
-  if (closesWallMs <= opensWallMs) return 'the clocks of its zone skipped it';
-  if (closesWallMs <= wallMs) return 'it had closed before a leader could begin';
-  return `a rotation needs ${durationText(takesMs)}, and ${durationText(closesWallMs - wallMs)} of it were left`;
+  if (closesWallMs <= opensWallMs) return 'a clock change in its time zone skipped the window';
+  if (closesWallMs <= wallMs) return 'the window had closed before a leader could begin';
+  return `a rotation needs ${durationText(takesMs)}, and ${durationText(closesWallMs - wallMs)} of the window were left`;
 }

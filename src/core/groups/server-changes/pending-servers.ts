@@ -19,7 +19,7 @@ import { including, pendingOf, type ReplicaNote } from '../../state/groups/serve
 import type { BrokerGroup, PendingServer } from '../../state/state.ts';
 
 const RETRY_MS = { first: 50, longest: 10_000 } as const;
-/** Between two proposals of one result. */
+/** The pause between two proposals of one result. */
 const NOTE_AGAIN_MS = 1_000;
 /** An alert is raised after this many failures, but not before the path through every node was tried. */
 const TRIES = 3;
@@ -135,7 +135,8 @@ function control({ context, group, task, now }: Scope, action: ControlAction): v
 }
 
 /**
- * Why no further action is tried, or null. The operator's Redis login is sent only for a short time after the request.
+ * Why no further action is tried on the server, or null: too many failures, or an expired request. Requests expire so
+ * that the operator's Redis login is sent only for a short time.
  */
 function whyStopped({ context, task: { pending, outcome, failures, refusal }, now }: Scope): string | null {
   if (outcome?.kind === 'failed' && failures >= Math.max(TRIES, context.options.voters.length))
@@ -156,7 +157,7 @@ function giveBack(scope: Scope, action: ControlAction | undefined, isAway: boole
   if (refusal?.startsWith('notPrepared') === true)
     note(scope, 'givenBack', 'accepts no login of pollux, and is left as it is');
   else if (action === undefined && isAway)
-    giveUp(scope, actionsDone > 0 ? 'it was away. Now it answers, and is fenced' : null);
+    giveUp(scope, actionsDone > 0 ? 'it was unreachable when removed. Now it answers, and is fenced' : null);
   else if (action === undefined) note(scope, 'givenBack', 'is given back, and follows nobody');
   else if (why === null) control(scope, action);
   else if (refusal === null) note(scope, 'away', `is not given back: ${why}`);

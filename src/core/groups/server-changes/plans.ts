@@ -62,7 +62,10 @@ const degradedWarning = (
     `${policy} will not be met: writes are acknowledged by the master ${slaves.length === 0 ? 'alone, and no failover is automatic' : `and ${slaves.map(({ replica }) => replica).join(', ')}`}`,
   );
 
-/** What the group can promise once it consists of `replicas`. The plan is unfit only if `removed` is still needed. */
+/**
+ * The plan for the group once it consists of `replicas`: its policy, its `WAIT` count and the failures it survives. The
+ * plan has a problem only if the server `removed` is still needed.
+ */
 function planLayout(
   context: Context,
   group: BrokerGroup,
@@ -107,7 +110,7 @@ function planLayout(
   };
 }
 
-/** `ordered` is the group with the order applied. */
+/** The plan for removing, draining or resuming a server. `ordered` is the group as it would be after that request. */
 function planOrder(
   context: Context,
   group: BrokerGroup,
@@ -173,8 +176,8 @@ function isCopyOf({ replicas, reigns }: BrokerGroup, inspection: Inspection | nu
 }
 
 /**
- * `pair` is the preflight of the master together with the new server. Problems of the master count only if it could not
- * be read.
+ * The plan for adding a server. `pair` is the preflight of the master together with the new server. Problems of the
+ * master count only if it could not be read.
  */
 function planAdd(
   context: Context,
@@ -206,7 +209,9 @@ function planAdd(
   };
 }
 
-/** `pair` is null before preflight. */
+/**
+ * The command that adds the server. `pair` is the preflight of the master and the new server, or null before it ran.
+ */
 function addCommand(request: AddReplica, pair: GroupPlan | null, { wallMs }: Instant): ReplicaAdd {
   const { group: key, server, replaces, alignSettings, by } = request;
   const inspection = pair && inspectionOf(pair, server.id);
@@ -225,7 +230,7 @@ function checkAdd(context: Context, command: ReplicaAdd, now: Instant): Result<B
   if (!found.ok) return found;
   for (const checked of [checkCommand(command), afterAdd(context.state(), found.value, command)])
     if (!checked.ok) return checked;
-  // Inspecting the master now would delay a grant that writers are waiting for.
+  // Refuse while the master is being reconfigured: inspecting it would delay a change that writers are waiting for.
   const { key } = command;
   const isControlled =
     context.dispatcher.isBusy({ group: key, replica: masterIn(found.value).id }) ||

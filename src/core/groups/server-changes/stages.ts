@@ -68,7 +68,7 @@ export function forgetRemoved(context: Context, group: BrokerGroup, id: ReplicaI
   if (run !== undefined) forgetReplica(run, id);
 }
 
-/** The node that should lead instead of one in an evacuated IDC; null where leadership stays. */
+/** The node to hand Raft leadership to, if this node's IDC is drained. Null if leadership stays here. */
 export function successorOutsideDrainedIdc(context: Context, now: Instant): NodeName | null {
   const state = context.state();
   const { site, voters } = context.options;
@@ -81,7 +81,7 @@ export function successorOutsideDrainedIdc(context: Context, now: Instant): Node
     )
   )
     return null;
-  // A successor without broker access would hand leadership back.
+  // A node that reaches no server would hand leadership back, so it is no successor.
   const hasAccess = (node: NodeName): boolean =>
     state.groups.size === 0 ||
     [...context.observerReports.all()].some((seen) => seen.node === node && seen.said.kind === 'answered');

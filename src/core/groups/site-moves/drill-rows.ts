@@ -8,27 +8,27 @@ import { LIMITS } from '../../primitives/limits.ts';
 import { type Drill, type DrillMove, type Movable, movableKey } from '../../state/site-moves/drill-state.ts';
 import { ROTATIONS_LEVEL } from '../../state/state-parts.ts';
 
-/** Pause before the second try; each further one is twice as long. */
+/** The pause before the second attempt to move a group. Each further pause is twice as long. */
 const FIRST_RETRY_MS = 1_000;
-/** A note that was not seen applied within this time is made again. */
+/** A change to a row that is not applied within this time is proposed again. */
 const NOTE_TIMEOUT_MS = 2_000;
 /** A row shows what it waits for once the wait has lasted this long, and is updated at most this often. */
 const TELL_EVERY_MS = 1_000;
 
 /** In-memory progress of one row. A new leader starts without it. */
 type Progress = {
-  /** When a note was proposed that is not applied yet. */
+  /** When a change to the row was proposed that is not applied yet. */
   notedMs: number;
-  /** The attempt whose row this leader has proposed, and the attempt whose move it has begun. */
+  /** The number of the last attempt that this leader has proposed, and of the last whose move it has begun. */
   proposedAttempt: number;
   begunAttempt: number;
-  /** Not to be tried again before then. */
+  /** The group's move is not tried again before this time. */
   notBeforeMs: number;
   /** Since when the master has been at its destination. */
   arrivedMs: number | null;
   /** Since when a return waits for the group's servers. */
   waitsSinceMs: number | null;
-  /** When the row was last noted, or first seen to wait. */
+  /** When a change to the row was last proposed, or else when its group was first seen to wait. */
   toldMs: number | null;
   /** The group's planned move, kept until its writes resume. */
   planned: PlannedMove | null;
@@ -79,7 +79,7 @@ export class DrillRows {
     return now.monotonicMs - this.of(move).notedMs < NOTE_TIMEOUT_MS;
   }
 
-  /** Writes of the group are acknowledged again. */
+  /** Ends the measurement of a move's write pause, once the group acknowledges writes again. */
   endHold(movable: Movable, now: Instant): void {
     const progress = this.of(movable);
     progress.heldMs = heldSoFarMs(progress, now);
@@ -95,7 +95,10 @@ export class DrillRows {
       this.note(drill, move, { state: move.state, detail }, now);
   }
 
-  /** `kept`: the row's committed number of attempts, if `move` already counts one more. */
+  /**
+   * Records a failed attempt to move the group, and starts the backoff. `kept` is the row's committed number of
+   * attempts, for callers whose `move` already counts one more.
+   */
   noteFailure(drill: Drill, move: DrillMove, why: string, now: Instant, kept = move.attempts): void {
     const isLast = move.attempts >= LIMITS.drillAttempts;
     const pauseMs = FIRST_RETRY_MS * 2 ** Math.max(0, move.attempts - 1);

@@ -1,7 +1,7 @@
 /**
- * Tracks how long each group's servers have been healthy in its home IDC. From that follows whether a return may move
- * the group yet, and which groups return automatically. A new leader starts counting from zero. That costs time, but
- * never moves a master into an IDC that was healthy for less time than required.
+ * Tracks how long each group's servers have been healthy in its home IDC, where its master normally runs. That decides
+ * whether a return may move the master back yet, and which groups return automatically. A new leader starts counting
+ * from zero. That costs time, but never moves a master into an IDC that was healthy for less time than required.
  */
 
 import { isNamed } from '../../alerts/board.ts';
@@ -91,7 +91,7 @@ export class ReturnWatch {
     this.#well.delete(group);
   }
 
-  /** A drill has begun: the next one may be proposed once it is over. */
+  /** Notes that a drill has begun, so that the next automatic return may be proposed as soon as it is over. */
   begun(): void {
     this.#proposedMs = Number.NEGATIVE_INFINITY;
   }
@@ -121,7 +121,9 @@ export class ReturnWatch {
     return why;
   }
 
-  /** The stop that holds a return of the group into this IDC, in words; null where none does. */
+  /**
+   * Describes the operator's pause of automation that blocks the group's return into this IDC. Null if there is none.
+   */
   stopOf(group: BrokerGroup, idc: SiteName): string | null {
     const state = this.#context.state();
     const isThere = ({ scope }: AutomaticStop): boolean => scope.kind === 'idc' && scope.site === idc;

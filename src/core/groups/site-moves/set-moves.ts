@@ -1,7 +1,8 @@
 /**
- * The rows of RocketMQ's broker sets in a drill. While a row is `moving`, routes send producers to the topic's other sets. The
- * move waits until producers have fetched these routes, and then is one planned election. The new master begins alone in its sync state
- * set, so the row stays `moving` until the other brokers have joined it: that keeps `parallel` a bound on sets without a copy.
+ * Moves the masters of RocketMQ's broker sets in a drill, which has one row for each set. While a row is `moving`,
+ * routes send producers to the topic's other sets. The move waits until producers have fetched these routes, and then
+ * holds one planned election. The new master begins alone in its sync state set, so the row stays `moving` until the
+ * other brokers have joined it. The drill's `parallel` thus also limits how many sets are without a second copy.
  */
 
 import { authorOf } from '../../context/brakes.ts';
@@ -39,8 +40,8 @@ export class SetMoves {
   readonly #wellSinceMs = new Map<GroupKey, number>();
 
   /**
-   * For each moving set, when its producers will have left it, and for which attempt. A new leader waits the full time
-   * again.
+   * For each moving set: when its producers will have switched to other sets, and for which attempt. A new leader waits
+   * the full time again.
    */
   readonly #drains = new Map<GroupKey, { readonly attempt: number; readonly untilMs: number }>();
 
@@ -55,7 +56,10 @@ export class SetMoves {
     this.#drains.clear();
   }
 
-  /** With `minInSyncReplicas=2` a set acknowledges nothing from its election until a slave is in its sync state set. */
+  /**
+   * Measures how long a move blocks writes. With `minInSyncReplicas=2` a set acknowledges nothing from its election
+   * until a slave is in its sync state set.
+   */
   applied(command: Command, now: Instant): void {
     if (command.type !== 'brokerSet.elect' && command.type !== 'brokerSet.alterSyncStateSet') return;
     const { brokerSets, drillMoves } = this.#context.state();
@@ -90,7 +94,7 @@ export class SetMoves {
     return why ?? (wellMs >= healthyMs ? null : `well for ${Math.floor(wellMs)} of ${healthyMs} ms`);
   }
 
-  /** Commits that the set is about to be moved, and to whom; or why it cannot be. */
+  /** Proposes the set's row as `moving`, with the target broker. If there is no target, records why in the row. */
   begin(drill: Drill, move: DrillMove, set: BrokerSet, now: Instant): void {
     if (this.#closesLastSet(set, now)) {
       this.#rows.of(move).notBeforeMs = now.monotonicMs + TURN_MS;
@@ -213,7 +217,7 @@ export class SetMoves {
   }
 }
 
-/** What the set's policy can promise under this master, once these slaves have joined it. */
+/** Whether the set's write policy would be met under this master, once these slaves have joined it. */
 function outlookOf(set: BrokerSet, master: Broker, slaves: readonly Broker[]): PolicyOutlook {
   const names = slaves.map(({ id }) => `broker ${id}`).join(', ') || 'nobody';
   const waitCount = slaves.length;

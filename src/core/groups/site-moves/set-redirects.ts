@@ -10,7 +10,7 @@ import {
 } from '../../state/rocketmq/topic-queries.ts';
 import type { MetadataState } from '../../state/state.ts';
 
-/** Whether the set has a topic that routes can redirect, and whose other sets pass the test. */
+/** Whether the set has a topic whose producers can be routed to other sets, and whose other sets pass `test`. */
 export function hasTopicElsewhere(
   state: MetadataState,
   name: GroupName,
@@ -26,7 +26,7 @@ export function hasTopicElsewhere(
 
 const TOPICS_NAMED = 20;
 
-/** The first topics, and how many there are. */
+/** The topics whose sends a move can interrupt: the names of the first `TOPICS_NAMED`, and the total count. */
 export type InterruptedTopics = { readonly named: string[]; count: number };
 
 /** By broker set: the topics whose sends can fail during its move, because their producers have no other set to go to. */

@@ -1,8 +1,9 @@
 /**
- * Evacuations and returns (`drill` in commands): many planned moves, a few at a time. A group's row is committed before
- * the group is touched, and the outcome of its move is read from the group's committed phase, so any new leader can
- * continue. A failed move is retried with a backoff, up to `LIMITS.drillAttempts` times, and delays no other group. If
- * programs get errors after a move, the drill pauses and begins no further groups.
+ * Evacuations and returns (`drill` in commands): many planned moves, a few at a time. The state has one row for each
+ * group of a drill, with the progress of its move. The row is committed before the group is touched, and the outcome of
+ * the move is read from the group's committed phase, so any new leader can continue. A failed move is retried with a
+ * backoff, up to `LIMITS.drillAttempts` times, and delays no other group. If client programs get errors after a move,
+ * the drill pauses and begins no further groups.
  */
 
 import type { Context } from '../../context/context.ts';
@@ -61,7 +62,7 @@ const LOOK_EVERY_MS = 40;
 const SETTLE_MS = 10_000;
 /** How long a return waits for a group's servers to be healthy. */
 const RETURN_TIMEOUT_MS = 600_000;
-/** How many rows of a paused drill are ended in one pass. */
+/** How many waiting groups of a paused drill are marked `notBegun` in one pass. */
 const PAUSED_AT_ONCE = 64;
 
 export class DrillDriver {
@@ -275,12 +276,12 @@ export class DrillDriver {
     return true;
   }
 
-  /** Commits that the group is about to be moved, and to whom; or why it cannot be. */
+  /** Proposes the group's row as `moving`, with the target slave. If there is no target, records why in the row. */
   #begin(drill: Drill, move: DrillMove, group: BrokerGroup, now: Instant): void {
     const into = drill.kind === 'return' ? drill.idc : null;
     const former = this.#formerMaster(drill, move, group);
     const back = former && planMove(this.#context, group, { to: former, into: null }, now);
-    // Where that server cannot take over, another one in its IDC is better than none.
+    // If the former master cannot take over, another server in its IDC is better than none.
     const plan =
       back && (back.ok || masterOf(group)?.site === into)
         ? back
@@ -328,7 +329,7 @@ export class DrillDriver {
       return;
     }
     if (group.epoch > move.epoch) {
-      const why = `${group.master} went on as the master, in epoch ${group.epoch}`;
+      const why = `the master did not reach its destination: ${group.master} is the master in epoch ${group.epoch}`;
       this.#rows.noteFailure(drill, move, why, now);
       return;
     }
@@ -347,7 +348,7 @@ export class DrillDriver {
 
   #openMove(drill: Drill, move: DrillMove, group: BrokerGroup, now: Instant): void {
     const run = this.#context.run(group.key, now);
-    // An automatic return also obeys a stop that was committed after its row.
+    // An automatic return also obeys a pause of automation that was committed after the group's row became `moving`.
     const stop = drill.by === AUTOMATIC_BY ? this.#watch.stopOf(group, drill.idc) : null;
     if (stop !== null) {
       this.#rows.noteFailure(drill, move, stop, now);
@@ -370,7 +371,7 @@ export class DrillDriver {
   #arrived(drill: Drill, move: DrillMove, group: BrokerGroup, now: Instant): void {
     const progress = this.#rows.of(move);
     const run = this.#context.run(group.key, now);
-    // A new leader may come here before it has supervised the group.
+    // A new leader may get here before it has supervised the group, and so before it has started the error watch.
     beginErrorWatch(this.#context, group, run, now);
     progress.arrivedMs ??= now.monotonicMs;
     const late = group.replicas.filter(
@@ -399,7 +400,7 @@ export function planRow(
     'a drill moves groups that have a master',
   );
   const row = { group: group.key, from: { replica: master.id, site: master.site }, waitsFor };
-  // A return first lets the slaves that its evacuation has drained join again.
+  // Having no target yet is not a problem: the return first lets the slaves that the evacuation drained rejoin.
   if (!target.ok && waitsFor !== null && group.replicas.some(({ drainedBy }) => drainedBy === 'evacuation'))
     return { ...row, move: null, problem: null };
   if (!target.ok) {
@@ -413,7 +414,7 @@ export function planRow(
 
 type DrillPlan = Extract<ClientRequest, { type: 'drillPlan' }>;
 
-/** The state in which the run would choose: the IDC of an evacuation counts as draining, that of a return as open. */
+/** The IDC states as they would be during the drill: an evacuated IDC is `draining`, and one returned to is active. */
 function stateInRun(
   context: Context,
   { kind, idc }: Pick<DrillPlan, 'kind' | 'idc'>,

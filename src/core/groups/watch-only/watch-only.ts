@@ -174,7 +174,7 @@ function observe(
       master: replica,
       incarnation: report.incarnation,
       lineage: report.lineage,
-      // The offset at which the master's lineage branched from its predecessor's, or 0 if it has no predecessor.
+      // The offset at which this master took over from its predecessor, or 0 if it has no predecessor.
       cut: report.secondLineage === null ? 0n : report.secondOffset,
       members,
       rule,
