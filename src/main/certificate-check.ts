@@ -57,7 +57,7 @@ function keyIn({ text, says }: PemFile): KeyObject {
   }
 }
 
-/** Only a warning: a node with an expired certificate still votes. */
+/** Warns if none of a file's certificates is valid now. It is no error, as a node with an expired one still votes. */
 function validityWarnings(
   { says }: PemFile,
   certificates: readonly X509Certificate[],

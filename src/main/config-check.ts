@@ -32,8 +32,8 @@ export function isFirstStart({ directory, dataDirectory }: Configuration): boole
 const isLoopback = (address: string): boolean => /^(127\.|localhost:|\[::1\])/.test(address);
 
 /**
- * Finds slips: addresses copied unchanged from another node's file, a URL too long for the replicated state,
- * and a certificate without its key.
+ * Finds mistakes with which a node can still run (slips): addresses copied unchanged from another node's file, a URL
+ * too long for the replicated state, and a certificate without its key.
  */
 function slipsOf({ node, nodes, listen, redis, placeOf }: Configuration): string[] {
   const slips = (['http', 'sentinel', 'rocketmq'] as const).flatMap((field) =>
@@ -56,7 +56,7 @@ function slipsOf({ node, nodes, listen, redis, placeOf }: Configuration): string
   return slips;
 }
 
-/** These are only warnings, because each of these set-ups works behind a proxy. */
+/** Warns of listen addresses that look unreachable. They are no errors, because they work behind a proxy. */
 function listenerWarnings({ node, nodes, listen, placeOf }: Configuration): string[] {
   const { port } = hostAndPort(listen.http);
   const warnings = isBlockedPort(port) ? [`listen.http: ${blockedPortMessage(port)}`] : [];
@@ -71,7 +71,7 @@ function listenerWarnings({ node, nodes, listen, placeOf }: Configuration): stri
   return warnings;
 }
 
-/** Settings that protect less than they seem to. */
+/** Warns of RocketMQ settings that protect less than they seem to. */
 function rocketmqWarnings({ rocketmq, placeOf }: Configuration): string[] {
   const { brokers, clusters = [], brokerRanges, listenerTls } = rocketmq ?? {};
   const warnings: string[] = [];
@@ -119,7 +119,8 @@ export function checkConfiguration(configuration: Configuration, isNew: boolean)
 }
 
 /**
- * Null if this user can write to the path. Missing parents are created for a directory, but not for a file.
+ * Why this user cannot write to the path, or null if it can. Missing parents are created for a directory, but not for a
+ * file.
  */
 function whyUnwritable(path: string, kind: 'file' | 'directory'): string | null {
   if (!existsSync(path)) {
@@ -150,7 +151,10 @@ const codeOf = (error: unknown): string =>
 export const listenFailureText = (address: string, error: unknown): string =>
   `this node cannot listen on ${address}: ${LISTEN_FAILURES[codeOf(error)] ?? messageOf(error)}`;
 
-/** Returns warnings, and throws ConfigurationError. It writes nothing, and holds each port for a moment. */
+/**
+ * Checks that the directories can be written and the ports can be opened. Returns warnings, and throws
+ * ConfigurationError. It writes nothing, but listens on each port for a moment.
+ */
 export async function checkMachine(configuration: Configuration): Promise<readonly string[]> {
   const { directory, dataDirectory, log, backups, listen, placeOf } = configuration;
   const about = (setting: string, path: string | undefined, kind: 'file' | 'directory'): string[] => {

@@ -211,7 +211,10 @@ const brokerTls = z
     'needs both certificateFile and keyFile, or neither',
   );
 
-/** `false` is read as null. With a union, zod's error would not say which key of the section is wrong. */
+/**
+ * A section that may be `false`, which is read as null. With a union, zod's error would not say which key of the
+ * section is wrong.
+ */
 const orFalse = <Section extends z.ZodType>(section: Section) =>
   z
     .preprocess((value) => (value === false ? null : (value ?? {})), section.nullable())
@@ -419,7 +422,7 @@ export const configurationSchema = z
       const user = ['sentinel', 'users', index];
       if (one.idc !== undefined && !isIdc(one.idc)) complain([...user, 'idc'], 'is none of the IDCs');
       if (one.password === undefined && one.name !== 'default')
-        complain([...user, 'password'], 'is needed: only `default` may be without');
+        complain([...user, 'password'], 'is needed: only `default` may be without a password');
     });
     for (const index of duplicates(users.map((one) => one.name)))
       complain(['sentinel', 'users', index, 'name'], 'is used twice');

@@ -8,7 +8,9 @@ export type SettingPath = readonly PropertyKey[];
 
 type ConfigurationText = {
   readonly content: unknown;
-  /** Such as `line 12, nodes.2.peer`. A setting that is missing has the line of its section. */
+  /**
+   * Where a setting is in the file, such as `line 12, nodes.2.peer`. A missing setting gets the line of its section.
+   */
   placeOf(path: SettingPath): string;
 };
 
@@ -62,7 +64,7 @@ function offsetOfSetting(node: unknown, [step, ...rest]: SettingPath): number | 
   return pair && (offsetOfSetting(pair.value, rest) ?? offsetOf(pair.key));
 }
 
-/** A refusal never quotes the offending line, because it may contain a secret. */
+/** Parses the YAML. An error never quotes the offending line, because it may contain a secret. */
 export function parseConfigurationText(text: string): Result<ConfigurationText> {
   const lineCounter = new LineCounter();
   const document = parseDocument(text, { lineCounter, merge: true, prettyErrors: false, logLevel: 'error' });
@@ -91,7 +93,7 @@ const EXPECTED: Readonly<Record<string, string>> = {
   object: 'a section of "key: value" lines, each with a space after the colon',
 };
 
-/** Returns undefined where the schema's own message is good enough. */
+/** A plainer message for a validation error. Undefined where the schema's own message is good enough. */
 export function issueText(issue: z.core.$ZodRawIssue): string | undefined {
   if (issue.input === undefined) return 'is missing';
   if (issue.input === null) return 'is empty; fill it in, or leave it out';

@@ -9,7 +9,7 @@ import type { Logger } from '../platform/logger.ts';
 import type { Configuration } from './config.ts';
 import { hostAndPort } from './config-schema.ts';
 
-/** Null if the console's files are missing. The node then runs without a console. */
+/** Reads the web console's files. Returns null if they are missing, and the node then runs without a console. */
 function installedConsole(logger: Pick<Logger, 'warn'>): ConsoleFiles | null {
   const root = dirname(createRequire(import.meta.url).resolve('pollux/package.json'));
   try {

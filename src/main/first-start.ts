@@ -1,13 +1,14 @@
 /**
- * Admits a node with an empty data directory. The node cannot know which of three starts this is: the first of its tier,
- * its own first in a tier that exists, or the first after its disk was lost. After a lost disk it no longer knows what it
- * voted for and acknowledged, and taking part could undo what the tier acknowledged. So it neither votes nor acknowledges
- * until one of these holds:
+ * Admits a node with an empty data directory to the tier (the Raft group). The node cannot know whether the whole tier
+ * is new, only this node is new, or its disk was lost. After a lost disk it no longer knows what it voted for and
+ * acknowledged, and taking part could undo committed entries. So it neither votes nor acknowledges until one of these
+ * holds:
  *
- *  - It belongs to a majority of nodes of which none knows a tier. They found one.
- *  - A peer belongs to a tier, and the tier has committed this node's `member.join`. The command is refused where this name
- *    has joined with another directory before: the disk was lost, and the process ends. Where an operator has said that
- *    the former directory is gone for good (`serve --rejoin`), the same command moves the mark to the new one instead.
+ *  - It belongs to a majority of nodes of which none knows a tier. They found (bootstrap) one.
+ *  - A peer belongs to a tier, and the tier has committed this node's `member.join`. That command is refused if this
+ *    node's name has joined with another directory before: the disk was lost, and the process ends. If an operator has
+ *    confirmed that the former directory is gone for good (`serve --rejoin`), the command records the new directory's
+ *    id instead.
  *
  * Why that is safe: this node is silent until the command is committed, so a majority without it has committed the command,
  * in one term. Everything that the node promised with its former disk came before the command was proposed.
@@ -44,8 +45,8 @@ export type Admission = Verdict | { readonly kind: 'founds' } | { readonly kind:
 
 export type FirstStartPorts = JoiningNode & {
   /**
-   * True if the node stopped during the founding, and still has its disk. It remembers its votes, so it needs
-   * no `member.join`.
+   * True if the node stopped while the Raft group was being bootstrapped, and still has its disk. It remembers its
+   * votes, so it needs no `member.join`.
    */
   readonly hasTakenPart: boolean;
   readonly dataDirectory: string;

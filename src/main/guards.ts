@@ -43,7 +43,7 @@ const FEW_CLIENTS = 8_192;
 type GuardsPorts = {
   readonly logger: Logger;
   readonly clock: ClockPort;
-  /** Not called before the node listens. */
+  /** Returns the replicated state. Not called before the node listens. */
   readonly state: () => Pick<MetadataState, 'groups'>;
 };
 
@@ -52,7 +52,7 @@ export class Guards {
   readonly #ports: GuardsPorts;
   readonly #descriptorLimit = readDescriptorLimit();
   readonly #budgets = new Map<ListenerName, ConnectionBudget>();
-  /** By the kind of event and its labels, all of which come from closed lists. */
+  /** The values of the counters, by kind of event and its labels, all of which come from fixed lists. */
   readonly #totals = new Map<string, number>();
   #servers = { count: 0, countedAtMs: Number.NEGATIVE_INFINITY };
 
@@ -61,7 +61,7 @@ export class Guards {
     this.#ports = ports;
   }
 
-  /** To be called once for each listener that the node has. */
+  /** Creates a listener's connection budget, and its log of refused logins. Call it once for each listener. */
   ofListener(listener: ListenerName): ListenerGuard {
     const { title, bytes } = LISTENERS[listener];
     const [warnOfCut, warnOfLogin] = [this.#warner('connection.cut'), this.#warner('login.refused')];
@@ -85,7 +85,7 @@ export class Guards {
     };
   }
 
-  /** The peer port writes its own log lines. */
+  /** The counters for the peer port. Nothing is logged here, because the peer port writes its own log lines. */
   ofPeers(): PeerGuard {
     return {
       onRefusedLogin: () => this.#count('login peer'),
@@ -109,7 +109,7 @@ export class Guards {
     };
   }
 
-  /** If the setting is absent, the filter accepts every address. */
+  /** The address filter for a list of ranges in the configuration. If the list is absent, every address passes. */
   filterOf(setting: 'operatorRanges' | 'brokerRanges'): AddressFilter {
     const ranges = this.#configuration.rocketmq?.[setting];
     if (ranges === undefined) return () => true;
@@ -119,8 +119,8 @@ export class Guards {
   }
 
   /**
-   * Null on a node without a RocketMQ listener. It omits the ranges themselves, because anybody may read the
-   * status.
+   * For the status: whether operators' requests and brokers' addresses are limited to address ranges. Null on a node
+   * without a RocketMQ listener. It omits the ranges themselves, because anybody may read the status.
    */
   rocketmqAccess(): RocketmqAccessAnswer | null {
     const { listen, rocketmq } = this.#configuration;
@@ -135,7 +135,7 @@ export class Guards {
   announce(print: (line: string) => void): void {
     const say = (event: string, line: string): void => {
       this.#ports.logger.warn({ event }, line);
-      // Without a file the log is on the terminal already.
+      // Without a log file, the warning has just gone to standard error, so do not print it twice.
       if (this.#configuration.log.file !== undefined) print(line);
     };
     const access = this.rocketmqAccess();
@@ -157,7 +157,7 @@ export class Guards {
       );
   }
 
-  /** Counters are exported from 0, so that Prometheus sees their first increase. */
+  /** Sets the listeners' metrics. Counters are exported from 0, so that Prometheus sees their first increase. */
   show(measures: Measures): void {
     const total = (key: string): number => this.#totals.get(key) ?? 0;
     for (const [listener, { connections, bytes }] of this.#budgets) {
@@ -185,7 +185,10 @@ export class Guards {
     return Math.min(LISTENERS[listener].connections, placesBeside(others, this.#clientDescriptors()));
   }
 
-  /** This is called for every new connection, so the count of servers is cached for an interval. */
+  /**
+   * The file descriptors that are left for clients. This is called for every new connection, so the count of Redis
+   * servers, which need descriptors too, is cached for an interval.
+   */
   #clientDescriptors(): number {
     const nowMs = this.#ports.clock.now().monotonicMs;
     if (nowMs - this.#servers.countedAtMs >= CONNECTION_LIMITS.checkIntervalMs) {
@@ -203,7 +206,10 @@ export class Guards {
     return total;
   }
 
-  /** Each event has its own throttle, so that a flood of one kind does not hide the others. */
+  /**
+   * Returns a function that logs one kind of warning. Each kind has its own throttle, so that a flood of one does not
+   * hide the others.
+   */
   #warner(event: string): (fields: Warning, message: string) => void {
     const { logger, clock } = this.#ports;
     const mayLog = createLogThrottle(REPEATED_WARNING_MS);

@@ -22,7 +22,7 @@ const WRITE_GAUGES = [
   'pollux_broker_set_blocked',
 ] as const;
 
-/** Each stage visits all servers, so the function yields to the event loop between stages. */
+/** Sets the health metrics. Each stage visits all servers, so the function yields to the event loop between stages. */
 export async function setHealth(
   measures: Measures,
   nodeApi: NodeApi,
@@ -68,7 +68,7 @@ function setAlerts(measures: Measures, alerts: readonly Alert[]): void {
   }
 }
 
-/** The two metrics that showed alerts before they had names. */
+/** Sets `pollux_alerts` and `pollux_node_alerts`, the older metrics that are kept beside `pollux_alert`. */
 function setReleasedAlerts(measures: Measures, nodeApi: NodeApi, alerts: readonly Alert[]): void {
   // Only the leader counts, so that a sum over the nodes is right.
   const counted = nodeApi.status().role === 'leader' ? alerts.filter(isTrouble) : [];
@@ -104,8 +104,8 @@ function isBlocked(group: BrokerGroup, servers: readonly ServerHealth[]): boolea
 }
 
 /**
- * Uses the node's own probes as well as the replicated state, because the state cannot change without a
- * majority.
+ * Sets the gauges that say whether each group and broker set takes writes. It uses the node's own probes as well as the
+ * replicated state, because the state cannot change without a majority.
  */
 function setWrites(
   measures: Measures,

@@ -1,7 +1,7 @@
 /**
- * Decides whether a node with an empty log may take part in Raft. The gate checks whether any peer belongs to
- * a tier, asks to join that tier, and interprets the answer. It is pure: `first-start.ts` supplies the time,
- * carries the messages, and explains why this is safe. The node's loop gets no message until the gate has
+ * Decides whether a node with an empty log may take part in Raft. The gate checks whether any peer belongs to a tier (a
+ * bootstrapped Raft group), asks to join that tier, and interprets the answer. It is pure: `first-start.ts` supplies
+ * the time, carries the messages, and explains why this is safe. The node's loop gets no message until the gate has
  * decided.
  */
 
@@ -11,7 +11,7 @@ import type { RestoredLog } from '../core/raft/types.ts';
 import type { Command } from '../core/state/command.ts';
 
 export const LOOK_INTERVAL_MS = 20;
-/** How long the majority that founds a tier waits for the nodes that it has not heard yet. */
+/** How long a connected majority waits for the remaining nodes before it bootstraps a new Raft group. */
 const FOUNDING_TIMEOUT_MS = 1_000;
 const ASK_INTERVAL_MS = 300;
 
@@ -22,7 +22,7 @@ export type FirstStart = 'wait' | 'found' | 'askToJoin';
 export type JoiningNode = {
   readonly node: NodeName;
   readonly directoryId: string;
-  /** An operator has said that the directory with which the node took part before is gone for good. */
+  /** Set by `serve --rejoin`: the operator confirms that this node's former data directory is gone for good. */
   readonly isReplacement?: boolean | undefined;
 };
 
@@ -45,8 +45,9 @@ export const isMajority = (peers: ReadonlyMap<NodeName, PeerSeen>): boolean => {
 };
 
 /**
- * `peers` are all other configured nodes, and `majorityForMs` is how long a majority has been connected. A
- * node started with `--rejoin` (`isReplacement`) never founds a tier, because it knows that one exists.
+ * Decides whether a node with an empty log waits, founds a new tier (Raft group), or asks to join one. `peers` are all
+ * other configured nodes, and `majorityForMs` is how long a majority has been connected. A node started with `--rejoin`
+ * (`isReplacement`) never founds a tier, because it knows that one exists.
  */
 export function judgeFirstStart(
   peers: ReadonlyMap<NodeName, PeerSeen>,
@@ -69,7 +70,10 @@ export const lostDiskMessage = (node: NodeName, dataDirectory: string): string =
 
 export type Verdict = { readonly kind: 'admitted' } | { readonly kind: 'refused'; readonly message: string };
 
-/** `ask` is sent to every peer, because the leader is not known yet. The followers refuse it. */
+/**
+ * The gate's decision, and the request to join if one is due. `ask` is sent to every peer, because the leader is not
+ * known yet. The followers refuse it.
+ */
 export type Look = { readonly judgement: FirstStart; readonly ask: PeerMessage | null };
 
 export class JoinGate {
@@ -79,7 +83,7 @@ export class JoinGate {
   #majoritySinceMs: number | null = null;
   #askedMs = Number.NEGATIVE_INFINITY;
 
-  /** `forwardId` is one that no earlier process of this node has used. */
+  /** `forwardId` identifies the request to join. No earlier process of this node may have used the same one. */
   constructor(joining: JoiningNode, dataDirectory: string, forwardId: number) {
     this.#joining = joining;
     this.#dataDirectory = dataDirectory;

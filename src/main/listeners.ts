@@ -92,7 +92,7 @@ type ListenersPorts = {
   readonly voters: number;
 };
 
-/** Throws ConfigurationError for a secret that cannot be read. */
+/** Builds the listeners, without binding their ports. Throws ConfigurationError for a secret that cannot be read. */
 export function openListeners(configuration: Configuration, ports: ListenersPorts): Listeners {
   const addresses = addressTableOf(configuration);
   const undeclared: Undeclared = {
@@ -130,7 +130,7 @@ export function openListeners(configuration: Configuration, ports: ListenersPort
   };
 }
 
-/** What both listeners need to adopt servers that nobody has declared. */
+/** What the HTTP and Sentinel listeners need in order to adopt servers that nobody has declared. */
 type Undeclared = Pick<HttpListenerPorts, 'sentinels' | 'idcOfAddress'>;
 
 function httpListenerOf(

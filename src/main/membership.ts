@@ -1,7 +1,7 @@
 /**
- * Decides which nodes vote. Once a tier is founded, the members in the replicated state vote, and the
- * configuration file only gives their addresses. Before that, the nodes in the file vote. This module is
- * pure: `taking-part.ts` starts the loop with its result.
+ * Decides which nodes vote. Once the tier (the Raft group) has been bootstrapped, or founded, the members in the
+ * replicated state vote, and the configuration file only gives their addresses. Before that, the nodes in the file
+ * vote. This module is pure: `taking-part.ts` starts the loop with its result.
  */
 import type { NodeName, SiteName } from '../core/primitives/identifiers.ts';
 import { finish } from '../core/primitives/steps.ts';
@@ -15,7 +15,7 @@ export type Voter = { readonly node: NodeName; readonly site: SiteName };
 /** The nodes that a configuration file names, and which of them this one is. */
 export type ConfiguredNodes = { readonly self: NodeName; readonly nodes: readonly Voter[] };
 
-/** Where the file and the tier differ about a node. */
+/** A difference between the configuration file and the replicated list of members, about one node. */
 export type MembershipDifference =
   | { readonly kind: 'noAddress'; readonly node: NodeName }
   | { readonly kind: 'noMember'; readonly node: NodeName }
@@ -27,9 +27,9 @@ export type MembershipDifference =
     };
 
 export type Membership = {
-  /** `file` until the directory holds the founding of a tier. */
+  /** Where the voters come from: the configuration `file`, until the data directory holds the bootstrap command. */
   readonly decidedBy: 'tier' | 'file';
-  /** This node included. */
+  /** The voting nodes, this one included. */
   readonly voters: readonly Voter[];
   readonly differences: readonly MembershipDifference[];
 };
@@ -80,10 +80,10 @@ function differencesOf(members: readonly Voter[], nodes: readonly Voter[]): Memb
   return [...ofMembers, ...unknownPeers.map(({ node }) => ({ kind: 'noMember', node }) as const)];
 }
 
-/** Null where the directory holds no founding. The first one in the log is the one that counts. */
+/** The members in the data directory's snapshot, or else in the log's first `tier.bootstrap`. Null without either. */
 function membersHeldBy({ snapshot, entries }: RestoredLog): readonly Voter[] | null {
   if (snapshot !== null) {
-    // The loop restores the whole snapshot, and checks it.
+    // Only two fields are read here. The node's loop later restores the whole snapshot, and checks it.
     const { tierId, members } = finish(readSnapshot(snapshot.data, ['tierId', 'members']));
     if (tierId !== null) return [...members.values()].map(({ name, site }) => ({ node: name, site }));
   }
@@ -96,9 +96,9 @@ function membersHeldBy({ snapshot, entries }: RestoredLog): readonly Voter[] | n
 }
 
 /**
- * A node that stopped during the founding has a term, but no list of members. Its vote then shows whether it
- * took part with nodes that the file does not name; a single node always votes for itself. Returns those
- * nodes, or null if the directory is consistent with the file.
+ * A node that stopped while the Raft group was being bootstrapped has a term, but no list of members. Its vote then
+ * shows whether it took part with nodes that the file does not name; a single node always votes for itself. Returns
+ * those nodes, or null if the directory is consistent with the file.
  */
 function othersHeardBy({ hardState }: RestoredLog, { nodes }: ConfiguredNodes): readonly NodeName[] | null {
   const { term, votedFor } = hardState;

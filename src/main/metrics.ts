@@ -75,7 +75,7 @@ export function setBrokerSets(measures: Measures, state: MetadataState): void {
   measures.set('pollux_registered_topics', {}, topicQueues.size);
 }
 
-/** The age of each broker's newest evidence, as seen by this node and as reported by the other nodes. */
+/** Exports how long ago each RocketMQ broker was last heard from, by this node and by the others. */
 function setBrokerEvidence(measures: Measures, nodeApi: Pick<NodeApi, 'state' | 'brokerEvidence'>): void {
   measures.clear('pollux_broker_evidence_age_seconds');
   for (const { key, cluster, name, brokers } of nodeApi.state().brokerSets.values()) {
@@ -163,9 +163,9 @@ export function brokerSetMeasures(
 }
 
 /**
- * Counts moves and suspicions when they end. Only the leader of that moment counts, so that the sum over all
- * nodes is right. Phase durations come from the move's history record. Moves that ended before this process
- * started are not counted.
+ * Counts moves of masters (failovers and switchovers) and suspicions that a master is down, when they end. Only the
+ * leader of that moment counts, so that the sum over all nodes is right. Phase durations come from the move's history
+ * record. Moves that ended before this process started are not counted.
  */
 type MoveMeasures = {
   published(event: TierEvent): void;
@@ -239,7 +239,7 @@ type PeerFigures = {
 export type NodeMetrics = {
   text(): Promise<{ readonly contentType: string; readonly text: string }>;
   backedUp(wallMs: number): void;
-  /** One batch has reached the disk. */
+  /** Records that one batch of Raft entries has reached the disk. */
   persisted(entries: number, tookMs: number): void;
   stalled(stalledMs: number): void;
   /** Records the result of one of this node's own probes. */
@@ -316,10 +316,7 @@ export function nodeMetrics(sources: MetricSources): NodeMetrics {
   };
 }
 
-/**
- * The work for these gauges grows with the state and runs on the consensus thread, so it yields after each
- * stage.
- */
+/** Sets the gauges whose cost grows with the state. This runs on Raft's thread, so it yields after each stage. */
 async function setLargeGauges(
   measures: Measures,
   { nodeApi, clock, alerts }: MetricSources,

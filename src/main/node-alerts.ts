@@ -27,7 +27,10 @@ type NodeAlertPorts = {
 
 export type NodeAlerts = { list(): readonly Alert[]; close(): Promise<void> };
 
-/** `further`: findings of other parts of the process. Each is an alert for as long as it is listed. */
+/**
+ * Starts evaluating the alerts about nodes. `further` lists problems that other parts of the process have found. Each
+ * is an alert for as long as it is listed.
+ */
 export function watchNodeAlerts(
   { nodeApi, peers, clock, logger, publish }: NodeAlertPorts,
   further: () => readonly NodeFinding[],

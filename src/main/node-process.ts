@@ -1,4 +1,7 @@
-/** Wires one node: disk, peers, drivers and listeners around the pure loop. Nothing here decides anything. */
+/**
+ * Wires one node: disk, peers, drivers and listeners around `NodeLoop`, the state machine that does no I/O. Nothing
+ * here decides anything.
+ */
 
 import { randomBytes, randomInt, randomUUID } from 'node:crypto';
 import { mkdirSync } from 'node:fs';
@@ -67,11 +70,11 @@ export type RunningNode = {
 
 export type ProcessPorts = {
   readonly print: (line: string) => void;
-  /** The process has to end. The reason was logged; `message` is for people. */
+  /** Called when the process has to end. The reason was logged; `message` is for people. */
   readonly onFatal: (message: string) => void;
-  /** An operator has said that this node's former data directory is gone for good; see first-start.ts. */
+  /** Set by `serve --rejoin`: this node's former data directory is gone for good. See first-start.ts. */
   readonly isReplacement?: boolean;
-  /** The tier is to allow consumer groups that nobody declared. */
+  /** Set by `serve --auto-declare`: pollux then allows consumer groups that nobody has declared. */
   readonly autoDeclare: boolean;
   /** True if standard output is a terminal. Only then may the operator token be printed. */
   readonly isTerminal: boolean;
@@ -109,8 +112,8 @@ const loggedFatal =
   };
 
 /**
- * The clock for drivers and listeners. It gives the machine's time until the loop exists, and the tier's time
- * afterwards.
+ * The clock for drivers and listeners. It gives the machine's time until the loop exists, and afterwards the wall time
+ * that the nodes share.
  */
 function nodeClock(): ClockPort & { readonly machine: ClockPort; follow(tier: ClockPort): void } {
   const machine = systemClock();
@@ -231,7 +234,7 @@ function watchNode(
   return { alerts, metrics };
 }
 
-/** Empty where the configuration asks for no backups. */
+/** Starts the scheduled backups. Returns an empty list if the configuration asks for none. */
 function scheduleBackups(
   { backups, directory }: Configuration,
   { runtime, clock, logger, metrics }: Parameters<typeof openListeners>[1],
@@ -247,7 +250,7 @@ function scheduleBackups(
   return [new BackupSchedule({ ...backups, directory: resolve(directory, backups.directory) }, ports)];
 }
 
-/** Empty on a node without settings for Redis. */
+/** Starts the background maintenance of Redis Streams. Returns an empty list on a node without Redis settings. */
 function keepStreams(
   configuration: Configuration,
   { runtime, clock, logger, secret }: Parameters<typeof openListeners>[1],
@@ -377,7 +380,8 @@ function configuredNodes({ node, nodes }: Configuration): ConfiguredNodes {
 }
 
 /**
- * Throws an error with instructions for the operator if the data directory belongs to a tier of other nodes.
+ * The voters to start with. Throws an error with instructions for the operator if the data directory belongs to a Raft
+ * group of other nodes.
  */
 function membershipAtStart(
   restored: RestoredLog,

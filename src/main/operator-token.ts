@@ -1,9 +1,10 @@
 /**
  * The secrets of a node's configuration, and the tier's first operator token.
  *
- * Every node brings a candidate for that token. The node that bootstraps the tier makes its own candidate the valid one.
- * A node that generated its token keeps it beside its data, where only the owner can read it. It shows the token only at a
- * terminal, because journals are kept and shipped. A configured token goes nowhere else.
+ * Every node brings a candidate for that token. The node that bootstraps the Raft group makes its own candidate the
+ * valid one. A node that generated its token keeps it beside its data, where only the owner can read it. It shows the
+ * token only at a terminal, because journals are kept and shipped. A token from the configuration is neither stored
+ * there nor shown.
  */
 import { createHash, randomBytes, randomUUID } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
@@ -57,8 +58,8 @@ export function announceWhenValid(
 }
 
 /**
- * `operatorToken` counts only at the founding. An operator who changes it later may wrongly believe that the
- * old token is revoked.
+ * A warning if the configured `operatorToken` is not a valid token. The setting counts only when the Raft group is
+ * bootstrapped, and an operator who changes it later may wrongly believe that the old token is revoked.
  */
 export function configuredTokenWarning(
   { tokens }: MetadataState,

@@ -34,7 +34,10 @@ process.stdout.on('error', (error: NodeJS.ErrnoException) => {
 });
 process.stderr.on('error', () => undefined);
 
-/** The process still ends by the signal, so that a shell sees the interruption and stops its script. */
+/**
+ * Runs `lastWords` on SIGINT or SIGTERM. The process then still ends by that signal, so that a shell sees the
+ * interruption and stops its script.
+ */
 function onInterrupt(lastWords: () => void): void {
   for (const signal of ['SIGINT', 'SIGTERM'] as const)
     process.once(signal, () => {

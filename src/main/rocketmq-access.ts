@@ -13,11 +13,11 @@ import { certificateReader, clientTlsOf } from './settings.ts';
 
 type Brokers = Pick<MetadataState, 'registrations' | 'brokerSets'>;
 
-/** The cluster of the broker at this address, or null if the tier does not know the address. */
+/** The cluster of the broker at this address, or null if pollux does not know the address. */
 function clusterAt({ registrations, brokerSets }: Brokers, address: string): string | null {
   const registered = registrations.get(address)?.cluster;
   if (registered !== undefined) return registered;
-  // A broker without a role has not registered yet.
+  // A broker that has no role yet has not registered with the name server, but the controller knows it.
   for (const { cluster, brokers } of brokerSets.values())
     for (const broker of brokers.values()) if (broker.address === address) return cluster;
   return null;
@@ -66,7 +66,7 @@ export function clusterAccessOf(
   return (cluster) => byCluster.get(cluster) ?? common;
 }
 
-/** Null where the listener speaks no TLS. Throws ConfigurationError for what cannot be read. */
+/** The TLS settings of the RocketMQ listener; null without TLS. Throws ConfigurationError for an unreadable file. */
 export function listenerTlsOf(
   configuration: Configuration,
   log: RenewalLog | null = null,

@@ -1,10 +1,10 @@
 /**
- * Measures how fast the brokers of RocketMQ's broker sets answer this node. Their heartbeats are one-way and do not show
- * that, so each broker is probed now and then, over a new connection as in a confirmation. Questions that the tier asks
- * for its own reasons are measured as well. No decision depends on these figures.
+ * Measures how fast the brokers of RocketMQ's broker sets answer this node. Their heartbeats are one-way and do not
+ * show that, so each broker is probed now and then, over a new connection. Probes that pollux sends for other reasons,
+ * such as to confirm a failure, are measured as well. No decision depends on these figures.
  *
- * Anybody can register an address and read the metrics, which would make this a port scanner. So every
- * failure counts as `silent` until a broker has answered at that address.
+ * Anybody can register an address and read the metrics, which would make this a port scanner. So every failure counts
+ * as `silent` until a broker has answered at that address.
  */
 
 import { type BrokerAnswer, hasAnswered, type RocketmqPort } from '../core/context/rocketmq-port.ts';
@@ -126,13 +126,13 @@ const knownBrokers = ({
     ),
   );
 
-/** `rounds` counts from the registration of the address. */
+/** The probing state of one broker address. `rounds` counts the probe rounds since the address was registered. */
 type Turn = { rounds: number; hasAnswered: boolean };
 
 const isDue = (turn: Turn): boolean =>
   turn.hasAnswered || Number.isInteger(Math.log2(turn.rounds)) || turn.rounds % LONGEST_PAUSE_ROUNDS === 0;
 
-/** Asks the brokers of all sets in turn until it is stopped. */
+/** Probes the brokers of all sets in turn, until `stop` is called. */
 export function askBrokersInTurn(
   port: RocketmqPort,
   nodeApi: Pick<NodeApi, 'state'>,

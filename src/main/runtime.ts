@@ -36,7 +36,7 @@ export type HeartbeatReceiver = {
 };
 
 export type RuntimePorts = {
-  /** The machine's clock, as opposed to the tier's time. */
+  /** The machine's own clock, as opposed to the time that the nodes share (see `Runtime.now`). */
   readonly clock: ClockPort;
   readonly log: LogPort;
   readonly transport: TransportPort;
@@ -53,9 +53,9 @@ export type RuntimePorts = {
 export type RunnableLoop = Pick<NodeLoop, keyof NodeLoop>;
 
 /**
- * `still`: the node neither votes nor acknowledges entries, and refuses requests. `follows`: it votes and
- * acknowledges, but never stands for election, and refuses requests. A node that has joined a tier follows
- * until it knows the members.
+ * `still`: the node neither votes nor acknowledges entries, and refuses requests. `follows`: it votes and acknowledges,
+ * but never stands for election, and refuses requests. A node that has just joined stays in `follows` until it knows
+ * the Raft group's members.
  */
 type Stage = 'still' | 'follows' | 'runs' | 'stopped';
 
@@ -110,8 +110,8 @@ export class Runtime {
   }
 
   /**
-   * `tell` is called once, during the input that applies the tier's founding, or during the next input if
-   * that has happened.
+   * Registers `tell`, which is called once with the members: during the input that applies the Raft group's bootstrap
+   * command, or during the next input if that command is applied already.
    */
   onFounded(tell: (members: MetadataState['members']) => void): void {
     this.#onFounded = tell;
@@ -121,7 +121,7 @@ export class Runtime {
   pause(): void {
     if (this.#stage === 'stopped') return;
     this.#stage = 'still';
-    this.#end('This node is restarting its consensus loop;');
+    this.#end('This node is restarting its consensus loop; ');
   }
 
   /** Goes on with a loop that was made from the disk after {@link pause}. */
@@ -167,7 +167,7 @@ export class Runtime {
     tell(members);
   }
 
-  /** The tier's time. */
+  /** The current time, with the wall time that the nodes share instead of this machine's. */
   now(): Instant {
     return this.#loop.tierTime(this.#ports.clock.now());
   }
@@ -176,7 +176,7 @@ export class Runtime {
     return this.#loop.nodeFindings(this.#ports.clock.now());
   }
 
-  /** For the alerts about nodes, which are kept beside the loop. */
+  /** Publishes a change of an alert about a node. Those alerts are kept outside the loop, in node-alerts.ts. */
   publishAlert(change: AlertChange): void {
     this.#publish({ ...change, index: this.#loop.state().appliedIndex });
   }

@@ -9,11 +9,17 @@ import { foundingRefusal, weakSecretsOf } from './weak-secrets.ts';
 const print = (text: string): void => standardOutput('stdout').write(`${visibleLines(text)}\n`);
 const complain = (text: string): void => standardOutput('stderr').write(`${visibleLines(text)}\n`);
 
-/** With either option the node takes over the files of a former one, as they are. */
+/**
+ * Whether this is a new node. With `--rejoin` or `--keep-steering-secret` it is not: it replaces a former node, whose
+ * configuration and secrets it takes over as they are.
+ */
 const isNewNode = (configuration: Configuration, { rejoin, keepSteeringSecret }: ServeOptions): boolean =>
   rejoin !== true && keepSteeringSecret !== true && isFirstStart(configuration);
 
-/** Changes nothing. Returns a line that says what would be started; throws ConfigurationError for what a start would refuse. */
+/**
+ * Checks the configuration for `serve --check`, and changes nothing. Returns a line that says what would be started;
+ * throws ConfigurationError for what a start would refuse.
+ */
 export async function checkedConfiguration(
   options: ServeOptions,
   warn: (text: string) => void,
@@ -22,7 +28,7 @@ export async function checkedConfiguration(
   const configuration = readConfiguration(path);
   const { node, nodes, dataDirectory, listen } = configuration;
   const warnings = checkConfiguration(configuration, isNewNode(configuration, options));
-  // Whether one of several nodes founds a tier, only its peers can say.
+  // Only a single node is certain to bootstrap a new Raft group. With several nodes, that depends on the peers.
   if (nodes.length === 1 && rejoin !== true && isFirstStart(configuration)) {
     const refusal = foundingRefusal(weakSecretsOf(configuration), keepSteeringSecret === true);
     if (refusal !== null) throw new ConfigurationError(refusal);
@@ -35,7 +41,7 @@ export async function checkedConfiguration(
 /** Exit codes of `serve`: 1 for a process that had to end, 2 for a configuration that cannot be used. */
 const EXIT_FATAL = 1;
 const EXIT_CONFIGURATION = 2;
-/** A stop that takes longer than this is ended as it is; the log is safe at any moment. */
+/** If stopping takes longer than this, the process exits anyway. The Raft log survives an exit at any moment. */
 const STOP_TIMEOUT_MS = 5_000;
 
 export async function checkOnly(options: ServeOptions): Promise<number> {

@@ -19,8 +19,8 @@ import { type CertificateFiles, type ClientTlsSection, hostAndPort, STOCK_POLL_M
 import type { SecretReader } from './operator-token.ts';
 
 /**
- * Null if the configuration has no `redis` section. Throws ConfigurationError for an unreadable secret or
- * file.
+ * The options of the Redis driver; null if the configuration has no `redis` section. Throws ConfigurationError for an
+ * unreadable secret or file.
  */
 export function redisSettingsOf(
   configuration: Configuration,
@@ -98,7 +98,7 @@ export function certificateReader(
   });
 }
 
-/** For connections that this node opens. Throws ConfigurationError for what cannot be read. */
+/** The TLS options for connections that this node opens. Throws ConfigurationError for an unreadable file. */
 export function clientTlsOf(
   configuration: Configuration,
   section: string,
@@ -121,7 +121,7 @@ export type SentinelSettings = Pick<
   readonly listen: { readonly host: string; readonly port: number };
 };
 
-/** Throws ConfigurationError for a secret that cannot be read. */
+/** The Sentinel listener's settings, or null without one. Throws ConfigurationError for an unreadable secret. */
 export function sentinelSettingsOf(
   configuration: Configuration,
   secret: SecretReader,
@@ -150,7 +150,7 @@ export function sentinelSettingsOf(
 }
 
 /**
- * The table that places clients which do not say their IDC, made from the configuration's address ranges. Throws
+ * The table that gives the IDC of clients which do not state one, made from the configuration's address ranges. Throws
  * ConfigurationError for an invalid range.
  */
 export function addressTableOf(configuration: Configuration): AddressTable {

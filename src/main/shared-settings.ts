@@ -17,13 +17,13 @@ import type { SecretReader } from './operator-token.ts';
 const DIGEST_CHARACTERS = 12;
 const NOT_SET = 'not set';
 
-/** A list is hashed regardless of its order. A null value is not compared. */
+/** Settings by name, for comparison between nodes. A list is hashed regardless of its order; null is not compared. */
 type Values = Readonly<Record<string, string | number | boolean | readonly unknown[] | undefined | null>>;
 type PasswordReader = (source: SecretSource | undefined) => string | undefined;
 
 function redisValues({ redis, sites, nodes, node }: Configuration, password: PasswordReader): Values {
   const site = nodes.find(({ name }) => name === node)?.site;
-  // A witness may do without Redis.
+  // A node at the witness site needs no `redis` section, so its absence is compared only for a node in an IDC.
   if (redis === undefined)
     return sites.some(({ name, kind }) => name === site && kind === 'idc')
       ? { [STEERING_SETTING]: undefined }
@@ -40,7 +40,7 @@ function redisValues({ redis, sites, nodes, node }: Configuration, password: Pas
   };
 }
 
-/** Certificate files may differ between nodes, so only the use of TLS is compared. */
+/** The RocketMQ settings to compare. Certificate files may differ between nodes, so only the use of TLS counts. */
 function brokerValues({ rocketmq, listen }: Configuration, password: PasswordReader): Values {
   const { brokers, clusters, listenerTls } = rocketmq ?? {};
   const compared = ({ account, tls }: BrokerAccessSection): unknown => ({
@@ -81,7 +81,9 @@ function tierValues(configuration: Configuration, password: PasswordReader): Val
   };
 }
 
-/** Throws ConfigurationError for a secret that cannot be read. */
+/**
+ * The settings that this node sends to its peers for comparison. Throws ConfigurationError for an unreadable secret.
+ */
 export function sharedSettingsOf(configuration: Configuration, secret: SecretReader): SharedSettings {
   const key = secret(configuration.peerSecret, 'peerSecret');
   const isKeyStrong = weaknessOfSecret(key) === null;

@@ -1,13 +1,13 @@
 /**
- * How a node comes to take part in its tier, with the voters that `membership.ts` names:
+ * Decides how a node starts to take part in its tier (the Raft group), with the voters that `membership.ts` names:
  *
- *  - Its directory holds the tier's nodes: it starts.
- *  - It founds a tier with a majority of the nodes of its file: it starts with these.
- *  - It belongs to a tier whose nodes it does not know yet. It follows until it has applied the founding. With the voters of
- *    its file it could lead beside the others.
+ *  - If its data directory holds the list of members, it starts at once.
+ *  - If it bootstraps (founds) a new tier with a majority of the nodes in its configuration file, those nodes vote.
+ *  - If it joins a tier whose members it does not know yet, it only follows until it has applied the bootstrap command.
+ *    With the voters from a wrong configuration file, it could otherwise become a second leader.
  *
- * Once the founding is applied, a node whose file names other voters pauses, reads its disk, and starts
- * with the replicated ones. For consensus this is a restart of the process.
+ * Once the bootstrap command is applied, a node whose file names other voters pauses, reloads its log, and starts
+ * again with the replicated members. For Raft this is like a restart of the process.
  */
 import type { RestoredLog } from '../core/raft/types.ts';
 import type { MetadataState } from '../core/state/state.ts';
@@ -28,7 +28,9 @@ export type TakingPartPorts = Omit<FirstStartPorts, 'nowMs' | 'hasTakenPart'> & 
   readonly configured: ConfiguredNodes;
   readonly load: () => Promise<RestoredLog>;
   readonly makeLoop: (restored: RestoredLog, membership: Membership) => RunnableLoop;
-  /** Called when this node is about to found a tier. If it returns false, it must also end the process. */
+  /**
+   * Called when this node is about to bootstrap a new Raft group. If it returns false, it must also end the process.
+   */
   readonly mayFound: () => boolean;
   /** The process has to end. */
   readonly onFatal: (message: string, error?: unknown) => void;
@@ -47,7 +49,10 @@ const sameNames = (voters: readonly Voter[], members: MetadataState['members']):
 const sameSites = (voters: readonly Voter[], members: MetadataState['members']): boolean =>
   voters.every(({ node, site }) => members.get(node)?.site === site);
 
-/** `restored` and `membership` are those of the loop that the runtime has. */
+/**
+ * Lets the node take part in Raft as soon as that is safe. `restored` and `membership` must be those from which the
+ * runtime's current loop was built.
+ */
 export function takePart(restored: RestoredLog, membership: Membership, ports: TakingPartPorts): TakingPart {
   const { runtime, configured, dataDirectory, onFatal } = ports;
   let isCancelled = false;

@@ -1,6 +1,6 @@
 /**
- * The steps that a node takes once it knows its tier. It binds its data directory to the tier, and commits
- * the directory's id (its "mark") so that the tier can detect a lost disk later. It warns if the configured
+ * The steps that a node takes once it knows its tier (the Raft group). It binds its data directory to the tier, and
+ * commits the directory's id (its "mark") so that the tier can detect a lost disk later. It warns if the configured
  * operator token is not valid. The founding node also raises the tier's feature level.
  */
 import type { ClientReply, ClientRequest } from '../core/context/requests.ts';
@@ -44,13 +44,13 @@ export class TierMark {
     if (joinedWith === directoryId) return 'done';
     if (tierId === null || !isCurrent || nowMs < this.#retryMs) return 'wait';
     this.#retryMs = nowMs + RETRY_INTERVAL_MS;
-    // After `--rejoin` the node replays the mark of its former directory first. A read barrier makes sure
-    // that it has applied every committed entry before it compares the ids.
+    // After `--rejoin` the node replays the id of its former directory first. A read barrier makes sure that it has
+    // applied every committed entry before it compares the ids.
     if (joinedWith !== undefined) return { type: 'readBarrier' };
     return { type: 'propose', command: joinCommand(this.#joining) };
   }
 
-  /** Whether the reply proves that the tier knows this node by another directory. */
+  /** Whether the reply proves that the replicated state has another data directory's id for this node. */
   isOfAnother(request: ClientRequest, reply: ClientReply, { joined }: Known): boolean {
     const { node, directoryId } = this.#joining;
     return request.type === 'readBarrier' && reply.ok && joined.get(node) !== directoryId;
@@ -58,7 +58,7 @@ export class TierMark {
 }
 
 type Founding = {
-  /** The id that the tier has if this process founded it. */
+  /** The tier id that this process proposed. If the state has this id, this process bootstrapped the Raft group. */
   readonly ownTierId: string;
   /** `pollux serve --auto-declare`. Without it, a new tier refuses undeclared consumer groups. */
   readonly autoDeclare?: boolean;
@@ -66,8 +66,9 @@ type Founding = {
 };
 
 /**
- * A new tier has no older release to roll back to, so its founder raises the feature level as soon as all
- * members support it. In every other tier an operator raises the level.
+ * Enables all features of a new installation. It has no older release to roll back to, so the node that bootstrapped it
+ * raises the feature level as soon as all members support that. In an existing installation an operator raises the
+ * level.
  */
 export class FirstRaise {
   readonly #node: NodeName;
@@ -164,8 +165,8 @@ export function tieToTier(ports: TierTiesPorts): () => void {
         print(warning);
       }
     }
-    // Raise the level before committing the mark. The mark makes the node ready, and a ready node should have
-    // all features.
+    // Raise the feature level before committing the directory's id. That commit makes the node ready, and a ready node
+    // should have all features.
     const raising = firstRaise.look(state, performance.now());
     const next =
       typeof raising === 'string' ? mark.look(state, nodeApi.isCurrent(), performance.now()) : raising;

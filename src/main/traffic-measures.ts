@@ -5,7 +5,7 @@ import type { GroupKey } from '../core/primitives/identifiers.ts';
 import type { NodeMetrics as Measures } from '../platform/metrics.ts';
 import type { AnswerTimes } from '../platform/peers/answer-times.ts';
 
-/** The usual time between two scrapes, so that no burst falls between them. */
+/** The window of the write rates. It is the usual time between two scrapes, so that no burst falls between them. */
 const RATE_OVER_MS = 15_000;
 
 const GAUGES = [
@@ -15,7 +15,10 @@ const GAUGES = [
   'pollux_replica_lag_seconds',
 ] as const;
 
-/** What this node does not know is left out: a 0 would say that nothing is written. */
+/**
+ * Sets the write rates and replication lags. One that this node cannot measure is omitted, because 0 would say that
+ * nothing is written.
+ */
 export function setTraffic(measures: Measures, nodeApi: Pick<NodeApi, 'state' | 'figures'>): void {
   for (const name of GAUGES) measures.clear(name);
   const state = nodeApi.state();

@@ -1,7 +1,7 @@
 /**
- * Checks the strength of the secrets that an operator generates for a tier. A node refuses to found a tier
- * with weak secrets. An existing tier, and a node that joins one, only warns. Passwords of Redis and of
- * Sentinel clients are not checked, because applications used them before pollux was installed.
+ * Checks the strength of the secrets that an operator generates for a tier. A node refuses to found (bootstrap) a new
+ * tier with weak secrets. A node of an existing tier only warns. Passwords of Redis and of Sentinel clients are not
+ * checked, because applications used them before pollux was installed.
  */
 
 import { STEERING_SETTING } from '../core/node/node-comparison.ts';
@@ -18,7 +18,7 @@ export type WeakSecret = { readonly setting: string; readonly weakness: string; 
 
 const DEMAND = `at least ${LIMITS.shortestSecretCharacters} random characters`;
 
-/** Throws ConfigurationError for a secret that cannot be read. */
+/** Lists the weak secrets of a configuration. Throws ConfigurationError for a secret that cannot be read. */
 export function weakSecretsOf(configuration: Configuration): readonly WeakSecret[] {
   const judged = [
     ['peerSecret', configuration.peerSecret, weaknessOfSecret],

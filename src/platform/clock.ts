@@ -47,7 +47,7 @@ export function steadyClock(raw: RawClocks): ClockPort {
   };
 }
 
-/** Monotonic time keeps its fractions: answer times are shorter than a millisecond. */
+/** The system's clock. Monotonic time keeps its fractions, because answer times can be below a millisecond. */
 export const systemClock = (): ClockPort =>
   steadyClock({
     monotonicMs: () => Number(process.hrtime.bigint()) / NANOSECONDS_PER_MILLISECOND,
@@ -55,7 +55,7 @@ export const systemClock = (): ClockPort =>
     uptimeMs: () => uptime() * 1_000,
   });
 
-/** The process's own timers. None of them keeps it alive. */
+/** The process's real timers. None of them keeps the process alive. */
 export const systemTimers: TimerPort = {
   after(delayMs, action) {
     const timer = setTimeout(action, delayMs).unref();
@@ -66,13 +66,16 @@ export const systemTimers: TimerPort = {
 type StallLimits = {
   /** How often the clocks are read. */
   readonly intervalMs: number;
-  /** A reading that is later than this counts as a stall. */
+  /** A clock reading that is overdue by more than this counts as a stall. */
   readonly stallMs: number;
   /** How far the wall clock and the monotonic clock may drift apart between two readings. */
   readonly jumpMs: number;
 };
 
-/** Well below the shortest silence that makes a replica suspect, well above the pauses of a busy machine. */
+/**
+ * `stallMs` is well below the shortest silence that makes a server suspect, and well above the usual pauses of a busy
+ * machine.
+ */
 export const STALL_LIMITS: StallLimits = { intervalMs: 50, stallMs: 300, jumpMs: 500 };
 
 /** Returns a function that takes successive clock readings, and returns the time lost since the previous one, or 0. */

@@ -4,7 +4,7 @@
  */
 import { setFlagsFromString } from 'node:v8';
 
-/** Add a version once nodes have run on it under load, and it has accepted every flag. */
+/** The Node.js versions on which flags are set. Add one once pollux has run on it under load with every flag. */
 const TRIED_NODE_MAJORS: readonly number[] = [20, 22, 24];
 
 export function setEngineFlag(flag: string): void {

@@ -7,11 +7,11 @@ import { Worker } from 'node:worker_threads';
 import { setEngineFlag } from './engine-flags.ts';
 
 const GROWING_PERCENT = { readsMuch: 250, holdsMuch: 20 } as const;
-/** Of heap and buffers together. */
+/** Above this size of heap and buffers together, the heap may grow only by `GROWING_PERCENT.holdsMuch`. */
 const HOLDS_MUCH_BYTES = 192 * 1024 * 1024;
 const WORTH_A_THREAD_BYTES = 32 * 1024 * 1024;
 const LOOK_INTERVAL_MS = 500;
-/** The flag's value for the engine's own choice. */
+/** The value of `--heap-growing-percent` that leaves the choice to V8. */
 const ENGINE_DEFAULT = 0;
 
 let readsMuch = false;
@@ -30,9 +30,9 @@ function tune(): void {
 }
 
 /**
- * For nodes that read a lot and keep little of it. Socket buffers lie outside the heap, but count towards its limit.
- * With a small heap, brokers' repeated registrations would trigger a major collection every few megabytes, which costs
- * more than handling them. Calling this again changes nothing.
+ * Makes major collections rarer, for nodes that read a lot and keep little of it. Socket buffers lie outside the heap,
+ * but count towards its limit. With a small heap, brokers' repeated registrations would trigger a major collection
+ * every few megabytes, which costs more than handling them. Calling this again changes nothing.
  */
 export function tuneForMuchReading(): void {
   if (readsMuch) return;
@@ -42,7 +42,10 @@ export function tuneForMuchReading(): void {
   setEngineFlag('--no-concurrent-array-buffer-sweeping');
 }
 
-/** The engine lets a heap grow to four times its live part. With a large state that would be a gigabyte of garbage. */
+/**
+ * Starts limiting the growth of a large heap. By default V8 lets a heap grow to four times its live data, which with a
+ * large state would be a gigabyte of garbage.
+ */
 export function keepLargeHeapTight(): void {
   tune();
   setInterval(tune, LOOK_INTERVAL_MS).unref();

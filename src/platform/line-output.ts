@@ -8,7 +8,7 @@
 import { close, constants, openSync, statSync, write, writeSync } from 'node:fs';
 import { LIMITS } from '../core/primitives/limits.ts';
 
-/** A reader that is merely slow has emptied its pipe by then. */
+/** The wait before writing to a full pipe again. A reader that is merely slow has emptied the pipe by then. */
 const RETRY_FULL_PIPE_MS = 10;
 const RETRY_FAILURE_MS = 500;
 
@@ -24,7 +24,7 @@ export class LineOutput {
   #descriptor: number;
   /** The descriptor of the write that is under way. */
   #writingTo: number | null = null;
-  /** Oldest first, without the write that is under way. */
+  /** The buffered lines, oldest first, without those of the write that is under way. */
   #waiting: Buffer[] = [];
   #waitingBytes = 0;
   #isBusy = false;
@@ -105,7 +105,7 @@ export class LineOutput {
     if (unreported > 0) this.onGap(unreported);
   }
 
-  /** The last lines of a process matter most. They get one attempt. */
+  /** Writes the buffered lines at exit, in one attempt, because the last lines of a process matter most. */
   #flush(): void {
     try {
       if (this.#waiting.length > 0) writeSync(this.#descriptor, this.#takeAll());
@@ -115,7 +115,7 @@ export class LineOutput {
   }
 }
 
-/** Appends. Throws where the file cannot be opened. */
+/** An output that appends to a file. Throws if the file cannot be opened. */
 export const fileOutput = (path: string): LineOutput => new LineOutput(openToAppend(path));
 
 export function openToAppend(path: string): number {
@@ -127,13 +127,19 @@ export function openToAppend(path: string): number {
 type StandardStream = 'stdout' | 'stderr';
 const standardOutputs: { [Name in StandardStream]?: LineOutput } = {};
 
-/** One for each stream of the process, so that lines of several writers stay whole and in order. */
+/**
+ * The shared output for stdout or stderr. There is one for each, so that lines of several writers stay whole and in
+ * order.
+ */
 export function standardOutput(name: StandardStream): LineOutput {
   standardOutputs[name] ??= new LineOutput(nonBlockingDescriptor(name));
   return standardOutputs[name];
 }
 
-/** Node makes a pipe or a socket non-blocking when its stream is first used. It leaves a terminal blocking. */
+/**
+ * A non-blocking descriptor for stdout or stderr. Node makes a pipe or a socket non-blocking when its stream is first
+ * used. It leaves a terminal blocking, so a terminal is opened anew.
+ */
 function nonBlockingDescriptor(name: StandardStream): number {
   const { fd, isTTY } = process[name];
   try {

@@ -4,9 +4,12 @@ import type { ClockPort } from '../core/node/ports.ts';
 /** The limit for all keys together, so that a client with many addresses or names cannot fill the log either. */
 export const LINES_PER_INTERVAL = 32;
 
-/** The function returns true where `key` was not let through within the last `intervalMs`, and there is room for a line. */
+/**
+ * Returns a function that says whether a line may be logged: only if none with this `key` was logged within the last
+ * `intervalMs`, and fewer than `LINES_PER_INTERVAL` in all.
+ */
 export function createLogThrottle(intervalMs: number): (key: string, nowMs: number) => boolean {
-  /** Oldest first. */
+  /** When each key was last logged, oldest first. */
   const loggedAtMs = new Map<string, number>();
   return (key, nowMs) => {
     for (const [old, atMs] of loggedAtMs) {

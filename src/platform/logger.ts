@@ -18,13 +18,13 @@ export type LogLevel = 'debug' | 'info' | 'warn' | 'error' | 'silent';
 
 export type LoggerOptions = {
   readonly level: LogLevel;
-  /** In every line, beside the time. */
+  /** The node's name, which goes into every line. */
   readonly node: string;
   readonly to: { readonly kind: 'stderr' } | { readonly kind: 'file'; readonly path: string };
 };
 
 const SECRET_FIELDS = ['password', 'passwd', 'token', 'secret', 'authorization', 'proof'];
-/** Pino looks for a path at exactly one depth. */
+/** The nesting depths at which secrets are redacted. Pino matches a path at exactly one depth. */
 const DEPTHS = ['', '*.', '*.*.', '*.*.*.'];
 
 const redactedPaths = DEPTHS.flatMap((depth) => SECRET_FIELDS.map((field) => `${depth}${field}`));
@@ -35,7 +35,7 @@ export type NodeLogger = Logger & {
   reopen(): void;
 };
 
-/** No call waits for the disk or the reader. Throws where the file cannot be opened. */
+/** Creates the node's logger, whose calls never wait for the disk or a reader. Throws if the file cannot be opened. */
 export function createLogger(options: LoggerOptions): NodeLogger {
   const { to, node } = options;
   const output = to.kind === 'stderr' ? standardOutput('stderr') : fileOutput(to.path);
@@ -66,7 +66,7 @@ export function createLogger(options: LoggerOptions): NodeLogger {
   return Object.assign(logger, { figures: () => output.figures(), reopen });
 }
 
-/** The same logger on any stream. */
+/** Creates a logger with the node's format and redaction that writes to any stream. */
 export function createLoggerOn(
   stream: DestinationStream,
   options: Pick<LoggerOptions, 'level' | 'node'>,

@@ -12,7 +12,7 @@ type MetricShape = {
   readonly kind: 'gauge' | 'counter' | 'histogram';
   readonly help: string;
   readonly labels: readonly string[];
-  /** Of a histogram; SECONDS_BUCKETS where they are left out. */
+  /** The bucket bounds of a histogram; SECONDS_BUCKETS if omitted. */
   readonly buckets?: readonly number[];
 };
 
@@ -144,7 +144,7 @@ export const METRICS = {
   },
   pollux_clients_refused_total: {
     kind: 'counter',
-    help: 'Reports of clients for which the leader had no room.',
+    help: 'Session reports of SDK clients that the leader refused because it was at its limits.',
     labels: [],
   },
   pollux_client_messages_total: {
@@ -164,12 +164,12 @@ export const METRICS = {
   },
   pollux_state_bytes: {
     kind: 'gauge',
-    help: 'Bytes of the replicated state, by share of its budget.',
+    help: 'Bytes of the replicated state, by the part of its byte budget that they count towards.',
     labels: ['share'],
   },
   pollux_state_limit_bytes: {
     kind: 'gauge',
-    help: 'Bytes that a share of the replicated state may take.',
+    help: 'The byte limit of each part of the replicated state.',
     labels: ['share'],
   },
   pollux_alert: {
@@ -425,7 +425,7 @@ type NameOf<Kind extends MetricShape['kind']> = {
 }[MetricName];
 type LabelsOf<Name extends MetricName> = Readonly<Record<Metrics[Name]['labels'][number], string | number>>;
 
-/** From a synced write on a fast disk to one that holds up elections. */
+/** The default histogram buckets. They range from a synced write on a fast disk to one that delays elections. */
 const SECONDS_BUCKETS = [0.0002, 0.0005, 0.001, 0.002, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 1, 5];
 
 export type NodeMetrics = {
@@ -436,7 +436,7 @@ export type NodeMetrics = {
   /** Removes all values of a gauge, because their subjects may no longer exist. */
   clear(name: NameOf<'gauge'>): void;
   add<Name extends NameOf<'counter'>>(name: Name, labels: LabelsOf<Name>, by: number): void;
-  /** For a counter that is kept elsewhere and only shown here. */
+  /** Sets a counter to a total that is counted elsewhere. */
   setTotal<Name extends NameOf<'counter'>>(name: Name, labels: LabelsOf<Name>, total: number): void;
   /** Forgets the values of one counter or histogram under these labels. */
   forget<Name extends NameOf<'counter' | 'histogram'>>(name: Name, labels: LabelsOf<Name>): void;

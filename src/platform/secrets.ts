@@ -20,7 +20,7 @@ type SecretKind = 'password' | 'key';
 export type SecretReading =
   /** `flaw`: why the secret is probably not the intended one. */
   | { readonly ok: true; readonly secret: string; readonly warning: string | null; readonly flaw?: string }
-  /** For people: what is wrong with the source, and what to do. */
+  /** For people: what is wrong with the secret's file or variable, and what to do. */
   | { readonly ok: false; readonly message: string };
 
 /**

@@ -34,7 +34,7 @@ export type AdminClientOptions = {
 export type AdminEndpoint = Exclude<EndpointName, 'events' | 'alertEvents' | 'pulse' | 'backup'>;
 
 export type AdminFailure =
-  /** The tier refused the request; `refusal.code` is stable. */
+  /** pollux refused the request. `refusal.code` is stable across releases. */
   | { readonly kind: 'refused'; readonly refusal: Refusal; readonly node: string }
   /** No node answered, and no change was made. `details` has one line for each node. */
   | { readonly kind: 'unreachable'; readonly details: readonly string[] }
@@ -86,7 +86,7 @@ export class AdminClient {
     this.#options = options;
   }
 
-  /** Asks until one node answers. Never rejects. */
+  /** Sends the request to one node after another, until one answers. Never rejects. */
   async call<Name extends AdminEndpoint>(
     name: Name,
     request: AdminRequest<Name>,

@@ -14,8 +14,8 @@ import { systemLinks, systemTier, systemTime } from './system-ports.ts';
 const errorOf = ({ message, ...details }: Refusal): Error => Object.assign(new Error(message), details);
 
 /**
- * Reads topics as one member of a consumer group. The tier shares the queues among the members, by IDC. Every message
- * is handled at least once; drop repeated ones by `message.id`.
+ * Reads topics as one member of a consumer group. pollux assigns the queues to the members, by IDC. Every message is
+ * handled at least once; drop repeated ones by `message.id`.
  */
 export class Consumer<Value = unknown> {
   readonly #options: ConsumerInit;
@@ -34,12 +34,15 @@ export class Consumer<Value = unknown> {
     this.#onEvent = shielded(typeof options.onEvent === 'function' ? options.onEvent : undefined);
   }
 
-  /** Calls the handler until `close`. A wrong option is refused with invalidRequest, which is an event too. */
+  /**
+   * Starts calling the handler, until `close`. A wrong option is refused with invalidRequest, both in the result and as
+   * a `problem` event.
+   */
   start(): Result<null> {
     const { handler } = this.#options;
     const started =
       handler == null
-        ? refused('invalidRequest', '`start` needs the option `handler`. A `for await` loop needs neither.', {
+        ? refused('invalidRequest', '`start` needs the option `handler`. Or read with `for await`, without `start`.', {
             field: 'handler',
             expected: 'a function',
           })
@@ -67,7 +70,7 @@ export class Consumer<Value = unknown> {
     yield* loop.messages(() => this.close()) as AsyncGenerator<LoopDelivery<Value>, void, undefined>;
   }
 
-  /** Reads no more, lets handlers end for at most `timeoutMs` (default 5 s), and hands the queues over. */
+  /** Stops reading, waits at most `timeoutMs` (default 5 s) for running handlers, and releases the queues. */
   async close(timeoutMs?: number): Promise<void> {
     this.#isClosed = true;
     if (this.#member === null) return;

@@ -1,7 +1,7 @@
 /**
- * How long a producer had messages waiting for a broker group, and no acknowledgement from it. A gap begins with the
- * first message that waits, or with the last acknowledgement. It ends with the next acknowledgement of the group, or when
- * no message waits for the group any more. So an idle producer has no gap.
+ * Measures gaps: periods in which a producer had messages waiting for a broker group, and no acknowledgement from it. A
+ * gap begins with the first message that waits, or with the last acknowledgement. It ends with the next acknowledgement
+ * of the group, or when no message waits for the group any more. So an idle producer has no gap.
  */
 import { type GroupGaps, REPORT_LIMITS } from '../core/streams/session-messages.ts';
 import { SDK_LIMITS } from './limits.ts';
@@ -14,12 +14,15 @@ export class GroupWait {
   #sinceMs = 0;
   /** When the last waiting message failed. Null if it was acknowledged. */
   #failedMs: number | null = null;
-  /** Oldest first, each longer than all later ones. The longest gap since any moment is therefore in this list. */
+  /**
+   * The ended gaps, oldest first. Only those longer than all later ones are kept, which is enough to find the longest
+   * gap since any moment.
+   */
   readonly #ended: EndedGap[] = [];
 
   /**
-   * A message starts to wait. If it closely follows a failed one, that gap continues, so short timeouts hide no
-   * outage.
+   * Notes that a message starts to wait. If it closely follows a failed message, that message's gap continues, so that
+   * short send timeouts do not hide an outage.
    */
   begin(nowMs: number): void {
     const goesOn = this.#failedMs !== null && nowMs - this.#failedMs <= SDK_LIMITS.gaps.resumedWithinMs;
@@ -59,7 +62,7 @@ export class GroupWait {
 const longestOf = ({ ended, openMs }: GroupGaps): number => Math.max(ended[0]?.durationMs ?? 0, openMs ?? 0);
 
 export class GapMeter {
-  /** Bounded by the groups that routes named. */
+  /** The gaps of each broker group. The map is bounded by the groups that routes have named. */
   readonly #groups = new Map<string, GroupWait>();
 
   of(group: string): GroupWait {

@@ -1,12 +1,13 @@
 /**
- * The write channels of one producer: a few for each broker group, always with the newest write terms. A channel is
- * blocked while its master waits for slaves, so the queues are spread over several channels.
+ * The write channels (connections to masters) of one producer: a few for each broker group, always with the newest
+ * write terms, which are the master's address, the Redis user and the count for WAIT. A channel is blocked while its
+ * master waits for slaves, so the queues are spread over several channels.
  *
  * Writes that are not awaited in turn may overtake each other, because the first channel to a new master takes the
  * writes of all queues until it is open.
  *
- * Terms are ordered by epoch and then by sync set version, so an older route of another topic cannot bring older
- * terms back. Channels with older terms settle their writes and close.
+ * Terms are ordered by epoch and then by sync set version, so an older route of another topic cannot bring older terms
+ * back. Channels with older terms finish their writes and close.
  */
 import type { ConnectionOptions } from 'node:tls';
 import type { RouteAnswer, RouteGroup } from '../contract/routes.ts';
@@ -22,7 +23,7 @@ export type ChannelPoolSettings = {
   readonly onEvent: SdkListener;
 };
 
-/** The newest terms of a group, and the channels that use them, by index. */
+/** A broker group's newest write terms (master, user and WAIT count), and the channels that use them, by index. */
 type Slot = {
   readonly incarnation: string;
   readonly terms: ChannelTerms;
@@ -80,7 +81,7 @@ export class GroupChannels {
     return new Set(this.#failedUntilMs.keys());
   }
 
-  /** Cuts every connection; what was sent and not acknowledged becomes unknown. */
+  /** Closes every connection at once. Writes that were sent but not acknowledged get the outcome `unknown`. */
   close(): void {
     for (const { channels } of this.#slots.values())
       for (const channel of channels.values()) channel.close('the producer was closed');
@@ -144,7 +145,10 @@ function termsOf(group: RouteGroup): ChannelTerms {
   };
 }
 
-/** Epochs of different incarnations of the tier cannot be compared, so those channels are left to settle. */
+/**
+ * Whether `terms` name a later master. Epochs from before and after a restore of pollux (another `incarnation`) cannot
+ * be compared, so in that case the old channels are left to finish their writes.
+ */
 const isLaterEpoch = (slot: Slot, incarnation: string, terms: ChannelTerms): boolean =>
   slot.incarnation === incarnation && terms.epoch > slot.terms.epoch;
 

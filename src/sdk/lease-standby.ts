@@ -7,7 +7,7 @@ import { Worker } from 'node:worker_threads';
 import { messageOf } from '../core/primitives/error-message.ts';
 import type { LeaseStandby, StandbyPlan } from './ports.ts';
 
-/** Replaces the last message with the same `id`. */
+/** A message to the standby thread. It replaces the previous message with the same `id`. */
 export type StandbyMessage = {
   readonly id: number;
   readonly plan: StandbyPlan | null;
@@ -20,7 +20,9 @@ export type StandbyMessage = {
 const NANOSECONDS_PER_MS = 1e6;
 
 let thread: Worker | null = null;
-/** A failed thread is not restarted, because the usual cause is a bundle that lacks its file. */
+/**
+ * Why the standby thread failed, if it did. It is not restarted, as the usual cause is a bundle that lacks its file.
+ */
 let threadFailure: string | null = null;
 let lastId = 0;
 

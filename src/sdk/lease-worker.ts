@@ -38,7 +38,7 @@ async function standBy({ plan, password, tls, renewedAt }: StandbyMessage, over:
   connection?.close();
 }
 
-/** One for each master that a consumer of this process is connected to. */
+/** Cancels the running renewal plans. There is one for each master that a consumer of this process is connected to. */
 const plans = new Map<number, AbortController>();
 
 parentPort?.on('message', (message: StandbyMessage) => {

@@ -1,41 +1,47 @@
-/** The SDK's limits. Those that it shares with the tier are in core/primitives. */
+/** The SDK's limits. Those that it shares with the pollux nodes are in core/primitives. */
 export const SDK_LIMITS = {
   /** The most nodes that a client may be given. */
   nodesPerClient: 16,
   /** Topics whose route a client remembers; the longest unused is forgotten first. */
   topicsPerClient: 1_024,
-  /** How many replaced incarnations of the tier a client remembers, in order to refuse their routes. */
+  /**
+   * Each restore of pollux from a backup gives it a new `incarnation` id. A client remembers this many old ids, in
+   * order to refuse their routes.
+   */
   incarnationsLeft: 64,
   /** The largest answer of a node. A route of the largest topic fits several times. */
   answerBytes: 16 * 1024 * 1024,
-  /** Body, key and properties of one message. */
+  /** The largest size of one message: its body, key and properties together. */
   messageBytes: 1024 * 1024,
   propertiesPerMessage: 64,
-  /** Messages of one producer that are not settled yet. */
+  /** The most messages of one producer that may be waiting for their outcome. */
   messagesInFlight: 10_000,
   /** Connections of one producer to one master: while the slaves of one batch are waited for, another is written. */
   writeConnectionsPerGroup: 2,
-  /** Messages and bytes that share one WAIT. */
+  /** The most messages and bytes that share one WAIT. */
   messagesPerBatch: 256,
   bytesPerBatch: 2 * 1024 * 1024,
-  /** One `sendBatch`. It shares one WAIT also beyond the two limits above. */
+  /** The most bytes of one `sendBatch`. Its messages share one WAIT even if they exceed the two limits above. */
   bytesPerCall: 4 * 1024 * 1024,
   /** `ready` waits while this many bytes are in flight. */
   highWaterBytes: 64 * 1024 * 1024,
   memory: {
-    /** Producers stop at this share of `maxmemory`. The rest is for consumers and dead letters. */
+    /** Producers stop at this fraction of `maxmemory`. The rest is for consumers and dead letters. */
     fullShare: 0.9,
     /**
-     * A connection reads `INFO memory` again after writing this share of the free memory or these bytes, or after
-     * this time.
+     * A connection reads `INFO memory` again once it has written `sharePerReading` of the free memory or
+     * `bytesPerReading`, or after `readingMs`.
      */
     sharePerReading: 1 / 64,
     bytesPerReading: 2 * 1024 * 1024,
     readingMs: 100,
-    /** For a moment a write is in the input buffer, in the Stream and in the replication backlog, each rounded up. */
+    /**
+     * How many times its size a write may briefly occupy: it is in the input buffer, in the Stream and in the
+     * replication backlog, each rounded up.
+     */
     copiesOfWrite: 4,
   },
-  /** Attempts of one send, whatever time is left. */
+  /** The most attempts of one send, even if its timeout has not expired. */
   attemptsPerSend: 100,
   /** First and longest pause between two attempts; each pause is about twice the one before. */
   backoffFirstMs: 20,
@@ -56,14 +62,16 @@ export const SDK_LIMITS = {
   /** How long a group that just failed is passed over while another one takes writes. */
   avoidFailedGroupMs: 1_000,
   /**
-   * If a write is not settled after this time, its master may be gone, so the client starts a long poll for the
-   * route.
+   * If a write has no outcome after this time, its master may be gone, so the client starts a long poll for the route.
    */
   newsAfterMs: 200,
   /** How long a node may hold a long poll for a route, and the extra time before that request times out. */
   newsHoldMs: 2_000,
   newsGraceMs: 500,
-  /** A starting client that has a stale route with proven masters waits only this long for each further node. */
+  /**
+   * If a starting client gets a stale route whose masters are all proven current (`masterProven`), it waits only this
+   * long for each further node to give a fresh one.
+   */
   betterRouteMs: 150,
   /** While a write is overdue, a node that answered a long poll without a change is asked again within this time. */
   newsAgainMs: 100,
@@ -71,47 +79,47 @@ export const SDK_LIMITS = {
   nodesAskedForNews: 3,
   /** Time that a broker has to answer beyond the time that it was asked to block. */
   answerGraceMs: 1_000,
-  /** A batch of writes may travel this slowly before its connection counts as silent. */
+  /** The lowest transfer rate that the timeout for a batch of writes allows for. */
   slowestBytesPerMs: 32,
   connectMs: 1_000,
   /** The largest delay that `setTimeout` takes. Node fires a longer timer at once. */
   longestTimerMs: 2 ** 31 - 1,
-  /** The next node is asked too once this share of `requestTimeoutMs` has passed. */
+  /** The next node is asked too once this fraction of `requestTimeoutMs` has passed. */
   timeoutShare: 1 / 6,
   /** The longest pause before a node that is down is tried again. */
   downNodeLongestMs: 1_000,
   /** A node's outage is forgotten if the node was not tried for this long after its pause. */
   outageForgottenMs: 2_500,
   /**
-   * The tier holds the answer to a report for this long. Two holds and the waits for three nodes fit into the session
-   * timeout.
+   * How long pollux may delay its answer to a session report (a long poll). Two such delays and the waits for three
+   * nodes fit into the session timeout.
    */
   reportHoldMs: 1_500,
-  /** Times beyond the hold: when the report is also sent to the next node, and when a request times out. */
+  /** Added to the long poll's time: when a report is also sent to the next node, and when its request times out. */
   reportHedgeMs: 250,
   reportTimeoutMs: 2_000,
   /** Least time between two reports while nothing changes. */
   reportGapMs: 500,
   /** The backoff after a failed report. */
   reportPauseMs: { first: 25, longest: 1_000 },
-  /** How often a tier without sessions is asked whether it has them now. */
+  /** How often a client checks whether pollux nodes that were too old for sessions have been upgraded. */
   noSessionsAgainMs: 2_000,
   /** Longest that a client waits for the answer to its last report. */
   leaveMs: 750,
   gaps: {
-    /** Reports repeat a gap for this long, so that it outlasts an election. */
+    /** How long reports repeat a gap (a period without acknowledgements), so that it survives a change of leader. */
     repeatedForMs: 30_000,
     /** A message that starts to wait within this time after a failed one continues its gap. */
     resumedWithinMs: 1_000,
     /**
-     * While the tier wants gaps, they are checked this often. An ended gap of `tellEndedMs`, or an open one of
-     * `tellOpenMs`, is reported at once.
+     * While pollux asks for gaps (periods without acknowledgements), they are checked every `lookMs`. An ended gap of
+     * `tellEndedMs`, or an open one of `tellOpenMs`, is reported at once.
      */
     lookMs: 250,
     tellEndedMs: 20,
     tellOpenMs: 250,
   },
-  /** A client's clock may differ from the tier's by this much before the client is told. */
+  /** A client reports a `clockSkew` problem if its clock differs from that of pollux by more than this. */
   clockSkewMs: 5_000,
 } as const;
 

@@ -12,7 +12,7 @@ const megabytes = (bytes: number): string => (bytes / 2 ** 20).toFixed(1);
 export class MemoryGauge {
   #readAtMs = Number.NEGATIVE_INFINITY;
   #usedBytes = 0;
-  /** 0 before the first reading. */
+  /** The server's `maxmemory`: infinite if it has none, and 0 before the first reading. */
   #limitBytes = 0;
   #writtenBytes = 0;
 

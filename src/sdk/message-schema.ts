@@ -2,11 +2,14 @@
 import type { StandardSchemaV1 } from '@standard-schema/spec';
 import { accepted, type Result, refused } from '../core/primitives/refusal.ts';
 
-/** Some libraries make their schemas functions. */
+/** Whether the value is a Standard Schema. In some libraries a schema is a function, not an object. */
 export const isSchema = (value: unknown): value is StandardSchemaV1 =>
   typeof Object(value)['~standard']?.validate === 'function';
 
-/** What the schema makes of a body; refused with invalidMessage. Never throws. A promise only if the schema is asynchronous. */
+/**
+ * Parses a JSON body with the schema, or refuses it with invalidMessage. Never throws. Returns a promise only if the
+ * schema is asynchronous.
+ */
 export function parseBody<Value>(
   schema: StandardSchemaV1<unknown, Value>,
   body: Buffer | string,

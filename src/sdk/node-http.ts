@@ -11,7 +11,7 @@ import { fetchThrough, NeverSentError } from '../dialing/fetch.ts';
 import { resolver } from '../dialing/resolver.ts';
 import { SDK_LIMITS } from './limits.ts';
 
-/** A schema of the contract. */
+/** The part of a zod schema that is needed to parse a node's answer. */
 export type AnswerSchema<Answer> = {
   safeParse(value: unknown):
     | { readonly success: true; readonly data: Answer }
@@ -66,7 +66,7 @@ export const PASSING_REFUSALS: ReadonlySet<string> = new Set<RefusalCode>([
 
 const resolvingFetch = fetchThrough(resolver);
 
-/** Never rejects. */
+/** Sends one HTTP request to one node. Never rejects. */
 export async function askNode<Answer>(
   node: string,
   question: NodeQuestion<Answer>,

@@ -8,7 +8,7 @@ type Outage = { readonly sinceMs: number; readonly nextTryMs: number; readonly d
 type Search<Answer> = {
   /** `turn` is 0 for the first node. */
   readonly ask: (node: string, turn: number, signal: AbortSignal) => Promise<NodeAnswer<Answer>>;
-  /** True ends the search, and makes this node the first one next time. */
+  /** Judges an answer. True ends the search, and makes this node the first one to be asked next time. */
   readonly isFinal: (asked: NodeAnswer<Answer>, node: string) => boolean;
   /** How long a node is waited for before the next one is asked too. */
   readonly hedgeAfterMs: (turn: number) => number;
@@ -26,7 +26,7 @@ export class NodeList {
     this.#nodes = [...nodes];
   }
 
-  /** The one that answered last comes first, and those that are down come last. */
+  /** The nodes in the order in which to ask them: first the one that answered last, and last those that are down. */
   inTurn(): readonly string[] {
     return [...this.#nodes.slice(this.#preferred), ...this.#nodes.slice(0, this.#preferred)].sort(
       (left, right) => Number(this.#outages.has(left)) - Number(this.#outages.has(right)),

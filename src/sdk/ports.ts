@@ -11,11 +11,11 @@ export type TimePort = {
   now(): Instant;
   /** Runs `action` once after `delayMs`. The returned function cancels it. */
   after(delayMs: number, action: () => void): () => void;
-  /** At least 0, and below 1. */
+  /** A random number that is at least 0, and below 1. */
   random(): number;
 };
 
-/** No method rejects. */
+/** The SDK's requests to the pollux nodes. No method rejects. */
 export type TierPort = {
   /** Asks one node. After a failure, the next call asks another. */
   report(report: SessionReport, signal: AbortSignal): Promise<Result<SessionAssignment>>;
@@ -34,16 +34,16 @@ export type BrokerAnswer<Value> =
 /** One connection, which is never opened again. Commands are pipelined in the order of the calls. No call rejects. */
 export type BrokerLink = {
   call(command: readonly (string | number)[]): Promise<BrokerAnswer<BrokerReply>>;
-  /** Grows while a long answer arrives. Left out where answers arrive whole. */
+  /** The bytes received so far, which show progress during a long reply. Omitted where replies arrive whole. */
   receivedBytes?(): number;
-  /** Open calls end as `lost`. */
+  /** Closes the connection. Calls in flight end as `lost`. */
   close(): void;
 };
 
 export type BrokerTarget = {
   readonly address: string;
   readonly username: string;
-  /** Null leaves the connection unnamed. */
+  /** The name for CLIENT SETNAME. Null leaves the connection unnamed. */
   readonly name: string | null;
 };
 

@@ -19,7 +19,7 @@ const kindOf = (value: unknown): string => Object.prototype.toString.call(value)
 const isRecord = (value: unknown): value is Fields =>
   Object.prototype.toString.call(value) === '[object Object]';
 
-/** Texts and objects may hold secrets, so only their type is shown. */
+/** The refusal of a wrong input. Texts and objects may hold secrets, so only their type is shown. */
 export function wrongInput(
   field: string,
   value: unknown,
@@ -46,7 +46,7 @@ const numberOf = (value: unknown): number =>
 
 const DEFAULT_NUMBERS = { sendTimeoutMs: 10_000, waitRoundMs: 500, routePollMs: 2_000, highWaterMark: 1_000 };
 
-/** A wrong option leaves the default in `numbers`, and the refusal in `checked`. */
+/** Validates a producer's options. For a wrong one, `checked` has the refusal, and `numbers` keeps the default. */
 export function readOptions(options: Fields): { numbers: typeof DEFAULT_NUMBERS; checked: Result<null> } {
   const numbers = { ...DEFAULT_NUMBERS };
   for (const name of ['sendTimeoutMs', 'waitRoundMs', 'routePollMs', 'highWaterMark'] as const) {
@@ -78,7 +78,10 @@ export function readOptions(options: Fields): { numbers: typeof DEFAULT_NUMBERS;
   return { numbers, checked: broken ? wrongInput(broken[0], options[broken[0]], broken[2]) : accepted(null) };
 }
 
-/** The signal of one call. `Array.map` passes an index here, which is ignored. */
+/**
+ * Reads the abort signal from a send's options. If `send` is passed to `Array.map`, it gets an index here, which is
+ * ignored.
+ */
 export function readSignal(options: unknown): Result<AbortSignal | undefined> {
   if (typeof options !== 'object' || options === null) return accepted(undefined);
   if (!isRecord(options)) return wrongInput('options', options, '`{ signal }`');
@@ -112,7 +115,7 @@ function newId(): string {
   return v7({ msecs, seq: lastId.seq, random: randomBytes.subarray(offset, offset + ID_BYTES) });
 }
 
-/** Even a message that is refused has an id. */
+/** The message's own id, or else a new one. Even a message that is refused gets an id. */
 export const idOf = (message: unknown): string => textOf(Object(message).id) ?? newId();
 
 export type CheckedMessage = {
@@ -195,7 +198,7 @@ function asJson(body: unknown): Result<string> {
   }
 }
 
-/** Such as a Date or a URL. */
+/** Whether the value has a `toJSON` method, as a Date or a URL has. */
 const hasToJson = (value: unknown): value is { toJSON(): unknown } =>
   typeof Object(value).toJSON === 'function';
 

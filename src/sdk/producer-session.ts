@@ -22,13 +22,13 @@ export class ProducerSession {
   readonly meter: Meter;
   readonly gaps = new GapMeter();
   /**
-   * Why delayed messages are refused. Null once the tier has accepted a report, because sessions and delayed delivery
-   * came with the same feature level.
+   * Why delayed messages are refused. Null once pollux has accepted a session report: nodes that support sessions also
+   * deliver delayed messages.
    */
   delayRefusal: Refusal | null = { code: 'noLeader', message: unconfirmed('No node has answered yet.') };
   readonly #session: Session;
   readonly #topics = new Set<string>();
-  /** Runs while the tier wants gaps. */
+  /** The timer that checks for gaps (periods without acknowledgements). It runs only while pollux asks for them. */
   #gapWatch: NodeJS.Timeout | null = null;
   #gapsReadMs = 0;
 
@@ -52,7 +52,7 @@ export class ProducerSession {
         onRefusal: (refusal) => {
           this.delayRefusal &&= { code: refusal.code, message: unconfirmed(refusal.message) };
           if (PASSING_REFUSALS.has(refusal.code)) return;
-          // Stop reporting gaps: a tier that was replaced by an earlier release would refuse such reports for ever.
+          // Stop reporting gaps: nodes that were downgraded to an earlier release would refuse such reports for ever.
           this.#watchGaps(false);
           onProblem(refusal);
         },
@@ -62,7 +62,7 @@ export class ProducerSession {
     this.meter = this.#session.meter;
   }
 
-  /** The session begins with the first topic that has a route. */
+  /** Adds a topic to the session's reports. The first call starts the session. */
   use(topic: string): void {
     if (this.#topics.size < REPORT_LIMITS.topics) this.#topics.add(topic);
     this.#session.start();

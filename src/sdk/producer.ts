@@ -41,7 +41,7 @@ export type BodyOf<Schemas extends TopicSchemas, Topic extends string> = [keyof 
 
 /** The options of one call of `send` or `sendBatch`. */
 export type SendOptions = {
-  /** Ends the call at once: as `refused` with the code `aborted`, or as `unknown` if the message has left already. */
+  /** Ends the call at once: as `refused` with the code `aborted`, or as `unknown` if the message was already sent. */
   readonly signal?: AbortSignal | undefined;
 };
 
@@ -49,11 +49,11 @@ export type SendOptions = {
 export type ProducerOptions<Schemas extends TopicSchemas = Record<never, never>> = RouteClientOptions & {
   /** Shown by `pollux topic clients`; by default the name of the npm package, or of the script. */
   readonly application?: string;
-  /** The bodies of these topics are checked, and travel as JSON. */
+  /** A schema for each topic with typed messages. Their bodies are checked against it, and sent as JSON. */
   readonly schemas?: Schemas;
   /** `ready` waits while this many messages are under way; default 1,000. */
   readonly highWaterMark?: number;
-  /** Closes the producer, as `close` does. */
+  /** Aborting this signal closes the producer, as `close` does. */
   readonly signal?: AbortSignal;
   /** The password of the Redis user `default`. Omit it if that user needs none. */
   readonly password?: string;
@@ -133,8 +133,9 @@ export class Producer<Schemas extends TopicSchemas = Record<never, never>> {
   }
 
   /**
-   * Sends one message, again where that may help, until it is acknowledged or `sendTimeoutMs` is over. Never rejects:
-   * look at `kind` of the outcome. Messages of one key keep their order when each send is awaited before the next.
+   * Sends one message, and retries transient failures until it is acknowledged or `sendTimeoutMs` is over. Never
+   * rejects: look at `kind` of the outcome. Messages of one key keep their order when each send is awaited before the
+   * next.
    */
   send<Topic extends string>(
     topic: Topic,
@@ -163,8 +164,8 @@ export class Producer<Schemas extends TopicSchemas = Record<never, never>> {
   }
 
   /**
-   * Resolves when fewer than `highWaterMark` messages and 64 MiB are under way, or the producer is closed. Await it right
-   * before each send that you do not await itself.
+   * Resolves when fewer than `highWaterMark` messages and 64 MiB are under way, or the producer is closed. For
+   * backpressure, await it right before each send whose result you do not await.
    */
   ready(): Promise<void> {
     return new Promise((resolve) => {
@@ -173,7 +174,7 @@ export class Producer<Schemas extends TopicSchemas = Record<never, never>> {
     });
   }
 
-  /** Takes no more messages, lets those under way end for at most `timeoutMs`, and closes all connections. */
+  /** Refuses new messages, waits at most `timeoutMs` for those under way, and closes all connections. */
   async close(timeoutMs = CLOSE_TIMEOUT_MS): Promise<void> {
     this.#isClosed = true;
     this.#forgetSignal?.();

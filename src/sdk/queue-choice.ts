@@ -1,7 +1,7 @@
 /**
- * Chooses a message's queue among the near writable groups, by the hash of its key or round robin. Far groups are
- * used only if no near group takes writes. On an ordered topic, a key has one queue over all groups and for all
- * producers, so its messages wait for that group.
+ * Chooses a message's queue among the writable broker groups near the client, by the hash of its key or round robin.
+ * Far groups are used only if no near group takes writes. On an ordered topic, every producer maps a key to the same
+ * queue, near or far, so the key's messages wait while that queue's group takes no writes.
  */
 import type { RouteAnswer, RouteGroup } from '../contract/routes.ts';
 import { accepted, type Result, refused } from '../core/primitives/refusal.ts';
@@ -17,7 +17,10 @@ export type ChoiceInput = {
   readonly avoided: ReadonlySet<string>;
 };
 
-/** Refuses with notPermitted, or with noWritableGroup, which is transient during a failover. */
+/**
+ * Chooses a message's broker group and queue. Refuses with notPermitted, or with noWritableGroup, which is transient
+ * during a failover.
+ */
 export function chooseQueue({ route, key, turn, avoided }: ChoiceInput): Result<QueueChoice> {
   if (route.permission === 'read')
     return refused(
@@ -51,7 +54,7 @@ function candidatesOf(route: RouteAnswer, avoided: ReadonlySet<string>): readonl
   return [tried(near), tried(writable), near, writable].find((groups) => groups.length > 0) ?? [];
 }
 
-/** While no group is avoided, all messages of a route have the same candidates. */
+/** A cache of each route's candidate broker groups, valid while no group is avoided because of a recent failure. */
 const usualCandidates = new WeakMap<RouteAnswer, readonly RouteGroup[]>();
 
 function usualCandidatesOf(route: RouteAnswer): readonly RouteGroup[] {

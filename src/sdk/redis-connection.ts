@@ -29,7 +29,7 @@ export type Connection = {
   sessions(): number;
   /** Called once, when the connection is gone for whatever reason. */
   onClose(listener: () => void): void;
-  /** Cuts the connection without waiting for the other side; replies under way are lost. */
+  /** Closes the connection without waiting for the other side; replies under way are lost. */
   close(): void;
 };
 
@@ -38,7 +38,7 @@ type Opened =
   /** `reply` is the server's error if it refused the login. */
   | { readonly kind: 'failed'; readonly detail: string; readonly reply: string | null };
 
-/** The client library takes no resolver, but it takes a socket. */
+/** A connector that dials through pollux's own DNS resolver. ioredis accepts no resolver, but it accepts a socket. */
 const connectorTo = ({ address, tls }: ConnectionTarget): (new () => AbstractConnector) =>
   class extends AbstractConnector {
     constructor() {
@@ -55,7 +55,7 @@ const connectorTo = ({ address, tls }: ConnectionTarget): (new () => AbstractCon
     }
   };
 
-/** Never rejects. */
+/** Connects and logs in. Never rejects. */
 export async function openConnection(target: ConnectionTarget): Promise<Opened> {
   const redis = new Redis({
     Connector: connectorTo(target),

@@ -3,7 +3,7 @@ import type { ENDPOINTS, EndpointName } from '../contract/endpoints.ts';
 
 type SingleAnswerEndpoint = Exclude<EndpointName, 'events' | 'alertEvents' | 'pulse' | 'backup'>;
 
-/** What has to be known of an endpoint before it is asked. */
+/** An endpoint as one string: whether it changes anything, its HTTP method and its path. */
 type RequestLine<Entry> = Entry extends {
   readonly changes: infer Changes;
   readonly method: infer Method extends string;
@@ -12,7 +12,7 @@ type RequestLine<Entry> = Entry extends {
   ? `${Changes extends true ? 'change' : 'read'} ${Method} ${Path}`
   : never;
 
-/** The contract's table without its schemas. The type checker compares every line with the contract. */
+/** The request line of every endpoint. The type checker compares each with its definition in src/contract. */
 export const REQUEST_LINES: {
   readonly [Name in SingleAnswerEndpoint]: RequestLine<(typeof ENDPOINTS)[Name]>;
 } = {

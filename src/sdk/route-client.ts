@@ -55,8 +55,8 @@ function checked(value: string, source: string): Result<string> {
 }
 
 /**
- * Rejects outdated answers. Within one incarnation of the tier, no revision below the highest seen is accepted. A new
- * incarnation, after a restore, replaces the old one for good.
+ * Rejects outdated answers: no revision below the highest seen is accepted. A restore of pollux from a backup begins a
+ * new `incarnation` with its own revisions, and answers of the old one are rejected from then on.
  */
 class RevisionKeeper {
   #newest: Revision | null = null;
@@ -66,7 +66,7 @@ class RevisionKeeper {
   admit(revision: Revision): boolean {
     if (this.#left.has(revision.incarnation)) return false;
     const newest = this.#newest;
-    // A node of the tier from before a restore may come back, even one that this client has never seen.
+    // A node with the state from before a restore may come back, even one that this client has never seen.
     if ((revision.restoredEpoch ?? 0) < (newest?.restoredEpoch ?? 0)) return false;
     if (newest !== null && newest.incarnation === revision.incarnation && revision.index < newest.index)
       return false;
@@ -87,7 +87,10 @@ export type RouteClientOptions = {
   readonly nodes: readonly string[];
   /** The cluster of the topics; `default` if omitted. */
   readonly cluster?: string;
-  /** Left out: POLLUX_IDC, else the file /etc/pollux/idc, else the node decides by the client's address. */
+  /**
+   * The client's IDC. Default: POLLUX_IDC, else the file /etc/pollux/idc, else the node decides by the client's
+   * address.
+   */
   readonly idc?: string;
   /** The timeout for one node; default 1.5 s. After a sixth of it, the next node is asked too. */
   readonly requestTimeoutMs?: number;
@@ -163,7 +166,7 @@ export class RouteClient {
     return this.#idc;
   }
 
-  /** The newest route seen, without asking; null when none was. */
+  /** The newest cached route of the topic, or null. No node is asked. */
   known(topic: string): RouteAnswer | null {
     const route = this.#routes.get(topic);
     if (route === undefined) return null;
@@ -297,7 +300,10 @@ export class RouteClient {
     if (this.#routes.size > SDK_LIMITS.topicsPerClient && oldest !== undefined) this.#routes.delete(oldest);
   }
 
-  /** Returns the first current answer, else the newest stale one that is not behind, else a node's refusal. */
+  /**
+   * Returns the first answer of an up-to-date node. Failing that, it returns the newest stale answer that is not older
+   * than what this client has seen, or else a node's refusal.
+   */
   async #askAll<Answer extends Dated>(
     revisions: RevisionKeeper,
     question: NodeQuestion<Answer>,
@@ -328,8 +334,9 @@ export class RouteClient {
 }
 
 /**
- * A deposed master cannot acknowledge a write, except under policy `async`. There a client does not begin to use a master that
- * a stale node cannot prove. It keeps one that it uses already, as it does when no node answers.
+ * Removes from a route the masters that may have been deposed, if their group has the policy `async`. Only under that
+ * policy can a deposed master still acknowledge writes. A master is in doubt if a stale node cannot prove that it is
+ * current. One that the client already uses is kept, as it is when no node answers.
  */
 function withoutDoubtfulMasters(route: RouteAnswer, known: RouteAnswer | null): RouteAnswer {
   const groups = route.groups.map((group) => {

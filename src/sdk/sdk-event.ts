@@ -14,7 +14,7 @@ export type SdkEvent =
   | { readonly type: 'routeChanged'; readonly topic: string; readonly index: number }
   /** Nodes could not be asked, or refused; the client tries again. */
   | { readonly type: 'nodesRefused'; readonly code: string; readonly detail: string }
-  /** Something is wrong that no answer can report. The client goes on as far as it can. */
+  /** A problem that no return value can report. The client goes on as far as it can. */
   | { readonly type: 'problem'; readonly code: RefusalCode; readonly detail: string }
   /** A send is tried again under the same message id. */
   | { readonly type: 'sendRetried'; readonly id: string; readonly group: string; readonly detail: string }
@@ -57,7 +57,7 @@ export type SdkEvent =
 /** Receives the events of a producer or consumer. Its exceptions are ignored. */
 export type SdkListener = (event: SdkEvent) => void;
 
-/** One kind of failure gets one line in this time. */
+/** Each kind of failure is printed at most once in this time. */
 const QUIET_MS = 10_000;
 const ERROR_CHARACTERS = 1_000;
 
@@ -96,7 +96,7 @@ function failureOf(event: SdkEvent): string | null {
 }
 
 function printFailures(): SdkListener {
-  /** Bounded by the number of codes and event types. */
+  /** When each kind of failure was last printed. The map is bounded by the number of codes and event types. */
   const printed = new Map<string, { readonly atMs: number; skipped: number }>();
   return (event) => {
     const failure = failureOf(event);

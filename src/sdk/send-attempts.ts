@@ -1,5 +1,5 @@
 /**
- * Takes checked messages to their queues: a route, a write, and further attempts where they may help.
+ * Sends validated messages: gets the route, writes to the chosen queue, and retries transient failures.
  *
  * Invariant: once an attempt may have written a message, no later refusal makes its outcome `refused`.
  */
@@ -22,9 +22,9 @@ import { unlessAborted } from './signals.ts';
 import type { UnknownReason, WriteAttempt, WriteChannel, WriteRequest } from './write-channel.ts';
 import { needsFence, writeCommand } from './write-command.ts';
 
-/** How a send ended. Switch over `kind`; only `acknowledged` is a promise. */
+/** How a send ended. Switch over `kind`; only `acknowledged` guarantees that the message is stored. */
 export type SendOutcome =
-  /** Held by as many replicas as the group's policy asks for. `id` is the message id, `entryId` that in the Stream. */
+  /** The message is on as many servers as the group's policy requires. `entryId` is its id in the Redis Stream. */
   | {
       readonly kind: 'acknowledged';
       readonly id: string;
@@ -70,11 +70,11 @@ export type Send = {
 export type Call = {
   readonly topic: string;
   readonly sends: readonly Send[];
-  /** Chooses the queue of its messages without a key. */
+  /** The round-robin counter that chooses the queue for this call's messages without a key. */
   readonly turn: number;
   readonly deadlineMs: number;
   readonly signal: AbortSignal | undefined;
-  /** The broker groups that had no room since the last pause, each with the reason. */
+  /** The broker groups that were out of memory since the last backoff, each with the error message. */
   full: Map<string, string> | null;
 };
 
@@ -96,9 +96,14 @@ export class SendAttempts {
   readonly #channels: GroupChannels;
   readonly #news: RouteNews;
   readonly #topicsInUse = new Set<string>();
-  /** When a current node returned each route. It uses the wall clock, which keeps running while a machine sleeps. */
+  /**
+   * When an up-to-date node returned each route. It uses the wall clock, which keeps running while a machine sleeps.
+   */
   readonly #confirmedWallMs = new WeakMap<RouteAnswer, number>();
-  /** Broker groups whose master knows no EVAL. pollux cannot change queues there either. */
+  /**
+   * Broker groups whose master has no EVAL. Writes to them skip the script that checks for changed queues, which is
+   * safe because pollux cannot change queues there.
+   */
   readonly #withoutScripts = new Set<string>();
 
   constructor(routes: RouteClient, session: ProducerSession, settings: Settings) {
@@ -163,7 +168,7 @@ export class SendAttempts {
       wait.end(own === null ? 'failed' : wait === own ? 'acknowledged' : 'elsewhere', nowMs);
   }
 
-  /** The messages for one broker group go over one connection, so they share a WAIT. */
+  /** Makes one attempt for each message. Those for one broker group use one connection, so that they share a WAIT. */
   #attempt(call: Call, sends: readonly Send[], route: RouteAnswer): Promise<unknown> {
     const obstacle = sends.some(({ message }) => message.delayMs > 0) ? this.#session.delayRefusal : null;
     const channels: WriteChannel[] = [];
@@ -252,7 +257,7 @@ export class SendAttempts {
       // A deposed master also denies its users, so a denial is retried until the send's time is over.
       const message =
         attempt.code === 'notPermitted'
-          ? `${detail} A server answers so to a wrong \`password\`, and also once it is no longer the master: see \`${commandLine('group show', [group], { cluster: this.#routes.cluster })}\`.`
+          ? `${detail} A server gives this answer to a wrong \`password\`, and also once it is no longer the master: see \`${commandLine('group show', [group], { cluster: this.#routes.cluster })}\`.`
           : detail;
       refuse(send, { code: attempt.code, message }, attempt.code !== 'brokerRefused');
     }
@@ -281,7 +286,8 @@ export class SendAttempts {
   }
 
   /**
-   * Each answer is a new object. While no node answers, `refresh` returns the known object, which keeps its old time.
+   * Records when a route was first received from an up-to-date node. Each answer is a new object. While no node
+   * answers, `refresh` returns the cached object, which keeps its old time.
    */
   #noteConfirmed(route: RouteAnswer): void {
     if (!route.stale && !this.#confirmedWallMs.has(route)) this.#confirmedWallMs.set(route, Date.now());

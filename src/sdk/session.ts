@@ -1,6 +1,7 @@
 /**
- * The session of a producer or consumer with the tier. One report is in flight at a time, and the tier holds its
- * answer until the assignment changes. This file uses only ports, so the simulator runs it.
+ * The session of a producer or consumer with pollux. The client sends one report at a time as a long poll, which pollux
+ * answers early if the client's assignment changes. All I/O goes through the interfaces of `ports.ts`, so that the
+ * simulator can run this file.
  */
 import { type Instant, pauseMs } from '../core/primitives/instant.ts';
 import type { Refusal } from '../core/primitives/refusal.ts';
@@ -46,7 +47,7 @@ function countIn(counts: number[], bounds: readonly number[], value: number): vo
 
 /** No callback may throw. None but `describe` is called after `leave`. */
 export type SessionSettings = Pick<SessionReport, 'application' | 'idc'> & {
-  /** Called for each report. */
+  /** Returns the client's current state. Called for each report. */
   readonly describe: () => Pick<SessionReport, 'topics' | 'consumer' | 'gaps'>;
   /** Called for every answer, even an unchanged one. */
   readonly onAssignment: (assignment: SessionAssignment) => void;
@@ -54,7 +55,7 @@ export type SessionSettings = Pick<SessionReport, 'application' | 'idc'> & {
   readonly onRefusal: (refusal: Refusal) => void;
   /** Called once when a problem in the assignment, or `clockSkew`, first appears. */
   readonly onProblem: (problem: Refusal) => void;
-  /** The tier is too old for sessions. Called every `noSessionsAgainMs`, until it is upgraded. */
+  /** Called while the pollux nodes are too old for sessions: every `noSessionsAgainMs`, until they are upgraded. */
   readonly onNoSessions: () => void;
 };
 
@@ -69,11 +70,11 @@ export class Session {
   #sequence = 0;
   #seenAssignmentId: string | null = null;
   #failures = 0;
-  /** The client has a change that the tier has not received yet. */
+  /** Whether the client has a change that pollux has not received yet. */
   #hasNews = true;
   /** Ends the report or the pause that is under way. */
   #cancel: () => void = () => undefined;
-  /** The current report or pause only waits for the tier, so a change at the client may cancel it. */
+  /** Whether the current report or pause has nothing new to say, so that a change at the client may cancel it. */
   #isIdle = false;
   #problems: ReadonlySet<string> = new Set();
 
@@ -87,7 +88,7 @@ export class Session {
     this.id = word() + word() + word();
   }
 
-  /** Further calls do nothing. */
+  /** Starts sending reports. Further calls do nothing. */
   start(): void {
     if (this.#state !== 'new') return;
     this.#state = 'reporting';
@@ -140,8 +141,8 @@ export class Session {
   }
 
   /**
-   * A report with a change is neither held nor cancelled. Otherwise constant changes would keep cancelling reports
-   * before they time out, and hide that a node is silent.
+   * Sends one report. If it carries a change, it is no long poll, and a further change does not cancel it. Otherwise
+   * constant changes would keep cancelling reports before they time out, and hide that a node is silent.
    */
   async #report(): Promise<void> {
     const { time, tier } = this.#ports;
@@ -159,7 +160,7 @@ export class Session {
 
   #answered(assignment: SessionAssignment, sent: Instant, wasHeld: boolean): void {
     const now = this.#ports.time.now();
-    // A busy tier may answer at once although nothing has changed.
+    // A busy node may answer at once although nothing has changed.
     const isEarly = wasHeld && assignment.orders === this.#seenAssignmentId;
     this.#state = 'reporting';
     this.#failures = 0;
@@ -194,7 +195,10 @@ export class Session {
   }
 }
 
-/** The tier read its clock between `sent` and `answered`, so a slow answer never looks like skew. */
+/**
+ * Returns a `clockSkew` problem if this machine's clock differs too much from that of pollux. The node read its clock
+ * between `sent` and `answered`, so a slow answer never looks like skew.
+ */
 function clockSkew(sent: Instant, tierWallMs: number, answered: Instant): readonly Refusal[] {
   const aheadMs = sent.wallMs - tierWallMs;
   const skewMs = Math.max(aheadMs, tierWallMs - answered.wallMs);

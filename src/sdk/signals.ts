@@ -1,4 +1,7 @@
-/** Thousands of sends may share an application's signal. They share one listener too, or Node would warn of a leak. */
+/**
+ * The actions to run when each signal is aborted. Thousands of sends may share an application's signal, so they share
+ * one listener, or Node would warn of a leak.
+ */
 
 const actionsOf = new WeakMap<AbortSignal, Set<() => void>>();
 

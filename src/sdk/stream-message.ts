@@ -10,13 +10,19 @@ import { SDK_LIMITS } from './limits.ts';
 export type OutgoingMessage<Body = string | Uint8Array> = {
   /** A text or bytes; on a topic with a schema, a value that the schema takes. */
   readonly body: Body;
-  /** Messages of one key go to the same queue while the queues stay the same. An ordered topic keeps their order over a change. */
+  /**
+   * Messages of one key go to the same queue while the queues stay the same. An ordered topic keeps their order even
+   * when its queues change.
+   */
   readonly key?: string;
   /** Short texts beside the body, such as a trace id; at most 64. */
   readonly properties?: Readonly<Record<string, string>>;
-  /** A UUIDv7 when left out. Every attempt to send carries the same one, so that consumers may deduplicate. */
+  /** The message id; by default a new UUIDv7. Every retry carries the same id, so that consumers can deduplicate. */
   readonly id?: string;
-  /** The message joins its queue this much later, by the server's clock; at most 366 days. With 0 or less it does so at once. */
+  /**
+   * How long the broker holds the message back before it joins its queue, by the server's clock; at most 366 days. With
+   * 0 or less there is no delay.
+   */
   readonly delayMs?: number;
   /** Anything with `traceparent` and `tracestate`: the headers of a request, or the `trace` of a delivery. */
   readonly trace?: Readonly<Record<string, unknown>> | null;
@@ -24,7 +30,7 @@ export type OutgoingMessage<Body = string | Uint8Array> = {
 
 /** A message as a consumer gets it. */
 export type ReceivedMessage = {
-  /** The same each time that the message is delivered. */
+  /** The message id, which is the same each time that the message is delivered. */
   readonly id: string;
   readonly key: string | null;
   readonly body: Buffer;
@@ -35,7 +41,7 @@ export type ReceivedMessage = {
 
 export type EncodedMessage = { readonly fields: readonly (string | Buffer)[]; readonly bytes: number };
 
-/** Refused with invalidRequest (no id, too many properties) or bodyTooLarge. */
+/** Encodes a message as Stream fields. Refuses with invalidRequest (no id, too many properties) or bodyTooLarge. */
 export function encodeMessage(
   id: string,
   message: Pick<OutgoingMessage, 'body'> & {
@@ -73,7 +79,7 @@ export function encodeMessage(
   return accepted({ fields, bytes });
 }
 
-/** Null when the entry is no message of this SDK. */
+/** Decodes a Stream entry's fields. Returns null if the entry is no message of this SDK. */
 export function decodeMessage(fields: readonly Buffer[]): ReceivedMessage | null {
   const values = new Map<string, Buffer>();
   for (let position = 0; position + 1 < fields.length; position += 2) {
@@ -110,7 +116,10 @@ export type TraceContext = { readonly traceparent: string; readonly tracestate?:
 /** Version, trace id, parent id, flags. No id is all zeros, and only later versions may have more parts. */
 const TRACEPARENT = /^(?!ff|00.{54})[\da-f]{2}-(?!0{32})[\da-f]{32}-(?!0{16})[\da-f]{16}-[\da-f]{2}(?:-.*)?$/;
 
-/** Null without a valid `traceparent`: the standard says to ignore a malformed one, with its `tracestate`. */
+/**
+ * Extracts the W3C trace context. Returns null without a valid `traceparent`: the standard says to ignore a malformed
+ * one, with its `tracestate`.
+ */
 export function traceOf({ traceparent, tracestate }: Readonly<Record<string, unknown>>): TraceContext | null {
   if (typeof traceparent !== 'string' || !TRACEPARENT.test(traceparent)) return null;
   return typeof tracestate === 'string' && tracestate !== '' ? { traceparent, tracestate } : { traceparent };

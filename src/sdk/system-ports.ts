@@ -1,4 +1,4 @@
-/** The ports of `ports.ts` on real clocks and sockets. */
+/** Implements the interfaces of `ports.ts` with real clocks and sockets. */
 
 import { basename } from 'node:path';
 import type { ConnectionOptions } from 'node:tls';
@@ -16,10 +16,10 @@ import type { BrokerAnswer, BrokerLink, BrokerReply, OpenBrokerLink, TierPort, T
 import { type Connection, classifyError, openConnection } from './redis-connection.ts';
 import type { RouteClient } from './route-client.ts';
 
-/** Timers and requests in the background do not keep the process alive. */
+/** With `isBackground`, timers and requests do not keep the process alive. */
 type Presence = { readonly isBackground?: boolean };
 
-/** The name of an application that gives none: that of its package under npm, else that of its script. */
+/** The default application name: the npm package's name if run under npm, else the script's. */
 export function defaultApplication(): string {
   const name = process.env['npm_package_name'] || basename(process.argv[1] ?? '');
   return (
@@ -48,8 +48,8 @@ export const systemTime = ({ isBackground = false }: Presence = {}): TimePort =>
 const backgroundFetch = fetchThrough(resolver, { isBackground: true });
 
 /**
- * Reports are hedged: one that is overdue at a node also goes to the next, so it reaches the leader before the
- * session expires.
+ * The `TierPort` over HTTP. Session reports are hedged: one that is overdue at a node also goes to the next, so it
+ * reaches the leader before the session expires.
  */
 export function systemTier(
   nodes: readonly string[],
@@ -99,7 +99,7 @@ export function systemTier(
   };
 }
 
-/** A call on a link has no time limit: its caller closes a link that stays silent. */
+/** Opens real Redis connections. Their calls have no timeout: the caller closes a connection that stays silent. */
 export const systemLinks =
   ({ password, tls }: { readonly password?: string; readonly tls?: ConnectionOptions }): OpenBrokerLink =>
   async (target) => {

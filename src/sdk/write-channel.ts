@@ -1,10 +1,11 @@
 /**
- * Writes to one broker group under one set of terms: one connection, one user `w-<version>`, one count k. Writes are
- * batched: all XADDs, then one WAIT k on the same connection. The tier deletes that user before k becomes too low.
+ * One connection for writes to a broker group's master. Its `terms` never change: it logs in as the Redis user
+ * `w-<version>`, and waits for k slaves. Writes are batched: all XADDs, then one WAIT k on the same connection. pollux
+ * deletes that user before k becomes too low for the group's write policy.
  *
- * Invariant: a write is acknowledged only if its XADD succeeded, and a later WAIT on the same TCP connection counted
- * at least k replicas. A channel never reconnects. When its connection ends, sent writes become `unknown`, and unsent
- * ones `notWritten`.
+ * Invariant: a write is acknowledged only if its XADD succeeded, and a later WAIT on the same TCP connection counted at
+ * least k replicas. A channel never reconnects. When its connection ends, sent writes become `unknown`, and unsent ones
+ * `notWritten`.
  */
 
 import type { ConnectionOptions } from 'node:tls';
@@ -73,9 +74,9 @@ export class WriteChannel {
   readonly terms: ChannelTerms;
   readonly #settings: ChannelSettings;
   #state: 'open' | 'retiring' | 'closed' = 'open';
-  /** Not sent yet. */
+  /** Writes that are not sent yet. */
   #queue: Pending[] = [];
-  /** On the master; waiting for enough replicas. */
+  /** Writes that were sent to the master, and wait for enough replicas. */
   #written: Pending[] = [];
   #connection: Connection | null = null;
   readonly #memory = new MemoryGauge();
@@ -84,9 +85,9 @@ export class WriteChannel {
   #lastShortMs = 0;
   #openedMs = 0;
   /**
-   * The timeout of the next WAIT. New terms often mean that a slave is just attaching. That slave misses the
-   * acknowledgement request of a WAIT that began earlier, and otherwise confirms only once a second. So the first
-   * WAITs are short, and each is twice as long as the last.
+   * The timeout of the next WAIT. A channel is often opened because the group's servers have changed, which may mean
+   * that a slave is just attaching. That slave misses the acknowledgement request of a WAIT that began earlier, and
+   * otherwise confirms only once a second. So the first WAITs are short, and each is twice as long as the last.
    */
   #roundMs: number = SDK_LIMITS.firstWaitRoundMs;
   #wake: (() => void) | null = null;
@@ -106,7 +107,10 @@ export class WriteChannel {
     return this.#state === 'open' && this.#connection === null;
   }
 
-  /** Never rejects. Settles at the latest a WAIT round and the grace time after the deadline. */
+  /**
+   * Queues a write, and resolves with its outcome: at the latest one WAIT plus `answerGraceMs` after its deadline.
+   * Never rejects.
+   */
   write(request: WriteRequest): Promise<WriteAttempt> {
     if (this.#state !== 'open') {
       return Promise.resolve({
@@ -138,7 +142,7 @@ export class WriteChannel {
     return forget === undefined ? attempt : attempt.finally(forget);
   }
 
-  /** Takes no more writes and closes once those that it has are settled. */
+  /** Refuses new writes, and closes the channel once all its writes have an outcome. */
   async retire(): Promise<void> {
     if (this.#state === 'open') this.#state = 'retiring';
     this.#wake?.();
@@ -238,7 +242,10 @@ export class WriteChannel {
     }
   }
 
-  /** Ignores errors of INFO. They either recur at the write, or are no reason to refuse it. */
+  /**
+   * Reads the server's memory use. An error of INFO is ignored: it either recurs at the write, or is no reason to
+   * refuse the write.
+   */
   async #readMemory({ redis }: Connection): Promise<void> {
     this.#memory.read(await redis.info('memory').catch(() => ''), performance.now());
   }
@@ -276,7 +283,7 @@ export class WriteChannel {
     return taken;
   }
 
-  /** A write that waited out its deadline behind slow ones is not sent any more: its caller has given up. */
+  /** Fails the queued writes whose deadline has passed, without sending them: their callers have given up. */
   #dropExpired(): void {
     const nowMs = performance.now();
     const expired = this.#queue.filter((write) => write.deadlineMs <= nowMs);

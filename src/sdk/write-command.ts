@@ -13,8 +13,9 @@ const FENCED_APPEND = behindFence(APPEND_SCRIPT);
 const FENCED_SCHEDULE = behindFence(SCHEDULE_SCRIPT);
 
 /**
- * Whether a write has to check the route fence. The script costs the master more than XADD, so it is used only if an
- * outdated route could do harm: on an ordered topic, or if the route is so old that a queue may have been retired.
+ * Whether a write has to run in a script that rejects it if the producer's route is outdated (the route fence). The
+ * script costs the master more than XADD, so it is used only if an outdated route could do harm: on an ordered topic,
+ * or if the route is so old that a queue may have been retired.
  */
 export const needsFence = ({ order }: RouteAnswer, confirmedMsAgo: number): boolean =>
   order || Math.abs(confirmedMsAgo) > ROUTE_TRUSTED_MS;

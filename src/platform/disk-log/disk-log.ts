@@ -115,7 +115,7 @@ export function openMarker(path: string, sequence: number): AcknowledgedMarker {
 export class LogBlocks {
   readonly #firsts: number[];
 
-  /** `firsts` in order. */
+  /** `firsts` are the first indexes of the blocks, in ascending order. */
   constructor(firsts: readonly number[]) {
     this.#firsts = [...firsts];
   }
@@ -124,7 +124,7 @@ export class LogBlocks {
     this.#firsts.push(first);
   }
 
-  /** The log was cut at `index`: takes out the blocks that begin there or behind it. */
+  /** Removes and returns the blocks that begin at or after `index`, where the log was truncated. */
   cutFrom(index: number): readonly number[] {
     let kept = this.#firsts.length;
     while (kept > 0 && (this.#firsts[kept - 1] ?? 0) >= index) kept -= 1;
@@ -139,7 +139,7 @@ export class LogBlocks {
   }
 }
 
-/** Cuts what one batch appends into blocks of bounded size; a larger entry is a block of its own. */
+/** Splits the entries of one batch into blocks of bounded size. A larger entry is a block of its own. */
 export function blocksOf(entries: readonly RaftEntry[], previousTerm: number): readonly EntryBlock[] {
   const blocks: EntryBlock[] = [];
   let from = 0;
@@ -199,9 +199,11 @@ type LogDatabase = ClassicLevel<Buffer, Buffer>;
 type DiskLogOptions = { readonly directory: string; readonly node: NodeName };
 
 export type DiskLog = LogPort & {
-  /** Whose log this is. `tierId` is null until {@link DiskLog.bindTier}. */
+  /** The node and the tier that this log belongs to. `tierId` is null until {@link DiskLog.bindTier}. */
   identity(): LogIdentity;
-  /** Ties the directory to a tier, synced. A directory of another tier is refused with DamagedLogError. */
+  /**
+   * Durably records the id of the tier (the Raft group). A directory of another tier is refused with DamagedLogError.
+   */
   bindTier(tierId: string): Promise<void>;
 };
 
@@ -265,7 +267,7 @@ function checkFiles(directory: string): void {
   }
 }
 
-/** Reads a file to its end. A missing file is no error here. */
+/** Reads a whole file, only to detect I/O errors. A missing file is no error here. */
 function passOver(path: string): void {
   try {
     readFileSync(path);
@@ -404,7 +406,7 @@ const headOf = (extent: LogExtent, sequence: number, isBound: boolean) => ({
 
 type Records = ReturnType<LogDatabase['batch']>;
 
-/** Returns the block's first index. */
+/** Adds a block of entries to the LevelDB batch, and returns the block's first index. */
 function putBlock(records: Records, block: EntryBlock): number {
   const { key, value } = encodeBlock(block);
   records.put(key, value);
@@ -412,8 +414,8 @@ function putBlock(records: Records, block: EntryBlock): number {
 }
 
 /**
- * LevelDB keeps the tables that it has read mapped into memory. After loading more chunks than this, it is reopened to
- * unmap them.
+ * LevelDB keeps the tables that it has read mapped into memory. After loading more snapshot chunks than this, it is
+ * reopened to unmap them.
  */
 const MAPPED_CHUNKS = 16;
 
@@ -512,7 +514,7 @@ class LevelLog implements DiskLog {
     return must(this.#extent, 'a log is loaded before it is written');
   }
 
-  /** Adds the head, and writes the batch after the records that go `ahead` of it. */
+  /** Adds the head record to the batch, and writes the batch with a sync, after first writing the records `ahead`. */
   #commit(records: Records, ahead: Iterable<KeyValue>): Promise<void> {
     this.#sequence += 1;
     const reached = this.#sequence;

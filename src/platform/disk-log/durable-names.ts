@@ -20,7 +20,7 @@ export function syncDirectory(path: string): void {
   }
 }
 
-/** The same, without blocking the event loop. */
+/** Like `syncDirectory`, without blocking the event loop. */
 export async function syncDirectoryAside(path: string): Promise<void> {
   const directory = await open(path, 'r');
   try {

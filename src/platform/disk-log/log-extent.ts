@@ -14,7 +14,7 @@ type TermRun = { readonly from: number; readonly term: number };
 
 export type LogExtent = {
   hardState: HardState;
-  /** Index and term 0 before the first snapshot. */
+  /** The index and term of the current snapshot; both are 0 before the first. */
   snapshot: SnapshotMeta;
   /** Lowest index that may still be stored; entries below the snapshot are kept until they may be deleted. */
   oldestStored: number;
@@ -26,7 +26,7 @@ export type LogExtent = {
 
 /** The writes for one batch, in order. Entries below the extent's `oldestStored` may be deleted too. */
 export type LogChange = {
-  /** Entries from this index on are gone before any is appended; null when none are. */
+  /** The index from which entries are deleted before any is appended; null if none are. */
   readonly cutFrom: number | null;
   /** Term of the entry before the first one appended. */
   readonly previousTerm: number;
@@ -42,7 +42,7 @@ export const emptyExtent = (): LogExtent => ({
   runs: [],
 });
 
-/** Term of an entry that is held, or of the snapshot's last; null where neither knows it. */
+/** The term of the entry at `index`, which may be the snapshot's last. Null if the log does not hold that entry. */
 export function termAt(extent: LogExtent, index: number): number | null {
   if (index === extent.snapshot.index) return extent.snapshot.term;
   if (index > extent.lastIndex || index < extent.oldestStored) return null;
@@ -110,7 +110,7 @@ function takeSnapshot(extent: LogExtent, snapshot: SnapshotMeta): boolean {
   return replacesLog;
 }
 
-/** Returns where the log was cut; null where there was nothing to cut. */
+/** Removes the entries from index `from` on, and returns that index. Returns null if there are no such entries. */
 function truncate(extent: LogExtent, from: number): number | null {
   assert(from > extent.snapshot.index, `entry ${from} is behind the snapshot and cannot be replaced`);
   assert(from > extent.hardState.commitIndex, `entry ${from} is committed and cannot be replaced`);

@@ -1,6 +1,7 @@
 /**
- * Loads a disk log, and verifies everything against its head record. The checks form a chain of trust: the marker
- * vouches for the head, the head for the snapshot and the last entry, and each entry for the one before it.
+ * Loads a disk log, and verifies everything against its head record. The checks form a chain of trust: the marker file
+ * (the count of acknowledged batches) vouches for the head, the head for the snapshot and the last entry, and each
+ * entry for the one before it.
  */
 import type { ClassicLevel } from 'classic-level';
 import type { RaftEntry, RaftSnapshot, RestoredLog } from '../../core/raft/types.ts';
@@ -26,7 +27,7 @@ const REJOIN_ADVICE =
 
 type LogDamage = {
   readonly directory: string;
-  /** What was looked at: `entry 17`, `the hard state`, `chunk 3 of the snapshot at 900`, ... */
+  /** The damaged record, such as `entry 17`, `the hard state` or `chunk 3 of the snapshot at 900`. */
   readonly record: string;
   readonly expected: string;
   readonly found: string;
@@ -94,7 +95,7 @@ type ReadBack = {
   readonly extent: LogExtent;
   readonly sequence: number;
   readonly snapshotChunks: number;
-  /** Where the blocks that are kept begin. */
+  /** The first index of each block of entries that is kept. */
   readonly blocks: readonly number[];
 };
 
@@ -104,8 +105,8 @@ type Database = ClassicLevel<Buffer, Buffer>;
 const BAD_CHECKSUM = 'a record whose checksum does not hold';
 
 /**
- * Throws {@link DamagedLogError}. `acknowledged` is what the marker file says, see readMarker; `isBound`, whether the
- * identity names a tier.
+ * Reads and verifies the whole log, or throws {@link DamagedLogError}. `acknowledged` is the batch number in the marker
+ * file (see `readMarker`). `isBound` says whether the identity record has a tier id.
  */
 export async function readBack(
   database: Database,
@@ -160,7 +161,7 @@ async function readHead(database: Database, damage: Damage): Promise<LogHead> {
 function checkMarker(head: LogHead, acknowledged: number | 'damaged' | null, damage: Damage): void {
   const record = 'the count of acknowledged batches';
   const expected = `at most ${head.sequence}, the newest batch of the log`;
-  // The first start was interrupted between its only batch and the marker.
+  // The first start was interrupted after its only batch, before it wrote the marker file.
   if (acknowledged === null && head.sequence === 0) return;
   if (acknowledged === null) throw damage(record, expected, 'no such file');
   if (acknowledged === 'damaged') throw damage(record, expected, 'a file that makes no sense');
@@ -205,7 +206,10 @@ async function readSnapshot(
   return { snapshot: { index, term, data }, chunks: found.chunks };
 }
 
-/** Iterates over all keys after the snapshot's chunks, so that a record of an unknown kind is noticed too. */
+/**
+ * Reads the log's entries. It iterates over all keys after the snapshot's chunks, so that a record of an unknown kind
+ * is noticed too.
+ */
 async function readEntries(
   database: Database,
   head: LogHead,
@@ -252,7 +256,7 @@ type Chain = {
   readonly blocks: number[];
 };
 
-/** Null for a record that holds no entries. */
+/** The first entry index of the block under this key. Null for a record that holds no entries. */
 function firstIndexOf(key: Buffer, damage: Damage): number | null {
   const kind = kindOfKey(key);
   if (kind === 'h' || kind === 'i' || kind === 's') return null;

@@ -38,10 +38,10 @@ export const kindOfKey = (key: Buffer): string => String.fromCharCode(key[0] ?? 
 
 export type LogIdentity = {
   readonly formatVersion: number;
-  /** Null until the first command of the tier has been applied. */
+  /** The id of the Raft group. Null until its first command has been applied. */
   readonly tierId: string | null;
   readonly node: string;
-  /** Generated with the directory, so a node that lost its disk and starts afresh has a new one. */
+  /** A random id that is generated with the data directory, so a node that lost its disk has a new one. */
   readonly directoryId: string;
 };
 
@@ -52,12 +52,12 @@ export type LogHead = {
   readonly snapshot: SnapshotMeta;
   readonly lastIndex: number;
   readonly lastTerm: number;
-  /** The identity record names a tier. This copy detects an identity record that has lost its binding. */
+  /** Whether the identity record has a tier id. This copy detects an identity record that has lost it. */
   readonly isBound: boolean;
 };
 
 export type SnapshotRecord = SnapshotMeta & { readonly bytes: number; readonly chunks: number };
-/** `previousTerm` is that of the entry before the first. */
+/** Entries that are stored in one record. `previousTerm` is the term of the entry before the first of them. */
 export type EntryBlock = { readonly previousTerm: number; readonly entries: readonly RaftEntry[] };
 export type KeyValue = { readonly key: Buffer; readonly value: Buffer };
 
@@ -101,7 +101,7 @@ export function blockKey(firstIndex: number): Buffer {
 export const firstIndexOfBlockKey = (key: Buffer): number | null =>
   key.length === BLOCK_KEY_BYTES ? readNumber(key, 1) : null;
 
-/** Key and value share one allocation; the entries' bytes are copied once. There is at least one entry. */
+/** Encodes a block of at least one entry. Key and value share one allocation, so the entries are copied only once. */
 export function encodeBlock({ previousTerm, entries }: EntryBlock): KeyValue {
   const bytes = entries.reduce((sum, { data }) => sum + ENTRY_HEADER_BYTES + data.length, 0);
   const record = Buffer.allocUnsafe(BLOCK_KEY_BYTES + BLOCK_HEADER_BYTES + bytes);
@@ -120,7 +120,7 @@ export function encodeBlock({ previousTerm, entries }: EntryBlock): KeyValue {
   return seal(record.subarray(0, BLOCK_KEY_BYTES), value);
 }
 
-/** Null where the value is intact but not of this format. The entries' bytes are views of it. */
+/** Decodes a block of entries, whose bytes are views of `value`. Null if the value is not of this format. */
 export function decodeBlock(firstIndex: number, value: Buffer): EntryBlock | null {
   if (value.length < BLOCK_HEADER_BYTES) return null;
   const count = value.readUInt32BE(CHECKSUM_BYTES + 8);

@@ -25,7 +25,9 @@ function* chunksOf(index: number, data: Uint8Array, first: number): Iterable<Key
 
 export class SnapshotChunks {
   #presentIndex: number;
-  /** The present snapshot and those staged since; the loop stages one at most. */
+  /**
+   * The chunk counts of the current snapshot, and of those written ahead (staged) since. The loop stages at most one.
+   */
   #written: Written[];
   #staged: { readonly data: Uint8Array; readonly written: Written } | null = null;
 
@@ -34,7 +36,7 @@ export class SnapshotChunks {
     this.#written = [{ index, chunks }];
   }
 
-  /** `write` puts one record into the queue of the disk. */
+  /** Writes a snapshot's chunks ahead of the batch that makes it current. `write` queues one record for the disk. */
   async stage(index: number, data: Uint8Array, write: (record: KeyValue) => Promise<void>): Promise<void> {
     if (index <= this.#presentIndex) return;
     const staged = { data, written: { index, chunks: 0 } };
@@ -45,7 +47,7 @@ export class SnapshotChunks {
       const startedMs = performance.now();
       staged.written.chunks += 1;
       await write(record);
-      // LevelDB stops all writes when its compaction falls behind, so half of the disk's time is left to it.
+      // LevelDB stops all writes when its compaction falls behind, so pause to leave it half of the disk's time.
       await sleep(performance.now() - startedMs);
     }
   }

@@ -125,7 +125,7 @@ const TAG = {
   previousLog: 9,
 } as const;
 
-/** Throws a RangeError for what is not an edit. */
+/** Applies a manifest edit to the set of live tables. Throws a RangeError if the bytes are no valid edit. */
 function applyEdit(edit: Buffer, live: Set<number>): void {
   const cursor = { at: 0 };
   const number = (): number => readVarint(edit, cursor);

@@ -14,17 +14,17 @@ import { LIMITS } from '../../core/primitives/limits.ts';
 import { syncDirectoryAside } from './durable-names.ts';
 
 export type TailArchive = TailPort & {
-  /** The bytes of an archive of this node; null where it has none of that name. */
+  /** The content of one of this node's archive files, or null if there is no such file. */
   read(file: string): Promise<Buffer | null>;
 };
 
 type Bounds = { readonly tails: number; readonly bytes: number };
 
 const PIECE_BYTES = 1024 * 1024;
-/** File systems allow 255 bytes, endings included. */
+/** The longest file name without its extension. File systems allow 255 bytes, extensions included. */
 const STEM_CHARACTERS = 200;
 
-/** Returns the content's SHA-256. */
+/** Writes a file atomically and durably, and returns the content's SHA-256. */
 async function writeSynced(path: string, content: Uint8Array): Promise<string> {
   const unfinished = `${path}.new`;
   const hash = createHash('sha256');
@@ -43,7 +43,7 @@ async function writeSynced(path: string, content: Uint8Array): Promise<string> {
   return hash.digest('hex');
 }
 
-/** Null if the file does not exist. */
+/** The result of a file operation, or null if the file does not exist. */
 async function unlessMissing<Value>(asked: Promise<Value>): Promise<Value | null> {
   try {
     return await asked;
@@ -57,7 +57,10 @@ async function unlessMissing<Value>(asked: Promise<Value>): Promise<Value | null
 const inFileName = (text: string): string =>
   text.replaceAll(/[^A-Za-z0-9._-]/g, (character) => `,${character.charCodeAt(0).toString(16)}`);
 
-/** A file name that is unique to this tail. If the names together are too long, the end is replaced by a hash. */
+/**
+ * A file name that is unique to these archived writes, made of group, epoch and server. If it is too long, its end is
+ * replaced by a hash.
+ */
 function stemOf({ group, epoch, replica }: TailNote): string {
   const stem = [...group.split('/'), String(epoch), replica].map(inFileName).join('~');
   if (stem.length <= STEM_CHARACTERS) return stem;
@@ -79,7 +82,7 @@ export function openTailArchive(
   const directory = join(options.dataDirectory, 'tails');
   const bounds = options.bounds ?? { tails: LIMITS.tailsKept, bytes: LIMITS.tailBytesKept };
 
-  /** Oldest first. */
+  /** Lists the archive files, oldest first. */
   const listed = async () => {
     const names = (await readdir(directory)).filter((name) => name.endsWith('.resp'));
     const found = await Promise.all(names.map((name) => unlessMissing(stat(join(directory, name)))));

@@ -41,7 +41,7 @@ export type PeerGuard = {
   readonly onCut: (reason: 'tooManyConnections' | 'slowRequest') => void;
 };
 
-/** A dual-stack socket reports an IPv4 address with a prefix. */
+/** The socket's remote IP address, without the prefix that a dual-stack socket puts before an IPv4 address. */
 const hostOf = (socket: Socket): string => (socket.remoteAddress ?? '').replace(/^::ffff:/, '');
 
 type PeerAcceptorOptions = {
@@ -129,7 +129,10 @@ export class PeerAcceptor {
     oldest?.connection.destroy('too many have not proven yet that they are nodes');
   }
 
-  /** Only complete frames count as activity, so that a frame that never ends cannot hold its memory forever. */
+  /**
+   * Closes the connection when it stays silent. Only complete frames count as activity, so that a frame that never ends
+   * cannot hold its memory forever.
+   */
   #endWhenSilent(socket: Socket, accepted: Accepted): void {
     let { heardMs } = accepted;
     let silentChecks = 0;
@@ -141,7 +144,7 @@ export class PeerAcceptor {
     socket.once('close', () => clearInterval(timer));
   }
 
-  /** Says what is wrong with a frame; null for one that is in order. */
+  /** Handles a frame. Returns what is wrong with it, or null if it is valid. */
   #receive(incoming: Incoming, payload: Buffer): string | null {
     const { connection, stage } = incoming;
     switch (stage.kind) {

@@ -7,7 +7,7 @@ import { LIMITS } from '../../core/primitives/limits.ts';
 import { FRAME, type Frame, jsonFrame } from './frames.ts';
 import { bodyOf } from './handshake.ts';
 
-/** Milliseconds by the name of the peer; null where it does not answer. A peer that was not pinged yet is left out. */
+/** Round-trip times in ms, by peer name; null for a peer that does not answer. One not yet pinged is left out. */
 export type AnswerTimes = ReadonlyMap<string, number | null>;
 
 const answerTimesSchema = z
@@ -29,7 +29,7 @@ export type PingAnswers = { readonly answerMs: number | undefined; readonly told
 
 /** The pings of one connection. Pongs arrive in the order of their pings. */
 export class PingTimes {
-  /** A connection ends after a few pings without an answer, which bounds this. */
+  /** When each unanswered ping was sent. The list is bounded, because a connection ends after a few of them. */
   readonly #sentMs: number[] = [];
   #answerMs: number | undefined;
   #told: AnswerTimes = new Map();
@@ -44,7 +44,7 @@ export class PingTimes {
     this.#told = readPong(pong);
   }
 
-  /** Null while pings go unanswered. */
+  /** The latest round-trip times, or null while pings go unanswered. */
   answers(): PingAnswers | null {
     return this.#sentMs.length > PINGS_UNDER_WAY ? null : { answerMs: this.#answerMs, told: this.#told };
   }

@@ -50,7 +50,7 @@ type Numbers<Count extends number, Read extends number[] = []> = Read['length'] 
   ? Read
   : Numbers<Count, [...Read, number]>;
 
-/** Null where one of them is not a safe integer, or where the payload is too short. */
+/** Reads `count` numbers of 8 bytes. Null if one of them is not a safe integer, or the payload is too short. */
 function readNumbers<Count extends number>(from: Buffer, at: number, count: Count): Numbers<Count> | null {
   if (at + count * 8 > from.length) return null;
   const numbers: number[] = [];
@@ -72,7 +72,7 @@ export function encodePeerMessage(message: PeerMessage): readonly Uint8Array[] {
   return [Buffer.from([FRAME.json]), Buffer.from(taggedJson(message))];
 }
 
-/** Never throws, whatever the bytes are. Data of the message are views of `payload`. */
+/** Decodes a message, whose data are views of `payload`. Never throws, whatever the bytes are. */
 export function decodePeerMessage(payload: Buffer): Decoded {
   const message = decodeBody(payload);
   if (message === null) return { ok: false, problem: `a malformed message of type ${payload[0]}` };

@@ -14,16 +14,16 @@ const KEEP_ALIVE_MS = 10_000;
 const CLOSING_MS = 500;
 
 export type PeerConnection = {
-  /** `host:port` of the other side, also after the end. */
+  /** `host:port` of the other side. It is still available after the connection has ended. */
   remote(): string;
   write(frames: readonly Frame[]): void;
-  /** Bytes that the system has not taken yet. */
+  /** Bytes that were written, and that the operating system has not accepted yet. */
   pendingBytes(): number;
   /** Accepts frames of full size from now on. Called once the other side is authenticated. */
   allowLargeFrames(): void;
   /** Refuses the peer for the reason `code`, and sends it the code `told`. */
   refuse(code: PeerRefusal, told: PeerRefusal): void;
-  /** Ends it at once; `why` reaches `onEnd`. */
+  /** Closes the connection at once, and passes `why` to `onEnd`. */
   destroy(why: string): void;
   /** Flushes the pending writes, and closes the connection. */
   end(): void;
@@ -31,7 +31,7 @@ export type PeerConnection = {
 };
 
 type PeerConnectionHandlers = {
-  /** The payload; a returned string says what is wrong with it, and ends the connection. */
+  /** Handles a frame's payload. If it returns a string, which says what is wrong, the connection is closed. */
   onFrame(payload: Buffer): string | null;
   onDrain(): void;
   onEnd(why: string): void;

@@ -20,7 +20,7 @@ export const FRAME = {
   append: 17,
   appendReply: 18,
   snapshotChunk: 19,
-  /** From feature level 7 on. */
+  /** Data between governance workers. Sent only from feature level 7 on. */
   bulk: 20,
 } as const;
 
@@ -28,7 +28,7 @@ export type FrameReader = {
   push(piece: Buffer): void;
   /** The next whole payload; null until more arrives; `bad` for a length that is not allowed, after which nothing follows. */
   next(): Buffer | null | 'bad';
-  /** Frames up to so many bytes from now on. */
+  /** Sets the largest frame size that is accepted from now on. */
   setLimit(bytes: number): void;
 };
 

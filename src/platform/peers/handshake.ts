@@ -26,9 +26,9 @@ export type Hello = {
   /** Whom the dialler means to reach; the acceptor repeats the name of the dialler. */
   readonly to: string;
   readonly tierId: string | null;
-  /** Version of the program; null for 793f217, which does not say it. */
+  /** The sender's version of pollux; null for release 793f217, which does not send it. */
   readonly release: string | null;
-  /** The highest feature level that the program knows; 0 for 793f217. */
+  /** The highest feature level that the sender supports; 0 for release 793f217. */
   readonly featureLevel: number;
   /** The feature level that the tier uses, as far as the node knows. */
   readonly tierLevel: number;
@@ -73,7 +73,7 @@ export const bodyOf = (payload: Buffer): unknown => {
   }
 };
 
-/** Null for anything that is no hello. */
+/** Parses a hello frame. Null if it is invalid. */
 export function readHello(payload: Buffer): Hello | null {
   const parsed = helloSchema.safeParse(bodyOf(payload));
   return parsed.success ? parsed.data : null;
@@ -84,7 +84,7 @@ export function readRefusal(payload: Buffer): PeerRefusal | null {
   return parsed.success ? parsed.data.code : null;
 }
 
-/** `hellos` are the exact payloads that were sent. */
+/** The HMAC by which one side proves that it knows the secret. `hellos` are the exact payloads that were sent. */
 export function proofOf(
   secret: string,
   side: 'dialler' | 'acceptor',

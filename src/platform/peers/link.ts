@@ -88,7 +88,7 @@ export function createPeerQueue(limitBytes: number = LIMITS.peerQueueBytes): Pee
 
 type PeerLinkOptions = {
   readonly peer: NodeName;
-  /** Asked at every dial; null where the address is not known at the moment. */
+  /** Returns the peer's address, or null if it is not known at the moment. Called at every dial. */
   readonly address: () => PeerAddress | null;
   readonly secret: string;
   /** A fresh hello, with a nonce of its own. */
@@ -101,7 +101,7 @@ type PeerLinkOptions = {
 
 export type PeerLinkStatus = {
   readonly connected: boolean;
-  /** The peer's tier at the last handshake; null before the first, or if it belongs to no tier yet. */
+  /** The id of the peer's Raft group at the last handshake; null before the first, or if the peer has none yet. */
   readonly tierId: string | null;
   /** The peer's release at the last handshake; see {@link Hello}. */
   readonly release: string | null;
@@ -120,7 +120,7 @@ type Stage =
   | { readonly kind: 'awaitingWelcome'; readonly theirs: Hello }
   | { readonly kind: 'ready' };
 
-/** After so many the back-off is at its longest. */
+/** After this many failed dials, the backoff is at its longest. */
 const MOST_FAILURES = 16;
 const IDLE: Stage = { kind: 'idle' };
 
@@ -190,12 +190,12 @@ export class PeerLink {
     };
   }
 
-  /** Null while the peer does not answer. */
+  /** The latest round-trip times, or null while the peer does not answer pings. */
   answers(): PingAnswers | null {
     return this.#stage.kind === 'ready' ? this.#pings.answers() : null;
   }
 
-  /** Writes out what is queued, within a short time. */
+  /** Closes the link, after a brief attempt to write out what is queued. */
   async close(): Promise<void> {
     this.#isClosed = true;
     clearTimeout(this.#timer);
@@ -256,7 +256,7 @@ export class PeerLink {
     this.#timer = setTimeout(() => this.#dial(), backoffMs * (0.5 + random() / 2));
   }
 
-  /** Says what is wrong with a frame; null for one that is in order. */
+  /** Handles a frame. Returns what is wrong with it, or null if it is valid. */
   #receive(connection: PeerConnection, payload: Buffer): string | null {
     if (payload[0] === FRAME.refused) return this.#refusedBy(payload);
     const stage = this.#stage;

@@ -33,13 +33,13 @@ export type TcpTransportOptions = {
   readonly listen: PeerAddress;
   /** The set of peers is read once, and their addresses at every dial. An entry for this node itself is ignored. */
   readonly peers: ReadonlyMap<NodeName, PeerAddress>;
-  /** The same on all nodes of a tier; at least 16 random bytes' worth. */
+  /** The peer secret, which is the same on all nodes. It should have at least 16 random bytes. */
   readonly secret: string;
-  /** Null until the node has applied the first command of its tier. */
+  /** Returns the id of this node's Raft group; null until the node has applied the group's first command. */
   readonly tierId: () => string | null;
   /** Version of this program. */
   readonly release: string;
-  /** The feature level that the tier was raised to: nodes that do not know it are refused. */
+  /** Returns the feature level that is in force. Peers whose release does not support it are refused. */
   readonly tierLevel: () => number;
   readonly logger: Logger;
   /** Counts the connections that are refused or cut off at the port. */
@@ -54,7 +54,7 @@ export type TcpTransport = TransportPort & {
    */
   sendBulk(to: NodeName, bytes: Uint8Array): void;
   onBulk(handler: (from: NodeName, bytes: Uint8Array) => void): void;
-  /** Where it listens; null before `start` has resolved. */
+  /** The address on which the transport listens; null before `start` has resolved. */
   address(): PeerAddress | null;
   peers(): ReadonlyMap<NodeName, PeerLinkStatus>;
   /** Round-trip times by the node that measured them: this one, and each peer as of its last pong. */

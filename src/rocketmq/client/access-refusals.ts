@@ -9,11 +9,11 @@ export const REFUSAL_LIMITS = {
   /** Closed connections count as a refusal only after this long, because a dying broker closes them too. */
   closingMs: 5_000,
   /**
-   * A refusal expires after this time unless it is repeated. This is longer than the probe interval of an
-   * address that never answered.
+   * A refusal expires after this time unless it is repeated. The time is longer than the probe interval of an address
+   * that never answered.
    */
   keptMs: 600_000,
-  /** Most causes, and most brokers per cause, that one message names. */
+  /** The most causes, and the most brokers per cause, that the alert names. */
   namedCauses: 3,
   namedBrokers: 3,
 } as const;
@@ -25,7 +25,7 @@ type Refusal = {
    * a role.
    */
   readonly isOfProbes: boolean;
-  /** The refusal counts once it was repeated at or after this moment. */
+  /** The refusal appears in the alert only once it has been seen at or after this time. */
   readonly countsFromMs: number;
   readonly lastMs: number;
 };
@@ -36,7 +36,7 @@ function listed(all: readonly string[], most: number): string {
 }
 
 export class AccessRefusals {
-  /** By address. */
+  /** The current refusal of each broker, by broker address. */
   readonly #refusals = new Map<string, Refusal>();
 
   /** Records an answer. `advice` says what to change, and is null if the answer is not a refusal. */

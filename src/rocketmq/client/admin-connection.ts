@@ -39,8 +39,8 @@ export type AdminRequest = {
 };
 
 /**
- * Anybody can register an address and read this message. So it does not distinguish a closed port from
- * another service, which would allow port scans.
+ * The error for every failure to reach a broker. Anybody can register an address and read this message, so it does not
+ * distinguish a closed port from another service: that would allow port scans.
  */
 const noAnswer = (address: string): Result<never> =>
   refused('brokerUnreachable', `No broker answers at ${address}.`);
@@ -78,7 +78,7 @@ export class AdminConnection {
     }
   }
 
-  /** The body of a successful answer. */
+  /** Sends a request, and returns the body of a successful answer. */
   async ask(request: AdminRequest): Promise<Result<Buffer>> {
     const answer = await this.#answerTo(request);
     return answer.ok ? accepted(answer.value.body) : answer;
@@ -91,7 +91,7 @@ export class AdminConnection {
     return parsed.kind === 'damaged' ? this.#unknownForm(request) : accepted(parsed.value);
   }
 
-  /** A field in the header of a successful answer. */
+  /** Sends a request, and returns a numeric header field of a successful answer. */
   async readNumber(field: string, request: AdminRequest): Promise<Result<number>> {
     const answer = await this.#answerTo(request);
     if (!answer.ok) return answer;
@@ -124,7 +124,8 @@ export class AdminConnection {
     if (answer.code === emptyCode) return accepted({ ...answer, body: Buffer.from('{}') });
     const advice = accountAdvice(answer, access);
     const remark = visibleText((answer.remark ?? `code ${answer.code}`).slice(0, REMARK_CHARACTERS));
-    // The advice on rights is about elections; the broker's own remark names the right that this request needs.
+    // The advice for a missing ACL right names the right that elections need. The broker's own remark names the right
+    // that this request needs, so prefer it.
     const why = advice === null || advice.includes(LACKS_A_RIGHT) ? remark : advice;
     return refused(
       'brokerRefused',

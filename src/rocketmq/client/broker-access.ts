@@ -19,8 +19,8 @@ export type BrokerAccess = {
 };
 
 /**
- * ACL 1.0 and 2.0 check the same signature: an HMAC over the values of all fields, in the order of their names, and the
- * body. Brokers without ACL ignore both fields.
+ * Adds the fields AccessKey and Signature to a request. RocketMQ's ACL 1.0 and 2.0 check the same signature: an HMAC
+ * over the values of all fields, in the order of their names, and the body. Brokers without ACL ignore both fields.
  */
 export function signed(request: RequestContent, account: BrokerAccount | null): RequestContent {
   if (account === null) return request;
@@ -31,12 +31,15 @@ export function signed(request: RequestContent, account: BrokerAccount | null): 
   return { ...request, fields: fields.set('Signature', hmac.digest('base64')) };
 }
 
-/** Marks the only advice that a successful probe does not disprove, because probes need no permission. */
+/**
+ * A phrase that identifies the advice for a missing ACL right. A successful probe does not clear that refusal, because
+ * probes need no permission.
+ */
 export const LACKS_A_RIGHT = 'lacks a right at the broker';
 
 /**
- * Null unless the broker's ACL has refused the request. ACL 1.0 has no response code for that, and names its
- * exception in the remark.
+ * What the operator should change if the broker's ACL has refused the request; otherwise null. ACL 1.0 has no response
+ * code for that, and names its exception in the remark.
  */
 export function accountAdvice(
   { code, remark }: Pick<RemotingCommand, 'code' | 'remark'>,
@@ -74,13 +77,13 @@ const TLS_ADVICE: Readonly<Record<TlsFailure, (setting: string) => string>> = {
   handshake: (tls) => `the TLS handshake failed. Compare ${tls} with the broker's tls. settings`,
 };
 
-/** Null for an error that is not about TLS. */
+/** What the operator should change after a TLS error. Null for any other error. */
 export function tlsAdvice({ code = '' }: NodeJS.ErrnoException, { settings }: BrokerAccess): string | null {
   const failure = tlsFailureOf(code);
   return failure === null ? null : `${TLS_ADVICE[failure](settings.tls)} (${code})`;
 }
 
-/** If only one side uses TLS, the broker closes the connection without an answer. */
+/** The advice for a broker that closes connections without an answer, as happens if only one side uses TLS. */
 export const closedAdvice = ({ tls, settings }: BrokerAccess): string =>
   tls === null
     ? `connections are closed without an answer. If the broker has tls.server.mode=enforcing, set ${settings.tls}`

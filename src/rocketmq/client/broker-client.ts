@@ -43,13 +43,16 @@ export const ROCKETMQ_LIMITS = {
   answerBytes: 4 * 1024 * 1024,
   /** Bytes that are buffered for all requests together. */
   allAnswersBytes: 64 * 1024 * 1024,
-  /** Share of all requests that may go to addresses which never answered; the rest is kept for known brokers. */
+  /**
+   * The fraction of concurrent requests that may go to addresses which never answered. The rest is kept for known
+   * brokers.
+   */
   unansweredShare: 1 / 2,
   /** Largest part of a broker's remark, or of an error text, that is passed on. */
   errorCharacters: 300,
 } as const;
 
-/** An answer that cannot be parsed still shows that the broker is alive. */
+/** The probe result for an answer that cannot be parsed, which still shows that the broker is alive. */
 const NOTHING_SAID = {
   kind: 'answered',
   epochs: null,
@@ -58,7 +61,10 @@ const NOTHING_SAID = {
   brokerName: null,
 } as const;
 
-/** `awaitCopy` takes many requests with long answers, so the governance worker makes them. */
+/**
+ * The requests that this client makes. `awaitCopy` is left to the governance worker, because it takes many requests
+ * with long answers.
+ */
 type SingleAsk = Exclude<BrokerAsk, { kind: 'awaitCopy' }>;
 
 function requestOf(ask: SingleAsk): RequestContent {
@@ -125,7 +131,8 @@ type Attempt = {
 };
 
 /**
- * Does not quote the bytes: they may be the greeting of another service, and anybody can read the history.
+ * The result when the other side sends no valid frame. It does not quote the bytes: they may be the greeting of another
+ * service, and anybody can read pollux's history of events.
  */
 const NO_FRAME: BrokerAnswer = { kind: 'disconnected', error: 'what it sent is no frame' };
 
@@ -145,7 +152,7 @@ const shortened = (error: string): string => error.slice(0, ROCKETMQ_LIMITS.erro
 export class BrokerClient implements RocketmqPort {
   readonly #clock: ClockPort;
   readonly #sockets = new Set<Socket>();
-  /** Requests that wait for their answer, by the address of the broker. */
+  /** The number of requests in flight, by broker address. */
   readonly #out = new Map<string, number>();
   readonly #guard: DialGuard;
   readonly #accessOf: BrokerClientPorts['accessOf'];
@@ -306,7 +313,7 @@ export class BrokerClient implements RocketmqPort {
     socket.once('close', () => this.#sockets.delete(socket));
   }
 
-  /** At least 1 ms, because 0 ms means that nothing was sent. */
+  /** The result of a timeout. `waitedMs` is at least 1, because 0 means that nothing was sent. */
   #silence(startedMs: number): BrokerAnswer {
     return { kind: 'silent', waitedMs: Math.max(1, this.#nowMs() - startedMs) };
   }

@@ -13,8 +13,8 @@ import { LIMITS } from '../../core/primitives/limits.ts';
 type Kind = Exclude<BrokerAsk['kind'], 'awaitCopy'>;
 
 /**
- * The refill time of a token doubles with each connection beyond the burst. Role changes can be slow, because
- * brokers also poll for their role.
+ * The token buckets for addresses that never answered, by kind of request. The refill time of a token doubles with each
+ * connection beyond the burst. Role changes may be delayed longer, because brokers also poll for their role.
  */
 export const UNANSWERED_LIMITS = {
   probe: { atOnce: 3, burst: 12, firstTokenMs: 500, longestTokenMs: 2_000 },
@@ -26,8 +26,8 @@ type Bucket = { tokens: number; filledAtMs: number; dials: number; open: number 
 
 export class DialBackoff {
   /**
-   * Both are in least-recently-used order. They are separate, so that silent addresses cannot evict a real
-   * broker.
+   * The addresses that have answered, and the token buckets of the others, both in least-recently-used order. They are
+   * separate, so that silent addresses cannot evict a real broker.
    */
   readonly #answered = new Set<string>();
   readonly #buckets = new Map<string, Bucket>();

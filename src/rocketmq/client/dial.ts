@@ -34,14 +34,17 @@ function failed(error: Error): Dialled {
 
 export type Endpoint = { readonly host: string; readonly port: number };
 
-/** Null for anything but `host:port`. Java writes IPv6 hosts without brackets. */
+/** Parses `host:port`, or returns null. Java writes IPv6 hosts without brackets. */
 export function endpointOf(address: string): Endpoint | null {
   const { host, port } = splitAddress(address);
   const isPort = /^\d{1,5}$/.test(port) && Number(port) >= 1 && Number(port) <= LARGEST_PORT;
   return host === '' || /[\s/]/.test(host) || !isPort ? null : { host, port: Number(port) };
 }
 
-/** Never rejects. `onSocket` gets the socket before it is connected, so that its owner can destroy it. */
+/**
+ * Connects to a broker. Never rejects. `onSocket` gets the socket before it is connected, so that its owner can destroy
+ * it.
+ */
 export function dial(
   endpoint: Endpoint & { readonly tls: ConnectionOptions | null },
   timeoutMs: number,

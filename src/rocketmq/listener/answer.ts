@@ -18,20 +18,20 @@ export const success = (values: Readonly<Record<string, FieldValue>>, body?: Buf
 
 export const successBody = (body: Buffer): Answer => ({ code: RESPONSE.success, body });
 
-/** Escapes the remark, because it may repeat what a broker registered, and `mqadmin` prints it. */
+/** An error answer. The remark is escaped, because it may repeat what a broker registered, and `mqadmin` prints it. */
 export const failure = (code: ResponseCode, remark: string): Answer => ({
   code,
   remark: visibleText(remark),
 });
 
-/** A request whose header or body cannot be read. */
+/** The answer to a request whose header or body cannot be read. */
 export const unreadable = (damage: Damage): Answer =>
   failure(RESPONSE.systemError, `the request cannot be read: ${damageText(damage)}`);
 
 export const notSupported = (code: number): Answer =>
   failure(RESPONSE.requestCodeNotSupported, ` request type ${code} not supported`);
 
-/** Response codes of RocketMQ by the node's refusal codes. Any other refusal is a system error with a remark. */
+/** Maps pollux's refusal codes to RocketMQ's response codes. Any other refusal is a system error with a remark. */
 type Codes = Partial<Record<RefusalCode, ResponseCode>>;
 
 const EVERYWHERE: Codes = {
@@ -49,8 +49,8 @@ const EVERYWHERE: Codes = {
 };
 
 /**
- * `codes` are specific to this request and override the common ones. `otherwise` is for a refusal in neither
- * table.
+ * Turns a refusal into an error answer. `codes` are specific to this request and override the common ones. `otherwise`
+ * is for a refusal in neither table.
  */
 export const refusalAnswer = (
   { code, message }: Refusal,
@@ -58,6 +58,6 @@ export const refusalAnswer = (
   otherwise: ResponseCode = RESPONSE.systemError,
 ): Answer => failure(codes[code] ?? EVERYWHERE[code] ?? otherwise, message);
 
-/** For requests that only the leader of a stock controller answers. */
+/** Like `refusalAnswer`, for controller requests: without a leader, the answer is RocketMQ's `controllerNotLeader`. */
 export const controllerRefusal = (refusal: Refusal, codes: Codes = {}, otherwise?: ResponseCode): Answer =>
   refusalAnswer(refusal, { noLeader: RESPONSE.controllerNotLeader, ...codes }, otherwise);

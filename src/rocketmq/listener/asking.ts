@@ -37,7 +37,7 @@ export async function propose(listener: ListenerView, command: Command): Promise
   return done(await inTime(listener, { type: 'propose', command, untilApplied: true }, SHORT_WAIT));
 }
 
-/** Registrations are idempotent, so they are proposed again after a change of leader. */
+/** Like `propose`, but waits longer, and proposes again after a change of leader, as registrations are idempotent. */
 export async function proposeRegistration(listener: ListenerView, command: Command): Promise<Result<Done>> {
   return done(await inTime(listener, { type: 'propose', command, untilApplied: true }, LONG_WAIT));
 }

@@ -1,4 +1,4 @@
-/** What a command of the listener is, and what all commands share. */
+/** The type of the RocketMQ listener's request handlers (commands), and the state that they share. */
 
 import type { NodeApi } from '../../core/node/node-api.ts';
 import type { ClockPort, TimerPort } from '../../core/node/ports.ts';
@@ -15,7 +15,7 @@ import { ReadyAnswers } from './ready-answers.ts';
 
 /** One connection as commands see it. */
 export type Channel = {
-  /** Unique in the life of the process. */
+  /** The connection's id, unique in the life of the process. */
   readonly id: number;
   /** IP address of the other side. */
   readonly host: string;
@@ -29,7 +29,10 @@ export type Channel = {
   closeSoon(why: string): void;
 };
 
-/** Callers close their connection after 3 s at the earliest, so the answer has to come before that. */
+/**
+ * How long a request waits for this node to confirm that its state is up to date. Callers close their connection after
+ * 3 s at the earliest, so the answer has to come before that.
+ */
 export const CURRENT_TIMEOUT_MS = 2_000;
 const LOOK_EVERY_MS = 25;
 
@@ -77,7 +80,7 @@ export class CurrentGate {
   }
 }
 
-/** Most registrations have nothing to wait for, and are answered without a promise. */
+/** A value or a promise of it. Most registrations have nothing to wait for, and so avoid the cost of a promise. */
 export type NowOrLater<Value> = Value | Promise<Value>;
 
 export const andThen = <Value, Next>(
@@ -149,8 +152,8 @@ export type ListenerView = {
   readonly turns: Turns;
   readonly parsing: Parsing;
   /**
-   * For each connection, the master epoch in which it got the answer that stops an old master
-   * (`stoppingAnswer`).
+   * For each connection that was sent `stoppingAnswer`, which stops a deposed master from acknowledging writes: the
+   * broker set's master epoch at that time.
    */
   readonly stopped: WeakMap<Channel, number>;
   /**
@@ -165,7 +168,7 @@ export type Call = {
   readonly request: RemotingCommand;
 };
 
-/** The connection drops the answer to a one-way request. */
+/** Handles a request. If the request is one-way, the connection drops the answer. */
 export type Run = (call: Call) => NowOrLater<Answer>;
 
 export type ListenerCommand = {

@@ -8,7 +8,7 @@ import { createServer, type Server, type TLSSocket } from 'node:tls';
 import { IDLE_MS } from '../wire/connection.ts';
 import { foreignProtocolOf, type ListenerTls, type TurnedAway } from './ports.ts';
 
-/** At most one of the two is called. A rejected socket is closed. */
+/** The callbacks for a new connection. At most one of the two is called. A rejected socket is closed. */
 type Arrival = {
   /** Gets the socket that carries the frames, none of which has been read yet. */
   readonly onOpen: (stream: Socket) => void;
@@ -16,7 +16,8 @@ type Arrival = {
 };
 
 /**
- * Disables resumption: a resumed session shows no certificate, and would survive a change of the authorities.
+ * Disables TLS session resumption: a resumed session shows no certificate, and would survive a change of the
+ * certificate authorities.
  */
 const SECURE_OPTIONS = constants.SSL_OP_NO_TICKET | constants.SSL_OP_NO_RENEGOTIATION;
 
@@ -24,7 +25,7 @@ const SECURE_OPTIONS = constants.SSL_OP_NO_TICKET | constants.SSL_OP_NO_RENEGOTI
 const endsOf = ({ remoteAddress, remotePort, localAddress }: Socket): string =>
   `${remoteAddress} ${remotePort} ${localAddress}`;
 
-/** Null if the client may stay. */
+/** Why the client's certificate is refused; null if the client is accepted. */
 function certificateProblem(stream: TLSSocket, { clientCertificates }: ListenerTls): string | null {
   if (clientCertificates === 'none') return null;
   if (stream.getPeerX509Certificate() === undefined)
@@ -44,7 +45,7 @@ export class Entrance {
     this.#tls = tls;
   }
 
-  /** Nothing has been read from the socket yet. */
+  /** Takes a new socket, from which nothing has been read yet, and detects its protocol. */
   receive(socket: Socket, { onOpen, onTurnedAway }: Arrival): void {
     const end = (): void => void socket.destroy();
     const turnAway = (reason: TurnedAway): void => {

@@ -13,7 +13,7 @@ import type { BrokerHeard } from '../../core/rocketmq-sets/evidence.ts';
 /** The default for a broker that states no heartbeat timeout. */
 const HEARTBEAT_TIMEOUT_MS = 10_000;
 
-/** The parts of a split registration arrive closer together than this. */
+/** Registrations of a broker that arrive within this time count as parts of one split registration. */
 const ONE_REGISTRATION_MS = 50;
 
 type Identity = Pick<BrokerHeard, 'cluster' | 'name' | 'address'>;
@@ -28,7 +28,7 @@ export class KnownBrokers {
   readonly #nodeApi: Pick<NodeApi, 'brokerHeard'>;
   readonly #clock: ClockPort;
   readonly #ofChannel = new Map<number, Map<string, Spoken>>();
-  /** Ordered by last heartbeat, the oldest first. */
+  /** Until when each broker counts as alive. The map is ordered by last heartbeat, the oldest first. */
   readonly #living = new Map<string, Living>();
 
   constructor(nodeApi: Pick<NodeApi, 'brokerHeard'>, clock: ClockPort) {
@@ -85,7 +85,7 @@ export class KnownBrokers {
     return this.#ofChannel.has(channel);
   }
 
-  /** True if its controller heartbeats arrive here, and the last one is recent. */
+  /** True if this node gets the broker's controller heartbeats, and the last one is recent. */
   isAlive(identity: Identity): boolean {
     const living = this.#living.get(identityKey(identity));
     return living !== undefined && living.untilMs >= this.#clock.now().monotonicMs;

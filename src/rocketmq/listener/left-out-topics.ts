@@ -11,7 +11,7 @@ import { placeOf } from '../../core/state/rocketmq/topic-places.ts';
 import type { MetadataState } from '../../core/state/state.ts';
 import { canonicalJson } from '../../core/state/tagged-json.ts';
 
-/** Brokers register all their topics at least once a minute. */
+/** How long a rejected topic stays listed. Brokers register all their topics at least once a minute. */
 const REMEMBERED_MS = 150_000;
 /** Most topics that are tracked for one set. The alert says "at least". */
 const MOST_TOPICS = 100;
@@ -26,7 +26,7 @@ type Registered = {
   readonly isWhole: boolean;
 };
 
-/** A copy, because a slice would keep a name of any length in memory. */
+/** Shortens a topic name. The result is a copy, because a slice would keep the whole name in memory. */
 const beginningOf = (topic: string, characters: number): string =>
   topic.length <= characters ? topic : `${Buffer.from(topic.slice(0, characters)).toString()}...`;
 
@@ -34,7 +34,8 @@ export class LeftOutTopics {
   readonly #ofSet = new Map<GroupName, Collected>();
 
   /**
-   * The set's new `leftOut` note after this registration; null to clear it, undefined to leave it unchanged.
+   * The set's new record of rejected topics (`leftOut`) after this registration. Null clears the record, and undefined
+   * leaves it unchanged.
    */
   noteAfter(
     state: MetadataState,

@@ -59,7 +59,7 @@ import { addWritePermission, deleteTopic, registerTopic, wipeWritePermission } f
 import { Entrance } from './entrance.ts';
 import type { RocketmqListenerOptions, RocketmqListenerPorts } from './ports.ts';
 
-/** By request code. Any other code is answered as not supported. */
+/** The request handlers, by request code. Any other code is answered as not supported. */
 export const COMMANDS: ReadonlyMap<number, ListenerCommand> = new Map(
   [
     addWritePermission,
@@ -103,7 +103,7 @@ export function dispatch(call: Call): NowOrLater<Answer> {
   return command === undefined ? notSupported(call.request.code) : command.run(call);
 }
 
-/** For a request from outside the operators' ranges. Null if anybody may send it. */
+/** Checks a request from outside `rocketmq.operatorRanges`. Returns the refusal, or null if anybody may send it. */
 function refuseOperatorAction(call: Call, { guard }: RocketmqListenerPorts): Answer | null {
   const action = COMMANDS.get(call.request.code)?.operatorAction?.(call) ?? null;
   if (action === null) return null;
@@ -115,14 +115,17 @@ function refuseOperatorAction(call: Call, { guard }: RocketmqListenerPorts): Ans
   );
 }
 
-/** Lookups and heartbeats are smaller. They are bounded in number, and are served however full the budget is. */
+/**
+ * Requests up to this size, such as lookups and heartbeats, are served even if the listener's memory budget is used up.
+ * Their number is bounded.
+ */
 const SMALL_REQUEST_BYTES = 1_024;
 const BUSY = failure(
   RESPONSE.systemBusy,
   'too many large requests are under way on this node; try again shortly',
 );
 
-/** A large request counts towards the budget until it is answered. */
+/** Runs a request. A large one counts towards the listener's memory budget until it is answered. */
 function dispatchWithinBudget(
   call: Call,
   bytes: number,
@@ -197,7 +200,10 @@ type Shared = {
   readonly sockets: Set<Socket>;
 };
 
-/** A connection counts towards the budget from its first moment. A TLS handshake counts as a request that has begun. */
+/**
+ * Accepts a connection, which counts towards the listener's connection and memory limits at once. A TLS handshake
+ * counts as a partly received request.
+ */
 function accept(shared: Shared, socket: Socket, id: number): void {
   const { ports, entrance, sockets } = shared;
   const address = joined(socket.remoteAddress ?? '', socket.remotePort);

@@ -42,7 +42,10 @@ export function addressIn(field: string, value: string): Result<string> {
 
 const HOST = /^[^\s/@:]+$/;
 
-/** A name server only passes addresses on, so a host without a port is taken too. No node connects to it. */
+/**
+ * Validates the address in a registration. A name server only passes addresses on, so a host without a port is accepted
+ * too. No node connects to such an address.
+ */
 export const registeredAddressIn = (field: string, value: string): Result<string> =>
   value.length <= LIMITS.opaqueCharacters && HOST.test(value) ? accepted(value) : addressIn(field, value);
 
@@ -72,7 +75,7 @@ export const topicIn = (topic: string): Result<string> =>
 
 const WHOLE = /^-?\d{1,19}$/;
 
-/** Null where the field is missing or no whole number. */
+/** Reads a header field as an integer. Null if the field is missing or no whole number. */
 export function wholeIn(fields: Fields, name: string): number | null {
   const text = fields.get(name)?.trim();
   if (text === undefined || !WHOLE.test(text)) return null;
@@ -96,7 +99,7 @@ export function timeoutIn(fields: Fields, name: string, defaultMs: number): numb
   return namedMs > 0 ? namedMs : defaultMs;
 }
 
-/** As in Java, anything but `true` is false. Null where the field is missing. */
+/** Reads a boolean header field. As in Java, anything but `true` is false. Null if the field is missing. */
 export function flagIn(fields: Fields, name: string): boolean | null {
   const text = fields.get(name);
   return text === undefined ? null : text.trim().toLowerCase() === 'true';
@@ -114,7 +117,7 @@ type Zone = {
   readonly isStrict: boolean;
 };
 
-/** Every request of release 5 may carry a zone in two extra header fields. */
+/** Reads the sender's zone, which every request of RocketMQ 5 may carry in two extra header fields. */
 export function zoneIn(fields: Fields): Zone {
   const name = fields.get(ZONE_NAME)?.trim() ?? '';
   return {
@@ -123,7 +126,7 @@ export function zoneIn(fields: Fields): Zone {
   };
 }
 
-/** Null for a zone that is no IDC of the tier. As on stock servers case does not matter, but an exact match wins. */
+/** The IDC with the zone's name, or null. As on stock servers case does not matter, but an exact match wins. */
 function idcOfZone(state: MetadataState, zone: string): SiteName | null {
   const named = state.sites.get(siteName(zone));
   if (named !== undefined) return named.kind === 'idc' ? named.name : null;
@@ -135,8 +138,8 @@ function idcOfZone(state: MetadataState, zone: string): SiteName | null {
 }
 
 /**
- * The IDC of a broker or client. The zone that it sends takes precedence. Release 4 and clients without a
- * zone are placed by the node's address ranges (`byAddress`). Null at the witness, which is no IDC.
+ * The IDC of a broker or client. The zone that it sends takes precedence. For RocketMQ 4 and clients without a zone,
+ * the IDC comes from the node's address ranges (`byAddress`). Null if there is none, as at the witness site.
  */
 export function requesterSite(
   state: MetadataState,

@@ -19,7 +19,7 @@ const PROXY_PROTOCOL = [0x50, 0x0d];
 /** GET, HEAD, CONNECT, DELETE and OPTIONS. POST and PUT begin as the PROXY protocol does. */
 const HTTP = ['G', 'H', 'C', 'D', 'O'].map((letter) => letter.charCodeAt(0));
 
-/** Null for a remoting connection. */
+/** Recognises a foreign protocol by a connection's first byte. Null for RocketMQ's remoting protocol. */
 export function foreignProtocolOf(firstByte: number): ForeignProtocol | null {
   if (firstByte <= 1) return null;
   if (firstByte === TLS_HANDSHAKE) return 'tls';
@@ -43,7 +43,7 @@ export type ListenerTls = {
   readonly mode: 'permissive' | 'enforcing';
   /** With `optional`, a client need not present a certificate, but one that it presents has to be valid. */
   readonly clientCertificates: 'none' | 'optional' | 'require';
-  /** The same object until the files are renewed. */
+  /** Returns the certificates and the key: the same object, until the files are renewed. */
   readonly certificates: () => Pick<SecureContextOptions, 'ca' | 'cert' | 'key'>;
 };
 
@@ -57,9 +57,9 @@ export type RocketmqListenerOptions = {
   readonly self: NodeName;
   /** Where brokers reach this node's listener. Null for the address at which a broker connected. */
   readonly advertised: string | null;
-  /** The listeners of the tier with a known address, this node's included. Only shown to operators. */
+  /** The RocketMQ listeners of all nodes with a known address, this node's included. Only shown to operators. */
   readonly peers: readonly RocketmqPeer[];
-  /** Shown as a property of the name server. */
+  /** The version of pollux, shown as a property of the name server. */
   readonly version: string;
 };
 

@@ -1,10 +1,10 @@
 /**
- * Caches which registrations this node has already compared with the state, as checksums of whole bodies and
+ * Caches which registrations this node has already compared with the replicated state, as checksums of whole bodies and
  * of pieces (runs of topics). A known body is discarded as it arrives, and a known piece is not parsed.
  *
- * Invariant: the state has every topic of a cached body or piece, with the same settings. Adding a topic
- * preserves that. Changing or removing a topic invalidates its piece and all whole bodies of the set. The
- * cache is bounded, and evicts the set that registered longest ago.
+ * Invariant: the state has every topic of a cached body or piece, with the same settings. Adding a topic preserves
+ * that. Changing or removing a topic invalidates its piece and all whole bodies of the set. The cache is bounded, and
+ * evicts the set that registered longest ago.
  */
 
 import type { GroupName } from '../../core/primitives/identifiers.ts';
@@ -21,7 +21,7 @@ import {
   type Piece,
 } from '../wire/messages/stock-registration.ts';
 
-/** Estimated sizes. */
+/** The estimated memory of each kind of cache entry. */
 const BYTES = { set: 512, piece: 416, body: 32 } as const;
 /**
  * Most cached bodies of one data version (parts of a split registration, and increments). Further ones are
@@ -34,7 +34,7 @@ export type KnownPiece = Piece & { readonly hashes: readonly number[] };
 type Kept = {
   /** The set as it was when the cache was last validated. */
   set: NamedSet;
-  /** By their keys. */
+  /** The cached pieces (runs of topics), by `Piece.key`. */
   readonly pieces: Map<number, KnownPiece>;
   dataVersion: DataVersion;
   /** Checksums of whole bodies of that version. */
@@ -93,7 +93,8 @@ export class ReadBodies {
     // A topic that was skipped may have changed while the rest was committed.
     const isWhole = checksum !== null && skipped.every((piece) => pieces.get(piece.key) === piece);
     if (isWhole && bodies.size < MOST_BODIES) bodies.add(checksum);
-    // So many pieces must overlap: they are left over from bodies that were split at other places.
+    // More pieces than the set's topics can fill must overlap: they are left over from bodies that were split at other
+    // places.
     if (pieces.size > set.topics / PIECE_TOPICS.least) pieces.clear();
     for (const { key, bytes, checksum: sum, names } of parsed)
       pieces.set(key, { key, bytes, checksum: sum, hashes: names.map(topicHash) });

@@ -1,7 +1,7 @@
 /**
- * Caches answers that many clients ask for, the listener's busiest path. An entry is valid until its own topic
- * changes, or something that many routes depend on. Invariant: the cache is bounded in bytes, and the oldest entry
- * goes first.
+ * Caches answers that many clients ask for, the listener's busiest path. An entry is valid until its own topic changes.
+ * All entries are dropped when `brokersRevision` changes, which covers what many routes depend on. Invariant: the cache
+ * is bounded in bytes, and the oldest entry goes first.
  */
 
 import { LIMITS } from '../../core/primitives/limits.ts';

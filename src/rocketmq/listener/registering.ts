@@ -46,12 +46,12 @@ import type { KnownPiece } from './read-bodies.ts';
 /** A registration without its body. */
 export type RegistrationHeader = Omit<RegistrationHead, 'dataVersion'>;
 
-/** What the header and the beginning of the body say. */
+/** What is known of a registration from its header and the beginning of its body. */
 export type Outline = {
   readonly header: RegistrationHeader;
   /** The checksum in the header. It is verified only if the body is parsed. */
   readonly checksum: number;
-  /** Null where the data version cannot be found without parsing. */
+  /** The header together with the data version. Null if that version cannot be found without parsing the body. */
   readonly head: RegistrationHead | null;
 };
 
@@ -79,8 +79,8 @@ const NONE_LACKING: ReadonlySet<string> = new Set();
 const TAKEN: Result<null> = accepted(null);
 
 /**
- * Refuses if a command is refused, if the body cannot be parsed, or if the body was discarded as known and
- * the state has changed since.
+ * Processes a registration. It fails if the state machine refuses a command, if the body cannot be parsed, or if the
+ * body was discarded as known and the state has changed since.
  */
 export function register(call: Call, outline: Outline): NowOrLater<Result<null>> {
   const { listener, request } = call;
@@ -115,7 +115,7 @@ type Reading = {
   readonly head: RegistrationHead;
   /** The number of topics in the whole body. */
   readonly topicCount: number;
-  /** Without the topics of skipped pieces, and without those that are left out. */
+  /** The parsed topics, without those that were skipped as already known and those that were rejected. */
   readonly reported: Reported;
   readonly leftOut: readonly LeftOutTopic[];
   /** Topics that the master no longer has. Empty unless `deleteTopicWithBrokerRegistration` is on. */
@@ -150,7 +150,10 @@ function read({ listener, request }: Call, { header, checksum }: Outline): Resul
   return accepted({ head, topicCount, reported, leftOut, gone, skipped, parsed });
 }
 
-/** A new master lacks the topics that it had not copied yet. They stay in the routes while the tier creates them again. */
+/**
+ * How long after an election no topics are dropped from the routes. A new master lacks the topics that it had not
+ * copied yet, and pollux creates them again in this time.
+ */
 const RESTORING_MS = 60_000;
 
 function goneTopics(
@@ -162,7 +165,7 @@ function goneTopics(
 ): readonly string[] {
   const held = topics.filter(({ topic }) => placeOf(state.topicQueues.get(topic), name) !== null);
   if (skippedCount + held.length >= (state.namedSets.get(name)?.topics ?? 0)) return [];
-  // The names in skipped pieces are not kept.
+  // The cache keeps no topic names for the skipped parts of the body, so parse the whole body.
   const whole = decodeRegisterBrokerBody(request);
   if (whole.kind === 'damaged') return [];
   const { topicConfigTable, unreadable = [] } = whole.value.body;
@@ -194,9 +197,7 @@ function versionInState(state: MetadataState, { name, address }: RegistrationHea
   return registration?.name === name ? registration.dataVersion : null;
 }
 
-/**
- * True if the body comes from the set's author (the broker whose topics count) and has nothing to commit now.
- */
+/** True if the body comes from the broker whose topic list counts for the whole set, and has nothing to commit now. */
 function needsNoCommit(taking: Taking, checksum: number): boolean {
   const { listener, reading } = taking;
   const { head, reported, topicCount, leftOut, gone } = reading;
@@ -227,7 +228,7 @@ function mayLeaveVersion(
   return isPart && isNewer && !listener.bodies.has(state, head, checksum);
 }
 
-/** Another node has committed a later registration of this broker since this one arrived. */
+/** Whether another node has committed a later registration of this broker since this one arrived. */
 function isOvertaken(state: MetadataState, { reading: { head }, atArrival }: Taking): boolean {
   const [own, now] = [head.dataVersion, versionInState(state, head)];
   return (
@@ -239,7 +240,7 @@ function isOvertaken(state: MetadataState, { reading: { head }, atArrival }: Tak
   );
 }
 
-/** What is left to commit of the registration, with these of its topics. */
+/** The commands that are still needed to commit the registration with the topics in `reported`. */
 function plan(taking: Taking, reported: Reported): Result<readonly BrokerSetCommand[]> {
   const { head, topicCount, gone } = taking.reading;
   const state = taking.listener.nodeApi.state();
@@ -257,7 +258,10 @@ const LEFT_TO_LEADER_MS = 250;
 const LEFT_TO_LEADER_PER_BYTE_MS = 0.002;
 const LEFT_TO_LEADER_AT_MOST_MS = 2_000;
 
-/** Waits for the outcome while another node leads. Null once this node has to commit the registration itself. */
+/**
+ * On a follower, waits for the leader to commit the registration, and returns the outcome. Returns null if this node
+ * has to propose the registration itself.
+ */
 async function leftToLeader(taking: Taking, bytes: number): Promise<Result<null> | null> {
   const { listener, reading } = taking;
   const { head, topicCount, reported } = reading;
@@ -317,15 +321,15 @@ async function commit(taking: Taking, reported: Reported): Promise<Result<null>>
 const isFull = (outcome: Result<null>): boolean => !outcome.ok && outcome.refusal.code === 'limitReached';
 
 /**
- * Commits the registration. If the tier has no room for all topics, it registers the broker without them, and
- * then adds as many as fit. Only proposing a command shows whether it fits. So the batch size doubles until a
- * batch is refused, and halves from then on.
+ * Commits the registration. If the replicated state has no room for all topics, it registers the broker without them,
+ * and then adds as many as fit. Only proposing a command shows whether it fits. So the batch size doubles until a batch
+ * is refused, and halves from then on.
  */
 async function commitWhatFits(taking: Taking): Promise<Result<'noRoom' | null>> {
   const { listener, reading } = taking;
   const { head, reported } = reading;
   const noted = listener.nodeApi.state().namedSets.get(head.name)?.leftOut?.named ?? [];
-  // Skip the attempt with all topics if the tier was full before, or it would be refused at every
+  // Skip the attempt with all topics if the replicated state was full before, or it would be refused at every
   // registration.
   const all = noted.some(({ why }) => why === 'noRoom') ? null : await commit(taking, reported);
   if (all !== null && !isFull(all)) return all;
@@ -394,7 +398,10 @@ function remember(
   return noteLeftOut(listener, head, leftOut, isWhole);
 }
 
-/** The registration succeeds even if the note is refused. The next registration proposes the note again. */
+/**
+ * Records in the state which topics were rejected, for an alert. The registration succeeds even if that record is
+ * refused, and the next registration proposes it again.
+ */
 function noteLeftOut(
   listener: ListenerView,
   { name, address }: RegistrationHeader,

@@ -42,7 +42,7 @@ export const REQUEST = {
   cleanBrokerData: 1011,
   controllerGetNextBrokerId: 1012,
   controllerApplyBrokerId: 1013,
-  /** pollux's own, from its Java library. */
+  /** A request code that pollux adds. Its Java library sends it. */
   assignQueues: 29_001,
 } as const;
 
@@ -103,7 +103,7 @@ export const RESPONSE = {
   controllerNotLeader: 2007,
   controllerBrokerMetadataNotExist: 2008,
   controllerInvalidCleanBrokerMetadata: 2009,
-  /** The broker has no id here; it applies for one. */
+  /** The controller knows no id for the broker, which then applies for one. */
   controllerBrokerNeedToBeRegistered: 2010,
   /** Counts as success: the broker that was asked for is already master. */
   controllerMasterStillExist: 2011,

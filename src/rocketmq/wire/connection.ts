@@ -25,13 +25,13 @@ export type ConnectionEnd =
   | { readonly kind: 'closedHere'; readonly why: string }
   /** The other side closed it cleanly. */
   | { readonly kind: 'closedByOther' }
-  /** The network or the system cut it, as when a process is killed. */
+  /** The network or the system broke it, as when a process is killed. */
   | { readonly kind: 'failed'; readonly error: string }
   | { readonly kind: 'malformed'; readonly problem: string }
   | { readonly kind: 'slowReader'; readonly waitingBytes: number }
   | { readonly kind: 'idle'; readonly idleMs: number };
 
-/** A clause for log messages. */
+/** Describes why a connection ended, as a clause for log messages. */
 export function endText(end: ConnectionEnd): string {
   switch (end.kind) {
     case 'closedHere':
@@ -85,7 +85,7 @@ export type ConnectionHandlers = {
   onSlowReader?(): void;
   /** Called once the start of a long request has arrived. If absent, every body is read. */
   readonly passesOver?: PassesOver;
-  /** The other side gets an error instead of the answer. */
+  /** Called when `onRequest` throws or rejects. The other side gets an error instead of the answer. */
   onBug(error: Error, request: RemotingCommand): void;
   /** Called once, when the socket is gone, whoever ended it. */
   onEnd(end: ConnectionEnd): void;

@@ -13,7 +13,7 @@ import { REMOTING_LIMITS } from './limits.ts';
 import type { RemotingCommand, SerializeType } from './remoting-command.ts';
 
 const LARGEST_BLOCK_BYTES = 64 * 1024;
-/** A piece of at least this size is kept as it is. */
+/** A received chunk of at least this size is kept as it is, instead of being copied into a block. */
 const LONG_BYTES = 16 * 1024;
 
 /**
@@ -54,7 +54,7 @@ export class Pieces {
     this.#pieces[last] = this.#block.subarray(begin, this.#filled);
   }
 
-  /** At least the first `bytes` bytes, in one piece. There have to be as many. */
+  /** Returns at least the first `bytes` bytes in one buffer, without removing them. That many must have arrived. */
   peek(bytes: number): Buffer {
     const [first] = this.#pieces;
     if (first !== undefined && first.length >= bytes) return first;
@@ -64,7 +64,7 @@ export class Pieces {
     return joined;
   }
 
-  /** Removes and returns the first `bytes` bytes. There have to be as many. */
+  /** Removes and returns the first `bytes` bytes. That many must have arrived. */
   take(bytes: number): Buffer {
     const taken = this.peek(bytes).subarray(0, bytes);
     this.drop(bytes);
@@ -117,7 +117,7 @@ const LENGTH_BYTES = 4;
 /** The byte for the form of the header, and the header's length. */
 const HEAD_BYTES = 4;
 const HEADER_AT = LENGTH_BYTES + HEAD_BYTES;
-/** How much of a long body `passesOver` gets to see. */
+/** How much of a long body the callback `passesOver` sees, in order to decide whether the rest is discarded. */
 const BEGINNING_BYTES = 1_024;
 
 const SERIALIZE_TYPES: readonly SerializeType[] = ['json', 'rocketmq'];
@@ -178,7 +178,7 @@ export class FrameReader {
     return command.kind === 'damaged' ? this.#breakBy(command.damage) : this.#end(command.value);
   }
 
-  /** Asks once for each frame whether the rest is needed, as soon as its beginning is there. */
+  /** Asks `passesOver` whether the rest of a frame is needed: once for each frame, when its beginning has arrived. */
   #begin(head: Head): FrameOutcome {
     const { frameBytes, headerEnd } = head;
     const seenBytes = headerEnd + BEGINNING_BYTES;
@@ -201,7 +201,7 @@ export class FrameReader {
     return { kind: 'command', command };
   }
 
-  /** Null while the head has not arrived. Damage is reported as soon as it can be seen. */
+  /** Reads a frame's lengths and header type. Null until they have arrived. An invalid one is reported at once. */
   #readHead(): Read<Head> | null {
     const bytes = this.#pieces.peek(Math.min(HEADER_AT, this.waitingBytes));
     const length = bytes.readInt32BE(0);
@@ -227,7 +227,7 @@ export class FrameReader {
   }
 }
 
-/** `frame`: a whole frame, or its beginning. */
+/** Decodes a command. `frame` is a whole frame, or its beginning. */
 function readCommand(frame: Buffer, { serializeType, headerEnd }: Head): Read<RemotingCommand> {
   const bytes = frame.subarray(HEADER_AT, headerEnd);
   const header = serializeType === 'rocketmq' ? decodeBinaryHeader(bytes) : decodeJsonHeader(bytes);
@@ -238,7 +238,10 @@ function readCommand(frame: Buffer, { serializeType, headerEnd }: Head): Read<Re
   return read({ code, language, version, opaque, isResponse, isOneWay, remark, fields, body, serializeType });
 }
 
-/** `tooLarge`: a Java peer would close the connection, so the sender has to answer with an error instead. */
+/**
+ * Encodes a command. Returns `tooLarge` if a Java peer would close the connection because of the frame's size. The
+ * sender then has to answer with an error instead.
+ */
 export function encodeFrame(command: RemotingCommand): Buffer | 'tooLarge' {
   return command.serializeType === 'json' ? jsonFrame(command) : binaryFrame(command);
 }
@@ -261,7 +264,7 @@ function binaryFrame(command: RemotingCommand): Buffer | 'tooLarge' {
   return frame;
 }
 
-/** The whole frame in one buffer, so that the body is copied once. */
+/** Allocates the whole frame as one buffer, and fills in all but the header, so that the body is copied only once. */
 function frameFor({ body, serializeType }: RemotingCommand, headerBytes: number): Buffer | 'tooLarge' {
   const length = HEAD_BYTES + headerBytes + body.length;
   if (length > REMOTING_LIMITS.frameBytes) return 'tooLarge';

@@ -23,7 +23,7 @@ const ONE_WAY_FLAG = 2;
 const flagOf = (header: Pick<Header, 'isResponse' | 'isOneWay'>): number =>
   (header.isResponse ? RESPONSE_FLAG : 0) | (header.isOneWay ? ONE_WAY_FLAG : 0);
 
-/** Ignores the bits that have no meaning here. */
+/** Decodes the response and one-way bits of a header's flag, and ignores all others. */
 const flagsIn = (flag: number): Pick<Header, 'isResponse' | 'isOneWay'> => ({
   isResponse: (flag & RESPONSE_FLAG) !== 0,
   isOneWay: (flag & ONE_WAY_FLAG) !== 0,
@@ -41,7 +41,7 @@ const VALUE_LENGTH_BYTES = 4;
 
 type Piece = { readonly text: string | null; readonly end: number };
 
-/** A text behind its length in bytes; null for an empty one, as in Java. */
+/** Reads a length-prefixed text. An empty one becomes null, as in Java. */
 function takeText(bytes: Buffer, at: number, lengthBytes: 2 | 4): Read<Piece> {
   const from = at + lengthBytes;
   if (from > bytes.length) return damaged('a length inside the header', `its end at ${bytes.length}`);
@@ -132,7 +132,7 @@ const HEADERS_KEPT = 4_096;
 /** Longer headers are rare and are always parsed. */
 const LONGEST_BYTES = 512;
 const NUMBER_AFTER = '"opaque":';
-/** A number with fewer digits fits into 32 bits. */
+/** An opaque with fewer digits than this always fits into 32 bits. */
 const MANY_DIGITS = 10;
 const ZERO = 0x30;
 const NINE = 0x39;
@@ -155,7 +155,7 @@ export class KnownHeaders {
     return this.#young.size + this.#old.size;
   }
 
-  /** `decode` of the bytes, or the cached header. */
+  /** Returns the cached header for these bytes, or else decodes them with `decode`. */
   read(bytes: Buffer, decode: (bytes: Buffer) => Header | null): Header | null {
     if (bytes.length > LONGEST_BYTES) return decode(bytes);
     // One character a byte, so that no encoding loses anything.
@@ -192,7 +192,7 @@ export class KnownHeaders {
   }
 }
 
-/** Null unless the number is written without a sign, a fraction or leading zeros. */
+/** Where the number at `begin` ends. Null unless it is written without a sign, a fraction or leading zeros. */
 function endOfNumber(text: string, begin: number): number | null {
   if (begin < NUMBER_AFTER.length) return null;
   let end = begin;
@@ -205,7 +205,7 @@ function endOfNumber(text: string, begin: number): number | null {
 
 const isDigit = (code: number): boolean => code >= ZERO && code <= NINE;
 
-/** True if digits behind this name belong to the real member: nothing is escaped, and the name occurs once. */
+/** True if a text search for this JSON member is safe: nothing is escaped, and the name occurs only once. */
 const isOnce = (text: string, name: string): boolean =>
   !text.includes('\\') && text.indexOf(`"${name}"`) === text.lastIndexOf(`"${name}"`);
 
@@ -259,7 +259,7 @@ function parsedByEngine(bytes: Buffer): unknown {
   }
 }
 
-/** Null for fields that are not all strings: the engine's parser would lose digits of large numbers. */
+/** The header's fields as a map. Null unless all are strings, because JSON.parse loses digits of large numbers. */
 function stringFields(extFields: unknown): Map<string, string> | null {
   const fields = new Map<string, string>();
   if (extFields === undefined) return fields;
@@ -293,7 +293,7 @@ function decodeCommonHeader(bytes: Buffer): Header | null {
   return { code, language: languageOf(language), version, opaque, isResponse, isOneWay, remark, fields };
 }
 
-/** Shared by all connections, because many clients send the same requests. */
+/** The cache of parsed headers. All connections share it, because many clients send the same requests. */
 const known = new KnownHeaders();
 
 export function decodeJsonHeader(bytes: Buffer): Read<Header> {
@@ -323,7 +323,10 @@ function decodeWithCare(bytes: Buffer): Read<Header> {
   });
 }
 
-/** Joined by hand, because a listener writes one for each answer. Names of languages need no escapes. */
+/**
+ * Builds a JSON header by concatenation, for speed: the listener writes one for each answer. Names of languages need no
+ * escapes.
+ */
 export function encodeJsonHeader(header: Header): string {
   const { code, fields, language, opaque, remark, version } = header;
   const extFields = fields.size === 0 ? '' : `,"extFields":${JSON.stringify(Object.fromEntries(fields))}`;

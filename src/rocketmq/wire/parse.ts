@@ -82,17 +82,17 @@ function readTable<Key, Value>(
 
 const anything = z.unknown().optional();
 
-/** Absent or null is an empty table. */
+/** The schema of a JSON object that is read as a map. An absent or null value becomes an empty map. */
 export const tableOf = <Value>(value: z.ZodType<Value>) =>
   anything.transform((table, context) => readTable(table, context, value, (key) => key));
 
-/** The same with numbers for keys, quoted or not. */
+/** Like `tableOf`, with numbers for keys, quoted or not. */
 export const numberTableOf = <Value>(value: z.ZodType<Value>) =>
   anything.transform((table, context) =>
     readTable(table, context, value, (key) => (NUMBER.test(key) ? Number(key) : null)),
   );
 
-/** Absent or null is an empty list. */
+/** The schema of a list. An absent or null value becomes an empty list. */
 export const listOf = <Value>(value: z.ZodType<Value>, most: number = Number.MAX_SAFE_INTEGER) =>
   anything.transform((list, context): readonly Value[] => {
     if (list === undefined || list === null) return [];

@@ -31,7 +31,7 @@ const NAMES: ReadonlySet<string> = new Set(LANGUAGES);
 
 const isLanguage = (name: string): name is Language => NAMES.has(name);
 
-/** Null for an unknown language, which is no damage, as in Java. */
+/** The language of this name. Null for an unknown name, which is no error, as in Java. */
 export const languageByName = (name: string): Language | null => (isLanguage(name) ? name : null);
 
 export const languageByCode = (code: number): Language | null => LANGUAGES[code] ?? null;
@@ -39,8 +39,8 @@ export const languageByCode = (code: number): Language | null => LANGUAGES[code]
 export const codeOfLanguage = (language: Language): number => LANGUAGES.indexOf(language);
 
 /**
- * Releases as headers number them: the position in the list of all releases and snapshots. A newer peer counts as the
- * last entry of the list, so compare versions with `>=` only.
+ * RocketMQ's releases, as headers number them: by position in the list of all releases and snapshots. A newer peer
+ * counts as the last entry of the list, so compare versions with `>=` only.
  */
 export const VERSION = {
   v3_0_11: 37,
@@ -61,13 +61,13 @@ export const VERSION = {
   v5_5_0: 513,
 } as const;
 
-/** The version in frames of this node. Clients keep the versions of brokers only. */
+/** The RocketMQ version that this node states in its frames. Clients remember only brokers' versions, not this one. */
 export const OUR_VERSION: number = VERSION.v5_3_3;
 
-/** Newer releases register a whole RegisterBrokerBody, older ones only its topics. */
+/** Whether a broker of this version sends a whole RegisterBrokerBody. Older ones send only their topics. */
 export const sendsWholeRegistration = (version: number): boolean => version >= VERSION.v3_0_11;
 
-/** Stock name servers write routes as standard JSON from this release of a client on. */
+/** Whether stock name servers write routes as standard JSON for a client of this version. */
 export const readsStandardJson = (version: number): boolean => version >= VERSION.v4_9_4;
 
 /** The form of a header: JSON, or RocketMQ's binary form. */
@@ -85,7 +85,7 @@ export type RemotingCommand = {
   /** The sender's number of a request, which its response repeats. 32 bits with a sign. */
   readonly opaque: number;
   readonly isResponse: boolean;
-  /** Must not be answered. */
+  /** Whether this is a one-way request, which must not be answered. */
   readonly isOneWay: boolean;
   /** Text for people; in failures the reason. */
   readonly remark: string | null;

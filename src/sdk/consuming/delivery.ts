@@ -10,9 +10,9 @@ export type Delivery<Value = unknown> = ReceivedMessage & {
   /** The broker group. */
   readonly group: string;
   readonly queue: number;
-  /** Its id in the Stream of the queue. */
+  /** The message's entry id in the queue's Redis Stream. */
   readonly entryId: string;
-  /** Begins at 1, and keeps counting across restarts and handovers. */
+  /** The number of this delivery attempt. It begins at 1, and keeps counting across restarts and handovers. */
   readonly attempt: number;
   /** A fencing token that rises with each owner of the queue. A database can refuse writes that carry a lower one. */
   readonly generation: number;
@@ -23,7 +23,7 @@ export type Delivery<Value = unknown> = ReceivedMessage & {
   readonly signal: AbortSignal;
   /** The W3C trace context among the properties, if there is a valid one. */
   readonly trace: TraceContext | null;
-  /** What the option `schema` made of the JSON body; undefined without a schema. */
+  /** The JSON body as parsed by the option `schema`; undefined without a schema. */
   readonly value: Value;
 };
 
@@ -45,7 +45,7 @@ export type MemberSettings = {
   /** Must not throw. */
   readonly onEvent: SdkListener;
   readonly schema?: StandardSchemaV1 | undefined;
-  /** Left out: the user that the route names. */
+  /** The Redis user to log in as. If omitted, the user that the topic's route names. */
   readonly username?: string | undefined;
   readonly startFrom?: StartFrom | undefined;
   readonly maxInFlight?: number | undefined;

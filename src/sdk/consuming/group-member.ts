@@ -1,6 +1,7 @@
 /**
- * One member of a consumer group. It learns from the tier which queues it should read and where their masters are, and
- * hands both to a reader for each broker group. It uses only ports, so the simulator runs it.
+ * One member of a consumer group. It learns from the pollux nodes which queues it should read and where their masters
+ * are, and hands both to a reader for each broker group. All its I/O goes through the interfaces of `ports.ts`, so that
+ * the simulator can run it.
  */
 import type { RouteAnswer, RouteGroup } from '../../contract/routes.ts';
 import { pauseMs } from '../../core/primitives/instant.ts';
@@ -32,7 +33,7 @@ type MemberPorts = {
   readonly openLink: OpenBrokerLink;
   /** Opens the thread that renews leases. Without it, no lease is renewed while the event loop is blocked. */
   readonly openStandby?: () => LeaseStandby;
-  /** This member's queues of a topic, from a tier that is too old for sessions. */
+  /** Fetches this member's queues of a topic. Used only if the pollux nodes are too old to support sessions. */
   readonly allocate?: (topic: string) => Promise<Result<readonly Queue[]>>;
 };
 
@@ -46,9 +47,9 @@ export class GroupMember {
   readonly #context: MemberContext;
   readonly #session: Session;
   readonly #routes = new Map<string, RouteAnswer>();
-  /** Bounded by the broker groups that routes have named. */
+  /** The reader of each broker group. The map is bounded by the broker groups that routes have named. */
   readonly #readers = new Map<string, MasterReader>();
-  /** One for each topic, so that a missing topic does not slow the others. */
+  /** The sleep between route refreshes. Each topic has its own, so that a missing topic does not slow the others. */
   readonly #routeSleepers: ReadonlyMap<string, Sleeper>;
   readonly #closeSleeper: Sleeper;
   readonly #groupStart: GroupStart;
@@ -107,7 +108,7 @@ export class GroupMember {
     this.#groupStart = new GroupStart(this.#context, () => this.#planAdjustment());
   }
 
-  /** Further calls do nothing. */
+  /** Starts the session and the refreshing of routes. Further calls do nothing. */
   start(): void {
     if (this.#isStarted || this.#closing !== null) return;
     this.#isStarted = true;
@@ -156,7 +157,10 @@ export class GroupMember {
     if (consumer !== null) this.#applyAssignment(consumer);
   }
 
-  /** Only an undeclared group loses its queues. After any other refusal, the last assignment stays in force. */
+  /**
+   * Handles a refused session report. The member gives up its queues only if its consumer group is not declared. After
+   * any other refusal, the last assignment stays in force.
+   */
   #onRefusal({ code, message }: Refusal): void {
     if (this.#closing !== null) return;
     this.#settings.onEvent({ type: 'nodesRefused', code, detail: message });
@@ -229,8 +233,8 @@ export class GroupMember {
   }
 
   /**
-   * Polls a tier without sessions for queues. Such a tier may be unable to show dead letters, so attempts are
-   * unlimited.
+   * Polls for this member's queues when the pollux nodes are too old to support sessions. Such nodes may be unable to
+   * show dead letters, so messages are retried without limit.
    */
   async #allocate(topic: string): Promise<Refusal | null> {
     const answer = await this.#ports.allocate?.(topic);
@@ -249,7 +253,9 @@ export class GroupMember {
     return null;
   }
 
-  /** Adjusts the readers once in the next turn, because the routes of many topics often change together. */
+  /**
+   * Schedules one `#adjustReaders` for the next event loop turn, as the routes of many topics often change together.
+   */
   #planAdjustment(): void {
     if (this.#isAdjustmentPlanned) return;
     this.#isAdjustmentPlanned = true;
@@ -272,7 +278,7 @@ export class GroupMember {
     }
     for (const place of queuesIn(this.#assignment.queues)) {
       const route = this.#routes.get(place.topic);
-      // The route of a strict topic leaves out the groups of other IDCs.
+      // The route of a topic with `near: strict` leaves out the broker groups of other IDCs.
       if (route?.groups.some(({ group }) => group === place.group) && readable.has(route.topic))
         groups.get(place.group)?.wanted.push({ ...place, isOrdered: route.order });
     }
@@ -284,7 +290,10 @@ export class GroupMember {
     }
   }
 
-  /** Nothing is read before the first assignment, so a group that the tier refuses creates no keys on the masters. */
+  /**
+   * Whether the topic may be read. Nothing is read before the first assignment, so a consumer group that pollux refuses
+   * creates no keys on the masters.
+   */
   #mayRead(route: RouteAnswer): boolean {
     const isAtWork = this.#toldQueues !== null && this.#closing === null;
     return isAtWork && route.permission !== 'write' && this.#groupStart.admits(route);

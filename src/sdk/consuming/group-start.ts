@@ -17,7 +17,7 @@ import { FROM_THE_BEGINNING, type Start, startWords } from './queue-store.ts';
 import type { MemberContext } from './queue-work.ts';
 import { BrokerError, Sleeper, type TimedLink } from './waiting.ts';
 
-/** The connections of one round, by broker group. All topics share them. */
+/** The connections for one round of questions to the masters, by broker group. All topics share them. */
 type Links = Map<string, Promise<TimedLink>>;
 type Failure = { readonly shown: RouteGroup; readonly error: BrokerError };
 
@@ -27,7 +27,10 @@ export class GroupStart {
   readonly #onDecided: () => void;
   readonly #sleeper: Sleeper;
   readonly #undecided = new Map<string, { readonly route: RouteAnswer; readonly sinceMs: number }>();
-  /** `perQueue`: the Redis user may not run scripts, so each claim applies `startFrom` by itself. */
+  /**
+   * The topics whose starting point is settled. `recorded`: it is stored at the masters. `perQueue`: the Redis user may
+   * not run scripts, so each claim applies `startFrom` by itself.
+   */
   readonly #decided = new Map<string, 'recorded' | 'perQueue'>();
   readonly #links: Links = new Map();
   #isAsking = false;
@@ -50,7 +53,7 @@ export class GroupStart {
     return false;
   }
 
-  /** Where a claim creates the group on a queue without a recorded point. */
+  /** The position at which a claim creates the consumer group on a queue that has no recorded starting point. */
   of(topic: string): Start {
     return this.#decided.get(topic) === 'perQueue' ? this.#ownStart() : FROM_THE_BEGINNING;
   }

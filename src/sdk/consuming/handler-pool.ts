@@ -6,7 +6,7 @@ import type { TimePort } from '../ports.ts';
 import type { MemberSettings } from './delivery.ts';
 import { CONSUMER_LIMITS } from './limits.ts';
 
-/** How many handlers ended in this period or in the last one, whichever is more. */
+/** Measures throughput: the number of handlers that ended in this period or in the last one, whichever is more. */
 export class Pace {
   readonly #periodMs: number;
   #period = 0;
@@ -52,7 +52,10 @@ export type PooledQueue = {
   advance(): void;
   /** Starts the queue's next handler. Returns false if no message can start now. */
   beginNext(): boolean;
-  /** The kind of trial that the queue needs, if any. At most one trial of the kind `alone` runs at a time. */
+  /**
+   * The kind of `Trial` (a run of a message suspected of causing a crash) that the queue needs, if any. At most one
+   * trial of the kind `alone` runs at a time.
+   */
   wantedTrial(): 'alone' | 'ordinary' | null;
   grantTrial(trial: Trial): void;
 };
@@ -70,9 +73,9 @@ export class HandlerPool {
   readonly #awaitingTrial = new Set<PooledQueue>();
   #limit: number;
   #running = 0;
-  /** Handlers that were given up but still run. They occupy a slot only in a `for await` loop. */
+  /** The number of handlers that were aborted but still run. They occupy a slot only in a `for await` loop. */
   #givenUp = 0;
-  /** `#held` counts messages in memory, and `#reserved` those that takes in flight may add. */
+  /** `#held` counts the messages in memory, and `#reserved` those that fetches in flight may add. */
   #held = 0;
   #reserved = 0;
   #bytes = 0;
@@ -108,20 +111,20 @@ export class HandlerPool {
     return this.#limit;
   }
 
-  /** The lower of the group's limit and the member's own is in force. */
+  /** Sets the consumer group's limit on concurrent handlers. The member's own limit applies if it is lower. */
   limitTo(groupLimit: number | null): void {
     const before = this.#limit;
     this.#limit = Math.min(this.#ownLimit, groupLimit ?? this.#ownLimit);
     if (this.#limit > before) this.#planTurn();
   }
 
-  /** Advances the queue in the next turn, so that handlers which end together share one call. */
+  /** Calls `queue.advance` in the next event loop turn, so that handlers which end together share one broker call. */
   advanceSoon(queue: PooledQueue): void {
     this.#changed.add(queue);
     this.#planTurn();
   }
 
-  /** Reserves memory for a take. Returns null if there is none; the queue then waits in line and is advanced later. */
+  /** Reserves memory for a fetch. Returns null if none is free; the queue then waits in line and is advanced later. */
   reserve(queue: PooledQueue, { wanted, usableAtOnce, bytesEach, mostBytes }: Wish): Room | null {
     const [first = queue] = this.#awaitingRoom;
     const freeBytes = this.#maxBytes - this.#bytes;
@@ -221,7 +224,7 @@ export class HandlerPool {
   #countFor(wanted: number, usableAtOnce: number): number {
     const ahead = Math.min(this.#maxPrefetch, this.#pace.at(this.#time.now().monotonicMs));
     const free = this.#limit + ahead - this.#held - this.#reserved;
-    // Wait until a useful part of the prefetch window is free, so that tiny takes do not waste round trips.
+    // Wait until a useful part of the prefetch window is free, so that tiny fetches do not waste round trips.
     if (free > 0 && free >= Math.min(wanted, ahead / 4)) return Math.min(wanted, free);
     // Ordered queues behind slow handlers may fill the window. Other queues may then still fetch for the free slots.
     return this.#awaitingHandler.size > 0
@@ -229,7 +232,10 @@ export class HandlerPool {
       : Math.min(wanted, usableAtOnce, this.#freePlaces() - this.#reserved);
   }
 
-  /** Prepares one trial at a time, so that a crash costs no attempt of a message whose handler was never called. */
+  /**
+   * Reserves a slot for one suspected message at a time. Its attempt is recorded in advance, so with several, a crash
+   * would cost an attempt of messages whose handlers were never called.
+   */
   #prepareTrial(): void {
     for (const queue of this.#awaitingTrial) {
       if (this.#preparedTrial !== null || this.#freePlaces() <= 0) return;

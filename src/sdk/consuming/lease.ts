@@ -28,7 +28,7 @@ export class Lease {
     this.#standby = context.openStandby?.() ?? null;
   }
 
-  /** The monotonic clock stops while a machine sleeps, so the wall clock has to agree. */
+  /** Whether the lease is still valid. Both clocks are checked, as the monotonic one stops while a machine sleeps. */
   holdsAt(now: Instant): boolean {
     const since = this.#since;
     if (since === null) return false;
@@ -41,7 +41,7 @@ export class Lease {
     this.#expireAfter(sent.monotonicMs + this.#usedMs() - this.#context.time.now().monotonicMs);
   }
 
-  /** Gives the standby the claims to renew if this thread does not call again in time. */
+  /** Tells the standby thread which queue claims to renew if this method is not called again in time. */
   cover(master: Master, claimant: Claimant, renewals: readonly Renewal[]): void {
     const { times, settings } = this.#context;
     this.#standby?.plan({

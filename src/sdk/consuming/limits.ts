@@ -14,7 +14,10 @@ export const CONSUMER_LIMITS = {
   queuesPerCall: 256,
   /** The most messages of one queue that wait for a retry. Beyond this, the queue takes no new messages. */
   postponedPerQueue: 50_000,
-  /** After this time no more handlers start in the same turn, so that leases and the session can be renewed. */
+  /**
+   * After handlers have been starting for this long in one event loop turn, the rest wait for the next turn, so that
+   * leases and the session can be renewed.
+   */
   timeSliceMs: 50,
   /**
    * How many of a crashed owner's unattempted messages are suspected of causing the crash. If a later message caused
@@ -24,11 +27,11 @@ export const CONSUMER_LIMITS = {
   /** The limits of dead letters for one topic and consumer group on one broker group. */
   deadLetters: 10_000,
   deadLetterBytes: 64 * 1024 * 1024,
-  /** An owner uses this part of its lease. The rest allows for clocks that run at different rates. */
+  /** A queue's owner relies on its lease only for this fraction of the lease time, to allow for clock drift. */
   usedPartOfLease: 0.9,
   /** The standby thread takes over when the member's own thread has not renewed for this part of the lease. */
   standbyPartOfLease: 3 / 8,
-  /** Acknowledgements of late successes that wait for one master. */
+  /** The most calls that may be queued for one master to acknowledge handlers which succeeded too late. */
   lateCalls: 1_024,
   /** A problem is reported when this many working connections to one master break within this time. */
   repeatedFailures: { count: 3, withinMs: 120_000 },
@@ -38,16 +41,16 @@ export const CONSUMER_LIMITS = {
 export const CONSUMER_TIMES = {
   leaseMs: LIMITS.queueLeaseMs as number,
   renewMs: 1_000,
-  /** Longest WAIT behind a claim or renewal. */
+  /** The timeout of the WAIT that follows a claim or a lease renewal. */
   waitMs: 500,
-  /** A broker may send nothing for this long, beyond the time that it was asked to block. */
+  /** How long a broker may stay silent, on top of a command's blocking time, before its connection is closed. */
   answerMs: 5_000,
-  /** The target duration of a take. `TakeSize` adapts its bytes to this. */
+  /** The target duration of one fetch from a queue. `TakeSize` adapts the size of fetches to it. */
   takeMs: 1_000,
   blockMs: 1_000,
   refreshMs: 2_000,
   claimIdleMs: 30_000,
-  /** How often an owner looks for what consumers of earlier releases left pending. */
+  /** How often a queue's owner checks for entries that consumers of earlier SDK releases left pending. */
   sweepMs: 30_000,
   /** A consumer prefetches as many messages as it handled in this time. */
   paceMs: 100,
@@ -56,7 +59,10 @@ export const CONSUMER_TIMES = {
    * up only after its `claimIdleMs`.
    */
   drainMs: 300,
-  /** Without `handlerTimeoutMs`: how long a hand-over waits for a handler, and a lease outlasts a blocked event loop. */
+  /**
+   * The default for `handlerTimeoutMs` in two cases: how long a queue's hand-over waits for a running handler, and how
+   * long the standby thread renews the lease while the event loop is blocked.
+   */
   handlerWaitMs: 60_000,
   /** The polling interval for a queue that a blocking read cannot watch. */
   pollMs: 100,

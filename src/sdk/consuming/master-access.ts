@@ -5,7 +5,10 @@ import type { BrokerTarget } from '../ports.ts';
 import type { MemberContext } from './queue-work.ts';
 import { answerOf, type BrokerError, isRefusal, TimedLink } from './waiting.ts';
 
-/** A master with its write terms. The tier deletes `user` before `waitCount` becomes too low for the policy. */
+/**
+ * A master, with the Redis user to log in as and the slave count for WAIT. pollux deletes `user` before `waitCount`
+ * becomes too low for the group's write policy, so a client cannot go on with an outdated count.
+ */
 export type Master = {
   readonly group: string;
   readonly epoch: number;
@@ -33,7 +36,7 @@ export const targetOf = (
   name: username === undefined ? `pollux-consumer-${purpose}-${group}` : null,
 });
 
-/** Rejects with BrokerError. */
+/** Connects to the master. Rejects with BrokerError. */
 export async function openMaster(
   context: MemberContext,
   master: Master,
@@ -43,7 +46,10 @@ export async function openMaster(
   return new TimedLink(answerOf(opened), context.time, context.times.answerMs);
 }
 
-/** Whether to fall back to plain commands. A denial of the tier's own user only means that the master was deposed. */
+/**
+ * Whether to fall back to plain commands. A denial for the Redis user that pollux manages only means that the master
+ * was deposed.
+ */
 export const deniesScripts = ({ settings }: MemberContext, error: BrokerError): boolean =>
   isRefusal(error, DENIED) && (settings.username !== undefined || /unknown/.test(error.message));
 
@@ -54,7 +60,7 @@ export function problemOf(group: string, { kind, message: detail }: BrokerError)
   if (/WRONGPASS|NOAUTH/.test(detail))
     return {
       code: 'notPermitted',
-      message: `${master} refuses the login: ${detail} A server answers so to a wrong \`username\` or \`password\`, and also once it is no longer the master.`,
+      message: `${master} refuses the login: ${detail} A server gives this answer to a wrong \`username\` or \`password\`, and also once it is no longer the master.`,
     };
   if (DENIED.test(detail))
     return {

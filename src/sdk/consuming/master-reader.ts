@@ -1,7 +1,7 @@
 /**
- * The queues of all topics on one broker group. It has three connections to the master: one takes and acknowledges, one
- * claims and renews, and one blocks until there are new entries. When one of them fails, all are opened anew, and every
- * queue is claimed again.
+ * Reads the queues of all topics on one broker group. It has three connections to the master: one fetches and
+ * acknowledges messages, one claims queues and renews their leases, and one blocks until there are new entries. When
+ * one of them fails, all are opened anew, and every queue is claimed again.
  */
 import { commandLine } from '../../core/primitives/command-line.ts';
 import { durationText } from '../../core/primitives/figure-text.ts';
@@ -65,7 +65,10 @@ export class MasterReader implements QueueHost {
   readonly #queues = new Map<string, QueueReader>();
   /** Streams on which the consumer group was seen. Bounded by the queues of the topics. */
   readonly #knownStreams = new Set<string>();
-  /** For queues that another member owns: the last renewal mark that was seen, and since when it is unchanged. */
+  /**
+   * For queues that another member owns: the last seen value of that owner's renewal mark, which changes with each
+   * lease renewal, and since when it is unchanged.
+   */
   readonly #marks = new Map<QueueReader, { readonly mark: string; readonly sinceMs: number }>();
   #wanted: ReadonlyMap<string, WantedQueue> = new Map();
   #master: Master | null = null;
@@ -73,7 +76,7 @@ export class MasterReader implements QueueHost {
   #cancelReconnect: (() => void) | null = null;
   #failures = 0;
   #failingSinceMs: number | null = null;
-  /** When connections failed that had worked before. */
+  /** The times of recent failures of connections that had worked before. */
   #brokenAtMs: number[] = [];
   #claimRounds = 0;
   #mayRunScripts = true;
@@ -124,7 +127,7 @@ export class MasterReader implements QueueHost {
     for (const queue of [...this.#queues.values()]) queue.giveUpHandlers(reason);
   }
 
-  /** Closes all connections at once, and releases nothing. */
+  /** Closes all connections at once, without releasing the queues at the master. */
   abandon(): void {
     this.#wanted = new Map();
     this.#lateSuccesses.close();
@@ -297,7 +300,7 @@ export class MasterReader implements QueueHost {
           }
           this.#coverLease();
           for (const queue of this.#queues.values()) queue.confirm();
-          // Reset the backoff only after a full renewal period, because takes may still fail after the first round.
+          // Reset the backoff only after a full renewal period, because fetches may still fail after the first round.
           if (sent.monotonicMs - openedMs >= renewMs) [this.#failures, this.#failingSinceMs] = [0, null];
         }
       }

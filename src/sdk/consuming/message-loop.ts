@@ -3,7 +3,10 @@ import type { Delivery } from './delivery.ts';
 
 /** A message in a `for await` loop. It is acknowledged when the loop asks for the next one. */
 export type LoopDelivery<Value = unknown> = Delivery<Value> & {
-  /** Call it before `break` or `return`. A loop cannot tell these from an exception, so the message would come again. */
+  /**
+   * Acknowledges the message. Call it before `break` or `return`: the consumer cannot tell these from an exception, so
+   * it would deliver the message again.
+   */
   acknowledge(): void;
   /** Fails this attempt, as a handler does by throwing. The loop goes on. */
   fail(error: unknown): void;
@@ -27,7 +30,10 @@ export class MessageLoop {
     this.#wake();
   }
 
-  /** `close` is called before the last message is settled, so that no other begins. */
+  /**
+   * Yields the messages. When the loop ends, `close` is called before the last message is acknowledged or failed, so
+   * that no further message is started.
+   */
   async *messages(close: () => Promise<void>): AsyncGenerator<LoopDelivery, void, undefined> {
     let settle: (() => void) | undefined;
     try {

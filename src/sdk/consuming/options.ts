@@ -17,9 +17,9 @@ import { CONSUMER_TIMES } from './limits.ts';
 
 /** What `new Consumer` takes. */
 export type ConsumerInit<Value = unknown> = RouteClientOptions & {
-  /** Give this or `topics`. */
+  /** The topic to read. Give either this or `topics`. */
   readonly topic?: string;
-  /** Several topics share the connections and the handlers. */
+  /** The topics to read, instead of `topic`. They share the connections and the handlers. */
   readonly topics?: readonly string[];
   /** Members of one consumer group share the messages of a topic; each group gets all of them. */
   readonly consumerGroup: string;
@@ -27,15 +27,15 @@ export type ConsumerInit<Value = unknown> = RouteClientOptions & {
   readonly member?: string;
   /** Shown by `pollux topic clients`; default: the name of the package or script. */
   readonly application?: string;
-  /** All members, this one included. Only a tier whose upgrade is not finished uses it. */
+  /** All members of the consumer group, this one included. Used only until an upgrade of pollux is finished. */
   readonly members?: readonly Member[];
   /** Resolves when the message has been handled. Omit it to read with `for await`. */
   readonly handler?: Handler<Value>;
   /** Any Standard Schema. It checks the JSON body, and its output is `message.value`. */
   readonly schema?: StandardSchemaV1<unknown, Value>;
-  /** Closes the consumer. */
+  /** Aborting this signal closes the consumer. */
   readonly signal?: AbortSignal;
-  /** A Redis user of your own. Left out: the tier's user for clients, which has the password of `default`. */
+  /** A Redis user of your own. Default: the user that pollux creates for clients, with the password of `default`. */
   readonly username?: string;
   readonly password?: string;
   /** TLS options for the connections to the brokers. Without them, TLS is off. */
@@ -45,17 +45,18 @@ export type ConsumerInit<Value = unknown> = RouteClientOptions & {
   /** Handlers that run at once; default 64. Messages of an ordered topic run one after the other for each queue. */
   readonly maxInFlight?: number;
   /**
-   * After this time a handler's signal is aborted, and its attempt has failed. A hand-over waits this long for a handler, and a
-   * lease outlasts a blocked event loop for as long. Default: no limit for a handler, and 60 s for the other two.
+   * After this time a handler's signal is aborted, and its attempt has failed. Default: no limit. It also limits how
+   * long a queue's hand-over waits for a handler, and how long the lease is kept while the event loop is blocked. The
+   * default for these two is 60 s.
    */
   readonly handlerTimeoutMs?: number;
   /** Most messages that are fetched ahead of the handlers; default 4,096. */
   readonly maxPrefetch?: number;
-  /** Nothing is fetched while running and fetched messages have this size; default 32 MiB. */
+  /** Fetching pauses while the running and prefetched messages total this many bytes; default 32 MiB. */
   readonly maxBufferedBytes?: number;
-  /** Longest that one read blocks; default 1 s. */
+  /** The longest time for which one read blocks at the broker; default 1 s. */
   readonly blockMs?: number;
-  /** How often the route is refreshed; default 2 s. It is also refreshed as soon as the tier reports a change. */
+  /** How often the route is refreshed; default 2 s. It is also refreshed as soon as pollux reports a change. */
   readonly refreshMs?: number;
   /** Messages that a consumer of an earlier release leaves pending for this long are taken over; default 30 s. */
   readonly claimIdleMs?: number;
@@ -128,14 +129,14 @@ const RULES: Readonly<Record<Exclude<keyof ConsumerInit, keyof RouteClientOption
   onEvent: FUNCTION,
 };
 
-/** Also turns Infinity into a number that timers and Redis take. */
+/** Rounds down, and caps the value so that timers and Redis accept even Infinity. */
 const whole = (value: number | undefined): number | undefined =>
   value == null ? undefined : Math.min(Math.floor(Number(value)), SDK_LIMITS.longestTimerMs);
 
 const invalid = (field: string, found: string, expected: string): Result<never> =>
   refused('invalidRequest', `The option \`${field}\` ${found}; expected ${expected}.`, { field, expected });
 
-/** Refused with invalidRequest. Null counts as left out. */
+/** Validates the options, and refuses a wrong one with invalidRequest. A null option counts as omitted. */
 export function checkOptions(
   options: ConsumerInit,
 ): Result<Omit<MemberSettings, 'cluster' | 'idc' | 'handler' | 'onEvent'>> {

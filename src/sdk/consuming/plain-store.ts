@@ -1,6 +1,7 @@
 /**
  * A `QueueStore` for a Redis user that may not run scripts. It uses only the plain commands of earlier releases, and
- * delivers every message at least once. Generations are not checked, and attempts are counted in memory.
+ * delivers every message at least once. Queue ownership (the generation, a fencing token) is not checked, and attempts
+ * are counted in memory.
  */
 import { CUT_FIELDS, cutKey, ONLY_FOR_FIELD } from '../../core/streams/keys.ts';
 import type { BrokerReply, TimePort } from '../ports.ts';
@@ -40,7 +41,7 @@ export class PlainStore implements QueueStore {
   readonly #group: string;
   readonly #member: string;
   readonly #time: TimePort;
-  /** By Stream and entry, for pending entries of claimed queues. */
+  /** The attempt counts of the pending entries of claimed queues, by Stream and entry id. */
   readonly #notes = new Map<string, Map<string, Attempts & { readonly atMs: number }>>();
   #maySeeCuts = true;
 
@@ -130,7 +131,8 @@ export class PlainStore implements QueueStore {
   }
 
   /**
-   * How many of the next `count` entries lie before the queue's cut. A user that may not read the cut gets them all.
+   * How many of the next `count` entries may be read. After a change of an ordered topic's queues, a consumer group
+   * must pause at a recorded entry id (the cut). If the Redis user may not read that id, all entries may be read.
    */
   async #countBeforeCut(stream: string, count: number): Promise<number> {
     if (!this.#maySeeCuts) return count;

@@ -17,7 +17,10 @@ type Circumstances = {
   readonly nowMs: number;
 };
 
-/** Both lists are sorted by due time. In an ordered queue they are sorted by id, and the suspects come first. */
+/**
+ * Holds a queue's waiting entries in two lists, `suspects` and the others, each sorted by due time. In an ordered queue
+ * they are sorted by id, and the suspects come first.
+ */
 export class Postponed {
   /** Entries that may have crashed a process. Their attempts are recorded at the broker before the handler runs. */
   suspects: Waiting[] = [];
@@ -31,7 +34,7 @@ export class Postponed {
     return (this.#others[0]?.attempts ?? 0) > 0;
   }
 
-  /** Replaces both lists. Redis' idle time of a failed entry is the time since its failure. */
+  /** Rebuilds both lists from Redis' pending entries. A failed entry's idle time is the time since its failure. */
   load(pending: readonly Pending[], { isOrdered, wasAbandoned, retry, nowMs }: Circumstances): void {
     const suspected = new Set(this.suspects.map(({ entryId }) => entryId));
     this.suspects = [];
@@ -76,7 +79,7 @@ export class Postponed {
     return this.#others.splice(0, count);
   }
 
-  /** When the first of each list is due. */
+  /** The due times of the first suspect and of the first other entry. */
   dueTimesMs(): readonly number[] {
     return [this.suspects[0], this.#others[0]].flatMap((first) => (first === undefined ? [] : [first.dueMs]));
   }

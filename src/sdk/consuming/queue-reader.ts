@@ -30,12 +30,12 @@ export type QueueHost = {
   onFailure(error: unknown): void;
 };
 
-/** The state of one claim on one connection. It is discarded when either ends. */
+/** The state of one claim of the queue on one connection. It is discarded when the claim or the connection ends. */
 type Tenure = Hold & {
   readonly store: QueueStore;
   /** Entries that are acknowledged without a handler. */
   readonly skipped: string[];
-  /** The slaves have the claim. */
+  /** Whether the slaves have replicated the claim. */
   isConfirmed: boolean;
   isBusy: boolean;
   isReleasing: boolean;
@@ -66,8 +66,8 @@ export class QueueReader implements PooledQueue {
   #isOrdered = false;
   #tenure: Tenure | null = null;
   /**
-   * The generation of the claim, which survives a lost connection. Null while this member is not known to own the
-   * queue.
+   * The claim's generation (its fencing token), which survives a lost connection. Null while this member is not known
+   * to own the queue.
    */
   #generation: number | null = null;
   #isClaiming = false;
@@ -104,12 +104,15 @@ export class QueueReader implements PooledQueue {
     return this.#generation !== null || this.#work.running.size > 0;
   }
 
-  /** A queue that is being handed over is claimed again after a failover, so that its handlers keep their messages. */
+  /**
+   * Whether the queue has to be claimed. Even a queue that is being handed over is claimed again after a failover, so
+   * that its running handlers keep their messages.
+   */
   get needsClaim(): boolean {
     return this.#tenure === null && (this.#stage === 'reading' || this.#generation !== null);
   }
 
-  /** Null while there is no reason to wait for new entries. */
+  /** What the blocking XREAD needs to know of this queue. Null while there is no reason to wait for new entries. */
   get watch(): Readonly<Pick<Tenure, 'newestId' | 'hasNews'>> | null {
     return this.#stage === 'reading' ? this.#tenure : null;
   }
@@ -123,7 +126,7 @@ export class QueueReader implements PooledQueue {
     return true;
   }
 
-  /** Takes no more, gives handlers a bounded time to end, and releases the queue. */
+  /** Stops fetching, gives the handlers a bounded time to end, and releases the queue. */
   leave(how: 'draining' | 'stopping'): void {
     if (this.#stage === how || this.#stage === 'stopping' || this.#stage === 'ended') return;
     const { time, times, settings } = this.#context;
@@ -229,7 +232,10 @@ export class QueueReader implements PooledQueue {
     this.#work.abortRunning(reason);
   }
 
-  /** Gives up running handlers but keeps the claim, so that they have one lease to end before the next owner starts. */
+  /**
+   * Stops waiting for running handlers. The queue is then not released, so they have until the lease expires to end
+   * before the next owner starts.
+   */
   giveUpHandlers(reason: Refusal): void {
     this.#keepsClaim = this.#work.running.size > 0;
     this.#work.giveUpRunning(reason);
@@ -355,7 +361,7 @@ export class QueueReader implements PooledQueue {
       return;
     }
     tenure.isBusy = false;
-    // Send the next take before starting handlers, so that the broker and the handlers work in parallel.
+    // Send the next fetch before starting handlers, so that the broker and the handlers work in parallel.
     this.advance();
     this.#resume();
   }
@@ -406,7 +412,7 @@ export class QueueReader implements PooledQueue {
     return room === null ? null : () => this.#fetch(tenure, isNew ? [] : postponed.remove(room.count), room);
   }
 
-  /** Every take also acknowledges what has been handled. */
+  /** Fetches entries, and in the same call acknowledges the messages that have been handled. */
   async #take(tenure: Tenure, again: readonly { readonly entryId: string }[], room: Room): Promise<Taken> {
     const handled = this.#work.handled.slice(0, CONSUMER_LIMITS.idsPerCall).map(({ entryId }) => entryId);
     const taken = await tenure.store.take(tenure, {
@@ -414,7 +420,7 @@ export class QueueReader implements PooledQueue {
       again: again.map(({ entryId }) => entryId),
       ...room,
       isOrdered: this.#isOrdered,
-      // The blocking read waits beyond `newestId`, so refresh that id when the takes have caught up with it.
+      // The blocking read waits beyond `newestId`, so refresh that id when the fetches have caught up with it.
       wantsNewest: !isLater(tenure.newestId, tenure.lastTakenId),
     });
     this.#check(tenure);
@@ -469,7 +475,8 @@ export class QueueReader implements PooledQueue {
       tenure.isBlocked = true;
       tenure.sweepAtMs = Math.min(tenure.sweepAtMs, nowMs + times.pollMs);
     } else {
-      // The queue is drained. Carried jobs whose entries did not reappear were acknowledged, or lost in a failover.
+      // The queue is drained. Jobs kept from an earlier claim whose entries did not reappear were acknowledged, or lost
+      // in a failover.
       if (this.#postponed.size === 0) this.#work.carried.clear();
       this.#host.onDrained();
     }
@@ -505,7 +512,8 @@ export class QueueReader implements PooledQueue {
    */
   async #sweep(tenure: Tenure): Promise<void> {
     const { time, times } = this.#context;
-    // A consumer of this member's name is most likely its earlier process, but may be a replica that still runs.
+    // A Redis consumer with this member's name is most likely its earlier process, but may be another instance of the
+    // application that still runs.
     const ownIdleMs = Math.min(times.claimIdleMs, times.leaseMs);
     const { adopted, trimmed, others } = await tenure.store.adopt(tenure, times.claimIdleMs, ownIdleMs);
     this.#tellTrimmed(trimmed);
@@ -574,7 +582,7 @@ export class QueueReader implements PooledQueue {
     }
   }
 
-  /** Records the attempt of a suspect at the broker, and then calls its handler. */
+  /** Runs a message that may have crashed a process: records the attempt at the broker, and then calls the handler. */
   async #runTrial(tenure: Tenure, trial: Trial): Promise<void> {
     const { pool, time } = this.#context;
     let isRunning = false;

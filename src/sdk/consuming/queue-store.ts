@@ -31,7 +31,10 @@ export const startWords = ({ kind, ms, wallMs }: Start): string => `${kind} ${ms
 export type Claim = {
   readonly stream: string;
   readonly lowestGeneration: number;
-  /** The other owner's renewal mark, if it has not changed for a whole lease. The claim may then replace that owner. */
+  /**
+   * Set to take the queue from an owner whose lease has expired: that owner's renewal mark (a value that changes with
+   * each renewal), which this member has seen unchanged for a whole lease time. Otherwise null.
+   */
   readonly expiredMark: string | null;
   readonly start: Start;
 };
@@ -56,7 +59,7 @@ export type Take = {
   /** Pending entries to fetch again. If there are none, `count` new entries are taken. */
   readonly again: readonly string[];
   readonly count: number;
-  /** The take ends with the entry that reaches this many bytes. */
+  /** The byte limit of this fetch. The entry that reaches it is the last one returned. */
   readonly bytes: number;
   readonly isOrdered: boolean;
   /** Whether to return the Stream's newest id. That is optional, because Redis has to copy the last entry for it. */
@@ -74,7 +77,10 @@ export type Taken = {
   /** Entries that are now pending but were not returned, because they exceeded the byte limit. */
   readonly rest: readonly string[];
   readonly trimmed: number;
-  /** `blocked`: this ordered queue is at its cut, or a consumer of an earlier release still has entries of it. */
+  /**
+   * `drained`: no new entries are left. `more`: there may be more. `blocked`: this ordered queue must not be read on
+   * yet, because the topic's queues are changing, or because a consumer of an earlier release still has entries of it.
+   */
   readonly state: 'drained' | 'more' | 'blocked';
   readonly newestId: string | null;
 };
@@ -87,7 +93,7 @@ type DeadLetter = {
   readonly reason: string;
 };
 
-/** Every method may reject with BrokerError. */
+/** The Redis operations of a consumer on the queues of one master. Every method may reject with BrokerError. */
 export type QueueStore = {
   claim(claims: readonly Claim[]): Promise<readonly ClaimAnswer[]>;
   renew(renewals: readonly Renewal[]): Promise<readonly boolean[]>;
@@ -97,7 +103,7 @@ export type QueueStore = {
     idleMs: number,
     ownIdleMs: number,
   ): Promise<Readonly<Record<'adopted' | 'trimmed' | 'others', number>>>;
-  /** One page, oldest first. */
+  /** Lists one page of the queue's pending entries, oldest first. */
   pending(hold: Hold, afterId: string): Promise<readonly Pending[]>;
   take(hold: Hold, take: Take): Promise<Taken>;
   /** Records attempts. Returns the ids of entries that were trimmed meanwhile. */
@@ -114,7 +120,10 @@ export const renewalWords = (
   values: [consumerGroup, session, ...renewals.flatMap((one) => [one.generation, one.entryIds.join(' ')])],
 });
 
-/** A WAIT blocks its connection, so claims and renewals have one of their own. */
+/**
+ * The `QueueStore` that uses Lua scripts. Claims and renewals use a separate connection, `leases`, because the WAIT
+ * that follows them blocks it.
+ */
 export function scriptStore(work: TimedLink, leases: TimedLink, claimant: Claimant): QueueStore {
   const { consumerGroup, session, member } = claimant;
   const { idsPerCall, deadLetters, deadLetterBytes } = CONSUMER_LIMITS;
@@ -202,11 +211,11 @@ function takenOf(reply: BrokerReply): Taken {
 const ZERO = '0'.charCodeAt(0);
 const COLON = ':'.charCodeAt(0);
 
-/** Reads the two strings of a take; `PACK` among the scripts gives their format. */
+/** Decodes the two strings in which the script TAKE returns its entries. The script `PACK` defines their format. */
 class PackedEntries {
   readonly #heads: Buffer;
   readonly #bodies: Buffer;
-  /** One character for each byte. Slicing it is much cheaper than decoding each text. */
+  /** `#heads` as Latin-1, one character for each byte. Slicing it is much cheaper than decoding each text. */
   readonly #characters: string;
   readonly #isAscii: boolean;
   #at = 0;

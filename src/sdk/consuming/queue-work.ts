@@ -58,13 +58,13 @@ type Run = {
 };
 
 type Owner = {
-  /** Null while no handler may begin. */
+  /** The fencing token to pass to a handler that starts now. Null while no handler may start. */
   generationAt(now: Instant): number | null;
   /** False once the queue is lost or released. */
   isOwner(): boolean;
   /** `wasSkipped`: the job has no outcome, and the entry has to be fetched again. */
   onJobEnded(wasSkipped: boolean): void;
-  /** Called for handled jobs that no take of this member will acknowledge. */
+  /** Called for jobs that succeeded too late to be acknowledged with one of this member's fetches. */
   onLateSuccesses(jobs: readonly Job[]): void;
 };
 
@@ -76,9 +76,9 @@ export class QueueWork {
   readonly handled: Job[] = [];
   readonly failed: (Job & { readonly outcome: Failure })[] = [];
   readonly running = new Map<Job, Run>();
-  /** Attempts that were recorded in advance and do not count, with what the broker has to record instead. */
+  /** Corrected attempt counts to write to the broker, for attempts that were recorded in advance but do not count. */
   readonly uncounted: Attempts[] = [];
-  /** Jobs of an earlier claim, by entry id, until the broker shows their entries again. */
+  /** Started jobs carried over from an earlier claim of the queue, by entry id, until their entries are read again. */
   readonly carried = new Map<string, Job>();
   readonly #place: Queue;
   readonly #context: MemberContext;
@@ -109,13 +109,13 @@ export class QueueWork {
     this.uncounted.length = 0;
   }
 
-  /** Called when the queue is lost or released. Acknowledges the carried jobs that succeeded. */
+  /** Called when the queue is lost or released. Acknowledges the jobs of earlier claims that succeeded. */
   reportCarried(): void {
     const handled = [...this.carried.values()].filter(({ outcome }) => outcome === 'handled');
     if (handled.length > 0) this.#owner.onLateSuccesses(handled);
   }
 
-  /** True if the entry is that of a carried job, which is current again. */
+  /** True if the entry belongs to a job of an earlier claim. That job then becomes part of the current claim. */
   recognizes(entryId: string, { id, bornWallMs }: ReceivedMessage): boolean {
     const job = this.carried.get(entryId);
     this.carried.delete(entryId);
@@ -156,7 +156,7 @@ export class QueueWork {
     else this.failed.push({ ...job, outcome });
   }
 
-  /** Runs a job that the pool holds. */
+  /** Runs a job's schema and handler. The job's bytes must already be counted with `pool.hold`. */
   run(job: Job, generation: number, nowMs: number, trial: Trial | null): void {
     const { pool, settings, time } = this.#context;
     const limitMs = settings.handlerTimeoutMs;
@@ -248,7 +248,7 @@ export class QueueWork {
     this.#giveUp(job, this.#failure(job, error));
   }
 
-  /** Nothing can stop a handler, so the pool counts it until it ends. */
+  /** Stops waiting for a handler. It cannot be killed, so the pool counts it until it ends. */
   #giveUp(job: Job, outcome: Failure | null): void {
     this.#context.pool.countGivenUp(1);
     this.#end(job, outcome);

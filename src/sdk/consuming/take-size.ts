@@ -19,7 +19,7 @@ export class TakeSize {
     return this.#bytes;
   }
 
-  /** Adapts the size to a finished take. It grows in steps, because socket buffers make a small take look fast. */
+  /** Adapts the byte limit after a fetch. The limit grows in steps, as socket buffers make a small fetch look fast. */
   note(bytes: number, durationMs: number): void {
     const carried = Math.floor((bytes * this.#takeMs) / Math.max(1, durationMs));
     const next =

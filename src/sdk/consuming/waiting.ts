@@ -57,7 +57,7 @@ export type Words = readonly (string | number)[];
 
 const LATE_TIMER_MS = 100;
 
-/** A link that is cut when its server stays silent. Its calls reject with BrokerError. */
+/** A broker connection that is closed when its server stays silent. Its calls reject with BrokerError. */
 export class TimedLink {
   readonly #link: BrokerLink;
   readonly #time: TimePort;

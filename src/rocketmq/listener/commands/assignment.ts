@@ -23,12 +23,12 @@ import { whileCurrent } from '../asking.ts';
 import type { Call, ListenerCommand } from '../command.ts';
 import { requesterSite, textIn } from '../names.ts';
 
-/** Room for the most queues and members with long names. */
+/** The largest request body. It has room for the maximum numbers of queues and members, with long names. */
 const MOST_BODY_BYTES = 1024 * 1024;
 
 type Question = { readonly queues: readonly RocketmqQueue[]; readonly clientIds: readonly string[] };
 
-/** Null for a body that is not as documented, or beyond the limits. */
+/** Parses the request body. Returns null if it is not in the format above, or exceeds the limits. */
 function questionIn(body: Buffer): Question | null {
   if (body.length > MOST_BODY_BYTES) return null;
   const { queuesPerAllocationPlan: mostQueues, consumersPerAllocationPlan: mostMembers } = LIMITS;
@@ -45,7 +45,8 @@ function questionIn(body: Buffer): Question | null {
 
 function assign({ listener, request }: Call): Answer {
   const state = listener.nodeApi.state();
-  // Nodes of an older release answer the same, so all members keep their former strategy until the upgrade is finished.
+  // Answer "not supported" until the upgrade is finished, as nodes of an older release do. All members then keep their
+  // former allocation strategy, whichever node they ask.
   if (state.featureLevel < GOVERNANCE_LEVEL) return notSupported(request.code);
   const question = questionIn(request.body);
   if (question === null) {

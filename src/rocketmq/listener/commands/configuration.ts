@@ -12,7 +12,7 @@ import { propose, whileCurrent } from '../asking.ts';
 import type { Call, ListenerCommand } from '../command.ts';
 import type { RocketmqListenerOptions } from '../ports.ts';
 
-/** A namespace of the key-value configuration as a body; null while it is empty. */
+/** Encodes one namespace of the key-value configuration as a response body; null if it is empty. */
 export const keyValueTable = (table: ReadonlyMap<string, string> | null | undefined): Buffer | null =>
   table === null || table === undefined || table.size === 0
     ? null
@@ -134,7 +134,7 @@ const controllerProperties = ({ brokerSets }: MetadataState): Properties => ({
   isProcessReadEvent: { value: true, instead: ALWAYS },
 });
 
-/** As a properties file, with the stock names of what applies here. */
+/** Answers with the text of a properties file, under the names that stock RocketMQ servers use. */
 function showProperties({ self, version }: RocketmqListenerOptions, properties: Properties): Answer {
   const lines = Object.entries(properties).flatMap(([name, { value }]) =>
     value === undefined ? [] : [`${name}=${value}\n`],
@@ -142,7 +142,7 @@ function showProperties({ self, version }: RocketmqListenerOptions, properties: 
   return successBody(Buffer.from(`polluxNode=${self}\npolluxVersion=${version}\n${lines.join('')}`));
 }
 
-/** `mqadmin` sends one property. */
+/** Limits of a request to update properties. They are small, because `mqadmin` sends only one property. */
 const UPDATE_LIMITS = { bytes: 4_096, explained: 8, nameCharacters: 64 } as const;
 const NOT_HERE = 'pollux is configured by the configuration file of each node, and nothing was changed.';
 
@@ -159,8 +159,8 @@ function propertiesIn(body: Buffer): readonly (readonly [name: string, value: st
 }
 
 /**
- * Succeeds where the values apply already, so that scripts for stock servers keep working. Otherwise it says
- * what to do.
+ * Answers a request to update properties, without changing any. It succeeds if they already have the wanted values, so
+ * that scripts for stock servers keep working. Otherwise the error says what to do instead.
  */
 function answerUpdate(body: Buffer, properties: Properties): Answer {
   if (body.length > UPDATE_LIMITS.bytes) return failure(RESPONSE.noPermission, NOT_HERE);

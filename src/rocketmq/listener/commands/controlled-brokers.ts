@@ -25,9 +25,9 @@ import { masterAndEpochs } from './controller.ts';
 type Claim = SetNames & Pick<Broker, 'address'> & { readonly brokerId: number };
 
 /**
- * Names the living broker that already has this address or this id. A copied disk, or a second broker at one
- * address, would otherwise replace a master that is still running. A broker that really moved has stopped its
- * heartbeats from the old address. Null where no such heartbeats arrive here.
+ * Names the living broker that already has this address or this id. A copied disk, or a second broker at one address,
+ * would otherwise replace a master that is still running. A broker that really moved has stopped its heartbeats from
+ * the old address. Returns null if this node gets no heartbeats from such a broker.
  */
 function livingHolder(
   { nodeApi, knownBrokers }: Pick<ListenerView, 'nodeApi' | 'knownBrokers'>,
@@ -50,12 +50,12 @@ function livingHolder(
 type Registering = SetNames & Pick<Broker, 'address' | 'site'> & { readonly brokerId: number };
 
 /**
- * 1003: at each start, a broker that has an id registers its address and learns its master. Unknown ids and
- * sets are accepted: brokers keep their id in a file, and a tier that lost its state would otherwise refuse
- * them for ever.
+ * 1003: at each start, a broker that has an id registers its address and learns its master. Unknown ids and sets are
+ * accepted: brokers keep their id in a file, and pollux, if it had lost its state, would otherwise refuse them for
+ * ever.
  *
- * A master that restarts is told of no master. It then asks to be elected (1002). Usually another broker with
- * all acknowledged data has been elected by then; otherwise it stays master.
+ * A master that restarts is told of no master. It then asks to be elected (1002). Usually another broker with all
+ * acknowledged data has been elected by then; otherwise it stays master.
  */
 export const registerControlledBroker: ListenerCommand = {
   code: REQUEST.controllerRegisterBroker,
@@ -161,10 +161,10 @@ const PRIORITY = 2_147_483_647;
 const HEARD: Answer = { code: RESPONSE.success, remark: 'Heart beat success' };
 
 /**
- * 904, by default once a second: a broker's heartbeat, to a name server or, with more fields, to a
- * controller. It is evidence at the node that it reaches, and nothing is committed. It counts only for the
- * broker that is known by that id at that address. Otherwise an unknown server could claim the place of a
- * dead master and prevent its replacement.
+ * 904, by default once a second: a broker's heartbeat, to a name server or, with more fields, to a controller. The
+ * receiving node uses it as a sign of life, and does not write it to the Raft log. It counts only for the broker that
+ * is known by that id at that address. Otherwise an unknown server could pose as a dead master and prevent its
+ * replacement.
  */
 function heartbeat(call: Call): NowOrLater<Answer> {
   const { listener, channel } = call;
@@ -187,8 +187,8 @@ function heartbeat(call: Call): NowOrLater<Answer> {
       'brokerId is the id that the controller gave, at least 1',
     );
   const set = listener.nodeApi.state().brokerSets.get(names.value.name);
-  // A running broker does not register again with a set that the controller knows. But it may be the master
-  // of a set that awaits adoption, so its heartbeat registers it.
+  // A running broker does not register again with a set that the controller knows. But it may be the master of a set
+  // whose most complete broker is not known yet (`unproven`), so its heartbeat registers it.
   if (set?.unproven === true && set.cluster === names.value.cluster && !set.brokers.has(brokerId)) {
     const claim = { ...names.value, brokerId, address: address.value, site: brokerSite(call, address.value) };
     if (livingHolder(listener, claim) === null)

@@ -32,8 +32,8 @@ import { brokerNameIn, flagIn, setNames, textIn, wholeIn } from '../names.ts';
 type Values = Readonly<Record<string, FieldValue>>;
 
 /**
- * Empty while the set has no master or its address is unknown, because brokers misread an id without an
- * address.
+ * The response fields that name the master. Empty while the set has no master or its address is unknown, because
+ * brokers misread an id without an address.
  */
 function masterFields(set: BrokerSet): Values {
   const master = masterBrokerOf(set);
@@ -48,7 +48,10 @@ export const masterAndEpochs = (set: BrokerSet): Values => ({
   syncStateSetEpoch: set.syncStateSetEpoch,
 });
 
-/** Addresses are by controller id here, and not by the id of the routes, where the master is 0. */
+/**
+ * The set as RocketMQ's BrokerMemberGroup. Addresses are keyed by the id that the controller gave each broker, not by
+ * the id in routes, where the master is 0.
+ */
 const memberGroup = ({ brokers, cluster, name }: BrokerSet) => ({
   brokerAddrs: Object.fromEntries(
     [...brokers.values()].filter(({ address }) => address !== '').map(({ id, address }) => [id, address]),
@@ -96,7 +99,7 @@ export const electMaster: ListenerCommand = {
         code: RESPONSE.controllerMasterStillExist,
       };
     }
-    // Brokers read the group under its own key, tools read the body itself as the group.
+    // Brokers read the member group from the key `brokerMemberGroup`, but tools read it from the top level.
     const group = memberGroup(set);
     const body = { ...group, brokerMemberGroup: group, syncStateSet: set.syncStateSet };
     return success(masterAndEpochs(set), jsonBody(body));
@@ -149,7 +152,7 @@ export const alterSyncStateSet: ListenerCommand = {
 const NO_BROKER = 0;
 const NONE = { brokerId: NO_BROKER, epoch: 0 } as const;
 
-/** False if `host` belongs to another broker of the set and not to this one. */
+/** Whether a connection from `host` may be this broker's. False if only other brokers of the set are on that host. */
 function mayBeOf(broker: Broker, host: string, { brokers }: BrokerSet): boolean {
   const isThere = ({ address }: Broker): boolean => splitAddress(address).host === host;
   return isThere(broker) || ![...brokers.values()].some(isThere);
@@ -170,8 +173,8 @@ function stoppingAnswer({ listener, channel }: Call, set: BrokerSet): Answer | n
   const old = set.brokers.get(brokerId);
   if (old === undefined || epoch >= set.masterEpoch || !claimsToBeMaster(state, set, old)) return null;
   if (said === null && !mayBeOf(old, channel.host, set)) return null;
-  // A guess may name the wrong epoch, so it is tracked separately: the old master still gets this answer once
-  // it is identified.
+  // A guess at the connection's broker may name the wrong epoch, so it is tracked separately: the old master still gets
+  // this answer once it is identified.
   const given = said === null ? listener.stoppedByGuess : listener.stopped;
   if (given.get(channel) === set.masterEpoch) return null;
   given.set(channel, set.masterEpoch);
@@ -182,7 +185,7 @@ function stoppingAnswer({ listener, channel }: Call, set: BrokerSet): Answer | n
   );
 }
 
-/** Lets the node measure how often the broker on this connection asks. */
+/** Reports a poll (1004) to the node, which measures how often the broker on this connection polls for its role. */
 function notePoll({ listener, channel }: Call, { cluster, name, brokers }: BrokerSet): void {
   const address = brokers.get(listener.knownBrokers.saidOn(channel.id, name)?.brokerId ?? NO_BROKER)?.address;
   if (address !== undefined)
@@ -243,10 +246,10 @@ function replicasInfo(listener: ListenerView, set: BrokerSet): object {
 const GROUP = 'pollux';
 
 /**
- * 1005: where a broker sends requests for the controller's leader. Every node names itself. It answers queries from its own
- * state and passes changes on to the leader. So a broker keeps the address that it has just reached, also behind address
- * translation, and need not search when the leader changes. A node that is not current names nobody, and brokers try the
- * next one.
+ * 1005: where a broker sends requests for the controller's leader. Every node names itself. It answers queries from its
+ * own state and passes changes on to the leader. So a broker keeps the address that it has just reached, also behind
+ * address translation, and need not search when the leader changes. A node that cannot confirm that its state is up to
+ * date names nobody, and brokers try the next one.
  */
 export const getMetadataInfo: ListenerCommand = {
   code: REQUEST.controllerGetMetadataInfo,

@@ -51,7 +51,7 @@ function headerOf(call: Call): Result<RegistrationHeader> {
     zone: zoneIn(fields).name,
     version,
     timeoutMs: timeoutIn(fields, 'heartbeatTimeoutMillis', TIMEOUT_MS),
-    // Brokers of release 4 leave it out.
+    // Brokers of RocketMQ 4 leave this field out.
     enableActingMaster: flagIn(fields, 'enableActingMaster'),
   });
 }
@@ -100,8 +100,8 @@ const failedAnswer = (refusal: Refusal): Answer =>
     : refusalAnswer(refusal);
 
 /**
- * Tells a slave the elected master, whether or not that one has registered in its new role yet. A master that was just
- * elected and registers as a slave must not be told to follow itself.
+ * The answer to a registration. It tells a slave the elected master, even if that master has not registered in its new
+ * role yet. A master that was just elected and registers as a slave must not be told to follow itself.
  */
 function answerTo({ listener }: Call, { name, address, brokerId }: RegistrationHeader): Answer {
   const state = listener.nodeApi.state();
@@ -146,7 +146,7 @@ export const queryDataVersion: ListenerCommand = {
     const heard = { cluster, name, address, brokerId: registration.brokerId ?? 0, channel: channel.id };
     listener.knownBrokers.heard({ ...heard, what: 'registered' });
     const { known, changed: isOther } = dataVersionOf(state, address, version.value);
-    // Topics that were left out are tried again with each registration.
+    // If pollux rejected some of the set's topics, report a change, so that the broker registers them again.
     const changed = isOther || state.namedSets.get(name)?.leftOut !== undefined;
     return success({ changed }, known === null ? undefined : jsonBody(known));
   }),

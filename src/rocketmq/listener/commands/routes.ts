@@ -31,8 +31,9 @@ import type { Call, ListenerCommand } from '../command.ts';
 import { flagIn, requesterSite, textIn, zoneIn } from '../names.ts';
 
 /**
- * Standard JSON is for clients that ask for it or are new enough. That is the stock servers' rule for routes. It holds for
- * clusters and members too, which clients read with the same parser.
+ * Whether numeric keys are quoted in the answer. Clients that ask for standard JSON, or are new enough, get quotes.
+ * That is the stock servers' rule for routes. pollux applies it to the lists of clusters and members too, which clients
+ * read with the same parser.
  */
 const numberKeysOf = ({ fields, version }: RemotingCommand): NumberKeys =>
   readsStandardJson(version) || flagIn(fields, 'acceptStandardJsonOnly') === true ? 'quoted' : 'unquoted';
@@ -40,7 +41,7 @@ const numberKeysOf = ({ fields, version }: RemotingCommand): NumberKeys =>
 const byId = <Value>(pairs: Iterable<readonly [number, Value]>): ReadonlyMap<number, Value> =>
   new Map([...pairs].sort(([one], [other]) => one - other));
 
-/** The fields are in the order in which Java writes them. */
+/** A broker set as RocketMQ's BrokerData, with the fields in the order in which Java writes them. */
 const brokerData = ({ cluster, name, addresses, enableActingMaster, site, zone }: ListedSet) => ({
   brokerAddrs: byId(addresses),
   brokerName: name,
@@ -77,7 +78,7 @@ type RouteQuery = {
   readonly orderSetting: string | null;
 };
 
-/** A client that gets queue mappings uses no other queues, so they are sent for static topics only. */
+/** Encodes a route. Queue mappings are sent for static topics only, as a client that gets one uses no other queues. */
 const routeBody = ({ sets, queues, staticQueues, topic }: TopicRoute, query: RouteQuery): Buffer =>
   encodeFastjson(
     {
@@ -118,8 +119,8 @@ export const getRoute: ListenerCommand = {
 };
 
 /**
- * The cache key; no name contains a line end. It includes the order setting, which affects the route even
- * where clients are not sent it.
+ * The cache key of a route. Its parts are joined by line ends, which no name contains. It includes the order setting,
+ * which affects the route even where clients are not sent it.
  */
 const keyOf = (
   { topic, viewer: { site, zone, zoneMode }, numberKeys }: RouteQuery,
@@ -127,7 +128,10 @@ const keyOf = (
 ): string =>
   `${topic}\n${site ?? ''}\n${zone ?? ''}\n${zoneMode}\n${numberKeys}${orderSetting === null ? '' : `\n${orderSetting}`}`;
 
-/** A missing route is an error, as on a stock server. An empty route would make clients forget the one that they have. */
+/**
+ * The answer to a route query. A missing route is an error, as on a stock server. An empty route would make clients
+ * forget the one that they have.
+ */
 function routeAnswer(state: MetadataState, query: RouteQuery): Answer {
   const route = routeOfTopic(state, query.topic, query.viewer);
   return route.ok
@@ -135,13 +139,13 @@ function routeAnswer(state: MetadataState, query: RouteQuery): Answer {
     : failure(RESPONSE.topicNotExist, route.refusal.message);
 }
 
-/** 106: all clusters and broker sets. Brokers of release 5 ask every five seconds, so the answer is cached. */
+/** 106: all clusters and broker sets. Brokers of RocketMQ 5 ask every five seconds, so the answer is cached. */
 export const getClusterInfo: ListenerCommand = {
   code: REQUEST.getBrokerClusterInfo,
   run: whileCurrent(({ listener, request }) => {
     const state = listener.nodeApi.state();
     const numberKeys = numberKeysOf(request);
-    // No route has this key: theirs contain line ends.
+    // This cache key cannot collide with a route's, because those contain line ends.
     const key = `cluster info, ${numberKeys}`;
     return listener.routes.answer(state, key, null, () => clusterInfo(state, numberKeys));
   }),
@@ -184,7 +188,10 @@ export const getTopicsByCluster: ListenerCommand = {
   }),
 };
 
-/** 304: every cluster and every broker set has a topic of its name. Tools ask the broker for its other system topics. */
+/**
+ * 304: the system topics, which are one for each cluster and each broker set, named after it. Tools get the other
+ * system topics from a broker.
+ */
 export const getSystemTopics: ListenerCommand = {
   code: REQUEST.getSystemTopicListFromNs,
   run: whileCurrent(({ listener }) => {

@@ -29,8 +29,8 @@ export const deleteTopic: ListenerCommand = {
 };
 
 /**
- * A broker that has just reconnected has not identified itself yet, so a registered broker's host counts as
- * well.
+ * Whether a broker sent the request. One that has just reconnected has not identified itself yet, so any connection
+ * from a registered broker's host counts as well.
  */
 function isFromBroker({ listener, channel }: Call): boolean {
   if (listener.knownBrokers.isOfBroker(channel.id)) return true;

@@ -1,4 +1,7 @@
-/** What brokers answer to the governance worker (`ADMIN_REQUEST`). Releases 4.9 and 5 have these members alike, unless noted. */
+/**
+ * What brokers answer to the governance worker (`ADMIN_REQUEST`). RocketMQ 4.9 and 5 send the same fields, unless
+ * noted.
+ */
 import { z } from 'zod';
 import { listOf, tableOf } from '../parse.ts';
 
@@ -27,20 +30,20 @@ const topicConfigSchema = z.object({
   topicSysFlag: z.int().default(0),
   topicFilterType: z.string().default('SINGLE_TAG'),
   order: z.boolean().default(false),
-  /** Release 4 has none. */
+  /** RocketMQ 4 sends no attributes. */
   attributes: z.record(z.string(), z.string()).nullish(),
 });
 export type TopicConfig = z.output<typeof topicConfigSchema>;
 
 export const allTopicsSchema = z.object({ topicConfigTable: tableOf(topicConfigSchema) });
 
-/** Loose, because an update replaces the whole record: it has to carry what this code does not know. */
+/** A subscription group's settings. Unknown fields are kept, because an update replaces the whole record. */
 const groupConfigSchema = z.looseObject({ consumeEnable: z.boolean().default(true) });
 export type GroupConfig = z.output<typeof groupConfigSchema>;
 
 export const allGroupsSchema = z.object({ subscriptionGroupTable: tableOf(groupConfigSchema) });
 
-/** By `topic@group`, then by queue. */
+/** The consumer offsets, by `topic@group` and then by queue. */
 export const allOffsetsSchema = z.object({
   offsetTable: tableOf(tableOf(count)),
   pullOffsetTable: z.unknown().optional(),
@@ -51,7 +54,7 @@ export const groupListSchema = z.object({ groupList: listOf(z.string()) });
 /** By delay level: the offset of the next message that the broker delivers. */
 export const delayOffsetsSchema = z.object({ offsetTable: tableOf(count) });
 
-/** By topic: the messages that wait in the timer wheel. Release 4 has none. */
+/** By topic: the messages that wait in the timer wheel. RocketMQ 4 has none. */
 export const timerMetricsSchema = z.object({ timingCount: tableOf(z.object({ count })) });
 
 export const topicStatsSchema = z.object({
@@ -60,7 +63,7 @@ export const topicStatsSchema = z.object({
   ),
 });
 
-/** A queue that the group never read has the `consumerOffset` 0. Release 4 has no `pullOffset`. */
+/** A queue that the group never read has the `consumerOffset` 0. RocketMQ 4 has no `pullOffset`. */
 export const consumeStatsSchema = z.object({
   offsetTable: queueTableOf(
     z.object({ brokerOffset: count, consumerOffset: count, pullOffset: count.optional() }),
@@ -96,7 +99,10 @@ export const runningInfoSchema = z.object({
 /** RocketMQ numbers its releases. From 4.0.0 on, each digit of a version is one decimal digit of half that ordinal. */
 const ORDINAL_OF_4_0_0 = 213;
 
-/** Clients in other languages give the ordinal of the protocol that they speak, which says nothing of their own version. */
+/**
+ * A client's language and version, for display. Clients in languages other than Java report the ordinal of the protocol
+ * that they speak, which says nothing of their own version.
+ */
 export function clientVersionText({
   language,
   version,

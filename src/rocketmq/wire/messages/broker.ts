@@ -40,7 +40,10 @@ const epochCacheSchema = z.object(
 export const decodeBrokerEpochCache = (body: Buffer): Read<BrokerEpochCache> =>
   parseBody(epochCacheSchema, body);
 
-/** The ids of the brokers that hold every acknowledged message, and the number of the change that made it so. */
+/**
+ * The ids of the brokers that hold every acknowledged message, and the epoch of that list, which rises with each
+ * change.
+ */
 type SyncStateSet = {
   readonly syncStateSet: readonly number[];
   readonly syncStateSetEpoch: number;

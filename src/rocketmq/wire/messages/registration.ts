@@ -1,6 +1,6 @@
 /**
- * The body of a registration (103): all topics of a broker and their data version. It is plain JSON or
- * compressed. The first byte decides which, because release 5 compresses and sets the header's flag to false.
+ * The body of a registration (103): all topics of a broker and their data version. It is plain JSON or compressed. The
+ * first byte decides which, because RocketMQ 5 compresses and sets the header's flag to false.
  */
 import { constants, crc32, inflateSync } from 'node:zlib';
 import { z } from 'zod';
@@ -26,7 +26,7 @@ import {
   topicQueueMappingSchema,
 } from './topics.ts';
 
-/** Which version of its topics a broker has. Two are the same where all three numbers are. */
+/** The version of a broker's topic table. Two versions are equal if all three numbers are. */
 type DataVersion = {
   /** The master's epoch under a controller; brokers of release 4 do not have it. */
   readonly stateVersion: number;
@@ -57,7 +57,7 @@ export const bodyChecksum = ({ body }: Pick<RemotingCommand, 'body'>): number =>
 
 export type RegisterBrokerBody = {
   readonly dataVersion: DataVersion;
-  /** By the name of the topic. */
+  /** The settings of each topic, by topic name. */
   readonly topicConfigTable: ReadonlyMap<string, TopicConfig>;
   /** Static topics by name; mostly none. */
   readonly topicQueueMappingInfoMap: ReadonlyMap<string, TopicQueueMapping>;
@@ -130,7 +130,7 @@ class Texts {
 const WORDS = /^([^ ]+) (\d{1,9}) (\d{1,9}) (\d{1,9}) (\w{1,32})(?: (.*))?$/s;
 const attributesSchema = tableOf(z.string('a text'));
 
-/** Routes do not use attributes, so malformed ones are no reason to leave a topic out. */
+/** Parses a topic's attributes. Routes do not use them, so malformed ones are ignored, and the topic is accepted. */
 function decodeAttributes(text: string): TopicConfig['attributes'] {
   const attributes = text === '' || text === '{}' ? null : parseBody(attributesSchema, Buffer.from(text));
   return attributes?.kind === 'read' ? attributes.value : NO_ATTRIBUTES;
@@ -151,7 +151,7 @@ function decodeTopic(text: string): TopicConfig | null {
   };
 }
 
-/** By name; null for an entry that cannot be read. */
+/** Topics or mappings by topic name; null for an entry that cannot be read. */
 type Entries<Entry> = ReadonlyMap<string, Entry | null>;
 
 function decodeTopics(texts: Texts): Read<Entries<TopicConfig>> {
@@ -169,7 +169,7 @@ function decodeTopics(texts: Texts): Read<Entries<TopicConfig>> {
 
 const mappingNameSchema = z.object({ topic: z.string('a name') }, 'the mapping of a static topic');
 
-/** Release 4 sends none. */
+/** Reads the queue mappings of static topics. RocketMQ 4 sends none. */
 function decodeMappings(texts: Texts): Read<Entries<TopicQueueMapping>> {
   const mappings = new Map<string, TopicQueueMapping | null>();
   if (texts.isAtEnd) return read(mappings);
@@ -258,13 +258,16 @@ const bodySchema = z.object(
 );
 
 type BodyInPieces<Known> = {
-  /** Without the topics of skipped pieces. */
+  /** The parsed body, without the topics that were skipped as already known. */
   readonly body: RegisterBrokerBody;
   readonly skipped: readonly Known[];
   readonly parsed: readonly ParsedPiece[];
 };
 
-/** `known`: pieces that need not be parsed. Only a body that is written exactly as stock brokers write it has pieces. */
+/**
+ * Parses a registration body. `known` lists runs of topics (pieces) that were seen before, and are skipped. Skipping
+ * works only for a body that is written exactly as stock brokers write it.
+ */
 export function decodeRegisterBrokerBody<Known extends Piece>(
   { body, version }: Pick<RemotingCommand, 'body' | 'version'>,
   known: KnownPieces<Known> = NO_PIECES,
@@ -277,11 +280,11 @@ export function decodeRegisterBrokerBody<Known extends Piece>(
   return whole.kind === 'damaged' ? whole : read({ body: whole.value, skipped: [], parsed: [] });
 }
 
-/** As stock brokers write it. Release 4 has no state version. */
+/** A pattern for the data version as stock brokers write it. RocketMQ 4 has no `stateVersion`. */
 const USUAL_VERSION = String.raw`\{"counter":(\d{1,15}),(?:"stateVersion":(\d{1,15}),)?"timestamp":(\d{1,15})\}`;
-/** Up to the data version, for a broker without filter servers. */
+/** A pattern for a body's beginning up to the data version, from a broker without filter servers. */
 const USUAL_BEGINNING = String.raw`^\{"filterServerList":\[\],"topicConfigSerializeWrapper":\{"dataVersion":${USUAL_VERSION}`;
-/** What is left of a body without its topics, for such a broker without static topics. */
+/** A pattern for a body with its topics removed, from a broker without filter servers and static topics. */
 const USUAL_REST = new RegExp(
   String.raw`${USUAL_BEGINNING},(?:"mappingDataVersion":${USUAL_VERSION},)?"topicConfigTable":\{\}` +
     String.raw`(?:,"topicQueueMappingDetailMap":\{\},"topicQueueMappingInfoMap":\{\})?\}\}$`,
@@ -293,7 +296,7 @@ const usualVersion = (match: RegExpExecArray): DataVersion => ({
   counter: Number(match[1]),
 });
 
-/** Null where the whole body is left to the JSON parser. */
+/** Combines the parsed topics with the rest of the body. Null if the whole body has to go to the JSON parser. */
 function bodyAround(
   topicConfigTable: RegisterBrokerBody['topicConfigTable'],
   rest: Buffer,
@@ -329,20 +332,21 @@ const bodyOf = ({
  */
 
 /**
- * This matches nothing else: a topic of this name has other members, and quotes within a string are escaped.
+ * The JSON key of the data version. A topic with this name fails the test of `NUMBERS`, and quotes within a string are
+ * escaped, so nothing else is mistaken for it.
  */
 const KEY = '"dataVersion":';
 const NUMBERS = /^\{(?:"(?:counter|stateVersion|timestamp)":\d{1,16}[,}]){2,3}$/;
-/** A version of three names and three numbers is shorter. */
+/** An upper bound on the length of a data version in JSON. */
 const MOST_BYTES = 128;
 const CLOSE = 0x7d;
 const BEGINS_AS_USUAL = new RegExp(USUAL_BEGINNING);
 
-/** This many bytes of a zlib stream hold its first table and the version behind it. */
+/** This many bytes of a zlib stream are enough for its first Huffman table and the data version. */
 const HEAD_BYTES = 512;
 const MOST_INFLATED_BYTES = 1024 * 1024;
 
-/** The beginning of a long body is enough. Null where the version cannot be found this way. */
+/** Finds the data version in a body, or in the beginning of a long one. Null if that needs a full parse. */
 export function findVersion(body: Buffer): DataVersion | null {
   const usual = BEGINS_AS_USUAL.exec(body.toString('latin1', 0, 2 * MOST_BYTES));
   if (usual !== null) return usualVersion(usual);

@@ -18,17 +18,20 @@ const CLOSE = 0x7d;
 
 const BEFORE_TOPICS =
   /^\{"filterServerList":\[[^\]\\]*\],"topicConfigSerializeWrapper":\{"dataVersion":\{[^{}\\]*\},(?:"mappingDataVersion":\{[^{}\\]*\},)?"topicConfigTable":\{/;
-/** The list and the versions before the topics are shorter, unless a broker has dozens of filter servers. */
+/** The most bytes that are searched for the start of the topics. Only dozens of filter servers would exceed it. */
 const MOST_BYTES_BEFORE = 1_024;
-/** Outside of the topics these words could refer to them or replace them. */
+/**
+ * If one of these strings follows the topic table, it could refer to topics or replace them, so the fast parser gives
+ * up.
+ */
 const AFFECTS_TOPICS = [`"${REFERENCE}"`, '"topicConfigTable"', '"topicConfigSerializeWrapper"', '\\'];
 
 /** A string without escapes and control characters. U+FFFD is what decoding makes of bytes that are not UTF-8. */
 const TEXT = String.raw`[^"\\\x00-\x1f\ufffd]`;
-/** JavaScript and fastjson each treat one of these keys specially. */
+/** A pattern for a JSON key, except `__proto__` and `$ref`, which JavaScript and fastjson treat specially. */
 const KEY = String.raw`(?!__proto__"|\$ref")${TEXT}+`;
 const ATTRIBUTE = `"${KEY}":"${TEXT}*"`;
-/** A number with more digits may not fit into 32 bits. */
+/** A pattern for a number of at most nine digits, which always fits into 32 bits. */
 const NUMBER = String.raw`(0|[1-9]\d{0,8})`;
 /** One topic with its members in the order of stock brokers. Attributes come with release 5. */
 const TOPIC = new RegExp(
@@ -37,13 +40,18 @@ const TOPIC = new RegExp(
     String.raw`"topicName":"${TEXT}*","topicSysFlag":${NUMBER},"writeQueueNums":${NUMBER}\}$`,
 );
 const LAST_MEMBER = Buffer.from('"writeQueueNums":');
-/** A topic with the longest name and usual attributes is much shorter. */
+/**
+ * The longest topic entry that the fast parser reads. One with the longest name and usual attributes is much shorter.
+ */
 const MOST_TOPIC_BYTES = 8 * 1024;
 
-/** Topics per piece. A shorter run is parsed again each time, so that pieces do not get ever smaller. */
+/**
+ * How many topics form one cached piece. A run of fewer is parsed again each time, so that pieces do not get ever
+ * smaller.
+ */
 export const PIECE_TOPICS = { least: 8, most: 32 } as const;
 
-/** The bytes of some topics in a row. `key`: a hash of the first name. */
+/** Identifies a run of consecutive topics in a body by its length and checksum. `key` is a hash of the first name. */
 export type Piece = { readonly key: number; readonly bytes: number; readonly checksum: number };
 export type ParsedPiece = Piece & { readonly names: readonly string[] };
 /** Pieces of earlier bodies, by their keys. */
@@ -52,7 +60,7 @@ export type KnownPieces<Known> = ReadonlyMap<number, Known>;
 export const NO_PIECES: KnownPieces<never> = new Map<number, never>();
 
 type Table<Known> = {
-  /** Excludes the topics of skipped pieces. */
+  /** The parsed topics, without those of the pieces that were skipped as already known. */
   readonly topics: ReadonlyMap<string, TopicConfig>;
   readonly skipped: readonly Known[];
   readonly parsed: readonly ParsedPiece[];
@@ -66,7 +74,7 @@ type StockRegistration<Known> = Table<Known> & { readonly rest: Buffer };
 /** The position of a parsed topic in the body. */
 type Span = { readonly name: string; readonly from: number; readonly to: number };
 
-/** Null if it is written in another form. */
+/** Parses a registration in the exact form that stock brokers write. Null for any other form. */
 export function readStockRegistration<Known extends Piece>(
   body: Buffer,
   known: KnownPieces<Known> = NO_PIECES,
@@ -106,13 +114,13 @@ function readTable<Known extends Piece>(
     }
     if (body[end] !== COMMA && body[end] !== CLOSE) return null;
   }
-  // Of two topics with one name the last counts. A piece that holds the first would misstate what was
-  // accepted.
+  // If a topic name occurs twice, the last entry counts. Cache no pieces then: one that holds the first entry would
+  // misstate what was accepted.
   const hasDuplicate = topics.size < runs.reduce((sum, run) => sum + run.length, 0);
   return { topics, skipped, parsed: hasDuplicate ? [] : runs.flatMap((run) => piecesOf(body, run)), end };
 }
 
-/** Checksums get a sign here, so that the engine stores them as small integers. */
+/** The CRC-32 of a part of the body, made signed so that V8 stores it as a small integer. */
 const checksumOf = (body: Buffer, from: number, to: number): number => crc32(body.subarray(from, to)) | 0;
 
 const keyAt = (body: Buffer, from: number): number => checksumOf(body, from, body.indexOf(QUOTE, from + 1));
@@ -126,7 +134,7 @@ function knownPieceAt<Known extends Piece>(
   return piece !== undefined && checksumOf(body, from, from + piece.bytes) === piece.checksum ? piece : null;
 }
 
-/** `to`: where the topic ends. Null for another form. */
+/** Parses the topic at `from`, and returns it with its end, `to`. Null if it is not in the stock form. */
 function topicAt(body: Buffer, from: number): { readonly topic: TopicConfig; readonly to: number } | null {
   const lastAt = body.indexOf(LAST_MEMBER, from);
   const to = lastAt < 0 ? 0 : body.indexOf(CLOSE, lastAt) + 1;

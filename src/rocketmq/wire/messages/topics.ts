@@ -49,7 +49,10 @@ export const topicConfigSchema = z.object(
   'the configuration of a topic',
 );
 
-/** Which queues of a static topic a broker set has. A client that gets a mapping uses no other queues. */
+/**
+ * The mapping that says which queues of a static topic a broker set has. A client that gets a mapping uses no other
+ * queues.
+ */
 export type TopicQueueMapping = {
   readonly topic: string;
   readonly scope: string | null;
