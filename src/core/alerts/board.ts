@@ -34,7 +34,7 @@ export type SubjectOf<Name extends AlertName> = Extract<
   { readonly kind: (typeof ALERTS)[Name]['subjects'][number] }
 >;
 
-/** What a rule has found. */
+/** A condition that an alert rule has found: the alert's name, subject and message. */
 export type AlertFinding = {
   [Name in AlertName]: { readonly name: Name; readonly subject: SubjectOf<Name>; readonly message: string };
 }[AlertName];
@@ -51,17 +51,26 @@ export const isCritical = ({ severity }: Pick<Alert, 'severity'>): boolean => se
 /** Whether the alert counts against the health of its group and of the tier. */
 export const isTrouble = ({ severity }: Pick<Alert, 'severity'>): boolean => severity !== 'notice';
 
-/** At most `count`, the most severe first: a thousand missing slaves must not hide a group that takes no writes. */
+/**
+ * Returns at most `count` alerts, the most severe first: a thousand missing slaves must not hide a group that takes
+ * no writes.
+ */
 export const mostSevere = (alerts: readonly Alert[], count: number): Alert[] =>
   alerts
     .toSorted((one, other) => SEVERITIES.indexOf(one.severity) - SEVERITIES.indexOf(other.severity))
     .slice(0, count);
 
-/** `inheritedUntilMs`: when the alert is cleared, unless a rule of this leader raises it before. Null once one has. */
+/**
+ * An alert on the board. `inheritedUntilMs` is set for an alert taken over from the previous leader: it is cleared
+ * at that time, unless a rule of this leader raises it again first, which sets the field to null.
+ */
 type Slot = { readonly alert: Alert; inheritedUntilMs: number | null };
 
 export class AlertBoard {
-  /** By subject, then by name. The limits of the replicated state bound the subjects, and the catalogue the names. */
+  /**
+   * The alerts by subject, then by name. The limits of the replicated state bound the subjects, and the catalogue
+   * the names.
+   */
   readonly #subjects = new Map<string, Map<string, Slot>>();
   readonly #onChange: (change: AlertChange) => void;
 
@@ -83,17 +92,15 @@ export class AlertBoard {
     return before?.inheritedUntilMs !== null;
   }
 
-  /**
-   * Clears at once, even an inherited alert. `except` names the alert that replaces the others, and is kept.
-   */
+  /** Clears the named alerts at once, even those taken over from the previous leader. The alert `except` is kept. */
   clear(names: AlertName | readonly AlertName[], subject: AlertSubject, except?: AlertName): void {
     for (const { alert } of this.#slotsOf(subject)?.values() ?? [])
       if (alert.name !== except && isNamed(alert, ...[names].flat())) this.#remove(alert);
   }
 
   /**
-   * Raises the alert, or clears it if `message` is null. An inherited alert stays for its recheck time, because the rule
-   * of a new leader may not have watched long enough to find the condition.
+   * Raises the alert, or clears it if `message` is null. An alert from the previous leader stays for its recheck
+   * time, because the rule of a new leader may not have watched long enough to find the condition.
    */
   set<Name extends AlertName>(
     name: Name,
@@ -149,16 +156,14 @@ export class AlertBoard {
     return [...(this.#slotsOf(subject)?.values() ?? [])].map(({ alert }) => alert);
   }
 
-  /** The newest first. */
+  /** All raised alerts, the newest first. */
   list(): Alert[] {
     return [...this.#slots()]
       .map(({ alert }) => alert)
       .sort((one, other) => other.sinceWallMs - one.sinceWallMs);
   }
 
-  /**
-   * Rules call this after every probe and the board is usually empty, so the key is built only when needed.
-   */
+  /** The alerts of one subject. This runs after every probe, so it builds no key while the board is empty. */
   #slotsOf(subject: AlertSubject): Map<string, Slot> | undefined {
     return this.#subjects.size === 0 ? undefined : this.#subjects.get(subjectKey(subject));
   }

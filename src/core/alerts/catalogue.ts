@@ -23,21 +23,24 @@ export type AlertEntry = {
   readonly remedy: string;
   /** The page of the manual that says more, relative to `docs/`. */
   readonly page?: string;
-  /** Only for alerts that had a code other than `deviation` before there were names. */
+  /** The code that older clients know this alert by (`released.ts`). It defaults to `deviation`. */
   readonly code?: AlertCode;
   /** The time that a new leader needs to find the condition again, where that is longer than {@link RECHECK_MS}. */
   readonly recheckMs?: number;
 };
 
-/** A new leader clears an inherited alert that none of its rules has raised within this time. */
+/** A new leader clears an alert of the previous leader, unless it raises the alert itself within this time. */
 export const RECHECK_MS = 15_000;
-/** The settings of all servers of a large tier are read within this time. */
+/** The time that a new leader needs to read the settings of all servers, even in a large installation. */
 const SERVER_CHECK_MS = 60_000;
-/** Covers one scan of a master's Streams, plus the 30 s that a failure must last before it is reported. */
+/** The time for one scan of a master's Streams, plus the 30 s that a failure must last before it is reported. */
 const STREAMS_CHECK_MS = 60_000;
 /** A new leader's governance worker has sampled every broker set within this time. */
 const SAMPLING_MS = 120_000;
-/** The condition shows only at one moment, such as a server's start, so a new leader cannot find it again. */
+/**
+ * A recheck time that never ends, for a condition that shows only at one moment, such as a server's start, so a new
+ * leader cannot find it again.
+ */
 const UNTIL_CLEARED = Number.POSITIVE_INFINITY;
 
 export const ALERTS = {
@@ -168,7 +171,7 @@ export const ALERTS = {
     page: 'guides/failures.md',
   },
 
-  // A slave has acknowledged nothing for 5 s. There is one alert for each cause.
+  // Alerts for a slave that has acknowledged nothing for 5 s, one for each cause.
   noAnswer: {
     severity: 'warning',
     subjects: ['server'],

@@ -36,8 +36,8 @@ export const nameOfReleased = ({ code, cause }: ReleasedName): string =>
   cause ?? (code === 'deviation' ? 'serverAltered' : code);
 
 /**
- * A subject that belongs to no group gets the pseudo-cluster `(tier)`, which cannot collide with a valid
- * name.
+ * The group that older clients see in an alert. A subject that belongs to no group gets the pseudo-cluster
+ * `(tier)`, which cannot collide with a valid name.
  */
 export const releasedGroup = ({ group, node, application }: AlertSubject): GroupKey =>
   group ?? parseGroupKey(`(tier)/${node ?? application}`);

@@ -1,6 +1,6 @@
 /**
- * Dates, and times of day in a time zone. Every moment is an argument: nothing here reads a clock. What a zone's rules are
- * depends on the runtime, so rules of the replicated state use only the part without zones.
+ * Dates, and times of day in a time zone. Every moment is an argument: nothing here reads a clock. Time zone data
+ * depends on the runtime, so rules of the replicated state use only the functions that take no zone.
  */
 import { must } from './assert.ts';
 
@@ -9,7 +9,7 @@ export type Weekday = (typeof WEEKDAYS)[number];
 
 const MINUTE_MS = 60_000;
 const DAY_MS = 86_400_000;
-/** 1970-01-01 was a Thursday. */
+/** The index in `WEEKDAYS` of day 0: 1970-01-01 was a Thursday. */
 const FIRST_WEEKDAY = 3;
 /** The number of cached formatters. Creating one takes about a millisecond. */
 const ZONES_KEPT = 64;
@@ -20,7 +20,7 @@ const leapYearsUpTo = (year: number): number =>
 const monthLengths = (year: number): readonly number[] =>
   [31, isLeapYear(year) ? 29 : 28, 31, 30, 31, 30, 31, 31, 30, 31, 30, 31] as const;
 
-/** A day is counted from 1970-01-01. */
+/** The number of days from 1970-01-01 to this date. */
 function dayOf(year: number, month: number, dayOfMonth: number): number {
   const beforeYear = 365 * (year - 1970) + leapYearsUpTo(year - 1) - leapYearsUpTo(1969);
   const beforeMonth = monthLengths(year)
@@ -29,7 +29,7 @@ function dayOf(year: number, month: number, dayOfMonth: number): number {
   return beforeYear + beforeMonth + dayOfMonth - 1;
 }
 
-/** The day of a date such as 2027-12-24; null if the calendar has no such date. */
+/** Parses a date such as 2027-12-24 into days since 1970-01-01. Null if there is no such date. */
 export function parseDate(text: string): number | null {
   const [, year = 0, month = 0, dayOfMonth = 0] = /^(\d{4})-(\d\d)-(\d\d)$/.exec(text)?.map(Number) ?? [];
   const isReal = year >= 1970 && dayOfMonth >= 1 && dayOfMonth <= (monthLengths(year)[month - 1] ?? 0);
@@ -83,7 +83,7 @@ export function isTimeZone(name: string): boolean {
   }
 }
 
-/** What clocks of the zone show at that moment, as milliseconds since they showed 1970-01-01 00:00. */
+/** The zone's local time at `wallMs`, as milliseconds since 1970-01-01 00:00 local time. */
 function shownMs(timeZone: string, wallMs: number): number {
   const parts = formatOf(timeZone).formatToParts(wallMs);
   const part = (type: Intl.DateTimeFormatPartTypes): number =>

@@ -7,8 +7,8 @@
 export const DEFAULT_CLUSTER = 'default';
 
 /**
- * Double quotes are preferred, because sentences enclose commands in single quotes. Inner single quotes would cancel
- * the outer ones for somebody who copies both.
+ * Quotes a value for the shell if necessary. Double quotes are preferred, because messages enclose whole commands
+ * in single quotes, and inner single quotes would cancel those for somebody who copies them too.
  */
 export function shellWord(text: string): string {
   if (/^[\w@%+:,./-][\w@%+=:,./-]*$/.test(text)) return text;
@@ -34,7 +34,10 @@ export const optionsText = (options: CommandOptions): string =>
     .flatMap(([option, values]) => [values].flat().flatMap((value) => optionWords(option, value)))
     .join(' ');
 
-/** `verb` is constant text, such as `group show`. Everything that varies belongs into `names` or `options`. */
+/**
+ * Builds a `pollux` command line. `verb` is constant text, such as `group show`. Everything that varies belongs
+ * into `names` or `options`.
+ */
 export function commandLine(
   verb: string,
   names: readonly string[] = [],

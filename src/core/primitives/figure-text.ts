@@ -1,6 +1,6 @@
-/** Counts and durations as operators read them: at the command line, in reports and in sentences of the tier. */
+/** Formats counts and durations for the command line, reports and messages. */
 
-/** `1 group`, `2 groups`. */
+/** A count with its noun: `1 group`, `2 groups`. */
 export const counted = (count: number, one: string, many = `${one}s`): string =>
   `${count} ${count === 1 ? one : many}`;
 
@@ -11,7 +11,7 @@ export function durationText(durationMs: number): string {
   return `${Number((durationMs / 3_600_000).toFixed(1))} h`;
 }
 
-/** `0-3 7`: runs of queue numbers. */
+/** Formats queue numbers as ranges, such as `0-3 7`. */
 export function runsText(numbers: readonly number[]): string {
   const runs: { first: number; last: number }[] = [];
   for (const number of [...numbers].sort((left, right) => left - right)) {

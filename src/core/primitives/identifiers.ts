@@ -30,9 +30,9 @@ export type Epoch = Branded<number, 'Epoch'>;
 export type Term = Branded<number, 'Term'>;
 
 /**
- * What names of sites, nodes, clusters, groups, replicas, topics and consumer groups are made of. No slash, which
- * separates the halves of a key, and nothing that a terminal or a URL path would have to escape beyond `%` and `|`,
- * which RocketMQ's own topic names need.
+ * The characters allowed in names of sites, nodes, clusters, groups, replicas, topics and consumer groups. No
+ * slash, which separates the halves of a key, and nothing that a terminal or a URL path would have to escape beyond
+ * `%` and `|`, which RocketMQ's own topic names need.
  */
 export const NAME_PATTERN = /^[A-Za-z0-9%|_.:@+=-]+$/;
 
@@ -54,5 +54,5 @@ export const groupKey = (cluster: ClusterName, group: GroupName): GroupKey =>
 /** Reads back a key made by {@link groupKey}. */
 export const parseGroupKey = (value: string): GroupKey => value as GroupKey;
 
-/** Largest epoch; peers' protocols carry it as a signed 32-bit integer. */
+/** The largest epoch. RocketMQ's protocol carries epochs as signed 32-bit integers. */
 export const MAX_EPOCH = 2 ** 31 - 1;

@@ -1,6 +1,6 @@
 /**
- * Every bound of the tier by name. A queue, batch, retry or map without a line here is a bug. The relations
- * that other code relies on are asserted by {@link assertLimits} when a node starts.
+ * Every limit of pollux, by name. A queue, batch, retry or map without a line here is a bug. The relations that
+ * other code relies on are asserted by {@link assertLimits} when a node starts.
  */
 import { assert } from './assert.ts';
 
@@ -10,8 +10,8 @@ export const LIMITS = {
   /** Commands taken into one log batch. */
   entriesPerAppend: 1_024,
   /**
-   * The smallest number of entries into which a leader splits waiting entries for messages and disk batches,
-   * except for the last part.
+   * The minimum batch size when a leader splits waiting log entries into messages and disk writes. Only the last
+   * batch may be smaller.
    */
   entriesWorthAWrite: 16,
   /** Bytes of entries in one append message. A single larger entry still travels alone. */
@@ -22,7 +22,7 @@ export const LIMITS = {
   appendBytesInFlight: 8 * 1024 * 1024,
   /** Bytes of uncommitted commands at a leader; beyond this it refuses proposals. */
   uncommittedBytes: 64 * 1024 * 1024,
-  /** Linearizable reads that wait for their round. */
+  /** Linearizable reads that wait for a heartbeat round to confirm the leader. */
   readsWaiting: 16_384,
   /** Committed entries handed out for application in one go; the rest follows in the next batch. */
   entriesPerApply: 8_192,
@@ -31,39 +31,39 @@ export const LIMITS = {
    * lease.
    */
   roundsRemembered: 4_096,
-  /** The replicated state in encoded bytes, as `state/budget.ts` counts them: the sum of the shares below. */
+  /** The byte budget of the replicated state (`state/budget.ts`). It is the sum of the eight limits below. */
   stateBytes: 208 * 1024 * 1024,
-  /** Broker groups, drills, and the home IDCs of masters. */
+  /** Bytes of state for broker groups, drills, and the IDCs that masters return to. */
   groupBytes: 44 * 1024 * 1024,
-  /** Declared topics and consumer groups. */
+  /** Bytes of state for declared topics and consumer groups. */
   topicBytes: 32 * 1024 * 1024,
-  /** RocketMQ's broker sets and registrations, the topics that brokers register, and the queue mappings of static ones. */
+  /** Bytes of state for RocketMQ's brokers, for their registered topics, and for queue mappings of static topics. */
   rocketmqBrokerBytes: 16 * 1024 * 1024,
   rocketmqTopicBytes: 36 * 1024 * 1024,
   staticTopicBytes: 4 * 1024 * 1024,
-  /** Key-values, RocketMQ's included. */
+  /** Bytes of state for key-value configuration, including RocketMQ's. */
   keyValueBytes: 64 * 1024 * 1024,
-  /** Records of failovers, elections and operators' changes. */
+  /** Bytes of state for the history of failovers, elections and operators' changes. */
   historyBytes: 8 * 1024 * 1024,
-  /** Stops of automatic action, tokens, sites and nodes. */
+  /** Bytes of state for pauses of automation, tokens, sites and nodes. */
   tierBytes: 4 * 1024 * 1024,
   /** Redis settings stored for one server, settings in one request, and the length of each. */
   serverSettings: 64,
   serverSettingsAtOnce: 16,
   serverSettingCharacters: 200,
-  /** Write commands that a server is asked about, so that the answer stays within its limit. */
+  /** Write commands that are checked for `rename-command` on one server. The limit keeps the server's reply small. */
   comparedCommands: 320,
   modulesPerServer: 32,
   /**
-   * The least that a group, a broker set and a registration count in the budget. It reserves room for their
-   * future failovers.
+   * The minimum size that a group, a broker set and a registration count for in the state's byte budget. It
+   * reserves room for their future failovers.
    */
   groupReservedBytes: 4_096,
   brokerSetReservedBytes: 1_024,
   registrationReservedBytes: 512,
   /** Bytes of a snapshot that are written or read before other inputs have their turn. */
   snapshotSliceBytes: 16 * 1024,
-  /** Largest snapshot. It is far above the budget, for tiers that were filled by a release without one. */
+  /** Largest snapshot. It is far above `stateBytes`, because older releases did not limit the size of the state. */
   snapshotBytes: 1024 * 1024 * 1024,
   /** Bytes of one snapshot chunk on the wire. */
   snapshotChunkBytes: 512 * 1024,
@@ -71,13 +71,13 @@ export const LIMITS = {
   peerFrameBytes: 8 * 1024 * 1024,
   /** Bytes waiting for one peer before older messages are dropped; Raft resends. */
   peerQueueBytes: 32 * 1024 * 1024,
-  /** Batches that may wait for the disk; the loop has one under way at a time. */
+  /** Batches that may wait to be written to disk. A node writes one at a time. */
   persistsWaiting: 64,
   /** Bytes of a snapshot in one record of the disk log. */
   snapshotRecordBytes: 1024 * 1024,
   /** Bytes of entries in one record of the disk log. A single larger entry is a record of its own. */
   logBlockBytes: 256 * 1024,
-  /** Old entries that one batch deletes behind a snapshot; the rest goes with the next batches. */
+  /** Log entries that one disk batch deletes after a snapshot. Later batches delete the rest. */
   deletesPerPersist: 2_048,
   /** Bytes written to a peer's socket at a time. Messages that still wait in the queue can be dropped. */
   peerBytesInSocket: 1024 * 1024,
@@ -103,9 +103,9 @@ export const LIMITS = {
   groupsPerSweep: 64,
   /** Pending probes of a node that confirm a suspicion. A new request evicts the oldest. */
   confirmationProbes: 20_000,
-  /** Servers that a recent preflight has claimed for a declaration. */
+  /** Servers that are reserved for a group between its preflight check and the commit of its declaration. */
   preflightClaims: 4_096,
-  /** Servers of removed groups that wait to be given back. */
+  /** Servers of removed groups that wait to have their original configuration restored. */
   releasesWaiting: 4_096,
   /** The most severe alerts that each message of the leader carries, and the size of a page of further ones. */
   alertsShared: 256,
@@ -114,13 +114,13 @@ export const LIMITS = {
   /** Actions that a node carries out for the leader and whose results it still awaits. */
   actionsRelayed: 4_096,
   replicasPerGroup: 9,
-  /** Readers of one group, the name of one, and each of its sealed texts. */
+  /** Outside readers (such as backup replicas) per group, and the lengths of a reader's name and encrypted fields. */
   readersPerGroup: 32,
   readerNameCharacters: 64,
   sealedReaderCharacters: 2_048,
   /** RocketMQ: brokers that one set may have. */
   brokersPerSet: 32,
-  /** RocketMQ brokers that a node keeps evidence of, and those in one message to another node. */
+  /** RocketMQ brokers whose liveness a node tracks, and brokers per report to another node. */
   brokersTracked: 20_000,
   brokersSeenAtOnce: 500,
   /** Lines of a broker's epoch file in one answer. */
@@ -131,7 +131,7 @@ export const LIMITS = {
   brokerAsksOut: 4_096,
   /** Concurrent probes of RocketMQ masters from which a node has had no heartbeat since its start. */
   mastersReachedForAtOnce: 64,
-  /** Rounds about suspected RocketMQ brokers that are open at once; further suspicions wait for their turn. */
+  /** Suspected RocketMQ brokers that the leader asks other nodes to confirm at once. Further suspicions wait. */
   brokerRounds: 1_024,
   /** Requesters that may wait for the master of one RocketMQ broker set. */
   brokerSetRequesters: 64,
@@ -144,7 +144,7 @@ export const LIMITS = {
   /** The operator's ACL users that are compared and kept for one group, and their bytes as one server reports them. */
   usersPerGroup: 256,
   usersBytes: 96 * 1024,
-  /** The record of those users with their former values. It also remembers some that were deleted. */
+  /** The size of a group's stored record of ACL users, including former values and some deleted users. */
   userRecordCharacters: 256 * 1024,
   formerValuesPerUser: 8,
   deletedUsersPerGroup: 32,
@@ -166,17 +166,17 @@ export const LIMITS = {
   membersPerConsumerGroup: 10_000,
   topicsPerConsumerGroup: 256,
   pausesPerConsumerGroup: 64,
-  /** The owner of a queue begins no handler later than this after its last renewal. */
+  /** A consumer starts no message handler once this long has passed since it last renewed its lease on the queue. */
   queueLeaseMs: 4_000,
   /** Upper bounds for the settings of a consumer group. */
   attemptsPerMessage: 1_000_000,
   longestRetryDelayMs: 86_400_000,
   handlersPerMember: 65_536,
-  /** How long a topic without a setting keeps what all consumer groups have acknowledged. */
+  /** The default time for which a topic keeps messages that all consumer groups have acknowledged. */
   defaultKeepAcknowledgedMs: 600_000,
   /** Fifty years, which the command line calls `forever`. */
   longestRetentionMs: 50 * 365 * 86_400_000,
-  /** RocketMQ broker sets of the Controller, and of the NameServer. */
+  /** RocketMQ broker sets. The limit applies separately to pollux's roles as Controller and as NameServer. */
   brokerSets: 4_096,
   /** Pauses of automation. Each scope has at most one. */
   automaticStops: 16_384,
@@ -184,22 +184,22 @@ export const LIMITS = {
   brokerSetRecords: 1_000,
   /** Brokers registered with the NameServer. */
   registrations: 16_384,
-  /** Topics that registered brokers have, and the places where they have them: one a topic and broker set. */
+  /** Distinct topics that RocketMQ brokers register, and pairs of a topic and a broker set that holds it. */
   registeredTopics: 500_000,
   topicPlaces: 1_000_000,
-  /** Topics, and logical queues of them, that are static. */
+  /** RocketMQ static topics, and logical queues per static topic. */
   staticTopics: 10_000,
   staticQueuesPerTopic: 4_096,
   /** Consumers and queues of a RocketMQ topic that one allocation plan is made for. */
   consumersPerAllocationPlan: 1_000,
   queuesPerAllocationPlan: 4_096,
-  /** Consumers times broker sets. The answer names each broker set twice for each consumer. */
+  /** The product of consumers and broker sets in one allocation plan, which lists each set twice per consumer. */
   routeEntriesPerAllocationPlan: 131_072,
   /** Removed RocketMQ topics that a broker set has yet to delete. */
   topicRemovals: 1_000,
   /** RocketMQ topics whose queues are being changed. */
   rocketmqQueueChanges: 1_000,
-  /** Added to a client's poll period, so that its poll is answered and its sends in progress end. */
+  /** Extra wait after RocketMQ clients' route polling period, so that a poll is answered and running sends finish. */
   rocketmqPollSlackMs: 2_000,
   /** RocketMQ topics in one command of the governance worker. */
   topicsPerNote: 100,
@@ -207,19 +207,19 @@ export const LIMITS = {
   slaveCopyMs: 28_000,
   /** Plans of allocations, drills and rotations that one node works on or keeps waiting. */
   plansAtOnce: 16,
-  /** Longest name of a RocketMQ topic. That of a POP retry topic holds a consumer group's and a topic's: up to 390. */
+  /** Longest RocketMQ topic name. A POP retry topic's name contains a group's and a topic's: up to 390 characters. */
   rocketmqTopicCharacters: 1_024,
-  /** Topics of a broker set whose latest changes are remembered, and those that its alert names as left out. */
+  /** Per broker set: recently changed topics that are remembered, and topics that the alert `topicsLeftOut` names. */
   rewritesPerSet: 16,
   leftOutTopicsNamed: 5,
   /** Distinct queue configurations (counts and permission) that are interned, over all broker sets. */
   queueKinds: 8_192,
-  /** Topics with a rule of their own about near and far. */
+  /** RocketMQ topics with their own nearness rule, which says whether clients stay within their IDC. */
   topicNears: 10_000,
   /** Namespaces of RocketMQ's key-value configuration, and keys in each. A key may be the name of a topic. */
   namespaces: 10_000,
   keysPerNamespace: 100_000,
-  /** One value of that configuration. It has to fit into a command. */
+  /** The length of one value in RocketMQ's key-value configuration. It has to fit into a command. */
   rocketmqValueCharacters: 250_000,
   /** Bytes of topics that one command of a registration carries. */
   registrationBytes: 192 * 1024,
@@ -239,11 +239,11 @@ export const LIMITS = {
   historyChanges: 500,
   /** Failover, switchover and drill records kept, oldest dropped first. */
   historyRecords: 1_000,
-  /** Of these, records of suspicions that moved nothing. */
+  /** How many of the `historyRecords` may be about suspicions that led to no failover. */
   historyNotes: 300,
-  /** Evacuations and returns kept, the newest with a row a group. */
+  /** Drills (evacuations and returns of an IDC) that are kept. Only the newest keeps a row for each group. */
   drillsKept: 64,
-  /** Groups that an ended drill still names because they did not end as asked. */
+  /** Groups whose move failed or was undone, and that a finished drill still lists by name. */
   drillTroublesKept: 32,
   /** Groups that the preview of a drill shows; it has to fit into one answer between nodes. */
   drillPlanRows: 2_000,
@@ -258,28 +258,28 @@ export const LIMITS = {
   /** Reports kept: of rotations, and of evacuations and returns outside one. */
   rotationsKept: 24,
   drillReportsKept: 24,
-  /** Groups that a report keeps once a newer one has begun: those in trouble, then those with the longest gaps. */
+  /** Groups that a drill report keeps after a newer one begins: failures first, then the longest write outages. */
   reportGroupsKept: 100,
   /** Pauses that a report lists; the newest are kept. */
   pausesPerRotation: 32,
-  /** Measured gaps in one command. */
+  /** Write outages, as measured by producers during a drill, that one command records. */
   gapsPerCommand: 256,
-  /** Longest hold of a rotation, and longest time that one of its guards may be given. */
+  /** The longest time that a rotation may keep an IDC evacuated. It also bounds the durations of its safety checks. */
   longestHoldMs: 86_400_000,
-  /** Schedules of rotations, and the dates or ranges of dates of one on which nothing moves. */
+  /** Rotation schedules, and the dates or date ranges per schedule on which no rotation runs. */
   rotationSchedules: 16,
   quietDatesPerSchedule: 128,
-  /** Longest time of health that a return may wait for. */
+  /** The longest time for which an IDC may be required to be healthy before masters return to it. */
   returnAfterMs: 7 * 86_400_000,
-  /** Shortest such time. With less, masters could move back and forth constantly. */
+  /** The shortest such period of health before an automatic return. With less, masters could move back and forth. */
   returnAfterAtLeastMs: 1_000,
   /** Longest time for which a planned move holds writes back on the master. */
   writesHeldMs: 2_000,
-  /** The slave must have caught up within this part of that time; the rest is for fencing and promoting. */
+  /** The part of `writesHeldMs` in which the slave must catch up. The rest is for fencing and promoting. */
   catchUpMs: 1_200,
   /** Connections with unsent replies that a planned move waits for. */
   receiversPerMove: 1_000,
-  /** Notes of suspicions that a leader commits in a second, of all groups together; further ones are only logged. */
+  /** History records of suspected masters that a leader commits per second. Further ones are only logged. */
   notesPerSecond: 50,
   /** Evidence lines kept with one history record. */
   evidencePerRecord: 64,
@@ -289,12 +289,12 @@ export const LIMITS = {
    */
   tailsKept: 64,
   tailBytesKept: 1024 * 1024 * 1024,
-  /** Commands of a kept tail that one answer shows, and their bytes together. */
+  /** Commands from an old master's saved unreplicated writes that one answer shows, and their total bytes. */
   tailCommandsShown: 10_000,
   tailBytesShown: 1024 * 1024,
-  /** Kept tails that a node reads at once to show them. */
+  /** Files of an old master's unreplicated writes that a node reads at once to show them. */
   tailsReadAtOnce: 1,
-  /** Tails that wait to be written, one after the other; further ones are not kept. */
+  /** Old masters whose unreplicated writes wait to be saved to disk. Those of further ones are not saved. */
   tailsWaiting: 256,
   /** Backups that one node sends at once, and how long a reader may take for one. */
   backupsSentAtOnce: 2,
@@ -306,11 +306,11 @@ export const LIMITS = {
   /** Highest epoch at which a restore may begin; those above it are left for failovers. */
   restoredEpoch: 2_000_000_000,
   /**
-   * Terms and sync set versions grow faster than epochs, so after a restore they continue from this multiple
-   * of its epoch.
+   * After a restore, Raft terms and sync set versions continue from the restored epoch times this factor, because
+   * they grow faster than epochs.
    */
   countsPerRestoredEpoch: 1_000,
-  /** Bytes of a tail that are gone through before other work gets its turn. */
+  /** Bytes of an old master's unreplicated writes that are parsed before yielding to the event loop. */
   tailBytesParsedAtOnce: 1024 * 1024,
   nameCharacters: 127,
   /** Opaque identifiers: incarnations, lineages, record and token ids, `host:port`. */
@@ -335,8 +335,8 @@ export const LIMITS = {
   /** Steps that may be added to one history record; those of its phases always fit. */
   stepsPerRecord: 64,
   /**
-   * The longest time fence: how long a master without its slaves keeps accepting writes from clients that do
-   * not use WAIT.
+   * The highest `min-replicas-max-lag` of a group: how long a master without its slaves keeps accepting writes from
+   * clients that do not use WAIT.
    */
   timeFenceSeconds: 600,
   /** Shortest and longest silence before suspicion that a group may ask for. */
@@ -345,7 +345,7 @@ export const LIMITS = {
   longestBusyTimeoutMs: 3_600_000,
   /** The detection time must span at least this many probes, or one late answer would raise a suspicion. */
   probesPerDetection: 2,
-  /** Longest time for which automatic action may be stopped before it goes on by itself. */
+  /** The longest duration of a pause of automation that has an end time. */
   longestStopMs: 2_592_000_000,
   /** The longest cool-down after an automatic failover. */
   longestCooldownMs: 86_400_000,
@@ -359,9 +359,9 @@ export const LIMITS = {
   waitingPerReplica: 16,
   /** Open HTTP connections of one node. */
   httpConnections: 16_384,
-  /** Longest that a route's answer is held open for news, in milliseconds. */
+  /** The longest time for which a long poll for a route waits for a change. */
   routeHoldMs: 10_000,
-  /** Route answers that one node holds open; further ones are given at once. */
+  /** Long polls for routes that one node holds open. Further ones are answered at once. */
   routesHeld: 4_096,
   /** Ready-made route answers that a node's HTTP listener keeps. */
   cachedRoutes: 20_000,
@@ -407,15 +407,15 @@ export const LIMITS = {
   rocketmqPrintBytes: 16 * 1024 * 1024,
   /** RocketMQ requests that one node holds until it has confirmed that its state is up to date. */
   rocketmqWaitingForCurrent: 4_096,
-  /** Brokers that speak over one connection; those of one process may share it. */
+  /** RocketMQ brokers per connection. Several brokers in one process may share a connection. */
   rocketmqBrokersPerConnection: 64,
   /** Brokers whose latest heartbeat one node remembers. */
   rocketmqBrokersHeard: 20_000,
-  /** Sync-set rules of one group that may be in force at once while memberships change. */
+  /** Sync sets of one group that may be in force together. An older one stays until it can acknowledge no write. */
   rulesInForce: 8,
 } as const;
 
-/** The limits that `stateBytes` is divided into. */
+/** The shares of the state's byte budget (`stateBytes`), one for each kind of data. */
 export const STATE_SHARES = [
   'groupBytes',
   'topicBytes',
@@ -433,15 +433,15 @@ export const GROUP_DEFAULTS = {
   policy: 'cross-idc',
   onShortage: 'block',
   /**
-   * Load alone does not trip the fence even at 1 s, but a slave that stalls for longer than this stops its
-   * master's writes.
+   * Sets `min-replicas-max-lag`. Load alone causes no refused writes even at 1 s, but a slave that stalls for
+   * longer than this stops its master's writes.
    */
   timeFenceSeconds: 3,
   detectionMs: 1_000,
   cooldownMs: 60_000,
 } as const;
 
-/** Terms of a rotation that is begun without them. */
+/** The default options of a rotation, which evacuates each IDC in turn. */
 export const ROTATION_DEFAULTS = {
   holdMs: 60_000,
   parallel: 1,
@@ -450,14 +450,14 @@ export const ROTATION_DEFAULTS = {
 } as const;
 
 export const GUARD_DEFAULTS = {
-  /** Longer than the stall that the leader's death causes for a group in the middle of a move. */
+  /** How long a group may take no writes before a rotation pauses. A change of leader during a move takes less. */
   stallMs: 5_000,
   lagBytes: 16 * 1024 * 1024,
   resumeAfterMs: 10_000,
   giveUpAfterMs: 600_000,
 } as const;
 
-/** Not among the defaults of a group, because it is never stored: older releases do not know the setting. */
+/** The default busy timeout. It is not in `GROUP_DEFAULTS`, which are stored: older releases lack this setting. */
 export const DEFAULT_BUSY_TIMEOUT_MS = 5_000;
 
 export function assertLimits(): void {

@@ -38,7 +38,7 @@ export const layoutText = (layout: Layout): string =>
     )
     .join(' ');
 
-/** The queues that leave are divided evenly among the targets, in addition to those that a target has. */
+/** The queue counts after a move. The moved queues are divided evenly among the targets, and added to their own. */
 function countsAfterMove<Name extends string>(
   layout: Layout<Name>,
   { from, to }: Extract<QueueRequest<Name>, { kind: 'move' }>,
@@ -88,7 +88,7 @@ export function layoutAfter<Name extends string>(
 const greatestCommonDivisor = (one: number, other: number): number =>
   other === 0 ? one : greatestCommonDivisor(other, one % other);
 
-/** A queue's place among all write queues, in the order in which producers count them. Null if it takes no writes. */
+/** A queue's index among all write queues, in the order in which producers count them. Null if it takes no writes. */
 function positionOf(layout: Layout, name: string, queue: number): number | null {
   if (queue >= countsOn(layout, name).writeQueues) return null;
   return layout.reduce((sum, { group, writeQueues }) => sum + (group < name ? writeQueues : 0), queue);

@@ -8,8 +8,8 @@ import { flawOfPassword } from './secret-strength.ts';
 export const UNDECODED = '\ufffd';
 
 /**
- * Windows tools save UTF-16, usually with a byte order mark. Without one, it shows as a 0 in every second
- * byte.
+ * Detects a file's encoding. Windows tools save UTF-16, usually with a byte order mark. Without one, it shows as a
+ * 0 in every second byte.
  */
 function encodingOf(bytes: Uint8Array): 'utf-8' | 'utf-16le' | 'utf-16be' {
   const [first, second, third, fourth] = bytes;
@@ -18,7 +18,10 @@ function encodingOf(bytes: Uint8Array): 'utf-8' | 'utf-16le' | 'utf-16be' {
   return 'utf-8';
 }
 
-/** Lines end with `\n`. Byte order marks are dropped, also those that joining files has left at the start of a line. */
+/**
+ * Decodes a file, and normalises its line ends to `\n`. Byte order marks are dropped, also those that joining files
+ * has left at the start of a line.
+ */
 export const decodeText = (bytes: Uint8Array): string =>
   new TextDecoder(encodingOf(bytes))
     .decode(bytes)

@@ -1,4 +1,4 @@
-/** What pollux demands of the secrets of a new tier, and of new operator tokens. No message repeats a secret. */
+/** Strength checks for the secrets of a new installation and for new operator tokens. No message quotes a secret. */
 import { LIMITS } from './limits.ts';
 
 export const MAKE_SECRET_COMMAND = 'openssl rand -base64 32';
@@ -19,7 +19,7 @@ export function weaknessOfSecret(secret: string): string | null {
     : null;
 }
 
-/** A token also has to fit into the header `Authorization`, or nobody could ever present it. */
+/** Like {@link weaknessOfSecret}, but a token must also be valid in the HTTP header `Authorization`. */
 export function weaknessOfToken(token: string): string | null {
   if (/[^\x21-\x7e]/.test(token)) return 'has spaces, line breaks or characters outside of ASCII';
   if (token.length > LIMITS.tokenCharacters) return `has more than ${LIMITS.tokenCharacters} characters`;

@@ -6,12 +6,12 @@
 /** Each yield gives the work done since the last one. The unit is the time needed to encode one byte. */
 export type Steps<Result> = Generator<number, Result, void>;
 
-/** The work of handling one value, beside that of its bytes. */
+/** The fixed cost of handling one value, in bytes of work. The value's own bytes are added to it. */
 export const VALUE_WORK_BYTES = 32;
 /** Keys that the engine sorts in one call, and that are merged between two pauses. */
 const KEYS_PER_STEP = 1_024;
 
-/** Does about `workBytes` of the work. Null where some is left. */
+/** Runs about `workBytes` of the work. Returns the result, or null if the work is not finished. */
 export function advance<Result>(steps: Steps<Result>, workBytes: number): { readonly value: Result } | null {
   for (let doneBytes = 0; doneBytes < workBytes; ) {
     const step = steps.next();
@@ -29,7 +29,7 @@ export function finish<Result>(steps: Steps<Result>): Result {
   }
 }
 
-/** The positions of distinct keys in the keys' order. A merge sort, because the engine's own sort cannot pause. */
+/** Returns the indexes of `keys`, sorted by key. It is a merge sort, because the built-in sort cannot yield. */
 export function* sortedPositions(keys: readonly string[]): Steps<Uint32Array> {
   const isBefore = (one = 0, other = 0): boolean => (keys[one] ?? '') < (keys[other] ?? '');
   let sorted = new Uint32Array(keys.length);
@@ -69,7 +69,7 @@ function* merge(
       fromRight === right.length || (fromLeft < left.length && isBefore(left[fromLeft], right[fromRight]));
     into[at] = (takesLeft ? left[fromLeft] : right[fromRight]) ?? 0;
     if (takesLeft) fromLeft += 1;
-    // One comparison a key takes a fraction of the time that sorting it did.
+    // Merging takes one comparison per key, so it counts as less work than sorting.
     if (at % KEYS_PER_STEP === 0) yield (KEYS_PER_STEP * VALUE_WORK_BYTES) / 8;
   }
 }

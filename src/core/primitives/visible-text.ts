@@ -4,7 +4,7 @@
  * screen.
  */
 
-/** Joiners are not among them: Persian, Indic scripts and emoji need them. `Cs` is half of a surrogate pair. */
+/** The characters to escape. Persian, Indic scripts and emoji need joiners, so those stay. `Cs`: lone surrogates. */
 const INVISIBLE = /[\p{Cc}\p{Bidi_Control}\p{Zl}\p{Zp}\p{Cs}\u200b\u2060\ufeff]/gu;
 
 const SHORT_ESCAPES: Readonly<Record<string, string>> = { '\n': '\\n', '\r': '\\r', '\t': '\\t' };
@@ -13,8 +13,8 @@ const escapeOf = (character: string): string =>
   SHORT_ESCAPES[character] ?? `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`;
 
 /**
- * One line, with such characters as the escapes of JSON. A line of JSON keeps its value, and a second call changes
- * nothing.
+ * Replaces control and invisible characters, including line breaks, by JSON escapes. A line of JSON keeps its
+ * value, and a second call changes nothing.
  */
 export const visibleText = (text: string): string => text.replace(INVISIBLE, escapeOf);
 

@@ -1,6 +1,6 @@
 /**
- * The sentence that tells operators what to expect without a majority or a leader. Only a leader shrinks a
- * sync set, so `degrade` has no effect then, and the master's time fence keeps requiring the same number of
+ * The sentence that tells operators what to expect without a majority or a leader. Only a leader shrinks a sync
+ * set, so `degrade` has no effect then, and the master's `min-replicas-to-write` keeps requiring the same number of
  * slaves.
  */
 export const WITHOUT_MAJORITY =

@@ -8,7 +8,7 @@ import type { Result } from '../primitives/refusal.ts';
 import { applyRule, type Command } from './command.ts';
 import { type BrokerGroup, type MutableMetadata, STATE_FIELDS } from './state.ts';
 
-/** Place of an entry in the log. */
+/** The position of an entry in the Raft log. */
 type LogPlace = { readonly index: number; readonly term: number };
 
 /**

@@ -1,8 +1,8 @@
 /**
- * The budget of the replicated state in encoded bytes. Each kind of data has a share, so that none can starve
- * another. A command that adds data is applied, measured, and rolled back if it grew a share beyond its
- * limit. Every node does so at the same log index and gets the same result, because the count depends only on
- * the content.
+ * Limits the size of the replicated state, in encoded bytes. Each kind of data has its own share of this budget, so
+ * that none can starve another. A command that adds data is applied, measured, and rolled back if it grew a share
+ * beyond its limit. Every node does so at the same log index and gets the same result, because the count depends
+ * only on the content.
  */
 import { LIMITS, STATE_SHARES, type StateShare } from '../primitives/limits.ts';
 import { accepted, type Result, refused } from '../primitives/refusal.ts';
@@ -18,10 +18,10 @@ import type { References } from './state-field.ts';
  * change to a limit or to the counting also needs a new level.
  */
 const BUDGET_LEVEL = 2;
-/** An upper bound for the snapshot bytes of all field names, and of the fields that have no share. */
+/** An upper bound for the snapshot bytes of all field names, and of the fields that the budget does not count. */
 const FRAME_BYTES = 8 * 1024;
 
-/** The share that each field counts towards. Null for single values of a few bytes. */
+/** The share of the byte budget that each state field counts towards. Null for single values of a few bytes. */
 const SHARE_OF: Readonly<Record<FieldName, StateShare | null>> = {
   groups: 'groupBytes',
   releases: 'groupBytes',
@@ -67,14 +67,14 @@ const SHARE_OF: Readonly<Record<FieldName, StateShare | null>> = {
 };
 
 /**
- * The lists that are trimmed when the history is full. The newest report is never dropped: its rows are
- * stored elsewhere, so on its own it is never the largest list.
+ * The lists that lose their oldest entries when the history exceeds `historyBytes`. The longest in bytes is trimmed
+ * first, so the newest drill report is never dropped: it is small, because its rows are stored in `reportRows`.
  */
 const HISTORIES = ['history', 'brokerSetHistory', 'changes', 'reports'] as const;
 
 /**
- * The commands that add data. Only these are refused for their size, so a full tier still fails over, runs
- * drills, admits nodes and replaces tokens. What the other commands add is bounded by counts.
+ * The commands that add data. Only these are refused for their size, so with a full state pollux still fails over,
+ * runs drills, admits nodes and replaces tokens. What the other commands add is bounded by counts.
  */
 const ADDING: ReadonlySet<CommandType> = new Set([
   'group.add',
@@ -107,7 +107,7 @@ const ADDING: ReadonlySet<CommandType> = new Set([
   'restore.brokerSet',
 ]);
 
-/** The history is not here: it drops its oldest records instead. */
+/** The wording of the refusal for each full share of the budget. A full history drops its oldest records instead. */
 const REFUSALS: Readonly<Record<Exclude<StateShare, 'historyBytes'>, { what: string; remedy: string }>> = {
   groupBytes: { what: 'broker groups', remedy: 'Remove groups that are not used' },
   topicBytes: { what: 'topics and consumer groups', remedy: 'Remove topics that are not used' },
@@ -146,7 +146,7 @@ export class StateBudget {
     });
   }
 
-  /** Measures what the store holds. From then on, only {@link StateBudget.apply} may change what has a share. */
+  /** Counts the store's current bytes. Afterwards, counted fields may change only through {@link StateBudget.apply}. */
   static *measure(store: MutableMetadata, limits: ShareBytes = LIMITS): Steps<StateBudget> {
     const budget = new StateBudget(store, limits);
     for (const field of FIELD_NAMES) {
@@ -158,7 +158,7 @@ export class StateBudget {
     return budget;
   }
 
-  /** A live view. */
+  /** The bytes used in each share of the budget. The returned object is updated as commands are applied. */
   used(): ShareBytes {
     return this.#used;
   }
@@ -184,7 +184,7 @@ export class StateBudget {
    */
   checkProposal(command: Command, index: number): Result<null> {
     if (this.#store.featureLevel >= BUDGET_LEVEL || !ADDING.has(command.type)) return accepted(null);
-    // A rule relies on the shape of its command.
+    // Validate first, because the trial below applies the command and assumes that it is well-formed.
     const shape = checkCommand(command);
     if (!shape.ok) return shape;
     const { growth, changes } = this.#try(command);
@@ -212,8 +212,8 @@ export class StateBudget {
   }
 
   /**
-   * Applies the command, and reports only the shares that grew. A share that shrinks must never cause a
-   * refusal, or a tier could not get back below a limit.
+   * Applies the command, and reports which shares of the byte budget grew. Only those can cause a refusal: a
+   * command that frees space must succeed even while its share is still over the limit.
    */
   #try(command: Command): { result: Result<null>; growth: readonly Growth[]; changes: readonly Change[] } {
     const before = { ...this.#used };
@@ -233,7 +233,7 @@ export class StateBudget {
     const { what, remedy } = REFUSALS[share];
     return refused(
       'limitReached',
-      `All ${what} of the tier together may take ${this.#limits[share]} bytes (${share}) and take ` +
+      `All ${what} together may take ${this.#limits[share]} bytes (${share}) and now use ` +
         `${takenBytes}; this change needs ${bytes} more. ${remedy}, and try again.`,
       { expected: `${what} of at most ${this.#limits[share]} bytes together` },
     );
@@ -247,8 +247,8 @@ export class StateBudget {
   }
 
   /**
-   * Trims the largest list first, so that elections of brokers that anybody can register cannot push out the
-   * failovers of groups.
+   * Drops the oldest records until the history fits its byte limit. The largest list is trimmed first, so that a
+   * flood of RocketMQ elections (anybody can register brokers) cannot push out the records of Redis failovers.
    */
   #trimHistory(): void {
     const bytesOf = (field: FieldName): number => this.#fieldBytes.get(field) ?? 0;

@@ -1,10 +1,10 @@
-/** Bounds that several kinds of objects share. */
+/** Checks of the limits on clusters and labels, which apply to several kinds of objects. */
 import type { ClusterName } from '../primitives/identifiers.ts';
 import { LIMITS } from '../primitives/limits.ts';
 import { accepted, type Result, refused } from '../primitives/refusal.ts';
 import type { MetadataState } from './state.ts';
 
-/** A cluster exists as long as a broker group, a consumer group or a broker set of RocketMQ names it. */
+/** Refuses a new cluster beyond the limit. A cluster exists while any group, consumer group or broker set names it. */
 export function checkClusters(store: MetadataState, added: ClusterName): Result<null> {
   const clusters = new Set<ClusterName>();
   for (const owners of [store.groups, store.consumerGroups, store.brokerSets, store.namedSets]) {

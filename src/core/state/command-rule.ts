@@ -25,7 +25,7 @@ export type Announced = 'phase' | 'routes' | 'nothing';
 type Levels<Field extends string = string, Of = never> = {
   readonly command?: number;
   readonly fields?: { readonly [Path in Field | `${Field}.${string}`]?: number };
-  /** For limits that were raised: `beyond` names what in the command the releases below `level` cannot read. */
+  /** For a limit that was raised at `level`: `beyond` describes the value that older releases cannot read, if any. */
   readonly values?: { readonly level: number; beyond(command: Of): string | null };
 };
 
@@ -34,7 +34,7 @@ type CommandRule<Schema extends CommandSchema = CommandSchema> = {
   /** Checks everything first and then sets everything, so that a refusal changes nothing. */
   apply(store: MutableMetadata, command: Replicated<Schema>): Result<null>;
   readonly announces: Announced;
-  /** The command changes the broker group of its `key`. */
+  /** True if the command changes the broker group that its `key` names. */
   readonly isOfGroup: boolean;
   readonly levels: Levels<string, Replicated<Schema>>;
 };

@@ -1,7 +1,7 @@
 /**
- * Every change of the replicated state, as one table. Time, ids and randomness are in the command, so that rules are
- * deterministic. Each subject declares its commands beside their rules, one row a command. A command's type, its encoding
- * and its news for clients follow from that row.
+ * Every change of the replicated state, as one table. Time, ids and randomness are in the command, so that rules
+ * are deterministic. Each subject declares its commands beside their rules, one row a command. A command's type,
+ * its encoding and the notification that clients get follow from that row.
  */
 
 import { z } from 'zod';

@@ -7,7 +7,10 @@ import { FIELD_NAMES, type FieldName, type MutableMetadata } from './state.ts';
 
 type AnyMap = Map<unknown, unknown>;
 
-/** A field was assigned, or one member of its map was set or deleted. For a member, both sides are maps of that key alone. */
+/**
+ * One change: a field was assigned, or one key of a map field was set or deleted. For a key, `before` and `after`
+ * are maps with only that key, or undefined where it is absent.
+ */
 export type Change = {
   readonly field: FieldName;
   readonly before: unknown;

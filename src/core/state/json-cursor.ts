@@ -1,7 +1,7 @@
 /**
- * Reads a JSON text value by value from its bytes. `JSON.parse` takes a whole text in one call, which holds the loop for
- * seconds and fails beyond 2^29 characters. The cursor only finds where a value ends; `JSON.parse` and a schema judge it.
- * Snapshots have no white space between values, so the cursor expects none.
+ * Reads a JSON text value by value from its bytes. `JSON.parse` takes a whole text in one call, which blocks the
+ * event loop for seconds and fails beyond 2^29 characters. The cursor only finds where a value ends; `JSON.parse`
+ * and a schema validate it. Snapshots have no white space between values, so the cursor expects none.
  */
 import type { z } from 'zod';
 import { parseTaggedBytes } from './tagged-json.ts';
@@ -14,7 +14,7 @@ const closes = (byte: number | undefined): boolean => byte === 0x5d || byte === 
 
 type Punctuation = '[' | ']' | '{' | '}' | ',' | ':';
 
-/** Its methods throw where the bytes are not what they expect. */
+/** A read position in JSON bytes. Its methods throw on unexpected bytes. */
 export class JsonCursor {
   readonly #bytes: Uint8Array;
   #offset: number;
@@ -40,7 +40,7 @@ export class JsonCursor {
     if (!this.takes(character)) throw new SyntaxError(`expected ${character}`);
   }
 
-  /** Stops before each member of the array that comes next. The caller reads the member. */
+  /** Iterates over the next array, yielding before each element. The caller must read the element. */
   *members(): Generator<void> {
     this.expect('[');
     if (this.takes(']')) return;
@@ -58,7 +58,7 @@ export class JsonCursor {
     throw new SyntaxError([issue?.path.join('.'), issue?.message].filter(Boolean).join(': '));
   }
 
-  /** Steps over the value that comes next, without judging it. */
+  /** Steps over the value that comes next, without validating it. */
   skip(): void {
     const bytes = this.#bytes;
     let at = this.#offset;

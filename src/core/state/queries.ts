@@ -46,7 +46,7 @@ export const findReplica = (group: BrokerGroup, id: ReplicaId): Replica | null =
 export const masterOf = (group: BrokerGroup): Replica | null =>
   group.master === null ? null : findReplica(group, group.master);
 
-/** Another tier controls most of the group's servers, so this one controls none. */
+/** Whether another pollux tier has taken over most of the group's servers. This tier then controls none of them. */
 export const isLostToOtherTier = ({ replicas }: BrokerGroup): boolean =>
   2 * replicas.filter(({ stranger }) => stranger === 'otherTier').length > replicas.length;
 
@@ -57,10 +57,10 @@ export const isLostToOtherTier = ({ replicas }: BrokerGroup): boolean =>
 export const isMasterHidden = (group: BrokerGroup): boolean =>
   masterOf(group)?.stranger !== undefined || isLostToOtherTier(group);
 
-/** The rule that producers use: the newest in force. Null before the first promotion. */
+/** The newest sync set, which decides the acknowledgements that producers wait for. Null before any promotion. */
 export const activeSyncSet = (group: BrokerGroup): SyncSet | null => group.syncSets.at(-1) ?? null;
 
-/** Whether a rule in force counts on the replica. */
+/** Whether the replica is a member of any sync set that is still in force. */
 export const isNamedByRules = ({ syncSets }: BrokerGroup, id: ReplicaId): boolean =>
   syncSets.some(({ members }) => members.some(({ replica }) => replica === id));
 
@@ -112,10 +112,7 @@ function indexOf(stops: MetadataState['stops']): StopIndex {
   return index;
 }
 
-/**
- * The widest pause that applies to a group or broker set: that of the tier, then that of its IDC, then its
- * own.
- */
+/** The widest pause that applies to a group or broker set: a global pause, else one of its IDC, else its own. */
 export function widestStop(
   { stops }: Pick<MetadataState, 'stops'>,
   key: GroupKey,
@@ -141,14 +138,14 @@ export function isAutomaticStopped(
   return widestStop(state, group.key, (site) => standsIn.some((replica) => replica.site === site));
 }
 
-/** The group came from a backup, and neither the leader nor an operator has named its master yet. */
+/** Whether the group came from a backup, and neither the leader nor an operator has named its master yet. */
 export const awaitsRestoredMaster = ({ restored, phase }: BrokerGroup): boolean =>
   restored !== undefined &&
   phase.kind === 'fencing' &&
   phase.reason === 'adoption' &&
   phase.preferred === null;
 
-/** The group came from a backup, and has had no epoch in this tier. */
+/** Whether the group came from a backup, and has had no master since the restore. */
 export const isBeingRestored = ({ restored, master }: BrokerGroup): boolean =>
   restored !== undefined && master === null;
 

@@ -29,7 +29,10 @@ const FORMATS = { original: 1, withLevel: 2 } as const;
 const encoder = new TextEncoder();
 const fieldNameSchema = z.string();
 
-/** Until an upgrade is finished, every node can go back to a release that knows no later fields. */
+/**
+ * The snapshot's text in pieces. Fields above the current feature level are left out, so that a node can still be
+ * rolled back to the older release.
+ */
 function* piecesOf(state: MetadataState): Pieces {
   const known = FIELD_NAMES.filter((name) => (fieldNamed(name).level ?? 0) <= state.featureLevel);
   // All fields are captured before the first pause.
@@ -44,8 +47,8 @@ function* piecesOf(state: MetadataState): Pieces {
 }
 
 /**
- * The snapshot of the state as it is when the first slice is taken; the state may change between slices. Each slice takes
- * about `workBytes` of work, and is empty where all of that went into sorting.
+ * The snapshot of the state as it is when the first slice is taken; the state may change between slices. Each slice
+ * takes about `workBytes` of work, and is empty if all that work went into sorting keys.
  */
 export function* snapshotSlices(
   state: MetadataState,
@@ -94,7 +97,10 @@ export function* writeSnapshot(
 /** What is wrong with a snapshot, and in which field. */
 type Damage = { readonly field: string; readonly why: string };
 
-/** Reads the `wanted` fields into `store`, or all of them. A snapshot of a lower level lacks the later fields. */
+/**
+ * Reads the `wanted` fields into `store`, or all of them. A snapshot of a lower feature level lacks the later
+ * fields.
+ */
 function* readFields(
   encoded: Uint8Array,
   store: Record<FieldName, unknown>,
@@ -123,8 +129,8 @@ function* readFields(
 }
 
 /**
- * Throws InvariantError for bytes that are no snapshot of this release or an older one. With `wanted`, all other fields are
- * skipped without a pause, and stay empty.
+ * Decodes a snapshot, and throws InvariantError unless it is one of this release or an older one. With `wanted`,
+ * all other fields are skipped without yielding, and stay empty.
  */
 export function* readSnapshot(
   encoded: Uint8Array,

@@ -1,6 +1,7 @@
 /**
- * One field of the replicated state: how a snapshot holds it, and what it counts in the budget. Equal values are written
- * alike, whatever order they were built in. Maps and lists go member by member, so that no step takes long.
+ * One field of the replicated state: how a snapshot holds it, and how much it counts towards the state's byte
+ * budget. Equal values are written alike, whatever order they were built in. Maps and lists go member by member, so
+ * that no step takes long.
  */
 import type { z } from 'zod';
 import { type Steps, sortedPositions, VALUE_WORK_BYTES } from '../primitives/steps.ts';
@@ -8,12 +9,10 @@ import type { JsonCursor } from './json-cursor.ts';
 import type { Replicated } from './state-parts.ts';
 import { canonicalJson, jsonBytes } from './tagged-json.ts';
 
-/**
- * JSON text in pieces. A number among them is a yield point in work that writes nothing, as in {@link Steps}.
- */
+/** JSON text in pieces. A number in place of text reports work that wrote nothing, so that the caller can pause. */
 export type Pieces = Iterable<string | number>;
 
-/** How many members refer to each value that a snapshot holds only once. */
+/** Reference counts of the shared values that a snapshot stores only once. */
 export type References = Map<string, number>;
 
 type Encoding<Held> = {
@@ -21,8 +20,8 @@ type Encoding<Held> = {
   write(held: Held): Pieces;
   read(cursor: JsonCursor): Steps<Held>;
   /**
-   * Numbers whose sum is the bytes of `after` less those of `before`; undefined counts nothing. The bytes of a value are at
-   * least those that it takes in a snapshot. They depend on its content only, so that all nodes count alike.
+   * Yields numbers that add up to the size of `after` minus the size of `before`; undefined has size 0. A size is
+   * at least the value's bytes in a snapshot, and depends only on the content, so that all nodes count alike.
    */
   growth(before: Held | undefined, after: Held | undefined, references: References): Iterable<number>;
 };
@@ -34,14 +33,14 @@ export type StateField<Held> = Encoding<Held> & {
 };
 
 /**
- * The overhead that each member of a map counts, where no other limit bounds their number well. Without it,
- * six million empty key-values would fit into 64 MB of snapshot, and take gigabytes of memory.
+ * The overhead that each map entry counts towards the byte budget, for maps that may have very many entries.
+ * Without it, six million empty key-values would fit into 64 MB of snapshot, and take gigabytes of memory.
  */
 export const SMALL_MEMBER_BYTES = 128;
 /** Brackets and commas of a pair, and the brackets of a list in it. */
 const PAIR_PUNCTUATION_BYTES = 6;
 
-/** A field that older releases do not know: they could not read a snapshot with it. */
+/** Marks a field as written to snapshots only from this feature level on, because older releases cannot read it. */
 export const fromLevel = <Held>(level: number, field: StateField<Held>): StateField<Held> => ({
   ...field,
   level,
@@ -69,7 +68,7 @@ export function* writeByKey(keys: readonly string[], memberAt: (position: number
   yield keys.length === 0 ? '[]' : ']';
 }
 
-/** The members of a map are replaced and never changed, so a copy of the references keeps the map as it is now. */
+/** Writes a map as it is at this call. A shallow copy is enough, because values are never mutated. */
 function writeMap<Key extends string, Value>(
   map: ReadonlyMap<Key, Value>,
   member: (key: Key, value: Value) => Pieces,
@@ -118,13 +117,13 @@ export function* changedMembers<Member>(
 }
 
 type WholeOptions<Value> = {
-  /** How the value is written where it holds maps. */
+  /** Converts the value for JSON, for example if it contains maps. */
   readonly written?: (value: Value) => unknown;
   /** The minimum size that the value counts, so that its ordinary changes need no further budget. */
   readonly reservedBytes?: number;
 };
 
-/** A value that is small enough for one step. */
+/** The encoding of a value that is small enough to be written or read without pausing. */
 export function whole<Value>(schema: z.ZodType<Value>, options: WholeOptions<Value> = {}): Encoding<Value> {
   const { written = (value) => value, reservedBytes = 0 } = options;
   const bytesOf = (value: Value | undefined): number =>
@@ -145,7 +144,7 @@ const replicated = <Schema extends z.ZodType>(schema: Schema): z.ZodType<Replica
 const arrivals = (before: unknown, after: unknown): number =>
   Number(after !== undefined) - Number(before !== undefined);
 
-/** A value that is written as it is. */
+/** A state field that holds one plain value. */
 export const single = <Value>(schema: z.ZodType<Value>, empty: Value): StateField<Value> => ({
   ...whole(schema),
   empty: () => empty,

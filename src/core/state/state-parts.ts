@@ -28,13 +28,13 @@ import { LIMITS } from '../primitives/limits.ts';
  * once `tier.raiseLevel` is committed.
  */
 export const FEATURE_LEVEL = 7;
-/** Brings all that version 0.2.0 adds, such as RocketMQ topics that the tier keeps, and samples that nodes share. */
+/** The feature level of version 0.2.0. It adds declared RocketMQ topics, shared samples and more. */
 export const GOVERNANCE_LEVEL = 7;
-/** Brings sessions of clients, settings of consumer groups, and the trimming of Streams. */
+/** The feature level that adds client sessions, settings of consumer groups, and the trimming of Streams. */
 export const CONSUMERS_LEVEL = 5;
-/** Brings rotations with their schedules, reports of drills, and RocketMQ's broker sets in evacuations and returns. */
+/** The feature level that adds rotations, their schedules, drill reports, and drills that move RocketMQ masters. */
 export const ROTATIONS_LEVEL = 6;
-/** Brings heartbeats of brokers that nodes pass on, unclean elections, and the cleaning of a broker set that has a master. */
+/** The feature level that adds forwarded broker heartbeats, unclean elections, and removing a set with a master. */
 export const BROKER_SETS_LEVEL = 6;
 
 type Plain = string | number | bigint | boolean | null | undefined;

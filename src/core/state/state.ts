@@ -1,8 +1,10 @@
 /**
- * The replicated state. Committed commands change it and nothing else does, so that it is equal on every node at the same
- * log index. Heartbeats, answer times and offsets of running servers are evidence and no part of it.
+ * The replicated state. Committed commands change it and nothing else does, so that it is equal on every node at
+ * the same log index. Heartbeats, answer times and offsets of running servers are not part of it: each node keeps
+ * those in memory.
  *
- * Each value has one schema. Its type is inferred from that, and a snapshot is read with it. `STATE_FIELDS` is the whole.
+ * Each value has one schema. Its type is inferred from that, and a snapshot is read with it. `STATE_FIELDS` lists
+ * all fields.
  */
 
 import { z } from 'zod';
@@ -109,8 +111,8 @@ const replicaSchema = declaredReplicaSchema.extend({
   /** Set while an unknown server answers at this replica's address (`groups/unknown-servers.ts`). */
   stranger: unknownServerKindSchema.optional(),
   /**
-   * The process (run id) that pollux has fenced and admitted. After a restart the server counts in no proof
-   * until it is admitted again.
+   * The process (run id) that pollux has fenced and admitted. After a restart the server cannot vouch for
+   * acknowledged writes in a failover, until it is admitted again.
    */
   incarnation: incarnationSchema.nullable(),
   /** The version of pollux's accounts in the server's file (`groups/accounts.ts`). Absent means 1. */
@@ -121,7 +123,7 @@ const replicaSchema = declaredReplicaSchema.extend({
 });
 export type Replica = Replicated<typeof replicaSchema>;
 
-/** A server that is being added to a group, or was removed from it. Nobody probes it, and no proof counts it. */
+/** A server that is being added to a group, or was removed from it. It is not probed, and failovers ignore it. */
 const pendingServerSchema = z.strictObject({
   server: replicaSchema,
   requestedWallMs: wallMsSchema,
@@ -129,7 +131,7 @@ const pendingServerSchema = z.strictObject({
 });
 export type PendingServer = Replicated<typeof pendingServerSchema>;
 
-/** The members that are about to be disconnected, and the `k` that applies to the remaining ones. */
+/** The sync set members that are about to be disconnected, and how many (`k`) of the others must acknowledge. */
 export const leavingMembersSchema = z.strictObject({ replicas: replicaListSchema, k: countSchema });
 
 /**
@@ -154,7 +156,7 @@ export const syncSetMemberSchema = replicaIncarnationSchema.extend({
 });
 export type SyncSetMember = Replicated<typeof syncSetMemberSchema>;
 
-/** The replicas beside the master that may acknowledge (V of the algorithm), and how many of them it takes. */
+/** A sync set: the slaves that may acknowledge writes, and how many of them a write needs. */
 const syncSetSchema = z.strictObject({
   version: countSchema,
   epoch: epochSchema,
@@ -163,12 +165,15 @@ const syncSetSchema = z.strictObject({
   author: z.literal('pollux'),
   /** True while the rule is weaker than the policy asks for (`onShortage: degrade`). */
   degraded: z.boolean(),
-  /** The master's time fence may follow this rule already, so a promotion satisfies it too. */
+  /**
+   * Members that are about to leave, and the rule without them. The master's `min-replicas-to-write` may already be
+   * lowered to that rule, so a promotion must be safe under it too.
+   */
   leaving: leavingMembersSchema.optional(),
 });
 export type SyncSet = Replicated<typeof syncSetSchema>;
 
-/** Constant for all groups. It remains because the released log, snapshots and HTTP interface carry it. */
+/** A group's capabilities, equal for all groups. They remain because the log, snapshots and HTTP API carry them. */
 export const capabilitiesSchema = z.strictObject({
   canRevoke: z.literal(true),
   syncSetAuthor: z.literal('pollux'),
@@ -201,11 +206,14 @@ const candidacyShape = {
   incarnation: incarnationSchema,
   cut: offsetSchema,
   cutLineage: lineageSchema,
-  /** Epoch, or aborted promotion, that wrote the last byte before the cut; null where nobody could tell. */
+  /** The epoch or aborted promotion that wrote the candidate's last byte, before offset `cut`. Null if unknown. */
   cutEpoch: epochSchema.nullable(),
 };
 
-/** Committed before it is acted on; a new leader resumes from it. `recordId` names the history record. */
+/**
+ * A group's failover phase. It is committed before the leader acts on it, so that a new leader can resume.
+ * `recordId` names the history record.
+ */
 const groupPhaseSchema = z.discriminatedUnion('kind', [
   z.strictObject({ kind: z.literal('active') }),
   z.strictObject({
@@ -213,9 +221,9 @@ const groupPhaseSchema = z.discriminatedUnion('kind', [
     epoch: epochSchema,
     reason: fencingReasonSchema,
     recordId: recordIdSchema,
-    /** Set when an operator wants this replica; honoured only if it is fully caught up. */
+    /** The server that an operator wants as master, if any. It is chosen only if it is fully caught up. */
     preferred: replicaIdSchema.nullable(),
-    /** An operator accepted the loss of unprovable writes. */
+    /** True if an operator allows promoting a slave that is not proven to have every acknowledged write. */
     unsafe: z.boolean(),
   }),
   z.strictObject({
@@ -229,15 +237,15 @@ const groupPhaseSchema = z.discriminatedUnion('kind', [
 export type GroupPhase = Replicated<typeof groupPhaseSchema>;
 
 /**
- * A promotion that was committed but never became active. Its candidate may have become a master anyway, and
- * its members may have replicated from it. Each of these processes was fenced, and then read on `cutLineage`
- * at or before the cut.
+ * A promotion that was committed but never became active. Its candidate may have become a master anyway, and its
+ * members may have replicated from it. Each of these processes was fenced, and then found to have the replication
+ * id `cutLineage` and an offset of at most `cut`.
  */
 const abortedPromotionSchema = z.strictObject({
   epoch: epochSchema,
   ...candidacyShape,
   members: z.array(replicaIncarnationSchema),
-  /** The lineage that the candidate started. Null until a server with that lineage has been read. */
+  /** The replication id that the candidate started as master. Null until a server with that id has been seen. */
   lineage: lineageSchema.nullable(),
 });
 export type AbortedPromotion = Replicated<typeof abortedPromotionSchema>;
@@ -252,7 +260,7 @@ const epochRecordSchema = z.strictObject({
   master: replicaIdSchema,
   incarnation: incarnationSchema,
   lineage: lineageSchema,
-  /** The offset on the previous lineage at which this epoch, or this lineage, began. */
+  /** The offset, under the previous replication id, at which this epoch or this new replication id began. */
   cut: offsetSchema,
 });
 export type EpochRecord = Replicated<typeof epochRecordSchema>;
@@ -280,11 +288,14 @@ export const groupDeclarationShape = {
   preferredMaster: replicaIdSchema.nullable(),
 };
 
-/** What a backup knew of a group: the lineages of its epochs, oldest first, and the rank of its last master. */
+/**
+ * What a backup knew of a group: the replication ids of its epochs, oldest first, and as `rank` its last sync set
+ * version (for brokers over HTTP, its epoch).
+ */
 export const restoredEpochsSchema = z.strictObject({
   rank: countSchema,
   lineages: z.array(lineageSchema).max(LIMITS.epochsPerGroup),
-  /** The servers whose files still held the passwords of 793f217. */
+  /** The servers whose files still held the accounts of release 793f217, with the same passwords on all servers. */
   withSharedAccounts: z.array(replicaIdSchema).max(LIMITS.replicasPerGroup).optional(),
   retained: replicaListSchema.optional(),
 });
@@ -293,9 +304,12 @@ export type RestoredEpochs = Replicated<typeof restoredEpochsSchema>;
 /** A program that reads from a Redis group without being a member of it (`groups/readers.ts`). */
 export const readerSchema = z.strictObject({
   name: z.string().max(LIMITS.readerNameCharacters).regex(NAME_PATTERN),
-  /** pollux points a `replica` to a slave. A `stream` connects to a slave by itself. An `exporter` does not replicate. */
+  /**
+   * `replica`: a Redis server that pollux points at a slave with REPLICAOF. `stream`: a program that connects to a
+   * slave and replicates by itself. `exporter`: a program that does not replicate.
+   */
   role: z.enum(['replica', 'stream', 'exporter']),
-  /** Only for the role `replica`. */
+  /** The reader's `host:port`. Null unless its role is `replica`. */
   address: addressSchema.nullable(),
   /**
    * The password of the reader's user, or for a replica, of pollux's login there. Encrypted with
@@ -320,19 +334,19 @@ const brokerGroupSchema = z.strictObject({
    * readers.
    */
   readers: z.array(readerSchema).optional(),
-  /** Epoch that is active, or was last; the tier's `restoredEpoch` before the first. A fencing phase names the next. */
+  /** The current or last active epoch, or `restoredEpoch` before the first. During a failover, `phase` has the next. */
   epoch: epochSchema,
-  /** Null before the first epoch. While fencing or promoting it is the master of the epoch that ends. */
+  /** The master's id; null before the first epoch. During a failover it is still the old master. */
   master: replicaIdSchema.nullable(),
   phase: groupPhaseSchema,
-  /** Rules in force, oldest first: promotion satisfies all of them, producers use the last. */
+  /** The sync sets in force, oldest first. A promotion must be safe under all of them; producers use the last. */
   syncSets: z.array(syncSetSchema),
   /**
    * The group's epoch records, newest last, bounded by LIMITS.epochsPerGroup. The field keeps its released
    * name.
    */
   reigns: z.array(epochRecordSchema),
-  /** Only of a group that came from the backup of another tier. */
+  /** What the backup knew of the group. Set only if the group was restored from a backup. */
   restored: restoredEpochsSchema.optional(),
   /** The operator's ACL users; left out until they were read. */
   users: userRecordSchema.optional(),
@@ -340,7 +354,7 @@ const brokerGroupSchema = z.strictObject({
   /** Promotions aborted since the newest epoch, oldest first; bounded. */
   givenUp: z.array(abortedPromotionSchema),
   /**
-   * The highest offset on the newest lineage that is known to be acknowledged. No server below it is
+   * The highest offset under the newest replication id that is known to be acknowledged. No server below it is
    * promoted.
    */
   floor: offsetSchema,
@@ -354,10 +368,10 @@ const brokerGroupSchema = z.strictObject({
 });
 export type BrokerGroup = Replicated<typeof brokerGroupSchema>;
 
-/** A removed group whose servers are being given back (`groups/releases.ts`). */
+/** A removed group whose servers are getting their original configuration back (`groups/releases.ts`). */
 const releaseSchema = z.strictObject({
   group: brokerGroupSchema,
-  /** When the operator last asked for it. */
+  /** When the operator last asked to release the group. */
   requestedWallMs: wallMsSchema,
   /** For each replica in turn, a replication login that the master accepts; null until the master was asked. */
   logins: z.array(sealedLoginSchema).nullable(),
@@ -367,15 +381,15 @@ export type Release = Replicated<typeof releaseSchema>;
 
 // Topics and consumer groups.
 
-/** `retentionOf` fills in the defaults. */
+/** A topic's retention settings. `retentionOf` fills in the defaults. */
 export const retentionSchema = z.strictObject({
   keepAcknowledgedMs: countSchema.max(LIMITS.longestRetentionMs).optional(),
-  /** These two drop messages whether they were read or not. */
+  /** `maxAgeMs` and `maxBytes` drop messages whether or not they were read. */
   maxAgeMs: z.int().min(1).max(LIMITS.longestRetentionMs).optional(),
   maxBytes: z.int().min(1).optional(),
 });
 
-/** No write queues: only while the queues change. */
+/** A topic's queue counts on each group. `writeQueues` is 0 only during a change of the topic's queues. */
 export const queueLayoutSchema = z
   .array(z.strictObject({ group: groupKeySchema, readQueues: z.int().min(1), writeQueues: countSchema }))
   .min(1);
@@ -383,11 +397,14 @@ export const queueLayoutSchema = z
 const queueChangeSchema = z.strictObject({
   from: queueLayoutSchema,
   to: queueLayoutSchema,
-  /** Producers write to `from` while the leader prepares, to no queue while it seals, and to `to` while consumers drain. */
+  /**
+   * The queues that producers write to: those of `from` in `preparing`, none in `sealing`, and those of `to` in
+   * `draining`, while consumers finish the old queues.
+   */
   phase: z.enum(['preparing', 'sealing', 'draining']),
   /** The log index at which the phase began. */
   sinceIndex: countSchema,
-  /** While the change is `returning`, `to` is what the topic had before it. */
+  /** Set if the change is aborted. Once it is `returning`, it runs in reverse, and `to` is the original layout. */
   abort: z.enum(['requested', 'returning']).optional(),
 });
 export type QueueChange = Replicated<typeof queueChangeSchema>;
@@ -412,7 +429,7 @@ export type TopicQueues = Topic['queues'][number];
 
 const retryDelayMsSchema = z.int().min(1).max(LIMITS.longestRetryDelayMs);
 
-/** `retryPolicyOf` fills in the defaults. */
+/** A consumer group's settings for retrying messages. `retryPolicyOf` fills in the defaults. */
 export const retrySchema = z.strictObject({
   maxAttempts: z.int().min(1).max(LIMITS.attemptsPerMessage).optional(),
   firstRetryMs: retryDelayMsSchema.optional(),
@@ -443,11 +460,11 @@ export const consumerGroupSchema = z.strictObject({
   paused: z.literal(false),
   pauses: z.array(pauseSchema).optional(),
   /**
-   * Set once a pause of the whole group has ended, so that the tier re-enables consuming at RocketMQ's
-   * brokers. Otherwise the tier leaves alone what an operator has set with `mqadmin updateSubGroup`.
+   * Set once a pause of the whole consumer group has ended, so that pollux re-enables consuming at RocketMQ's
+   * brokers. Otherwise pollux leaves alone what an operator has set with `mqadmin updateSubGroup`.
    */
   wasResumed: z.literal(true).optional(),
-  /** Their messages are kept for the group even before its first member has started. It may read others too. */
+  /** Topics whose messages are kept for the group even before its first member starts. It may read other topics too. */
   topics: z.array(topicNameSchema).max(LIMITS.topicsPerConsumerGroup).optional(),
   retry: retrySchema.optional(),
   maxInFlight: z.int().min(1).max(LIMITS.handlersPerMember).optional(),
@@ -458,7 +475,7 @@ export type ConsumerGroup = Replicated<typeof consumerGroupSchema>;
 const clusterKey = ({ cluster, name }: Pick<Topic | ConsumerGroup, 'cluster' | 'name'>): string =>
   `${cluster}/${name}`;
 
-// Stops of automatic action, and what operators changed.
+// Pauses of automation, and operators' changes.
 
 /** The scope of a pause of automation, which the state calls a stop. Probing is never paused. */
 export const stopScopeSchema = z.discriminatedUnion('kind', [
@@ -480,7 +497,7 @@ export type AutomaticStop = Replicated<typeof automaticStopSchema>;
 
 /** A change by an operator, or the expiry of a pause. */
 const historyChangeSchema = z.strictObject({
-  /** What it applies to. */
+  /** What the change applies to: everything, one IDC or one group. */
   scope: stopScopeSchema,
   change: z.enum([
     'automaticStopped',
@@ -512,20 +529,20 @@ export type HistoryChange = Replicated<typeof historyChangeSchema>;
 export const historyCandidateSchema = z.strictObject({
   replica: replicaIdSchema,
   site: siteNameSchema,
-  /** Null where it was not read. */
+  /** The candidate's replication offset. Null if it was not read. */
   offset: offsetSchema.nullable(),
   epoch: epochSchema,
   chosen: z.boolean(),
-  /** Why it was chosen, or was not. */
+  /** Why the candidate was or was not chosen. */
   detail: detailSchema,
 });
 export type HistoryCandidate = Replicated<typeof historyCandidateSchema>;
 
 /**
- * The outcome of a suspicion that the other nodes were asked about, and that moved nothing. `refuted`: a node reached the
- * master. `held`: slaves received data from it. `undecided`: no quorum found it dead. The other outcomes are of a dead master:
- * `unprovable`, `automaticStopped`, `coolingDown`, and `wouldHave` for a group that is only watched. `carriedOut`: a move
- * followed after all, in a record of its own.
+ * Why a suspected master was not replaced. `refuted`: a node reached the master. `held`: slaves still received data
+ * from it. `undecided`: no quorum found it dead. In `unprovable`, `automaticStopped`, `coolingDown` and `wouldHave`
+ * (watch-only groups) the master was found dead, but the failover was held back. `carriedOut`: a failover followed
+ * after all, and has its own record.
  */
 export const suspicionOutcomeSchema = z.enum([
   'refuted',
@@ -551,14 +568,14 @@ const tailCountsShape = {
 export const keptTailSchema = z.strictObject({
   replica: replicaIdSchema,
   node: nodeNameSchema,
-  /** Within the data directory of that node. */
+  /** The path of the saved file, relative to the data directory of `node`. */
   file: opaqueSchema,
   sha256: opaqueSchema,
   lineage: lineageSchema,
   cut: offsetSchema,
   offset: offsetSchema,
   bytes: countSchema,
-  /** True if the whole tail was saved, with no command cut in two. */
+  /** True if all unreplicated writes were saved, with no command truncated. */
   complete: z.boolean(),
   ...tailCountsShape,
 });
@@ -576,14 +593,17 @@ const historyRecordSchema = z.strictObject({
   evidence: z.array(historyEvidenceSchema),
   steps: z.array(historyStepSchema),
   candidates: z.array(historyCandidateSchema),
-  /** Bytes of acknowledged writes; null where nobody can say. */
+  /** The bytes of acknowledged writes that were lost. Each figure is null if unknown. */
   loss: z.strictObject({
     /** The estimate at the time when the new master was chosen, or when the failover was held back. */
     predictedBytes: offsetSchema.nullable(),
-    /** What the old master had beyond the cut when it returned. At most this much was lost. */
+    /**
+     * The bytes that the returning old master had beyond the new master's takeover offset. The loss is at most
+     * this.
+     */
     measuredBytes: offsetSchema.nullable(),
   }),
-  /** The old master's saved tail. Null if nothing was saved, or the old master never returned with one. */
+  /** The old master's saved unreplicated writes. Null if it never returned with any, or they were not saved. */
   tail: keptTailSchema.nullable(),
   outcome: z.enum(['running', 'completed', 'superseded', 'reinstated', ...suspicionOutcomeSchema.options]),
 });
@@ -594,11 +614,11 @@ export type HistoryRecord = Replicated<typeof historyRecordSchema>;
 const termSchema: z.ZodType<Term> = countSchema.transform(term);
 
 export const STATE_FIELDS = {
-  /** Set once, by the tier's first command. Nodes use it to refuse a peer or a disk of another tier. */
+  /** The id of this pollux tier, set by its first command. Nodes use it to refuse a peer or a disk of another tier. */
   tierId: single(z.string().nullable(), null),
   sites: valuesBy(siteSchema, ({ name }) => name),
   members: valuesBy(tierMemberSchema, ({ name }) => name),
-  /** Id of the data directory with which each node takes part; nothing for one that never did. */
+  /** The id of each node's data directory. A node that has never joined has no entry. */
   joined: pairs(nodeNameSchema, recordIdSchema),
   groups: valuesBy(brokerGroupSchema, ({ key }) => key, { reservedBytes: LIMITS.groupReservedBytes }),
   releases: fromLevel(
@@ -612,30 +632,30 @@ export const STATE_FIELDS = {
   /** Whether consumer groups have to be declared before they read. */
   refusesUndeclared: fromLevel(CONSUMERS_LEVEL, single(z.boolean(), false)),
   stops: list(automaticStopSchema),
-  /** IDCs that are not active. */
+  /** The IDCs that are evacuated or being evacuated. */
   idcStates: pairs(siteNameSchema, closedIdcSchema),
   /** Evacuations and returns, oldest first; at most the newest runs. Bounded by LIMITS.drillsKept. */
   drills: list(drillSchema),
-  /** Rows of the newest drill. */
+  /** The progress of each group in the newest drill. */
   drillMoves: valuesBy(drillMoveSchema, movableKey),
   /** The IDC that evacuations took each group's master out of, until it is brought back. */
   evacuatedFrom: pairs(groupKeySchema, siteNameSchema),
-  /** The same for RocketMQ's broker sets. */
+  /** The IDC that each RocketMQ broker set's master was evacuated from, until it is brought back. */
   evacuatedSets: fromLevel(ROTATIONS_LEVEL, pairs(groupKeySchema, siteNameSchema)),
   /** The reports of rotations, evacuations and returns, oldest first. Only the newest may be running. */
   reports: fromLevel(ROTATIONS_LEVEL, list(reportSchema)),
-  /** Rows of the newest report. */
+  /** The results of each group in the newest drill report. */
   reportRows: fromLevel(ROTATIONS_LEVEL, valuesBy(reportRowSchema, movableKey)),
   /** The schedules of rotations. */
   schedules: fromLevel(
     ROTATIONS_LEVEL,
     valuesBy(scheduleSchema, ({ rule }) => rule.name),
   ),
-  /** By group, or TIER_RULE. */
+  /** The preferred IDC of masters, by group. The key TIER_RULE holds the default for all groups. */
   returnRules: pairs(z.string(), returnRuleSchema),
-  /** Oldest first; bounded by LIMITS.historyRecords. */
+  /** The records of failovers, switchovers and suspicions, oldest first; bounded by LIMITS.historyRecords. */
   history: list(historyRecordSchema),
-  /** Oldest first; bounded by LIMITS.historyChanges. */
+  /** The changes that operators made, oldest first; bounded by LIMITS.historyChanges. */
   changes: list(historyChangeSchema),
   tokens: valuesBy(operatorTokenSchema, ({ id }) => id),
   keyValues: pairs(z.string(), z.string(), SMALL_MEMBER_BYTES),
@@ -645,11 +665,14 @@ export const STATE_FIELDS = {
    * that old logs replay identically.
    */
   featureLevel: fromLevel(1, single(featureLevelSchema, 0)),
-  /** After a restore, a number above every epoch of the lost tier. Otherwise 0. */
+  /**
+   * After a restore from a backup, a number above every epoch that the lost installation can have used. Otherwise
+   * 0.
+   */
   restoredEpoch: fromLevel(2, single(epochSchema, epoch(0))),
-  /** Always empty: released nodes write it. */
+  /** Always empty. The field remains because older releases write it into snapshots. */
   behaviourFlags: behaviourFlags(),
-  /** Applied up to here. */
+  /** The index of the last log entry that was applied. */
   appliedIndex: single(countSchema, 0),
   appliedTerm: single(termSchema, term(0)),
 };
@@ -664,15 +687,16 @@ function behaviourFlags(): StateField<Set<number>> {
 
 export type FieldName = keyof typeof STATE_FIELDS;
 
-/** In the order in which a snapshot has them. */
+/** The names of the state's fields, in snapshot order. */
 export const FIELD_NAMES: readonly FieldName[] = (Object.keys(STATE_FIELDS) as FieldName[]).sort();
 
 /** A field with its type erased, for look-up. It is only ever called with values of its own field. */
 export const fieldNamed = (name: FieldName): StateField<unknown> => STATE_FIELDS[name];
 
 /**
- * The writable side. Only `apply.ts`, the rules of commands and the restoring of a snapshot hold it; everyone else sees
- * MetadataState. Values inside the maps and arrays are replaced, never mutated, so a reader may keep one.
+ * The replicated state as a writable type. Only `apply.ts`, the rules of commands and the restoring of a snapshot
+ * hold it; everyone else sees MetadataState. Values inside the maps and arrays are replaced, never mutated, so a
+ * reader may keep one.
  */
 export type MutableMetadata = {
   -readonly [Name in keyof typeof STATE_FIELDS]: ReturnType<(typeof STATE_FIELDS)[Name]['empty']>;

@@ -1,6 +1,7 @@
 /**
- * JSON with bigints, behind a version byte: how commands lie in the log and the state in a snapshot. A bigint is
- * written as `{"$bigint":"123"}`; no object of ours has a key that starts with `$` (the schemas of labels see to it).
+ * JSON with bigints, behind a version byte: the format of commands in the log and of the state in a snapshot. A
+ * bigint is written as `{"$bigint":"123"}`; no object of ours has a key that starts with `$` (the schemas of labels
+ * see to it).
  */
 import { InvariantError } from '../primitives/assert.ts';
 
@@ -48,8 +49,8 @@ function inKeyOrder(value: unknown): unknown {
 }
 
 /**
- * The same text for equal values, whatever order their keys were set in. A copy in key order and the engine's own
- * writer are quicker than writing the text piece by piece.
+ * JSON text with sorted keys, so that equal values give equal text. Copying the value in key order for
+ * `JSON.stringify` is faster than writing the text piece by piece.
  */
 export const canonicalJson = (value: unknown): string => JSON.stringify(inKeyOrder(value));
 
@@ -58,12 +59,12 @@ export const parseTaggedJson = (text: string): unknown =>
   // Most texts carry no bigint.
   text.includes(TAG_TEXT) ? untagBigints(JSON.parse(text)) : JSON.parse(text);
 
-/** The same from UTF-8; throws TypeError for other bytes. */
+/** Like {@link parseTaggedJson}, from UTF-8 bytes. Throws TypeError for invalid UTF-8. */
 export const parseTaggedBytes = (bytes: Uint8Array): unknown => parseTaggedJson(decoder.decode(bytes));
 
 /**
- * `version` must be below 128, so that it encodes as one byte and can be prepended to the text without
- * another copy.
+ * Encodes the text behind a version byte. `version` must be below 128, so that it encodes as one byte and can be
+ * prepended to the text without another copy.
  */
 export const frameJson = (version: number, text: string): Uint8Array =>
   encoder.encode(String.fromCharCode(version) + text);

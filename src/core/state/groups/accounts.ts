@@ -28,44 +28,44 @@ export type AccountsVersion = Replicated<typeof accountsVersionSchema>;
 export const SHARED_ACCOUNTS = 1;
 export const OWN_ACCOUNTS = 2;
 const OWN_ACCOUNTS_LEVEL = 2;
-/** From this feature level on, each server carries a mark that proves which tier and group it belongs to. */
+/** From this feature level on, each server stores an identity that proves which pollux tier and group manage it. */
 export const IDENTITY_LEVEL = 3;
 
 /**
- * A server whose `maxclients` pollux has raised is marked by an ACL user. Nodes below this level would
- * mistake that user for one of the operator's.
+ * From this feature level on, pollux creates a marker ACL user on a server whose `maxclients` it has raised. Older
+ * nodes would mistake that user for one of the operator's.
  */
 const ROOM_MARK_LEVEL = 4;
 
 /**
- * For this long after `group add`, the adoption may use the operator's login. The command itself waits half
- * as long.
+ * For this long after `group add`, the adoption may use the operator's login. The `group add` command waits half as
+ * long.
  */
 export const ADOPTION_REQUEST_MS = 120_000;
 
 /**
- * The tier that controls the server. `claim` says why it may replace the mark of another tier, provided that
- * tier is gone.
+ * The pollux tier that controls the server. `claim` says why it may take over a server that carries the identity of
+ * another tier, provided that tier is gone.
  */
 export type ControllingTier = { readonly id: string; readonly claim: 'adoption' | 'restore' | null };
 
 /** What a driver has to know to log in at one server. */
 export type ServerAccounts = {
-  /** The version that the server is to have. */
+  /** The version of pollux's accounts that the server should have. */
   readonly version: AccountsVersion;
-  /** The version in the server's file, which it has again after a restart. */
+  /** The version of the accounts in the server's configuration file, which it has again after a restart. */
   readonly fileVersion: AccountsVersion;
-  /** The operator's users of its group. */
+  /** The operator's ACL users, as recorded for the server's group. */
   readonly users?: UserRecord | undefined;
   /** Where the operator's users are declared. It is left out until the tier's upgrade is finished. */
   readonly usersIn?: UsersIn | 'unknown' | undefined;
-  /** Until when the operator's own login may be sent to it; null outside of an adoption. */
+  /** The time until which the operator's own login may be sent to the server. Null outside of an adoption. */
   readonly requestedUntilWallMs: number | null;
-  /** The servers that it may replicate from. It uses a different password at each. */
+  /** The servers that this server may replicate from. It uses a different password at each. */
   readonly upstreams: readonly { readonly replica: ReplicaId; readonly address: string }[];
-  /** Left out below {@link ROOM_MARK_LEVEL}. */
+  /** Whether a raised `maxclients` is recorded by a marker ACL user. Left out below {@link ROOM_MARK_LEVEL}. */
   readonly marksRoom?: boolean | undefined;
-  /** Left out below {@link IDENTITY_LEVEL}. */
+  /** The pollux tier that controls the server. Left out below {@link IDENTITY_LEVEL}. */
   readonly tier?: ControllingTier | undefined;
 };
 
@@ -75,7 +75,7 @@ export const accountsVersionOf = ({ featureLevel }: Pick<MetadataState, 'feature
 export const fileVersionOf = (replica: Replica): AccountsVersion =>
   replica.accountsVersion ?? SHARED_ACCOUNTS;
 
-/** A replica at the start of its adoption, which writes its file with the tier's version. */
+/** The state of a server at the start of its adoption, which writes the current version of accounts to its file. */
 export function beingAdopted(state: MetadataState, replica: Omit<Replica, 'incarnation'>): Replica {
   const accountsVersion = accountsVersionOf(state);
   return {
@@ -94,7 +94,7 @@ function requestedUntil(state: MetadataState, { phase, restored }: BrokerGroup):
   return began === undefined ? null : began.wallMs + ADOPTION_REQUEST_MS;
 }
 
-/** The group's servers may still be unprepared. */
+/** Whether the group's adoption is still fencing, so that its servers may lack pollux's users and settings. */
 export const isBeingAdopted = ({ master, phase, restored }: BrokerGroup): boolean =>
   master === null && phase.kind === 'fencing' && restored === undefined;
 
@@ -107,7 +107,7 @@ function tierOf(
   return { tier: { id, claim: group !== null && isBeingAdopted(group) ? 'adoption' : null } };
 }
 
-/** `group` is null for a server that is not declared. */
+/** The data that a driver needs to log in at a server. `group` is null for a server that is not declared. */
 export function accountsOf(state: MetadataState, group: BrokerGroup | null, id: ReplicaId): ServerAccounts {
   const version = accountsVersionOf(state);
   const replica = group === null || group.watchOnly ? null : findReplica(group, id);
@@ -137,7 +137,7 @@ export const withOlderFiles = (state: MetadataState, group: BrokerGroup): readon
     ? []
     : group.replicas.filter((replica) => fileVersionOf(replica) < accountsVersionOf(state));
 
-/** A server has written its file with accounts of this version. That stays true in every phase. */
+/** Records that a server's configuration file now has this version of accounts. Accepted even during a failover. */
 const noteAccountsSchema = z.strictObject({
   type: z.literal('group.noteAccounts'),
   key: groupKeySchema,

@@ -1,6 +1,6 @@
 /**
- * Records how each Redis server was configured before pollux changed it ("as found"). The records keep the
- * servers' files valid, and let a release restore everything.
+ * Records how each Redis server was configured before pollux changed it ("as found"). The records keep the servers'
+ * files valid, and let `pollux group release` restore everything.
  */
 import { z } from 'zod';
 import { LIMITS } from '../../primitives/limits.ts';
@@ -12,7 +12,7 @@ export const AS_FOUND_LEVEL = 3;
  * command.
  */
 export const AS_FOUND_BYTES = 16 * 1024;
-/** Included users that are remembered by name. */
+/** The maximum number of ACL users from included configuration files that are remembered by name. */
 const INCLUDED_USERS_NAMED = 256;
 
 /** `masteruser` and `masterauth`, encrypted with `steeringSecret`. */
@@ -21,11 +21,11 @@ export const sealedLoginSchema = z.string().max(AS_FOUND_BYTES);
 /** A server before pollux changed it. It holds no password and no hash in clear. */
 export const serverAsFoundSchema = z.strictObject({
   replica: replicaIdSchema,
-  /** The process that had the role below; null if the record comes from an earlier adoption. */
+  /** The run id of the process that `follows` describes. Null if the record comes from an earlier adoption. */
   incarnation: incarnationSchema.nullable(),
   /** The address of its master; null for a master. */
   follows: opaqueSchema.nullable(),
-  /** True if the server's own configuration already fenced it, as `fenced.conf` does. */
+  /** True if the server's own configuration already made it start without accepting writes, as `fenced.conf` does. */
   wasFenced: z.boolean(),
   settings: z.array(z.tuple([opaqueSchema, opaqueSchema])),
   login: sealedLoginSchema.nullable(),
@@ -47,9 +47,9 @@ export const includedUsersSchema = z.union([
 ]);
 export type IncludedUsers = Replicated<typeof includedUsersSchema>;
 
-/** The fields of a group, and of its declaration. */
+/** The fields about servers' original configuration, which a group and the command `group.add` both have. */
 export const asFoundShape = {
-  /** A server is missing here if an earlier release or a lost tier prepared it. */
+  /** Each server's original configuration. It is missing if an older pollux, or one since lost, prepared the server. */
   asFound: groupAsFoundSchema.optional(),
   /** For each server, the users that its last restart showed to be declared in included files. */
   includes: z

@@ -13,22 +13,22 @@ const roleSchema = z.discriminatedUnion('kind', [
 ]);
 
 export const releaseOrderSchema = z.object({
-  /** Null for a server without a record. */
+  /** The server's configuration before pollux changed it. Null if that was not recorded. */
   asFound: serverAsFoundSchema.nullable(),
   /** The replication login for its master. If null, the server chooses one from its own users. */
   login: sealedLoginSchema.nullable(),
-  /** These users stay out of its main file. */
+  /** The ACL users that included files declare. They are not written to the server's main configuration file. */
   includedUsers: includedUsersSchema,
   role: roleSchema,
 });
 export type ReleaseOrder = Replicated<typeof releaseOrderSchema>;
 
 export const FILE_ACTION_SCHEMAS = [
-  /** After a restart: the users that the file holds as saved copies get their own names back. */
+  /** After a restart: gives the ACL users that the file holds under backup names their real names back. */
   z.object({ kind: z.literal('restoreUsers') }),
   /**
-   * A read-only action. For each former replication login, it finds one that the master will accept after the
-   * release.
+   * A read-only action on the master. For each server's original replication login, it finds a login that the
+   * master will accept once pollux has released the group.
    */
   z.object({
     kind: z.literal('chooseLogins'),
@@ -44,10 +44,10 @@ export const fileOutcomeSchema = z.object({
    * After `restoreUsers`: the users that existed already, which means that an included file declares them.
    */
   includedUsers: includedUsersSchema.optional(),
-  /** Of `revoke`: the server had a role that pollux did not give it. */
+  /** After `revoke`: true if the server was neither fenced nor in a role that pollux gave it. */
   wasUnfenced: z.boolean().optional(),
-  /** Of `chooseLogins`. */
+  /** After `chooseLogins`: the chosen replication logins, encrypted. */
   logins: z.array(sealedLoginSchema).max(LIMITS.replicasPerGroup).optional(),
-  /** Of `release`: what is left for the operator to do. */
+  /** After `release`: what is left for the operator to do. */
   notes: z.array(z.string()).optional(),
 });

@@ -63,15 +63,15 @@ const groupAddSchema = z.strictObject({
 type GroupAdd = Replicated<typeof groupAddSchema>;
 
 /**
- * Usually 1. If the history knows a removed group of this name, the new one continues above its epochs,
- * because clients remember the highest epoch that they have seen.
+ * The first epoch of a new group, usually 1. If the history knows a removed group of this name, the new one
+ * continues above its epochs, because clients remember the highest epoch that they have seen.
  */
 function firstEpoch(store: MutableMetadata, key: GroupKey): Epoch {
   const kept = store.history.filter((record) => record.group === key).map((record) => record.epoch);
   return epoch(Math.max(store.restoredEpoch, ...kept) + 1);
 }
 
-/** Host names compare without case. */
+/** A server's distinct addresses in lower case, because host names are not case-sensitive. */
 export const addressesOf = (endpoints: Endpoints): readonly string[] => {
   const { client, replication, announced } = endpoints;
   return [...new Set([client, replication, announced ?? client].map((address) => address.toLowerCase()))];
@@ -94,7 +94,7 @@ export function checkSites(store: MetadataState, command: Pick<GroupAdd, 'replic
   return accepted(null);
 }
 
-/** No replica id and no address twice within the declaration. */
+/** Refuses a declaration that has a replica id or an address twice. */
 function checkDistinct(command: GroupAdd): Result<null> {
   const ids = new Set<ReplicaId>();
   const addresses = new Set<string>();
@@ -222,7 +222,7 @@ export function checkGroupAdd(store: MetadataState, command: GroupAdd): Result<n
 const adoptionText = ({ watchOnly, replicas }: GroupAdd): string =>
   watchOnly ? `${replicas.length} replicas are watched` : `adoption of ${replicas.length} replicas`;
 
-/** A group before its first epoch. */
+/** The initial values of a group that has had no master yet. */
 const withoutEpoch = {
   master: null,
   syncSets: [],
@@ -243,7 +243,7 @@ export function groupAdd(store: MutableMetadata, command: GroupAdd): Result<null
   const group: BrokerGroup = {
     ...declared,
     replicas: command.replicas.map((replica) =>
-      // A restore takes servers back with the files that they have.
+      // A restored server keeps the version of pollux's accounts that its configuration file has.
       command.restored?.withSharedAccounts?.includes(replica.id) === true
         ? { ...replica, incarnation: null }
         : beingAdopted(store, replica),
@@ -313,8 +313,8 @@ export function groupRemove(store: MutableMetadata, { key, releasedWallMs }: Gro
 }
 
 /**
- * Changes a group's settings. A new policy takes effect only when a sync set that follows from it is
- * committed. Detection time and cool-down apply from this commit on, even to a running cool-down.
+ * Changes a group's settings. A new policy takes effect only when the leader commits a sync set for that policy.
+ * Detection time and cool-down apply from this commit on, even to a running cool-down.
  */
 const groupSetSchema = z.strictObject({
   type: z.literal('group.set'),

@@ -89,8 +89,8 @@ export function abortedWith(group: Pick<BrokerGroup, 'phase' | 'givenUp' | 'sync
 }
 
 /**
- * Adds newly discovered lineages to the aborted promotions. A lineage that is already known is never
- * replaced.
+ * Fills in the replication ids that the candidates of aborted promotions were found to have started. An id that is
+ * already known is never replaced.
  */
 export const withBranches = (
   givenUp: readonly AbortedPromotion[],
@@ -103,9 +103,9 @@ export const withBranches = (
   }));
 
 /**
- * The group's epoch records after `epochRecord` becomes active. Aborted promotions that the new master's
- * stream passed through become short epochs, and all others are dropped. If the stream's origin is unknown,
- * older offsets cannot be compared with it, so the list starts again with this record.
+ * The group's epoch records once `epochRecord` is active. An aborted promotion gets a record of its own if the new
+ * master's data descends from its candidate; the other aborted promotions are dropped. If it is unknown which epoch
+ * that data came from, older offsets cannot be compared with it, so the older records are dropped too.
  */
 export function epochRecordsWith(
   group: Pick<BrokerGroup, 'reigns' | 'givenUp'>,
@@ -177,8 +177,8 @@ function checkReason(group: BrokerGroup, reason: GroupFence['reason']): Result<n
 }
 
 /**
- * Checks for a pause of automation at apply time, so that a pause also holds a move that was proposed before
- * it but committed after.
+ * Refuses an automatic failover while automation is paused. This is checked at apply time, so that a pause also
+ * stops a failover that was proposed before the pause but committed after it.
  */
 function checkStop(store: MutableMetadata, group: BrokerGroup, reason: GroupFence['reason']): Result<null> {
   const checked = checkReason(group, reason);
@@ -266,7 +266,7 @@ function groupFence(store: MutableMetadata, command: GroupFence): Result<null> {
 
 /**
  * PROMOTE(e+1): commits which process becomes the master, at which offset, and its sync set. The sync sets of
- * earlier epochs stay in force until they are settled, so they still apply if this promotion fails.
+ * earlier epochs stay in force until `group.settleRules` removes them, so they still apply if this promotion fails.
  */
 const groupPromoteSchema = z.strictObject({
   type: z.literal('group.promote'),
@@ -277,7 +277,7 @@ const groupPromoteSchema = z.strictObject({
   cut: offsetSchema,
   cutLineage: lineageSchema,
   cutEpoch: epochSchema.nullable(),
-  /** Lineages that earlier aborted promotions were found to have begun. */
+  /** The replication ids that the candidates of earlier, aborted promotions were found to have started. */
   branches: z.array(z.strictObject({ epoch: epochSchema, lineage: lineageSchema })),
   members: z.array(syncSetMemberSchema),
   rule: syncRuleSchema,
@@ -288,9 +288,9 @@ const groupPromoteSchema = z.strictObject({
   incarnations: z.array(replicaIncarnationSchema),
   /** The candidate was chosen by comparing the disks of restarted servers, without a proof. */
   restarted: z.literal(true).optional(),
-  /** What the candidate held when it was read. */
+  /** The candidate's offset, key count and file sizes at the time when it was chosen. */
   checkpoint: checkpointSchema.optional(),
-  /** All servers that are retained from now on. */
+  /** All servers that are now kept out of replication, because they may hold writes that the candidate lacks. */
   retained: replicaListSchema.optional(),
   wallMs: wallMsSchema,
 });
@@ -298,13 +298,13 @@ type GroupPromote = Replicated<typeof groupPromoteSchema>;
 type Fencing = Extract<GroupPhase, { kind: 'fencing' }>;
 
 /**
- * The last line of defence against losing writes. On the last epoch's lineage, a candidate below the floor
- * lacks acknowledged writes, and is refused. There are two exceptions: the rule in force requires no
- * acknowledgements, so nothing was promised, or an operator has accepted the loss with an unsafe fence.
+ * The last check against losing writes. It refuses a candidate that has the last epoch's replication id but an
+ * offset below `floor`, the highest acknowledged offset. There are two exceptions: the sync set requires no
+ * acknowledgements, so nothing was promised, or an operator has accepted the loss (`unsafe`).
  */
 function checkFloor(group: BrokerGroup, phase: Fencing, command: GroupPromote): Result<null> {
-  // The floor includes replication pings, which an RDB file need not contain. After a restart the checkpoint
-  // is checked instead.
+  // The highest acknowledged offset (`floor`) counts replication pings, which an RDB file need not contain. So
+  // after a restart the group's checkpoint is checked instead.
   if (command.restarted === true) return accepted(null);
   const rule = activeSyncSet(group)?.rule;
   const promised = rule !== undefined && (rule.kind === 'allOf' || rule.k > 0);
@@ -326,7 +326,7 @@ function checkCandidate(group: BrokerGroup, command: GroupPromote): Result<null>
   }
   const named = command.incarnations.find(({ replica }) => replica === command.candidate);
   if (named !== undefined && named.incarnation !== command.incarnation) {
-    return refused('invalidRequest', `${command.candidate} is named as two processes.`, {
+    return refused('invalidRequest', `${command.candidate} is listed with two run ids.`, {
       field: 'incarnation',
     });
   }
@@ -337,8 +337,8 @@ function checkCandidate(group: BrokerGroup, command: GroupPromote): Result<null>
 }
 
 /**
- * The epochs that the command refers to must be known to the group, or later offsets could not be compared
- * with this one.
+ * The epochs that the command refers to must be known to the group, or later offsets could not be compared with the
+ * candidate's offset.
  */
 function checkPlace(group: BrokerGroup, command: GroupPromote): Result<null> {
   const { cutEpoch, branches } = command;
@@ -356,8 +356,8 @@ function checkPlace(group: BrokerGroup, command: GroupPromote): Result<null> {
 }
 
 /**
- * Checks for a pause of the candidate's IDC at apply time, so that it also holds a promotion that was
- * proposed before it.
+ * Refuses a candidate in an IDC where automation is paused. This is checked at apply time, so that a pause also
+ * stops a promotion that was proposed before the pause.
  */
 function checkOpen(
   state: MetadataState,
@@ -416,8 +416,8 @@ function groupPromote(store: MutableMetadata, command: GroupPromote): Result<nul
   if (!checked.ok) return checked;
   const open = checkOpen(store, group, phase, command);
   if (!open.ok) return open;
-  // Failed promotions can fill the list of rules. A promotion without a proof drops the oldest rule, or the
-  // group could never recover.
+  // Failed promotions can fill the list of sync sets in force. An unsafe promotion, or one after all servers have
+  // restarted, then drops the oldest set. Otherwise the group could never recover.
   const rules = rulesThatStay(group);
   const full = rules.length >= LIMITS.rulesInForce;
   if (full && !phase.unsafe && command.restarted !== true) return refuseRulesInForce(group);
@@ -451,9 +451,9 @@ function groupPromote(store: MutableMetadata, command: GroupPromote): Result<nul
 }
 
 /**
- * ACTIVE(e+1, lineage): the candidate is now the master. Offsets continue across a promotion, so the floor is
- * unchanged. Only an unsafe cut below the floor lowers it to the cut, because the writes beyond the cut are
- * given up.
+ * ACTIVE(e+1, lineage): the candidate is now the master. Offsets continue across a promotion, so `floor`, the
+ * highest acknowledged offset, is unchanged. Only if the candidate took over at a lower offset (`cut`) is `floor`
+ * lowered to it, because the later writes are given up.
  */
 const groupActivateSchema = z.strictObject({
   type: z.literal('group.activate'),

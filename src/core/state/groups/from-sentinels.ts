@@ -17,7 +17,7 @@ export const FROM_SENTINELS_LEVEL = 4;
 const SETTINGS_PER_SENTINEL = 8;
 
 export const fromSentinelsSchema = z.strictObject({
-  /** The master's name there. Sentinels take names that no group can have. */
+  /** The master's name at the Sentinels. It is stored because Sentinel allows names that are invalid for a group. */
   name: opaqueSchema,
   sentinels: z
     .array(
@@ -54,7 +54,7 @@ export function masterNameOf(
   return cluster === defaultCluster ? own : `${cluster}/${own}`;
 }
 
-/** With two groups under one name, clients would write to the wrong master. */
+/** Refuses a group whose Sentinel master name another group has, because clients would write to the wrong master. */
 export function checkMasterName(groups: Iterable<Named>, group: Named): Result<null> {
   const wanted = masterNameOf(group);
   for (const other of groups) {

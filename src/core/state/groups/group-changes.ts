@@ -1,4 +1,4 @@
-/** What the rules of broker groups share: finding the group, and refusals that read alike. */
+/** Helpers for the commands of broker groups: look-ups, validation and common refusals. */
 import { commandFor } from '../../primitives/command-line.ts';
 import type { GroupKey, Incarnation, ReplicaId } from '../../primitives/identifiers.ts';
 import { LIMITS } from '../../primitives/limits.ts';
@@ -93,7 +93,7 @@ export function checkSyncSet(
       return refused('invalidRequest', `Replica ${member.replica} is named twice.`, { field });
     }
     if (replica.incarnation !== null && replica.incarnation !== member.incarnation) {
-      return refused('invalidRequest', `${member.replica} is taken in as another process.`, {
+      return refused('invalidRequest', `${member.replica} was admitted with another run id.`, {
         field: `members.${position}.incarnation`,
         expected: replica.incarnation,
       });
@@ -106,16 +106,16 @@ export function checkSyncSet(
 const mayAcknowledge = (set: SyncSet): boolean => acknowledgingCount(set) <= set.members.length;
 
 /**
- * The rules that stay in force when a newer one is added. A rule that requires more members than it has never
- * acknowledged anything, so it is dropped. Otherwise a blocked group would collect such rules over a few
- * failovers, until no member could join.
+ * The sync sets that stay in force when a newer one is added. A set that requires more acknowledgements than it has
+ * members never acknowledged a write, so it is dropped. Otherwise a blocked group would collect such sets over a
+ * few failovers, reach `rulesInForce`, and admit no further slave.
  */
 export const rulesThatStay = (group: Pick<BrokerGroup, 'syncSets'>): readonly SyncSet[] =>
   group.syncSets.filter(mayAcknowledge);
 
 /**
- * The version of the next sync set. Versions grow across epochs, and start at 1 or above those of a lost
- * tier.
+ * The version of the next sync set. Versions grow across epochs, and start at 1. After a restore from a backup they
+ * start above any earlier version.
  */
 export const nextSyncSetVersion = (group: BrokerGroup): number =>
   (group.syncSets.at(-1)?.version ?? group.epoch * LIMITS.countsPerRestoredEpoch) + 1;

@@ -37,9 +37,9 @@ import {
 } from './group-changes.ts';
 
 /**
- * Records what was observed of a watch-only group: which process is the master, and which slaves have its
- * data. Another tool controls the group, so this is committed after the fact. It promises nothing, but lets
- * the usual rules evaluate the group.
+ * Records what was observed of a watch-only group: which process is the master, and which slaves have its data.
+ * Another tool controls the group, so this is committed after the fact. It gives no guarantee about writes, but
+ * lets the leader judge the group as it does managed ones.
  */
 const groupObserveSchema = z.strictObject({
   type: z.literal('group.observe'),
@@ -79,7 +79,7 @@ function checkObservation(
   if (!group.watchOnly) {
     return refused(
       'invalidRequest',
-      `${group.key} is controlled by pollux; its master is whom pollux promotes.`,
+      `${group.key} is controlled by pollux, so no other tool may choose its master.`,
     );
   }
   if (!goesOn(group, command)) {
@@ -101,7 +101,8 @@ function checkObservation(
 }
 
 /**
- * The first observation completes the history record of the declaration. Each later one gets a new record.
+ * Writes an observed master to the history. The first one completes the history record of the declaration. Each
+ * later one gets a new record.
  */
 function record(store: MutableMetadata, group: BrokerGroup, command: GroupObserve): void {
   const { epoch, master, recordId, detail, wallMs } = command;
@@ -146,7 +147,7 @@ function groupObserve(store: MutableMetadata, command: GroupObserve): Result<nul
     master,
     replicas: checked.value,
     phase: { kind: 'active' },
-    // pollux promised nothing for earlier writes of a watch-only group, so the older rules are dropped.
+    // pollux guarantees nothing about a watch-only group's writes, so older sync sets need not be kept.
     syncSets: [
       {
         version: nextSyncSetVersion(group),

@@ -1,4 +1,7 @@
-/** The commands that declare and remove a group's readers. Readers are removed with their group. */
+/**
+ * The commands that declare and remove a group's readers: outside replicas, backups and exporters that are not
+ * members of the group. Readers are removed with their group.
+ */
 import { z } from 'zod';
 import { commandFor } from '../../primitives/command-line.ts';
 import { type ReplicaId, replicaId } from '../../primitives/identifiers.ts';
@@ -20,8 +23,8 @@ import { requireGroup } from './group-changes.ts';
 export const READERS_LEVEL = 3;
 
 /**
- * Users with the first prefix may replicate, so a fence can tell by the name alone which users it must
- * delete.
+ * The prefixes of readers' ACL users. Only `pollux-reader-` users may replicate, so fencing a server can tell by
+ * the name alone which users to delete.
  */
 export const READER_USER_PREFIX = 'pollux-reader-';
 export const EXPORTER_USER_PREFIX = 'pollux-exporter-';
@@ -38,7 +41,7 @@ export const POINTER_USER = {
   rights: '+info +config|get +config|set +replicaof +multi +exec',
 } as const;
 
-/** The purpose string that binds sealed reader passwords to their group. */
+/** The label under which readers' passwords are encrypted, so that they decrypt only for their own group. */
 export const readerPurpose = (key: BrokerGroup['key']): string => `readers of ${key}`;
 
 const authorShape = { by: textSchema, wallMs: wallMsSchema };

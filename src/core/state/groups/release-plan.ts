@@ -1,6 +1,6 @@
 /**
- * What a release restores on each Redis server: as an action for the driver, and as text for the operator's
- * plan.
+ * What `pollux group release` restores on each Redis server: as an action for the driver, and as text for the
+ * operator's plan.
  */
 
 import { commandFor } from '../../primitives/command-line.ts';
@@ -12,7 +12,10 @@ import type { ReleaseOrder } from './control-by-file.ts';
 import { asFoundOf, includedUsersOf } from './releases.ts';
 import { retainedOf } from './restarts.ts';
 
-/** A user that was copied to this server later gets back what it had on the server where it was found. */
+/**
+ * The original configuration to restore on a server, or null. An ACL user that pollux copied to this server gets
+ * the rights that it originally had on the server that it came from.
+ */
 export function recordFor(group: BrokerGroup, id: ReplicaId): ServerAsFound | null {
   const own = asFoundOf(group, id);
   if (own === null) return null;
@@ -36,8 +39,8 @@ function roleOf(group: BrokerGroup, id: ReplicaId): ReleaseOrder['role'] {
 }
 
 /**
- * If a server's included users are unknown, assumes those of another server: a group's servers are usually
- * configured alike.
+ * The ACL users that a server's included files declare. If they are unknown, those of another server are assumed,
+ * because a group's servers are usually configured alike.
  */
 const assumedIncludes = (group: BrokerGroup, id: ReplicaId): IncludedUsers =>
   includedUsersOf(group, id) ?? group.includes?.at(-1)?.users ?? [];

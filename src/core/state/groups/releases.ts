@@ -1,6 +1,7 @@
 /**
- * A removed group of Redis servers stays in the state as a release, until each server is restored or the
- * operator forgets it. So any leader can continue the release, and a server that is down keeps its record.
+ * A removed group of Redis servers stays in the state as a "release", until each server has its original
+ * configuration back or the operator gives up on it. So any leader can continue the work, and the original
+ * configuration of a server that is down is not lost.
  */
 import { z } from 'zod';
 import type { GroupKey, ReplicaId } from '../../primitives/identifiers.ts';
@@ -45,7 +46,7 @@ export function usersInOf(group: BrokerGroup, id: ReplicaId): UsersIn | 'unknown
   return group.usersIn ?? (included !== 'all' && included?.length === 0 ? 'main-file' : 'unknown');
 }
 
-/** A leader of an older release would ignore the setting in a declaration. */
+/** Refuses `usersIn` until the upgrade is finished, because a leader of an older version would ignore it. */
 export const checkUsersIn = (state: MetadataState, usersIn: UsersIn | undefined): Result<null> =>
   usersIn === undefined || state.featureLevel >= AS_FOUND_LEVEL
     ? accepted(null)
@@ -64,8 +65,8 @@ export const isSameServer = (one: Pick<Replica, 'endpoints'>, other: Pick<Replic
   one.endpoints.client.toLowerCase() === other.endpoints.client.toLowerCase();
 
 /**
- * A server that is declared again before its release has finished still has pollux's configuration. So it
- * keeps its first record.
+ * The original configurations to store when a group is adopted. A server whose earlier release has not finished
+ * still has pollux's configuration, so it keeps the record from its earlier adoption.
  */
 export function recordsAtAdoption(
   store: MetadataState,
@@ -112,7 +113,7 @@ function noteIncludes(
   return accepted(null);
 }
 
-/** `change` returns null to end the release. */
+/** Updates the pending release of a removed group. If `change` returns null, the release is deleted. */
 function changeRelease(
   store: MutableMetadata,
   key: GroupKey,

@@ -1,6 +1,6 @@
 /**
- * What a group stores to choose a master after all its servers have restarted, and to protect data after an
- * unproven choice.
+ * What a group stores to choose a master after all its servers have restarted, and to protect data when that master
+ * is not proven to have all writes.
  */
 import { z } from 'zod';
 import { LIMITS } from '../../primitives/limits.ts';
@@ -13,7 +13,7 @@ import {
   replicaIdSchema,
 } from '../state-parts.ts';
 
-/** The feature level of checkpoints and retained servers. */
+/** The feature level that adds the group fields `checkpoint` and `retained`. */
 export const RESTARTS_LEVEL = 3;
 
 const byteRangeSchema = z.strictObject({ least: z.int(), most: z.int() });
@@ -23,7 +23,7 @@ export type ByteRange = Replicated<typeof byteRangeSchema>;
 const seenFileSchema = z.strictObject({
   replica: replicaIdSchema,
   bytes: countSchema,
-  /** The size of its base, which tells one rewrite from another. A running server shows only an upper bound. */
+  /** The size range of the AOF's base file, which tells rewrites apart. A running server shows only an upper bound. */
   base: byteRangeSchema,
   /** The server's offset when it was last seen with no rewrite under way. */
   offsetBeforeRewrite: offsetSchema,
@@ -55,8 +55,8 @@ export type Checkpoint = Replicated<typeof checkpointSchema>;
 export const replicaListSchema = z.array(replicaIdSchema).max(LIMITS.replicasPerGroup);
 
 /**
- * Servers that may have writes which the master lacks, and the position at which that master was chosen. They
- * do not replicate.
+ * The servers that are kept out of replication because they may have writes which the master lacks. `cutLineage`
+ * and `cut` are the replication id and offset at which that master took over.
  */
 export const retainedSchema = z.strictObject({
   replicas: replicaListSchema.min(1),

@@ -1,4 +1,7 @@
-/** Commands that renew a group's checkpoint and release a retained server. A promotion sets both (`failover.ts`). */
+/**
+ * Commands that update a group's checkpoint (the data that its master was last seen to have), and resync a retained
+ * server (one kept out of replication to protect its data). A promotion sets both fields (`failover.ts`).
+ */
 import { z } from 'zod';
 import type { ReplicaId } from '../../primitives/identifiers.ts';
 import { accepted, type Result, refused } from '../../primitives/refusal.ts';
@@ -17,7 +20,10 @@ import { addChange } from '../tier/history.ts';
 import { refuseStale, refuseUnknownReplica, requireGroup } from './group-changes.ts';
 import { checkpointSchema, RESTARTS_LEVEL, type Retained } from './restart-state.ts';
 
-/** Until its first promotion, a restored group retains the servers that its backup names. */
+/**
+ * The servers that are kept out of replication because they may hold writes that the master lacks. For a restored
+ * group, they come from its backup until the first promotion.
+ */
 export const retainedOf = ({ retained, restored, syncSets }: BrokerGroup): readonly ReplicaId[] =>
   (syncSets.length === 0 ? restored?.retained : retained?.replicas) ?? [];
 
@@ -47,8 +53,8 @@ function noteCheckpoint(
 }
 
 /**
- * Lets a retained server replicate from the master again, which overwrites its data. This is `pollux server
- * resync`.
+ * Resumes replication on a server that was kept out of it to protect its data. This overwrites that data with the
+ * master's. It is the command behind `pollux server resync`.
  */
 const releaseReplicaSchema = z.strictObject({
   type: z.literal('group.releaseReplica'),

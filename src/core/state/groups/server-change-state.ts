@@ -11,7 +11,7 @@ import { serverUsersSchema } from './user-record.ts';
 
 export const SERVER_CHANGES_LEVEL = 4;
 
-/** The marks of a replica. */
+/** The fields of a replica that say whether it is being added, removed or drained. */
 export const replicaMarksShape = {
   /** Set until a new replica has caught up in the sync set. The replica that it `replaces` then leaves. */
   joining: z.strictObject({ replaces: replicaIdSchema.nullable() }).optional(),
@@ -40,7 +40,7 @@ export const serverTaskSchema = z.discriminatedUnion('kind', [
   z.strictObject({
     kind: z.literal('giveBack'),
     order: releaseOrderSchema,
-    /** No node could reach the server. An operator has to repeat the request. */
+    /** True if no node could reach the removed server. An operator then has to repeat the removal. */
     isAway: z.boolean(),
   }),
 ]);

@@ -1,7 +1,8 @@
 /**
- * Servers are added to a running group, drained and removed.
+ * The commands that add servers to a running group, drain them and remove them.
  *
- * Invariants: a server becomes a replica only after it was prepared. A replica is removed only when no proof can ask for it.
+ * Invariants: a server becomes a replica only after pollux has configured it. A replica is removed only when it is
+ * in no sync set in force, so that no failover needs its offset.
  */
 import { z } from 'zod';
 import { unreachable } from '../../primitives/assert.ts';
@@ -80,8 +81,8 @@ const findPending = (group: BrokerGroup, id: ReplicaId): PendingServer | null =>
   pendingOf(group).find(({ server }) => server.id === id) ?? null;
 
 /**
- * Sets a server's pending entry, or removes it for null. If the list is full, the server that was removed
- * first is dropped.
+ * Sets a server's pending entry, or removes it for null. If the list is full, the oldest entry of a removed server
+ * is dropped.
  */
 function withPending(before: BrokerGroup, id: ReplicaId, entry: PendingServer | null): BrokerGroup {
   const { pendingServers: earlier = [], ...group } = before;
@@ -136,7 +137,7 @@ function checkPlace(state: MetadataState, group: BrokerGroup, server: ReplicaAdd
   return accepted(null);
 }
 
-/** The group after the command. The preflight calls this too, before it contacts any server. */
+/** The group after `replica.add`. The preflight calls this too, before it contacts any server. */
 export function afterAdd(
   state: MetadataState,
   group: BrokerGroup,
@@ -165,7 +166,7 @@ export function afterAdd(
       'limitReached',
       `A group has at most ${LIMITS.replicasPerGroup} replicas. Remove one first.`,
     );
-  // A server that pollux has changed already keeps its first record.
+  // If pollux has changed this server before, keep the original configuration that was recorded then.
   const earlier = findPending(group, server.id)?.task;
   const asFound =
     preparation.asFound ?? (earlier?.kind === 'giveBack' ? earlier.order : earlier)?.asFound ?? null;
@@ -191,8 +192,8 @@ export function including(group: BrokerGroup, { server, task }: PendingServer): 
 }
 
 /**
- * A removed server is fenced before it is released, and stays fenced, so that it never becomes a second
- * master.
+ * The task that restores a removed server's original configuration. The server is fenced first and stays fenced, so
+ * that it never becomes a second master.
  */
 function toGiveBack(group: BrokerGroup, server: Replica, requestedWallMs: number): PendingServer {
   const order = {

@@ -20,20 +20,20 @@ export type SettingValues = Replicated<typeof settingValuesSchema>;
 export const memoryLimitSchema = z.strictObject({ maxmemory: valueSchema, 'maxmemory-policy': valueSchema });
 export type MemoryLimit = Replicated<typeof memoryLimitSchema>;
 
-/** A server that is like its master has no notes. */
+/** How one server differs from its master. A server without differences has no notes. */
 export const serverNotesSchema = z.strictObject({
-  /** It has `replica-announced no`. */
+  /** True if the server has `replica-announced no`. */
   isHidden: z.literal(true).optional(),
-  /** The worst effect of the settings in which it differs from the master. */
+  /** The worst effect of the settings in which the server differs from the master. */
   drift: z.enum(['behaviour', 'data']).optional(),
-  /** This process lacks data of the master, whatever its offset says. */
+  /** Set if this run of the server lacks some of the master's data, whatever its offset says. */
   gap: z.strictObject({ incarnation: incarnationSchema, why: valueSchema }).optional(),
-  /** How far its clock was ahead of the master's, and of the leading node's. Negative is behind. */
+  /** How far the server's clock was ahead of the master's, and of the pollux leader's. Negative means behind. */
   clock: z.strictObject({ aheadMs: z.int(), aheadOfNodeMs: z.int() }).optional(),
 });
 export type ServerNotes = Replicated<typeof serverNotesSchema>;
 
-/** An alignment that is not in the server's file yet. */
+/** Settings from `pollux group align` that are not yet written to the server's configuration file. */
 export const pendingAlignmentSchema = z.strictObject({
   id: recordIdSchema,
   settings: settingValuesSchema,

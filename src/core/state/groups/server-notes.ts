@@ -1,4 +1,4 @@
-/** The commands that change the values of `server-notes-state.ts`. They are accepted in every phase. */
+/** The commands that record how servers differ from their master. They are accepted even during a failover. */
 import { z } from 'zod';
 import type { Incarnation } from '../../primitives/identifiers.ts';
 import { LIMITS } from '../../primitives/limits.ts';
@@ -28,11 +28,11 @@ import {
 /** Whether clients are told of this server while it is a slave. */
 export const isAnnounced = ({ notes }: Replica): boolean => notes?.isHidden !== true;
 
-/** The aligned settings that this process lacks, because it was down or has restarted from the old file. */
+/** The settings from `pollux group align` that this process lacks, because it was down or has restarted since. */
 export const missedSettings = ({ pendingAlignment }: Replica, incarnation: Incarnation): SettingValues =>
   pendingAlignment === undefined || pendingAlignment.heldBy === incarnation ? {} : pendingAlignment.settings;
 
-/** Replaces the notes of the servers that it names, and the memory limit if it has one. */
+/** Replaces the notes of the listed servers, and the group's memory limit unless `memoryLimit` is null. */
 const noteServersSchema = z.strictObject({
   type: z.literal('group.noteServers'),
   key: groupKeySchema,
@@ -58,7 +58,7 @@ function noteServers(store: MutableMetadata, command: Replicated<typeof noteServ
   return accepted(null);
 }
 
-/** Records that an operator has aligned these servers' settings in memory. Their files are written later. */
+/** Records that `pollux group align` has changed these servers' settings in memory. Their files are written later. */
 const alignSchema = z.strictObject({
   type: z.literal('group.align'),
   key: groupKeySchema,
@@ -89,7 +89,9 @@ function align(store: MutableMetadata, command: Replicated<typeof alignSchema>):
     (one) => Object.keys(one.pendingAlignment?.settings ?? {}).length > LIMITS.serverSettings,
   );
   if (full !== undefined) {
-    const why = `More than ${LIMITS.serverSettings} settings would wait for the file of ${full.id}, so these are in memory only.`;
+    const why =
+      `More than ${LIMITS.serverSettings} settings would be waiting to be written to the ` +
+      `configuration file of ${full.id}, so the new ones are in memory only.`;
     return refused('limitReached', `${why} Let it run as a slave, then align again.`);
   }
   store.groups.set(key, { ...found.value, replicas, memoryLimit });
@@ -97,7 +99,7 @@ function align(store: MutableMetadata, command: Replicated<typeof alignSchema>):
   return accepted(null);
 }
 
-/** A server has written the alignment `id` into its file. A later one stays pending. */
+/** Records that a server's file now has the settings of the `group align` with this `id`. Newer ones stay pending. */
 const noteAlignedSchema = z.strictObject({
   type: z.literal('group.noteAligned'),
   key: groupKeySchema,

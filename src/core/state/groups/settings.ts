@@ -65,8 +65,9 @@ export type BusyTimeout = {
 };
 
 /**
- * An explicit detection time applies to every kind of silence, unless a busy timeout is set too. Released
- * clients send the default explicitly, so only a different value counts as chosen.
+ * A group's effective timeouts. If the operator chose a detection time and no busy timeout, the detection time also
+ * applies to a master whose host is up. Older clients always send the default detection time, so only a different
+ * value counts as chosen.
  */
 export function busyTimeoutOf({
   detectionMs,
@@ -80,7 +81,7 @@ export function busyTimeoutOf({
   };
 }
 
-/** For requests that may reach a leader of an older release. */
+/** Refuses a busy timeout until the upgrade is finished, because a leader of an older release does not know it. */
 export const checkBusyTimeout = (featureLevel: number, patienceMs: number | undefined): Result<null> =>
   patienceMs === undefined || featureLevel >= BUSY_TIMEOUT_LEVEL
     ? accepted(null)
@@ -94,7 +95,7 @@ export const checkBusyTimeout = (featureLevel: number, patienceMs: number | unde
 
 const names = groupSettingsSchema.keyof().options;
 
-/** An optional setting without a value is left out, so that older releases can read the result. */
+/** Builds an object of all settings. Undefined ones are left out, so that older releases can read the result. */
 const eachSetting = (valueFor: (name: keyof GroupSettings) => unknown): object =>
   Object.fromEntries(names.map((name) => [name, valueFor(name)]).filter(([, value]) => value !== undefined));
 
@@ -102,7 +103,7 @@ const eachSetting = (valueFor: (name: keyof GroupSettings) => unknown): object =
 export const settingsOf = (from: GroupSettings): GroupSettings =>
   eachSetting((name) => from[name]) as GroupSettings;
 
-/** A change of the settings that are named. */
+/** Builds a change that sets only the settings given in `wanted`. */
 export const changeOf = (
   wanted: {
     readonly [Name in keyof GroupSettings]?: GroupSettings[Name] | undefined;

@@ -1,4 +1,4 @@
-/** The commands that change the sync set, the floor and the lineage of a group's active epoch. */
+/** The commands that change a group's sync set, highest acknowledged offset and replication id within one epoch. */
 import { z } from 'zod';
 import { must } from '../../primitives/assert.ts';
 import type { SiteName } from '../../primitives/identifiers.ts';
@@ -220,7 +220,7 @@ function groupMarkLeaving(
   return accepted(null);
 }
 
-/** An evacuation ends by draining the slaves of its IDC. Opening the IDC lets them join again. */
+/** Marks all servers of an IDC as drained (out of the sync sets) after an evacuation, or clears that on reopening. */
 export function setSlavesDrained(store: MutableMetadata, idc: SiteName, isDrained: boolean): void {
   if (store.featureLevel < SERVER_CHANGES_LEVEL) return;
   const changes = ({ site, drainedBy }: Replica): boolean =>
@@ -236,7 +236,7 @@ export function setSlavesDrained(store: MutableMetadata, idc: SiteName, isDraine
   }
 }
 
-/** Raises the floor: the highest offset that is known to be acknowledged. A lower value changes nothing. */
+/** Raises `floor`, the highest offset that is known to be acknowledged. A lower value changes nothing. */
 const groupRaiseFloorSchema = z.strictObject({
   type: z.literal('group.raiseFloor'),
   key: groupKeySchema,
@@ -257,8 +257,8 @@ function groupRaiseFloor(store: MutableMetadata, command: GroupRaiseFloor): Resu
 
 /**
  * Records that the master continues under a new replication id. Redis changes the id when an operator sends
- * FAILOVER directly, and the target refuses the master. The process and its data are unchanged, so the epoch
- * gets a second record, which begins where the new id does.
+ * FAILOVER directly, and the target slave refuses to take over. The process and its data are unchanged, so the
+ * epoch gets a second record, which begins where the new id does.
  */
 const groupNoteLineageSchema = z.strictObject({
   type: z.literal('group.noteLineage'),

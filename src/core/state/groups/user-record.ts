@@ -1,9 +1,9 @@
 /**
- * What the tier keeps of the operator's ACL users of one group. Redis does not replicate users, and the file of a running
- * master is never written. So this record gives a restarted server what its file lacks.
+ * pollux's replicated record of the operator's ACL users in one group. Redis does not replicate users, and the file
+ * of a running master is never written. So this record gives a restarted server what its file lacks.
  *
- * Passwords and their hashes are sealed (encrypted) with `steeringSecret`. Sealing is deterministic, so
- * `core` can compare them.
+ * Passwords and their hashes are sealed (encrypted) with `steeringSecret`. Sealing is deterministic, so `core` can
+ * compare them.
  */
 import { z } from 'zod';
 import type { ReplicaId } from '../../primitives/identifiers.ts';
@@ -22,21 +22,24 @@ export const ANY_PASSWORD = 'nopass';
 /** Stands in place of the rights of a user that does not exist. */
 export const NO_USER = 'absent';
 
-/** Sealed hashes, sorted. */
+/** A user's password hashes, encrypted and sorted. */
 const passwordsSchema = z.array(z.string());
 
 const serverUserSchema = z.strictObject({
   name: z.string(),
-  /** Its line of `ACL LIST`, without name and passwords. */
+  /** The user's line of `ACL LIST`, without name and passwords. */
   rules: z.string(),
-  /** A digest of what those rules allow. */
+  /** A digest of the permissions that `rules` grant. */
   rights: z.string(),
   passwords: passwordsSchema,
 });
 export type ServerUser = Replicated<typeof serverUserSchema>;
 export const serverUsersSchema = z.array(serverUserSchema).max(LIMITS.usersPerGroup);
 
-/** Servers get the hash. A release needs the text, because slaves then log in with it. */
+/**
+ * A password, encrypted both as hash and as text. Servers get the hash. The text is needed when pollux releases the
+ * group, because slaves then log in with it.
+ */
 export const sealedPasswordSchema = z.strictObject({ hash: z.string(), text: z.string() });
 export type SealedPassword = Replicated<typeof sealedPasswordSchema>;
 
@@ -51,12 +54,12 @@ const overlapSchema = z.strictObject({
 });
 
 const recordedUserSchema = serverUserSchema.extend({
-  /** The revisions of the record that changed each part last; 0 for what the adoption found. */
+  /** The record's revisions at which the rights and the passwords last changed. 0 if unchanged since the adoption. */
   rightsRevision: countSchema,
   passwordsRevision: countSchema,
   /**
-   * Earlier values of each part. A server that starts with one of them has an outdated file, not one that an
-   * operator edited.
+   * Earlier values of the user's rights and passwords. A server that starts with one of them has an outdated file,
+   * not one that an operator edited.
    */
   formerRights: z.array(z.string()),
   formerPasswords: z.array(passwordsSchema),
@@ -65,7 +68,7 @@ const recordedUserSchema = serverUserSchema.extend({
 });
 export type RecordedUser = Replicated<typeof recordedUserSchema>;
 
-/** The revision that a server's process has, and the one that its file has. */
+/** The revision of the group's ACL users that a server has in memory, and the one in its configuration file. */
 export const userProgressSchema = z.strictObject({
   replica: replicaIdSchema,
   incarnation: incarnationSchema.nullable(),
@@ -90,14 +93,14 @@ export const asFirstRecorded = (user: ServerUser): RecordedUser => ({
   change: null,
 });
 
-/** The record at an adoption, which writes these users into every file. */
+/** The first record of a group's ACL users. The adoption writes these users into every server's file. */
 export const firstRecord = (users: readonly ServerUser[]): UserRecord => ({
   revision: 0,
   users: users.map(asFirstRecorded),
   servers: [],
 });
 
-/** A group that was restored, or adopted by an earlier release, begins with an empty record. */
+/** A group's record of ACL users. It starts empty if the group was restored, or adopted by an older release. */
 export const recordOf = (holder: { readonly users?: UserRecord | undefined }): UserRecord =>
   holder.users ?? firstRecord([]);
 

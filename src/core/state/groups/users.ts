@@ -1,4 +1,7 @@
-/** The commands that change a group's record of users: what operators order, and what the leader finds on the servers. */
+/**
+ * The commands that update a group's record of ACL users, for operators' password changes and for what the leader
+ * finds on the servers.
+ */
 import { z } from 'zod';
 import { commandFor } from '../../primitives/command-line.ts';
 import type { GroupKey } from '../../primitives/identifiers.ts';
@@ -35,8 +38,8 @@ import {
 type Author = { readonly by: string; readonly wallMs: number };
 
 /**
- * Adds a former value. The first one is always kept, because configuration management may restore the file
- * from before the adoption.
+ * Appends to a user's bounded list of former rights or passwords. The first one is always kept, because
+ * configuration management may restore the file from before the adoption.
  */
 const remember = <Value>(former: readonly Value[], value: Value): readonly Value[] =>
   former.length < LIMITS.formerValuesPerUser ? [...former, value] : [...former.toSpliced(1, 1), value];
@@ -155,8 +158,8 @@ function changePassword(
 }
 
 /**
- * Expires the former passwords. The leader gives the revision whose overlap it has counted down; an operator
- * gives none.
+ * Expires a user's former passwords. When their time has run out, the leader sends this with `expectedRevision`, so
+ * that it cannot affect a newer password change. An operator's request has null there.
  */
 const finishPasswordSchema = z.strictObject({
   type: z.literal('group.finishPassword'),
@@ -237,8 +240,8 @@ function learnUsers(store: MutableMetadata, command: Replicated<typeof learnUser
 }
 
 /**
- * Records the revision of users that each server has, and the remaining overlap, so that the next leader can
- * continue.
+ * Records the revision of users that each server has, and how much longer former passwords stay valid, so that the
+ * next leader can continue.
  */
 const noteUsersSchema = z.strictObject({
   type: z.literal('group.noteUsers'),

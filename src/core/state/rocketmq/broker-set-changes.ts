@@ -1,4 +1,4 @@
-/** What the rules of broker sets share: finding the set, taking brokers in, and refusals that read alike. */
+/** Helpers for the commands of broker sets: look-ups, adding brokers, and common refusals. */
 import { type ClusterName, type GroupName, groupKey, type SiteName } from '../../primitives/identifiers.ts';
 import { LIMITS } from '../../primitives/limits.ts';
 import { accepted, type Result, refused } from '../../primitives/refusal.ts';
@@ -67,8 +67,8 @@ export function removeBrokerSet(store: MutableMetadata, set: BrokerSet): void {
 }
 
 /**
- * A new set continues above any epochs that the history knows for its name, because brokers keep their epochs
- * on disk.
+ * Creates an empty broker set. Its master epoch continues above any epochs that the history knows for its name,
+ * because brokers keep their epochs on disk.
  */
 export const newBrokerSet = (state: MetadataState, cluster: ClusterName, name: GroupName): BrokerSet => ({
   key: groupKey(cluster, name),
@@ -112,8 +112,8 @@ export function checkClaim(state: MetadataState, claim: BrokerClaim): Result<nul
 }
 
 /**
- * How far a claimed id may be ahead of the next one. Ids only grow, so an arbitrary large one would exhaust
- * them.
+ * How far the id that a broker asks for may exceed the set's next free id. Ids only grow, so an arbitrary large one
+ * would exhaust them.
  */
 const MOST_IDS_AHEAD = 1_000_000;
 
@@ -125,7 +125,7 @@ export function checkNewBroker(state: MetadataState, claim: BrokerClaim): Result
   if (claim.brokerId > Math.max(nextBrokerId, state.restoredEpoch) + MOST_IDS_AHEAD)
     return refused(
       'brokerIdTaken',
-      `The next id of ${claim.name} is ${nextBrokerId}; ${claim.brokerId} is none.`,
+      `The next id of ${claim.name} is ${nextBrokerId}; ${claim.brokerId} is too far above it.`,
       {
         field: 'brokerId',
         expected: `${nextBrokerId}`,
@@ -157,7 +157,10 @@ function releaseAddress(store: MutableMetadata, address: string, of: GroupName, 
   }
 }
 
-/** Puts the broker into the set, as the only one at its address, with what its registration says of it. */
+/**
+ * Returns the set with this broker in it, filling in the HA address and IDC from the broker's registration. Any
+ * other broker with the same address loses that address.
+ */
 export function putBroker(
   store: MutableMetadata,
   set: BrokerSet,

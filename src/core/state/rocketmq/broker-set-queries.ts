@@ -1,4 +1,4 @@
-/** Pure look-ups in what is replicated of RocketMQ. Every one answers null where there is nothing. */
+/** Pure look-ups in the replicated state for RocketMQ. */
 
 import { DEFAULT_CLUSTER } from '../../primitives/command-line.ts';
 import { type GroupKey, type GroupName, groupKey, type SiteName } from '../../primitives/identifiers.ts';
@@ -60,22 +60,20 @@ export function brokerByAddress(set: BrokerSet, address: string): Broker | null 
   return null;
 }
 
-/**
- * The set has never had a master and so has no messages. The first broker that asks may become its master.
- */
+/** Whether the set has never had a master, and so has no messages. The first broker to ask may then be elected. */
 export const wasNeverMastered = (set: BrokerSet): boolean =>
   set.master === null && set.syncStateSet.length === 0 && !set.unproven;
 
 const isRemote = (master: Broker, broker: Broker | undefined): boolean =>
   master.site !== null && broker !== undefined && broker.site !== null && broker.site !== master.site;
 
-/** A member of the sync state set is known to stand outside the master's IDC. */
+/** Whether any member of the sync state set is known to be outside the master's IDC. */
 export function hasRemoteMember(set: BrokerSet): boolean {
   const master = masterBrokerOf(set);
   return master !== null && set.syncStateSet.some((id) => isRemote(master, set.brokers.get(id)));
 }
 
-/** The set blocks on shortage, and this sync state set would leave it no member outside its master's IDC. */
+/** Whether `syncStateSet` drops the last member outside the master's IDC, although the set's policy forbids that. */
 export const losesLastRemoteMember = (set: BrokerSet, syncStateSet: readonly number[]): boolean =>
   set.policy === 'cross-idc' &&
   set.onShortage === 'block' &&
@@ -92,11 +90,11 @@ export function isDegraded(set: BrokerSet): boolean {
   return [...set.brokers.values()].some((broker) => isRemote(master, broker));
 }
 
-/** The master refuses writes by its own `minInSyncReplicas`. */
+/** Whether the master refuses writes, because the sync state set is smaller than its `minInSyncReplicas`. */
 export const hasTooFewInSync = ({ master, syncStateSet, minInSyncReplicas = 0 }: BrokerSet): boolean =>
   master !== null && syncStateSet.length < minInSyncReplicas;
 
-/** A drill is about to move the set's master, or waits for slaves to follow the new one. */
+/** Whether a drill is about to move the set's master, or is waiting for slaves to follow the new one. */
 export const isBeingMoved = ({ drillMoves }: MetadataState, { key }: BrokerSet): boolean =>
   drillMoves.get(movableKey({ group: key, isBrokerSet: true }))?.state === 'moving';
 
@@ -112,8 +110,8 @@ export const setsOfCluster = ({ namedSets }: MetadataState, cluster: string): Na
   [...namedSets.values()].filter((set) => set.cluster === cluster);
 
 /**
- * The sets of a cluster. A tier with only RocketMQ has nothing in the default cluster, so there the default
- * means all sets.
+ * The broker sets that a request's `cluster` selects. All sets are selected if no cluster is given, or if it is the
+ * default cluster while that has no sets and pollux manages only RocketMQ.
  */
 export function setsMeantBy(state: MetadataState, cluster: string | undefined): NamedSet[] {
   const own = cluster === undefined ? [] : setsOfCluster(state, cluster);
@@ -126,8 +124,8 @@ export function setsMeantBy(state: MetadataState, cluster: string | undefined): 
 type MasterAddresses = { readonly address: string; readonly haAddress: string };
 
 /**
- * Where slaves of a set get their data from. An elected master has the addresses of its last registration, in whatever role
- * that was. Without an election it is the broker that is registered as 0.
+ * The addresses of the master that a set's slaves replicate from. For an elected master they come from its last
+ * registration, even one as a slave. Without an elected master, the broker that is registered with id 0 is used.
  */
 export function masterAddressesOf(state: MetadataState, name: GroupName): MasterAddresses | null {
   const set = state.brokerSets.get(name);

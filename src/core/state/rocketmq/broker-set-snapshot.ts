@@ -43,14 +43,14 @@ import {
 
 type Places = readonly SetQueues[];
 
-/** The number of a kind, and a comma. */
+/** The snapshot bytes of one topic on one broker set: the index of its queue settings, and a comma. */
 const PLACE_BYTES = String(LIMITS.topicPlaces).length;
 
 const kindList = list(setQueuesSchema);
 const placesSchema = z.tuple([z.string(), z.array(countSchema)]);
 const partNames = { kinds: z.literal('kinds'), places: z.literal('places') };
 
-/** Caches the key of each kind. Equal kinds are usually one object, so few keys are computed. */
+/** Caches the key of each queue setting ("kind"). Equal ones are usually one object, so few keys are computed. */
 const KIND_KEYS = new WeakMap<SetQueues, string>();
 
 function keyOf(kind: SetQueues): string {
@@ -61,7 +61,7 @@ function keyOf(kind: SetQueues): string {
   return key;
 }
 
-/** Kinds are numbered in the order of their keys, so that equal states are equal bytes. */
+/** Writes all topics' queues. Distinct queue settings are numbered in key order, so equal states give equal bytes. */
 function* writeQueues(topics: readonly string[], placesOfTopics: readonly Places[]): Pieces {
   const kinds = new Map<string, SetQueues>();
   for (const places of placesOfTopics) {
@@ -101,7 +101,7 @@ function* readQueues(cursor: JsonCursor): Steps<Map<string, Places>> {
   return topics;
 }
 
-/** Counts the bytes of a kind once, for as long as any place refers to it. */
+/** The change in bytes of one topic's queues. Queue settings that several topics share are counted only once. */
 function* growthOfPlaces(
   before: Places | undefined,
   after: Places | undefined,
@@ -127,14 +127,14 @@ const topicQueues: StateField<Map<string, Places>> = {
 const namespace: StateField<ReadonlyMap<string, string>> = pairs(z.string(), z.string(), SMALL_MEMBER_BYTES);
 
 export const BROKER_SET_FIELDS = {
-  /** RocketMQ as a Controller. */
+  /** The broker sets for which pollux is the RocketMQ Controller, by brokerName. */
   brokerSets: valuesBy(brokerSetSchema, ({ name }) => name, {
     written: (set) => ({ ...set, brokers: inNumberOrder(set.brokers).map(([, broker]) => broker) }),
     reservedBytes: LIMITS.brokerSetReservedBytes,
   }),
-  /** Oldest first; bounded by LIMITS.brokerSetRecords. */
+  /** The elections of broker sets, oldest first; bounded by LIMITS.brokerSetRecords. */
   brokerSetHistory: list(brokerSetRecordSchema),
-  /** RocketMQ as a NameServer, by address. */
+  /** The brokers' NameServer registrations, by broker address. */
   registrations: valuesBy(registrationSchema, ({ address }) => address, {
     reservedBytes: LIMITS.registrationReservedBytes,
   }),
@@ -142,10 +142,10 @@ export const BROKER_SET_FIELDS = {
     written: (set) => ({ ...set, addresses: inNumberOrder(set.addresses) }),
     reservedBytes: LIMITS.registrationReservedBytes,
   }),
-  /** By topic, in order of the sets' names. */
+  /** For each topic, its queues on each broker set, sorted by set name. */
   topicQueues,
   staticTopics: nestedPairs(z.string(), list(staticQueuesSchema)),
-  /** By topic, or EVERY_TOPIC. */
+  /** Whether clients stay within their IDC (the nearness rule), by topic. The key EVERY_TOPIC holds the default. */
   topicNears: pairs(z.string(), topicNearSchema),
   declaredTopics: fromLevel(
     GOVERNANCE_LEVEL,
@@ -155,9 +155,9 @@ export const BROKER_SET_FIELDS = {
     GOVERNANCE_LEVEL,
     valuesBy(rocketmqQueueChangeSchema, ({ name }) => name),
   ),
-  /** By topic: the sets whose brokers have yet to delete it. */
+  /** For each removed topic, the broker sets that have yet to delete it. */
   topicRemovals: fromLevel(GOVERNANCE_LEVEL, pairs(z.string(), z.array(groupNameSchema))),
-  /** By topic: the sets whose master has it with `order` or as FIFO. */
+  /** For each topic, the broker sets whose master has it configured as ordered (`order` or FIFO). */
   orderedTopics: fromLevel(GOVERNANCE_LEVEL, pairs(z.string(), z.array(groupNameSchema))),
   /** RocketMQ's key-value configuration, by namespace. */
   namespaces: nestedPairs(z.string(), namespace),

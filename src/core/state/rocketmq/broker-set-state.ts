@@ -1,8 +1,8 @@
 /**
- * The replicated state for RocketMQ. As a Controller, the tier stores broker sets with their ids, epochs and
- * sync state sets. As a NameServer, it stores registrations and their topics. The two are linked: an election
- * changes the registered master in the same commit. A brokerName is unique over all clusters, and is the key
- * of every map here.
+ * The replicated state for RocketMQ. As a Controller, pollux stores broker sets with their ids, epochs and sync
+ * state sets. As a NameServer, it stores registrations and their topics. The two are linked: an election changes
+ * the registered master in the same commit. A brokerName is unique over all clusters, and is the key of every map
+ * here.
  */
 import { z } from 'zod';
 import { MAX_EPOCH } from '../../primitives/identifiers.ts';
@@ -27,12 +27,12 @@ import {
 } from '../state-parts.ts';
 
 /**
- * The feature level that adds longer names and values, left-out and dropped topics, brokers without a role,
- * and write permissions that stay wiped.
+ * The feature level that adds: longer topic names and key-values, the commands `registration.noteLeftOut` and
+ * `registration.dropTopics`, DLedger brokers without a role, and wiped write permissions that survive a failover.
  */
 export const REGISTRATIONS_LEVEL = 6;
 
-/** The limits of the releases below that level. */
+/** The limits of the releases below {@link REGISTRATIONS_LEVEL}. */
 export const EARLIER_LIMITS = {
   topicCharacters: 300,
   keyCharacters: 255,
@@ -41,13 +41,13 @@ export const EARLIER_LIMITS = {
   keysPerNamespace: 10_000,
 } as const;
 
-/** Names the first topic that is too long for those releases. */
+/** A phrase for the refusal if any topic name is too long for {@link EARLIER_LIMITS}, and otherwise null. */
 export const longTopicAmong = (topics: readonly string[]): string | null =>
   topics.some((topic) => topic.length > EARLIER_LIMITS.topicCharacters)
     ? `topics of more than ${EARLIER_LIMITS.topicCharacters} characters`
     : null;
 
-/** RocketMQ's own integers: those of Java. */
+/** A Java `int`, as RocketMQ's protocol carries it. */
 const javaIntSchema = z
   .int()
   .min(-(2 ** 31))
@@ -66,7 +66,7 @@ export const registerCheckCodeSchema = z.string().min(1).max(LIMITS.opaqueCharac
 
 /** One process of a broker set, by the id that the controller gave it. */
 const brokerSchema = z.strictObject({
-  /** At least 1, and never given to another; 0 means "the master" and exists only in registrations. */
+  /** The broker's id: at least 1, and never reused. Id 0 means "the master" and exists only in registrations. */
   id: controllerIdSchema,
   /**
    * The `host:port` that clients use. Empty while it is unknown, or after another broker took the address.
@@ -74,35 +74,39 @@ const brokerSchema = z.strictObject({
   address: z.string(),
   /** The replication address from the broker's registration. Null until it has registered. */
   haAddress: z.string().nullable(),
-  /** From the broker's zone, or else from the address ranges. Null if neither gives an IDC. */
+  /** The broker's IDC, from its zone or else from the configured address ranges. Null if neither gives one. */
   site: siteOrNoneSchema,
   /**
-   * The check code with which the broker applied for its id. Null if it had the id before the tier knew it.
+   * The check code with which the broker applied for its id. Null if it had the id before pollux was its
+   * Controller.
    */
   registerCheckCode: z.string().nullable(),
 });
 export type Broker = Replicated<typeof brokerSchema>;
 
-/** `cross-idc`: the sync state set keeps a member outside the master's IDC. `all`: it is whatever the master says. */
+/**
+ * `cross-idc`: the sync state set keeps a member outside the master's IDC. `all`: pollux accepts any set that the
+ * master proposes.
+ */
 export const brokerSetPolicySchema = z.enum(['cross-idc', 'all']);
 
 export const brokerSetSchema = z.strictObject({
   key: groupKeySchema,
   cluster: clusterNameSchema,
   name: groupNameSchema,
-  /** By id. */
+  /** The set's brokers, by id. */
   brokers: z.array(brokerSchema).transform((all) => new Map(all.map((broker) => [broker.id, broker]))),
-  /** Above every id that was ever given out or adopted in this set. */
+  /** The next broker id to assign. It is above every id that this set has ever had. */
   nextBrokerId: countSchema,
   master: controllerIdSchema.nullable(),
-  /** Only grows: with each election, when the master is lost, and when a broker reports a higher epoch. */
+  /** The master epoch rises with each election, when the master is lost, and when a broker reports a higher epoch. */
   masterEpoch: masterEpochSchema,
-  /** Ids in ascending order: every one of them holds all that was acknowledged. */
+  /** The ids of the brokers that hold all acknowledged messages, in ascending order. */
   syncStateSet: syncStateSetSchema,
   syncStateSetEpoch: countSchema,
   /**
-   * True if it is unknown which brokers have all acknowledged messages: they had ids or epochs before the
-   * tier knew them, or the last members of the sync state set were removed. The next master is then chosen by
+   * True if it is unknown which brokers have all acknowledged messages: they had ids or epochs before pollux was
+   * their Controller, or the last members of the sync state set were removed. The next master is then chosen by
    * comparing the data of all brokers.
    */
   unproven: z.boolean(),
@@ -113,30 +117,33 @@ export const brokerSetSchema = z.strictObject({
    * sync state set.
    */
   degraded: z.boolean(),
-  /** Silence after which the leader suspects its master, as far as the master's own periods allow. */
+  /**
+   * How long the master may be silent before it is suspected. Its own heartbeat period and timeout can override
+   * this.
+   */
   detectionMs: detectionMsSchema,
-  /** While no member of the sync state set is heard, any broker may be elected. Left out where that is off. */
+  /** If set, any broker may be elected while no member of the sync state set is alive. */
   uncleanElection: z.literal(true).optional(),
-  /** As read from the master's configuration: with a smaller sync state set the master refuses writes. */
+  /** The master's `minInSyncReplicas` setting. With a smaller sync state set the master refuses writes. */
   minInSyncReplicas: countSchema.optional(),
-  /** Writes wait for a lost slave that has to stay in the sync state set. */
+  /** Set while writes are blocked, because the policy keeps a lost slave in the sync state set. */
   isBlocked: z.literal(true).optional(),
 });
 export type BrokerSet = Replicated<typeof brokerSetSchema>;
 
-// Its elections.
+// The elections of broker sets.
 
 /** Why a set got another master, or lost its own. */
 export const electionReasonSchema = z.enum([
   'firstMaster',
-  /** The first election of a set whose brokers had ids or epochs before the tier knew them. */
+  /** The first election of a set whose brokers had ids or epochs before pollux was their Controller. */
   'adoption',
   'masterLost',
   /** The set had no master, and a member of its sync state set has returned. */
   'masterBack',
   'operator',
   'drill',
-  /** A broker was seen in an epoch above ours. */
+  /** A broker reported a master epoch above the one that pollux has committed. */
   'epochAhead',
 ]);
 export type ElectionReason = Replicated<typeof electionReasonSchema>;
@@ -144,7 +151,7 @@ export type ElectionReason = Replicated<typeof electionReasonSchema>;
 export const brokerCandidateSchema = z.strictObject({
   id: controllerIdSchema,
   site: siteOrNoneSchema,
-  /** Null where it could not be asked. */
+  /** The master epoch that the broker reported. Null if the broker could not be asked. */
   epoch: z.int().nullable(),
   maxOffset: offsetSchema.nullable(),
   chosen: z.boolean(),
@@ -160,7 +167,7 @@ export const brokerSetRecordSchema = z.strictObject({
   reason: electionReasonSchema,
   masterEpoch: masterEpochSchema,
   from: controllerIdSchema.nullable(),
-  /** Null: nobody could be elected. */
+  /** The id of the new master. Null if no broker could be elected. */
   to: controllerIdSchema.nullable(),
   by: textSchema,
   /** An operator accepted the loss of writes. */
@@ -195,19 +202,19 @@ const reportedShape = {
   name: groupNameSchema,
   address: brokerAddressSchema,
   haAddress: z.string().max(LIMITS.opaqueCharacters),
-  /** By its zone, else by address ranges. */
+  /** The broker's IDC, from its zone or else from the configured address ranges. */
   site: siteOrNoneSchema,
   zone: z.string().max(LIMITS.opaqueCharacters).nullable(),
-  /** Ordinal of its RocketMQ release. */
+  /** The ordinal of the broker's RocketMQ release. */
   version: countSchema,
   timeoutMs: countSchema,
   dataVersion: dataVersionSchema,
 };
 
-/** What a registration (103) says of the broker itself. */
+/** The fields of a registration (request 103) that describe the broker itself, without its topics. */
 export const registrationHeadSchema = z.strictObject({
   ...reportedShape,
-  /** 0: the master. */
+  /** The id that the broker registers with. 0 means the master. */
   brokerId: registeredIdSchema,
   /** Null if the broker's release does not have this setting. */
   enableActingMaster: z.boolean().nullable(),
@@ -216,7 +223,7 @@ export const registrationHeadSchema = z.strictObject({
 /** One broker process, as it registered itself at the NameServer (request 103). Keyed by address. */
 export const registrationSchema = z.strictObject({
   ...reportedShape,
-  /** 0 is the master. Null if another broker has taken this one's id since it registered. */
+  /** The broker's id in routes; 0 is the master. Null if another broker has taken the id since this registration. */
   brokerId: registeredIdSchema.nullable(),
   /**
    * True once all parts of its last registration are applied. Otherwise its next registration counts as
@@ -226,10 +233,10 @@ export const registrationSchema = z.strictObject({
 });
 export type Registration = Replicated<typeof registrationSchema>;
 
-/** Topics that a broker registers and that are in no route. */
+/** Topics that a broker registers but pollux could not store, so that they are missing from the routes. */
 export const leftOutSchema = z.strictObject({
   count: z.int().min(1),
-  /** The first few, each by the beginning of its name. */
+  /** The first few of these topics, with long names truncated, and why each was left out. */
   named: z
     .array(z.strictObject({ topic: textSchema, why: z.enum(['name', 'settings', 'staticQueues', 'noRoom']) }))
     .max(LIMITS.leftOutTopicsNamed),
@@ -238,14 +245,14 @@ export type LeftOut = Replicated<typeof leftOutSchema>;
 export type LeftOutTopic = LeftOut['named'][number];
 
 /**
- * The topics of a set that were changed or removed recently. A node can skip comparing any other topic that
- * it has compared before.
+ * A short log of the set's topics that were recently changed or removed. When a broker registers again, a node need
+ * not compare unchanged topics with the state, unless they are in this log.
  */
 const rewritesSchema = z.strictObject({
-  /** Log index from which they are counted. */
+  /** The Raft log index at which `count` started. */
   sinceIndex: countSchema,
   count: countSchema,
-  /** Hashes of their names, newest last. */
+  /** The name hashes of the most recently changed or removed topics, newest last. */
   latest: z.array(countSchema).max(LIMITS.rewritesPerSet),
 });
 
@@ -253,15 +260,16 @@ const rewritesSchema = z.strictObject({
 export const namedSetSchema = z.strictObject({
   cluster: clusterNameSchema,
   name: groupNameSchema,
-  /** Id to address; 0 is the master. */
+  /** The brokers' addresses by broker id. Id 0 is the master. */
   addresses: z.array(z.tuple([registeredIdSchema, brokerAddressSchema])).transform((pairs) => new Map(pairs)),
   enableActingMaster: z.boolean(),
   /**
-   * `wiped` (request 205) lasts until it is added again or the master restarts. `added` (327) lasts until the
-   * set's topics change.
+   * An operator's override of the set's write permission. `wiped` (`mqadmin wipeWritePerm`) lasts until the
+   * permission is added again or the master restarts. `added` (`mqadmin addWritePerm`) lasts until the set's topics
+   * change.
    */
   writePermission: z.enum(['asRegistered', 'wiped', 'added']),
-  /** Topics that list it. */
+  /** The number of topics that have queues on this set. */
   topics: countSchema,
   rewrites: rewritesSchema.optional(),
   leftOut: leftOutSchema.optional(),
@@ -289,7 +297,7 @@ export type SetQueues = Replicated<typeof setQueuesSchema>;
 export const kindKey = ({ name, readQueues, writeQueues, permission, sysFlag }: SetQueues): string =>
   `${name}/${readQueues}/${writeQueues}/${permission}/${sysFlag}`;
 
-/** Topics that are alike on one broker set, as commands carry them. */
+/** Topics with the same queue counts and permission on one broker set, grouped to keep commands small. */
 export const alikeTopicsSchema = z.strictObject({
   ...queueNumbers,
   topics: z.array(rocketmqTopicSchema).min(1),
@@ -312,21 +320,21 @@ export type StaticQueues = Replicated<typeof staticQueuesSchema>;
 export const staticTopicSchema = z.strictObject({ topic: rocketmqTopicSchema, ...staticPart });
 export type StaticTopic = Replicated<typeof staticTopicSchema>;
 
-/** Where a topic's clients write and read; `routing/topic-route.ts` has what each rule does. */
+/** A topic's nearness rule: whether its clients stay within their own IDC. `routing/topic-route.ts` has the details. */
 export const topicNearSchema = z.enum(['client', 'prefer', 'strict', 'everywhere']);
 export type TopicNear = Replicated<typeof topicNearSchema>;
 
-/** Key of the rule for topics that have none of their own. */
+/** The key in `topicNears` of the default nearness rule, for topics that have none of their own. */
 export const EVERY_TOPIC = '*';
 
 /** The key-values in which `mqadmin` stores the queues of ordered topics. */
 export const ORDER_TOPIC_NAMESPACE = 'ORDER_TOPIC_CONFIG';
 
-// Topics that the tier keeps.
+// Topics that operators declare in pollux.
 
 const queueCountSchema = z.int().min(1).max(LIMITS.queuesPerTopic);
 
-/** A topic as an operator has declared it. The governance worker gives it to the master of each of its sets. */
+/** A topic as an operator has declared it. The governance worker creates it on the master of each of its sets. */
 export const declaredTopicSchema = z.strictObject({
   name: rocketmqTopicSchema,
   queues: z
@@ -355,7 +363,10 @@ export const rocketmqQueueChangeSchema = z.strictObject({
   name: rocketmqTopicSchema,
   from: setLayoutSchema,
   to: setLayoutSchema,
-  /** Producers write to `from` while it prepares, and then to `to`. While it closes, brokers refuse writes to the old queues. */
+  /**
+   * `preparing`: producers still write to the queues of `from`. `draining`: they write to those of `to`. `closing`:
+   * brokers also refuse writes to the old queues.
+   */
   phase: z.enum(['preparing', 'draining', 'closing']),
   /** The log index at which the phase began. */
   sinceIndex: countSchema,

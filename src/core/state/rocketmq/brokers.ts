@@ -33,9 +33,9 @@ import {
 import { moveMasterId } from './registration-rules.ts';
 
 /**
- * A broker registers its address with the Controller (request 1003). An unknown broker is adopted, along with
- * its set if necessary, because a broker with an id on disk never applies for another. If the set has no
- * committed sync state set, it becomes `unproven`.
+ * A broker registers its address with the Controller (request 1003). An unknown broker is adopted, along with its
+ * set if necessary, because a broker with an id on disk never applies for another. If the set has no committed sync
+ * state set, it becomes `unproven`: it is unknown which brokers have all acknowledged messages.
  */
 const brokerSetRegisterBrokerSchema = z.strictObject({
   type: z.literal('brokerSet.registerBroker'),
@@ -114,9 +114,9 @@ function brokerSetApplyId(store: MutableMetadata, command: BrokerSetApplyId): Re
 }
 
 /**
- * An operator removes brokers, or a whole set (request 1011). The listener has already checked whether any of
- * them is alive. The master can be removed only with its whole set, and only if the operator insists. Brokers
- * that still run then register again, and are adopted as a new set.
+ * An operator removes brokers, or a whole set (request 1011). The listener has already checked whether any of them
+ * is alive. The master can be removed only with its whole set, and only with `evenWithMaster`. Brokers that still
+ * run then register again, and are adopted as a new set.
  */
 const brokerSetCleanSchema = z.strictObject({
   type: z.literal('brokerSet.clean'),

@@ -1,4 +1,4 @@
-/** RocketMQ topics that operators declare, change and remove through the tier, and what its worker notes of them. */
+/** The commands that declare, change and remove RocketMQ topics, and record what the governance worker finds. */
 import { z } from 'zod';
 import { commandLine } from '../../primitives/command-line.ts';
 import type { GroupName } from '../../primitives/identifiers.ts';
@@ -98,8 +98,8 @@ function add(store: MutableMetadata, { topic, near, ...author }: Replicated<type
 }
 
 /**
- * Changes the given fields. Only a restore gives `queues`, for the sets that change. An undeclared topic
- * becomes declared.
+ * Changes the given fields of a topic, and declares it if only brokers knew it so far. `queues` is given only by a
+ * restore from a backup, and lists the broker sets whose counts change.
  */
 const setSchema = z.strictObject({
   type: z.literal('rocketmqTopic.set'),
@@ -184,7 +184,7 @@ export function setListed(
   else lists.set(topic, sets);
 }
 
-/** The brokers of a set have deleted these topics. */
+/** Records that the brokers of a set have deleted these topics. */
 const noteRemovedSchema = z.strictObject({
   type: z.literal('rocketmqTopic.noteRemoved'),
   set: groupNameSchema,

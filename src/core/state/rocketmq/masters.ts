@@ -109,8 +109,8 @@ export function brokerSetElect(store: MutableMetadata, command: BrokerSetElect):
 }
 
 /**
- * Electing a member of the sync state set loses nothing, because what the old master had beyond it was never
- * acknowledged. The loss is unknown if a running master is deposed and does not step down safely.
+ * The acknowledged bytes that an election loses, or null if unknown. Electing a member of the sync state set loses
+ * none. The exception is a running master whose RocketMQ release may still acknowledge sends while it steps down.
  */
 function lostBytesOf(store: MutableMetadata, set: BrokerSet, command: BrokerSetElect): bigint | null {
   if (!set.syncStateSet.includes(command.master)) return command.predictedLossBytes;
@@ -120,13 +120,13 @@ function lostBytesOf(store: MutableMetadata, set: BrokerSet, command: BrokerSetE
 
 /** An upper bound for the changes of a sync state set within one master epoch. */
 const CHANGES_PER_EPOCH = 65_536;
-/** The highest value to jump to. Epochs are 32-bit integers, so this leaves room to count on. */
+/** The cap on the jump in {@link nextSyncStateSetEpoch}. Epochs are 32-bit integers, so this leaves room to grow. */
 const HIGHEST_LEAP = 2 ** 30;
 
 /**
- * A broker remembers the highest sync state set epoch that it has seen, and ignores any that is not higher.
- * For an adopted broker that number cannot be read. Its master epoch can, so the new epoch jumps above all
- * that so many masters could have used.
+ * The sync state set epoch after an election. A broker ignores any such epoch that is not above the highest it has
+ * seen, and for a broker from another Controller that number cannot be read. The master epoch is known, so the
+ * result jumps above all sync state set epochs that this many master epochs could have used.
  */
 function nextSyncStateSetEpoch(set: BrokerSet, { master, masterEpoch }: BrokerSetElect): number {
   const hadALifeBefore = set.brokers.get(master)?.registerCheckCode === null;
@@ -142,7 +142,7 @@ function judgeElection(set: BrokerSet, command: BrokerSetElect): Result<string> 
   if (masterEpoch <= set.masterEpoch) {
     return refused(
       set.masterEpoch === MAX_EPOCH ? 'limitReached' : 'fencedMasterEpoch',
-      `The next master epoch of ${name} is above ${set.masterEpoch}.`,
+      `The next master epoch of ${name} must be above ${set.masterEpoch}.`,
       { field: 'masterEpoch' },
     );
   }
@@ -184,7 +184,7 @@ function brokerSetLoseMaster(store: MutableMetadata, command: BrokerSetLoseMaste
   if (!expected.ok) return expected;
   if (set.master === null) return refused('notActive', `${set.name} has no master.`, { field: 'name' });
   if (set.masterEpoch >= MAX_EPOCH)
-    return refused('limitReached', `${set.name} is in the last epoch there is.`);
+    return refused('limitReached', `${set.name} has used up its master epochs.`);
   const masterEpoch = set.masterEpoch + 1;
   const lost = { ...set, master: null, masterEpoch };
   changeBrokerSet(store, { ...lost, degraded: isDegraded(lost) });
@@ -235,8 +235,8 @@ function brokerSetRaiseEpoch(
 }
 
 /**
- * The master proposes a new sync state set (request 1001). The leader has already checked that the members
- * are alive. This rule keeps the last member outside the master's IDC, if the policy requires one.
+ * The master proposes a new sync state set (request 1001). The leader has already checked that the members are
+ * alive. This rule refuses to drop the last member outside the master's IDC, if the policy requires one.
  */
 const brokerSetAlterSyncStateSetSchema = z.strictObject({
   type: z.literal('brokerSet.alterSyncStateSet'),
@@ -270,14 +270,15 @@ function brokerSetAlterSyncStateSet(
 }
 
 /**
- * Returns the new set in ascending order. The checks and their order follow RocketMQ's Controller protocol.
+ * Validates a proposed sync state set, and returns it in ascending order. The checks and their order follow
+ * RocketMQ's Controller protocol.
  */
 function judgeSyncStateSet(set: BrokerSet, command: BrokerSetAlterSyncStateSet): Result<readonly number[]> {
   const { masterBrokerId, masterEpoch, syncStateSetEpoch } = command;
   const wanted = [...new Set(command.syncStateSet)].sort((one, other) => one - other);
   const isInForce =
     wanted.length === set.syncStateSet.length && wanted.every((id, at) => id === set.syncStateSet[at]);
-  if (isInForce) return refused('invalidSyncStateSet', `The sync state set of ${set.name} is that already.`);
+  if (isInForce) return refused('invalidSyncStateSet', `The sync state set of ${set.name} is unchanged.`);
   if (masterBrokerId !== set.master)
     return refused('notTheMaster', `The master of ${set.name} is ${set.master ?? 'nobody'}.`);
   if (masterEpoch !== set.masterEpoch)
@@ -285,7 +286,7 @@ function judgeSyncStateSet(set: BrokerSet, command: BrokerSetAlterSyncStateSet):
   if (syncStateSetEpoch !== set.syncStateSetEpoch) {
     return refused(
       'fencedSyncStateSetEpoch',
-      `The sync state set of ${set.name} is of epoch ${set.syncStateSetEpoch}.`,
+      `The sync state set epoch of ${set.name} is ${set.syncStateSetEpoch}.`,
     );
   }
   const unknown = wanted.find((id) => !set.brokers.has(id));
@@ -295,7 +296,7 @@ function judgeSyncStateSet(set: BrokerSet, command: BrokerSetAlterSyncStateSet):
     : refused('invalidSyncStateSet', `The sync state set of ${set.name} lacks its master.`);
 }
 
-/** What an operator may change of a broker set while it runs. */
+/** Changes the settings of a running broker set. */
 const brokerSetSetPolicySchema = z.strictObject({
   type: z.literal('brokerSet.setPolicy'),
   name: groupNameSchema,
@@ -335,7 +336,7 @@ function brokerSetSetPolicy(store: MutableMetadata, command: BrokerSetSetPolicy)
   return accepted(null);
 }
 
-/** Adds a step to the kept record of an election: what came of it at the brokers. */
+/** Adds a step to an election's history record, such as a broker's confirmation of its new role. */
 const brokerSetAddStepSchema = z.strictObject({
   type: z.literal('brokerSet.addStep'),
   recordId: recordIdSchema,

@@ -1,4 +1,4 @@
-/** What RocketMQ's `mqadmin` and its brokers change by name: topics, write permissions and key-values. */
+/** The NameServer commands that `mqadmin` and brokers send to change topics, write permissions and key-values. */
 import { z } from 'zod';
 import { must } from '../../primitives/assert.ts';
 import { LIMITS } from '../../primitives/limits.ts';
@@ -29,10 +29,7 @@ import {
 } from './registration-rules.ts';
 import { checkTopics, putTopics, removePlace } from './topic-places.ts';
 
-/**
- * One topic of registered sets (217), by a broker that registers its topics one by one. All of the sets are known, or nothing is
- * stored.
- */
+/** Registers a single topic on the given broker sets (request 217). If any set is not registered, nothing is stored. */
 const namingPutTopicSchema = z.strictObject({
   type: z.literal('naming.putTopic'),
   topic: rocketmqTopicSchema,
@@ -55,8 +52,9 @@ function namingPutTopic(store: MutableMetadata, { topic, queues }: NamingPutTopi
 }
 
 /**
- * Takes a topic out of the routes, of one cluster or of all (216). A broker that still has it brings it back with its next
- * registration, as it would at a stock name server: its registration counts as changed until then.
+ * Takes a topic out of the routes, of one cluster or of all (216). A broker that still has it brings it back with
+ * its next registration, as it would at a stock name server: its stored registration is marked incomplete, so that
+ * the next one counts as changed.
  */
 const namingDeleteTopicSchema = z.strictObject({
   type: z.literal('naming.deleteTopic'),
@@ -65,7 +63,7 @@ const namingDeleteTopicSchema = z.strictObject({
 });
 type NamingDeleteTopic = Replicated<typeof namingDeleteTopicSchema>;
 
-/** Without this, the tier would create a topic again that an operator has deleted with `mqadmin deleteTopic`. */
+/** Removes a deleted topic's declaration, or pollux would create the topic again after `mqadmin deleteTopic`. */
 function undeclare(store: MutableMetadata, topic: string, cluster: string | null): void {
   const declared = store.declaredTopics.get(topic);
   if (declared === undefined) return;
@@ -163,8 +161,8 @@ export function namingSetTopicNear(
 }
 
 /**
- * Wipes (request 205) or adds (327) the write permission of a broker set. It only marks the set; routes apply
- * the mark to its topics.
+ * Wipes (request 205) or adds (327) the write permission of a broker set. The stored topics are unchanged; the
+ * override is applied when routes are built.
  */
 const namingSetWritePermissionSchema = z.strictObject({
   type: z.literal('naming.setWritePermission'),

@@ -50,7 +50,7 @@ export function declarationInForce(
 ): DeclaredTopic {
   const change = state.rocketmqQueueChanges.get(topic.name);
   if (change === undefined) return topic;
-  // Brokers take writes for every read queue, so only the permission stops a producer with an outdated route.
+  // Brokers accept writes for every read queue, so only the permission stops a producer with an outdated route.
   const isClosed = change.phase === 'closing' && set !== undefined && !groupsOf(change.to).includes(set);
   return { ...topic, queues: declaredQueues(layoutInPhase(change)), ...(isClosed && { permission: 'read' }) };
 }
@@ -87,7 +87,7 @@ const declarationDuring = (topic: DeclaredTopic, change: RocketmqQueueChange): D
   })),
 });
 
-/** The change in its first phase, or why it cannot begin. A plan asks this too. */
+/** Returns the change in its first phase, or why it cannot begin. The preview of a change calls this too. */
 export function beginningOf(
   state: MetadataState,
   topic: DeclaredTopic,
@@ -142,14 +142,14 @@ function begin(store: MutableMetadata, command: Replicated<typeof beginSchema>):
   return accepted(null);
 }
 
-/** Brokers may have the new queues at any time, and take writes for them. So an abort is a change in the other direction. */
+/** Aborts a change by running it in reverse, because the new queues may already exist and hold messages. */
 const abortSchema = z.strictObject({
   type: z.literal('rocketmqQueueChange.abort'),
   name: rocketmqTopicSchema,
   ...authorShape,
 });
 
-/** Where an abort leads. No queue that takes writes stays without readers. */
+/** The queue counts that an abort restores. Read queues are raised to cover all write queues. */
 export const layoutAfterAbort = ({ from, to, isReturning }: RocketmqQueueChange): Layout =>
   isReturning ? to : from.map((one) => ({ ...one, readQueues: Math.max(one.readQueues, one.writeQueues) }));
 
@@ -174,7 +174,7 @@ function abort(store: MutableMetadata, command: Replicated<typeof abortSchema>):
   return accepted(null);
 }
 
-/** `sinceIndex` names the phase whose work was done, so that a late proposal is refused. */
+/** Starts the next phase. `sinceIndex` identifies the finished one, so that a late proposal is refused. */
 const advanceSchema = z.strictObject({
   type: z.literal('rocketmqQueueChange.advance'),
   name: rocketmqTopicSchema,
@@ -188,7 +188,7 @@ function advance(store: MutableMetadata, command: Replicated<typeof advanceSchem
   const { name, to: phase, wallMs } = command;
   const [change, topic] = [store.rocketmqQueueChanges.get(name), store.declaredTopics.get(name)];
   if (change?.sinceIndex !== command.sinceIndex || topic === undefined)
-    return refused('stale', `The change of the queues of ${name} has gone on meanwhile.`);
+    return refused('stale', `The change of the queues of ${name} is no longer in that phase.`);
   if (phase !== 'finished') {
     store.rocketmqQueueChanges.set(name, { ...change, phase, sinceIndex: store.appliedIndex });
     return accepted(null);

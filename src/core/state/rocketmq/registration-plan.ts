@@ -41,13 +41,13 @@ export type Reported = {
 };
 
 type Standing = {
-  /** The state already has this broker with the same data version and header fields. */
+  /** True if the state already has this broker with the same data version and header fields. */
   readonly isHeadKnown: boolean;
-  /** This broker's registration defines the topics of its set. */
+  /** True if this broker's topic list counts for its whole set, as the master's does. */
   readonly isAuthor: boolean;
 };
 
-/** Checks a registration's head, before its topics are parsed. */
+/** Validates a registration's header fields, before its topics are parsed. */
 export function registrationStanding(
   state: MetadataState,
   head: RegistrationHead,
@@ -63,8 +63,8 @@ export function registrationStanding(
 }
 
 /**
- * Sets aside the topics that no command can carry, so that the others are still registered. A static topic is
- * set aside with its mapping.
+ * Filters out topics with invalid names or settings, so that the others can still be registered. A static topic is
+ * filtered out together with its queue mapping.
  */
 export function screenTopics(
   { featureLevel }: MetadataState,
@@ -166,8 +166,8 @@ export function planRegistration(
 }
 
 /**
- * Plans a registration that a later one from the same broker has overtaken. It must not undo the later one,
- * but that may have carried other topics. So it only adds the topics that the set lacks.
+ * Plans a registration that a later one from the same broker has overtaken. It must not undo the later one, but may
+ * carry topics that the later one did not. So it only adds the topics that the set lacks.
  */
 export function planOvertaken(
   state: MetadataState,
@@ -201,7 +201,7 @@ export function topicsMissingFrom(
   return SYSTEM_TOPICS.some(isMissing) ? [] : [...state.topicQueues.keys()].filter(isMissing);
 }
 
-/** Takes those of the topics out of the routes that the set still has. */
+/** The commands that remove these topics from the set's routes. Topics that the set no longer has are skipped. */
 export function planDrops(
   state: MetadataState,
   { name, address }: RegistrationHead,
@@ -220,7 +220,7 @@ export function planDrops(
 type Part = { readonly topics: readonly AlikeTopics[]; readonly staticTopics: readonly StaticTopic[] };
 const EMPTY: Part = { topics: [], staticTopics: [] };
 
-/** Bytes of a kind's numbers and their names in JSON, rounded up; as of a static topic without its queues. */
+/** Upper bounds in JSON bytes: for one group of queue settings, a static topic without queues, and one static queue. */
 const KIND_BYTES = 160;
 const STATIC_BYTES = 2_048;
 const STATIC_QUEUE_BYTES = 24;

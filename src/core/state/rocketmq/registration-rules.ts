@@ -43,7 +43,7 @@ export const isSameVersion = (one: DataVersion, other: DataVersion): boolean =>
   one.timestamp === other.timestamp &&
   one.counter === other.counter;
 
-/** brokerName is the key everywhere: another cluster's set of that name would be mixed up with it. */
+/** Refuses a brokerName that another cluster uses, because broker sets are stored by brokerName alone. */
 export function checkSetName(state: MetadataState, cluster: ClusterName, name: GroupName): Result<null> {
   const owner = state.namedSets.get(name)?.cluster ?? state.brokerSets.get(name)?.cluster ?? cluster;
   return owner === cluster
@@ -85,7 +85,8 @@ function idByElection(state: MetadataState, head: RegistrationHead): Result<numb
     return brokerId === 0 && dataVersion.stateVersion < set.masterEpoch
       ? refused(
           'staleRegistration',
-          `${address} registers as master of epoch ${dataVersion.stateVersion}; in epoch ${set.masterEpoch} nobody is.`,
+          `${address} registers as master of epoch ${dataVersion.stateVersion}, ` +
+            `but the current epoch ${set.masterEpoch} has no master.`,
           { field: 'brokerId' },
         )
       : accepted(brokerId);
@@ -94,7 +95,8 @@ function idByElection(state: MetadataState, head: RegistrationHead): Result<numb
   if (brokerId === 0 && dataVersion.stateVersion <= set.masterEpoch) {
     return refused(
       'staleRegistration',
-      `${address} registers as master of epoch ${dataVersion.stateVersion}; in epoch ${set.masterEpoch} that is ${master.address}.`,
+      `${address} registers as master of epoch ${dataVersion.stateVersion}, ` +
+        `but the master of epoch ${set.masterEpoch} is ${master.address}.`,
       { field: 'brokerId' },
     );
   }
@@ -128,7 +130,8 @@ export function judgeRegistration(
   if (held !== undefined && held.dataVersion.stateVersion > head.dataVersion.stateVersion) {
     return refused(
       'staleRegistration',
-      `${holder} has id ${id.value} in state version ${held.dataVersion.stateVersion}; ${address} comes with ${head.dataVersion.stateVersion}.`,
+      `${holder} has broker id ${id.value} with state version ${held.dataVersion.stateVersion}; ` +
+        `${address} claims that id with the older state version ${head.dataVersion.stateVersion}.`,
       { field: 'brokerId' },
     );
   }
@@ -138,8 +141,8 @@ export function judgeRegistration(
 }
 
 /**
- * Whether this broker's registration says which topics the set has. The master's does. Without a master it is that of the
- * broker with the smallest id, if its release knows acting masters.
+ * Whether this broker's topic list counts for the whole set. The master's does. Without a master, the list of the
+ * broker with the smallest id counts, if its RocketMQ release supports acting masters.
  */
 export function isTopicAuthor(state: MetadataState, head: RegistrationHead, id: number): boolean {
   if (id === 0) return true;
@@ -147,15 +150,15 @@ export function isTopicAuthor(state: MetadataState, head: RegistrationHead, id: 
   return head.enableActingMaster !== null && id === authorIdOf(addresses);
 }
 
-/** A broker without a role has an id below the master's. */
+/** The id of the broker whose topic list counts: 0, else the smallest. 0 is tested first, as DLedger also uses -1. */
 const authorIdOf = (addresses: ReadonlyMap<number, string>): number =>
   addresses.has(0) ? 0 : Math.min(...addresses.keys());
 
-/** The address whose topics a set has. */
+/** The address of the broker whose topic list counts for the whole set. */
 export const topicAuthorOf = ({ addresses }: NamedSet): string | null =>
   addresses.get(authorIdOf(addresses)) ?? null;
 
-/** Whether the state already has this head. The topics may still differ, even under the same data version. */
+/** Whether the state already has this registration, topics aside. Those may differ even under one data version. */
 export function isHeadKnown(state: MetadataState, head: RegistrationHead, id: number): boolean {
   const kept = state.registrations.get(head.address);
   const set = state.namedSets.get(head.name);
@@ -206,7 +209,8 @@ function setAddresses(store: MutableMetadata, set: NamedSet, addresses: Readonly
 }
 
 /**
- * The set's addresses after `address` gets `id`. It loses any other id, and any other holder loses this one.
+ * The set's addresses by id, after `address` gets `id`. The address loses any other id that it had, and the
+ * previous holder of `id` is dropped.
  */
 function addressesWith(set: NamedSet | null, id: number, address: string): Map<number, string> {
   const addresses = new Map(set?.addresses);
@@ -260,8 +264,9 @@ export function removeRegistration(store: MutableMetadata, { name, address }: Re
 }
 
 /**
- * Gives id 0 to this address where it is registered, and else to nobody. That happens at the commit of an election, so that
- * routes and the slaves' HA addresses never wait for the new master's own registration.
+ * Makes `address` the master (id 0) in routes. If it is null or not registered, no broker has id 0. This happens
+ * when an election is committed, so that routes and the slaves' HA addresses never wait for the new master's own
+ * registration.
  */
 export function moveMasterId(store: MutableMetadata, name: GroupName, address: string | null): void {
   const set = store.namedSets.get(name);
@@ -285,7 +290,7 @@ export function requireRegistered(state: MetadataState, name: GroupName): Result
     : accepted(set);
 }
 
-/** Sets the mark on the write permission, if the set is registered and the mark differs. */
+/** Stores an operator's override of a set's write permission. It does nothing if the set is not registered. */
 export function setWritePermission(
   store: MutableMetadata,
   name: GroupName,

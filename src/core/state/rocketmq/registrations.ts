@@ -75,8 +75,9 @@ function registrationSet(store: MutableMetadata, command: RegistrationSet): Resu
 }
 
 /**
- * Whether a registration ends an operator's mark on the write permission. A wiped one outlasts new topics and failovers. It
- * ends when the master has restarted, as at a stock name server: upgrade procedures wipe, restart, and rely on that.
+ * Whether a registration ends an operator's override of the write permission. `wipeWritePerm` survives new topics
+ * and failovers. It ends when the master has restarted, as at a stock name server, because upgrade procedures wipe
+ * the permission, restart the broker, and expect it to be writable again.
  */
 function endsMark(
   store: MutableMetadata,
@@ -107,8 +108,9 @@ function registrationRemove(store: MutableMetadata, { name, address }: Registrat
 }
 
 /**
- * Further topics of a registration that did not fit into one command. They are refused where another broker's topics count for
- * the set by now, or where the broker registered anew in between. Its next registration brings them.
+ * Further topics of a registration that did not fit into one command. They are refused if the set now takes its
+ * topic list from another broker, or if this broker has registered again meanwhile. The broker's next registration
+ * brings them.
  */
 const registrationPutTopicsSchema = z.strictObject({
   type: z.literal('registration.putTopics'),

@@ -17,7 +17,7 @@ import {
   type StaticTopic,
 } from './broker-set-state.ts';
 
-/** Position of the set's place, or where it would go. */
+/** The index of the broker set's entry in a topic's sorted list, or the index at which to insert it. */
 function positionOf(places: readonly { readonly name: GroupName }[], name: GroupName): number {
   let low = 0;
   let high = places.length;
@@ -60,7 +60,7 @@ export const isSameKind = (one: Omit<SetQueues, 'name'>, other: Omit<SetQueues, 
   one.permission === other.permission &&
   one.sysFlag === other.sysFlag;
 
-/** Shares equal objects to save memory. Nothing depends on which of them a place holds. */
+/** Interns equal queue settings to save memory. No behaviour depends on the identity of these objects. */
 const KINDS = new WeakMap<MutableMetadata['topicQueues'], Map<string, SetQueues>>();
 
 function sharedKind(store: MutableMetadata, kind: SetQueues): SetQueues {
@@ -80,7 +80,7 @@ const countPlaces = (state: MetadataState): number => {
   return places;
 };
 
-/** How many topics and places there may be; a topic named twice counts twice, which errs on the safe side. */
+/** Checks the limits on registered topics. A topic that is listed twice counts twice, which errs on the safe side. */
 export function checkTopics(
   state: MetadataState,
   name: GroupName,
@@ -102,7 +102,7 @@ export function checkTopics(
     });
   }
   if (newPlaces > 0 && countPlaces(state) + newPlaces > LIMITS.topicPlaces) {
-    return refused('limitReached', `Topics lie at ${LIMITS.topicPlaces} places at most.`, {
+    return refused('limitReached', `All broker sets together hold at most ${LIMITS.topicPlaces} topics.`, {
       field: 'topics',
     });
   }
@@ -112,7 +112,7 @@ export function checkTopics(
     : accepted(null);
 }
 
-/** FNV-1a of 32 bits. Two names with one hash only make a node compare a topic again. */
+/** The 32-bit FNV-1a hash of a topic name. A collision is harmless: a node only compares one more topic. */
 export function topicHash(topic: string): number {
   let hash = 0x811c_9dc5;
   for (let at = 0; at < topic.length; at += 1) hash = Math.imul(hash ^ topic.charCodeAt(at), 0x0100_0193);
@@ -120,8 +120,8 @@ export function topicHash(topic: string): number {
 }
 
 /**
- * Replaces the set's object on every change of its topics, so that an identical object proves that nothing
- * changed.
+ * Records a change of a set's topics. It always replaces the set's object, so callers can detect changes by
+ * comparing object identity.
  */
 function noteChange(
   store: MutableMetadata,
@@ -154,7 +154,7 @@ export function rewrittenBetween(before: NamedSet, after: NamedSet): readonly nu
   return from < 0 ? null : latest.slice(from);
 }
 
-/** The set is registered, and `checkTopics` has passed. */
+/** Stores topics on a broker set. The set must be registered, and `checkTopics` must have passed. */
 export function putTopics(store: MutableMetadata, name: GroupName, topics: readonly AlikeTopics[]): void {
   let added = 0;
   const rewritten: string[] = [];
@@ -198,7 +198,7 @@ function takeOut<Place extends { readonly name: GroupName }>(
   return true;
 }
 
-/** Takes the set out of one topic. */
+/** Removes one topic's queues on this broker set. */
 export function removePlace(store: MutableMetadata, topic: string, name: GroupName): void {
   const queues = store.topicQueues.get(topic);
   if (queues !== undefined && takeOut(store.topicQueues, topic, queues, name))
@@ -207,7 +207,7 @@ export function removePlace(store: MutableMetadata, topic: string, name: GroupNa
   if (parts !== undefined) takeOut(store.staticTopics, topic, parts, name);
 }
 
-/** Takes the set out of all its topics. Goes through every topic there is: a set that ends is rare. */
+/** Removes the broker set's queues from all topics. It scans every topic, which is fine as sets are rarely removed. */
 export function removePlacesOf(store: MutableMetadata, name: GroupName): void {
   for (const [topic, places] of store.topicQueues) takeOut(store.topicQueues, topic, places, name);
   for (const [topic, parts] of store.staticTopics) takeOut(store.staticTopics, topic, parts, name);

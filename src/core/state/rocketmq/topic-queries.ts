@@ -17,7 +17,7 @@ export const DEAD_LETTER_PREFIX = '%DLQ%';
 const SYSTEM_TOPIC =
   /^(%RETRY%|%DLQ%|rmq_sys_|RMQ_SYS_|(TBW102|SCHEDULE_TOPIC_XXXX|SELF_TEST_TOPIC|OFFSET_MOVED_EVENT|BenchmarkTest|TRANS_CHECK_MAX_TIME_TOPIC|CHECKPOINT_TOPIC|DefaultHeartBeatSyncerTopic)$)/;
 
-/** Whether brokers make the topic for their own use. They also make one in the name of their set, and two for their cluster. */
+/** Whether brokers create the topic for their own use. That includes those named after their set or cluster. */
 export function isSystemTopic(state: MetadataState, topic: string): boolean {
   if (SYSTEM_TOPIC.test(topic)) return true;
   const [place] = state.topicQueues.get(topic) ?? [];
@@ -30,7 +30,7 @@ export function isSystemTopic(state: MetadataState, topic: string): boolean {
 export const ruleOfTopic = (state: MetadataState, topic: string): TopicNear =>
   state.topicNears.get(topic) ?? state.topicNears.get(EVERY_TOPIC) ?? 'client';
 
-/** Producers choose the queue of a key from the list of writable queues, so that list must not change. */
+/** Whether the topic is ordered. Producers then map keys to its list of writable queues, which must not change. */
 export const isOrderedTopic = (state: MetadataState, topic: string): boolean =>
   state.orderedTopics.has(topic) ||
   state.declaredTopics.get(topic)?.order === true ||
@@ -46,7 +46,7 @@ export const mayRedirect = (state: MetadataState, topic: string): boolean =>
 export const hasWriteQueues = ({ permission, writeQueues }: SetQueues): boolean =>
   (permission & PERMISSION_BITS.write) !== 0 && writeQueues > 0;
 
-/** The sets on which producers may write the topic while all are well. */
+/** The broker sets on which the topic is writable by configuration, whatever their current health. */
 export const writableSetsOf = (state: MetadataState, places: readonly SetQueues[]): GroupName[] =>
   places
     .filter((place) => hasWriteQueues(place) && state.namedSets.get(place.name)?.writePermission !== 'wiped')

@@ -11,14 +11,20 @@ import { GOVERNANCE_LEVEL } from '../state-parts.ts';
 import { idcsOf, longestGapMs } from './report-queries.ts';
 import type { MovedKind, Pace, ReportRow, RotationTerms, Step } from './report-state.ts';
 
-/** A RocketMQ master acknowledges again once a slave has connected to it, which brokers try every five seconds. */
+/**
+ * The durations that are assumed until a move has been measured. A new RocketMQ master acknowledges writes only
+ * once a slave has connected to it, which slaves try every five seconds.
+ */
 const FIRST_PACES: Readonly<Record<MovedKind, Pace>> = {
   redis: { gapMs: 50, moveMs: 200 },
   http: { gapMs: 50, moveMs: 200 },
   rocketmq: { gapMs: 5_000, moveMs: 5_000 },
 };
 
-/** From this level on, a RocketMQ move first waits out the producers' default poll of 30 s, and then the slave's next copy. */
+/**
+ * The assumed durations from `GOVERNANCE_LEVEL` on. A RocketMQ move then first waits for producers to poll their
+ * routes (30 s by default), and for the slave's next copy of topics and offsets.
+ */
 const DRAINED_PACES: typeof FIRST_PACES = {
   ...FIRST_PACES,
   rocketmq: { ...FIRST_PACES.rocketmq, moveMs: 43_000 },
@@ -31,8 +37,8 @@ const median = (values: readonly number[]): number =>
   values.toSorted((one, other) => one - other)[Math.floor(values.length / 2)] ?? 0;
 
 /**
- * The measured pace of a row. Null if a failure or a change of leader interfered, because that predicts
- * nothing.
+ * The measured write outage and duration of one group's moves. Null if a failure or a change of leader interfered,
+ * because such figures predict nothing.
  */
 function paceOf(row: ReportRow, idcs: readonly SiteName[]): Pace | null {
   const gapMs = longestGapMs(row, idcs);
@@ -44,7 +50,7 @@ function paceOf(row: ReportRow, idcs: readonly SiteName[]): Pace | null {
   return { gapMs, moveMs: Math.round(tookMs.reduce((sum, one) => sum + one, 0) / tookMs.length) };
 }
 
-/** The median of each kind that was moved. */
+/** The median write outage and move duration for each kind of broker that was moved. */
 export function typicalPaces(rows: readonly ReportRow[], idcs: readonly SiteName[]): Paces {
   const typical: Paces = {};
   for (const kind of new Set(rows.map((row) => row.kind))) {
@@ -95,7 +101,7 @@ const waitingStep = (kind: Step['kind'], idc: SiteName, groups: number, predicte
   moved: 0,
 });
 
-/** An evacuation or a return of these groups. */
+/** A waiting step that evacuates or returns these groups, with its predicted duration. */
 export function predictedStep(
   { kind, idc, parallel, healthyMs }: Pick<Drill, 'kind' | 'idc' | 'parallel' | 'healthyMs'>,
   standings: readonly Standing[],

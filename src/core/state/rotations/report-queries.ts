@@ -1,4 +1,4 @@
-/** Look-ups in reports that rules, the leader and listeners share. */
+/** Look-ups in the reports of drills and rotations, for state rules, the leader and listeners. */
 import type { SiteName } from '../../primitives/identifiers.ts';
 import { movableKey } from '../site-moves/drill-state.ts';
 import type { MetadataState } from '../state.ts';
@@ -47,7 +47,10 @@ export const overlapMs = ({ startedWallMs, endedWallMs }: Step, fromWallMs: numb
 export const isAway = ({ began, latest }: ReportRow): boolean =>
   latest !== null && latest.replica !== began.replica;
 
-/** The longest time for which moves kept the group from acknowledging. The tier does not know what a failure cost. */
+/**
+ * The group's longest write outage during planned moves, as pollux measured it. Null if unknown, as after a
+ * failure.
+ */
 function tierGapMs({ moves, incident }: ReportRow): number | null {
   if (incident !== null) return null;
   let longestMs = 0;
@@ -60,7 +63,7 @@ function tierGapMs({ moves, incident }: ReportRow): number | null {
 
 type Gap = { readonly longestMs: number | null; readonly source: 'producers' | 'tier' | null };
 
-/** The gap that this IDC's producers measured, or without a measurement, the gap that the tier saw. */
+/** The group's longest write outage as this IDC's producers measured it, or else as pollux did. */
 export function gapIn(row: ReportRow, idc: SiteName): Gap {
   const measured = row.gaps.find((gap) => gap.idc === idc);
   if (measured !== undefined) return { longestMs: measured.longestMs, source: 'producers' };
@@ -68,7 +71,7 @@ export function gapIn(row: ReportRow, idc: SiteName): Gap {
   return { longestMs, source: longestMs === null ? null : 'tier' };
 }
 
-/** The longest of the figures that a report shows for the group; null where it shows none. */
+/** The group's longest write outage over all IDCs. Null if none is known. */
 export function longestGapMs(row: ReportRow, idcs: readonly SiteName[]): number | null {
   const known = idcs.flatMap((idc) => gapIn(row, idc).longestMs ?? []);
   return known.length === 0 ? null : Math.max(...known);
@@ -77,7 +80,7 @@ export function longestGapMs(row: ReportRow, idcs: readonly SiteName[]): number 
 export const idcsOf = ({ sites }: Pick<MetadataState, 'sites'>): SiteName[] =>
   [...sites.values()].flatMap(({ name, kind }) => (kind === 'idc' ? [name] : [])).sort();
 
-/** Null if there is no row, or one whose gap nobody knows: that one may have been the longest. */
+/** The longest write outage of these groups. Null if there are no groups, or if the outage of any is unknown. */
 function longestOf(rows: readonly ReportRow[], idcs: readonly SiteName[]): number | null {
   let longestMs: number | null = null;
   for (const row of rows) {
@@ -107,7 +110,7 @@ export function totalsOf(rows: readonly ReportRow[], idcs: readonly SiteName[]):
 }
 
 /**
- * Sorts rows by trouble: losses first, then failures and failed moves, then the longest gaps. The order is
+ * Sorts rows by trouble: losses first, then failures and failed moves, then the longest write outages. The order is
  * the same on every node.
  */
 export function troubleFirst(rows: Iterable<ReportRow>, idcs: readonly SiteName[]): ReportRow[] {

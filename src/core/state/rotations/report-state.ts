@@ -1,6 +1,7 @@
 /**
- * The replicated state of rotations. A report is both the progress of a rotation and its record, so any new
- * leader can continue from it. An evacuation or return outside a rotation also has a report, with one step.
+ * The replicated state of rotations, which evacuate each IDC in turn. A report is both the progress of a rotation
+ * and its record, so any new leader can continue from it. An evacuation or return outside a rotation also has a
+ * report, with one step.
  */
 import { z } from 'zod';
 import { WEEKDAYS } from '../../primitives/calendar.ts';
@@ -21,7 +22,7 @@ import {
 
 const durationSchema = countSchema.max(LIMITS.longestHoldMs);
 
-/** `contract/rotations.ts` explains the fields. */
+/** The options of a rotation. `contract/rotations.ts` explains the fields. */
 export const rotationTermsSchema = z.strictObject({
   idcs: z.array(siteNameSchema).min(1).max(LIMITS.sites),
   holdMs: durationSchema,
@@ -96,11 +97,11 @@ export const reportRowSchema = z.strictObject({
   /** The group's current master, updated until the report ends. */
   latest: placeSchema.nullable(),
   predictedGapMs: countSchema,
-  /** The longest that producers of each IDC have measured. */
+  /** The longest write outage that the producers of each IDC have measured. */
   gaps: z.array(z.strictObject({ idc: siteNameSchema, longestMs: countSchema })),
-  /** Null: nobody can say. */
+  /** The bytes of acknowledged writes that the group lost. Null if unknown. */
   lostBytes: offsetSchema.nullable(),
-  /** Its master changed other than by a planned move, or with a known loss; this names the record. */
+  /** The reason and history record of an unplanned change of master, or of one that lost writes. Otherwise null. */
   incident: detailSchema.nullable(),
   moves: z.array(reportedMoveSchema),
 });
@@ -135,7 +136,7 @@ export const reportSchema = z.strictObject({
   steps: z.array(stepSchema),
   /** Only the last pause may still be in effect. */
   pauses: z.array(pauseSchema),
-  /** `stay`: masters are not brought back. */
+  /** Set if the run was aborted. With `stay`, masters that have moved are not brought back. */
   abort: z
     .strictObject({ by: textSchema, reason: detailSchema, stay: z.boolean(), wallMs: wallMsSchema })
     .nullable(),
@@ -156,7 +157,7 @@ export type Abort = NonNullable<Report['abort']>;
 
 const minuteSchema = countSchema.max(24 * 60 - 1);
 const weekdaysSchema = z.array(z.enum(WEEKDAYS)).max(WEEKDAYS.length);
-/** Counted from 1970-01-01, in the schedule's zone. */
+/** A date, as days since 1970-01-01 in the schedule's time zone. */
 export const daySchema = countSchema;
 
 /** A schedule as the operator defines it. `contract/rotations.ts` explains the fields. */
@@ -173,7 +174,7 @@ export const scheduleRuleSchema = z.strictObject({
 });
 export type ScheduleRule = Replicated<typeof scheduleRuleSchema>;
 
-/** The windows that a schedule has used or missed. */
+/** The last time window that a schedule used or missed, and the day of its last run. */
 export const scheduleProgressSchema = z.strictObject({
   last: z
     .strictObject({ day: daySchema, rotationId: recordIdSchema.nullable(), detail: detailSchema })

@@ -1,6 +1,6 @@
 /**
  * Maintains the newest report. The rules of drills, failovers and elections call these functions. They never
- * refuse, and do nothing if no report is running, as in a tier below the feature level.
+ * refuse, and do nothing if no report is running, as is always the case below `ROTATIONS_LEVEL`.
  */
 import type { SiteName } from '../../primitives/identifiers.ts';
 import { LIMITS } from '../../primitives/limits.ts';
@@ -46,7 +46,7 @@ const rowOf = (standing: Standing, predict: Predict): ReportRow => ({
   moves: [],
 });
 
-/** Rotations have a share of their own, so that automatic returns never push one out. */
+/** Drops the oldest reports. Rotations have their own quota, so reports of automatic returns never push one out. */
 function withinLimits(reports: readonly Report[]): Report[] {
   const kept = new Set([
     ...reports.filter(isRotation).slice(-LIMITS.rotationsKept),
@@ -73,7 +73,7 @@ export function beginReport(store: MutableMetadata, head: Beginning, standings: 
   store.reportRows = rows;
 }
 
-/** A drill has begun: as the next step of its rotation, or with a report of its own. */
+/** Records the start of a drill: as the next step of the running rotation, or else in a new report. */
 export function reportDrillBegun(store: MutableMetadata, drill: Drill, standings: readonly Standing[]): void {
   const { id, kind, by, startedWallMs } = drill;
   const begun = { state: 'running', drillId: id, startedWallMs, groups: standings.length } as const;
@@ -85,7 +85,7 @@ export function reportDrillBegun(store: MutableMetadata, drill: Drill, standings
     return;
   }
   changeStep(store, currentStep(rotation), begun);
-  // Declared while the rotation ran.
+  // Add rows for groups that were declared after the rotation began.
   for (const standing of standings.filter((one) => !store.reportRows.has(movableKey(one))))
     store.reportRows.set(movableKey(standing), rowOf(standing, predict));
 }
@@ -93,7 +93,10 @@ export function reportDrillBegun(store: MutableMetadata, drill: Drill, standings
 const stepOfDrill = (store: MutableMetadata, drill: Drill): number =>
   runningReport(store)?.steps.findIndex(({ drillId }) => drillId === drill.id) ?? -1;
 
-/** `heldMs`: what the leader has measured since its last note; null where it cannot know. */
+/**
+ * Copies the progress of a move into the report. `heldMs` is the write outage that the leader has measured since
+ * its last `drill.note`, or null if it cannot know.
+ */
 export function reportMove(
   store: MutableMetadata,
   drill: Drill,
@@ -150,7 +153,7 @@ export function reportMaster(store: MutableMetadata, movable: Movable, change: M
   });
 }
 
-/** A group or a broker set was removed. */
+/** Records in the running report that a group or broker set was removed. */
 export function reportRemoval(store: MutableMetadata, movable: Movable): void {
   const row = store.reportRows.get(movableKey(movable));
   if (row !== undefined && runningReport(store) !== null)

@@ -46,7 +46,7 @@ import {
 } from './report-state.ts';
 import { beginReport, changeReport, changeStep, endPause, turnBack } from './reports.ts';
 
-/** Shorter than a drill's id, which is this id followed by the number of the step. */
+/** A rotation's id. It is kept short, because the id of each of its drills appends a step number to it. */
 export const rotationIdSchema = z.string().min(1).max(LIMITS.nameCharacters);
 
 export function checkTerms(state: MetadataState, { idcs }: RotationTerms): Result<null> {
@@ -113,7 +113,7 @@ function requireRotation(state: MetadataState, id: string): Result<Rotation> {
 
 const ofRotation = { rotationId: rotationIdSchema, wallMs: wallMsSchema };
 
-/** Begins a step. That ends the hold before it; an evacuation or a return has to have ended. */
+/** Begins a rotation's next step. A running hold (the wait in between) ends with this; a drill must have ended. */
 const rotationStepSchema = z.strictObject({
   type: z.literal('rotation.step'),
   ...ofRotation,
@@ -157,7 +157,7 @@ function rotationStep(store: MutableMetadata, command: Replicated<typeof rotatio
   return accepted(null);
 }
 
-/** An operator's pause replaces a guard's pause, and only an operator can end it. */
+/** Pauses a rotation. An operator's pause replaces an automatic one, and only an operator can end it. */
 const rotationPauseSchema = z.strictObject({
   type: z.literal('rotation.pause'),
   ...ofRotation,
@@ -243,7 +243,7 @@ function rotationAbort(
 }
 
 /**
- * Ends the report. It is proposed only after producers have reported their gaps, so that an ended report
+ * Ends the report. It is proposed only after producers have reported their write outages, so that an ended report
  * never changes.
  */
 const rotationEndSchema = z.strictObject({ type: z.literal('rotation.end'), ...ofRotation });
@@ -261,7 +261,7 @@ function rotationEnd(store: MutableMetadata, command: Replicated<typeof rotation
   return accepted(null);
 }
 
-/** What producers have measured. Only a longer gap than the known one changes a row. */
+/** Records the write outages that producers have measured. The report keeps the longest for each group and IDC. */
 const noteGapsSchema = z.strictObject({
   type: z.literal('report.noteGaps'),
   reportId: recordIdSchema,

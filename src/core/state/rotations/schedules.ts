@@ -21,7 +21,7 @@ import { addChange } from '../tier/history.ts';
 import { daySchema, type Schedule, scheduleProgressSchema, scheduleRuleSchema } from './report-state.ts';
 import { beginRotation, checkTerms, rotationIdSchema } from './rotations.ts';
 
-/** A schedule that is replaced keeps its progress. `progress` is that of a backup, for one that the tier does not have. */
+/** Adds or replaces a schedule. A replaced one keeps its progress. A restore gives `progress` for a new one. */
 const scheduleSetSchema = z.strictObject({
   type: z.literal('schedule.set'),
   rule: scheduleRuleSchema,
@@ -44,8 +44,8 @@ function scheduleSet(store: MutableMetadata, command: Replicated<typeof schedule
 }
 
 /**
- * Records a change of schedules under an existing kind, because released clients know no other for the whole
- * tier.
+ * Adds a change of schedules to the history. It uses the kind `groupSet`, because older clients know no fitting
+ * one.
  */
 function noteChange(store: MutableMetadata, detail: string, { by, wallMs }: { by: string; wallMs: number }) {
   addChange(store, { scope: { kind: 'all' }, change: 'groupSet', by, detail, wallMs });
@@ -73,7 +73,7 @@ function scheduleRemove(store: MutableMetadata, command: Replicated<typeof sched
   return accepted(null);
 }
 
-/** `setWallMs` names the version of the schedule that the leader has read. */
+/** Identifies one time window of a schedule. `setWallMs` is the version of the schedule that the leader has read. */
 const windowSchema = z.strictObject({ name: groupNameSchema, setWallMs: wallMsSchema, day: daySchema });
 
 function requireWindow(state: MetadataState, window: Replicated<typeof windowSchema>): Result<Schedule> {
@@ -83,7 +83,7 @@ function requireWindow(state: MetadataState, window: Replicated<typeof windowSch
   if (setWallMs !== window.setWallMs) return refused('staleEpoch', `Schedule ${window.name} was changed.`);
   return window.day > (progress.last?.day ?? -1)
     ? found
-    : refused('staleEpoch', `Schedule ${window.name} is done with its window of ${dateText(window.day)}.`);
+    : refused('staleEpoch', `Schedule ${window.name} has used or missed its window of ${dateText(window.day)}.`);
 }
 
 const scheduleRunSchema = windowSchema.extend({

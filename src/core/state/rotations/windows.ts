@@ -6,10 +6,10 @@ import { dayAt, isTimeZone, momentOf, weekdayOf } from '../../primitives/calenda
 import { predictedMsOf } from './prediction.ts';
 import type { Schedule, ScheduleRule, Step } from './report-state.ts';
 
-/** A window that opened longer ago is not even reported as missed. */
+/** A schedule's window that opened more than this many days ago is not reported as missed. */
 const DAYS_LOOKED_BACK = 8;
 const DAYS_LOOKED_AHEAD = 800;
-/** A return gets twice its predicted time, and this much more. */
+/** A safety margin: a window must leave twice the predicted time for the final return of masters, plus this. */
 const RESERVE_MS = 10_000;
 
 export type Window = { readonly day: number; readonly opensWallMs: number; readonly closesWallMs: number };
@@ -31,7 +31,7 @@ function windowOn(rule: ScheduleRule, day: number): Window | null {
 const firstFreeDay = ({ rule, progress: { last, lastRunDay } }: Schedule): number =>
   Math.max(last === null ? 0 : last.day + 1, lastRunDay === null ? 0 : lastRunDay + rule.everyDays);
 
-/** The newest window that has opened, and that the schedule has neither used nor called missed. */
+/** The newest window that has opened, and that the schedule has neither used nor recorded as missed. */
 export function dueWindow(schedule: Schedule, wallMs: number): Window | null {
   const { rule, setWallMs } = schedule;
   if (!isTimeZone(rule.timeZone)) return null;
@@ -44,7 +44,7 @@ export function dueWindow(schedule: Schedule, wallMs: number): Window | null {
   return null;
 }
 
-/** The windows in which it would run from now on, if it ran in each. */
+/** The schedule's next `count` time windows, assuming that a rotation runs in each. */
 export function nextWindows(schedule: Schedule, wallMs: number, count: number): Window[] {
   const { rule } = schedule;
   if (!isTimeZone(rule.timeZone)) return [];
@@ -60,6 +60,6 @@ export function nextWindows(schedule: Schedule, wallMs: number, count: number): 
   return windows;
 }
 
-/** The part of a window that has to be left for these steps, of which the last is a return. */
+/** The time that must remain in a schedule's window to run these steps. The last step, a return, counts twice. */
 export const neededMs = (steps: readonly Step[]): number =>
   predictedMsOf(steps) + (steps.at(-1)?.predictedMs ?? 0) + RESERVE_MS;

@@ -59,13 +59,13 @@ export const activeIdcs = (state: Idcs): SiteName[] =>
     .filter(({ name, kind }) => kind === 'idc' && stateOfIdc(state, name) === 'active')
     .map(({ name }) => name);
 
-/** The group's own rule, else that of the tier. */
+/** The rule for the preferred IDC of a group's master: the group's own, or else the default for all groups. */
 export const returnRuleOf = (
   { returnRules }: Pick<MetadataState, 'returnRules'>,
   group: GroupKey,
 ): ReturnRule | null => returnRules.get(group) ?? returnRules.get(TIER_RULE) ?? null;
 
-/** Where its master belongs: the IDC that an evacuation took it out of, else the one that its rule prefers. */
+/** The home IDC of a group's master: the IDC that it was evacuated from, or else the preferred IDC of its rule. */
 export const homeOf = (
   state: Pick<MetadataState, 'returnRules' | 'evacuatedFrom'>,
   group: GroupKey,
@@ -96,7 +96,7 @@ export function standingOfGroup(group: BrokerGroup): Standing | null {
   return { group: key, kind, master: { replica: master.id, site: master.site }, epoch: group.epoch };
 }
 
-/** Null too where nobody knows the IDC of its master. */
+/** A broker set with its master and the master's IDC. Null if it has no master, or if that IDC is unknown. */
 export function standingOfSet(set: BrokerSet): Standing | null {
   const broker = masterBrokerOf(set);
   if (broker?.site == null) return null;
@@ -104,7 +104,7 @@ export function standingOfSet(set: BrokerSet): Standing | null {
   return { group: set.key, isBrokerSet: true, kind: 'rocketmq', master, epoch: epoch(set.masterEpoch) };
 }
 
-/** Drills of a tier below its feature level know no broker sets. */
+/** The broker set with this key, or null. Always null below `ROTATIONS_LEVEL`, where drills move no broker sets. */
 export function movableSet(state: MetadataState, key: GroupKey): BrokerSet | null {
   const set = state.brokerSets.get(groupName(key.slice(key.indexOf('/') + 1)));
   return set?.key === key && state.featureLevel >= ROTATIONS_LEVEL ? set : null;
@@ -122,7 +122,7 @@ export function standingOf(state: MetadataState, { group: key, isBrokerSet }: Mo
   return group === undefined ? null : standingOfGroup(group);
 }
 
-/** Every group and broker set whose master stands in this IDC. */
+/** Every group and broker set whose master is in this IDC. */
 export const standingsIn = (state: MetadataState, idc: SiteName): Standing[] => [
   ...groupsToEvacuate(state, idc).flatMap((group) => standingOfGroup(group) ?? []),
   ...movableSets(state)
@@ -130,7 +130,7 @@ export const standingsIn = (state: MetadataState, idc: SiteName): Standing[] => 
     .filter(({ master }) => master.site === idc),
 ];
 
-/** In a return of a rotation: the server that was the master when the rotation began. */
+/** The server that was the group's master when the rotation began. Null unless the drill is a rotation's return. */
 export const formerMasterOf = (state: MetadataState, drill: Drill, movable: Movable): Place | null =>
   drill.kind === 'return' && drill.rotationId !== undefined
     ? (state.reportRows.get(movableKey(movable))?.began ?? null)

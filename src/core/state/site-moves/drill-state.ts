@@ -1,6 +1,6 @@
 /**
- * What is replicated of drills: moving masters out of an IDC, and back. One drill runs at a time in a tier, and the row
- * of each of its groups is committed before it is acted on, so that any new leader goes on where the last one stopped.
+ * The replicated state of drills, which move masters out of an IDC and back. One drill runs at a time. Each group's
+ * progress (its row) is committed before the leader acts, so that a new leader can continue the drill.
  */
 import { z } from 'zod';
 import { LIMITS } from '../../primitives/limits.ts';
@@ -37,16 +37,16 @@ export type DrillMoveState = Replicated<typeof drillMoveStateSchema>;
 export const movableShape = { group: groupKeySchema, isBrokerSet: z.literal(true).optional() };
 export type Movable = Replicated<z.ZodObject<typeof movableShape>>;
 
-/** A group and a broker set may have the same key. */
+/** A map key for a group or broker set. Sets get a suffix, because a group and a set may have the same name. */
 export const movableKey = ({ group, isBrokerSet }: Movable): string => (isBrokerSet ? `${group}/set` : group);
 
-/** One group of the newest drill. */
+/** The progress of one group or broker set in the newest drill. */
 export const drillMoveSchema = z.strictObject({
   ...movableShape,
   state: drillMoveStateSchema,
-  /** Its master when the drill began, or when its last try did. */
+  /** The group's master when the drill began, or when the latest attempt to move it began. */
   from: replicaIdSchema,
-  /** Where its last try leads, or led; null before the first. */
+  /** The target server of the latest attempt. Null before the first. */
   to: replicaIdSchema.nullable(),
   /** Tries so far, the one under way included. */
   attempts: countSchema,
@@ -73,14 +73,14 @@ export const drillTermsShape = {
 export const drillSchema = z.strictObject({
   id: recordIdSchema,
   ...drillTermsShape,
-  /** The rotation of which it is a step. */
+  /** The id of the rotation that this drill is a step of, if any. */
   rotationId: recordIdSchema.optional(),
   startedWallMs: wallMsSchema,
   changedWallMs: wallMsSchema,
   abort: z.strictObject({ by: textSchema, wallMs: wallMsSchema }).nullable(),
   outcome: z.enum(['running', 'completed', 'incomplete', 'aborted']),
   endedWallMs: wallMsSchema.nullable(),
-  /** The number of its rows in each state. */
+  /** The number of the drill's groups in each state. */
   counts: z.record(drillMoveStateSchema, countSchema),
   /** The first few groups that did not move as asked. They are kept after the rows are dropped. */
   troubles: z.array(z.strictObject({ group: groupKeySchema, detail: detailSchema })),
@@ -91,17 +91,17 @@ export type DrillCounts = Drill['counts'];
 /** The preferred IDC for masters, and how long it must be healthy before they return automatically. */
 export const returnRuleSchema = z.strictObject({
   preferredIdc: siteNameSchema,
-  /** Null: only when an operator says so. */
+  /** How long the IDC must be healthy before masters return automatically. Null: only an operator returns them. */
   returnAfterMs: z.int().min(LIMITS.returnAfterAtLeastMs).max(LIMITS.returnAfterMs).nullable(),
 });
 export type ReturnRule = Replicated<typeof returnRuleSchema>;
 
-/** The whole tier, or one group whose rule goes before that of the tier. */
+/** What a return rule applies to: all groups, or one group. A group's own rule takes precedence. */
 export const returnScopeSchema = z.discriminatedUnion('kind', [
   z.strictObject({ kind: z.literal('all') }),
   z.strictObject({ kind: z.literal('group'), group: groupKeySchema }),
 ]);
 export type ReturnScope = Replicated<typeof returnScopeSchema>;
 
-/** Key of the tier's own rule among those of groups, whose keys hold a slash. */
+/** The key in `returnRules` of the default rule. It cannot collide with a group's key, which contains a slash. */
 export const TIER_RULE = 'tier';

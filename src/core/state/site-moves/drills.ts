@@ -1,4 +1,4 @@
-/** Drills: masters are moved out of an IDC, and back into it. Rules of return say where masters belong. */
+/** The commands of drills, which move masters out of an IDC and back, and of the rules for their preferred IDC. */
 
 import { z } from 'zod';
 import type { GroupKey } from '../../primitives/identifiers.ts';
@@ -104,8 +104,8 @@ function noteMove(store: MutableMetadata, move: DrillMove, heldMs?: number | nul
 }
 
 /**
- * Ends the newest drill as soon as none of its rows waits or moves. The command that ends the last row calls this, so that no
- * end has to be proposed.
+ * Ends the running drill once no group is waiting or moving. Every command that may finish the last group calls
+ * this, so no separate command is needed to end a drill.
  */
 export function endWhenDone(store: MutableMetadata): void {
   const drill = runningDrill(store);
@@ -143,7 +143,7 @@ const drillBeginSchema = z.strictObject({
 });
 type DrillBegin = Replicated<typeof drillBeginSchema>;
 
-/** One rotation, evacuation or return runs at a time. */
+/** Refuses if a rotation, evacuation or return is running, because only one may run at a time. */
 export function checkNothingRuns(state: MetadataState): Result<null> {
   const rotation = runningRotation(state);
   const running = runningDrill(state);
@@ -155,7 +155,7 @@ export function checkNothingRuns(state: MetadataState): Result<null> {
   return refused('busy', `${what} is under way; wait for its end, or abort it (pollux drill list).`);
 }
 
-/** Whether it could begin now; also asked before a plan is shown. */
+/** Checks that a drill could begin now. The preview of a drill calls this too. */
 export function checkDrillBegin(
   state: MetadataState,
   command: Pick<DrillBegin, 'kind' | 'idc' | 'groups'>,
@@ -285,7 +285,7 @@ const drillNoteSchema = z.strictObject({
   attempts: countSchema,
   epoch: epochSchema,
   detail: detailSchema,
-  /** For how long this try has kept the group from acknowledging; null where the leader cannot know. */
+  /** How long this attempt has kept the group from acknowledging writes; null where the leader cannot know. */
   heldMs: countSchema.nullable().optional(),
   wallMs: wallMsSchema,
 });
@@ -331,7 +331,7 @@ export function drillNote(store: MutableMetadata, command: DrillNote): Result<nu
   const kept = store.drillMoves.get(movableKey(command));
   if (drill?.id !== command.drillId || kept === undefined)
     return refused('staleEpoch', `No drill ${command.drillId} that concerns ${command.group} is under way.`);
-  // Brokers may be cleaned away at any time, and the row of their set has to end all the same.
+  // The brokers of a set are not checked: an operator may remove them at any time, and the move must still end.
   const known = kept.isBrokerSet ? accepted(null) : checkReplicas(store, command);
   if (!known.ok) return known;
   const step = checkStep(drill, kept, command);
@@ -351,7 +351,7 @@ export function drillNote(store: MutableMetadata, command: DrillNote): Result<nu
   return accepted(null);
 }
 
-/** Remembers the IDC that a group was evacuated from, until it returns. A rotation does not change this. */
+/** Remembers the IDC that a group was evacuated from, until it returns. A rotation leaves an earlier entry as it is. */
 function remember(store: MutableMetadata, { kind, idc, rotationId }: Drill, moved: Movable): void {
   const homes = moved.isBrokerSet ? store.evacuatedSets : store.evacuatedFrom;
   const isPlain = rotationId === undefined;

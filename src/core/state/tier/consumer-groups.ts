@@ -1,4 +1,4 @@
-/** Declared consumer groups with their settings and pauses, and what the tier does about undeclared ones. */
+/** Declared consumer groups with their settings and pauses, and whether undeclared ones are allowed. */
 
 import { z } from 'zod';
 import { commandFor } from '../../primitives/command-line.ts';
@@ -49,7 +49,10 @@ export function requireConsumerGroup(
   );
 }
 
-/** If only one of the two retry delays is set, the default of the other is adjusted to fit it. */
+/**
+ * A consumer group's retry settings with defaults filled in. If only one of the two retry delays is set, the
+ * default of the other is adjusted to fit it.
+ */
 export function retryPolicyOf({ retry }: Pick<ConsumerGroup, 'retry'>): RetryPolicy {
   if (retry === undefined) return DEFAULT_RETRY_POLICY;
   const policy = patched(DEFAULT_RETRY_POLICY, retry);
@@ -111,7 +114,7 @@ function put(store: MutableMetadata, group: ConsumerGroup): Result<null> {
   return accepted(null);
 }
 
-/** Declares a consumer group. Without an author the history says nothing of it. Only a restore brings pauses. */
+/** Declares a consumer group. Without `author`, no history entry is written. Only a restore gives `pauses`. */
 const addSchema = consumerGroupSchema
   .omit({ allocationPolicy: true, paused: true, wasResumed: true })
   .extend({ type: z.literal('consumerGroup.add'), author: z.strictObject(authorShape).optional() });
@@ -132,7 +135,7 @@ function add(store: MutableMetadata, command: Replicated<typeof addSchema>): Res
   return stored;
 }
 
-/** Changes what it names (`patches.ts`). `topics` replaces the whole list. */
+/** Changes the given fields of a consumer group (`patches.ts`). `topics` replaces the whole list. */
 const setSchema = changeSchema.extend({
   type: z.literal('consumerGroup.set'),
   owner: textSchema.optional(),
@@ -166,7 +169,7 @@ function set(store: MutableMetadata, command: Replicated<typeof setSchema>): Res
   return stored;
 }
 
-/** Removes the declaration. What the Streams know of the group stays. */
+/** Removes a consumer group's declaration. Its read positions in the Redis Streams are kept. */
 const removeSchema = changeSchema.extend({ type: z.literal('consumerGroup.remove') });
 
 function remove(store: MutableMetadata, command: Replicated<typeof removeSchema>): Result<null> {

@@ -1,4 +1,4 @@
-/** What is written into the history beside the phases of a move. */
+/** The commands that add to the history, other than those of a failover's own phases. */
 import { z } from 'zod';
 import { LIMITS } from '../../primitives/limits.ts';
 import { accepted, type Result, refused } from '../../primitives/refusal.ts';
@@ -89,7 +89,7 @@ function historyNote(store: MutableMetadata, command: HistoryNote): Result<null>
     return accepted(null);
   }
   if (!isNote(kept) || kept.group !== group.key || kept.epoch !== group.epoch) {
-    return refused('duplicateName', `History record ${recordId} is another one.`, { field: 'recordId' });
+    return refused('duplicateName', `History record ${recordId} is about another event.`, { field: 'recordId' });
   }
   if (kept.steps.length >= LIMITS.stepsPerRecord) {
     return refused('limitReached', `Record ${recordId} holds ${LIMITS.stepsPerRecord} steps already.`);
@@ -102,7 +102,7 @@ function historyNote(store: MutableMetadata, command: HistoryNote): Result<null>
   return accepted(null);
 }
 
-/** One more line of a kept record: an old master's return, an alert while it ran. */
+/** Adds a step to an existing history record, such as the old master's return or an alert during the failover. */
 const historyAddStepSchema = z.strictObject({
   type: z.literal('history.addStep'),
   recordId: recordIdSchema,
@@ -147,7 +147,7 @@ function historyKeepTail(store: MutableMetadata, command: HistoryKeepTail): Resu
     return refused('unknownRecord', `No history record ${command.recordId} is kept.`, { field: 'recordId' });
   }
   const step = historyStep('tailKept', command.wallMs, command.detail);
-  // Where the file is must be known even if the record has no room for another line.
+  // The location of the saved writes is stored even if the record has no room for another step.
   const hasRoom = record.steps.length < LIMITS.stepsPerRecord;
   changeRecord(store, record.id, (kept) => ({
     ...(hasRoom ? withStep(kept, step) : kept),

@@ -1,8 +1,8 @@
 /**
- * The bounded history for operators. No failover depends on it. When it is full, the oldest record of a
- * finished move is dropped, or else the oldest of all: a phase may outlive its record, and updating a dropped
- * record does nothing. Notes of suspicions have their own quota, so that a flapping network never pushes a
- * move out.
+ * The bounded history for operators. No failover depends on it. When it is full, the oldest record of a finished
+ * move is dropped, or else the oldest of all: a running failover may outlive its record, and updating a dropped
+ * record does nothing. Notes of suspicions have their own quota, so that a flapping network never pushes a move
+ * out.
  */
 import { unreachable } from '../../primitives/assert.ts';
 import type { GroupKey } from '../../primitives/identifiers.ts';
@@ -16,7 +16,7 @@ import type {
 } from '../state.ts';
 import type { HistoryEvidence, HistoryStep } from '../state-parts.ts';
 
-/** Details are for people; a longer one is cut, never refused. */
+/** Truncates a detail text. Long details are never refused, because only people read them. */
 const cutDetail = (detail: string): string => detail.slice(0, LIMITS.textCharacters);
 
 export const historyStep = (step: string, wallMs: number, detail: string): HistoryStep => ({
@@ -76,7 +76,7 @@ export function isNote<Kept extends Pick<HistoryRecord, 'outcome'>>(
   }
 }
 
-/** The newest note about this epoch of the group. */
+/** The newest record of a suspicion that led to no failover, in this epoch of the group. */
 export const findNote = (store: MetadataState, group: GroupKey, epoch: number): Note | null =>
   store.history.findLast(
     (record): record is Note => record.group === group && record.epoch === epoch && isNote(record),
@@ -87,7 +87,7 @@ export const findMove = (store: MetadataState, group: GroupKey, epoch: number): 
   store.history.findLast((record) => record.group === group && record.epoch === epoch && !isNote(record)) ??
   null;
 
-/** A move under way still gets its steps. */
+/** Whether the record's move is still running, so that the record should be kept for its remaining steps. */
 const isUnderWay = (store: MutableMetadata, record: HistoryRecord): boolean =>
   record.outcome === 'running' && store.groups.has(record.group);
 
@@ -100,7 +100,7 @@ export function addRecord(store: MutableMetadata, record: HistoryRecord): void {
   store.history = [...records, record];
 }
 
-/** Adds a note. If the quota of notes is full, the oldest note is dropped. */
+/** Adds the record of a suspicion that led to no failover. If there are too many of those, the oldest is dropped. */
 export function addNote(store: MutableMetadata, note: HistoryRecord): void {
   const notes = store.history.filter(isNote);
   if (notes.length >= LIMITS.historyNotes) {
@@ -110,7 +110,7 @@ export function addNote(store: MutableMetadata, note: HistoryRecord): void {
   addRecord(store, note);
 }
 
-/** Replaces the record, where it is kept, by what `change` makes of it. */
+/** Updates a history record with `change`. It does nothing if the record has been dropped. */
 export function changeRecord(
   store: MutableMetadata,
   recordId: string,
@@ -121,7 +121,7 @@ export function changeRecord(
   if (record !== undefined) store.history = store.history.with(position, change(record));
 }
 
-/** The bounded history of what operators changed: stops of automatic action, and settings of groups. */
+/** Appends to the bounded list of operators' changes, such as pauses of automation and settings of groups. */
 export function addChange(store: MutableMetadata, change: HistoryChange): void {
   const detail = change.detail.slice(0, LIMITS.textCharacters);
   store.changes = [...store.changes, { ...change, detail }].slice(-LIMITS.historyChanges);

@@ -19,7 +19,7 @@ export function patched<Values extends object>(values: Values, patch: NoInfer<Pa
   return Object.fromEntries(fields) as Values;
 }
 
-/** Equal settings have one form in the state: an empty list or object is left out. */
+/** Returns null for an empty list or object, which a patch then removes. So equal settings are stored alike. */
 export const unlessEmpty = <Values extends object>(values: Values): Values | null =>
   Object.keys(values).length === 0 ? null : values;
 
@@ -31,7 +31,7 @@ const fieldTexts = (values: object, prefix = ''): (readonly [path: string, text:
       : [[prefix + name, String(value)] as const],
   );
 
-/** For the history, such as `maxInFlight 8 -> 16`. Empty where nothing differs. */
+/** Describes the changed fields for the history, such as `maxInFlight 8 -> 16`. Empty if nothing differs. */
 export function differencesText(before: object, after: object): string {
   const [from, to] = [new Map(fieldTexts(before)), new Map(fieldTexts(after))];
   // Sorted, because a node that has read a snapshot holds fields in another order than its peers.

@@ -1,7 +1,7 @@
 /**
- * The commands that restore a lost tier's backup, apart from ordinary declarations. How far the lost tier's
- * epochs advanced after the backup is unknown, so the new tier continues from an epoch that no tier can have
- * reached.
+ * The commands that restore a backup into new pollux nodes, besides the ordinary declarations. The lost nodes may
+ * have advanced their epochs after the backup, so the new ones continue from an epoch that the lost ones cannot
+ * have reached.
  */
 
 import { z } from 'zod';
@@ -36,11 +36,14 @@ import {
 } from '../state-parts.ts';
 import { addChange, changeRecord, historyStep, withStep } from './history.ts';
 
-/** Servers refuse the control user of a term below the newest that they have seen. */
+/**
+ * The lowest Raft term that may be used after a restore. Servers refuse a leader whose term is below the newest
+ * that they have seen.
+ */
 export const lowestTerm = ({ restoredEpoch }: Pick<MetadataState, 'restoredEpoch'>): number =>
   restoredEpoch * LIMITS.countsPerRestoredEpoch;
 
-/** Terms, and the epochs and ids of whatever is declared from now on, lie above `epoch`. */
+/** Begins a restore. From now on, Raft terms, new groups' epochs and restored sets' new broker ids exceed `epoch`. */
 const restoreBeginSchema = z.strictObject({
   type: z.literal('restore.begin'),
   epoch: epochSchema,
@@ -63,8 +66,8 @@ function restoreBegin(store: MutableMetadata, command: Replicated<typeof restore
 }
 
 /**
- * Records the running master of a restored group. It is committed before any server is fenced, because
- * fencing erases the evidence.
+ * Records the running master of a restored group. It is committed before any server is fenced, because after
+ * fencing it is no longer visible which one was the master.
  */
 const restoreMasterSchema = replicaIncarnationSchema.extend({
   type: z.literal('restore.master'),
@@ -174,7 +177,7 @@ const checkIdc = ({ sites }: MetadataState, idc: Replicated<typeof siteNameSchem
     ? accepted(null)
     : refused('unknownSite', `${idc} is not an IDC of this tier.`, { field: 'idc' });
 
-/** An IDC that was evacuated stays closed to masters. */
+/** Restores an IDC's evacuated state, so that it stays closed to masters. */
 const restoreIdcSchema = z.strictObject({
   type: z.literal('restore.closedIdc'),
   idc: siteNameSchema,
@@ -207,7 +210,7 @@ function restoreEvacuated(
   return checked;
 }
 
-/** The same for a RocketMQ broker set. */
+/** Restores the IDC that a RocketMQ broker set was evacuated from. */
 const restoreEvacuatedSetSchema = restoreEvacuatedSchema.extend({ type: z.literal('restore.evacuatedSet') });
 
 function restoreEvacuatedSet(

@@ -52,8 +52,8 @@ function checkScope(store: MutableMetadata, scope: StopScope, field: string): Re
 }
 
 /**
- * A RocketMQ set that only registers also counts, so that it can be paused before the tier becomes its
- * Controller.
+ * Whether a group or broker set has this key. A set that uses pollux only as its NameServer counts too, so that it
+ * can be paused before pollux becomes its Controller.
  */
 const isKnown = (store: MutableMetadata, key: GroupKey): boolean =>
   store.groups.has(key) || findBrokerSetByKey(store, key) !== null || findNamedSetByKey(store, key) !== null;

@@ -61,7 +61,7 @@ const memberJoinSchema = z.strictObject({
 });
 type MemberJoin = Replicated<typeof memberJoinSchema>;
 
-/** Accepted again for the same directory, so that a node that never heard the answer may ask once more. */
+/** Idempotent for the same data directory, so that a node can retry if the answer was lost. */
 function memberJoin(store: MutableMetadata, { node, directoryId, isReplacement }: MemberJoin): Result<null> {
   if (!store.members.has(node)) {
     return refused('invalidRequest', `${node} is not a node of this tier.`, {

@@ -35,7 +35,7 @@ const unknownToken = (id: string): Result<null> =>
     field: 'name',
   });
 
-/** A token with two names would stay valid when one of them is revoked. */
+/** Refuses a token that is already stored under another name, because revoking one name would leave it valid. */
 function checkUnused({ tokens }: MutableMetadata, sha256: string): Result<null> {
   const same = [...tokens.values()].find((token) => token.sha256 === sha256);
   return same === undefined
@@ -55,7 +55,7 @@ function recorded(
   return accepted(null);
 }
 
-/** A token without an author. No node proposes it, but it belongs to the released format of the log. */
+/** Adds a token without naming who did. No node proposes it, but it belongs to the released format of the log. */
 const tokenAddSchema = z.strictObject({ type: z.literal('token.add'), token: operatorTokenSchema });
 type TokenAdd = Replicated<typeof tokenAddSchema>;
 

@@ -66,7 +66,7 @@ const withoutChange = ({ change: _, ...topic }: Topic, queues: Topic['queues']):
   queues,
 });
 
-/** The topic in the first phase of a change, or why it cannot begin. A plan asks this too. */
+/** The topic in the first phase of a change, or why it cannot begin. The preview of a change calls this too. */
 export function beginningOf(state: MetadataState, topic: Topic, to: Topic['queues']): Result<Topic> {
   if (topic.change !== undefined)
     return refused(
@@ -159,7 +159,7 @@ function abort(store: MutableMetadata, command: Replicated<typeof abortSchema>):
   );
 }
 
-/** `sinceIndex` names the phase whose work was done, so that a late proposal of a former leader is refused. */
+/** Starts the next phase. `sinceIndex` identifies the finished one, so a former leader's late proposal is refused. */
 const advanceSchema = z.strictObject({
   type: z.literal('queueChange.advance'),
   ...ofTopic,
@@ -178,7 +178,7 @@ function advance(store: MutableMetadata, command: Replicated<typeof advanceSchem
     change?.sinceIndex !== command.sinceIndex ||
     (command.to === 'finished' && change.abort === 'requested')
   )
-    return refused('stale', `The change of the queues of ${topic.name} has gone on meanwhile.`);
+    return refused('stale', `The change of the queues of ${topic.name} is no longer in that phase.`);
   const sinceIndex = store.appliedIndex;
   switch (command.to) {
     case 'preparing':

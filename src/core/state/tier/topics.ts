@@ -27,7 +27,7 @@ import { differencesText, labelsPatchSchema, patched, unlessEmpty } from './patc
 
 type Retention = {
   readonly keepAcknowledgedMs: number;
-  /** Null: no limit. */
+  /** The age and the size beyond which messages are dropped, read or not. Null means no limit. */
   readonly maxAgeMs: number | null;
   readonly maxBytes: number | null;
 };
@@ -38,7 +38,7 @@ export const retentionOf = ({ retention }: Pick<Topic, 'retention'>): Retention 
   maxBytes: retention?.maxBytes ?? null,
 });
 
-/** Declares a topic. Its groups are of its own cluster. */
+/** Declares a topic. Its broker groups must be in the topic's cluster. */
 const topicAddSchema = z.strictObject({
   type: z.literal('topic.add'),
   topic: topicSchema,
@@ -95,7 +95,7 @@ export function topicAdd(store: MutableMetadata, { topic }: TopicAdd): Result<nu
   return accepted(null);
 }
 
-/** Takes a topic out of the routes; what its brokers hold of it is not touched. */
+/** Takes a topic out of the routes; its messages on the brokers are not deleted. */
 const topicRemoveSchema = z.strictObject({
   type: z.literal('topic.remove'),
   cluster: clusterNameSchema,
@@ -109,7 +109,7 @@ export function topicRemove(store: MutableMetadata, { cluster, name }: TopicRemo
     : refused('unknownTopic', `No topic ${topicKey(cluster, name)} is declared.`, { field: 'name' });
 }
 
-/** Changes what it names (`patches.ts`). */
+/** Changes the given fields of a topic (`patches.ts`). */
 const topicSetSchema = topicRemoveSchema.extend({
   type: z.literal('topic.set'),
   owner: textSchema.optional(),

@@ -1,6 +1,6 @@
 /**
- * The end of an upgrade. Releases run side by side while nodes are replaced one by one, and each node can go back. Once all
- * members know a feature level, the tier is raised to it, and uses what the level brings.
+ * Finishing an upgrade. While nodes are replaced one by one, releases run side by side and each node can be rolled
+ * back. Once all nodes support a feature level, that level is committed, and its features come into use.
  */
 import { z } from 'zod';
 import type { NodeName } from '../../primitives/identifiers.ts';
@@ -16,9 +16,12 @@ import { CONSUMERS_LEVEL, FEATURE_LEVEL, featureLevelSchema, type Replicated } f
 const raiseLevelSchema = z.strictObject({
   type: z.literal('tier.raiseLevel'),
   level: featureLevelSchema,
-  /** Said by the founder of a new tier. */
+  /** Set by the node that bootstraps a new tier: consumer groups must be declared before they read. */
   refusesUndeclared: z.literal(true).optional(),
-  /** For all topics that exist. Trimming begins with the level, so a later command might come too late. */
+  /**
+   * The retention to set on all existing topics. Trimming starts at this level, so a later command could be too
+   * late.
+   */
   keepAcknowledgedMs: retentionSchema.shape.keepAcknowledgedMs,
 });
 type RaiseLevel = Replicated<typeof raiseLevelSchema>;
@@ -26,7 +29,7 @@ type RaiseLevel = Replicated<typeof raiseLevelSchema>;
 const isKeptByAll = ({ topics }: MetadataState, keepMs: number): boolean =>
   [...topics.values()].every(({ retention }) => retention?.keepAcknowledgedMs === keepMs);
 
-/** Accepted again, so that an operator who never heard the answer may ask once more. */
+/** Idempotent, so that an operator can retry if the answer was lost. */
 function raiseLevel(store: MutableMetadata, command: RaiseLevel): Result<null> {
   const { level, refusesUndeclared = false, keepAcknowledgedMs } = command;
   if (store.featureLevel < CONSUMERS_LEVEL && level >= CONSUMERS_LEVEL) {
@@ -37,7 +40,8 @@ function raiseLevel(store: MutableMetadata, command: RaiseLevel): Result<null> {
   } else if (keepAcknowledgedMs !== undefined && !isKeptByAll(store, keepAcknowledgedMs)) {
     return refused(
       'invalidRequest',
-      'The tier trims already, and no topic was changed. `pollux topic set TOPIC --keep-acknowledged DURATION` changes one.',
+      'pollux already trims Streams, so no topic was changed. ' +
+        '`pollux topic set TOPIC --keep-acknowledged DURATION` changes one.',
       { field: 'keepAcknowledgedMs' },
     );
   }
@@ -50,9 +54,9 @@ export const UPGRADE_COMMANDS = [commandRule(raiseLevelSchema, raiseLevel, 'noth
 /** A peer's release, as it stated in its last handshake. */
 export type PeerRelease = {
   readonly connected: boolean;
-  /** Null for 793f217, which does not say it. */
+  /** The peer's version. Null for release 793f217, whose handshake has none. */
   readonly release: string | null;
-  /** Null before the first connection. */
+  /** The highest feature level that the peer supports. Null before the first connection. */
   readonly featureLevel: number | null;
 };
 export type MemberRelease = PeerRelease & { readonly node: NodeName };
