@@ -1,4 +1,7 @@
-/** The context that the steps of one adoption share, and the ports through which they use the tier. */
+/**
+ * The context that the steps of one adoption share, and the ports through which they reach the Sentinels and the pollux
+ * leader.
+ */
 
 import type { ClientReply, GroupDeclaration, GroupPlan } from '../context/requests.ts';
 import type { NodeApi } from '../node/node-api.ts';
@@ -23,12 +26,15 @@ export type FoundServer = {
 
 type PlacedServer = Placed & FoundServer;
 
-/** Least preferred of all. The server's own `replica-priority 0` is what keeps it from being promoted. */
+/**
+ * The priority of the least preferred server. It does not forbid a promotion; the server's own `replica-priority 0`
+ * does that.
+ */
 const LAST_CHOICE = 1_000;
 
 /**
- * Gives each server its IDC. Refuses with `notPlaced`, listing all servers without one; `waysOut` words the
- * advice for them.
+ * Gives each server its IDC. Refuses with `notPlaced`, listing all servers without one; `waysOut` returns the advice
+ * that the refusal ends with.
  */
 export function placeServers(
   servers: readonly FoundServer[],
@@ -82,10 +88,13 @@ export type AdoptionOrder = {
   readonly by: string;
 };
 
-/** One setting of the Sentinels, and what becomes of it. */
+/** One setting of the Sentinels, and what replaces it under pollux. */
 export type SentinelSetting = {
   readonly name: string;
-  /** Several if the Sentinels disagree. Empty if Sentinel does not reveal the setting. */
+  /**
+   * The setting's values, each with the Sentinels that have it: several if they disagree, none if Sentinel does not
+   * reveal it.
+   */
   readonly values: { readonly value: string; readonly sentinels: string[] }[];
   readonly becomes: string;
 };
@@ -121,7 +130,7 @@ export type AdoptionReply =
       readonly kind: 'plan';
       readonly adoption: Adoption;
       readonly fit: boolean;
-      /** Null where nothing is to be changed on a server. */
+      /** The preflight's plan for the servers. Null for a watch-only adoption, which changes no server. */
       readonly plan: GroupPlan | null;
     }
   | { readonly kind: 'committed'; readonly adoption: Adoption; readonly index: number };
@@ -157,7 +166,10 @@ export const forbiddenBy = (findings: readonly Finding[]) =>
     { field: 'master' },
   );
 
-/** Before an upgrade is finished there is no record of the Sentinels, and a watched group keeps its terms. */
+/**
+ * The settings with which a watch-only group is taken over. Undefined until an upgrade is finished: the Sentinels are
+ * not recorded then, and the group keeps the settings that it has.
+ */
 const takeoverTerms = ({ owner, labels, fromSentinels, ...declaration }: GroupDeclaration) =>
   fromSentinels && { terms: { ...settingsOf(declaration), owner, labels, fromSentinels } };
 

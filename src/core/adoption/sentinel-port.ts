@@ -5,7 +5,7 @@
  */
 import type { Result } from '../primitives/refusal.ts';
 
-/** The options of SENTINEL SET that a Sentinel shows, beside the quorum. */
+/** The options of SENTINEL SET whose values can be read back from a Sentinel, apart from the quorum. */
 export const SENTINEL_OPTIONS = [
   'down-after-milliseconds',
   'failover-timeout',
@@ -51,7 +51,7 @@ export type SentinelPort = {
   /** Names of the masters that this Sentinel watches, and how many more there are. */
   masters(sentinel: string): Promise<Result<{ readonly names: readonly string[]; readonly leftOff: number }>>;
   look(sentinel: string, master: string): Promise<Result<MasterSeen>>;
-  /** Slaves of a master out of its own INFO, as they announce themselves. */
+  /** The addresses of a master's slaves, as its own INFO lists them. */
   slavesOf(master: string): Promise<Result<readonly string[]>>;
   /**
    * The id prefixes of the Sentinels that are connected to a data server, whatever name they use for its

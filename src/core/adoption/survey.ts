@@ -28,7 +28,10 @@ export type Survey = {
   readonly unheard: readonly UnheardSentinel[];
 };
 
-/** Sentinels discover each other within seconds, so one round normally finds them all. */
+/**
+ * The maximum number of rounds of asking newly discovered Sentinels. They discover each other within seconds, so one
+ * round normally finds them all.
+ */
 const MOST_ROUNDS = 4;
 
 export async function surveyMaster(
@@ -45,7 +48,7 @@ export async function surveyMaster(
     const next = unvisited(seen, visited);
     if (next.length === 0) return accepted({ master, seen, unheard });
     if (round >= MOST_ROUNDS) {
-      const why = `The Sentinels of ${master} hardly know each other; wait until they have heard of all others.`;
+      const why = `The Sentinels of ${master} have not all discovered each other yet; wait until they have, and try again.`;
       return refused('busy', why, { field: 'master' });
     }
     if (seen.length + unheard.length + next.length > LIMITS.sentinelsPerMaster) {
@@ -107,7 +110,9 @@ function unvisited(seen: readonly MasterSeen[], visited: ReadonlySet<string>): r
   return [...next.values()];
 }
 
-/** Null for one that does not watch the master any more. */
+/**
+ * A Sentinel's view of the master, or the reason why it could not be read. Null if it no longer monitors the master.
+ */
 function heard(expected: SentinelSeen, looked: Result<MasterSeen>): MasterSeen | UnheardSentinel | null {
   const { id, address } = expected;
   if (!looked.ok)
@@ -122,7 +127,7 @@ function heard(expected: SentinelSeen, looked: Result<MasterSeen>): MasterSeen |
  * address ranges.
  */
 export type Places = {
-  /** By `host:port`, or by the host alone. */
+  /** The IDCs from the operator's `--site` options, by `host:port` or by the host alone. */
   readonly said: ReadonlyMap<string, SiteName>;
   readonly idcOfAddress: (host: string) => SiteName | null;
 };
@@ -137,7 +142,7 @@ export function placeOf({ said, idcOfAddress }: Places, address: string): Placed
   return found === null ? null : { site: found, placedBy: 'addressRange' };
 }
 
-/** A loopback address is useless to other hosts, because it means a different server on each. */
+/** Whether this is a loopback address. Other hosts cannot use one, because it means a different server on each. */
 export const isLoopback = (address: string): boolean => {
   const host = splitAddress(address).host.toLowerCase();
   return /^(?:127\.|0\.0\.0\.0$)/.test(host) || ['::1', '::', 'localhost'].includes(host);
@@ -148,8 +153,8 @@ export type Finding = {
   readonly code: string;
   readonly message: string;
   /**
-   * `takeover` still allows a watch-only adoption, which changes nothing and only needs the right list of
-   * servers.
+   * What this finding prevents. `takeover` still allows a watch-only adoption, which changes nothing and only needs the
+   * right list of servers.
    */
   readonly forbids: 'nothing' | 'takeover' | 'everything';
 };

@@ -64,10 +64,13 @@ export function handBack(group: BrokerGroup, { name, sentinels }: FromSentinels)
   return { name, sentinels: sentinels.map((one) => ({ address: one.address, putBack: linesOf(one) })) };
 }
 
-/** A Sentinel does not tell the passwords that it logs in with. */
+/** A reminder for the undo commands, which lack the passwords because a Sentinel does not reveal them. */
 const PASSWORDS_TOO = 'auth-user and auth-pass, where the servers ask for them, have to be set there again';
 
-/** A Sentinel disconnects from the servers within milliseconds, and a tier elects a leader within a second or two. */
+/**
+ * How often a step is tried. A Sentinel disconnects within milliseconds, and pollux elects a leader within a second or
+ * two.
+ */
 const TRIES = 20;
 const BETWEEN_TRIES_MS = 250;
 
@@ -145,7 +148,7 @@ const unknownServerAt = (servers: readonly string[]): Refusal => ({
 
 /** Refusals that changed nothing and are worth a retry. */
 const PASSING = new Set<RefusalCode>(['noLeader', 'overloaded']);
-/** Nobody knows whether the group was declared. */
+/** Refusals after which it is unknown whether the group was declared. */
 const UNKNOWN = new Set<RefusalCode>(['timedOut', 'notLeader', 'internalError']);
 
 /**
@@ -194,7 +197,7 @@ function stopped(
     .map(({ address, putBack: commands }) => `on ${address}: ${commands.join('; ')}`);
   const back = `To put it back, ${lines.join('. And ')}. (${PASSWORDS_TOO}.)`;
   if (!isUnknown) return refused('adoptionStopped', `${why.message} ${done} ${back}`);
-  const what = watched === null ? 'it was declared' : 'it is more than watched';
+  const what = watched === null ? 'it was declared' : 'pollux has taken control of it';
   const read = `\`${commandLine('group show', [name], { cluster })}\` tells whether ${what}; only if not:`;
   return refused(why.code, `${why.message} ${done} ${read} ${back}`);
 }
@@ -287,8 +290,8 @@ const otherSites = (watched: BrokerGroup, places: Places): readonly Finding[] =>
   });
 
 /**
- * `survey` has the addresses as each Sentinel spells them, because a Sentinel without `resolve-hostnames`
- * accepts no host name.
+ * Describes the adoption for the operator: the group, its servers, and the commands for each Sentinel. `survey` must
+ * have the addresses as each Sentinel spells them, because a Sentinel without `resolve-hostnames` accepts no host name.
  */
 function outlineOf(
   survey: Survey,

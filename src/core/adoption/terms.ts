@@ -13,15 +13,18 @@ import type { AdoptionOrder, AdoptionPorts, AdoptionTerms, SentinelSetting } fro
 import { type MasterSeen, SENTINEL_OPTIONS, type SentinelOption } from './sentinel-port.ts';
 import type { Finding, Survey } from './survey.ts';
 
-/** Replica ids are the name and a suffix such as `-1`. */
+/** The longest group name that leaves room for the suffix of a replica id, such as `-1`. */
 const LONGEST_NAME = LIMITS.nameCharacters - `-${LIMITS.replicasPerGroup}`.length;
-/** A generated name leaves room for a checksum. */
+/** A group name that is derived from a master's name is shortened to this length, to leave room for a checksum. */
 const LONGEST_PLAIN_FORM = 100;
 
 const isGroupName = (name: string): boolean =>
   /^(?!\.{1,2}$)[\w.-]+$/.test(name) && name.length <= LONGEST_NAME;
 
-/** `cache:6379` becomes `cache-6379`. Empty for a name without a Latin letter or a digit. */
+/**
+ * Turns a master's name into a valid group name: `cache:6379` becomes `cache-6379`. Empty for a name without a Latin
+ * letter or a digit.
+ */
 const plainForm = (master: string): string =>
   master
     .normalize('NFKD')
@@ -30,7 +33,7 @@ const plainForm = (master: string): string =>
     .slice(0, LONGEST_PLAIN_FORM)
     .replace(/^[.-]+|[.-]+$/g, '');
 
-/** FNV-1a. */
+/** The FNV-1a hash of the text, in hexadecimal. */
 const checksumOf = (text: string): string =>
   [...text]
     .reduce(
@@ -63,7 +66,10 @@ async function defaultName(
   return accepted(groupName(isFree ? plain : `${plain || 'master'}-${checksumOf(master)}`));
 }
 
-/** A refusal of the name has the field `master`, so that a caller can go on with other masters. */
+/**
+ * The name of the adopted group: the operator's choice, or one derived from the master's name. A refusal of the name
+ * has the field `master`, so that a caller can go on with other masters.
+ */
 export async function nameFor(order: AdoptionOrder, ports: AdoptionPorts): Promise<Result<GroupName>> {
   const { master, terms } = order;
   const found = terms.name === undefined ? await defaultName(order, ports) : accepted(terms.name);
@@ -80,7 +86,10 @@ export async function nameFor(order: AdoptionOrder, ports: AdoptionPorts): Promi
 
 const DOWN_AFTER = 'down-after-milliseconds';
 
-/** The setting that takes the place of `down-after-milliseconds`. Before an upgrade is finished, that is the detection time. */
+/**
+ * The pollux setting that replaces `down-after-milliseconds`: the busy timeout. Until an upgrade is finished, the
+ * detection time (`DETECTION`) is used instead.
+ */
 const TIME_LIMIT = {
   setting: 'patienceMs',
   title: 'busy timeout',
@@ -95,8 +104,8 @@ const DETECTION = {
 } as const;
 
 /**
- * What replaces each other Sentinel setting. The settings are still stored, so that a release can give them
- * back.
+ * What replaces each other Sentinel setting. The settings are still stored, so that `group release` can hand them back
+ * to the Sentinels.
  */
 const REPLACEMENTS: Readonly<Record<Exclude<SentinelOption, typeof DOWN_AFTER> | 'quorum', string>> = {
   quorum: 'a majority of the nodes, at two sites',
@@ -117,7 +126,7 @@ const UNREADABLE: readonly SentinelSetting[] = [
   { name: 'master-reboot-down-after-period', values: [], becomes: 'a restarted master is replaced at once' },
 ];
 
-/** Each value with the Sentinels that have it. It is empty where the option is not set. */
+/** The values of one option, each with the Sentinels that have it. An option that is not set has the value ''. */
 function valuesOf({ seen }: Survey, name: string): SentinelSetting['values'] {
   const byValue = new Map<string, string[]>();
   for (const { sentinel, quorum, settings } of seen) {
@@ -145,8 +154,8 @@ const longestDownAfterMs = (sentinels: readonly Pick<MasterSeen, 'settings'>[]):
   );
 
 /**
- * If the Sentinels disagree, the longest value wins, so that pollux never fails over sooner than one of them
- * would have.
+ * Converts the Sentinels' `down-after-milliseconds` into the group's setting. If they disagree, the longest value wins,
+ * so that pollux never fails over sooner than one of them would have.
  */
 function carriedDownAfter({ order, survey, watched, featureLevel }: Sources) {
   const { setting, title, shortestMs, longestMs } =
@@ -157,7 +166,7 @@ function carriedDownAfter({ order, survey, watched, featureLevel }: Sources) {
   });
   const [givenMs, ownMs] = [order.terms[setting], watched?.[setting]];
   if (givenMs !== undefined) return carried(givenMs, ', as the option says');
-  // A watched group follows its Sentinels, unless an operator has given it another value.
+  // A watch-only group takes the Sentinels' current value, unless an operator has set its timeout to something else.
   const unchosen = [DEFAULTS[setting], longestDownAfterMs(watched?.fromSentinels?.sentinels ?? [])];
   if (ownMs !== undefined && !unchosen.includes(ownMs)) return carried(ownMs, ', as the watched group has');
   const toldMs = longestDownAfterMs(survey.seen);
@@ -168,8 +177,7 @@ function carriedDownAfter({ order, survey, watched, featureLevel }: Sources) {
 }
 
 /**
- * A Sentinel script may move a virtual IP that applications write to. So the plan warns that it will no
- * longer run.
+ * Warns that the Sentinels' scripts will no longer run. Such a script may move a virtual IP that applications write to.
  */
 const scriptFindings = (settings: readonly SentinelSetting[]): Finding[] =>
   settings

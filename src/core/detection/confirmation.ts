@@ -16,10 +16,10 @@ export type Voter = { readonly node: NodeName; readonly site: SiteName };
 const ROUND_TIMEOUT_MS = 800;
 /** A round that its caller never concluded is dropped after this time. */
 const FORGOTTEN_MS = 4 * ROUND_TIMEOUT_MS;
-/** A confirmed death is acted on within this time; later it has to be confirmed again. */
+/** A confirmed death must be acted on within this time. After that it has to be confirmed again. */
 const CONFIRMATION_KEPT_MS = 2_000;
 
-/** The site of a server whose site is unknown. It matches no voter's site. */
+/** A placeholder for a server whose site is unknown. It matches no voter's site. */
 const NOWHERE = siteName('');
 
 export type Round<Subject> = {
@@ -84,14 +84,14 @@ export type ConfirmationPorts<Subject> = {
 
 export class Confirmations<Subject> {
   readonly #ports: ConfirmationPorts<Subject>;
-  /** By their ids, the oldest first. */
+  /** The open confirmation rounds by id, the oldest first. */
   readonly #open = new Map<number, Round<Subject>>();
 
   constructor(ports: ConfirmationPorts<Subject>) {
     this.#ports = ports;
   }
 
-  /** Null while too many rounds are open. */
+  /** Opens a round and asks every voter to probe the server. Returns null if too many rounds are open. */
   open(subject: Subject, site: SiteName | null, suspicion: string, now: Instant): Round<Subject> | null {
     this.#dropForgotten(now);
     const { node, ask, reportProbe, roundsAtOnce } = this.#ports;
@@ -143,7 +143,7 @@ export class Confirmations<Subject> {
     return { verdict: 'dead', death: { kind, suspicion, evidence, atMs: now.monotonicMs } };
   }
 
-  /** Later results for this round are ignored. */
+  /** Ends a round. Results that arrive for it later are ignored. */
   close(round: Round<Subject> | null): void {
     if (round !== null) this.#open.delete(round.confirmId);
   }
@@ -154,7 +154,7 @@ export class Confirmations<Subject> {
 
   #note(from: NodeName, confirmId: number, testimony: ProbeResult, now: Instant): void {
     const round = this.#open.get(confirmId);
-    // Take the voter's site from the tier's configuration, not from the voter's message.
+    // Take the voter's site from this node's list of voters, not from the voter's message.
     const voter = this.#ports.node.options.voters.find(({ node }) => node === from);
     if (round === undefined || voter === undefined) return;
     const detail = testimony.detail.slice(0, LIMITS.textCharacters);
@@ -173,7 +173,7 @@ export class Confirmations<Subject> {
   }
 }
 
-/** For the log of the node that leads. */
+/** A round's conclusion, formatted for the leader's log. */
 export function loggedAs(conclusion: Conclusion): { readonly verdict: string; readonly evidence: string[] } {
   const { evidence } = conclusion.verdict === 'dead' ? conclusion.death : conclusion;
   const lines = evidence.map(({ node, verdict, detail }) => `${node}: ${verdict}, ${detail}`);
@@ -186,7 +186,7 @@ export const isOutdated = ({ atMs }: Pick<ConfirmedDeath, 'atMs'>, now: Instant)
 const wordsOf = ({ probeResults }: Round<unknown>): ReadonlyMap<NodeName, ProbeResult> =>
   new Map([...probeResults].map(([node, { word }]) => [node, word]));
 
-/** A round that times out without a verdict counts as `notDead`. */
+/** The verdict of a round so far. A round that times out without one counts as `notDead`. */
 function verdictOf(round: Round<unknown>, voters: readonly Voter[], now: Instant): Verdict {
   const verdict = judge(wordsOf(round), voters, round.site);
   const isOver = now.monotonicMs - round.startedMs > ROUND_TIMEOUT_MS;
@@ -270,15 +270,15 @@ export function judge(
 
 /**
  * The kind of death that a quorum has confirmed. A flapping network appears as repeated `silence`, with no sign that
- * the process ended, so the cool-down applies to that kind. Another process at the address, refused connections, or the
- * loss of a whole site are not flapping.
+ * the process ended, so the cool-down between failovers applies to that kind. Another process at the address, refused
+ * connections, or the loss of a whole site are not flapping.
  */
 export type DeathKind = 'processEnded' | 'siteLost' | 'silence';
 
 /**
- * Call only after the verdict `dead`. `processEnded`: some node met another process, or all nodes that found the server
- * dead had their connections refused or reset. `siteLost`: no node at the server's site answered, and all nodes that
- * did answer have no contact with that site.
+ * Classifies a confirmed death; call it only after the verdict `dead`. `processEnded`: some node found another process
+ * at the address, or all nodes that found the server dead had their connections refused or reset. `siteLost`: no node
+ * at the server's site answered, and all nodes that did answer have no contact with that site.
  */
 export function kindOfDeath(
   probeResults: ReadonlyMap<NodeName, ProbeResult>,

@@ -38,7 +38,7 @@ export class ReplicaMap<Value extends { readonly ref: ReplicaRef }> {
     return this.#byGroup.get(group)?.get(replica);
   }
 
-  /** For a replica that has no value yet. */
+  /** Adds the value of a replica, which must not have one yet. */
   add(value: Value): void {
     const { group, replica } = value.ref;
     this.#byGroup.set(group, (this.#byGroup.get(group) ?? new Map<ReplicaId, Value>()).set(replica, value));
@@ -93,10 +93,13 @@ const diskSchema = z.object({
   appendOnlyFile: appendOnlyFileSchema.nullable(),
 });
 
-/** Must not contain a bigint, because nodes of an earlier release print it as plain JSON. */
+/**
+ * Facts about a server's data that help an operator choose a master. They must not contain a bigint, because nodes of
+ * an earlier release print them as plain JSON.
+ */
 const holdingsSchema = z.object({
   keys: z.number(),
-  /** In ISO 8601. Null if the server has not saved since it started. */
+  /** The time of the last save, in ISO 8601. Null if the server has not saved since it started. */
   lastSave: z.string().nullable(),
   /** The bytes in its replication backlog. Left out if there are none. */
   backlogBytes: countSchema.optional(),
@@ -109,7 +112,10 @@ export const serverReportSchema = z.object({
   /** The server is loading its data set, so it does not count as alive in its old role. */
   loading: z.boolean(),
   lineage: lineageSchema,
-  /** The lineage before its last promotion (Redis: `master_replid2`), or null. It is shared up to `secondOffset`. */
+  /**
+   * The server's previous replication id (`master_replid2`), or null. Its data up to `secondOffset` was written under
+   * that id.
+   */
   secondLineage: lineageSchema.nullable(),
   secondOffset: z.bigint(),
   /** Master: bytes written to its stream. Slave: bytes of its master's stream that it has processed. */
@@ -124,15 +130,18 @@ export const serverReportSchema = z.object({
     })
     .nullable(),
   connectedSlaves: countSchema,
-  /** Master with a time fence: the slaves that count towards it. Older nodes send none. */
+  /**
+   * Master only: the number of slaves that count towards `min-replicas-to-write`, if that is set. Older nodes send
+   * none.
+   */
   goodSlaves: countSchema.optional(),
-  /** Redis only. Nodes of 793f217 send none. */
+  /** The server's version, clock and priority. Redis only. Nodes of 793f217 send none. */
   traits: serverTraitsSchema.optional(),
   /** The epoch that the server itself claims, for kinds of broker that know one (HTTP). Null for Redis. */
   epoch: z.number().nullable(),
   /**
-   * Only from a slave that has no link to a master and is not loading. It helps an operator choose between servers.
-   * Nodes of 793f217 send none.
+   * What the server holds, to help an operator choose between servers. Only from a slave that has no link to a master
+   * and is not loading. Nodes of 793f217 send none.
    */
   holds: holdingsSchema.optional(),
   /** Redis only: the figures that are compared with the checkpoint after a restart. */
@@ -147,10 +156,13 @@ export type HostState = 'there' | 'gone';
 
 /** The reason why a node cannot open a connection to a server that may be healthy. */
 const obstacleSchema = z.object({
-  /** The name of its alert: `nameNotResolved`, `certificate`, `noDescriptor` or `serverFull`. More may be added. */
+  /**
+   * The name of the alert for this obstacle: `nameNotResolved`, `certificate`, `noDescriptor` or `serverFull`. More may
+   * be added.
+   */
   cause: z.string(),
   detail: z.string(),
-  /** The node has no standing connection to the server either, so it cannot control it. */
+  /** The node has no open connection to the server left either, so it cannot reconfigure the server. */
   cannotSteer: unchecked<boolean>().optional(),
 });
 export type Obstacle = Message<typeof obstacleSchema>;
@@ -186,7 +198,9 @@ const probeOutcomeSchema = z.discriminatedUnion('kind', [
 ]);
 export type ProbeOutcome = Message<typeof probeOutcomeSchema>;
 
-/** A timeout with an obstacle says nothing about the server: the probe never reached it. */
+/**
+ * Whether the probe was never sent, because this node could not open a connection. That says nothing about the server.
+ */
 export const wasNotAsked = (
   outcome: ProbeOutcome | null | undefined,
 ): outcome is ProbeOutcome & { readonly kind: 'silent'; readonly obstacle: Obstacle } =>
@@ -196,13 +210,16 @@ export const observationSchema = z.object({
   ref: replicaRefSchema,
   /** The probe opened a new connection instead of using the established one. */
   fresh: z.boolean(),
-  /** Only for a probe with `readsGrant`: the version of the sync set that the server grants. Null if none was read. */
+  /**
+   * Only for a probe with `readsGrant`: the version of the sync set whose producers the server admits. Null if none was
+   * read.
+   */
   grantedVersion: unchecked<number | null>().optional(),
   outcome: probeOutcomeSchema,
 });
 export type Observation = Message<typeof observationSchema>;
 
-/** Replicas that one store keeps; observations of further ones are dropped. */
+/** The maximum number of replicas in one evidence store. Observations of further ones are dropped. */
 const EVIDENCE_ENTRIES = LIMITS.groups * LIMITS.replicasPerGroup;
 
 /** The weight of the newest answer in the smoothed answer time, as in TCP's smoothed round-trip time. */
@@ -217,7 +234,7 @@ type Inability = { readonly cause: DiskFailure | 'script' | 'readOnly'; readonly
 /** The last sample of a server's offset, and how many samples in a row were higher than the one before. */
 type Flow = { readonly offset: bigint; readonly atMs: number; readonly rises: number };
 
-/** Answers that are closer together than this make one sample. */
+/** The minimum time between two samples of a server's offset. Answers in between are not sampled. */
 const FLOW_SAMPLE_MS = 75;
 
 export type ReplicaEvidence = {
@@ -240,7 +257,7 @@ export type ReplicaEvidence = {
   /** Newest refusal of a new connection. */
   readonly refusedAtMs: number | null;
   readonly silentAtMs: number | null;
-  /** Slave: newest proof of receipt. */
+  /** Slave only: the newest proof that it received data from its master. */
   readonly receipt: Receipt | null;
   /** Slave: newest answer that showed its replication link up with no full resync under way. */
   readonly linkedAtMs: number | null;
@@ -278,7 +295,7 @@ const NOTHING_SEEN: Omit<ReplicaEvidence, 'newest'> = {
 const later = (one: number | null, other: number): number => (one === null ? other : Math.max(one, other));
 
 /**
- * The latest time after which this answer proves that the slave received data from its master. The bound is
+ * The latest time after which, by this answer, the slave must still have received data from its master. The bound is
  * pessimistic: it assumes that the answer describes the moment when the probe was sent, and that
  * `lastReceivedSecondsAgo` was rounded down by a full second. An offset higher than in the previous answer proves a
  * receipt after that previous probe was sent.
@@ -314,7 +331,7 @@ function flowAfter(flow: Flow | null, { offset }: ServerReport, atMs: number): F
   return { offset, atMs, rises: flow !== null && offset > flow.offset ? flow.rises + 1 : 0 };
 }
 
-/** The cause that an answer shows, if any. */
+/** Why the server cannot take writes, according to this answer; null if nothing shows that. */
 function inabilityIn(outcome: ProbeOutcome): Inability['cause'] | null {
   if (outcome.kind === 'answeredError') return /\bBUSY /.test(outcome.error) ? 'script' : null;
   if (outcome.kind !== 'answered') return null;
@@ -329,7 +346,7 @@ function inabilityAfter(kept: Inability | null, outcome: ProbeOutcome, atMs: num
   return cause === kept?.cause ? kept : { cause, sinceMs: atMs };
 }
 
-/** A shorter stall of a master cannot make its slaves' links appear silent. */
+/** The shortest stall of a master that can make its slaves' links appear silent. */
 const STALL_MS = 1_000;
 
 const wasStalled = ({ host, unable, answered }: ReplicaEvidence, atMs: number): boolean =>
@@ -391,7 +408,7 @@ export function absorb(
     case 'answeredError':
       return absorbAnswer(evidence, observation, outcome, atMs);
     case 'disconnected': {
-      // The end of a fresh connection says nothing of the established one.
+      // Losing a connection that was opened for one probe says nothing about the established probe connection.
       if (observation.fresh || (evidence.establishedHeardAtMs ?? -Infinity) > atMs) return evidence;
       // A failed reconnection does not move the moment at which the connection died.
       if (evidence.link === 'down') return evidence;
@@ -445,7 +462,7 @@ export class EvidenceStore {
     this.#entries.delete(ref);
   }
 
-  /** Everything kept, in the order in which replicas were first seen. */
+  /** The evidence about every replica, in the order in which the replicas were first seen. */
   *entries(): IterableIterator<{ readonly ref: ReplicaRef; readonly evidence: ReplicaEvidence }> {
     yield* this.#entries.values();
   }
@@ -469,7 +486,7 @@ export type ProbeResultGround = Message<typeof groundSchema>;
 export const probeResultSchema = z.object({
   site: siteNameSchema,
   verdict: z.enum(['dead', 'alive', 'abstain', 'neverReached']),
-  /** Absent if the verdict is neither `dead` nor `alive`. */
+  /** The evidence on which the verdict rests. Absent if the verdict is neither `dead` nor `alive`. */
   ground: groundSchema.optional(),
   /** One line for the history: what was observed, and when. */
   detail: z.string(),
@@ -492,7 +509,7 @@ export type EvidenceRow = {
   readonly observer: NodeName;
   readonly group: GroupKey;
   readonly replica: ReplicaId;
-  /** Newest outcome and how long ago it was seen. */
+  /** The outcome of the newest probe, and how long ago it was seen. */
   readonly outcome: ProbeOutcome;
   readonly ageMs: number;
   /** Smoothed answer time; null before the first answer. */

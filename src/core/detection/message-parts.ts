@@ -15,7 +15,9 @@ export type Message<Schema extends z.ZodType> = Replicated<Schema>;
 
 export const termSchema: z.ZodType<Term> = countSchema.transform((value) => term(value));
 export const millisecondsSchema = z.number().min(0);
-/** Only the length is checked, unlike the `host:port` of the replicated state. */
+/**
+ * An address in a message. Only its length is checked, whereas addresses in the replicated state must be `host:port`.
+ */
 export const anyAddressSchema = z.string().max(LIMITS.opaqueCharacters);
 
 /** A field that has a type, but that the receiver accepts with any value. */

@@ -7,17 +7,20 @@ import type { Instant } from '../primitives/instant.ts';
 
 /** The wait before the second line, for the same outcome and for a different one. It doubles with each further line. */
 const NEXT_LINE_MS = { same: 10_000, other: 1_000 } as const;
-/** The longest wait; a doubt whose last line is older than this is over. */
+/**
+ * The longest wait between two history lines about one suspicion. If the last line is older, the suspicion counts as
+ * over.
+ */
 export const LONGEST_WAIT_MS = 600_000;
 
-/** The lines that the history has about a doubt so far. */
+/** What the history has recorded so far about a suspicion that led to no failover. */
 export type Doubt<Outcome extends string> = {
   readonly outcome: Outcome;
   /** The outcomes that already have a line. The first line for an outcome is never delayed. */
   readonly named: ReadonlySet<Outcome>;
   readonly atMs: number;
   readonly lines: number;
-  /** Rounds that ended since, without a line. */
+  /** The number of confirmation rounds that have ended since the last line, without a line of their own. */
   readonly unwritten: number;
 };
 
@@ -32,7 +35,7 @@ export function isTurn<Outcome extends string>(
   return now.monotonicMs - doubt.atMs >= waitMs;
 }
 
-/** The doubt after a line for this outcome was written. Pass null for the first line. */
+/** The updated record after a history line for this outcome was written. Pass null for the first line. */
 export const withLine = <Outcome extends string>(
   doubt: Doubt<Outcome> | null,
   outcome: Outcome,

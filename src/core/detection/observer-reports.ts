@@ -11,7 +11,7 @@ type Seen<Ref, Said> = {
   readonly node: NodeName;
   readonly ref: Ref;
   readonly said: Said;
-  /** By this node's clock. */
+  /** When the other node made the observation, by this node's monotonic clock. */
   readonly seenMs: number;
 };
 
@@ -60,7 +60,7 @@ export class ObserverReports<Ref, Said> {
       .sort((one, other) => other.seenMs - one.seenMs);
   }
 
-  /** Among the last report of each node, the newest one that shows a server as reached. */
+  /** The newest report in which any node reached any server. Only the last report of each node is considered. */
   newest(): Seen<Ref, Said> | null {
     const last = [...this.#seen.values()].flatMap((rows) => [...rows.values()].at(-1) ?? []);
     const reaching = last.filter(({ said }) => this.#rules.reaches(said));

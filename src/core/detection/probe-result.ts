@@ -36,7 +36,7 @@ export type Word =
   | { readonly verdict: 'dead' | 'alive'; readonly ground: ProbeResultGround; readonly detail: string }
   | { readonly verdict: 'abstain' | 'neverReached'; readonly detail: string };
 
-/** The probing node. */
+/** What the probing node knows about its own site and the server's. */
 export type Witness = {
   /** This node's site. */
   readonly site: SiteName;
@@ -72,8 +72,8 @@ function wordOnAnswer(report: ServerReport, suspected: Incarnation): Word {
 }
 
 /**
- * A new connection was refused or reset. That means `dead` only if the slaves lost their links too, or the receipt
- * window is over.
+ * The verdict when a new connection was refused or reset. It is `dead` only if the slaves lost their links too, or the
+ * master has been silent for `receiptWindowMs`.
  */
 function wordOnRefusal(
   input: ProbeReportInput,
@@ -143,8 +143,8 @@ function wordWithoutAnswer(input: ProbeReportInput, said: string, waitedMs: numb
 }
 
 /**
- * This node could not send its probe. That proves nothing, but a broken connection plus slaves that all lost their
- * links does.
+ * The verdict when this node could not send its probe. It abstains, unless its established connection broke and the
+ * slaves all lost their links too. Then the master is dead.
  */
 function wordOnObstacle({ master, followers, masterAddress }: ProbeReportInput, why: string): Word {
   const diedMs = master?.link === 'down' ? master.disconnectedAtMs : null;
@@ -161,7 +161,8 @@ function word(input: ProbeReportInput): Word {
   const outcome = input.freshProbe.outcome;
   const unable =
     outcome.kind === 'answered' || outcome.kind === 'answeredError' ? judgeInability(input) : null;
-  // The ground is `silence`, because released nodes know no other ground for a process that is still running.
+  // The master answers, but cannot take writes. That is reported as `silence`, because older nodes know no other ground
+  // for a process that is still running.
   if (unable !== null) return { verdict: 'dead', ground: 'silence', detail: unable.detail };
   if (wasNotAsked(outcome))
     return (input.master?.heardAtMs ?? null) === null

@@ -15,17 +15,20 @@ import { CONFIRMATION_PROBE_MS, isHostGone, type ReplicaEvidence, type ServerRep
 
 /** A live master pings its slaves at least this often (`repl-ping-replica-period`). Preflight ensures that setting. */
 const PING_PERIOD_MS = 1_000;
-/** For scheduling, and for the time that a ping and a probe travel. */
+/** An allowance for scheduling, and for the time that a ping and a probe travel. */
 const PING_SLACK_MS = 100;
 
 /**
- * The time within which the slaves of a live but idle master must show a receipt. A ping is due, and it takes two
- * probes of a slave to prove that the ping came after a given moment.
+ * The time within which the slaves of a live but idle master must show that they received data from it. A ping is due,
+ * and it takes two probes of a slave to prove that the ping came after a given moment.
  */
 export const pingShowsMs = (probeIntervalMs: number): number =>
   PING_PERIOD_MS + 2 * probeIntervalMs + PING_SLACK_MS;
 
-/** The threshold for a silent link. Even after two late pings in a row, the last receipt is more recent than this. */
+/**
+ * A replication link that delivers nothing for this long counts as silent. Even two late pings in a row leave a shorter
+ * gap.
+ */
 const SILENT_LINK_SECONDS = 3;
 
 /**
@@ -47,16 +50,16 @@ export const isReceiving = (report: ServerReport): boolean =>
 
 type FollowerEvidence = { readonly replica: ReplicaId; readonly evidence: ReplicaEvidence | null };
 
-/** The times from which the receipt window is computed. */
+/** The detection time and the probe interval, from which `receiptWindowMs` is computed. */
 type Pace = { readonly detectionMs: number; readonly probeIntervalMs: number };
 
-/** For how long a slave's newest receipt counts as proof that its master is alive. */
+/** For how long data that a slave has received counts as proof that its master is alive. */
 export const receiptWindowMs = ({ detectionMs, probeIntervalMs }: Pace): number =>
   Math.max(detectionMs, pingShowsMs(probeIntervalMs));
 
 /**
- * The slave with the newest proof of receipt from `masterAddress`, later than `sinceMs` and within the window before
- * `nowMs`; null if there is none. A receipt no longer counts once the slave reports its link as down.
+ * The slave that most recently received data from `masterAddress`, later than `sinceMs` and within `receiptWindowMs`
+ * before `nowMs`; null if there is none. A slave no longer counts once it reports its link as down.
  */
 export function stillReceiving(
   followers: readonly FollowerEvidence[],
@@ -77,7 +80,9 @@ export function stillReceiving(
   return best;
 }
 
-/** Slaves' replication links to `masterAddress`, by answers later than `sinceMs` only. */
+/**
+ * The slaves whose link to `masterAddress` is up, and those whose link is down. Only probes sent since `sinceMs` count.
+ */
 export function linksSince(
   followers: readonly FollowerEvidence[],
   masterAddress: string,
@@ -111,14 +116,17 @@ export type Suspicion =
 export type ObserverInput = {
   /** This observer's evidence of the master; null when it never observed it. */
   readonly master: ReplicaEvidence | null;
-  /** The master's process, according to the committed state. */
+  /** The master's run id, according to the committed state. */
   readonly incarnation: Incarnation;
   /** Address that the slaves were told to follow. */
   readonly masterAddress: string;
   /** The group's other replicas. */
   readonly followers: readonly FollowerEvidence[];
   readonly detectionMs: number;
-  /** Only for a current Redis master. Any other server is judged by `detectionMs` alone. */
+  /**
+   * How long a master may be unresponsive while its host is up. Set only for a current Redis master; any other server
+   * is judged by `detectionMs` alone.
+   */
   readonly timeLimit?: BusyTimeout;
   /** How often every replica is probed here. */
   readonly probeIntervalMs: number;
@@ -164,9 +172,9 @@ function judgeAnswer(input: ObserverInput, master: ReplicaEvidence): Suspicion |
 }
 
 /**
- * The fast path needs all three: the established connection died, a new one was refused since, and by answers given
- * since at least one slave's link is down and none is up. Each alone has an innocent cause (a closed idle
- * connection, a full client table or a changed bind address, one slave's network).
+ * Suspects a crashed master without waiting for the detection time. That needs three signs: the established connection
+ * died, a new one was then refused, and at least one slave has since reported its link down and none up. Each alone has
+ * an innocent cause (a closed idle connection, a full client table or a changed bind address, one slave's network).
  */
 function judgeFast(input: ObserverInput, master: ReplicaEvidence): Suspicion | null {
   const diedMs = master.disconnectedAtMs;
@@ -191,14 +199,20 @@ export function isBusy({ master, timeLimit, followers, masterAddress, now }: Evi
   return endedMs < master.heardAtMs || linksSince(followers, masterAddress, master.heardAtMs).up.length > 0;
 }
 
-/** Writes flow when so many samples in a row show a higher offset. Sparser writes may pause by chance. */
+/**
+ * A master counts as taking a steady flow of writes when so many samples in a row show a higher offset. Sparser writes
+ * may pause by chance.
+ */
 const FLOWING_RISES = 8;
 /** Slaves have stopped receiving once their offsets are unchanged for this long, and over three probes. */
 const STOPPED_MS = 150;
 /** How long the last bytes from a lost host may still be in flight. */
 const LAST_BYTES_MS = 50;
 
-/** The time by which a master that missed its next probe must have been lost. Later receipts would prove it alive. */
+/**
+ * The time by which a master that missed its next probe must have been lost. If a slave received data later, the master
+ * is alive.
+ */
 export const lostByMs = ({ master, probeIntervalMs }: Evidenced): number =>
   (master?.heardAtMs ?? 0) + probeIntervalMs + LAST_BYTES_MS;
 
@@ -236,8 +250,8 @@ export function busyTimeoutEndsMs({ master, timeLimit }: Evidenced): number {
 const END_SCRIPT_MS = 1_000;
 
 /**
- * Suspects a master that answers, but needs a failover to take writes again. One with a failing disk is moved without a
- * verdict.
+ * Suspects a master that answers, but needs a failover to take writes again. A master with a failing disk is not
+ * suspected here: it is replaced without being declared dead.
  */
 export function judgeInability(input: Evidenced): Extract<Suspicion, { kind: 'suspect' }> | null {
   const path = input.master?.unable?.cause;
@@ -257,8 +271,8 @@ export function judgeInability(input: Evidenced): Extract<Suspicion, { kind: 'su
 const CONTROLLED = 'it answers, but as a slave: somebody else has reconfigured it';
 
 /**
- * After a master has stalled, its slaves' links appear silent until its next ping. That must not remove them from the
- * sync set.
+ * Whether the master has just recovered from a stall, so that its slaves' links appear silent until its next ping. That
+ * must not remove them from the sync set.
  */
 function awaitsPing(
   { followers, probeIntervalMs, now }: ObserverInput,
@@ -275,11 +289,13 @@ function judgeSilence(input: ObserverInput, heardAtMs: number): Suspicion {
   const silentMs = now.monotonicMs - heardAtMs;
   if (silentMs < input.detectionMs) return { kind: 'alive' };
   const heard = `nothing heard for ${Math.round(silentMs)} ms`;
-  // Start the confirmation early, so that its probes end just when a live master's slaves must have shown a receipt.
+  // Start the confirmation early, so that its probes end just when a live master's slaves must have received its next
+  // ping.
   const aheadMs = Math.max(0, CONFIRMATION_PROBE_MS - probeIntervalMs);
   const receiving = stillReceiving(followers, masterAddress, heardAtMs, now.monotonicMs, input);
   if (receiving !== null) {
-    // A receipt from just after the master's last answer raises no alert. It only means waiting for the next ping.
+    // Data that a slave received just after the master's last answer raises no alert. It only means waiting for the
+    // next ping.
     const alert = receiving.afterMs - heardAtMs >= input.detectionMs;
     const isOver = now.monotonicMs - receiving.afterMs >= receiptWindowMs(input) - aheadMs;
     if (alert || !isOver)

@@ -18,24 +18,24 @@ const RATE_LIMITS = {
   /** The number of old samples kept per group. The older they are, the further apart they lie. */
   marks: 16,
   markEveryMs: 500,
-  /** Older marks are dropped. */
+  /** Samples older than this are dropped. */
   longestSpanMs: 15 * 60_000,
-  /** A shorter span would show the jitter of probes, and not a rate. */
+  /** The shortest time over which a rate is computed. A shorter one would only show the jitter of probes. */
   shortestSpanMs: 400,
   /** A master that was not seen for this long has no rate. */
   freshMs: 2_500,
 } as const;
 
 type Series = {
-  /** Offsets are comparable only within one stream: a Redis lineage, or the address of a RocketMQ master. */
+  /** Offsets are comparable only within one stream: a Redis replication id, or the address of a RocketMQ master. */
   readonly stream: string;
   newest: OffsetSample;
   previous: OffsetSample;
-  /** Oldest first. */
+  /** Earlier samples of the offset, oldest first. */
   readonly marks: OffsetSample[];
 };
 
-/** Drops the mark whose neighbours are closest together, relative to their age. */
+/** Drops one old sample: the one whose neighbours are closest together, relative to their age. */
 function thinOut(marks: OffsetSample[], nowMs: number): void {
   let dropped = 0;
   let closest = nowMs - (marks[1]?.atMs ?? nowMs) > RATE_LIMITS.longestSpanMs ? 0 : Infinity;
@@ -77,8 +77,8 @@ export class WriteRates {
   }
 
   /**
-   * The mean over the last `overMs` or somewhat more, or over the epoch if that is shorter. Null: the master is not seen,
-   * or not for long enough.
+   * The group's mean write rate over the last `overMs` or somewhat more, or over all samples if they span less. Null if
+   * the master is not seen, or has not been seen for long enough.
    */
   bytesPerSecond(group: GroupKey, nowMs: number, overMs = 1_000): number | null {
     const series = this.#fresh(group, nowMs);
@@ -112,7 +112,7 @@ export class WriteRates {
   #fresh(group: GroupKey, nowMs: number): Series | null {
     const series = this.#series.get(group);
     if (series === undefined) return null;
-    // In a large tier, other nodes report on each server only every few seconds, so allow for the sampling interval.
+    // With many servers, other nodes report on each server only every few seconds, so allow for the sampling interval.
     const limitMs = RATE_LIMITS.freshMs + 2 * (series.newest.atMs - series.previous.atMs);
     return nowMs - series.newest.atMs <= limitMs ? series : null;
   }
@@ -132,9 +132,9 @@ function* mastersOf(state: MetadataState): Generator<readonly [GroupKey, SiteNam
 
 export type IdcTraffic = {
   readonly masters: number;
-  /** Masters that the rate leaves out. */
+  /** The number of masters whose write rate is unknown, and so is missing from `bytesPerSecond`. */
   readonly unmeasuredMasters: number;
-  /** Null if the IDC has masters, but none of them is measured. */
+  /** The total write rate. Null if the IDC has masters, but none of them is measured. */
   readonly bytesPerSecond: number | null;
 };
 

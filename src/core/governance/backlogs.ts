@@ -1,4 +1,4 @@
-/** Makes the rows of `GET /v1/backlogs` from samples. */
+/** Builds the rows of `GET /v1/backlogs` from the samples that the governance worker has taken at the masters. */
 import { type Alert, isNamed } from '../alerts/board.ts';
 import type { GroupKey } from '../primitives/identifiers.ts';
 import { pushTo } from '../routing/allocate.ts';
@@ -16,7 +16,7 @@ const byName = (
   other: { readonly consumerGroup: string },
 ): number => (one.consumerGroup < other.consumerGroup ? -1 : 1);
 
-/** `last` is the last topic that the page may include. */
+/** Whether the topic `name` belongs on the requested page. `last` is the last topic that the page may include. */
 const isOnPage = ({ topic, after = '' }: BacklogQuery, last: string | null, name: string): boolean =>
   (topic ?? name) === name && name > after && name <= (last ?? name);
 
@@ -38,8 +38,8 @@ export function groupsWithUndeclaredStreams(
 }
 
 /**
- * A consumer group that exists on only some of a topic's masters is listed for all of them: on the others it
- * has read nothing.
+ * The backlog rows of Redis Streams. A consumer group that exists on only some of a topic's masters is listed for all
+ * of them: on the others it has read nothing.
  */
 export function streamsRows(
   samples: readonly Aged<FindingOf<'streams'>>[],
@@ -107,7 +107,10 @@ function groupRow(group: JoinedGroup, part: GroupPart, topic: string, queues: re
   };
 }
 
-/** Retry topics are listed only while they have a backlog, or where they are asked for by name. */
+/**
+ * The backlog rows of RocketMQ topics. Retry topics are listed only while they have a backlog, or if they are asked for
+ * by name.
+ */
 export function rocketmqRows(
   samples: readonly Aged<SetSample>[],
   declarations: readonly Declaration[],
@@ -145,7 +148,7 @@ export function rocketmqRows(
   );
 }
 
-/** Sorts the rows, and ends the page after the topic with which RocketMQ's rows reach the limit. */
+/** Sorts the rows into one page. The page ends after the topic with which the RocketMQ queues on it reach the limit. */
 export function pageOf(
   rows: readonly Backlog[],
   last: string | null,

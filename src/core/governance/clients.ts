@@ -14,7 +14,10 @@ const UNMEASURED = { kind: 'rocketmq', measures: null, perSecond: null, problems
 
 const isOwnTopic = (topic: string): boolean => !topic.startsWith(RETRY_PREFIX);
 
-/** By client id. Null unless all members use the library: the tier does not know the strategy of the others. */
+/**
+ * The queues assigned to each member, by client id. Null unless all members use pollux's Java library, because the
+ * allocation strategy of the others is unknown.
+ */
 function assignmentOf({ members, parts }: JoinedGroup): ReadonlyMap<string, QueueSet[]> | null {
   if (members.some(({ clientId }) => markOf(clientId) === null)) return null;
   const queuesByTopic = new Map<string, RocketmqQueue[]>();
@@ -45,7 +48,7 @@ function consumerRows(group: JoinedGroup): ClientRow[] {
   const rowOf = ({ clientId, idc, version, report, ageMs, isPaused: isNamed }: Member): ClientRow => {
     const usesLibrary = markOf(clientId) !== null;
     const held = (report?.held ?? []).filter(({ topic }) => isOwnTopic(topic));
-    // A member counts as paused only if the brokers enforce the pause, or the member uses the library and so
+    // A member counts as paused only if the brokers enforce the pause, or the member uses pollux's Java library and so
     // obeys it.
     const isPaused = isStoppedByBrokers || (isNamed && usesLibrary);
     const assigned = assignment === null ? held : (assignment.get(clientId) ?? []);

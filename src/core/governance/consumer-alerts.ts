@@ -39,8 +39,8 @@ const planCommand = ({ group, topic }: Place): string =>
   commandLine('topic plan-allocation', [topic], { 'consumer-group': group.name, cluster: group.cluster });
 
 /**
- * If the members' queues are unknown, as behind a proxy, the broker's offsets still show whether any member
- * fetches.
+ * Whether a queue has a backlog and no reader. If the members' queues are unknown, as behind a proxy, the broker's
+ * offsets still show whether any member fetches.
  */
 function hasNoReader({ group, part, topic }: Place, { queue, behind, inFlight }: SampledQueue): boolean {
   if (behind === 0 || group.holdersOf(topic, part.set, queue).length > 0) return false;
@@ -89,11 +89,11 @@ export class ConsumerAlerts {
   #nowMs = 0;
 
   /**
-   * `raised` holds the ids of the raised alerts. A new worker treats them as confirmed, so that they do not
-   * flap.
+   * Finds the alerts that are due. `raised` holds the ids of those already raised; a new worker treats them as
+   * confirmed, so that they do not flap.
    */
   find(groups: readonly JoinedGroup[], raised: ReadonlySet<string>, nowMs: number): SampledAlert[] {
-    // What this pass does not see again is forgotten.
+    // Start with empty maps, so that conditions and rates which this pass does not see again are forgotten.
     this.#before = { sinceMs: this.#sinceMs, rates: this.#rates };
     this.#sinceMs = new Map();
     this.#rates = new Map();
@@ -161,8 +161,8 @@ export class ConsumerAlerts {
   }
 
   /**
-   * An IDC whose members hold no queue is ignored: the masters are in the other IDC, which is not the group's
-   * fault.
+   * The alert text if members in one IDC get far more messages than those in another; otherwise null. An IDC whose
+   * members hold no queue is ignored: the masters are in the other IDC, which is not the group's fault.
    */
   #unevenText(
     group: JoinedGroup,
@@ -206,7 +206,8 @@ export class ConsumerAlerts {
   }
 
   /**
-   * The duration is measured between sample times, so evaluating one old sample repeatedly confirms nothing.
+   * Whether a condition has lasted long enough for an alert. The duration is measured between sample times, so
+   * evaluating one old sample repeatedly confirms nothing.
    */
   #hasLasted(name: SampledAlert['name'], place: Place, detail: string): boolean {
     const id = alertId(name, subjectOf(place));

@@ -17,7 +17,7 @@ export type JoinedGroup = {
   readonly name: string;
   readonly declaration: Declaration | null;
   readonly parts: readonly GroupPart[];
-  /** Sorted by client id, each with its newest report. */
+  /** The group's members, sorted by client id, each with its newest report. */
   readonly members: readonly Member[];
   /** The members that are known to hold a queue. */
   holdersOf(topic: string, set: GroupName, queue: number): readonly Member[];

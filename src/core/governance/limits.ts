@@ -1,21 +1,27 @@
 /** The pace and the bounds of the governance worker. */
 export const GOVERNANCE_LIMITS = {
-  /** The budget for one master, and for all masters together. A large answer counts as one request for each `requestBytes`. */
+  /**
+   * The maximum rate of requests to one master, and to all masters together. A large answer counts as one request for
+   * each `requestBytes`.
+   */
   requestsPerSecond: { master: 120, all: 1_200 },
   requestBytes: 8 * 1024,
-  /** A job is repeated no sooner than this, however many readers ask. */
+  /** The shortest pause before a job is repeated, however many callers ask for its result. */
   shortestRestMs: 1_000,
-  /** A job also rests for at least this multiple of its own duration. */
+  /** The pause after a job is also at least this multiple of the job's duration. */
   restPerDuration: 3,
   /**
-   * After each failure at a RocketMQ broker the rest doubles, up to this. Anybody can register an address, so
-   * it may be no broker.
+   * After each failure at a RocketMQ broker, the pause before the next attempt doubles, up to this. Anybody can
+   * register an address, so it may be no broker.
    */
   longestBackoffMs: 30_000,
-  /** The leader has each RocketMQ master sampled, and reconciled, this often where the budget allows it. */
+  /**
+   * How often each RocketMQ master is sampled, and how often the declared topics and groups are applied to it, as far
+   * as `requestsPerSecond` allows.
+   */
   samplePeriodMs: 10_000,
   reconcilePeriodMs: 60_000,
-  /** A reader waits this long for a new sample, and then gets the previous one. */
+  /** A request for backlogs or clients waits this long for a new sample, and then gets the previous one. */
   readerWaitMs: 5_000,
   /** An operator's change waits this long for the masters. */
   changeWaitMs: 10_000,
@@ -25,7 +31,10 @@ export const GOVERNANCE_LIMITS = {
   jobsAtOnce: 8,
   /** Results cached on one node. The oldest is evicted first. */
   results: 20_000,
-  /** A result that is not refreshed is dropped once both this time and ten of its job's rests have passed. */
+  /**
+   * A cached result that is not refreshed is dropped once both this time and ten of the pauses between its job's runs
+   * have passed.
+   */
   keptMs: 300_000,
   /**
    * Concurrent requests to one broker. A broker has 16 threads for such requests, and elections need one of
@@ -33,11 +42,17 @@ export const GOVERNANCE_LIMITS = {
    */
   requestsAtOnce: 4,
   requestTimeoutMs: 5_000,
-  /** A broker waits 10 s for a consumer's report, and one of its threads waits with it. */
+  /**
+   * The timeout for fetching a consumer's report through a broker. The broker itself waits 10 s for it, which blocks
+   * one of its threads.
+   */
   reportTimeoutMs: 11_000,
-  /** No further consumer is asked for its report after this time. */
+  /** One sample asks consumers for their reports for at most this long. */
   reportsWithinMs: 10_000,
-  /** A rebalance period, a first pull and a commit: after it, each queue that has a reader has an offset. */
+  /**
+   * The time within which each queue that has a reader gets a committed offset: a rebalance period, a first pull and a
+   * commit.
+   */
   firstOffsetsWithinMs: 45_000,
   /** The interval at which a stock consumer rebalances. */
   rebalancePeriodMs: 20_000,
@@ -45,7 +60,7 @@ export const GOVERNANCE_LIMITS = {
   queuesPerJob: 500,
   backlogPage: { queues: 2_000, masters: 64 },
   clientsListed: 5_000,
-  /** Two rebalance periods of a stock consumer. A shorter condition raises no alert. */
+  /** How long a condition must last to raise an alert: two rebalance periods of a stock consumer. */
   confirmMs: 40_000,
   alertsPerName: 32,
   /**
@@ -53,12 +68,15 @@ export const GOVERNANCE_LIMITS = {
    * and at least `perSecond`.
    */
   uneven: { ratio: 2.5, perSecond: 1 },
-  /** A new master gets the topics that it lacks for this long after its election, if no earlier result is known. */
+  /**
+   * For this long after its election, a new master is given the topics that it lacks, if no earlier job's result is
+   * known.
+   */
   restoreWithinMs: 600_000,
   problemsNamed: 5,
   /** The largest result that nodes exchange, compressed and uncompressed. */
   sharedBytes: { packed: 2 * 1024 * 1024, plain: 64 * 1024 * 1024 },
-  /** Requests of readers that wait for the worker. */
+  /** The maximum number of callers' requests that wait for the worker. */
   readersAtOnce: 64,
   workerHeapMb: 512,
 } as const;

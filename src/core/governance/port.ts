@@ -1,4 +1,4 @@
-/** What a listener may ask of the governance worker. No call rejects. */
+/** The requests that a node's listeners may send to the governance worker thread. No returned promise rejects. */
 import type { Reposition, Repositioned } from '../context/reposition.ts';
 import type { BrokerAnswer } from '../context/rocketmq-port.ts';
 import type { ClientList } from '../context/session-requests.ts';
@@ -20,7 +20,10 @@ export type Backlog = Omit<StreamsBacklog, 'consumerGroups'> & {
   readonly consumerGroups: (ConsumerBacklog & { readonly queues?: QueueBacklog[] })[];
 };
 
-/** `problems`: why broker groups or sets are missing from the page. `next`: the `after` of the next page. */
+/**
+ * One page of backlogs. `problems`: why broker groups or sets are missing from it. `next`: the `after` of the next
+ * page.
+ */
 export type BacklogPage = {
   readonly backlogs: Backlog[];
   readonly next: string | null;
@@ -51,10 +54,13 @@ export type GovernancePort = {
    * accepted them.
    */
   reconcile(sets: readonly string[]): Promise<Result<null>>;
-  /** What the change of a RocketMQ topic's queues waits for. */
+  /** The conditions that a running change of a RocketMQ topic's queues is still waiting for. */
   queueChangeObstacles(topic: string): Promise<Result<readonly string[]>>;
   /** Rewinds or skips a consumer group in topics of RocketMQ. */
   reposition(topics: readonly string[], order: Reposition): Promise<Result<Repositioned>>;
-  /** As `awaitCopy` of `context/rocketmq-port.ts`. */
+  /**
+   * Waits until a slave has copied its master's topics, groups and offsets. See `awaitCopy` in
+   * `context/rocketmq-port.ts`.
+   */
   awaitCopy(slaveAddress: string, masterAddress: string): Promise<BrokerAnswer>;
 };

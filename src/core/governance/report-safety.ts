@@ -29,7 +29,10 @@ export function withStability(
   });
 }
 
-/** `samples`: of this master and of the others in its cluster. */
+/**
+ * Returns a test of whether a group's members can safely be asked for their queues. `samples` are those of this master
+ * and of the others in its cluster.
+ */
 export function reportGuard(
   samples: readonly Pick<SetSample, 'topics' | 'groups'>[],
 ): (group: SampledGroup) => boolean {
@@ -44,7 +47,8 @@ export function reportGuard(
       const hasOffsets = (topic: string): boolean =>
         !topics.has(topic) || part?.topics.find((one) => one.topic === topic)?.withoutOffset === 0;
       if (subscribed.every(hasOffsets)) return true;
-      // A queue that stays without an offset has no reader, unless the group is paused or pulls by itself.
+      // If a queue stays without an offset for this long, it has no reader, so asking is safe. That does not hold if
+      // the group is paused or pulls by itself.
       return (
         part?.mayConsume === true && !isPulling && part.stableMs >= GOVERNANCE_LIMITS.firstOffsetsWithinMs
       );

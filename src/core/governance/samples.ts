@@ -15,7 +15,7 @@ export const jobSchema = z.discriminatedUnion('kind', [
   z.object({ kind: z.literal('rocketmq'), set: groupNameSchema }),
   /** Applies the declared topics, consumer groups and pauses to that master. */
   z.object({ kind: z.literal('reconcile'), set: groupNameSchema }),
-  /** Takes the change of a RocketMQ topic's queues one round further. */
+  /** Advances a running change of a RocketMQ topic's queues by one step. */
   z.object({ kind: z.literal('queueChange'), topic: z.string() }),
 ]);
 export type Job = Replicated<typeof jobSchema>;
@@ -26,7 +26,7 @@ export const subjectOf = (job: Job): string =>
 export const jobKey = (job: Job): string =>
   `${job.kind} ${subjectOf(job)}${job.kind === 'streams' ? ` ${job.topics.join()}` : ''}`;
 
-/** `contract/streams.ts` explains the fields. */
+/** One consumer group's backlog. `contract/streams.ts` explains the fields. */
 const consumerBacklogSchema = z.object({
   consumerGroup: z.string(),
   owner: z.string().nullable(),
@@ -69,21 +69,26 @@ const memberReportSchema = z.object({
   held: z
     .array(z.object({ topic: z.string(), group: groupNameSchema, queues: z.array(z.number()) }))
     .nullable(),
-  /** Fetched, and not yet handled. */
+  /** The number of messages that the consumer has fetched and not yet handled. */
   cachedMessages: z.number(),
 });
 export type MemberReport = Replicated<typeof memberReportSchema>;
 
-/** The report is null where the consumer did not answer, or another set's sample has it. */
+/**
+ * A member of a consumer group. `report` is null if the consumer did not answer, or another broker set's sample has the
+ * report.
+ */
 const memberSchema = z.object({ ...clientShape, report: memberReportSchema.nullable() });
 export type SampledMember = Replicated<typeof memberSchema>;
 
 const queueSchema = z.object({
   queue: z.number(),
-  /** The offset of the next message that is written, and that up to which the group has acknowledged. */
+  /**
+   * `end`: the offset that the next message will get. `committed`: the offset up to which the group has acknowledged.
+   */
   end: z.number(),
   committed: z.number(),
-  /** Not acknowledged, and still stored. */
+  /** The number of messages that the group has not acknowledged and the broker still stores. */
   behind: z.number(),
   /**
    * The part of `behind` that a consumer has fetched. Null for RocketMQ 4 brokers, which do not report it.
@@ -103,7 +108,7 @@ const groupSchema = z.object({
   isPulling: z.boolean(),
   subscribed: z.array(z.string()),
   members: z.array(memberSchema),
-  /** `withoutOffset`: the number of queues in which the group has never committed. */
+  /** The group's queues in each topic. `withoutOffset`: the number of queues in which the group has never committed. */
   topics: z.array(z.object({ topic: z.string(), queues: z.array(queueSchema), withoutOffset: z.number() })),
   /** The time for which neither the members nor the `withoutOffset` counts have changed. */
   stableMs: z.number(),
@@ -131,7 +136,7 @@ export type TopicTraits = Replicated<typeof topicTraitsSchema>;
 
 const reconciledSchema = z.object({
   kind: z.literal('reconcile'),
-  /** Null for a set with fixed roles. */
+  /** The set's master epoch. Null for a set with fixed roles, whose master pollux does not elect. */
   masterEpoch: z.number().nullable(),
   /** Topics of the routes that an operator has deleted at the broker only. The next master does not get them. */
   deletedTopics: z.array(z.string()),
@@ -139,14 +144,14 @@ const reconciledSchema = z.object({
   restoredTopics: z.array(z.string()),
   /** Topic settings that routes do not carry, for the topics that have any. */
   traits: z.array(topicTraitsSchema),
-  /** What the master has refused. */
+  /** The changes that the master has refused, as messages. */
   problems: z.array(z.string()),
 });
 export type Reconciled = Replicated<typeof reconciledSchema>;
 
 const queueChangeRoundSchema = z.object({
   kind: z.literal('queueChange'),
-  /** The phase and the masters that the next two fields are about. */
+  /** Identifies the phase of the change and the masters to which `settledMs` and `delayEnds` refer. */
   key: z.string(),
   /** The time for which masters and routes have shown this phase's queue counts. Null while they differ. */
   settledMs: z.number().nullable(),
@@ -168,5 +173,5 @@ export const findingSchema = z.discriminatedUnion('kind', [
 export type Finding = Replicated<typeof findingSchema>;
 export type FindingOf<Kind extends Job['kind']> = Extract<Finding, { readonly kind: Kind }>;
 
-/** `ageMs` counts from the beginning of the job. */
+/** A job's result with its age, which counts from the beginning of the job. */
 export type Aged<Value> = { readonly value: Value; readonly ageMs: number };

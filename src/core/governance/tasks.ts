@@ -1,4 +1,4 @@
-/** The parts of the replicated state that the governance worker gets. It never sees the whole. */
+/** The parts of the replicated state that the governance worker gets. It never sees the whole state. */
 import type { ClusterName, GroupName, NodeName, SiteName } from '../primitives/identifiers.ts';
 import { countsOn, groupsOf } from '../primitives/queue-counts.ts';
 import { accepted, type Result, refused } from '../primitives/refusal.ts';
@@ -28,24 +28,24 @@ export type SetTask = {
   readonly slaveAddresses: readonly string[];
   /** The other broker sets of the same cluster. */
   readonly otherSets: readonly GroupName[];
-  /** How many sets share the budget of requests. */
+  /** The number of broker sets, among which the worker's limit on requests per second is divided. */
   readonly setCount: number;
-  /** Null for a set with fixed roles. */
+  /** The election of the current master. Null for a set with fixed roles, whose master pollux does not elect. */
   readonly election: {
     readonly masterEpoch: number;
     readonly recordId: string | null;
     readonly isRecent: boolean;
     readonly minInSyncReplicas: number | null;
   } | null;
-  /** What the routes say that the set has: the topics of applications, with their retry and dead-letter topics. */
+  /** The set's topics according to the routes: those of applications, with their retry and dead-letter topics. */
   readonly topics: ReadonlyMap<string, SetQueues>;
   /** Consumer groups whose members are asked for their reports through another set. */
   readonly reportedElsewhere: ReadonlySet<string>;
-  /** Each with its queues on this set only. */
+  /** The declared topics, each with only its queues on this set. */
   readonly declaredTopics: readonly DeclaredTopic[];
   readonly removedTopics: readonly string[];
   readonly orderedTopics: ReadonlySet<string>;
-  /** `mayConsume` is null where the tier leaves that to `mqadmin`. */
+  /** The declared consumer groups. `mayConsume` is null if pollux leaves the broker's `consumeEnable` to `mqadmin`. */
   readonly declaredGroups: readonly {
     readonly name: string;
     readonly topics: readonly string[];
@@ -54,8 +54,9 @@ export type SetTask = {
 };
 
 /**
- * A consumer registers with every set of its routes, but only one set per IDC requests its report. One set
- * overall would not do, because in zone mode a consumer registers only in its own IDC.
+ * Whether another broker set is the one that fetches this consumer group's reports. A consumer registers with every set
+ * of its routes, but only one set per IDC requests its report. One set overall would not do, because in zone mode a
+ * consumer registers only in its own IDC.
  */
 function isReportedElsewhere(
   state: MetadataState,
@@ -129,7 +130,8 @@ function isJoining({ rocketmqQueueChanges }: MetadataState, topic: string, name:
 }
 
 export function* setTaskOf(state: MetadataState, name: GroupName, wallMs: number): Steps<Result<SetTask>> {
-  // The scan yields, and the state may change meanwhile. So read everything that must be consistent after it.
+  // The scan of the topics yields, and the state may change meanwhile. So everything that must be consistent is read
+  // after the scan.
   const routed = yield* topicsOfSet(state, name);
   const brokers = brokersOf(state, name);
   if (!brokers.ok) return brokers;
@@ -158,15 +160,15 @@ export function* setTaskOf(state: MetadataState, name: GroupName, wallMs: number
 export type QueueChangeTask = {
   readonly change: RocketmqQueueChange;
   readonly sets: readonly (Pick<SetTask, 'cluster' | 'set' | 'masterAddress' | 'slaveAddresses'> & {
-    /** Changes with each election. */
+    /** Identifies the set's master. It changes with each election. */
     readonly master: string;
-    /** With the queues that this set has in the current phase. */
+    /** The topic's declaration, with the queues that this set has in the current phase of the change. */
     readonly declared: DeclaredTopic;
-    /** The routes show those queues. */
+    /** Whether the routes already show the queue counts of `declared`. */
     readonly isRouted: boolean;
   })[];
   readonly declaredGroups: readonly string[];
-  /** How many changes share the budget of requests. */
+  /** The number of running queue changes, among which the worker's limit on requests per second is divided. */
   readonly changeCount: number;
 };
 

@@ -1,7 +1,8 @@
 /**
- * Chooses the new master: among the servers that were revoked and then read, the one with the best place in the
- * committed history. The place outranks every preference, because only the best place is sure to hold every
- * acknowledged write. IDC, priority and id break ties, and an IDC that is being evacuated comes last.
+ * Chooses the new master. Servers are first revoked (stopped from acknowledging writes) and then read. The one whose
+ * data reaches furthest in the group's committed history wins: it has the best `Place` (`history-place.ts`). That
+ * outranks every preference, because only that server is sure to hold every acknowledged write. IDC, priority and id
+ * break ties, and an IDC that is being evacuated comes last.
  *
  * If the old master answers as the same process before a promotion is committed, it holds everything. It is reinstated,
  * unless the move is meant to replace it and another server holds as much.
@@ -46,8 +47,8 @@ function mayHoldMore({ report: other }: ServerRead, { report: furthest }: Server
  * holds the most. Empty if one server is clearly ahead.
  *
  * A server that boots from its append-only file starts a new stream at offset 0, however much it holds. So after a
- * power cut, a server that has everything may look like one that has nothing. A tier that cannot retain servers
- * overwrites all but the chosen one, so it must not choose by itself.
+ * power cut, a server that has everything may look like one that has nothing. Until an upgrade is finished, pollux
+ * overwrites all servers but the chosen one, so it must not choose by itself.
  */
 export function notToldApart(reads: readonly ServerRead[]): readonly ServerRead[] {
   const [furthest, ...others] = reads
@@ -78,14 +79,15 @@ function pick(group: BrokerGroup, fits: readonly Fit[], phase: Fencing): Pick {
   if (phase.preferred !== null) {
     const named = fits.find((fit) => fit.replica.id === phase.preferred) ?? null;
     if (named === null) return { fit: null, shortfall: `${phase.preferred}, the first master, was not read` };
-    // An earlier attempt has committed the server's process. A different process may have started without the data.
+    // An earlier attempt at adoption may have recorded the server's run id. A different process may have started
+    // without the data.
     const committed = named.replica.incarnation;
     if (committed !== null && committed !== named.read.report.incarnation) {
       return { fit: named, shortfall: `${phase.preferred} was restarted while it was being adopted` };
     }
     if (!isComplete(named)) return { fit: null, shortfall: `${phase.preferred} was in a full resync` };
-    // Preflight refuses this case, so either the first master has lost its data since, or the other server has taken
-    // writes.
+    // Preflight refuses an empty first master while another server has data. If that is so now, the first master has
+    // lost its data since, or the other server has taken writes.
     const other = fits.find(
       ({ read }) => read.report.lineage !== named.read.report.lineage && (keysOf(read) ?? 0) > 0,
     );
@@ -170,8 +172,8 @@ function chooseFirstMaster(input: CandidateInput, phase: Fencing): Choice {
 }
 
 /**
- * The newest epoch whose rules this server speaks for. It speaks for a rule if it may have acknowledged writes under
- * it, or holds all writes that were acknowledged under it.
+ * The newest epoch whose acknowledged writes this server may hold: the epoch in which it may have acknowledged writes
+ * itself, or the one before an epoch whose initial data it holds in full.
  */
 function speaksFor(read: CountedRead, { branches, history }: Coverage): number {
   const { replica, incarnation, report, place } = read;
@@ -189,7 +191,7 @@ function speaksFor(read: CountedRead, { branches, history }: Coverage): number {
 
 type Beginning = { readonly epoch: number; readonly place: Place };
 
-/** The place at which each epoch and each aborted promotion is known to have begun. */
+/** The position in the replication history at which each epoch and each aborted promotion is known to have begun. */
 const beginningsOf = ({ history: { reigns, givenUp } }: Coverage): readonly Beginning[] => [
   ...reigns.map(({ epoch, cut }) => ({ epoch, place: { epoch, offset: cut } })),
   ...givenUp.flatMap(({ epoch, cutEpoch, cut }) =>
@@ -198,14 +200,16 @@ const beginningsOf = ({ history: { reigns, givenUp } }: Coverage): readonly Begi
 ];
 
 /**
- * Whether `candidate` holds everything acknowledged that any server read may hold. Another server may hold bytes that the
- * candidate lacks, on a branch of the history that the candidate is not on. The better place alone does not settle that: a
- * later promotion that was aborted as well may have gone on from the other branch, and its rule acknowledged that tail.
+ * Whether `candidate` holds every acknowledged write that any of the servers read may hold. Another server may hold
+ * bytes that the candidate lacks, on a branch of the history that the candidate is not on. Being on the newer branch
+ * does not settle that: a later promotion, also aborted, may have continued the other branch, and those bytes may have
+ * been acknowledged then.
  *
- * Take a write that was acknowledged under a rule of epoch e, and that some server read holds. The write was acknowledged
- * before any later promotion was proven, because nothing is acknowledged under that rule after such a proof. So every
- * promotion of a later epoch began with the write. Now take the promotions later than all rules that the server speaks for.
- * Bytes that one of them did not begin with were therefore never acknowledged.
+ * Take a write that was acknowledged under a sync set of epoch e, and that the other server holds. The write was
+ * acknowledged before any later promotion was proven, because nothing is acknowledged under that sync set after such a
+ * proof. So every promotion of a later epoch began with the write. Now take a promotion later than the epoch that
+ * `speaksFor` gives for the other server. Any of that server's bytes that this promotion did not begin with were
+ * therefore never acknowledged.
  */
 export function leavesNothing(candidate: CountedRead, coverage: Coverage): boolean {
   const { history, counted } = coverage;
@@ -238,7 +242,7 @@ const goesOn = (group: BrokerGroup, read: ServerRead): boolean =>
   group.reigns.at(-1)?.master === read.replica &&
   group.reigns.at(-1)?.incarnation === read.report.incarnation;
 
-/** Sorts the better candidate first. Everything but the place only breaks ties. */
+/** Sorts the better candidate first: the one whose data reaches further. All other criteria only break ties. */
 function byMerit(input: CandidateInput, phase: Fencing, counted: readonly CountedRead[]) {
   const { group, closedSites, avoided } = input;
   const site = siteOfMaster(group);
@@ -256,7 +260,7 @@ function byMerit(input: CandidateInput, phase: Fencing, counted: readonly Counte
       movesAway(phase) ? Number(isMaster) : Number(!isMaster),
       drift,
       release,
-      // Servers that share its lineage can follow it without a full resync.
+      // Prefer a candidate whose replication id many servers share: they can follow it without a full resync.
       -followers(read),
       Number(replica.site !== site),
       priority,
@@ -271,9 +275,10 @@ function byMerit(input: CandidateInput, phase: Fencing, counted: readonly Counte
 }
 
 /**
- * The offset that a candidate must reach. A floor beyond the newest epoch's cut was seen on an acknowledging set, so it
- * counts. A floor at the cut only marks where that epoch began, and the data before it need not have been acknowledged,
- * so it counts as 0. If the epoch's lineage has changed, the cut is that of its first lineage.
+ * The offset that a candidate must reach: `group.floor`, the highest offset known to be acknowledged. It counts only if
+ * it lies beyond `cut`, the offset at which the newest epoch began, because only then was it seen on enough slaves.
+ * Otherwise the data before it need not have been acknowledged, and the result is 0. If the replication id changed
+ * during the epoch, the `cut` of its first record is used.
  */
 const provenFloor = (group: BrokerGroup): bigint => {
   const newest = group.reigns.at(-1)?.epoch;
@@ -293,7 +298,8 @@ function judgeReads(input: CandidateInput, phase: Fencing, coverage: Coverage): 
   const best = ordered.find((read) => leavesNothing(read, coverage)) ?? ordered[0] ?? null;
   const judged = { ...coverage, counted: ordered.filter((read) => read !== best) };
   if (best !== null) judged.counted.unshift(best);
-  if (best === null) return { best, coverage: judged, shortfall: 'no server that counts was read' };
+  if (best === null)
+    return { best, coverage: judged, shortfall: 'no server was read that counts for a lossless promotion' };
   const uncovered = coverage.uncovered[0];
   if (uncovered !== undefined)
     return { best, coverage: judged, shortfall: describeUncovered(uncovered, coverage) };
@@ -310,8 +316,8 @@ function judgeReads(input: CandidateInput, phase: Fencing, coverage: Coverage): 
 }
 
 /**
- * For an operator's failover, first tries the proof without the old master, so that it is reinstated only if there is
- * no other way.
+ * Finds the best candidate, and what is missing to prove its promotion lossless. For an operator's failover, it first
+ * tries without the old master, so that the old master is reinstated only if there is no other way.
  */
 function judge(input: CandidateInput, phase: Fencing): Judged {
   const { group, reads } = input;
@@ -361,9 +367,9 @@ const notRead = (replica: ReplicaId, site: SiteName): HistoryCandidate => ({
 });
 
 /**
- * The server to promote once an operator has accepted the loss: the named one, or else the one that loses least. A tier
- * that cannot retain the other servers prefers one that counts for the proof, and chooses none if the offsets do not
- * show which holds the most.
+ * The server to promote once an operator has accepted the loss: the named one, or else the one that loses least.
+ * Without `canRetain` the other servers will be overwritten. Then a server that counts for the proof is preferred, and
+ * none is chosen if the offsets do not show which holds the most.
  */
 function bestUnproven(
   { group, reads, canRetain = false }: CandidateInput,
@@ -379,8 +385,8 @@ function bestUnproven(
 }
 
 /**
- * A retained server stays retained while it may hold more than the master. After an accepted loss, every such server is
- * retained.
+ * The servers that stay fenced after this promotion ("retained"), because they may hold data that `chosen` lacks. After
+ * an accepted loss, that is every such server. Otherwise it is only those already retained or listed in `further`.
  */
 function retainedAfter(
   { group, reads, canRetain }: CandidateInput,
@@ -418,7 +424,7 @@ function decline(input: CandidateInput, judged: Judged): Choice {
   };
 }
 
-/** The only server that holds everything is in an IDC where an operator has stopped automatic action. */
+/** The outcome when the best candidate is in an IDC where an operator has paused automation: nobody is promoted. */
 function keepOut({ group, reads }: CandidateInput, { coverage }: Judged, best: ServerRead): Choice {
   const { site } = replicaOf(group, best.replica);
   return {
@@ -478,20 +484,23 @@ function resume(input: CandidateInput, phase: Fencing, judged: Judged): Choice |
   if (restart?.kind !== 'resume') return null;
   const { read, retained } = restart;
   if (phase.unsafe && (phase.preferred ?? read.replica) !== read.replica) return null;
-  // Under `async`, a running slave is good enough. A restarted server is preferred to it only if that holds more.
+  // Under `async`, a running slave is good enough. A restarted server is preferred only if it holds more than that
+  // slave.
   if (judged.best !== null && judged.shortfall === null) {
     if (goesOn(group, read) || (leadOf(group, read, judged.best)?.bytes ?? 0) <= 0) return null;
   }
   return promote(input, judged, read, 'restarted', retained);
 }
 
-/** Without a proof, promotes only if an operator has accepted the loss. */
+/**
+ * Handles a choice that is not proven lossless: promotes if an operator has accepted the loss, and declines otherwise.
+ */
 function force(input: CandidateInput, phase: Fencing, judged: Judged): Choice {
   const read = phase.unsafe && input.collectionOver ? bestUnproven(input, phase, judged.best) : null;
   return read === null ? decline(input, judged) : promote(input, judged, read, 'unsafe');
 }
 
-/** Whether to wait, despite a proof, for unread servers that could lead to a better choice. */
+/** Whether to wait for unread servers that could lead to a better choice, although `best` could be promoted already. */
 function waitsForMore(input: CandidateInput, phase: Fencing, best: CountedRead, ground: Ground): boolean {
   const { group, avoided, collectionOver } = input;
   if (collectionOver) return false;
@@ -517,7 +526,8 @@ export function chooseCandidate(given: CandidateInput): Choice {
   const input = { ...given, reads: given.reads.filter((read) => read.report.role === 'slave') };
   if (group.reigns.length === 0) return chooseFirstMaster(input, phase);
   const judged = judge(input, phase);
-  // Naming a retained server reverses an earlier choice. The proof must not substitute the current master for it.
+  // An operator who names a server that was kept fenced for its data (retained) reverses an earlier choice. The current
+  // master must not be chosen instead, even though its promotion is provable.
   if (phase.unsafe && phase.preferred !== null && retainedOf(group).includes(phase.preferred)) {
     const overruled = {
       ...judged,

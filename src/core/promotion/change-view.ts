@@ -17,11 +17,11 @@ export type ReplicaState = {
    * another node, because its delay is unknown.
    */
   readonly askedMs: number | null;
-  /** It answered some node within the detection time. */
+  /** Whether the server has answered some node within the detection time. */
   readonly reachable: boolean;
   /**
-   * How long ago the committed process was last seen following the master with its link up; 0 while it does. It is
-   * never longer than this leader has been watching.
+   * How long ago the server, with its recorded run id, was last seen following the master with its link up; 0 while it
+   * does. It is never longer than this leader has been watching.
    */
   readonly awayForMs: number;
   /** The process or its host is known to be gone, so it is removed without the usual wait. */
@@ -33,7 +33,10 @@ export type ReplicaState = {
  * repeats them.
  */
 export type ControlProgress = {
-  /** The newest grant (or promotion) that the master confirmed, with what it reported after that. */
+  /**
+   * The newest grant (the list of slaves and producers that may connect) or promotion that the master has confirmed,
+   * with the figures that it reported afterwards.
+   */
   readonly granted: {
     readonly version: number;
     readonly inbound: readonly ReplicaId[];
@@ -42,24 +45,30 @@ export type ControlProgress = {
     readonly connectedSlaves: number;
     /** Monotonic moment at which the master first confirmed this version to this leader. */
     readonly versionSinceMs: number;
-    /** The master was asked to raise its time fence once the joiner attaches, and has not confirmed that yet. */
+    /**
+     * The master was asked to raise `min-replicas-to-write` once a joining slave attaches, and has not confirmed that
+     * yet.
+     */
     readonly awaitsJoiner?: boolean;
   } | null;
   /** The replicas that were revoked and read, each with its process at that time. */
   readonly fenced: ReadonlyMap<ReplicaId, Incarnation>;
-  /** For each member, the catching-up replicas whose replication users its current process has confirmed. */
+  /** For each sync set member, the replicas that may catch up from it: it has confirmed their replication users. */
   readonly chained: ReadonlyMap<ReplicaId, readonly ReplicaId[]>;
   /** Servers with an action in flight, or one that just failed. No step may start another action on them. */
   readonly notNow: ReadonlySet<ReplicaId>;
 };
 
 export type ChangeInput = {
-  /** In phase `active`. */
+  /** The group, which must be in phase `active`. */
   readonly group: BrokerGroup;
   readonly replicas: ReadonlyMap<ReplicaId, ReplicaState>;
   readonly progress: ControlProgress;
   readonly nowMs: number;
-  /** A member that is away for longer is removed. The time counts from the grant of the current version at the earliest. */
+  /**
+   * A member that is away for longer than this is removed from the sync set. The time counts from when the master
+   * confirmed the current sync set version, at the earliest.
+   */
   readonly removeAfterMs: number;
 };
 
@@ -77,8 +86,8 @@ export type ChangeStep =
       readonly reattach: { readonly replica: ReplicaId; readonly incarnation: Incarnation } | null;
     }
   /**
-   * On the master: admit exactly the slaves `inbound` and the producers of `version`, and set the time fence of its
-   * rule. The same step cuts a member off before it is removed.
+   * On the master: admit exactly the slaves `inbound` and the producers of sync set `version`, and set
+   * `min-replicas-to-write` to match. The same step disconnects a member before it is removed.
    */
   | {
       readonly kind: 'grant';
@@ -120,11 +129,14 @@ export type ChangeStep =
       readonly detail: string;
     };
 
-/** Changes leave this many of the rules in force unused, so that the limit never stops a promotion. */
+/**
+ * Older sync sets stay in force until members have caught up, and their number is limited. Ordinary changes leave this
+ * many slots unused, so that the limit never stops a promotion.
+ */
 const RULES_LEFT_FOR_PROMOTIONS = 4;
 /**
- * Replacing a server may use this many of the reserve, because rules that wait for a dead member settle only once it is
- * removed.
+ * Replacing a server may use this many of the slots reserved for promotions, because a sync set that waits for a dead
+ * member can be dropped only once that member is removed.
  */
 const RULES_FOR_REPLACEMENT = 2;
 
@@ -137,7 +149,10 @@ export type ChangeView = {
   readonly masterReport: ServerReport;
   /** Members to remove now, all at once. */
   readonly leaving: readonly SyncSetMember[];
-  /** Members that are away and stay: their removal would leave the policy unmet, or too many rules are in force. */
+  /**
+   * Members that are away but stay in the sync set: their removal would leave the policy unmet, or too many sync sets
+   * are in force.
+   */
   readonly kept: readonly SyncSetMember[];
   readonly roomForChange: boolean;
 };
@@ -163,8 +178,9 @@ export const restarted = (input: ChangeInput, member: SyncSetMember): boolean =>
 };
 
 /**
- * Whether the member's process has ended for good. Only a probe sent after the grant proves that: an earlier report may
- * show the process that ran before the member's.
+ * Whether the member's process has ended for good, because another process answers at its address. Only a probe sent
+ * after the master confirmed this sync set proves that: an earlier one may show the process that ran before the
+ * member's.
  */
 export const isGone = ({ input, last }: ChangeView, member: SyncSetMember): boolean => {
   const { granted } = input.progress;
@@ -173,15 +189,15 @@ export const isGone = ({ input, last }: ChangeView, member: SyncSetMember): bool
   return restarted(input, member) && askedMs >= granted.versionSinceMs;
 };
 
-/** Follows the master as the committed process, link up, no resync under way. */
+/** Whether the member follows the master with its recorded run id, its link up and no resync under way. */
 export const isLinked = (input: ChangeInput, member: SyncSetMember): boolean => {
   const state = stateOf(input, member.replica);
   return state.reachable && state.awayForMs === 0 && !restarted(input, member);
 };
 
 /**
- * Whether the committed process is in a full resync from the master. It is coming back, but acknowledges nothing until
- * then.
+ * Whether the member, with its recorded run id, is in a full resync from the master. It acknowledges nothing until that
+ * ends.
  */
 const isResyncing = (input: ChangeInput, master: Replica, member: SyncSetMember): boolean => {
   const { report, reachable } = stateOf(input, member.replica);
@@ -213,8 +229,9 @@ function awayMembers(input: ChangeInput, master: Replica, last: SyncSet): SyncSe
 }
 
 /**
- * Splits the members that are away. Under `block` a member stays if its removal would leave the policy unmet: writes would stay
- * blocked, and every proof can still use the member.
+ * Splits the members that are away into those to remove and those to keep. With `onShortage: block`, a member is kept
+ * if its removal would leave the policy unmet: writes would stay blocked anyway, and a promotion can still count the
+ * member.
  */
 function splitAway(
   input: ChangeInput,
@@ -238,9 +255,9 @@ function splitAway(
 }
 
 /**
- * Whether another rule may come into force without making a later promotion hit the limit. If the newest rule needs
- * more members than it has, nothing is acknowledged and no rule settles until members join. Then a change may use the
- * reserve too.
+ * Whether another sync set may come into force without making a later promotion hit the limit on their number. If the
+ * newest set needs more members than it has, nothing is acknowledged and no older set is dropped until members join.
+ * Then a change may also use the slots reserved for promotions.
  */
 function hasRoomForChange(group: BrokerGroup): boolean {
   const stay = rulesThatStay(group);
@@ -252,8 +269,8 @@ function hasRoomForChange(group: BrokerGroup): boolean {
 }
 
 /**
- * Null if nothing may be changed: the group is not active, or its master does not answer as the committed process and
- * role.
+ * Builds the view from which sync set changes are planned. Null if nothing may be changed: the group is not active, or
+ * its master does not answer as a master with the recorded run id.
  */
 export function viewOf(input: ChangeInput): ChangeView | null {
   const { group } = input;

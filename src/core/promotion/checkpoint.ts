@@ -8,9 +8,15 @@ import { LIMITS } from '../primitives/limits.ts';
 import type { ByteRange, Checkpoint, SeenFile } from '../state/groups/restart-state.ts';
 import type { ServerRead } from './coverage.ts';
 
-/** Each server writes a `SELECT` of its own after a start or a rewrite. Files with the same writes may differ by that. */
+/**
+ * Each server writes a `SELECT` of its own into its append-only file after a start or a rewrite. So files with the same
+ * writes may differ by this many bytes.
+ */
 export const SELECT_BYTES = 24;
-/** A server that began without a file shows a base of 0 bytes, and about 90 after its restart. */
+/**
+ * The largest base size of an append-only file that counts as empty. A server that began without a file shows a base of
+ * 0 bytes, and about 90 after its restart.
+ */
 export const EMPTY_BASE_BYTES = 128;
 
 export const seenFileOf = (
@@ -19,9 +25,9 @@ export const seenFileOf = (
 ): SeenFile | undefined => checkpoint?.files.find((file) => file.replica === replica);
 
 /**
- * The range of base sizes that the file may show after a restart. A running server counts the writes that arrived
- * during a rewrite as part of the base, but a restarted one does not. If the rewrite was not observed, they are assumed
- * to be at most half of it.
+ * The range of base sizes (`aof_base_size`) that the append-only file may show after a restart. A running server counts
+ * the writes that arrived during a rewrite as part of the base, but a restarted one does not. If the rewrite was not
+ * observed, those writes are assumed to be at most half of the base.
  */
 function baseOf(before: SeenFile | undefined, { baseBytes }: AppendOnlyFile, offset: bigint): ByteRange {
   if (before?.base.most === baseBytes) return before.base;
@@ -129,7 +135,10 @@ export function nextCheckpoint(
   };
 }
 
-/** Bytes that the server's file has gained since the checkpoint; negative where it lost some. Null where it is another file. */
+/**
+ * Bytes that the server's append-only file has gained since the checkpoint; negative if it has shrunk. Null if it is
+ * not the file that the checkpoint saw.
+ */
 export function fileGrowth(checkpoint: Checkpoint | undefined, read: ServerRead): number | null {
   const seen = seenFileOf(checkpoint, read);
   const file = read.report.disk?.appendOnlyFile ?? null;
@@ -141,7 +150,9 @@ export function fileGrowth(checkpoint: Checkpoint | undefined, read: ServerRead)
     : null;
 }
 
-/** How long the master's file was when it held what this server holds now; null where that is unknown. */
+/**
+ * How long the master's append-only file was when the master held the data that this server holds now; null if unknown.
+ */
 export function filePosition(checkpoint: Checkpoint | undefined, read: ServerRead): ByteRange | null {
   const seen = seenFileOf(checkpoint, read);
   const growth = fileGrowth(checkpoint, read);

@@ -12,14 +12,17 @@ export type Eligibility = {
   readonly priority: number;
 };
 
-/** Why a server has given no report, as the predicate of a sentence about it. */
+/** Gives the reason why a server has sent no report, in words that follow its name, such as "does not answer". */
 export type WhyUnread = (replica: ReplicaId) => string;
 export const isSilent: WhyUnread = () => 'does not answer';
 
 export type CandidateInput = {
-  /** In phase `fencing`. The phase's reason, preferred server and unsafe flag affect the choice. */
+  /**
+   * The group, which must be in phase `fencing`. The phase's reason, preferred server and unsafe flag affect the
+   * choice.
+   */
   readonly group: BrokerGroup;
-  /** Reports taken after revoking, in this phase. */
+  /** The servers' reports, each read in this fencing phase after the server was stopped from acknowledging writes. */
   readonly reads: readonly ServerRead[];
   readonly eligibility?: ReadonlyMap<ReplicaId, Eligibility>;
   /** IDCs that are being evacuated. A server there is chosen only if no server elsewhere holds as much. */
@@ -28,14 +31,17 @@ export type CandidateInput = {
   readonly closedSites?: ReadonlySet<SiteName>;
   /** Every reachable server was read, or the time for that is over, so do not wait for a better choice. */
   readonly collectionOver: boolean;
-  /** The tier can retain servers. Until an upgrade is finished, all but the chosen one are overwritten. */
+  /**
+   * Whether servers that may hold more data than the new master can be kept fenced, with their data. That needs a
+   * finished upgrade; until then, all but the chosen server are overwritten.
+   */
   readonly canRetain?: boolean;
   readonly whyUnread?: WhyUnread;
 };
 
 /**
- * `proven`: holds every acknowledged write. `async`: nothing was promised. `restarted`: holds what the disks of restarted
- * servers hold. `unsafe`: an operator accepted loss.
+ * Why a promotion is allowed. `proven`: the candidate holds every acknowledged write. `async`: the policy promised
+ * nothing. `restarted`: no restarted server has more on its disk. `unsafe`: an operator accepted a loss.
  */
 export type Ground = 'proven' | 'async' | 'restarted' | 'unsafe';
 
@@ -47,14 +53,14 @@ export type Choice =
       /** Offset and lineage at which the candidate was read. */
       readonly cut: bigint;
       readonly cutLineage: Lineage;
-      /** Epoch, or aborted promotion, that wrote its last byte; null where its place is not known. */
+      /** The epoch, or aborted promotion, that wrote the candidate's last byte; null if that is not known. */
       readonly cutEpoch: Epoch | null;
-      /** Lineages that earlier aborted promotions were found to have begun. */
+      /** The replication ids that earlier aborted promotions were found to have started. */
       readonly branches: readonly { readonly epoch: Epoch; readonly lineage: Lineage }[];
       /** The old master itself is promoted again. */
       readonly reinstated: boolean;
       readonly ground: Ground;
-      /** Servers that must not follow it, because they may hold what it lacks. */
+      /** Servers that stay fenced instead of following the new master, because they may hold data that it lacks. */
       readonly retained: readonly ReplicaId[];
       readonly detail: string;
       readonly candidates: readonly HistoryCandidate[];
@@ -65,9 +71,9 @@ export type Choice =
    */
   | {
       readonly kind: 'wait' | 'unprovable' | 'closed';
-      /** Replicas whose reading would help. */
+      /** The replicas that could complete the proof if they were read. */
       readonly missing: readonly ReplicaId[];
-      /** Of the best server read; null when none counts. */
+      /** The offset of the best server that was read; null if none counts for the proof. */
       readonly bestOffset: bigint | null;
       readonly detail: string;
       readonly candidates: readonly HistoryCandidate[];

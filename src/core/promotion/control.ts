@@ -1,10 +1,11 @@
 /**
  * The actions that the leader may ask a driver to perform on a server, and their outcomes. Every action is idempotent,
- * because a new leader that resumes a phase issues it again. A driver performs the actions on one server in order, one at a
- * time. It rejects an action whose term or path is older than the newest one that has controlled the server.
+ * because a new leader that resumes a phase issues it again. A driver performs the actions on one server in order, one
+ * at a time. It rejects an action whose Raft term or `path` number is older than the newest one that has controlled the
+ * server.
  *
- * `done` means that the server confirmed every part of the action. Anything else is `failed`, and the action may then have
- * been performed in part.
+ * `done` means that the server confirmed every part of the action. Anything else is `failed`, and the action may then
+ * have been performed in part.
  */
 
 import { z } from 'zod';
@@ -56,9 +57,12 @@ const accountsSchema: z.ZodType<ServerAccounts> = z.object({
 /** Everything that a driver needs to know about the server that an action is for. */
 const controlTargetSchema = replicaRefSchema.extend({
   address: anyAddressSchema,
-  /** A leader of 793f217 leaves this out, which means version 1. */
+  /**
+   * The versions of pollux's ACL users on the server, and related facts. A leader of 793f217 leaves this out, which
+   * means version 1.
+   */
   accounts: accountsSchema.optional(),
-  /** For a fresh probe: read only which sync set the server grants. */
+  /** Asks a probe on a new connection to read only the version of the sync set whose producers the server admits. */
   readsGrant: unchecked<true>().optional(),
 });
 export type ControlTarget = Message<typeof controlTargetSchema>;
@@ -70,12 +74,15 @@ export type TimeFence = Message<typeof timeFenceSchema>;
 const producerGrantSchema = z.object({
   /** Producers that wait for this sync set's acknowledgement count write as the Redis user `w-<version>`. */
   syncSetVersion: countSchema,
-  /** When the master stops all writers, including those that do not wait for acknowledgements. Null: never. */
+  /** The limit at which the master refuses all writes, even from clients that do not WAIT. Null: there is none. */
   timeFence: timeFenceSchema.nullable(),
 });
 export type ProducerGrant = Message<typeof producerGrantSchema>;
 
-/** Applied to a candidate before its promotion: aligned settings that it missed, and at least the old master's memory limit. */
+/**
+ * Settings applied to a candidate before its promotion: those that it missed in a `group align`, and a memory limit at
+ * least as high as the old master's.
+ */
 const inheritanceSchema = z.object({
   missed: settingValuesSchema,
   memoryLimit: memoryLimitSchema.nullable(),
@@ -114,15 +121,19 @@ const controlActionSchema = z.discriminatedUnion('kind', [
     producer: producerGrantSchema,
   }),
   /**
-   * On a running master, or on a member with a chained slave: exactly `members` may replicate from it, and exactly
-   * `producer` may write, under its time fence. With null no producer may write, and the time fence is left as it is.
+   * Sets who may connect to a master, or to a slave that feeds another: exactly `members` may replicate from it, and
+   * exactly `producer` may write. With a null `producer` nobody may write, and `min-replicas-to-write` is left as it
+   * is.
    */
   z.object({
     kind: z.literal('grant'),
     expectedIncarnation: incarnationSchema,
     members: membersSchema,
     producer: producerGrantSchema.nullable(),
-    /** Set the time fence only once enough slaves are attached, or after a short wait. Older nodes set it at once. */
+    /**
+     * Set `min-replicas-to-write` only once enough slaves are attached, or after a short wait. Older nodes set it at
+     * once.
+     */
     awaitsJoiner: z.literal(true).optional(),
   }),
   /** Makes the server follow `masterAddress`, logging in there as this replica's own replication user. */
@@ -134,8 +145,9 @@ const controlActionSchema = z.discriminatedUnion('kind', [
   /** Reads the server's identity, and changes nothing. `isRequested`: an operator asked, so the operator's login may be sent. */
   z.object({ kind: z.literal('identify'), isRequested: z.boolean() }),
   /**
-   * Gives the identified process this replica's users. Unless it `keepsRole`, it is also fenced and prepared. If an operator
-   * asked, the logins of `formerNames` are tried too.
+   * Takes control of the identified process by creating this replica's ACL users on it. Unless `keepsRole` is set, the
+   * server is also fenced, and its file made to boot it fenced. If an operator asked, the logins of `formerNames` are
+   * tried too.
    */
   z.object({
     kind: z.literal('take'),
@@ -154,12 +166,15 @@ const controlActionSchema = z.discriminatedUnion('kind', [
     proveWritable: z.boolean().exactOptional(),
     /** On a managed Redis server: read only its report, and the version of the sync set whose producers it admits. */
     readGrant: z.literal(true).optional(),
-    /** The servers of its group, which it must be able to follow. Older nodes ignore them. */
+    /** The servers of the inspected server's group, which it must be able to follow. Older nodes ignore them. */
     servers: z.array(declaredServerSchema).max(LIMITS.replicasPerGroup).optional(),
-    /** Align the server in memory first, because an operator asked for that. */
+    /** Settings and users of the master to apply to the server first, in memory, because an operator asked for that. */
     carry: carrySchema.optional(),
   }),
-  /** Applies `carry` to a managed server in memory, then reads its profile, including the settings `names`. */
+  /**
+   * Applies the settings and users in `carry` to a managed server, in memory. Then reads its profile, including the
+   * settings `names`.
+   */
   z.object({
     kind: z.literal('align'),
     expectedIncarnation: incarnationSchema,
@@ -170,11 +185,14 @@ const controlActionSchema = z.discriminatedUnion('kind', [
   z.object({
     kind: z.literal('check'),
     expectedIncarnation: incarnationSchema,
-    /** The grant that the master last confirmed; null for any other server. */
+    /** The slaves and producers that the master last confirmed it admits; null for any other server. */
     master: z.object({ members: membersSchema, producer: producerGrantSchema }).nullable(),
     /** Rewrite a slave's configuration file, in the same way as at its adoption. */
     writeFile: z.boolean(),
-    /** An alignment that the file lacks, with those of its settings that the running server lacks too. */
+    /**
+     * A `group align` that is not yet in the server's configuration file. `missed`: its settings that the running
+     * server lacks too.
+     */
     alignment: z.object({ id: z.string(), missed: settingValuesSchema }).optional(),
   }),
   /**
@@ -194,7 +212,7 @@ const controlActionSchema = z.discriminatedUnion('kind', [
 ]);
 export type ControlAction = Message<typeof controlActionSchema>;
 
-/** Each has a stable code and a sentence. */
+/** A list of problems or warnings, each with a stable code and a sentence. */
 const remarksSchema = z.array(z.object({ code: z.string(), message: z.string() }));
 
 /** The result of preflight on one server. */
@@ -226,7 +244,7 @@ const findingSchema = z.object({
   what: z.string(),
   expected: z.string(),
   found: z.string(),
-  /** The check has repaired it, in memory. */
+  /** Whether the check has repaired the difference, in memory. */
   mended: z.boolean(),
   advice: z.string(),
 });
@@ -235,7 +253,7 @@ export type Finding = Message<typeof findingSchema>;
 const serverCheckSchema = z.object({
   profile: serverProfileSchema.optional(),
   findings: z.array(findingSchema).max(LIMITS.findingsPerCheck),
-  /** Users with administrative rights, other than the tier's own. The leader decides whether one of them is new. */
+  /** Users with administrative rights, other than pollux's own. The leader decides whether one of them is new. */
   administrators: z.array(z.string()).max(LIMITS.administratorsPerCheck),
   /** The revision of the group's users that was applied before the server was read. Left out if applying it failed. */
   usersRevision: countSchema.optional(),

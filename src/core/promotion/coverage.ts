@@ -1,13 +1,11 @@
 /**
- * Decides which of the servers that were read count for a proof, and which sync sets in force they satisfy. Both the
- * prediction and the choice use this code, so that a group is never fenced for a proof that the choice would then
- * reject.
+ * Decides which of the servers that were read count for the proof that a promotion loses no acknowledged write, and
+ * which sync sets in force they satisfy. The prediction before fencing (`predict.ts`) and the choice after it
+ * (`candidates.ts`) both use this code, so that a group is never fenced for a proof that the choice would then reject.
  *
- * A set is satisfied in any of three cases:
- * - The members that were read intersect every acknowledging set.
- * - Its master was read as the same process, and so holds everything.
- * - A server was read that holds all the data that a later epoch began with. That epoch's candidate was proven over
- *   this set.
+ * A set is satisfied in any of three cases. (1) The members that were read intersect every acknowledging set. (2) Its
+ * master was read as the same process, and so holds everything. (3) A server was read that holds all the data that a
+ * later epoch began with; that epoch's candidate was proven over this set.
  *
  * An aborted promotion counts as an epoch here, and its candidate as that epoch's master.
  */
@@ -44,14 +42,17 @@ type Rules = Pick<SyncSet, 'members' | 'rule' | 'leaving'>;
  */
 export const neededReads = (set: Rules): number => set.members.length - acknowledgingCount(set) + 1;
 
-/** The members among `read`; one that answers as another process than the committed one counts for nothing. */
+/** The set's members that are among `read`. A server whose run id differs from the recorded one does not count. */
 export function countedMembers(set: Pick<SyncSet, 'members'>, read: readonly ReadMember[]): SyncSetMember[] {
   return set.members.filter((member) =>
     read.some((one) => one.replica === member.replica && one.incarnation === member.incarnation),
   );
 }
 
-/** While members are leaving, the master's time fence relies on the staying ones only. So their rule must be covered too. */
+/**
+ * Whether `read` also covers the members that stay while others are leaving the set. That is needed because the
+ * master's `min-replicas-to-write` then relies on the staying members only.
+ */
 function coversStaying({ members, leaving }: Rules, read: readonly ReadMember[]): boolean {
   if (leaving === undefined) return true;
   const staying = members.filter(({ replica }) => !leaving.replicas.includes(replica));
@@ -69,24 +70,29 @@ export const covers = (set: Rules, read: readonly ReadMember[]): boolean =>
  */
 export const promisesNothing = (set: SyncSet): boolean => !set.degraded && acknowledgingCount(set) === 0;
 
-/** A server's report. For a choice, but not for a prediction, it must have been read after the server was revoked. */
+/**
+ * A server's report. To choose a master, it must have been read after the server was stopped from acknowledging writes.
+ * A prediction may use any report.
+ */
 export type ServerRead = {
   readonly replica: ReplicaId;
   readonly report: ServerReport;
   /**
-   * The newest evidence before the revocation showed a full resync or a load under way. Cutting that short leaves an
-   * empty or partial data set behind the old lineage and offset.
+   * The last probe before the server was fenced showed a full resync or a load under way. Interrupting that leaves an
+   * empty or partial data set, although the server still reports its old replication id and offset.
    */
   readonly wasSyncing?: boolean;
 };
 
-/** A read that counts: right process, on the committed history, complete. */
+/**
+ * A server that counts for a promotion's proof: it has the recorded run id, and complete data from the group's history.
+ */
 export type CountedRead = {
   readonly replica: ReplicaId;
   readonly incarnation: Incarnation;
   readonly report: ServerReport;
   readonly place: Place;
-  /** It is the master of an epoch, still the same process: it holds all that was written in it. */
+  /** The epoch of which this same process was the master, so that it holds all of that epoch's writes; null if none. */
   readonly masterOfEpoch: EpochRecord | null;
   /**
    * The newest aborted promotion whose candidate was this same process. It holds all that was written under that
@@ -96,14 +102,14 @@ export type CountedRead = {
 };
 
 export type Coverage = {
-  /** Best place first. */
+  /** The servers that count for the proof, the one whose data reaches furthest first. */
   readonly counted: readonly CountedRead[];
   readonly excluded: readonly { readonly replica: ReplicaId; readonly why: string }[];
-  /** Rules in force that the counted reads do not satisfy. */
+  /** The sync sets in force of which too few members were read. */
   readonly uncovered: readonly SyncSet[];
-  /** Lineages that aborted promotions have begun, as far as is known. */
+  /** The replication ids that aborted promotions have started, as far as is known. */
   readonly branches: Branches;
-  /** The history to which the places refer. */
+  /** The group's history, to which the `place` of each counted server refers. */
   readonly history: GroupHistory;
 };
 
@@ -182,7 +188,10 @@ function withContinuation(group: GroupHistory, reads: readonly ServerRead[]): Gr
   return continuation === undefined ? group : { ...group, reigns: [...group.reigns, continuation] };
 }
 
-/** Judges the reads against the rules in force. A replica that was read twice counts by its last report. */
+/**
+ * Works out which servers count for a proof, and which sync sets in force they leave unsatisfied. A replica that was
+ * read twice counts by its last report.
+ */
 export function coverageOf(committed: GroupHistory, reads: readonly ServerRead[]): Coverage {
   const counted: CountedRead[] = [];
   const excluded: { replica: ReplicaId; why: string }[] = [];
@@ -214,7 +223,7 @@ export function describeUncovered(set: SyncSet, coverage: Coverage): string {
   return `sync set ${set.version} of epoch ${set.epoch} ${asks}; ${names}`;
 }
 
-/** Members of a set that were not read as the committed process. */
+/** The members of a set that were not read, have restarted, or do not count for the proof for another reason. */
 export const missingOf = (set: SyncSet, coverage: Coverage): ReplicaId[] =>
   set.members
     .filter(

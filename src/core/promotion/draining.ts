@@ -64,7 +64,7 @@ export function needOfReplica(
   return (report?.connectedSlaves ?? 0) > 0 ? passingNeed(`${id} still feeds a replica`) : null;
 }
 
-/** The live view of the node that is asked, in addition to the replicated state. */
+/** What the answering node currently observes of other nodes and of servers. It is not in the replicated state. */
 type Seen = {
   readonly leader: NodeName | null;
   readonly isConnected: (node: NodeName) => boolean;

@@ -1,9 +1,10 @@
 /**
  * Decides which servers may be promoted, apart from how much they hold, and which is preferred among equals.
  *
- * A barred server still counts for the proof if an eligible one holds as much. If the barred one is ahead, the others
- * must prove without it that they hold every acknowledged write. Otherwise the group waits, because Redis lets no
- * server catch up from a slave that has no master.
+ * A server is barred from promotion by `replica-priority 0`, a fast clock or missing data. It still counts for the
+ * proof if an eligible server holds as much. If the barred one is ahead, the eligible ones alone must be enough to
+ * prove that no acknowledged write is lost. Otherwise the group waits, because Redis lets no server catch up from a
+ * slave that has no master.
  */
 import type { ServerReport } from '../detection/evidence.ts';
 import { commandFor } from '../primitives/command-line.ts';
@@ -28,8 +29,8 @@ export function clockText(aheadMs: number): string {
 
 /**
  * How far the server's clock is ahead of the master's. A dead master's clock cannot be read again, so the node's wall
- * clock is used to detect whether the server's clock was set back since the difference was noted. That can lift a bar,
- * but never cause one.
+ * clock is used to detect whether the server's clock was set back since the difference was noted. That correction can
+ * make a server eligible again, but never ineligible.
  */
 function clockAheadMs({ notes }: Replica, { traits }: ServerReport, wallMs: number): number {
   if (notes?.clock === undefined || traits === undefined) return 0;
@@ -46,7 +47,10 @@ function barOf(replica: Replica, report: ServerReport, wallMs: number): Eligibil
   return report.traits?.priority === 0 ? { why: 'it has replica-priority 0', losesData: false } : null;
 }
 
-/** `wallMs` is this node's wall clock at the time of the report. The last master is never barred. */
+/**
+ * Whether a server may be promoted, and how it ranks among equals. The last master always may. `wallMs` is this node's
+ * wall clock at the time of the report.
+ */
 export function eligibilityOf(
   group: BrokerGroup,
   replica: Replica,
@@ -66,7 +70,7 @@ export function eligibilityOf(
 type Promotion = Extract<Choice, { kind: 'promote' }>;
 type Bar = NonNullable<Eligibility['bar']>;
 
-/** A promotion could be proven, but only of a barred server. */
+/** The outcome when a lossless promotion is provable only for a server that must not be promoted automatically. */
 type Barred = Omit<Exclude<Choice, Promotion>, 'kind'> & { readonly kind: 'barred' };
 
 export const overrulingText = (group: BrokerGroup, id: ReplicaId, { losesData }: Bar): string =>
@@ -78,7 +82,10 @@ export const barredText = (group: BrokerGroup, id: ReplicaId, bar: Bar): string 
   `No eligible slave is proven to hold every acknowledged write. ${id} (${findReplica(group, id)?.endpoints.client}) ` +
   `is not promoted, because ${bar.why}. Change that, or ${overrulingText(group, id, bar)}`;
 
-/** An operator who names a server overrules its priority. Overruling a bar that protects data also needs `--unsafe`. */
+/**
+ * Makes the server that an operator has named eligible, even with `replica-priority 0`. If it is ineligible because its
+ * promotion would lose data, `--unsafe` is needed too.
+ */
 function withOperatorsWord(input: CandidateInput): CandidateInput {
   const { phase } = input.group;
   if (phase.kind !== 'fencing' || phase.reason !== 'operatorFailover' || phase.preferred === null)
@@ -88,7 +95,9 @@ function withOperatorsWord(input: CandidateInput): CandidateInput {
   return { ...input, eligibility: new Map(input.eligibility).set(phase.preferred, { ...named, bar: null }) };
 }
 
-/** `chooseCandidate`, with barred servers passed over. */
+/**
+ * Like `chooseCandidate`, but skips servers that must not be promoted because of their priority, clock or missing data.
+ */
 export function chooseEligible(given: CandidateInput): Choice | Barred {
   const input = withOperatorsWord(given);
   const { group } = input;

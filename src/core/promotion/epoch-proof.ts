@@ -3,9 +3,9 @@
  * commits.
  *
  * A server's claim to be the master proves nothing, because one that is cut off keeps claiming it long after a
- * failover. Its time fence proves nothing either, because a failover is faster. But a promotion revokes slaves first,
- * and a revoked slave has no link. So a master is current as long as too many slaves follow it for any promotion to
- * have happened.
+ * failover. That it still accepts writes under `min-replicas-to-write` proves nothing either, because a failover is
+ * faster than that limit. But a promotion revokes slaves first, and a revoked slave has no link. So a master is current
+ * as long as too many slaves follow it for any promotion to have happened.
  */
 
 import type { ServerReport } from '../detection/evidence.ts';
@@ -23,9 +23,9 @@ export type EpochProof =
    */
   | { readonly kind: 'allFollow'; readonly master: ReplicaId }
   /**
-   * Too few members are missing for a promotion under these sync sets. The other nodes may have replaced the sets, so
-   * this is a proof only while the master still grants one of them. A set is dropped only after the master has granted
-   * a later one.
+   * So many members follow the master that no promotion can have happened under the sync sets `versions`. The other
+   * nodes may have replaced those sets, so this is a proof only while the master still admits the producers of one of
+   * them. A set is dropped only after the master has switched to a later one.
    */
   | { readonly kind: 'enoughFollow'; readonly master: ReplicaId; readonly versions: readonly number[] };
 
@@ -34,11 +34,17 @@ const NONE: EpochProof = { kind: 'none' };
 const isOfEndedEpoch = ({ reigns }: BrokerGroup, { lineage }: ServerReport): boolean =>
   lineage !== reigns.at(-1)?.lineage && reigns.some((epochRecord) => epochRecord.lineage === lineage);
 
-/** Each promotion begins a lineage, so the lineage says whom a linked slave follows, directly or below a member. */
+/**
+ * Whether the slave replicates from this master, directly or through another slave. Each promotion starts a new
+ * replication id, so the same id and a link that is up prove it.
+ */
 const isFollowing = (slave: ServerReport | undefined, master: ServerReport): boolean =>
   slave?.follows?.linkUp === true && slave.lineage === master.lineage;
 
-/** `reports` are the servers' current answers. The proof is only as recent as the oldest of them. */
+/**
+ * Tries to prove who the master is from `reports`, the servers' current answers. The proof is only as recent as the
+ * oldest of them.
+ */
 export function proveEpoch(group: BrokerGroup, reports: ReadonlyMap<ReplicaId, ServerReport>): EpochProof {
   const [claim, rival] = [...reports].filter(
     ([, report]) => report.role === 'master' && !isOfEndedEpoch(group, report),
@@ -69,7 +75,8 @@ export function proveEpoch(group: BrokerGroup, reports: ReadonlyMap<ReplicaId, S
 export function awaitsSlaves(group: BrokerGroup, reports: readonly ServerReport[]): boolean {
   const set = activeSyncSet(group);
   if (set === null) return false;
-  // A member that is leaving still counts: the master lowers its fence only some time after that commit.
+  // A member that is leaving still counts: the master lowers `min-replicas-to-write` only some time after that is
+  // committed.
   const needed = timeFenceOf(group, { members: set.members, rule: set.rule })?.minimumSlaves ?? 0;
   if (needed === 0 || needed > set.members.length) return false;
   return !reports.some(

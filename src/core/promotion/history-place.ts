@@ -1,11 +1,11 @@
 /**
  * Places a server's data in the committed history of its group.
  *
- * The epochs form one chain. Each began at its `cut` of the previous stream, and offsets keep counting across a
- * promotion. A server on the chain holds exactly the chain's bytes up to its offset, so offsets on the chain are
- * comparable. That is true whichever lineage it reports: a slave that has just attached to a new master reports the new
- * lineage while it still lacks bytes of the old one. A server with data beyond a later epoch's cut has left the chain,
- * and counts for nothing until it is resynchronised.
+ * The epochs form one chain. Each began at some offset of the previous epoch's replication stream, called its `cut`,
+ * and offsets keep counting across a promotion. A server on the chain holds exactly the chain's bytes up to its offset,
+ * so offsets on the chain are comparable. That is true whichever lineage it reports: a slave that has just attached to
+ * a new master reports the new lineage while it still lacks bytes of the old one. A server with data beyond a later
+ * epoch's cut has left the chain, and counts for nothing until it is resynchronised.
  *
  * If a master continues under a new replication id, `reigns` gets a further record with the same epoch.
  *
@@ -17,7 +17,7 @@ import type { ServerReport } from '../detection/evidence.ts';
 import type { Epoch, Incarnation, Lineage, ReplicaId } from '../primitives/identifiers.ts';
 import type { AbortedPromotion, BrokerGroup, EpochRecord } from '../state/state.ts';
 
-/** Epoch of the promotion that began each known lineage. */
+/** For each replication id that an aborted promotion started, the epoch number of that promotion. */
 export type Branches = ReadonlyMap<Lineage, Epoch>;
 
 type Process = { readonly replica: ReplicaId; readonly incarnation: Incarnation };
@@ -41,8 +41,9 @@ export const lastTakenInBy = (
   ) ?? null;
 
 /**
- * Whether the server's lineage began at this promotion's cut. `secondOffset` is the first byte that is not shared on
- * some servers, and the last shared byte on others, so both are accepted.
+ * Whether the server's replication id was started by this promotion, at the offset where its candidate took over.
+ * `secondOffset` is the first byte that is not shared on some servers, and the last shared byte on others, so both are
+ * accepted.
  */
 function branchedOff({ replica, report }: Named, from: AbortedPromotion): boolean {
   const { incarnation, secondLineage, secondOffset, offset } = report;
@@ -51,24 +52,25 @@ function branchedOff({ replica, report }: Named, from: AbortedPromotion): boolea
   return secondLineage === from.cutLineage && secondOffset <= from.cut + 1n;
 }
 
-/** The lineages that are already on record, and so cannot be new branches. */
+/** The replication ids that are already on record, and so cannot be new branches of the history. */
 function lineagesBefore({ reigns, givenUp }: GroupHistory): ReadonlySet<Lineage> {
   const recorded = givenUp.flatMap(({ lineage, cutLineage }) => [lineage ?? cutLineage, cutLineage]);
   return new Set([...reigns.map(({ lineage }) => lineage), ...recorded]);
 }
 
 /**
- * Finds the lineage that each aborted promotion began, from the committed state and from these servers' reports. A
- * lineage may not be on record, because the candidate died or did not answer. Then it is inferred from the servers that
- * are on it.
+ * Finds the lineage (replication id) that each aborted promotion began, from the committed state and from these
+ * servers' reports. A lineage may not be on record, because the candidate died or did not answer. Then it is inferred
+ * from the servers that are on it.
  *
- * A promotion's candidate and members were revoked and read on one lineage, `cutLineage`, and none beyond the cut.
- * Until the next epoch is active, a revoked process can change its lineage in only two ways. As the candidate of a
- * promotion, it begins a new one. As a member, it takes the one that the candidate began. So a process that is no
- * longer on the `cutLineage` of its last promotion reports the lineage which that promotion began.
+ * A promotion's candidate and members were revoked and read on one lineage, `cutLineage`, and none beyond `cut`, the
+ * candidate's offset. Until the next epoch is active, a revoked process can change its lineage in only two ways. As the
+ * candidate of a promotion, it begins a new one. As a member, it takes the one that the candidate began. So a process
+ * that is no longer on the `cutLineage` of its last promotion reports the lineage which that promotion began.
  *
- * Its second lineage must agree. A candidate without a backlog has no second lineage, because Redis forgets it when the
- * new master's stream begins. Such a candidate must be exactly at the cut, or its backlog must begin there.
+ * The process's previous lineage (`master_replid2`) must be that `cutLineage`. A candidate without a backlog has no
+ * second lineage, because Redis forgets it when the new master's stream begins. Such a candidate must be exactly at the
+ * cut, or its backlog must begin there.
  *
  * A lineage is ignored if two promotions seem to have begun it, or if its promotion seems to have begun several. That
  * happens only if a server was reconfigured by hand.
@@ -101,7 +103,7 @@ export type Place = { readonly epoch: Epoch; readonly offset: bigint };
 
 type Placed = { readonly place: Place } | { readonly place: null; readonly why: string };
 
-/** Oldest first; at least the newest epoch. */
+/** A group's epochs and aborted promotions, oldest first. `reigns` holds at least the newest epoch. */
 type History = Pick<BrokerGroup, 'reigns' | 'givenUp'>;
 
 export const comparePlaces = (one: Place, other: Place): number => {
@@ -111,7 +113,9 @@ export const comparePlaces = (one: Place, other: Place): number => {
 
 const outside = (why: string): Placed => ({ place: null, why });
 
-/** The place of a server at `offset` that reports the lineage of the epoch record at `index`. */
+/**
+ * The position in the history of a server at `offset` that reports the replication id of the epoch record at `index`.
+ */
 function onChain({ reigns }: History, index: number, offset: bigint): Placed {
   const named = reigns[index];
   if (named === undefined) return outside('the group has no epoch yet');
@@ -129,26 +133,33 @@ function onChain({ reigns }: History, index: number, offset: bigint): Placed {
 const promotionOf = ({ givenUp }: History, epoch: Epoch | null): AbortedPromotion | null =>
   givenUp.find((promotion) => promotion.epoch === epoch) ?? null;
 
-/** The place of `offset` on the stream of `epoch`, or on the earlier stream from which that one branched. */
+/**
+ * The position in the history of `offset` on the stream of `epoch`, or on the earlier stream from which that one
+ * branched.
+ */
 function onStream(history: History, epoch: Epoch | null, offset: bigint): Placed {
   const promotion = promotionOf(history, epoch);
   if (promotion === null) {
     const index = history.reigns.findLastIndex((epochRecord) => epochRecord.epoch === epoch);
     return index < 0
-      ? outside('what its history goes on from is not known')
+      ? outside('the origin of its replication history is not known')
       : onChain(history, index, offset);
   }
   const place = { epoch: promotion.epoch, offset };
   if (offset > promotion.cut) return { place };
   const before = onStream(history, promotion.cutEpoch, offset);
-  // The branch's origin may be unknown, but a server exactly at the cut holds all that the branch began with.
+  // The branch's origin may be unknown, but a server exactly at its starting offset holds all that the branch began
+  // with.
   return before.place === null && offset === promotion.cut ? { place } : before;
 }
 
 const epochRecordOf = (reigns: readonly EpochRecord[], lineage: Lineage | null): number =>
   lineage === null ? -1 : reigns.findLastIndex((epochRecord) => epochRecord.lineage === lineage);
 
-/** The place on the lineage of an epoch or of a known branch; null if the lineage is neither. */
+/**
+ * The position in the history of `offset` under this replication id; null if no epoch or aborted promotion is known to
+ * have used the id.
+ */
 function onLineage(
   history: History,
   branches: Branches,
@@ -165,13 +176,13 @@ function onLineage(
   return read === undefined ? null : onStream(history, read.epoch, offset);
 }
 
-/** Places one server. */
+/** Finds where a server's data ends in the group's history, or says why the data is not part of that history. */
 export function placeInHistory(report: ServerReport, history: History, branches: Branches): Placed {
   const { lineage, secondLineage, secondOffset, offset } = report;
   const named = onLineage(history, branches, lineage, offset);
   if (named !== null && named.place !== null) return named;
-  // The server was promoted but has written nothing since, so all its data is from its second lineage. Servers differ by
-  // one byte in the meaning of `secondOffset`, which is harmless because no command is one byte long.
+  // The server was promoted but has written nothing since, so all its data is from its previous replication id. Servers
+  // differ by one byte in the meaning of `secondOffset`, which is harmless because no command is one byte long.
   const before = offset <= secondOffset ? onLineage(history, branches, secondLineage, offset) : null;
   if (before !== null) return before;
   return named ?? outside(`its history (${lineage}) is not one of this group, as far as is known`);
@@ -179,7 +190,7 @@ export function placeInHistory(report: ServerReport, history: History, branches:
 
 /**
  * The record that continues the running epoch, if its master's process now reports a new replication id that directly
- * follows the epoch's lineage. Null if the id is unchanged, or if the process had an unknown lineage in between.
+ * follows the epoch's id. Null if the id is unchanged, or if the process had an unknown id in between.
  */
 export function continuationOf(
   epochRecord: EpochRecord,
@@ -194,7 +205,10 @@ export function continuationOf(
   return cut < epochRecord.cut || cut > report.offset ? null : { ...epochRecord, lineage, cut };
 }
 
-/** One part of the data at a place: a branch, or the chain if `branch` is null, up to an offset. */
+/**
+ * One segment of a server's data, up to an offset: written under the aborted promotion `branch`, or under the committed
+ * epochs if that is null.
+ */
 type Stretch = { readonly branch: AbortedPromotion | null; readonly upTo: bigint };
 
 function stretchesTo(place: Place, history: History): Stretch[] {
@@ -211,7 +225,7 @@ function stretchesTo(place: Place, history: History): Stretch[] {
   return stretches;
 }
 
-/** The offset up to which servers at these two places hold the same bytes. */
+/** The offset up to which servers at these two positions in the history hold the same bytes. */
 export function sharedUpTo(one: Place, other: Place, history: History): bigint {
   const others = stretchesTo(other, history);
   let shared = 0n;
@@ -225,7 +239,10 @@ export function sharedUpTo(one: Place, other: Place, history: History): bigint {
   return shared;
 }
 
-/** Whether a server at this place holds all the data that this epoch, or aborted promotion, began with. */
+/**
+ * Whether a server at this position in the history holds all the data that this epoch, or aborted promotion, began
+ * with.
+ */
 export function holdsBeginning(place: Place, epoch: Epoch, history: History): boolean {
   const stretches = stretchesTo(place, history);
   const promotion = promotionOf(history, epoch);

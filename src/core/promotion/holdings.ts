@@ -1,7 +1,7 @@
 /**
- * Compares the data of servers that no longer count for a proof: by their places in the stream, or else by their
- * append-only files. It finds the server that loses least when an operator accepts a loss, and the servers whose data
- * must be retained.
+ * Compares the data of servers whose promotion cannot be proven lossless, for example after a restart: by their
+ * replication offsets, or else by their append-only files. It finds the server that loses least when an operator
+ * accepts a loss, and the servers that must not be overwritten because they may hold more.
  */
 import type { ReplicaId } from '../primitives/identifiers.ts';
 import type { Checkpoint } from '../state/groups/restart-state.ts';
@@ -12,7 +12,7 @@ import { EMPTY_BASE_BYTES, fileGrowth, filePosition, SELECT_BYTES, seenFileOf } 
 import { coverageOf, type ServerRead } from './coverage.ts';
 import { branchesOf, placeInHistory, sharedUpTo } from './history-place.ts';
 
-/** No command adds or deletes a key with fewer bytes, but for those that flush a database. */
+/** The size of the shortest command that adds or deletes a key, apart from those that flush a whole database. */
 const BYTES_PER_KEY = 7;
 /** An idle master may have written this many bytes just before it died, without any slave receiving them. */
 const LAST_WRITES_BYTES = 1_024;
@@ -23,7 +23,7 @@ export const keysOf = ({ report }: ServerRead): number | null =>
 export const isEmpty = ({ kind }: BrokerGroup, read: ServerRead): boolean =>
   !read.report.loading && (kind === 'http' ? read.report.offset === 0n : keysOf(read) === 0);
 
-/** Its data is neither being loaded nor being replaced. */
+/** Whether the server is neither loading its data nor in a full resync. */
 export const isAtRest = ({ report }: ServerRead): boolean =>
   !report.loading && report.follows?.syncing !== true;
 
@@ -40,12 +40,15 @@ export function membershipOf(group: BrokerGroup, id: ReplicaId): Membership {
   return isMember ? 'in the last sync set' : 'not in the last sync set';
 }
 
-/** Bytes that one server holds beyond another; negative where it holds less. Only `stream` is exact. */
+/**
+ * Bytes that one server holds beyond another; negative where it holds less. It is exact if measured by replication
+ * offsets (`stream`), and an estimate if by append-only files (`file`).
+ */
 type Lead = { readonly by: 'stream' | 'file'; readonly bytes: number };
 
 function leadByStream(group: BrokerGroup, one: ServerRead, other: ServerRead): Lead | null {
   const lead = { by: 'stream', bytes: Number(one.report.offset - other.report.offset) } as const;
-  // A full resync that was cut short leaves partial data behind the former offset.
+  // An interrupted full resync leaves partial data, although the server still reports its former offset.
   if ((lead.bytes >= 0 && one.wasSyncing === true) || (lead.bytes <= 0 && other.wasSyncing === true))
     return null;
   if (one.report.lineage === other.report.lineage) return lead;
@@ -69,13 +72,16 @@ function leadByFile(group: BrokerGroup, one: ServerRead, other: ServerRead): Lea
   return isLevel ? { by: 'file', bytes: 0 } : null;
 }
 
-/** Null where the two cannot be compared. */
+/** How many bytes `one` holds beyond `other`; null if the two cannot be compared. */
 export const leadOf = (group: BrokerGroup, one: ServerRead, other: ServerRead): Lead | null =>
   one.report.loading || other.report.loading
     ? null
     : (leadByStream(group, one, other) ?? leadByFile(group, one, other));
 
-/** Whether this file alone has grown, while the others show that the group was idle at its end. */
+/**
+ * Whether only this server's append-only file has grown since the checkpoint, while the other servers' files show that
+ * the group took no more writes. Its extra bytes are then suspect.
+ */
 function hasGrownAlone(group: BrokerGroup, read: ServerRead, reads: readonly ServerRead[]): boolean {
   const checkpoint = checkpointOf(group);
   const endBytes = checkpoint?.files.find(({ replica }) => replica === checkpoint.master)?.bytes ?? 0;
@@ -92,7 +98,10 @@ function wasAway(group: BrokerGroup, { replica }: ServerRead): boolean {
   return membership === 'retained' || membership === 'not in the last sync set';
 }
 
-/** Why the disk does not match the checkpoint, as the predicate of a sentence about the server. Null if it matches. */
+/**
+ * Why the server's disk does not match the checkpoint, in words that follow its name, such as "is empty". Null if it
+ * matches.
+ */
 export function doubtAboutDisk(
   group: BrokerGroup,
   read: ServerRead,
@@ -128,8 +137,8 @@ export function doubtAboutDisk(
 
 /**
  * The server whose promotion loses least, as far as is known. Servers that are measurably behind another one rank last.
- * Among the rest, membership counts before the disk, because a server that was away may have more keys and still be
- * older. Names break ties.
+ * Among the rest, membership of the last sync set counts before the contents of the disk, because a server that was
+ * away may have more keys and still be older. Names break ties.
  */
 export function leastLoss(group: BrokerGroup, reads: readonly ServerRead[]): ServerRead | null {
   const usable = reads.filter(isAtRest);
@@ -161,7 +170,7 @@ export const byRank =
     return difference.find((value) => value !== 0) ?? (one.replica < other.replica ? -1 : 1);
   };
 
-/** Why `best` is promoted only if the operator names it; null where accepting the loss is enough. */
+/** Why `best` is promoted only if the operator names it explicitly; null if `--unsafe` alone is enough. */
 export function reasonToName(
   group: BrokerGroup,
   best: ServerRead,

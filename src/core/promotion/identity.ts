@@ -14,16 +14,22 @@ import { countSchema } from '../state/state-parts.ts';
 export const serverIdentitySchema = z.object({
   report: serverReportSchema,
   keys: countSchema,
-  /** Changes of its data since it started, or last saved. */
+  /** The number of changes to the server's data since it started, or last saved. */
   unsavedChanges: countSchema,
   /**
    * The keeper is pollux's ACL admin user. `own`: the server has this replica's keeper. `none`: it has no keeper.
    * `other`: it has a different keeper, or does not list its users.
    */
   keeper: z.enum(['own', 'none', 'other']),
-  /** The mark of another tier. `hasSteered`: that tier has controlled this process; otherwise the mark came from the file. */
+  /**
+   * The id of another pollux installation, found on the server. `hasSteered`: that installation has controlled this
+   * process; otherwise the id came from the configuration file.
+   */
   otherTier: z.object({ id: z.string(), hasSteered: z.boolean() }).nullable(),
-  /** The group of this tier that is named by the mark in the server's data. */
+  /**
+   * The group that the server's data belongs to, according to a marker that this pollux installation wrote into the
+   * data.
+   */
   dataOf: z.string().nullable(),
   isFenced: z.boolean(),
   /** This process has received `REPLICAOF`, so its role does not come from its configuration file. */
@@ -35,7 +41,7 @@ export const serverIdentitySchema = z.object({
 });
 export type ServerIdentity = Message<typeof serverIdentitySchema>;
 
-/** Why a server is left alone. It is also the cause of the alert. */
+/** The reason why pollux does not take control of a server. `cause` is also the cause of the alert that is raised. */
 export type UnknownServer =
   | { readonly cause: 'otherGroup'; readonly group: GroupKey }
   | { readonly cause: 'otherTier'; readonly tier: string }
@@ -58,8 +64,8 @@ const knows = ({ reigns, givenUp, restored }: GroupHistory, lineage: Lineage | n
     restored?.lineages.includes(lineage) === true);
 
 /**
- * A server that boots as a master from a snapshot has the snapshot's replication id as its second one. An AOF holds no
- * id.
+ * Why the server's data is proven to be this group's; null if it is not. A server that boots as a master from a
+ * snapshot has the snapshot's replication id as its second one. An AOF holds no id.
  */
 function proofByData(group: GroupHistory, { report, dataOf }: ServerIdentity): string | null {
   if (dataOf !== null) return dataOf === group.key ? "its data carries the group's mark" : null;
@@ -69,8 +75,8 @@ function proofByData(group: GroupHistory, { report, dataOf }: ServerIdentity): s
 }
 
 /**
- * A server that started empty counts as empty even if a client wrote before the first probe. Otherwise it would stay
- * writable.
+ * Why the server counts as empty; null if it does not. One that just started empty counts even if a client wrote before
+ * the first probe, because it would otherwise never be fenced.
  */
 function proofByEmptiness({ keys, hasJustStartedEmpty }: ServerIdentity): string | null {
   if (keys === 0) return 'it is empty';
@@ -79,7 +85,10 @@ function proofByEmptiness({ keys, hasJustStartedEmpty }: ServerIdentity): string
 
 const unknownServer = (why: UnknownServer): IdentityVerdict => ({ kind: 'stranger', ...why });
 
-/** `groups` are all groups of the tier. */
+/**
+ * Decides whether the server belongs to `group`. `groups` are all groups that pollux knows, any of which may own it
+ * instead.
+ */
 export function judgeIdentity(
   group: GroupHistory,
   identity: ServerIdentity,

@@ -14,7 +14,7 @@ import {
 } from '../state/state-parts.ts';
 import { programsReadSchema } from './programs.ts';
 
-/** Nodes of lower feature levels do not know the action. */
+/** The feature level from which maintenance actions may be sent. Older nodes do not know them. */
 export const MAINTENANCE_LEVEL = 3;
 
 const taskSchema = z.discriminatedUnion('kind', [
@@ -34,9 +34,15 @@ const taskSchema = z.discriminatedUnion('kind', [
   z.object({ kind: z.literal('readPrograms'), withReceivers: z.boolean() }),
   /** On a master that answers BUSY: kills its script or function, unless that has written. From feature level 4. */
   z.object({ kind: z.literal('endScript') }),
-  /** Leaves the server with ACL users for exactly these readers. A master admits only exporters. */
+  /**
+   * Leaves the server with ACL users for exactly these readers (outside replicas, backups and exporters). A master
+   * admits only exporters.
+   */
   z.object({ kind: z.literal('admitReaders'), readers: z.array(readerSchema) }),
-  /** On an outside replica: follows one of `sources`, if its upstream or lineage shows that it belongs to the group. */
+  /**
+   * On an outside replica: follows one of `sources`, if its upstream or replication id shows that it belongs to the
+   * group.
+   */
   z.object({
     kind: z.literal('pointReader'),
     reader: readerSchema,
@@ -58,12 +64,12 @@ const linkEndSchema = z.object({
   /** The server's last attempt to save a snapshot failed. */
   cannotSave: z.boolean(),
 
-  // As a slave.
+  // Fields that describe the slave's end of the link.
   receivedBytes: countSchema,
   /** Time since the last byte of a snapshot that is being transferred; 0 if there is no transfer. */
   snapshotIdleSeconds: countSchema,
 
-  // As an upstream.
+  // Fields that describe the upstream's end of the link.
   /** The slave's ACL user. `changed`: the user is disabled, or has another password. */
   login: z.enum(['valid', 'missing', 'changed']),
   /** The id of the slave's newest connection; null if it has none. */

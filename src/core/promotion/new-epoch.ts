@@ -1,4 +1,4 @@
-/** The sync set that a new epoch begins with, and the floor: the highest offset that is known to be acknowledged. */
+/** The sync set that a new epoch begins with, and its rule for acknowledging writes. */
 
 import type { ServerReport } from '../detection/evidence.ts';
 import { must } from '../primitives/assert.ts';
@@ -13,17 +13,19 @@ type EpochPlan = {
   readonly members: readonly SyncSetMember[];
   readonly rule: SyncRule;
   readonly degraded: boolean;
-  /** The members cannot meet the policy; under `block` nothing will be acknowledged. */
+  /** The members cannot meet the policy. With `onShortage: block`, no write will be acknowledged. */
   readonly short: boolean;
-  /** Processes that the promotion commits: the candidate's and the members'. */
+  /** The run ids that the promotion records: the candidate's and the members'. */
   readonly incarnations: readonly { readonly replica: ReplicaId; readonly incarnation: Incarnation }[];
 };
 
 /**
- * The sync set that a new epoch begins with. Its members were revoked and read in this phase, on the candidate's own lineage
- * and not beyond its cut, so that they can follow it without a full resync. All others join later by a committed change.
+ * Plans the sync set that a new epoch begins with. Its members were fenced and read in this phase, with the candidate's
+ * replication id and no higher offset, so that they can follow it without a full resync. All other servers join later
+ * by a committed change.
  *
- * A member that stands exactly at the cut is caught up from the start. The older rules stay in force until enough are.
+ * A member with exactly the candidate's offset is caught up from the start. The older sync sets stay in force until
+ * enough members are.
  */
 export function planEpoch(
   group: BrokerGroup,
@@ -66,12 +68,13 @@ export function planEpoch(
 }
 
 /**
- * The offset that an acknowledging set holds now. The highest one seen is the group's floor. Every proven promotion reads
- * some server that is at least that far, so a candidate below the floor means that a server lost data without a change of
- * its lineage or offset.
+ * The offset up to which enough slaves now hold the data to acknowledge it. The highest value seen is stored as the
+ * group's `floor`. Every proven promotion reads some server that is at least that far, so a candidate below the floor
+ * means that a server lost data without a change of its lineage or offset.
  *
- * It is the k-th highest offset among the members of the last sync set that follow the running epoch as the committed
- * processes. Null where fewer than k do, or where slaves acknowledge nothing. `reports` has the newest of each replica.
+ * It is the k-th highest offset among the members of the last sync set that follow the running epoch with their
+ * recorded run ids. Null where fewer than k do, or where slaves acknowledge nothing. `reports` has the newest of each
+ * replica.
  */
 export function acknowledgedOffset(
   group: Pick<BrokerGroup, 'reigns' | 'syncSets'>,

@@ -1,4 +1,7 @@
-/** Predicts, before anything is fenced, which promotions could be proven: of a running group, and of a declared layout. */
+/**
+ * Predicts, before anything is fenced, whether a promotion could be proven to lose no acknowledged write: for a running
+ * group now, and for a declared layout of servers under various failures.
+ */
 
 import { epoch, incarnation, type ReplicaId, type SiteName } from '../primitives/identifiers.ts';
 import { acknowledgingCount } from '../state/queries.ts';
@@ -20,11 +23,11 @@ import { type PlacedReplica, ruleFor, type WriteRule } from './write-rule.ts';
 type Prediction =
   | {
       readonly provable: true;
-      /** Servers that would count, best first. */
+      /** The servers that would count for the proof, the one with the most data first. */
       readonly members: readonly ReplicaId[];
-      /** Every rule in force asks for no acknowledgement: promotion may lose writes, as the policy says. */
+      /** No sync set in force requires a slave's acknowledgement (policy `async`), so a promotion may lose writes. */
       readonly nothingPromised: boolean;
-      /** Of the members, those that are furthest: one of them is going to be promoted. */
+      /** Those of `members` whose data reaches furthest. One of them is going to be promoted. */
       readonly furthest: readonly ReplicaId[];
       readonly candidates: readonly HistoryCandidate[];
     }
@@ -42,8 +45,8 @@ type Prediction =
  * come back by itself, but could no longer take writes once it is fenced.
  *
  * `reachable` has the newest report of every server that answered some node within the detection time. It leaves out
- * the suspected master, unless that answers as another process. The floor is not checked, because offsets may still
- * grow.
+ * the suspected master, unless that answers as another process. The highest acknowledged offset (`floor`) is not
+ * checked, because offsets may still grow.
  */
 export function predictSet(
   group: BrokerGroup,
@@ -61,7 +64,7 @@ export function predictSet(
       return {
         provable: false,
         missing,
-        detail: `before the first epoch nobody may be missing: ${missing.join(', ')}`,
+        detail: `all servers must answer before the first master is chosen; missing: ${missing.join(', ')}`,
         bestOffset: null,
         candidates,
       };
@@ -97,14 +100,14 @@ export function predictSet(
 }
 
 export type SurvivalRow = {
-  /** `master`, `master and one slave`, `IDC idc-a`, `IDC idc-b`, ... */
+  /** The name of the failure: `master`, `master and one slave`, `IDC idc-a`, `IDC idc-b`, ... */
   readonly failure: string;
   /**
    * `zeroLoss`: a promotion can be proven lossless. `stop`: it cannot, so an operator decides. `loss`: acknowledged
    * writes may be lost.
    */
   readonly outcome: 'zeroLoss' | 'writesGoOn' | 'shortage' | 'stop' | 'loss';
-  /** One sentence: why, and what then happens under `onShortage`. */
+  /** One sentence that explains the outcome, and says whether writes are still acknowledged afterwards. */
   readonly detail: string;
 };
 
@@ -113,14 +116,14 @@ type Layout = {
   readonly master: ReplicaId;
   /** Slaves that acknowledge writes, but may not be promoted. */
   readonly barred?: ReadonlySet<ReplicaId>;
-  /** The site of each node of the tier. If it is left out, the tier is assumed to survive every failure. */
+  /** The site of each pollux node. If it is left out, the nodes are assumed to keep their majority in every failure. */
   readonly nodeSites?: readonly SiteName[];
 };
 
 type Case = { readonly layout: Layout; readonly policy: WritePolicy; readonly onShortage: OnShortage };
 type Judged = Omit<SurvivalRow, 'failure'>;
 
-/** Worst last. */
+/** The outcomes, ordered from the mildest to the worst. */
 const SEVERITY: readonly SurvivalRow['outcome'][] = ['writesGoOn', 'zeroLoss', 'shortage', 'stop', 'loss'];
 
 const siteOf = (layout: Layout, replica: ReplicaId): SiteName | undefined =>
@@ -170,7 +173,10 @@ function judgePromotion(
   return { outcome: 'zeroLoss', detail: `${needed}, ${names(left)} can be: one of them is promoted${next}` };
 }
 
-/** A barred slave may be ahead of all others, so the proof must hold without it. */
+/**
+ * Like `judgePromotion`, but allows for slaves that must not be promoted. Such a slave may be ahead of all others, so
+ * the proof must hold without it.
+ */
 function judgeWithBars(
   given: Case,
   set: SyncSet,
@@ -227,8 +233,8 @@ function worst(cases: readonly Judged[]): Judged | undefined {
 }
 
 /**
- * Even if enough servers survive, the tier must be able to act: it needs a majority of its nodes, and two sites to
- * confirm a death.
+ * Turns the outcome into `stop` if pollux itself could not act, even though enough servers survive. It needs a majority
+ * of its nodes, and nodes at two sites to confirm a death.
  */
 function withTier({ nodeSites }: Layout, judged: Judged, lostSite: SiteName | null = null): Judged {
   if (nodeSites === undefined || judged.outcome === 'stop' || judged.outcome === 'loss') return judged;

@@ -1,17 +1,25 @@
-/** A master's statistics about its client programs. A planned move reads them before its fence, and again afterwards. */
+/**
+ * A master's statistics about the applications that use it. A switchover reads them before it fences the old master,
+ * and again after the move.
+ */
 import { z } from 'zod';
 import type { Message } from '../detection/message-parts.ts';
 import { LIMITS } from '../primitives/limits.ts';
 import { countSchema } from '../state/state-parts.ts';
 
-/** Nodes of lower feature levels do not know the task. */
+/** The feature level from which the task `readPrograms` may be sent. Older nodes do not know it. */
 export const PROGRAMS_LEVEL = 4;
 
-/** Errors that come from what a server does not replicate: its scripts, its memory and its users. */
+/**
+ * Errors that applications may get from a new master, because Redis does not replicate scripts, memory limits or users.
+ */
 export const PROGRAM_ERRORS = ['NOSCRIPT', 'OOM', 'NOPERM'] as const;
 export type ProgramError = (typeof PROGRAM_ERRORS)[number];
 
-/** Steps in the history record of a move: errors that began with it, and errors that the old master answered too. */
+/**
+ * Names of two steps in a switchover's history record: for errors that began with the switchover, and for errors that
+ * the old master returned too.
+ */
 export const PROGRAM_STEPS = { after: 'programErrors', before: 'errorsBeforeMove' } as const;
 
 /** A client connection with replies that are still in the server's output buffer. */

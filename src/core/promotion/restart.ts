@@ -13,14 +13,15 @@ import { checkpointOf, doubtAboutDisk, isAtRest, isEmpty, keysOf, leadOf } from 
 
 type Restart =
   | { readonly kind: 'resume'; readonly read: ServerRead; readonly retained: readonly ReplicaId[] }
-  /** These servers have to answer, with their data loaded. */
+  /** The group cannot resume until these servers answer, with their data loaded. */
   | { readonly kind: 'wait'; readonly awaited: readonly ReplicaId[] }
   | { readonly kind: 'doubt'; readonly detail: string };
 
 /** The slaves that may have acknowledged a write since the checkpoint. */
 function slavesSince({ syncSets, replicas }: BrokerGroup, checkpoint: Checkpoint): ReplicaId[] {
   const sets = syncSets.filter(({ epoch }) => epoch === checkpoint.epoch);
-  // A set that has settled since then is no longer in the state, and any replica may have been its member.
+  // A sync set that was dropped since the checkpoint is no longer in the state, and any replica may have been its
+  // member.
   const isAnyForgotten = sets.every(({ version }) => version > checkpoint.syncSetVersion);
   const members = sets.flatMap((set) => set.members.map(({ replica }) => replica));
   return replicas
@@ -29,7 +30,7 @@ function slavesSince({ syncSets, replicas }: BrokerGroup, checkpoint: Checkpoint
 }
 
 function resumeWith(group: BrokerGroup, master: ServerRead, slaves: readonly ServerRead[]): Restart {
-  // Snapshots are taken at different times, so a slave's may be the newest. Each records its exact place in the stream.
+  // Snapshots are taken at different times, so a slave's may be the newest. Each records its exact replication offset.
   const read = slaves.filter(isAtRest).reduce((best, slave) => {
     const lead = leadOf(group, slave, best);
     return lead?.by === 'stream' && lead.bytes > 0 ? slave : best;
@@ -39,13 +40,16 @@ function resumeWith(group: BrokerGroup, master: ServerRead, slaves: readonly Ser
   const ahead = others.find((slave) => (leadOf(group, slave, read)?.bytes ?? surplusKeys(slave)) > 0);
   if (ahead !== undefined)
     return { kind: 'doubt', detail: `${ahead.replica} holds more than ${read.replica}` };
-  // A master appends each write to its file before a slave gets it. A snapshot gives no such assurance.
+  // A master appends each write to its append-only file before a slave gets it, so no slave can hold more. A snapshot
+  // gives no such assurance.
   if (fileGrowth(group.checkpoint, read) !== null) return { kind: 'resume', read, retained: [] };
   const unmeasured = others.filter((slave) => !isEmpty(group, slave) && leadOf(group, slave, read) === null);
   return { kind: 'resume', read, retained: unmeasured.map(({ replica }) => replica) };
 }
 
-/** Null where the group has no checkpoint to measure a disk against. */
+/**
+ * Decides whether the group can resume from its servers' disks. Null if it has no checkpoint to compare a disk with.
+ */
 export function judgeRestart(group: BrokerGroup, reads: readonly ServerRead[]): Restart | null {
   const checkpoint = checkpointOf(group);
   if (checkpoint === undefined) return null;

@@ -11,7 +11,10 @@ import type { BrokerGroup, RestoredEpochs } from '../state/state.ts';
 export type RankedServer = {
   readonly replica: ReplicaId;
   readonly report: ServerReport;
-  /** Of a master: the version of its sync set (Redis), or its epoch (HTTP). Null for a slave, or one promoted by hand. */
+  /**
+   * A number that grows with every epoch: the master's sync set version (Redis), or its epoch (HTTP). Null for a slave,
+   * or a master promoted by hand.
+   */
   readonly rank: number | null;
 };
 
@@ -21,11 +24,17 @@ type RestoredMaster =
 
 const unprovable = (detail: string): RestoredMaster => ({ kind: 'unprovable', detail });
 
-/** A Redis server that boots from its append-only file has data at offset 0. */
+/**
+ * Whether the server is a slave without data. Offset 0 alone does not show that, because a Redis server that boots from
+ * its append-only file has data at offset 0.
+ */
 const isEmpty = ({ kind }: Pick<BrokerGroup, 'kind'>, { offset, holds, role }: ServerReport): boolean =>
   role === 'slave' && offset === 0n && (kind === 'http' || holds?.keys === 0);
 
-/** Whether the master holds every acknowledged write of this server. Each epoch began with those of all earlier ones. */
+/**
+ * Whether the master holds every acknowledged write of this server. Each epoch began with the acknowledged writes of
+ * all earlier epochs.
+ */
 function isCovered(
   { report }: RankedServer,
   master: RankedServer,
@@ -35,7 +44,7 @@ function isCovered(
   const rival = rivals.find((one) => one.report.lineage === report.lineage);
   if (rival !== undefined) return rival.rank !== null && master.rank !== null && rival.rank < master.rank;
   if (report.lineage === master.report.lineage) return true;
-  // A promotion by hand (no rank) does not prove that the data beyond its cut was unacknowledged.
+  // If the master was promoted by hand (no rank), writes that it lacks may have been acknowledged.
   if (report.lineage === master.report.secondLineage)
     return master.rank !== null || report.offset <= master.report.secondOffset;
   return master.rank !== null && master.rank >= known.rank && known.lineages.includes(report.lineage);
@@ -56,7 +65,10 @@ function isLinkedToUnknownServer(
   return connectedSlaves > servers.filter(({ report }) => idAt(report.follows?.address) === replica).length;
 }
 
-/** `servers`: those that answer, before any of them is revoked. */
+/**
+ * Finds the master of a restored group, or says why none is proven. `servers` are those that answer, read before any is
+ * fenced.
+ */
 export function findRestoredMaster(
   group: Pick<BrokerGroup, 'kind' | 'replicas'>,
   known: RestoredEpochs,

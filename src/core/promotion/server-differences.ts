@@ -18,16 +18,22 @@ export type Difference = {
   /** The name of the setting or module. */
   readonly what: string;
   readonly message: string;
-  /** `data`: acknowledged data would be lost. `behaviour`: applications would notice. `none`: it is only listed in plans. */
+  /**
+   * What a failover to this server would cost. `data`: acknowledged data would be lost. `behaviour`: applications would
+   * notice. `none`: nothing, so the difference is only listed in plans.
+   */
   readonly cost: 'data' | 'behaviour' | 'none';
   /** Applications could not work after a failover. Like a loss of data, that makes a plan fail. */
   readonly locksOut?: boolean;
-  /** What an operator has to do on the server's host; null where aligning repairs it. */
+  /** What an operator has to do on the server's host; null if `group align` repairs the difference. */
   readonly remedy: string | null;
 };
 
 const NOTHING_TO_DO = 'it stays as it is';
-/** The slave's offset equals the master's, so only a start without data triggers a full resync. */
+/**
+ * The remedy for a slave that lacks data although its offset equals the master's. Only an empty start triggers a full
+ * resync then.
+ */
 export const START_EMPTY = 'restart it without its data files, so that it copies the master anew';
 
 function settingDifference(
@@ -97,7 +103,10 @@ const commandDifferences = (master: ServerProfile, other: ServerProfile): Differ
     remedy: `give it the master's rename-command lines, and ${START_EMPTY}`,
   }));
 
-/** Versions differ during every rolling upgrade, so that alone neither fails a plan nor raises an alert. */
+/**
+ * Describes a difference in Redis version. Versions differ during every rolling upgrade, so that alone neither fails a
+ * plan nor raises an alert.
+ */
 function versionDifferences({ version: master }: ServerProfile, { version }: ServerProfile): Difference[] {
   if (version === master) return [];
   const consequences = [
@@ -142,7 +151,7 @@ export function gapOf(master: ServerProfile, slave: ServerProfile): string | nul
   if (Number(slave.settings['databases']) <= master.highestDatabase)
     return `it lacks database ${master.highestDatabase}, in which the master has keys`;
   if (slave.failedCommands === 0) return null;
-  // The counter is never reset, so it counts as evidence only together with a cause that still exists.
+  // `failedCommands` is never reset, so it counts as evidence only together with a cause that still exists.
   const dropped = 'it has dropped commands of the master';
   const [module] = missingModules(master, slave);
   if (module !== undefined) return `${dropped}, whose module ${module} it lacks`;

@@ -6,7 +6,10 @@ import { settingValuesSchema } from '../state/groups/server-notes-state.ts';
 import { serverUsersSchema } from '../state/groups/user-record.ts';
 import { countSchema } from '../state/state-parts.ts';
 
-/** Read in preflight, by the check every ten seconds, and by `group align`. It is never replicated or sent to clients. */
+/**
+ * A server's version, settings, modules and users. They are read in preflight, by the check every ten seconds, and by
+ * `group align`, and are never replicated or sent to clients.
+ */
 export const serverProfileSchema = z.object({
   /** `7.0.15` for Redis, `Valkey 8.0.1` for Valkey. */
   version: z.string(),
@@ -28,7 +31,7 @@ export const serverProfileSchema = z.object({
 });
 export type ServerProfile = Message<typeof serverProfileSchema>;
 
-/** The settings and users that an alignment applies to one server, in memory only. */
+/** The settings and users that are copied from the master to another server, in memory only. */
 export const carrySchema = z.object({ settings: settingValuesSchema, users: serverUsersSchema.optional() });
 export type Carry = Message<typeof carrySchema>;
 
@@ -37,13 +40,13 @@ const isValkey = (version: string): boolean => version.startsWith(VALKEY);
 
 export const versionText = (version: string): string => (isValkey(version) ? version : `Redis ${version}`);
 
-/** 7.2.6 is 702. Patch releases change neither commands nor snapshots. */
+/** The major and minor version as one number: 7.2.6 gives 702. Patch releases change neither commands nor snapshots. */
 function seriesOf(version: string): number {
   const [, major = 0, minor = 0] = /(\d+)\.(\d+)/.exec(version) ?? [];
   return Number(major) * 100 + Number(minor);
 }
 
-/** The last RDB format that both products read. */
+/** The last RDB format that both Redis and Valkey read. */
 const SHARED_FORMAT = 11;
 const FIRST_VALKEY_FORMAT = 80;
 const REDIS_FORMATS = [
@@ -53,10 +56,10 @@ const REDIS_FORMATS = [
   { fromSeries: 702, format: SHARED_FORMAT },
 ] as const;
 const OLDEST_FORMAT = 10;
-/** From 9.1 on, Valkey sends the shared format to a slave that reads no newer one. */
+/** From 9.1 on, Valkey sends RDB format 11, which Redis reads too, to a slave that reads no newer one. */
 const VALKEY_ADAPTS_FROM = 901;
 
-/** The RDB format that a release writes. Servers do not tell it. */
+/** The RDB format that a release writes. It is derived from the version, because servers do not report it. */
 function formatOf(version: string): number {
   const series = seriesOf(version);
   if (isValkey(version)) return series >= 900 ? FIRST_VALKEY_FORMAT : SHARED_FORMAT;
@@ -70,5 +73,7 @@ export function canLoad(slave: string, master: string): boolean {
   return sent <= formatOf(slave) && (sent <= SHARED_FORMAT || isValkey(slave) === isValkey(master));
 }
 
-/** Lower is older: by snapshot format first, and then by series. */
+/**
+ * A number that orders releases, lower for older ones: by snapshot format first, and then by major and minor version.
+ */
 export const releaseOrder = (version: string): number => formatOf(version) * 10_000 + seriesOf(version);

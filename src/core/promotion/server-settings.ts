@@ -7,13 +7,13 @@ import type { MemoryLimit, SettingValues } from '../state/groups/server-notes-st
 /** A setting that affects applications once its server is the master. */
 export type ComparedSetting = {
   readonly names: readonly string[];
-  /** Completes "after a failover to it, ...". */
+  /** The consequence of a difference, in words that complete the sentence "after a failover to it, ...". */
   readonly effect: string;
   /** Ranks the values of a setting for which more is never worse. A slave may keep a higher value than its master. */
   readonly strength?: (value: string) => number;
   /** The part of a value that is compared. */
   readonly essence?: (value: string) => string;
-  /** The server reads it only when it starts. */
+  /** The server reads this setting only when it starts. */
   readonly needsRestart?: true;
 };
 
@@ -75,7 +75,10 @@ export const COMPARED_SETTINGS: readonly ComparedSetting[] = [
   { names: ['hash-seed'], effect: 'SCAN cursors lose their place', needsRestart: true },
 ];
 
-/** `save` holds pairs of seconds and changes. The shortest time counts. */
+/**
+ * The highest rate of snapshots that a value of `save` allows. It holds pairs of seconds and changes; the shortest time
+ * counts.
+ */
 function savesPerSecond(value: string): number {
   const seconds = value === '' ? [] : words(value).filter((_, position) => position % 2 === 0);
   return 1 / Math.min(...seconds.map(Number));
@@ -108,7 +111,7 @@ export const OTHER_SETTINGS = {
 
 export type Treatment = 'compared' | keyof typeof OTHER_SETTINGS;
 
-/** Null for a setting that is in none of the lists. */
+/** What pollux does about a Redis setting; null for one that is in none of the lists. */
 export function treatmentOf(name: string): Treatment | null {
   if (COMPARED_NAMES.includes(name)) return 'compared';
   const matches = (pattern: string): boolean =>
@@ -117,7 +120,7 @@ export function treatmentOf(name: string): Treatment | null {
   return treatments.find((treatment) => OTHER_SETTINGS[treatment].some(matches)) ?? null;
 }
 
-// Memory.
+// The memory limit and eviction policy among these settings, with Redis' defaults.
 
 export const memoryLimitIn = (settings: SettingValues): MemoryLimit => ({
   maxmemory: settings['maxmemory'] ?? '0',
@@ -135,7 +138,10 @@ export function limitBytes({ maxmemory }: MemoryLimit): number {
 export const evictionReach = ({ 'maxmemory-policy': policy }: MemoryLimit): number =>
   policy === 'noeviction' ? 0 : policy.startsWith('volatile-') ? 1 : 2;
 
-/** The settings that a server with `own` must take from `model`, so that it keeps every key that `model` would keep. */
+/**
+ * The memory settings that a server with the limit `own` must copy from `model`, so that it evicts no key that `model`
+ * would keep.
+ */
 export function memoryShortfall(model: MemoryLimit, own: MemoryLimit): SettingValues {
   const evictsMore = Number.isFinite(limitBytes(own)) && evictionReach(own) > evictionReach(model);
   return {

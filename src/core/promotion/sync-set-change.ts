@@ -30,8 +30,8 @@ import { isSetAside, whyNeeded } from './draining.ts';
 import { ruleOfMembers, sameTimeFence, timeFenceOf } from './write-rule.ts';
 
 /**
- * A slave within this lag may join the sync set. It receives the last bytes during the grant and the attachment that
- * follow.
+ * A slave within this lag may join the sync set. It receives the last bytes while it is being admitted to the master
+ * and attached.
  */
 export const CATCH_UP_LAG_BYTES = 1024n * 1024n;
 
@@ -51,8 +51,8 @@ function nobodyWaits({ group, last, master }: ChangeView): boolean {
 }
 
 /**
- * Reachable replicas that are not members. That includes a restarted replica whose old process stays a member because
- * of the policy.
+ * The reachable replicas that are not in the sync set. That includes a restarted replica whose old process is still
+ * listed as a member, because the write policy forbids removing it.
  */
 function outsiders(view: ChangeView): Outsider[] {
   const { group, input, last, leaving } = view;
@@ -85,13 +85,14 @@ const followsAddress = (report: ServerReport, address: string | null): boolean =
   address !== null && report.follows?.address === address;
 
 /**
- * A server that replicates from the master or a member counts as fenced, because only a grant of this tier lets that
- * link come up.
+ * Whether a returning server needs no further fencing. One that replicates from the master or a member needs none,
+ * because that link can only come up with a user that pollux has created.
  */
 function isFenced(view: ChangeView, { id, report }: Outsider): boolean {
   if (report.role === 'master') return false;
   if (view.input.progress.fenced.get(id) === report.incarnation) return true;
-  // A server that is set aside is fenced explicitly, because fencing also disconnects its clients and readers.
+  // A server that is drained or being removed is fenced explicitly, because fencing also disconnects its clients and
+  // readers.
   if (isSetAside(view.group, { replica: id, incarnation: report.incarnation })) return false;
   const known = [view.master.id, ...view.last.members.map((member) => member.replica)];
   return (
@@ -132,15 +133,18 @@ function commitWith(view: ChangeView, joining: readonly Outsider[]): ChangeStep 
   };
 }
 
-/** A process that is set aside joins only while writes are blocked without it. */
+/**
+ * Whether a server stays out of the sync set because it is drained or being removed. It joins only while writes are
+ * blocked without it.
+ */
 function staysOut({ group, last, kept }: ChangeView, { id, report }: Outsider): boolean {
   const isBlocked = kept.length > 0 || acknowledgingCount(last) > last.members.length;
   return !isBlocked && isSetAside(group, { replica: id, incarnation: report.incarnation });
 }
 
 /**
- * The replicas that join together. If no write waits for slaves, all caught-up ones do, as the next grant cuts off
- * non-members.
+ * The replicas that join the sync set together with `outsider`. If no write waits for slaves yet, all caught-up ones
+ * do, because the master will next disconnect all non-members.
  */
 function joiningWith(view: ChangeView, outsider: Outsider): Outsider[] {
   if (!nobodyWaits(view)) return [outsider];
@@ -202,7 +206,10 @@ function stepFor(view: ChangeView, outsider: Outsider): ChangeStep | null {
   return commitWith(view, joiningWith(view, outsider));
 }
 
-/** Non-members that may be attached to the master. There are none unless no write waits for slaves. */
+/**
+ * The non-members that may replicate from the master directly. That is allowed only while no write waits for slaves,
+ * because WAIT would count them.
+ */
 function attachedOutsiders(view: ChangeView): ReplicaId[] {
   if (!nobodyWaits(view)) return [];
   return outsiders(view)
@@ -210,7 +217,9 @@ function attachedOutsiders(view: ChangeView): ReplicaId[] {
     .map((outsider) => outsider.id);
 }
 
-/** The next step of the first returning replica that has one; null while all are catching up, or none returns. */
+/**
+ * The next step for the first returning replica that needs one; null if all are just catching up, or none is returning.
+ */
 function returningStep(view: ChangeView): ChangeStep | null {
   for (const outsider of outsiders(view)) {
     const step = stepFor(view, outsider);
@@ -224,21 +233,22 @@ type IsGone = (member: SyncSetMember) => boolean;
 const nobodyIsGone: IsGone = () => false;
 
 /**
- * Whether the caught-up members of this set stand in for every older rule. Then the older rules may be dropped, and a
- * promotion has to satisfy the last one only. `isGone`: the member's process has ended for good.
+ * Whether enough members of this sync set have caught up to make the rules of all older sync sets unnecessary. Then the
+ * older rules may be dropped, and a promotion has to satisfy the last one only. `isGone`: the member's process has
+ * ended for good.
  *
- * A member is caught up once its process holds everything that was acknowledged under the older rules. Let s of the last
- * set's n members be caught up, with s >= k >= 1. A promotion under the last rule alone reads at least n - k + 1 of the
- * members, and at most n - s <= n - k of them are not caught up. So one that is caught up is among those read. The chosen
- * candidate holds at least as much as that one, hence every write that the older rules acknowledged.
+ * A member is caught up once its process holds everything that was acknowledged under the older rules. Let s of the
+ * last set's n members be caught up, with s >= k >= 1. A promotion under the last rule alone reads at least n - k + 1
+ * of the members, and at most n - s <= n - k of them are not caught up. So one that is caught up is among those read.
+ * The chosen candidate holds at least as much as that one, hence every write that the older rules acknowledged.
  *
- * A member whose process is gone is never read again, so only those that are left count: at most n - k of them may not be
- * caught up. Without this, a set whose member rebooted could never settle. Once the limit of rules in force is reached, it
- * could not be changed either.
+ * A member whose process is gone is never read again, so only those that are left count: at most n - k of them may not
+ * be caught up. Without this, a set whose member rebooted could never settle. Once the limit of rules in force is
+ * reached, it could not be changed either.
  *
- * With k = 0 (async) any single member may be chosen, so all must be caught up. With k > n nothing is acknowledged under
- * the last rule, and reading nobody satisfies it. The older rules then stay, and so the members that they name stay
- * electable: these hold every acknowledged write.
+ * With k = 0 (async) any single member may be chosen, so all must be caught up. With k > n nothing is acknowledged
+ * under the last rule, and reading nobody satisfies it. The older rules then stay, and so the members that they name
+ * stay electable: these hold every acknowledged write.
  */
 export function standsAlone(set: Pick<SyncSet, 'members' | 'rule'>, isGone: IsGone = nobodyIsGone): boolean {
   const behind = set.members.filter((member) => !member.caughtUp && !isGone(member)).length;
@@ -248,8 +258,9 @@ export function standsAlone(set: Pick<SyncSet, 'members' | 'rule'>, isGone: IsGo
 }
 
 /**
- * The version to keep rules from, or null when nothing may be dropped. `producersSwitched`: no producer can still be
- * acknowledged under an older version, because its users are gone from the master (or its master is revoked).
+ * The version of the oldest sync set that must stay in force, or null if none may be dropped. `producersSwitched`: no
+ * producer can still be acknowledged under an older version, because that version's users are gone from the master (or
+ * its master is fenced).
  */
 export function settledFrom(
   group: Pick<BrokerGroup, 'syncSets'>,
@@ -271,8 +282,8 @@ const staying = (view: ChangeView): SyncSetMember[] =>
   view.last.members.filter((member) => !view.leaving.some((other) => other.replica === member.replica));
 
 /**
- * Brings the master's replication users, producers and time fence up to date. This cuts off leaving members before
- * their removal.
+ * Brings the master's replication users, producers and `min-replicas-to-write` up to date. This disconnects leaving
+ * members before their removal.
  */
 function grantStep(view: ChangeView): ChangeStep | null {
   const { granted } = view.input.progress;
@@ -285,7 +296,7 @@ function grantStep(view: ChangeView): ChangeStep | null {
     granted.version === view.last.version &&
     sameIds(granted.inbound, inbound) &&
     sameTimeFence(granted.timeFence, timeFence);
-  // More links than inbound users: one that was cut off is still connected. Grant again until it is seen gone.
+  // If more slaves are connected than admitted, a leaving one still has its link. Repeat the step until it is gone.
   if (current && (view.leaving.length === 0 || granted.connectedSlaves <= inbound.length)) return null;
   const leaving = view.leaving.map((member) => member.replica);
   const detail = leaving.length === 0 ? `version ${view.last.version}` : `cut off ${leaving.join(', ')}`;
@@ -294,8 +305,8 @@ function grantStep(view: ChangeView): ChangeStep | null {
 }
 
 /**
- * Whether this grant raises the time fence for a joining slave. The joiner can attach only after the grant, and until
- * then the higher fence would refuse every write. So the master raises it itself, behind a `WAIT` of at most 300 ms.
+ * Whether this step raises `min-replicas-to-write` for a joining slave. The slave can attach only after the step, and
+ * until then the higher value would refuse every write. So the master raises it only after a `WAIT` of at most 300 ms.
  */
 function raisesFenceForJoiner(
   { input }: ChangeView,
@@ -309,7 +320,10 @@ function raisesFenceForJoiner(
   );
 }
 
-/** After the joiner was told to attach, repeats the grant, so that the master also confirms the raised time fence. */
+/**
+ * Once the joining slave was told to attach, repeats the `grant` step, so that the master also confirms the raised
+ * `min-replicas-to-write`.
+ */
 function confirmFenceStep({ input }: ChangeView): ChangeStep | null {
   const { granted } = input.progress;
   if (granted?.awaitsJoiner !== true) return null;
@@ -317,7 +331,10 @@ function confirmFenceStep({ input }: ChangeView): ChangeStep | null {
   return { kind: 'grant', version, inbound, timeFence, detail: `time fence of version ${version}` };
 }
 
-/** Offset up to which older rules may have acknowledged writes; null while producers may still use one of them. */
+/**
+ * The offset that a member must reach to be caught up: older sync sets may have acknowledged writes up to it. Null
+ * while producers may still use one of those sets.
+ */
 function markOf(view: ChangeView): bigint | null {
   const older = view.group.syncSets.slice(0, -1);
   if (older.every((set) => set.epoch < view.last.epoch)) return view.epochRecord.cut;
@@ -326,8 +343,8 @@ function markOf(view: ChangeView): bigint | null {
 }
 
 /**
- * Marks members that have caught up. That is done even if no older rule needs it, because clients that read from slaves
- * use the mark.
+ * Marks members that have caught up. That is done even if no older sync set is waiting to be dropped, because clients
+ * that read from slaves use `caughtUp`.
  */
 function markStep(view: ChangeView): ChangeStep | null {
   const mark = markOf(view);
@@ -359,7 +376,10 @@ function attachStep(view: ChangeView): ChangeStep | null {
   return null;
 }
 
-/** Whether the committed process follows the master, but has its link down and no resync running. */
+/**
+ * Whether the member, with its recorded run id, is set to follow the master, but has its link down and no resync
+ * running.
+ */
 function followsWithoutEffect(view: ChangeView, member: SyncSetMember): boolean {
   const { report, reachable } = stateOf(view.input, member.replica);
   const follows = report?.follows ?? null;
@@ -395,8 +415,8 @@ function removeStep(view: ChangeView): ChangeStep | null {
 }
 
 /**
- * Members that are set aside may leave if the remaining ones can acknowledge at once, and only while no older rule is
- * in force.
+ * Marks members that are drained or being removed as leaving. They may leave if the remaining ones can acknowledge
+ * writes at once, and only while no older sync set is in force.
  */
 function markLeavingStep({ group, input, last, master }: ChangeView): ChangeStep | null {
   if (group.syncSets.length > 1) return null;

@@ -7,11 +7,11 @@ import type { TailCounts } from '../state/state.ts';
 export type TailCommand = readonly string[];
 
 export type ParsedTail = {
-  /** The first commands, up to the bounds. */
+  /** The first commands, as many as `TailBounds` allows. */
   readonly commands: readonly TailCommand[];
   /** The number of further commands, which are counted but not decoded. */
   readonly commandsLeft: number;
-  /** Of all commands. */
+  /** The number of commands of each kind, decoded or not. */
   readonly counts: TailCounts;
   /** Bytes at the end that are no whole command. */
   readonly leftBytes: number;
@@ -69,7 +69,7 @@ const PERHAPS_EXPIRIES = new Set(['DEL', 'UNLINK']);
 /** Long enough for every command name that is classified here. */
 const NAME_BYTES = 16;
 
-/** Parses incrementally, so that a long tail does not block the event loop. */
+/** Parses an old master's unreplicated writes incrementally, so that a large amount does not block the event loop. */
 export class TailParser {
   readonly #bytes: Uint8Array;
   readonly #bounds: TailBounds;

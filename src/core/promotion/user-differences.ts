@@ -12,14 +12,17 @@ import {
   userNamed,
 } from '../state/groups/user-record.ts';
 
-/** Null if they are too many; left out by a node that reads none. */
+/** A server's ACL users. Null if it has too many; undefined if the reporting node does not read users. */
 type Users = readonly ServerUser[] | null | undefined;
 
 const SHOWN_RULES_CHARACTERS = 120;
 const LOCKED_OUT = 'after a failover to it, applications of that user cannot log in';
 
 const wordsOf = ({ rules }: ServerUser): readonly string[] => rules.split(' ');
-/** Slaves log in as pollux's own users, so a user that can only replicate is not needed after a failover. */
+/**
+ * Whether the user can only replicate. Such a user is not needed after a failover, because slaves log in as pollux's
+ * own users.
+ */
 function onlyReplicates(user: ServerUser): boolean {
   const allowed = wordsOf(user).filter((word) => word.includes('+'));
   return allowed.length > 0 && allowed.every((word) => /^\+(psync|sync|replconf|ping)$/.test(word));
@@ -27,7 +30,7 @@ function onlyReplicates(user: ServerUser): boolean {
 const servesApplications = (user: ServerUser): boolean =>
   wordsOf(user).includes('on') && user.passwords.length > 0 && !onlyReplicates(user);
 
-/** The rules that only `user` has. */
+/** The ACL rules that `user` has and `other` lacks, as a short text. */
 function ownRules(user: ServerUser, other: ServerUser): string {
   const others = new Set([...wordsOf(other), 'sanitize-payload']);
   const text =
@@ -37,7 +40,7 @@ function ownRules(user: ServerUser, other: ServerUser): string {
   return text.length > SHOWN_RULES_CHARACTERS ? `${text.slice(0, SHOWN_RULES_CHARACTERS)}...` : text;
 }
 
-/** `wanted` is the user on the master. */
+/** How a user on another server (`found`) differs from the same user on the master (`wanted`). */
 function differencesOfUser(wanted: ServerUser, found: ServerUser) {
   const { name } = wanted;
   const stated = (code: string, text: string, takesAway: boolean, remedy: string | null = null) =>
@@ -100,6 +103,9 @@ export function userDifferences(master: Users, other: Users) {
   return [...names].flatMap((name) => differencesOfUser(userNamed(master, name), userNamed(other, name)));
 }
 
-/** Aligning never deletes a user, because applications may need exactly the one that the master lacks. */
+/**
+ * The master's users that must be created or changed on the other server. No user is ever deleted, because applications
+ * may need exactly the one that the master lacks.
+ */
 export const usersToCarry = (master: Users, other: Users): readonly ServerUser[] =>
   master && other ? master.filter((user) => !isSameUser(user, userNamed(other, user.name))) : [];

@@ -1,6 +1,6 @@
 /**
  * How many acknowledgements a write needs. A group's write policy determines the rule of its sync set, the WAIT count
- * of its clients, and the time fence that stops a master with too few slaves.
+ * of its clients, and the `min-replicas-to-write` that stops a master with too few slaves.
  *
  * `majority` and `all` count the declared slaves, not the current members. Otherwise every lost member would silently
  * weaken an acknowledgement: a group of three with one member left would call one copy a majority. `cross-idc` counts
@@ -38,7 +38,7 @@ type WriteRuleInput = {
 const inSite = (members: readonly PlacedReplica[], site: SiteName): number =>
   members.filter((member) => member.site === site).length;
 
-/** k by the policy alone, whether or not the members can provide it. */
+/** The number of acknowledgements (k) that the policy requires, whether or not the members can provide that many. */
 function wantedCount(input: WriteRuleInput): number {
   switch (input.policy) {
     case 'async':
@@ -57,8 +57,8 @@ function wantedCount(input: WriteRuleInput): number {
 }
 
 /**
- * The rule for these members. In a shortage `block` keeps the wanted k, which is then more than there are members,
- * so that nothing is acknowledged; `degrade` takes the strongest that is left: all members.
+ * The acknowledgement rule for these members. If they are too few for the policy, `block` keeps the required count, so
+ * that nothing is acknowledged, and `degrade` requires all the members that are left.
  */
 export function ruleFor(input: WriteRuleInput): WriteRule {
   const wanted = wantedCount(input);
@@ -80,7 +80,7 @@ export function declaredSlavesOf({ replicas }: BrokerGroup, present: readonly (R
   return counted.length - 1;
 }
 
-/** The rule of the running epoch with these members. */
+/** The acknowledgement rule that the group would have with these members in its sync set. */
 export function ruleOfMembers(
   group: BrokerGroup,
   masterSite: SiteName,
@@ -134,9 +134,9 @@ export function publishedWaitCount(group: BrokerGroup): number {
 }
 
 /**
- * The time fence, which stops a master even for clients that do not WAIT. The master refuses writes once fewer than k
- * slaves have acknowledged anything within the lag, where k is that of its rule. Null if k is 0, or if the group has no
- * time fence.
+ * The time fence (`min-replicas-to-write` and `min-replicas-max-lag`), which stops a master even for clients that do
+ * not WAIT. The master refuses writes once fewer than k slaves have acknowledged anything within the lag, where k is
+ * that of its rule. Null if k is 0, or if the group has no time fence.
  *
  * The quorum intersection that proves a promotion also makes k sufficient. A promotion needs n - k + 1 revoked members,
  * so at most k - 1 are left to acknowledge to the old master. Whenever another server may be promoted, the old master

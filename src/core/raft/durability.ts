@@ -14,7 +14,9 @@ const NO_ENTRIES: readonly RaftEntry[] = [];
 export class Durability {
   readonly #log: RaftLog;
   #persistedIndex: number;
-  /** The highest index on disk, including a truncated tail. The batch that replaces such a tail also deletes it. */
+  /**
+   * The highest index on disk, including entries that were already truncated in memory. The next batch deletes those.
+   */
   #storedIndex: number;
   #written: HardState;
   #snapshot: { readonly snapshot: RaftSnapshot; readonly fromLeader: boolean } | null = null;
@@ -42,7 +44,10 @@ export class Durability {
     return this.#written;
   }
 
-  /** A new commit index alone needs no write. It is saved with the next batch, and a leader would send it again. */
+  /**
+   * Whether anything must be written to disk. A new commit index alone needs no write: it is saved with the next batch,
+   * and a leader would send it again.
+   */
   needsWrite(term: number, votedFor: NodeName | null): boolean {
     return (
       this.#snapshot !== null ||
@@ -52,7 +57,7 @@ export class Durability {
     );
   }
 
-  /** Entries from `index` on were cut off. */
+  /** Records that the log was truncated from `index` on. */
   cutFrom(index: number): void {
     this.#persistedIndex = Math.min(this.#persistedIndex, index - 1);
   }
@@ -85,7 +90,7 @@ export class Durability {
     };
   }
 
-  /** The batch is on disk. Returns the leader's snapshot that came with it, if any. */
+  /** Records that the batch is on disk. Returns the leader's snapshot that came with it, if any. */
   settle(): RaftSnapshot | null {
     const batch = this.#batchOut;
     if (batch === null) return null;

@@ -34,7 +34,7 @@ export class Election {
     return false;
   }
 
-  /** True when this node's own answer is already a majority. */
+  /** Starts a pre-vote. Returns true if this node's own vote is already a majority. */
   startPreVote(): boolean {
     const state = this.#state;
     state.role = 'preCandidate';
@@ -70,7 +70,7 @@ export class Election {
     state.outbox.sendNow(from, { type: 'preVoteReply', term, granted });
   }
 
-  /** True when the pre-vote is won with this answer. */
+  /** Counts a pre-vote reply. Returns true if the pre-vote is won with it. */
   countPreVote(from: NodeName, message: Message<'preVoteReply'>): boolean {
     const state = this.#state;
     if (state.role !== 'preCandidate' || !message.granted || message.term !== state.term + 1) return false;
@@ -83,7 +83,7 @@ export class Election {
     return this.#state.standsByLeader && !message.transfer;
   }
 
-  /** The caller has already adopted the message's term if it was higher. */
+  /** Answers a vote request. The caller has already adopted the message's term if it was higher. */
   answerVote(from: NodeName, message: Message<'vote'>): void {
     const state = this.#state;
     const granted =
@@ -97,7 +97,7 @@ export class Election {
     state.outbox.sendAfterPersist(from, { type: 'voteReply', term: state.term, granted });
   }
 
-  /** True when the election is won with this answer. */
+  /** Counts a vote reply. Returns true if the election is won with it. */
   countVote(from: NodeName, message: Message<'voteReply'>): boolean {
     const state = this.#state;
     if (state.role !== 'candidate' || !message.granted || message.term !== state.term) return false;

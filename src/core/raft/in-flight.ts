@@ -26,7 +26,7 @@ export class InFlight {
     this.#bytes += bytes;
   }
 
-  /** Everything up to `matchIndex` has arrived. */
+  /** Forgets the appends up to `matchIndex`, which the follower has acknowledged. */
   freeThrough(matchIndex: number): void {
     let freed = 0;
     while (freed < this.count && (this.#lastIndexes[freed] ?? 0) <= matchIndex) {

@@ -84,7 +84,10 @@ export class Leadership {
     return 'leads';
   }
 
-  /** Returns the index of each command. Null during a leadership transfer, or while too many bytes are uncommitted. */
+  /**
+   * Appends the commands, and returns the index of each. Null during a leadership transfer, or while too many bytes are
+   * uncommitted.
+   */
   propose(commands: readonly Uint8Array[]): readonly number[] | null {
     const { log, term, limits } = this.#state;
     if (this.#transfer !== null || this.#uncommittedBytes >= limits.uncommittedBytes) return null;
@@ -101,7 +104,10 @@ export class Leadership {
     return indexes;
   }
 
-  /** A read waits for the current commit index, once a later round has confirmed the leadership (thesis §6.4). */
+  /**
+   * Queues a linearizable read at the current commit index (thesis §6.4). It is released once a majority has answered a
+   * later round of messages.
+   */
   requestRead(readId: number): boolean {
     if (!this.hasCommittedInTerm) return false;
     if (!this.#reads.add(readId, this.#state.commitIndex, this.#replication.currentRound)) return false;
@@ -175,9 +181,9 @@ export class Leadership {
   }
 
   /**
-   * Extends the lease (thesis §6.4.1). Each voter that answered round r refuses other candidates for one election
-   * timeout, from some time after r began. Any two majorities share a voter, so no other leader is elected before that
-   * time is over.
+   * Extends the lease (thesis §6.4.1). Each voter that answered the round of messages r refuses other candidates for
+   * one election timeout, from some time after r began. Any two majorities share a voter, so no other leader is elected
+   * before that time is over.
    */
   #renewLease(): void {
     const { electionTimeoutMs, clockDriftRatio } = this.#state.options;

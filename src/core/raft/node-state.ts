@@ -33,14 +33,17 @@ export class NodeState {
   readonly log: RaftLog;
   readonly durability: Durability;
   readonly outbox = new Outbox();
-  /** Shared by all terms in which this node leads, so that no round number is reused. */
+  /**
+   * The numbering of a leader's rounds of messages. It is shared by all terms in which this node leads, so that no
+   * number is reused.
+   */
   readonly rounds: Rounds;
   nowMs: number;
   term: number;
   votedFor: NodeName | null;
   role: RaftRole = 'follower';
   leader: NodeName | null = null;
-  /** Known to be committed; a follower may know it before its own disk holds those entries. */
+  /** The highest index known to be committed. A follower may know it before its own disk holds those entries. */
   commitIndex: number;
   /** This node's newest snapshot, for followers that need compacted entries. */
   snapshot: RaftSnapshot | null;
@@ -86,7 +89,7 @@ export class NodeState {
     return this.peers.length === 0;
   }
 
-  /** Committed, and held by this node's own disk (invariant 3). */
+  /** The highest index that is both committed and on this node's own disk (invariant 3 in `types.ts`). */
   get durableCommitIndex(): number {
     return Math.min(this.commitIndex, this.durability.persistedIndex);
   }

@@ -17,7 +17,10 @@ export class Outbox {
     this.#now.push({ to, message });
   }
 
-  /** A reply to an append replaces the previous reply in the queue if it acknowledges at least as much. */
+  /**
+   * Queues a message until the batch is on disk. A reply to an append replaces the previous reply in the queue if it
+   * acknowledges at least as much.
+   */
   sendAfterPersist(to: NodeName, message: RaftMessage): void {
     const last = this.#afterPersist.at(-1);
     if (last !== undefined && last.to === to && supersedes(message, last.message))

@@ -11,7 +11,7 @@ import type { RaftSnapshot } from './types.ts';
 
 export type SnapshotTransfer = {
   readonly snapshot: RaftSnapshot;
-  /** Bytes that the follower is known to hold. */
+  /** The number of bytes of the snapshot that the follower is known to hold. */
   offset: number;
   /**
    * The round and send time of the chunk in flight; round 0 if there is none. Only the reply to that chunk moves the
@@ -24,7 +24,10 @@ export type SnapshotTransfer = {
 export class Progress {
   readonly inFlight: InFlight;
   matchIndex = 0;
-  /** The leader's round when it learned `matchIndex`. In any later round the follower must still hold those entries. */
+  /**
+   * The number of the leader's round of messages when it learned `matchIndex`. In any later round the follower must
+   * still hold those entries.
+   */
   matchedInRound = 0;
   nextIndex: number;
   /** Highest round that the follower has answered. */
@@ -32,7 +35,7 @@ export class Progress {
   heardMs: number;
   /** The highest commit index that was sent to the follower. */
   sentCommitIndex = 0;
-  /** A probe is under way. */
+  /** An append that probes where the logs match has been sent, and is not answered yet. */
   probeSent = false;
   #phase: 'probe' | 'replicate' | 'snapshot' = 'probe';
   #transfer: SnapshotTransfer | null = null;
@@ -67,7 +70,10 @@ export class Progress {
     this.#transfer = { snapshot, offset: 0, chunkRound: 0, chunkSentMs: 0 };
   }
 
-  /** Returns true if `matchIndex` has advanced. `round` is the leader's current round. */
+  /**
+   * Records that the follower's log matches up to `index`. Returns true if `matchIndex` has advanced. `round` is the
+   * leader's current round of messages.
+   */
   matched(index: number, round: number): boolean {
     if (index <= this.matchIndex) return false;
     this.matchIndex = index;

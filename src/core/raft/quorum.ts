@@ -1,4 +1,4 @@
-/** Arithmetic of majorities. Two majorities of the same voters always share one. */
+/** Arithmetic of majorities. Two majorities of the same voters always have a voter in common. */
 
 export const majorityOf = (voters: number): number => Math.floor(voters / 2) + 1;
 

@@ -27,9 +27,9 @@ import type {
 } from './types.ts';
 
 /**
- * The caller restores its state machine from `restored.snapshot` itself. The committed entries after the snapshot come
- * out of the first batches. Times are monotonic milliseconds of one clock. A time earlier than the previous one is
- * treated as equal to it.
+ * The interface of Raft on one node. The caller restores its state machine from `restored.snapshot` itself. The
+ * committed entries after the snapshot come out of the first batches. Times are monotonic milliseconds of one clock. A
+ * time earlier than the previous one is treated as equal to it.
  */
 export type RaftCore = {
   /** Advances the time, which drives elections, heartbeats, check-quorum and the retry of snapshot chunks. */
@@ -82,13 +82,16 @@ export type RaftCore = {
    */
   releaseSnapshot(): RaftSnapshot | null;
   hasReady(): boolean;
-  /** With `sendsLater`, a leader's messages are left for {@link RaftCore.takeAhead}, which must be called soon. */
+  /**
+   * Takes the next batch of work. With `sendsLater`, a leader's messages are left for {@link RaftCore.takeAhead}, which
+   * must be called soon.
+   */
   takeReady(sendsLater?: boolean): Ready;
   acknowledge(): Acknowledged;
   /**
-   * Whether this message may be stepped while a batch is being written. Only a follower's reply to the current leader
-   * may. It changes neither the log, the term nor the vote, so the batch stays valid. Together with `propose` and
-   * `requestRead`, which only add, that covers all inputs of a leader under load. Everything else waits for
+   * Whether this message may be stepped while a batch is being written. Only a follower's reply to this node, as the
+   * leader, may. It changes neither the log, the term nor the vote, so the batch stays valid. Together with `propose`
+   * and `requestRead`, which only add, that covers all inputs of a leader under load. Everything else waits for
    * `acknowledge`.
    */
   mayStepAhead(message: RaftMessage): boolean;
@@ -96,11 +99,11 @@ export type RaftCore = {
   /** Whether enough of a leader's entries wait for its own disk to fill the next batch. */
   isWriteDue(): boolean;
   /**
-   * The results of those inputs while a batch is being written: appends for followers, and commits that are on this
-   * node's disk.
+   * Takes the results of the proposals, reads and replies that a leader handled while a batch is being written: appends
+   * for followers, and commits that are on this node's disk.
    */
   takeAhead(): Ahead;
-  /** `matchIndex` is a live view. */
+  /** This node's current status. Its `matchIndex` is a live view, not a copy. */
   status(): RaftStatus;
 };
 
@@ -109,7 +112,10 @@ export type CreateRaftCore = (
   restored: RestoredLog,
   random: SeededRandom,
   nowMs: number,
-  /** Random for each process of a node, so that replies to an earlier process are not mistaken for replies to this one. */
+  /**
+   * The number after which the leader's rounds of messages are counted. It is random for each process of a node, so
+   * that replies to an earlier process are not mistaken for replies to this one.
+   */
   roundsBefore?: number,
 ) => RaftCore;
 
@@ -236,7 +242,7 @@ class Consensus implements RaftCore {
     const state = this.#state;
     assert(!this.#isBatchOut, 'nothing is stepped while a batch is out');
     assert(data.byteLength <= state.limits.snapshotBytes, 'a snapshot is within its limit');
-    // A snapshot that has arrived from the leader in the meantime is newer.
+    // Drop this snapshot if a newer one has arrived from the leader in the meantime.
     if (index <= (state.snapshot?.index ?? 0)) return;
     assert(index <= this.#appliedIndex, 'only what was applied can be in a snapshot');
     const term = state.log.termAt(index);
@@ -290,7 +296,8 @@ class Consensus implements RaftCore {
   }
 
   hasAhead(): boolean {
-    // Only a leader works ahead. A follower's batch may hold a snapshot that replaces entries which it has not applied yet.
+    // Only a leader does work while a batch is being written. A follower's batch may hold a snapshot that replaces
+    // entries which it has not applied yet.
     if (this.#leadership === null) return false;
     return this.#leadership.isSendDue || this.#appliedIndex < this.#state.durableCommitIndex;
   }

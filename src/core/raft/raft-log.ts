@@ -26,7 +26,7 @@ export class RaftLog {
     return this.#entries.at(-1)?.term ?? this.#base.term;
   }
 
-  /** Null where the entry is compacted away or not there yet. */
+  /** The term of the entry at `index`; null if the entry is compacted away or not there yet. */
   termAt(index: number): number | null {
     if (index === this.#base.index) return this.#base.term;
     return this.#entries[index - this.#base.index - 1]?.term ?? null;
@@ -91,7 +91,7 @@ export class RaftLog {
     return spared;
   }
 
-  /** Forgets the entries up to `index`, which then is the base. */
+  /** Discards the entries up to and including `index`. The log in memory then starts after that index. */
   dropThrough(index: number): void {
     if (index <= this.#base.index) return;
     const term = must(this.termAt(index), `entry ${index} is held`);

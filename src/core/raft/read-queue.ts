@@ -20,7 +20,7 @@ export class ReadQueue {
     return this.#reads.length === 0;
   }
 
-  /** Returns false if the queue is full. `index` is the current commit index. */
+  /** Queues a read, or returns false if the queue is full. `index` is the current commit index. */
   add(readId: number, index: number, askedInRound: number): boolean {
     assert(!this.#waitingIds.has(readId), `read ${readId} is waiting already`);
     if (this.#reads.length >= this.#limit) return false;
@@ -29,7 +29,7 @@ export class ReadQueue {
     return true;
   }
 
-  /** Takes the reads that round `answered` confirms. */
+  /** Removes and returns the reads that were requested before round `answered`, which a majority has answered. */
   confirmedBy(answered: number): Read[] {
     let count = 0;
     while (count < this.#reads.length && (this.#reads[count]?.askedInRound ?? answered) < answered)

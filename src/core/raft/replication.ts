@@ -41,7 +41,7 @@ export class Replication {
     }
   }
 
-  /** What each follower is known to hold; a live view. */
+  /** The highest index that each follower is known to hold. The map is a live view, not a copy. */
   get matchIndex(): ReadonlyMap<NodeName, number> {
     return this.#matchIndex;
   }
@@ -50,7 +50,7 @@ export class Replication {
     return this.#state.rounds.current;
   }
 
-  /** Followers that lack what they acknowledged; a live view. */
+  /** The followers that have lost entries which they had acknowledged. The set is a live view, not a copy. */
   get regressed(): ReadonlySet<NodeName> {
     return this.#regressed;
   }
@@ -324,7 +324,10 @@ export class Replication {
     return this.#cut;
   }
 
-  /** All messages of one batch belong to the same round. */
+  /**
+   * The round number for the messages being collected now. They all belong to one round, which begins with the first of
+   * them.
+   */
   #round(): number {
     if (this.#roundOfBatch === 0) this.#roundOfBatch = this.#state.rounds.begin(this.#state.nowMs);
     return this.#roundOfBatch;

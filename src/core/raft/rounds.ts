@@ -10,8 +10,8 @@
  */
 
 /**
- * Marks an append that only announces a commit. It gets no reply; an older release does reply, and the leader ignores
- * that.
+ * The round number of an append that only announces a commit. It gets no reply; an older release does reply, and the
+ * leader ignores that.
  */
 export const NO_ROUND = 0;
 
@@ -37,7 +37,7 @@ export class Rounds {
     return this.#current;
   }
 
-  /** Null for a round that never was, or is too old to be remembered. */
+  /** When a round began; null for one that has not begun, or is too old to be remembered. */
   begunMs(round: number): number | null {
     const oldest = Math.max(this.#before, this.#current - this.#begunMs.length);
     if (round <= oldest || round > this.#current) return null;

@@ -53,7 +53,10 @@ export class SnapshotAssembly {
     this.#partial = null;
   }
 
-  /** Chunks from two leaders are never mixed, because each may encode the same state differently. */
+  /**
+   * The partial snapshot that this chunk belongs to, or a new one. Chunks from two leaders are never mixed, because
+   * each may encode the same state differently.
+   */
   #partialFor(from: NodeName, chunk: Chunk): Partial {
     const held = this.#partial;
     if (

@@ -89,7 +89,10 @@ export type RaftMessage =
 
 export type RaftEnvelope = { readonly to: NodeName; readonly message: RaftMessage };
 
-/** One synced write. Order inside: snapshot replaces everything up to it, then `truncateFrom`, then entries, then hard state. */
+/**
+ * One synced write to disk. Its parts apply in this order: the snapshot, which replaces all entries up to its index,
+ * then `truncateFrom`, then the entries, then the hard state.
+ */
 export type PersistBatch = {
   readonly hardState: HardState | null;
   readonly snapshot: RaftSnapshot | null;
@@ -106,16 +109,18 @@ export type PersistBatch = {
  * see `RaftCore.mayStepAhead`.
  */
 export type Ready = {
-  /** May be sent before the write ends. A leader writes in parallel with its followers (thesis §10.2.1). */
+  /**
+   * Messages that may be sent before the write ends. A leader writes in parallel with its followers (thesis §10.2.1).
+   */
   readonly messagesNow: readonly RaftEnvelope[];
-  /** Null when there is nothing to write; acknowledge at once then. */
+  /** The batch to write to disk. If it is null, call `acknowledge` at once. */
   readonly persist: PersistBatch | null;
 };
 
 export type Acknowledged = {
   /** Votes and replies to appends, which may be sent only now that the batch is on disk. */
   readonly messages: readonly RaftEnvelope[];
-  /** To be restored before `committed` is applied. */
+  /** A snapshot from the leader, which must be restored before `committed` is applied; null if there is none. */
   readonly snapshotToRestore: RaftSnapshot | null;
   /** Committed entries, persisted here, in order, each handed out exactly once. */
   readonly committed: readonly RaftEntry[];
@@ -127,7 +132,7 @@ export type Acknowledged = {
 
 /** The results of a leader's inputs while its own batch is being written; see `RaftCore.takeAhead`. */
 export type Ahead = Pick<Acknowledged, 'committed' | 'confirmedReads'> & {
-  /** These depend on no persisted state, and are sent at once. */
+  /** Messages that depend on no persisted state, and are sent at once. */
   readonly messagesNow: readonly RaftEnvelope[];
 };
 
@@ -175,7 +180,10 @@ export type RaftOptions = {
   /** A follower starts a pre-vote after this long without its leader, randomised up to twice as long. */
   readonly electionTimeoutMs: number;
   readonly heartbeatIntervalMs: number;
-  /** Share of electionTimeoutMs by which two clocks may differ over one timeout; shortens the lease. */
+  /**
+   * The fraction of `electionTimeoutMs` by which two clocks may drift apart over one timeout. The lease is shortened by
+   * it.
+   */
   readonly clockDriftRatio: number;
   /** Smaller limits, so that a test or a simulation reaches the rare paths with short logs. */
   readonly limits?: Partial<RaftLimits>;

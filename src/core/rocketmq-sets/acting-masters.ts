@@ -13,14 +13,16 @@ import type { Instant } from '../primitives/instant.ts';
 import type { Command } from '../state/command.ts';
 import type { SetContext } from './set-context.ts';
 
-/** A slave asks its master for the replication address before it answers. */
+/**
+ * The timeout of the notice. It is long, because a slave asks its master for the replication address before it answers.
+ */
 const NOTICE_TIMEOUT_MS = 3_000;
 
 export class ActingMasters {
   readonly #sets: SetContext;
   /**
-   * For each registered set with `enableSlaveActingMaster`. Every node tracks this, because any node may become the
-   * leader.
+   * The smallest broker id of each registered set with `enableSlaveActingMaster`. Every node tracks this, because any
+   * node may become the leader.
    */
   readonly #smallestIds = new Map<GroupName, number>();
 

@@ -21,22 +21,25 @@ const PAUSE_MS = { answers: 60_000, doubted: 2_000, hindered: 10_000 } as const;
 const FAILURES_FOR_ALERT = 2;
 /** No check starts while this many requests to brokers, of any kind, are in flight. */
 const MOST_QUESTIONS_OUT = 32;
-/** Brokers that an alert names. */
+/** The maximum number of brokers that one alert names. */
 const BROKERS_NAMED = 3;
 
 const ACCESS_CAUSES = ['brokerRefuses', 'brokerUnreachable'] as const;
 
-/** Works on every node, because the leader shares its alerts. */
+/**
+ * Whether an alert says that pollux cannot probe some broker of this set. Works on every node, because the leader
+ * shares its alerts.
+ */
 export const hasUnaskableBrokers = ({ alerts }: Context, set: GroupKey): boolean =>
   ACCESS_CAUSES.some((cause) => alerts.find(cause, aboutBrokerSet(set)) !== null);
 
-/** The obstacle for which this broker is named in an alert; null if the leader knows of none. */
+/** Why this broker cannot be probed, once enough checks have failed for an alert; otherwise null. */
 export function knownObstacle({ access }: SetRun, id: number): Obstacle | null {
   const { failures = 0, obstacle = null } = access.get(id) ?? {};
   return failures >= FAILURES_FOR_ALERT ? obstacle : null;
 }
 
-/** Null if a broker of this set answered. */
+/** Why the probe with this answer failed; null if a broker of this set answered. */
 function obstacleOf(set: BrokerSet, answer: BrokerAnswer): Obstacle | null {
   const unreachable = (detail: string): Obstacle => ({ cause: 'brokerUnreachable', detail });
   switch (answer.kind) {
@@ -83,7 +86,10 @@ export function watchAccess(sets: SetContext, set: BrokerSet, run: SetRun, now: 
   }
 }
 
-/** Probes only brokers that keep sending heartbeats, because anyone can register an arbitrary address once. */
+/**
+ * Starts a check of one broker, provided that it keeps sending heartbeats. Anyone can register an arbitrary address
+ * once.
+ */
 function beginCheck(sets: SetContext, set: BrokerSet, run: SetRun, broker: Broker, now: Instant): void {
   const ref = sets.refOf(set, broker);
   if (sets.periodsOf(ref)?.heartbeatMs == null || !sets.isHeard(set, ref, now)) return;

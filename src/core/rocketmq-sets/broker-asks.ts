@@ -71,7 +71,7 @@ export class BrokerAsks {
     return relayed === null ? null : { from: relayed.from, address: relayed.order.address };
   }
 
-  /** Takes the port's answer to a request that this node sent, for itself or as a relay. */
+  /** Handles a broker's answer to a request that this node sent, for itself or as a relay. */
   answered(askId: number, answer: BrokerAnswer, now: Instant): void {
     const relayed = this.#relay.finish(askId);
     if (relayed === null) {

@@ -49,7 +49,7 @@ import { brokerSetRequest, expireRequesters } from './set-requests.ts';
 import { dropStuckMembers } from './stuck-members.ts';
 import { MasterReach } from './tell-roles.ts';
 
-/** The interval of the sweep over the sets. A set is also judged at once when an event concerns it. */
+/** How often the leader checks the broker sets. A set is also checked at once when an event concerns it. */
 const SWEEP_INTERVAL_MS = 20;
 /**
  * The number of sweeps over which all registrations are checked once, unless there are too many. That is often enough:
@@ -60,7 +60,7 @@ const TURNS_OF_REGISTRATIONS = 12;
 const SHARE_INTERVAL_MS = 500;
 /** The detection time for a broker that sends heartbeats but belongs to no known set. */
 const SILENCE_MS = 3_000;
-/** The detection time for a broker that only registers: RocketMQ's own default. */
+/** The detection time for a broker that registers but sends no heartbeats: RocketMQ's own default. */
 const REGISTRATION_MS = 120_000;
 /**
  * A leader hands its leadership to another node if no broker has contacted it for this long and for three heartbeat
@@ -280,7 +280,7 @@ export class BrokerSets {
     if (run === undefined || sets.setOf(name) !== null) return;
     sets.answerAll(run, refused('unknownBrokerSet', `Broker set ${name} was cleaned away.`));
     sets.runs.delete(name);
-    // Keep `knownFault`: that alert is about the registrations, which outlast the set.
+    // Keep the `knownFault` alert: it is about the brokers' registrations, which remain after the set is removed.
     this.#context.alerts.clearWhere(
       (alert) =>
         alert.subject.kind === 'brokerSet' &&

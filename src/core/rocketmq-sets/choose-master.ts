@@ -22,10 +22,12 @@ export type AskedBroker = {
   readonly id: number;
   readonly site: SiteName | null;
   readonly priority: number;
-  /** The broker's heartbeats show that it has a role. */
+  /** Whether the broker's heartbeats show that it runs as a master or slave, instead of still waiting for a role. */
   readonly serves: boolean;
   readonly answer: BrokerAnswer | null;
-  /** A heartbeat that may replace the broker's answer. `reigns`: the broker is registered as the master. */
+  /**
+   * The broker's latest heartbeat, used if it gives no usable answer. `reigns`: the broker is registered as the master.
+   */
   readonly heard?: Pick<KnownHeartbeat, 'epoch' | 'maxOffset' | 'grows'> & {
     readonly ageMs: number;
     readonly reigns: boolean;
@@ -46,13 +48,13 @@ export type ReadBroker = {
 
 type ChosenSet = Pick<BrokerSet, 'name' | 'masterEpoch'>;
 
-/** Offsets are signed numbers of 64 bits. */
+/** The largest valid offset. RocketMQ's offsets are signed 64-bit numbers. */
 const MOST_BYTES = 2n ** 63n - 1n;
 
 /**
- * A tier that lost its state is behind by as many epochs as its brokers have seen elections. An epoch further ahead
- * than this is implausible and is ignored: electing above it could exhaust the range of epochs, and then no election
- * would be possible.
+ * How far a broker's epoch may plausibly be above the committed one. If pollux has lost its state, it is behind by as
+ * many epochs as the brokers have seen elections. An epoch further ahead is ignored: electing above it could exhaust
+ * the range of epochs, and then no election would be possible.
  */
 const MOST_EPOCHS_AHEAD = 1_000_000;
 
@@ -105,7 +107,10 @@ function readAnswer(
   }
 }
 
-/** Reads a broker from its answer, or else from its heartbeat. It may hold more than its heartbeat said, but never less. */
+/**
+ * A broker's epoch and offset, from its answer or else from its heartbeat; or the reason why neither is usable. The
+ * broker may hold more than its heartbeat said, but never less.
+ */
 function readBroker(set: ChosenSet, asked: AskedBroker): ReadBroker | string {
   const why = readAnswer(set, asked);
   const { id, site, priority, serves, heard } = asked;
@@ -140,12 +145,12 @@ export type Choice = {
   readonly chosen: ReadBroker | null;
   /** Every broker that was probed, with its result, for the history. */
   readonly candidates: readonly BrokerCandidate[];
-  /** Among all brokers that were read, eligible or not. */
+  /** The highest epoch among all brokers that were read, eligible or not. */
   readonly highestEpoch: number;
   readonly read: ReadonlyMap<number, ReadBroker>;
 };
 
-/** Only `eligible` brokers may be chosen. The others were probed for their epochs and offsets. */
+/** Chooses the best of the `eligible` brokers. The others were probed only for their epochs and offsets. */
 export function chooseMaster(
   set: ChosenSet,
   asked: readonly AskedBroker[],
@@ -186,7 +191,7 @@ type Asked = Pick<Extract<BrokerSetRequest, { kind: 'electMaster' }>, 'brokerId'
 /**
  * Proposes the requesting broker as the first master of a set that never had one, and returns null; or returns a
  * refusal. The set has acknowledged nothing yet, but its brokers may have run without a controller before. So the
- * request is refused if a live broker holds more data. That broker will ask too.
+ * request is refused if a live broker holds more data. That broker will send its own request.
  */
 export function firstMaster(
   sets: SetContext,
@@ -236,7 +241,10 @@ export function firstMaster(
   return null;
 }
 
-/** A live broker that holds more than the requesting one, by their last heartbeats. A broker without any counts as empty. */
+/**
+ * The id of a live broker that holds more than the requesting one, by their last heartbeats; null if none does. A
+ * broker without a heartbeat counts as empty.
+ */
 function whoHoldsMore(sets: SetContext, set: BrokerSet, asking: number, now: Instant): number | null {
   const heldBy = (id: number): { readonly epoch: number; readonly maxOffset: bigint } => {
     const broker = set.brokers.get(id);

@@ -83,9 +83,9 @@ function wordOnRefusal({ silenceMs, now }: BrokerProbeResultInput, own: BrokerEv
 }
 
 /**
- * The probe was never sent: this node may not dial the address, has no connection available, or has too many requests
- * in flight. Then heartbeats alone decide, as in a stock controller. While their connection is open, the broker's own
- * timeout applies.
+ * The verdict when the probe was never sent, because this node may not dial the address, has no connection available,
+ * or has too many requests in flight. Then heartbeats alone decide, as in a stock controller. While the heartbeats'
+ * connection is open, the broker's own timeout applies.
  */
 function wordOnHeartbeats(
   silenceMs: number,

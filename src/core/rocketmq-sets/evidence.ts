@@ -16,7 +16,7 @@ import { mergedPeriods, periodOf, type Rhythm, withBeat } from './periods.ts';
 export type BrokerHeartbeat = {
   /** The id that the controller assigned to the broker. */
   readonly brokerId: number;
-  /** Last epoch in its epoch file. */
+  /** The last epoch in the broker's epoch file. */
   readonly epoch: number;
   readonly maxOffset: bigint;
   readonly confirmOffset: bigint;
@@ -31,7 +31,7 @@ export type BrokerHeartbeat = {
 export type BrokerHeard = {
   readonly cluster: ClusterName;
   readonly name: GroupName;
-  /** `host:port` that clients use. */
+  /** The broker's address for clients, as `host:port`. */
   readonly address: string;
   readonly channel: number;
 } & (
@@ -39,8 +39,8 @@ export type BrokerHeard = {
   /** Any other sign of life: a registration, changed or not, and the name server's own heartbeats. */
   | { readonly what: 'registered'; readonly brokerId: number }
   /**
-   * The broker polled for its role (GET_REPLICA_INFO), which only a broker with a role does. Used only to measure the
-   * interval.
+   * The broker polled for its role (GET_REPLICA_INFO), which only a broker with a role does. Used only to measure how
+   * often it polls.
    */
   | { readonly what: 'polled' }
   /** The broker's connection has closed. */
@@ -55,13 +55,13 @@ export type BrokerEvidence = {
   readonly heartbeat:
     | (BrokerHeartbeat & Rhythm & { readonly channel: number; readonly grows: boolean })
     | null;
-  /** The broker's polls for its role, on the connection of that heartbeat. */
+  /** The timing of the broker's polls for its role, on the connection that carried its newest heartbeat. */
   readonly polls: Rhythm | null;
   /** The newest sign of life that was neither a heartbeat nor an answer to a probe. */
   readonly registeredAtMs: number | null;
   /** The connection of the last contact; null if the broker has only ever answered probes. */
   readonly channel: number | null;
-  /** When that connection closed. Any later contact resets this to null. */
+  /** When the connection of the last contact closed. Any later contact resets this to null. */
   readonly closedAtMs: number | null;
 };
 
@@ -122,7 +122,7 @@ export class BrokerEvidenceStore {
     return this.#entries.get(brokerKey(ref)) ?? null;
   }
 
-  /** Ordered by last contact, oldest first. */
+  /** The evidence about every broker, ordered by last contact, oldest first. */
   entries(): IterableIterator<BrokerEvidence> {
     return this.#entries.values();
   }
@@ -144,7 +144,10 @@ export class BrokerEvidenceStore {
 /** A heartbeat that this or another node received. `atMs` is by this node's clock. */
 export type KnownHeartbeat = Omit<HeartbeatSeen, 'ageMs'> & { readonly atMs: number };
 
-/** Heartbeats closer together than this show that a broker has a role. One that still waits for it sends one every 5 s. */
+/**
+ * Heartbeats closer together than this show that a broker has a role. A broker that still waits for its role sends one
+ * only every 5 s.
+ */
 const STEADY_MS = 3_000;
 
 export function knownHeartbeat({ heartbeat, polls }: BrokerEvidence): KnownHeartbeat | null {
@@ -265,7 +268,7 @@ export function suspectBroker(input: SuspectInput): BrokerSuspicion {
 export type BrokerEvidenceRow = {
   readonly ref: BrokerRef;
   readonly observer: NodeName;
-  /** Since the newest sign of any kind. */
+  /** The time since the observing node last had any sign of life from the broker. */
   readonly ageMs: number;
   /** The connection of the last contact has closed. */
   readonly isClosed: boolean;
@@ -276,9 +279,9 @@ export type BrokerEvidenceRow = {
     readonly confirmOffset: bigint;
     readonly ageMs: number;
   } | null;
-  /** The election priority in that heartbeat. */
+  /** The election priority in the newest heartbeat. */
   readonly priority?: number;
-  /** Left out where that node has had no heartbeat. */
+  /** The broker's measured intervals and its timeout. Left out if the observing node has had no heartbeat from it. */
   readonly periods?: BrokerPeriods;
 };
 

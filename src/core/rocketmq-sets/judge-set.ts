@@ -20,14 +20,16 @@ import { tellRoles } from './tell-roles.ts';
 
 /** Pauses between confirmation rounds that do not find the master dead. They double, so that a broken link costs little. */
 const NEXT_ROUND_MS = { first: 500, longest: 4_000 } as const;
-/** Pauses between searches that find no candidate. A search starts only while some candidate is in contact. */
+/**
+ * Pauses between searches for a master that find no candidate. A search starts only while some candidate is in contact.
+ */
 const NEXT_SEARCH_MS = { first: 1_000, longest: 10_000 } as const;
 /**
  * When a set with existing brokers is adopted, the election waits this long, and at least three heartbeats, after each
  * new broker appears. A running broker appears with its next heartbeat, and a starting one retries every 5 s.
  */
 const ADOPTION_MS = 12_000;
-/** How often to react to a broker whose epoch is above the committed one. */
+/** The minimum time between two reactions to a broker whose epoch is above the committed one. */
 const AHEAD_MS = 5_000;
 
 export type JudgeParts = { readonly sets: SetContext; readonly rounds: BrokerConfirmations };
@@ -150,7 +152,10 @@ function heedVerdict(
   replaceMaster(parts, set, run, now);
 }
 
-/** Step 3: starts the search for a successor (`search-master.ts`), unless a stop or a cool-down forbids it. */
+/**
+ * Step 3: starts the search for a successor (`search-master.ts`), unless automation is paused or recent elections
+ * require a cool-down.
+ */
 function replaceMaster(parts: JudgeParts, set: BrokerSet, run: SetRun, now: Instant): void {
   const { sets } = parts;
   const { death } = run;
@@ -199,8 +204,8 @@ function seekMaster(parts: JudgeParts, set: BrokerSet, run: SetRun, now: Instant
     .flatMap((id) => set.brokers.get(id) ?? [])
     .map((broker) => sets.refOf(set, broker));
   const newestMs = Math.max(Number.NEGATIVE_INFINITY, ...refs.map((ref) => sets.heardAtMs(ref)));
-  // A restored set is known before any of its brokers has appeared. Start the wait with the first contact, so that brokers
-  // that joined after the backup have time to appear too.
+  // A set that was restored from a backup is known before any of its brokers has appeared. Start the wait with the
+  // first contact, so that brokers that joined after the backup have time to appear too.
   if (newestMs === Number.NEGATIVE_INFINITY) run.shown = { ...run.shown, sinceMs: now.monotonicMs };
   if (set.unproven) {
     const showsMs = Math.max(
@@ -236,8 +241,8 @@ const masterlessMessage = (set: BrokerSet): string =>
     : acceptLoss(set));
 
 /**
- * Handles a broker whose epoch is above the committed one. It ignores role changes with lower epochs, so the tier
- * raises its own epoch, or holds an election above the broker's.
+ * Handles a broker whose epoch is above the committed one. Such a broker ignores role changes with lower epochs. So
+ * pollux raises the set's epoch, or holds an election with an epoch above the broker's.
  */
 function heedAhead(parts: JudgeParts, set: BrokerSet, run: SetRun, now: Instant): void {
   const { sets } = parts;

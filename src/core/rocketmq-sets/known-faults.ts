@@ -14,7 +14,7 @@ const LOSES_TOPICS =
   'Its slaves stop copying topics once one has attributes, such as message.type. After a failover the new master lacks ' +
   'them, under any controller. Upgrade to 5.3.4 or newer. Until then create those topics again after each failover.';
 
-/** By the version number in a broker's registration. */
+/** The known bugs of RocketMQ releases, by the version number in a broker's registration. */
 const FAULTS: ReadonlyMap<number, { readonly release: string; readonly fault: string }> = new Map([
   [
     437,

@@ -14,7 +14,10 @@ export const DEFAULT_ROLE_POLL_MS = 5_000;
 const HEARTBEATS_MISSED = 3;
 /** The period is the median of this many gaps, so two outliers do not change it. */
 const GAPS_KEPT = 5;
-/** Shorter gaps are ignored: they come from a burst of requests after a stall. Periods are also rounded to this. */
+/**
+ * Gaps between requests that are shorter than this are ignored: they come from a burst after a stall. Measured
+ * intervals are also rounded to a multiple of this.
+ */
 const RESOLUTION_MS = 100;
 
 /** The last arrival of a recurring request, and the most recent gaps between arrivals. */
@@ -29,7 +32,10 @@ export function withBeat(before: Rhythm | null, atMs: number): Rhythm {
   };
 }
 
-/** Null before the second gap: a broker that starts sends one heartbeat out of turn, so the first gap may be too short. */
+/**
+ * The measured interval of a recurring request. Null until two gaps were seen: a starting broker sends one extra
+ * heartbeat, so the first gap may be too short.
+ */
 export function periodOf(rhythm: Rhythm | null): number | null {
   if (rhythm === null || rhythm.gapsMs.length < 2) return null;
   const sorted = rhythm.gapsMs.toSorted((one, other) => one - other);
@@ -41,7 +47,7 @@ export function periodOf(rhythm: Rhythm | null): number | null {
 export const missedHeartbeatsMs = ({ heartbeatMs, timeoutMs }: BrokerPeriods): number =>
   heartbeatMs === null ? Math.min(timeoutMs, LIMITS.longestDetectionMs) : HEARTBEATS_MISSED * heartbeatMs;
 
-/** The measured interval, or the longest one that fits the broker's own time-out. */
+/** A broker's heartbeat interval. Until it is measured, half of the broker's own timeout is assumed. */
 export const heartbeatIntervalMs = (periods: BrokerPeriods): number =>
   periods.heartbeatMs ?? missedHeartbeatsMs(periods) / 2;
 

@@ -1,6 +1,7 @@
 /**
- * Elections for drills. They follow the rules of an operator's election without `unsafe`, and the running master must
- * answer too, because a drill never replaces a master that may be in trouble.
+ * Elections that move a healthy master during a drill, such as the evacuation of an IDC. They follow the rules of an
+ * operator's election without `unsafe`. The running master must answer too, because a drill never replaces a master
+ * that may be in trouble.
  */
 
 import type { ElectionTarget, ElectionWish, PlannedElections } from '../context/planned-elections.ts';
@@ -14,7 +15,10 @@ import { type JudgeParts, judgeSet } from './judge-set.ts';
 import { beginSearch } from './search-master.ts';
 import type { SetContext } from './set-context.ts';
 
-/** A broker counts as in contact for at least this long, even if the detection time is shorter. */
+/**
+ * A broker counts as in contact for at least this long after its last sign of life, even if the detection time is
+ * shorter.
+ */
 const HEARD_WITHIN_MS = 3_000;
 
 function isHeard(sets: SetContext, set: BrokerSet, broker: Broker, now: Instant): boolean {
@@ -74,7 +78,7 @@ function plan(sets: SetContext, set: BrokerSet, wish: ElectionWish, now: Instant
 }
 
 /**
- * Waits until the slave has copied its master's topics, groups and offsets, then starts the search. Slaves copy those
+ * Waits until the slave has copied its master's topics, groups and offsets, then starts the election. Slaves copy those
  * separately from messages, so being in the sync state set does not prove that they have them.
  */
 function begin(

@@ -1,7 +1,7 @@
 /**
- * The history, logs and alerts of broker sets, and their cool-down. The history record of an epoch has lines for
- * acknowledged role changes, and for suspicions that led to no election. A lasting suspicion is recorded less and less
- * often, and always leaves room for the role changes.
+ * The history, logs and alerts of broker sets, and the cool-down between their elections. The history record of an
+ * epoch has lines for acknowledged role changes, and for suspicions that led to no election. A lasting suspicion is
+ * recorded less and less often, and never uses up the record's room for the role changes.
  */
 
 import { aboutBrokerSet } from '../alerts/subject.ts';
@@ -111,7 +111,10 @@ export function logApplied(sets: SetContext, command: Command, result: Result<nu
   }
 }
 
-/** Logged as info, because a master repeats its request every few seconds. An alert covers the cases that need attention. */
+/**
+ * Logs a refused change of the sync state set. The level is only info, because a master repeats its request every few
+ * seconds. An alert covers the cases that need attention.
+ */
 export function logAlterRefused(sets: SetContext, set: GroupName, broker: number, refusal: Refusal): void {
   sets.context.log('info', 'brokerSet.alterRefused', { set, broker, ...whyOf(refusal) });
 }
@@ -125,7 +128,10 @@ const whyOf = ({ code, message }: Refusal) => ({ code, why: message });
 
 type Renewed = 'duplicateName' | 'shortage';
 
-/** Brokers register every 30 s, and masters ask for their sync state set every 5 s. */
+/**
+ * How long each of these alerts stays raised after the last refused request. Brokers register every 30 s, and masters
+ * repeat a change of their sync state set every 5 s.
+ */
 const KEPT_MS: ReadonlyMap<Renewed, number> = new Map([
   ['duplicateName', 90_000],
   ['shortage', 20_000],
@@ -189,17 +195,17 @@ export function clearExpiredAlerts(sets: SetContext, set: BrokerSet, run: SetRun
 }
 
 /*
- * Two things hold back automatic elections: an operator's stop, and a cool-down after repeated elections. Evidence is
- * collected regardless. A master that a quorum found dead is normally replaced at once, even right after an election,
- * because an election loses nothing and RocketMQ's clients wait for it. But each election leaves the new master alone
- * in sync, so a flapping network, or a load that stalls every master, must be slowed down. The cool-down therefore
- * applies only to silence, and not to a process that exited or an IDC that was lost.
+ * Two things hold back automatic elections: an operator's pause of automation, and a cool-down after repeated
+ * elections. Evidence is collected regardless. A master that a quorum found dead is normally replaced at once, even
+ * right after an election, because an election loses nothing and RocketMQ's clients wait for it. But each election
+ * leaves the new master alone in sync, so a flapping network, or a load that stalls every master, must be slowed down.
+ * The cool-down therefore applies only to silence, and not to a process that exited or an IDC that was lost.
  */
 
-/** At most this many elections may follow a silent master within the time. The next one waits. */
+/** At most `most` elections may replace a silent master within `withinMs`. The next one waits. */
 const SILENT_ELECTIONS = { most: 2, withinMs: 60_000 } as const;
 
-/** IDCs that automatic action keeps masters out of. */
+/** The IDCs in which an operator has paused automation. No broker there is elected automatically. */
 export const closedIdcs = ({ stops }: Pick<MetadataState, 'stops'>): ReadonlySet<SiteName> =>
   new Set(stops.flatMap(({ scope }) => (scope.kind === 'idc' ? [scope.site] : [])));
 

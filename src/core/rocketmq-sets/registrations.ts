@@ -1,5 +1,5 @@
 /**
- * Removes dead brokers from the routes: slaves, masters that the tier does not elect, and brokers of releases without
+ * Removes dead brokers from the routes: slaves, masters that pollux does not elect, and brokers of releases without
  * controller mode. A broker whose connection closed or whose heartbeats stopped is removed once a quorum finds it dead.
  * A broker that has contacted no node within its own timeout is removed unless it answers a probe.
  */
@@ -41,7 +41,8 @@ export class RegistrationExpiry {
   look(registration: Registration, now: Instant): void {
     const sets = this.#sets;
     const { address } = registration;
-    // A master that the tier elected is judged with its set. The election of its successor removes it from the routes.
+    // A master that pollux elected is watched by `judge-set.ts`. The election of its successor removes it from the
+    // routes.
     if (isMaster(sets, registration)) return;
     const suspicion = sets.suspicion(registration, this.#silenceMs(registration), now);
     const watch = this.#watches.get(address);
@@ -111,7 +112,10 @@ export class RegistrationExpiry {
   }
 }
 
-/** Whether `RoutesOnlyBrokers` decides about this broker. It does so until the broker's own timeout has passed. */
+/**
+ * Whether `RoutesOnlyBrokers` decides if this broker is dead, instead of a quorum. It does so only until the broker's
+ * own timeout has passed.
+ */
 const isLeftToHearers = (sets: SetContext, registration: Registration, now: Instant): boolean =>
   now.monotonicMs - lastSignMs(sets, registration) < registration.timeoutMs &&
   decidingNodes(sets, registration).length > 0;
@@ -129,13 +133,16 @@ function isMaster(sets: SetContext, { name, address }: Registration): boolean {
  */
 type UnderWay = { readonly command: RegistrationSet; readonly requesters: Requester[] };
 
-/** Compares the topics too, because two different registrations of one broker may carry the same data version. */
+/**
+ * Whether two registrations are equal. The topics are compared too, because two different registrations of one broker
+ * may carry the same data version.
+ */
 const isSameRegistration = (one: RegistrationSet, other: RegistrationSet): boolean =>
   canonicalJson(one) === canonicalJson(other);
 
 export class RegistrationsUnderWay {
   readonly #context: Context;
-  /** By the broker's address. Bounded by the number of commands that wait to be applied. */
+  /** The proposed registrations, by broker address. Bounded by the number of commands that wait to be applied. */
   readonly #underWay = new Map<string, UnderWay>();
 
   constructor(context: Context) {

@@ -21,7 +21,7 @@ const REASONS: Readonly<Record<LeftOutTopic['why'], string>> = {
   name: `a name has 1 to ${LIMITS.rocketmqTopicCharacters} characters`,
   settings: 'its settings cannot be read, as with a negative number of queues',
   staticQueues: `a static topic has at most ${LIMITS.staticQueuesPerTopic} queues on one set, and no negative numbers`,
-  noRoom: 'the tier has no room for more topics',
+  noRoom: 'pollux has no room for more topics',
 };
 
 function leftOutMessage({ name }: NamedSet, { count, named }: LeftOut): string {
@@ -32,7 +32,7 @@ function leftOutMessage({ name }: NamedSet, { count, named }: LeftOut): string {
     : 'Correct them with mqadmin updateTopic, or delete them with mqadmin deleteTopic';
   return (
     `Broker set ${name} registers topics that are left out of the routes: ${list.join(', ')}${more}. ` +
-    `All its other topics are served. ${remedy}; the broker's next registration is taken anew.`
+    `All its other topics are served. ${remedy}; the broker's next registration is checked again.`
   );
 }
 
@@ -51,8 +51,8 @@ function findingsOf(set: NamedSet): AlertFinding[] {
 }
 
 /**
- * Not raised during a drill: every election leaves the master alone in sync for some seconds, which the drill reports
- * itself.
+ * The alert for a master that refuses writes because too few brokers are in sync. It is not raised during a drill:
+ * every election leaves the master alone in sync for some seconds, which the drill reports itself.
  */
 function refusalFindings(state: MetadataState, set: BrokerSet): AlertFinding[] {
   if (!hasTooFewInSync(set) || isBeingMoved(state, set)) return [];
@@ -62,7 +62,7 @@ function refusalFindings(state: MetadataState, set: BrokerSet): AlertFinding[] {
   return [{ name: 'tooFewInSync', subject: aboutBrokerSet(set.key), message }];
 }
 
-/** Called on the leader only. */
+/** Raises and clears the alerts of this file. Called on the leader only. */
 export function setRouteAlerts(context: Context, now: Instant): void {
   const state = context.state();
   const findings = [

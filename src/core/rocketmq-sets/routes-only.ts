@@ -1,8 +1,8 @@
 /**
- * Detects the death of routes-only brokers, whose masters the tier does not elect. Such a broker may know only one
- * address of the tier, such as a virtual IP or a Kubernetes service. Then only one node has contact with it, and no
- * quorum can find it dead. So that node's evidence decides: its connection from the broker has closed, its own new
- * connection is refused, and no other node gets an answer.
+ * Detects the death of routes-only brokers, for which pollux is the name server but not the controller. Such a broker
+ * may know only one address for pollux, such as a virtual IP or a Kubernetes service. Then only one node has contact
+ * with it, and no quorum can find it dead. So that node's evidence decides: its connection from the broker has closed,
+ * its own new connection is refused, and no other node gets an answer.
  *
  * This is safe when a node dies, as it reports no closed connection, and when a broker moves to another node, as it
  * still answers. Silence is left to `RegistrationExpiry`, which waits for the broker's own timeout. A wrong removal
@@ -21,8 +21,8 @@ import { type BrokerEvidence, seenOf } from './evidence.ts';
 import type { SetContext } from './set-context.ts';
 
 /**
- * A broker contacts all nodes that it knows at once. A node whose last contact is this much older than the newest is
- * not among them.
+ * A broker contacts all nodes that it knows at the same time. So if a node's last contact is this much older than the
+ * newest contact at any node, the broker no longer uses that node.
  */
 const SAME_SIGN_MS = 3_000;
 /** Pauses between probes of a broker whose connection has closed. They double until the broker is back. */
@@ -47,9 +47,9 @@ export const lastSignMs = (sets: SetContext, ref: BrokerRef): number =>
   Math.max(...signsOf(sets, ref).map(({ atMs }) => atMs));
 
 /**
- * The nodes that had the last contact with the broker, if its connections to all of them have closed. Empty if they are
- * a majority that includes the leader, or if the tier elects the broker's master: then a quorum decides, in
- * `RegistrationExpiry`.
+ * The nodes whose evidence decides whether the broker is dead: those that had the last contact with it, once all their
+ * connections from it have closed. Empty if they are a majority that includes the leader, or if pollux elects the
+ * broker's master: then a quorum decides, in `RegistrationExpiry`.
  */
 export function decidingNodes(sets: SetContext, ref: BrokerRef): readonly NodeName[] {
   if (sets.setOf(ref.name) !== null) return [];
@@ -64,7 +64,7 @@ export function decidingNodes(sets: SetContext, ref: BrokerRef): readonly NodeNa
 const isRefusal = (answer: BrokerAnswer | undefined): boolean =>
   answer?.kind === 'refused' || answer?.kind === 'disconnected';
 
-/** `open`: probes that are not answered yet. */
+/** The progress of probing one broker. `open` counts the probes that are not answered yet. */
 type Check = { open: number; tries: number; nextMs: number };
 
 export class RoutesOnlyBrokers {
@@ -92,8 +92,8 @@ export class RoutesOnlyBrokers {
   }
 
   /**
-   * Sends the last contact to the leader. It also precedes the answer to a relayed probe, so that the verdict takes it
-   * into account.
+   * Tells the leader when this node last had contact with the broker. This is also sent just before the answer to a
+   * relayed probe, so that the leader's verdict takes it into account.
    */
   tellLastSign(leader: NodeName, address: string, now: Instant): void {
     const { context, evidenceStore } = this.#sets;

@@ -23,13 +23,14 @@ import { acceptLoss, closedIdcs, noteSuspicion } from './records.ts';
 import type { Collection, Search, SetContext, SetRun } from './set-context.ts';
 
 /*
- * A collection probes brokers for their epochs and offsets on all paths at once: directly, and through every reachable
- * node. If a broker refuses the probe or no node reaches it, its next heartbeat is used instead.
+ * A collection is one round of probes for the brokers' epochs and offsets. Each broker is probed on all paths at once:
+ * directly, and through every reachable node. If a broker refuses the probe or no node reaches it, its next heartbeat
+ * is used instead.
  */
 
 /** How long a broker may take to answer. */
 const ANSWER_MS = 400;
-/** After this time a collection ends with the answers that it has. */
+/** After this time a round of probes ends with the answers that it has. */
 const COLLECTION_MS = 1_000;
 
 function startCollection(
@@ -80,10 +81,11 @@ const HEARTBEAT_SLACK_MS = 700;
 const ONE_HEARTBEAT_MS = DEFAULT_HEARTBEAT_MS + HEARTBEAT_SLACK_MS;
 
 /**
- * The earliest time from which a heartbeat may replace an answer. A member may have died together with its master, and
- * electing it would remove the live members from the sync state set. So its heartbeat must be newer than the start of
- * the search. In a set without a master, one interval earlier is enough, because a broker sends a heartbeat just before
- * it asks for an election. A drill accepts only answers, because it must be able to notify the running master at once.
+ * The earliest time from which a broker's heartbeat may be used in place of its answer to a probe. A member may have
+ * died together with its master, and electing it would remove the live members from the sync state set. So its
+ * heartbeat must be newer than the start of the search. In a set without a master, one interval earlier is enough,
+ * because a broker sends a heartbeat just before it asks for an election. A drill accepts only answers, because it must
+ * be able to notify the running master at once.
  */
 function heartbeatsCountFromMs(set: BrokerSet, { reason, unsafe, sinceMs }: Search): number {
   if (reason === 'drill') return Number.POSITIVE_INFINITY;
@@ -93,7 +95,7 @@ function heartbeatsCountFromMs(set: BrokerSet, { reason, unsafe, sinceMs }: Sear
   return set.master === null ? sinceMs - ONE_HEARTBEAT_MS : sinceMs;
 }
 
-/** `isAwaited`: the broker has not answered, but a heartbeat that would count is still expected. */
+/** A probed broker. `isAwaited`: it has not answered, but a heartbeat that could be used instead is still expected. */
 type Asked = AskedBroker & { readonly isAwaited: boolean };
 
 export function askedOf(
@@ -146,11 +148,14 @@ function waitsForHeartbeats(
 
 /** How long to search for a dead master's successor before committing that the set has no master. */
 const LOSE_AFTER_MS = 3_000;
-/** Between two collections of one search. */
+/** The minimum time between the starts of two rounds of probes in one search for a master. */
 const AGAIN_MS = 300;
-/** Older answers are discarded. This matters when the leader was without its lease for a while. */
+/**
+ * Answers to probes that are older than this are discarded. That matters if the leader was without its lease for a
+ * while.
+ */
 const ANSWERS_KEPT_MS = 3_000;
-/** While a search waits for heartbeats, it repeats its probes before their answers expire. */
+/** A search that waits for heartbeats repeats its probes after this time, before their answers expire. */
 const ANSWERS_RENEWED_MS = 2_000;
 /** A planned move is refused if its target lags the running master by more than this. */
 const PLANNED_LAG_BYTES = 1_048_576n;
@@ -179,7 +184,10 @@ export function beginSearch(
   driveSearch(sets, set, run, now, judgeAgain);
 }
 
-/** Also probes a live master, because its offset shows what a planned move would lose. */
+/**
+ * Starts a round of probes to the candidates. A live master is probed too, because its offset shows what a planned move
+ * would lose.
+ */
 function collect(
   sets: SetContext,
   set: BrokerSet,
@@ -302,7 +310,7 @@ function idsNotSeen({ brokers, nextBrokerId }: BrokerSet): number[] {
   return Array.from({ length: most }, (_, index) => index + 1).filter((id) => !brokers.has(id));
 }
 
-/** The reason why the best candidate must not be elected; null if there is none. */
+/** The reason why the best candidate must not be elected; null if nothing speaks against it. */
 function objection(set: BrokerSet, search: Search, { chosen, read, highestEpoch }: Choice): string | null {
   if (chosen === null) return null;
   switch (search.reason) {
@@ -316,7 +324,7 @@ function objection(set: BrokerSet, search: Search, { chosen, read, highestEpoch 
         return `broker ${growing.id} takes messages, and cannot be asked whether it is the master`;
       const absent = chosen.reigns ? [] : idsNotSeen(set);
       if (absent.length === 0) return null;
-      return `${absent.map((id) => `broker ${id}`).join(', ')} has not come yet, and may hold more`;
+      return `${absent.map((id) => `broker ${id}`).join(', ')} has not contacted any node yet, and may hold more`;
     }
     case 'epochAhead':
       if (highestEpoch <= set.masterEpoch) return 'no broker is ahead any more';

@@ -48,7 +48,7 @@ export type Search = {
   readonly by: string;
   readonly detail: string;
   readonly evidence: readonly HistoryEvidence[];
-  /** When the search began. A collection that finds no candidate is repeated for a while. */
+  /** When the search began. A round of probes that finds no candidate is repeated for a while. */
   readonly sinceMs: number;
   readonly collection: Collection;
 };
@@ -76,7 +76,7 @@ export type Obstacle = { readonly cause: 'brokerRefuses' | 'brokerUnreachable'; 
 export type Access = {
   readonly address: string;
   nextMs: number;
-  /** The last check failed, and no heartbeat has shown since that the broker is alive. */
+  /** Set if the last check failed, and no heartbeat has shown since that the broker is alive. */
   failed: { readonly obstacle: Obstacle; readonly atMs: number } | null;
   /** Consecutive checks that failed while the broker was alive. `obstacle` is the reason for the last failure. */
   failures: number;
@@ -102,13 +102,13 @@ type WaitingRequester = { readonly requester: Requester; readonly sinceMs: numbe
  * and its own evidence.
  */
 export type SetRun = {
-  /** Master epoch that the fields down to `isFresh` belong to. */
+  /** The master epoch to which the following fields, down to `isFresh`, belong. */
   masterEpoch: number;
   /** The number of known brokers, and since when it has been unchanged. */
   shown: { readonly brokers: number; readonly sinceMs: number };
   proposedAtMs: number | null;
   round: BrokerRound | null;
-  /** Rounds in a row that ended without a verdict. */
+  /** The number of consecutive confirmation rounds that did not find the master dead. */
   emptyRounds: number;
   nextRoundMs: number;
   death: (ConfirmedDeath & { readonly brokerId: number }) | null;
@@ -117,7 +117,7 @@ export type SetRun = {
   emptySearches: number;
   readonly tellings: Map<number, Telling>;
   stall: Stall | null;
-  /** No slave confirms the master's writes, and the tier must not drop them all from the sync state set. */
+  /** No slave confirms the master's writes, and pollux must not drop them all from the sync state set. */
   waitsForAllSlaves: boolean;
   /** This leader has just applied the election that began the epoch. */
   isFresh: boolean;
@@ -134,7 +134,7 @@ export type SetRun = {
   copyWait: object | null;
   /** Why the last election for a drill elected no broker. */
   abortedMove: string | null;
-  /** By broker id. */
+  /** The state of the periodic check whether each broker can be probed, by broker id. */
   readonly access: Map<number, Access>;
   /** The requests that wait for an election. */
   requesters: WaitingRequester[];
@@ -196,7 +196,7 @@ function enterEpoch(run: SetRun, masterEpoch: number): void {
 export const isFoundDead = ({ death, search }: SetRun): boolean =>
   death !== null || search?.reason === 'masterLost';
 
-/** A command that was proposed and not seen applied within this time is proposed again by its rule. */
+/** A command that was proposed and not seen applied within this time may be proposed again. */
 const PROPOSAL_TIMEOUT_MS = 2_000;
 /** The silence after which a broker counts as dead if its heartbeats name no timeout: RocketMQ's own default. */
 export const HEARTBEAT_TIMEOUT_MS = 10_000;
@@ -278,7 +278,10 @@ export class SetContext {
     return this.#heartbeats(ref).sort((one, other) => other.atMs - one.atMs)[0] ?? null;
   }
 
-  /** Null if no node has received a heartbeat from the broker. */
+  /**
+   * The broker's measured heartbeat and polling intervals, and its timeout. Null if no node has received a heartbeat
+   * from it.
+   */
   periodsOf(ref: BrokerRef): BrokerPeriods | null {
     return mergedPeriods(this.#heartbeats(ref));
   }

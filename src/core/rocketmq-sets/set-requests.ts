@@ -102,7 +102,7 @@ function alterSyncStateSet(
     return broker !== undefined && id !== masterBrokerId && !sets.isAlive(sets.refOf(set, broker), now);
   });
   if (dead !== undefined) {
-    refuse('brokerNotAlive', `Broker ${dead} of ${name} was heard at no node lately.`);
+    refuse('brokerNotAlive', `Broker ${dead} of ${name} has not contacted any node lately.`);
     return;
   }
   if (dropsByMistake(sets, set, request, now)) {
@@ -155,7 +155,10 @@ function electMaster(
   judgeAgain(set, now);
 }
 
-/** An operator has chosen this broker. The election takes place even if the current master is alive. */
+/**
+ * Starts the election of a broker that an operator has chosen, even if the current master is alive. Returns a refusal,
+ * or null.
+ */
 function designate(
   sets: SetContext,
   set: BrokerSet,
@@ -185,7 +188,10 @@ function designate(
   return null;
 }
 
-/** The set has no master, and the request either comes from a broker that offers itself or names no broker. */
+/**
+ * Handles an election request for a set without a master. The request either comes from a broker that offers itself, or
+ * names no broker. Returns a refusal, or null.
+ */
 function volunteer(
   sets: SetContext,
   set: BrokerSet,
@@ -203,7 +209,7 @@ function volunteer(
   const search = searchForSuccessor(sets, set, by, detail, now);
   if (!set.unproven && brokerId !== null && !search.candidates.includes(brokerId))
     return refused('notInSyncStateSet', `Broker ${brokerId} of ${set.name} is not in its sync state set.`);
-  // An adopted set waits until all of its brokers are known.
+  // A set whose brokers ran before pollux knew them waits until all of those brokers have appeared.
   if (set.unproven) return refused('notActive', `Broker set ${set.name} has no master yet; see its alerts.`);
   beginSearch(sets, set, run, search, now, judgeAgain);
   return null;

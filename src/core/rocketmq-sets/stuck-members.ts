@@ -33,7 +33,7 @@ export function dropStuckMembers(sets: SetContext, set: BrokerSet, run: SetRun, 
   }
   const members = set.syncStateSet.flatMap((id) => set.brokers.get(id) ?? []);
   const timeoutMs = Math.max(...members.map((one) => sets.masterSilenceMs(set, sets.refOf(set, one))));
-  // Measure the wait by the master's heartbeats, so that no candidate is dropped after the master has died.
+  // Measure the wait by the master's heartbeats, so that no possible successor is dropped after the master has died.
   if (atMs - stall.atMs < timeoutMs || sets.awaitsProposal(run, now)) return;
   run.stall = seen;
   const staying = members.filter(
@@ -50,8 +50,8 @@ export function dropStuckMembers(sets: SetContext, set: BrokerSet, run: SetRun, 
     return;
   }
   const syncStateSet = staying.map(({ id }) => id);
-  // A set that blocks on shortage refuses this command again and again. That raises an alert, so do not log a warning each
-  // time.
+  // A set with `onShortage: block` refuses to drop its last member in the other IDC, again and again. That raises an
+  // alert, so do not log a warning each time.
   if (!losesLastRemoteMember(set, syncStateSet))
     sets.context.log('warn', 'brokerSet.membersStuck', {
       set: set.name,

@@ -26,9 +26,11 @@ import type { SetContext, SetRun, Telling } from './set-context.ts';
  * queues catch up.
  */
 const ROLE_CHANGE_MS = 10_000;
-/** The shorter timeout for a broker that has not been in contact lately. */
+/** The shorter timeout of a role notice, for a broker that has not been in contact lately. */
 const UNHEARD_MS = 2_000;
-/** Pauses after all paths have been tried. They double each time. */
+/**
+ * Pauses between attempts to notify a broker, once it was tried directly and through every node. They double each time.
+ */
 const PAUSE_MS = { first: 500, longest: 10_000 } as const;
 
 const pauseAfter = (doublings: number): number =>
@@ -74,7 +76,10 @@ export function tellRoles(sets: SetContext, set: BrokerSet, run: SetRun, now: In
   }
 }
 
-/** Whether the broker may be an old master that missed the election. A master that was replaced while in contact is not. */
+/**
+ * Whether the broker may be an old master that missed the election. False for a master that was in contact when it was
+ * replaced.
+ */
 function mayBeBack(
   sets: SetContext,
   set: BrokerSet,
@@ -88,7 +93,10 @@ function mayBeBack(
   return !isReplaced && claimsToBeMaster(sets.context.state(), set, broker);
 }
 
-/** A broker adds no epoch to its epoch file while nothing is written, but its registration still shows the new epoch. */
+/**
+ * Whether the broker's registration shows the current master epoch. Its heartbeats may not, because a broker adds no
+ * epoch to its epoch file while nothing is written.
+ */
 function hasRegisteredInEpoch(
   sets: SetContext,
   { name, masterEpoch }: BrokerSet,
@@ -188,8 +196,8 @@ function heedAnswer(
 }
 
 /**
- * A master without any contact is probed this many times before pauses begin. Pauses are needed because anyone can
- * register an address.
+ * A master that this node has never reached is probed this many times before pauses begin. Pauses are needed because
+ * anyone can register an address.
  */
 const PROMPT_TRIES = 6;
 
@@ -202,9 +210,9 @@ type Unanswered = { readonly key: string; readonly tries: number; readonly nextM
  */
 export class MasterReach {
   readonly #sets: SetContext;
-  /** The masters for which such a probe is in flight. */
+  /** The masters for which a first-contact probe is in flight. */
   readonly #asking = new Set<string>();
-  /** At most one master for each set of the state. */
+  /** For each set, the master that has not answered yet and when to probe it next. */
   readonly #unanswered = new Map<GroupName, Unanswered>();
 
   constructor(sets: SetContext) {

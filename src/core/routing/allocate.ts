@@ -17,14 +17,14 @@ import { standsIn } from './route.ts';
 
 export type QueueRef = { readonly group: GroupName; readonly queue: number };
 
-/** `idc` is the IDC of the group's master. Null counts as an IDC without members. */
+/** A queue to allocate. `idc` is the IDC of its broker group's master; null counts as an IDC without members. */
 export type AllocatableQueue = QueueRef & { readonly idc: SiteName | null };
 
-/** A member whose `idc` is null gets queues only from the pool. */
+/** A member of the consumer group. If its `idc` is null, it gets only queues of IDCs that have no members. */
 export type AllocationMember = { readonly member: MemberId; readonly idc: SiteName | null };
 
 export type Allocation = {
-  /** Every member once, sorted by IDC and name; queues sorted by group and number. */
+  /** The queues of each member. Members are sorted by IDC and name, and queues by group and number. */
   readonly assignments: readonly { readonly member: MemberId; readonly queues: readonly QueueRef[] }[];
   /** Queues that nobody owns: all of them when there is no member, else none. */
   readonly unowned: readonly QueueRef[];
@@ -57,8 +57,8 @@ type QueueSlot = {
 };
 
 /**
- * Takes time proportional to queues plus members, beside sorting. A queue or a member that is named twice counts
- * once, with the first of its IDCs in sorted order.
+ * Computes the allocation, in time proportional to queues plus members, apart from sorting. A queue or a member that is
+ * named twice counts once, with the first of its IDCs in sorted order.
  */
 export function allocateByIdc(input: AllocationInput): Allocation {
   const recipients = sortedRecipients(input.members);
@@ -91,8 +91,8 @@ export function allocateByIdc(input: AllocationInput): Allocation {
 }
 
 /**
- * Divides the queues evenly among the members, in the order given. Each member keeps its previous queues up
- * to its share. The remainder goes first to members that would otherwise lose a queue. Returns the holders
+ * Divides the queues evenly among the members, in the order given. Each member keeps its previous queues up to the even
+ * number that is due to it. The remainder goes first to members that would otherwise lose a queue. Returns the holders
  * that got an extra queue.
  */
 function assignEvenly(slots: readonly QueueSlot[], recipients: readonly Recipient[]): readonly Recipient[] {
@@ -123,8 +123,8 @@ function assignEvenly(slots: readonly QueueSlot[], recipients: readonly Recipien
 }
 
 /**
- * Assigns round-robin, so that the queues of one broker group are spread. A member drops out once it has its
- * share.
+ * Assigns round-robin, so that the queues of one broker group are spread. A member drops out once it has as many queues
+ * as are due to it.
  */
 function assignRoundRobin(slots: readonly QueueSlot[], recipients: readonly Recipient[]): void {
   let turn = recipients.filter((recipient) => recipient.target > 0);
@@ -203,7 +203,7 @@ export function pushTo<Key, Value>(map: Map<Key, Value[]>, key: Key, value: Valu
 
 const compareText = (left: string, right: string): number => (left < right ? -1 : left > right ? 1 : 0);
 
-/** An unknown IDC comes last. */
+/** Orders IDCs by name. An unknown IDC comes last. */
 function compareIdcs(left: SiteName | null, right: SiteName | null): number {
   if (left === null || right === null) return left === right ? 0 : left === null ? 1 : -1;
   return compareText(left, right);

@@ -1,11 +1,11 @@
 /**
- * Predicts who would read which queue of a RocketMQ topic, before a policy is switched on.
+ * Predicts who would read which queue of a RocketMQ topic, before a nearness rule (`near`) is switched on.
  *
- * A consumer registers with the brokers in the routes of the topic and of its retry topic. It gets the
- * group's member list from a random broker of the topic's route, and divides the queues of its own route
- * among those members. If routes differ, consumers of one group work with different member lists, and a queue
- * may get no reader or two. Because the broker is chosen at random, the plan says for each queue who always
- * reads it, and who sometimes does. The strategies CONSISTENT_HASH and CONFIG are not predicted.
+ * A consumer registers with the brokers in the routes of the topic and of its retry topic. It gets the group's member
+ * list from a random broker of the topic's route, and divides the queues of its own route among those members. If
+ * routes differ, consumers of one group work with different member lists, and a queue may get no reader or two. Because
+ * the broker is chosen at random, the plan says for each queue who always reads it, and who sometimes does. The
+ * strategies CONSISTENT_HASH and CONFIG are not predicted.
  */
 
 import { assert, must } from '../primitives/assert.ts';
@@ -21,7 +21,10 @@ import { pushTo } from './allocate.ts';
 import { assignByIdc, queueKey, type RocketmqQueue } from './library-assignment.ts';
 import { routeOfTopic, type TopicRoute } from './topic-route.ts';
 
-/** `roomOfQueue`, `roomOfConsumer`: what the resolver or the configuration of the client says. */
+/**
+ * An allocation strategy of RocketMQ's own Java client. `roomOfQueue` and `roomOfConsumer` give the machine rooms, as
+ * the client's resolver or configuration would.
+ */
 export type StockStrategy =
   | { readonly kind: 'average' }
   | { readonly kind: 'circle' }
@@ -38,9 +41,9 @@ export type StockStrategy =
     };
 
 /**
- * What one consumer takes under a strategy of RocketMQ's Java clients. Each consumer computes its own part, from the queues of
- * its own route and the consumers that one broker told it of; nobody compares the results. These functions keep every quirk
- * of the originals, so that the prediction is what the clients do.
+ * The queues that one consumer takes under a strategy of RocketMQ's Java clients. Each consumer computes its own part,
+ * from the queues of its own route and the consumers that one broker told it of; nobody compares the results. These
+ * functions keep every quirk of the originals, so that the prediction is what the clients do.
  *
  * `queues` and `consumers` are sorted, and `consumer` is one of them.
  */
@@ -64,7 +67,7 @@ export function stockShareOf(
   }
 }
 
-/** AllocateMessageQueueAveragely: runs of queues, the first consumers get one more. */
+/** AllocateMessageQueueAveragely: each consumer gets consecutive queues, and the first consumers get one more. */
 function averageShare(index: number, queues: readonly RocketmqQueue[], consumers: number) {
   const share = Math.floor(queues.length / consumers);
   const odd = queues.length % consumers;
@@ -72,11 +75,14 @@ function averageShare(index: number, queues: readonly RocketmqQueue[], consumers
   return queues.slice(start, start + share + (index < odd ? 1 : 0));
 }
 
-/** AllocateMessageQueueAveragelyByCircle: one each in turn. */
+/** AllocateMessageQueueAveragelyByCircle: the queues are handed out round-robin. */
 const circleShare = (index: number, queues: readonly RocketmqQueue[], consumers: number) =>
   queues.filter((_, position) => position % consumers === index);
 
-/** AllocateMessageQueueByMachineRoom: runs as well, but the odd queues are those at the end. */
+/**
+ * AllocateMessageQueueByMachineRoom: each consumer gets consecutive queues, and the remainder is taken from the end of
+ * the list.
+ */
 function machineRoomShare(
   index: number,
   queues: readonly RocketmqQueue[],
@@ -94,8 +100,8 @@ function machineRoomShare(
 }
 
 /**
- * AllocateMachineRoomNearby: queues of a room with consumers go to these; those of any other room to all, room by room, so
- * that consumers that sort first get more of them.
+ * AllocateMachineRoomNearby: a room's queues go to that room's consumers. The queues of a room without consumers are
+ * divided among all, room by room, so consumers that sort first get more of them.
  */
 function nearbyShare(
   { inner, roomOfQueue, roomOfConsumer }: Extract<StockStrategy, { kind: 'machineRoomNearby' }>,
@@ -129,15 +135,18 @@ export type PlannedConsumer = {
   readonly zoneMode: boolean;
   /** True if the consumer uses pollux's Java library. */
   readonly usesLibrary?: boolean;
-  /** Only a consumer with the library gives its queues up for a pause. */
+  /** Whether the consumer is paused. Only one that uses pollux's Java library gives up its queues for a pause. */
   readonly isPaused?: boolean;
 };
 
 type AllocationPlanInput = {
   readonly topic: string;
-  /** Every client id once. */
+  /** The consumers of the group, each client id once. */
   readonly consumers: readonly PlannedConsumer[];
-  /** It may depend on the consumer: MACHINE_ROOM is configured with the rooms that each one reads. */
+  /**
+   * Gives a consumer's allocation strategy. It may differ between consumers: MACHINE_ROOM is configured with the rooms
+   * that each one reads.
+   */
   readonly strategyOf: (consumer: PlannedConsumer) => StockStrategy;
   /** The nearness rule to plan with. Null means the topic's current rule. */
   readonly near: TopicNear | null;
@@ -153,7 +162,7 @@ type ConsumerPlan = PlannedConsumer & {
   readonly route: readonly GroupName[];
   readonly fellBack: boolean;
   readonly refusal: string | null;
-  /** One share for each member list that a broker may give this consumer. */
+  /** The queues that this consumer would take, once for each member list that a broker may give it. */
   readonly shares: readonly PlannedShare[];
 };
 
@@ -172,8 +181,8 @@ export type AllocationPlan = {
 const compareText = (one: string, other: string): number => (one < other ? -1 : one > other ? 1 : 0);
 
 /**
- * Refuses with `unknownTopic`, `limitReached`, or `invalidRequest` for a static topic. It reads `state` only
- * before it first yields.
+ * Predicts who reads which queue. Refuses with `unknownTopic`, `limitReached`, or `invalidRequest` for a static topic.
+ * It reads `state` only before it first yields.
  */
 export function* planAllocation(
   state: MetadataState,
@@ -247,7 +256,8 @@ type Participant = {
 };
 
 /**
- * Consumers with the same IDC and zone settings get the same route, so it is computed once for all of them.
+ * Gives each consumer its route. Consumers with the same IDC and zone settings get the same route, so it is computed
+ * once for all of them.
  */
 function participantsOf(
   state: MetadataState,
@@ -286,14 +296,18 @@ type ShareOf = (
   members: readonly string[],
 ) => readonly RocketmqQueue[];
 
-/** Consumers without the library keep the share of their strategy, and the tier assigns the other queues by IDC. */
+/**
+ * Returns a function that gives a consumer's queues. Consumers without pollux's Java library keep the queues that their
+ * own strategy gives them, and pollux assigns the other queues by IDC.
+ */
 function sharer(
   { consumers, strategyOf }: AllocationPlanInput,
   idcs: ReadonlyMap<GroupName, SiteName | null>,
 ): ShareOf {
   const byId = new Map(consumers.map((consumer) => [consumer.clientId, consumer]));
   type Assignment = ReturnType<typeof assignByIdc>;
-  // Consumers with the same route and the same members share both lists, and so one assignment.
+  // A cache of assignments. Consumers with the same route and members use the same two list objects, which are the
+  // keys.
   const known = new Map<readonly RocketmqQueue[], Map<readonly string[], Assignment>>();
   const assign = (queues: readonly RocketmqQueue[], ids: readonly string[]): Assignment => {
     const members = ids.flatMap((id) => byId.get(id) ?? []);

@@ -1,6 +1,6 @@
 /**
- * Finds the IDC of a client that does not say it, by its address. The table has CIDR ranges; of those that contain the
- * address, the one with the longest prefix wins.
+ * Finds the IDC of a client that does not name its own, from its IP address. The table has CIDR ranges; of those that
+ * contain the address, the one with the longest prefix wins.
  */
 import type { SiteName } from '../primitives/identifiers.ts';
 import { LIMITS } from '../primitives/limits.ts';
@@ -60,7 +60,10 @@ function parseIpv6(text: string): bigint | null {
   );
 }
 
-/** Groups of 16 bits; the last one may be an IPv4 address in dotted form where `dottedAllowed`. */
+/**
+ * Parses colon-separated groups of 16 bits; null if malformed. With `dottedAllowed`, the last one may be a dotted IPv4
+ * address.
+ */
 function groupsOf(text: string, dottedAllowed: boolean): readonly bigint[] | null {
   if (text === '') return [];
   const groups: bigint[] = [];
@@ -78,7 +81,7 @@ function groupsOf(text: string, dottedAllowed: boolean): readonly bigint[] | nul
   return groups;
 }
 
-/** `range`: `10.1.0.0/16`, `2001:db8::/32`, or a single address. */
+/** An address range and its site. `range` is `10.1.0.0/16`, `2001:db8::/32`, or a single address. */
 type AddressRange = { readonly range: string; readonly site: SiteName };
 
 /** Sites by the leading bits of their ranges, one layer for each length of prefix, longest first. */
@@ -91,8 +94,9 @@ type ParsedRange = {
 };
 
 /**
- * Refusals, with the position of the range as `field`: invalidRequest (no CIDR range, or address bits beyond its
- * prefix), duplicateName (the same range twice), limitReached. Whether a site exists is for the caller to check.
+ * Builds the lookup table. The refusals are invalidRequest (no CIDR range, or address bits beyond its prefix) and
+ * duplicateName (the same range twice), both with the position of the range as `field`, and limitReached. The caller
+ * must check that the sites exist.
  */
 export function buildAddressTable(ranges: readonly AddressRange[]): Result<AddressTable> {
   if (ranges.length > LIMITS.addressRanges) {
@@ -120,7 +124,7 @@ export function buildAddressTable(ranges: readonly AddressRange[]): Result<Addre
   return accepted({ 4: longestFirst(layers[4]), 6: longestFirst(layers[6]) });
 }
 
-/** Null when the text is no address, or no range holds it. */
+/** The IDC of an IP address; null if the text is no address, or no range contains it. */
 export function idcOfAddress(table: AddressTable, address: string): SiteName | null {
   if (table[4].length + table[6].length === 0) return null;
   const parsed = parseIpAddress(address);
@@ -154,7 +158,10 @@ function parseRange(range: string, field: string): Result<ParsedRange> {
   return accepted({ family: address.family, prefixBits, prefix });
 }
 
-/** Length in the bits of the address's own family; an IPv4-mapped range is written with IPv6 lengths. */
+/**
+ * The prefix length of a range, in bits of the address's own family; null if it is invalid. An IPv4-mapped range is
+ * written with an IPv6 length.
+ */
 function prefixBitsOf(
   address: IpAddress,
   writtenAsIpv6: boolean,

@@ -1,4 +1,7 @@
-/** What a RocketMQ NameServer lists beside routes: clusters, members of a broker set, topics, versions, order settings. */
+/**
+ * The answers of a RocketMQ NameServer other than routes: clusters, members of a broker set, topics, data versions and
+ * order settings.
+ */
 
 import type { ClusterName, GroupName, SiteName } from '../primitives/identifiers.ts';
 import {
@@ -15,7 +18,7 @@ export type ListedSet = Pick<NamedSet, 'cluster' | 'name' | 'addresses' | 'enabl
 };
 
 export type ClusterInfo = {
-  /** By name. */
+  /** The registered broker sets, sorted by name. */
   readonly sets: readonly ListedSet[];
   readonly clusters: ReadonlyMap<ClusterName, readonly GroupName[]>;
 };
@@ -40,7 +43,9 @@ export function clusterInfoOf(state: MetadataState): ClusterInfo {
 
 const NOBODY: ReadonlyMap<number, string> = new Map();
 
-/** Addresses by id; none where the set, or the set of that cluster, is not registered. */
+/**
+ * The addresses of a set's brokers, by broker id. Empty if the set is not registered, or belongs to another cluster.
+ */
 export function memberGroupOf(
   state: MetadataState,
   cluster: ClusterName,

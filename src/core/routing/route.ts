@@ -21,7 +21,7 @@ import type { BrokerGroup, MetadataState, Replica, Topic, TopicQueues, WritePoli
 export type WriteTerms = {
   readonly syncSetVersion: number;
   readonly waitCount: number;
-  /** The rule in force is weaker than the policy asks for. */
+  /** The sync set requires fewer acknowledgements than the policy asks for. */
   readonly degraded: boolean;
   readonly policy: WritePolicy;
 };
@@ -71,7 +71,7 @@ export function writeTermsOf(group: BrokerGroup): WriteTerms | null {
 export type RouteQuery = {
   readonly cluster: ClusterName;
   readonly topic: TopicName;
-  /** Null: the client's IDC is not known; every group is listed and none is called near. */
+  /** The client's IDC. Null if it is not known; then every group is listed and none counts as near. */
   readonly idc: SiteName | null;
 };
 
@@ -84,8 +84,8 @@ type RouteMoment = { readonly index: number; readonly stale: boolean };
 type RouteReplica = { readonly replica: ReplicaId; readonly idc: SiteName; readonly address: string };
 
 /**
- * `readable`: this process of the slave is a member of the current sync set, and has caught up with the
- * epoch.
+ * A slave in a route. `readable`: its current process is in the sync set and has caught up, so clients may read from
+ * it.
  */
 type RouteSlave = RouteReplica & { readonly readable: boolean };
 
@@ -98,17 +98,20 @@ type RouteGroup = {
   readonly writable: boolean;
   readonly readQueues: number;
   readonly writeQueues: number;
-  /** Null while the group is between two epochs. */
+  /** The group's master. Null during a failover. */
   readonly master: RouteReplica | null;
   readonly slaves: readonly RouteSlave[];
-  /** Null outside of an active epoch. */
+  /** How writes must be acknowledged. Null while the group has no active master. */
   readonly write: WriteTerms | null;
 };
 
 export type Route = {
   readonly cluster: ClusterName;
   readonly topic: TopicName;
-  /** A client keeps the highest revision that it has seen of one tier, and ignores older routes. */
+  /**
+   * The version of this route. A client keeps the highest revision that it has seen from one pollux installation, and
+   * ignores older routes.
+   */
   readonly revision: {
     readonly incarnation: string;
     readonly index: number;
@@ -118,26 +121,31 @@ export type Route = {
   readonly near: Topic['near'];
   readonly permission: Topic['permission'];
   readonly order: boolean;
-  /** Nearest first, writable before not, then by name: the first writable one is what a producer uses. */
+  /**
+   * The topic's broker groups: near ones first, then writable ones first, then by name. A producer uses the first
+   * writable one.
+   */
   readonly groups: readonly RouteGroup[];
 };
 
-/** Orders the incarnations in revisions: a restored tier has a higher number than the tier that it replaces. */
+/**
+ * The field of a revision that orders routes across a restore from backup. It is higher after each restore, and absent
+ * before the first.
+ */
 export const restoredPart = ({ restoredEpoch }: MetadataState): { readonly restoredEpoch?: number } =>
   restoredEpoch > 0 ? { restoredEpoch } : {};
 
-/** Names that a refusal lists; the rest is left to `pollux topic list`. */
+/** The maximum number of topic names that a refusal lists. The rest is left to `pollux topic list`. */
 const NAMES_IN_REFUSAL = 10;
 
 /**
- * A refusal scans at most this many topics for those names, so that it stays cheap in a tier with many
- * clusters.
+ * A refusal scans at most this many topics for names to suggest, so that it stays cheap when there are many clusters.
  */
 const TOPICS_SCANNED_FOR_REFUSAL = 1_000;
 
 /**
- * Refusals: unknownTopic and unknownSite (both list what exists), noWritableGroup when a `near: strict` topic has
- * no group in the IDC, or a topic has no group at all.
+ * Computes a topic's route. It refuses with unknownTopic or unknownSite (both list what exists), or with
+ * noWritableGroup if a `near: strict` topic has no group in the IDC, or a topic has no group at all.
  */
 export function routeOf(state: MetadataState, query: RouteQuery, at: RouteMoment): Result<Route> {
   const topic = state.topics.get(`${query.cluster}/${query.topic}`);

@@ -32,10 +32,7 @@ const MEMBER_TOPIC_PREFIX = 'rmq_sys_SYNC_BROKER_MEMBER_';
 export type RouteViewer = {
   /** The client's IDC, from its zone or address. If it is null, no broker set counts as near. */
   readonly site: SiteName | null;
-  /**
-   * The zone that the client names, if any. It may match the brokers' zone without being one of the tier's
-   * sites.
-   */
+  /** The zone that the client names, if any. It may match the brokers' zone without being one of pollux's sites. */
   readonly zone: string | null;
   /** The client's zone mode: it wants only the broker sets of its zone. */
   readonly zoneMode: boolean;
@@ -44,7 +41,7 @@ export type RouteViewer = {
 export type RouteSet = {
   readonly cluster: ClusterName;
   readonly name: GroupName;
-  /** Id to address; 0 is the master. */
+  /** The brokers' addresses, by broker id. Id 0 is the master. */
   readonly addresses: ReadonlyMap<number, string>;
   readonly enableActingMaster: boolean;
   /**
@@ -54,13 +51,13 @@ export type RouteSet = {
   readonly site: SiteName | null;
   readonly zone: string | null;
   readonly near: boolean;
-  /** The route withholds its write permission, so that producers go to other sets. */
+  /** The route hides this set's write permission, so that producers go to other sets. */
   readonly isWithheld?: true;
 };
 
 export type TopicRoute = {
   readonly topic: string;
-  /** Near ones first, then by name. */
+  /** The topic's broker sets: near ones first, then by name. */
   readonly sets: readonly RouteSet[];
   /** The queues of `sets`, in the same order, with the permissions that are in effect. */
   readonly queues: readonly SetQueues[];
@@ -71,7 +68,10 @@ export type TopicRoute = {
 
 type Place = { readonly set: RouteSet; readonly queues: SetQueues };
 
-/** Refused with unknownTopic, or with noWritableGroup where a `strict` topic has nothing near. */
+/**
+ * Computes a topic's route for one client. It refuses with unknownTopic, or with noWritableGroup if a `near: strict`
+ * topic has no broker set near the client.
+ */
 export function routeOfTopic(state: MetadataState, topic: string, viewer: RouteViewer): Result<TopicRoute> {
   const places = placesOf(state, topic, viewer);
   if (places.length === 0)
@@ -120,8 +120,8 @@ function lacksSlaves({ brokerSets }: MetadataState, { set }: Place): boolean {
 }
 
 /**
- * Whether a drill is moving the set's master. Always false below the feature level, where a move does not
- * raise `brokersRevision` and a cached route would miss it.
+ * Whether a drill is moving the set's master. Always false below `GOVERNANCE_LEVEL`, where a move does not raise
+ * `brokersRevision` and a cached route would miss it.
  */
 function isMoving(state: MetadataState, { set }: Place): boolean {
   const controlled = state.brokerSets.get(set.name);
@@ -161,7 +161,7 @@ function placesOf(state: MetadataState, topic: string, viewer: RouteViewer): rea
   return places.sort(nearestFirst);
 }
 
-/** Places are in order of names already, and sorting is stable. */
+/** Sorts near broker sets first. They are already in order of names, and the sort is stable. */
 const nearestFirst = ({ set: one }: Place, { set: other }: Place): number =>
   Number(other.near) - Number(one.near);
 
@@ -201,7 +201,10 @@ function inForce(set: NamedSet, queues: SetQueues): SetQueues {
 
 export const isWritable = ({ set, queues }: Place): boolean => set.addresses.has(0) && hasWriteQueues(queues);
 
-/** `writeNear` lists all sets. `ownZone` hides far sets as a stock name server does, but only while a near one takes writes. */
+/**
+ * Which broker sets a route offers. `writeNear` lists all, but directs writes to near ones. `ownZone` hides far sets as
+ * a stock name server does, but only while a near one takes writes. `onlyNear` always hides them.
+ */
 type Wanted = 'all' | 'writeNear' | 'ownZone' | 'onlyNear';
 
 function wantedOf(state: MetadataState, topic: string, viewer: RouteViewer): Wanted {

@@ -15,15 +15,21 @@ export type MeasuredGap = {
   /** The producer's IDC; null if it is unknown. */
   readonly idc: string | null;
   readonly durationMs: number;
-  /** By the leader's clock. For a gap that is still open, this is the time of the report. */
+  /** When the gap ended, by the leader's clock. For a gap that is still open, this is the time of the report. */
   readonly endedWallMs: number;
   readonly isOpen: boolean;
 };
 
 export type GapListener = {
-  /** May be true only at a feature level at which all nodes accept reports with gaps. */
+  /**
+   * Whether producers should report gaps. It may be true only at a feature level at which all nodes accept such
+   * reports.
+   */
   wantsGaps(): boolean;
-  /** The same gap may be passed several times: reports repeat their gaps, so that an election loses none. */
+  /**
+   * Receives the measured gaps. The same gap may be passed several times: reports repeat their gaps, so that an
+   * election loses none.
+   */
   heardGaps(gaps: readonly MeasuredGap[], now: Instant): void;
 };
 
@@ -32,7 +38,7 @@ export class ProducerGaps {
   #listener: GapListener | null = null;
   /** When each session last reported gaps. An entry is removed when its session ends. */
   readonly #heardWallMs = new Map<string, number>();
-  /** Null while no gaps are asked for. */
+  /** Since when producers have been asked to report gaps; null while they are not. */
   #askedSinceMs: number | null = null;
 
   constructor(state: () => MetadataState) {

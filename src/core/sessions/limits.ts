@@ -1,18 +1,26 @@
 /** Limits on the resources that producers and consumers may use on a node. `REPORT_LIMITS` bounds a single report. */
 export const SESSION_LIMITS = {
-  /** Sessions and the members of polled lists, and the bytes of their last requests. */
+  /** The maximum number of clients, with or without a session, and the total bytes of their last requests. */
   clients: 5_000,
   bytes: 16 * 1024 * 1024,
   bytesOpenToNewClients: 12 * 1024 * 1024,
-  /** Producers also work without a session. They get none beyond this share of either limit, to leave room for consumers. */
+  /**
+   * Producers get a session only while less than this fraction of the limits on clients and bytes is used. That leaves
+   * room for consumers; producers also work without a session.
+   */
   shareOpenToProducers: 0.6,
   /** Per consumer group: the sum of all members' topics, and the number of queues. Both bound the time of a rebalance. */
   subscriptionsPerGroup: 65_536,
   queuesPerGroup: 65_536,
-  /** The size of one member's assignment. Its reports list these queues twice, and must fit into an HTTP body. */
+  /**
+   * The maximum size of the queue list assigned to one member. Its reports list these queues twice, and must fit into
+   * an HTTP body.
+   */
   shareBytes: 96 * 1024,
   problemsPerSession: 8,
-  /** A session ends after this time without a report. A new leader collects reports for as long. */
+  /**
+   * A session ends after this time without a report. A new leader collects reports for this long before it rebalances.
+   */
   silenceMs: 4_000,
   /** A member that claims none of its free queues for this long is left out of rebalances for `passedOverMs`. */
   unclaimedMs: 15_000,
@@ -21,11 +29,11 @@ export const SESSION_LIMITS = {
   leaderlessMs: 10_000,
   sweepMs: 50,
   /**
-   * If two sweeps are further apart than this, the node itself has stalled, so that time does not count as clients'
-   * silence.
+   * If two checks for expired sessions are further apart than this, the node itself has stalled, so that time does not
+   * count as clients' silence.
    */
   stallMs: 1_000,
-  /** The shortest time over which a rate is taken. */
+  /** The shortest time over which a client's message rate is measured. */
   rateMs: 1_000,
   /**
    * Paces rebalances: the queues and subscriptions assigned per millisecond on average, and the burst that small
@@ -34,14 +42,17 @@ export const SESSION_LIMITS = {
   assignedPerMs: 200,
   rebalanceBurstMs: 20,
   longestRebalancePauseMs: 800,
-  /** Held requests that one tick checks for a due answer. */
+  /** The maximum number of held (long-polling) requests that one tick checks for a due answer. */
   answersPerTick: 128,
-  /** Requests that a node has forwarded to the leader, and their bytes, which share a send queue with Raft's messages. */
+  /**
+   * The maximum number and bytes of requests that a node has forwarded to the leader. They share a send queue with
+   * Raft's messages.
+   */
   forwards: 8_192,
   forwardBytes: 8 * 1024 * 1024,
-  /** The timeout of a forwarded request: the longest hold, plus the round trip. */
+  /** The timeout of a forwarded request: the longest time for which the leader holds an answer, plus the round trip. */
   forwardMs: 4_000,
-  /** A list of clients has to fit into one frame between nodes. */
+  /** The maximum size of a list of clients, which has to fit into one frame between nodes. */
   listBytes: 4 * 1024 * 1024,
   listsAtOnce: 16,
 } as const;
@@ -51,15 +62,23 @@ export const SESSION_LIMITS = {
  * a read.
  */
 export const POLL_LIMITS = {
-  /** A longer list is answered like a preview. */
+  /**
+   * A poll that lists more members than this is answered as a preview of the assignment, not as a running consumer's.
+   */
   listedMembers: 256,
-  /** The bytes that a member list is charged for each queue of its topic. */
+  /** The bytes that a poll's member list counts against `SESSION_LIMITS.bytes`, for each queue of its topic. */
   bytesPerQueue: 32,
-  /** A list is forgotten, and a queue is free, this long after the last answer that named it. */
+  /** A polled member list is forgotten, and a queue is free, this long after the last answer that named it. */
   silenceMs: 6_000,
-  /** How long the answer to a possible preview is held. A consumer times out earlier and polls again, which identifies it. */
+  /**
+   * How long the answer to a first poll is held, since it may be an operator's preview. A real consumer times out
+   * earlier and polls again, which identifies it.
+   */
   previewHoldMs: 2_000,
-  /** Consumers poll twice a second after a refusal, so within this time all have learned that their queues are withdrawn. */
+  /**
+   * How long withdrawn queues are given to nobody. Consumers poll twice a second after a refusal, so by then all have
+   * learned of the withdrawal.
+   */
   recallMs: 3_000,
   pollsOfAMember: 3,
   /**

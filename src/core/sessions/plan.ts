@@ -13,7 +13,7 @@ import { SESSION_LIMITS } from './limits.ts';
 import { pollerId } from './pollers.ts';
 import { type Member, rebalance } from './rebalance.ts';
 
-/** `contract/sessions.ts` explains the fields of both types. */
+/** The change of members to preview. `contract/sessions.ts` explains the fields of this type and of `StreamPlan`. */
 type Change = {
   readonly consumerGroup?: string | undefined;
   readonly members?: readonly ListedMember[] | undefined;
@@ -34,7 +34,10 @@ type StreamPlan = {
 
 type Named = Member & ListedMember;
 
-/** `clients` are those of the consumer group. The generator reads `state` only before its first yield. */
+/**
+ * Previews a topic's assignment before and after the change. `clients` are those of the consumer group. The generator
+ * reads `state` only before its first yield.
+ */
 export function* planStreams(
   state: MetadataState,
   topic: Topic,
@@ -109,7 +112,10 @@ function* ownersOf(shares: ReadonlyMap<Named, readonly Queue[]>): Steps<Readonly
   return owners;
 }
 
-/** Assumes that a joining member runs this release, and subscribes to the same topics as a current reader of the topic. */
+/**
+ * The group's members after the change. A joining member is assumed to run this release, and to subscribe to the same
+ * topics as a current reader of the topic.
+ */
 function changedMembers(before: readonly Named[], topic: string, change: Change): Result<readonly Named[]> {
   const topics = before.find((one) => one.hasSession && one.topics.includes(topic))?.topics ?? [topic];
   const members =

@@ -29,7 +29,7 @@ type Progress = {
   readonly behindSinceMs: number | null;
 };
 
-/** An answer assigned the queue to this member, which may be reading it until `untilMs`. */
+/** A record that an answer assigned the queue to this member, which may be reading it until `untilMs`. */
 type Grant = {
   readonly queue: Queue;
   readonly member: string;
@@ -37,14 +37,14 @@ type Grant = {
   progress: Progress | null;
 };
 
-/** The order of the members does not matter. */
+/** A key that identifies a member list, whatever the order of its members. */
 export const listKey = (members: readonly ListedMember[]): string =>
   members
     .map(({ member, idc }) => `${member}@${idc ?? ''}`)
     .sort()
     .join();
 
-/** Cannot collide with the id of a session, because those contain no slash. */
+/** The id of a member without a session. It cannot collide with a session's id, because those contain no slash. */
 export const pollerId = (topic: string, member: string): string => `${topic}/${member}`;
 
 export class Pollers {
@@ -52,14 +52,17 @@ export class Pollers {
   readonly topic: string;
   readonly #wanted = new Map<string, readonly Queue[]>();
   readonly #grants = new Map<string, Grant>();
-  /** `untilMs` is null while the member is tried again. */
+  /**
+   * The listed members that seem not to be running, by name. `untilMs` is null while the member is offered queues
+   * again.
+   */
   readonly #absences = new Map<string, { readonly times: number; untilMs: number | null }>();
 
   constructor(topic: string) {
     this.topic = topic;
   }
 
-  /** The lists of running consumers. */
+  /** The member lists that were polled often enough to count as running consumers, and not as previews. */
   running(): PolledList[] {
     return [...this.lists.values()].filter(({ pollsMissing }) => pollsMissing === 0);
   }
@@ -117,7 +120,7 @@ export class Pollers {
     return this.#grantOf(queueKey(queue), nowMs)?.untilMs ?? null;
   }
 
-  /** By member. */
+  /** The queues that each member may still be reading, by member name. */
   granted(nowMs: number): ReadonlyMap<string, readonly Grant[]> {
     const byMember = new Map<string, Grant[]>();
     for (const [key, grant] of this.#grants) {
@@ -141,7 +144,7 @@ export class Pollers {
     return present.length > 0 ? present : members;
   }
 
-  /** True if an absent member is to be tried again. */
+  /** Ends the expired absences, so that those members are offered queues again. Returns true if there were any. */
   endAbsences(nowMs: number): boolean {
     const ended = [...this.#absences.values()].filter(({ untilMs }) => untilMs !== null && untilMs <= nowMs);
     for (const absence of ended) absence.untilMs = null;

@@ -17,7 +17,7 @@ import {
 import { SESSION_LIMITS } from './limits.ts';
 
 export type Member = {
-  /** Unique in the group. It breaks ties. */
+  /** The member's id, unique in the consumer group. It breaks ties. */
   readonly id: string;
   readonly idc: string | null;
   readonly topics: readonly string[];
@@ -40,18 +40,21 @@ type Pool = { readonly slots: QueueSlot[]; readonly assignees: readonly Assignee
 
 export type Rebalance = {
   readonly allocationRule: number;
-  /** By member id. A member without queues has no entry. */
+  /** The assigned queues, by member id. A member without queues has no entry. */
   readonly shares: ReadonlyMap<string, readonly Queue[]>;
-  /** Queues that were taken from a member that is still there. */
+  /** The number of queues that were taken from a member that is still there. */
   readonly moved: number;
-  /** Queues of strict topics whose IDC has no subscriber. */
+  /** The number of queues without a reader, because their topic is `near: strict` and their IDC has no subscriber. */
   readonly unread: number;
   readonly topicsOverLimit: ReadonlySet<string>;
   /** The number of queues and subscriptions processed, by which the registry paces rebalances. */
   readonly work: number;
 };
 
-/** Uses the newest allocation rule that all members know. `excluded` holds the keys of queues that are not to be assigned. */
+/**
+ * Computes the assignment, by the newest allocation rule that all members know. `excluded` holds the keys of queues
+ * that are not to be assigned.
+ */
 export function rebalance(
   state: MetadataState,
   cluster: ClusterName,
@@ -76,7 +79,8 @@ export function rebalance(
         pool.slots.push({ topic: name, group, queue, idc, previous: previous.get(key) ?? null, owner: null });
     }
     all.push(...pool.slots);
-    // A strict topic's route shows another IDC's queues only to clients with an unknown IDC, so only those can take them.
+    // The route of a `near: strict` topic shows another IDC's queues only to clients with an unknown IDC, so only those
+    // can take them.
     if (topic.near === 'strict') pools.push(...splitByIdc(pool, inIdc(pool.assignees, null)));
     else pools.push(pool);
   }
@@ -166,10 +170,16 @@ function allocate({ slots, assignees }: Pool, owned: ReadonlyMap<string, readonl
   }
 }
 
-/** One pass is enough unless pools share members, which happens when subscriptions differ. */
+/**
+ * The maximum number of passes that even out the load. One is enough unless pools share members, which happens when
+ * subscriptions differ.
+ */
 const EVENING_PASSES = 16;
 
-/** Rule 2. Members that may read the same queues differ by at most one queue, over all topics together. */
+/**
+ * Allocation rule 2: assigns all topics together. Members that may read the same queues differ by at most one queue in
+ * total.
+ */
 function assignAllTopics(topics: readonly Pool[]): void {
   const byAssignees = new Map<string, Pool>();
   for (const pool of topics.flatMap((topic) => splitByIdc(topic, topic.assignees))) {
@@ -241,7 +251,9 @@ function evenOut({ slots, assignees }: Pool): boolean {
   return moved > 0;
 }
 
-/** Topics that are compared for one move. Later moves compare the remaining topics. */
+/**
+ * The maximum number of topics that are compared to choose one queue to move. Later moves compare the remaining topics.
+ */
 const TOPICS_COMPARED = 16;
 
 /** Takes a queue of the topic in which the giver has the largest lead over the taker, so that each topic gets spread too. */

@@ -32,7 +32,7 @@ import { TopicNews } from './topic-news.ts';
 type Session = {
   readonly cluster: ClusterName;
   report: SessionReport;
-  /** Null for a producer. */
+  /** The consumer's group, and its entry in that group. Null for a producer. */
   place: { readonly roster: Roster; readonly member: Enrolled } | null;
   bytes: number;
   heardMs: number;
@@ -67,7 +67,10 @@ export class SessionRegistry {
   #used = { clients: 0, bytes: 0 };
   #news: TopicNews;
   #hasStateChanged = false;
-  /** Null until this node leads a tier that has sessions. */
+  /**
+   * Until when a new leader collects reports before its first rebalance. Null until this node leads, at a feature level
+   * with sessions.
+   */
   #collectsUntilMs: number | null = null;
   #sweptMs = Number.NEGATIVE_INFINITY;
   #listensSinceMs = Number.NEGATIVE_INFINITY;
@@ -173,7 +176,7 @@ export class SessionRegistry {
       this.#send(requester, known, this.#assignmentOf(known, now));
       return;
     }
-    // Gaps go to the listener and are not stored, so they do not count against the byte limit.
+    // Write gaps go to the drill that asked for them and are not stored, so they do not count against the byte limit.
     const taken = this.#take(known, cluster, { ...report, gaps: undefined }, now.monotonicMs);
     if (!taken.ok) {
       this.#reply(requester, taken);
@@ -234,7 +237,10 @@ export class SessionRegistry {
     return accepted(session);
   }
 
-  /** Adds only the growth between two reports, because an earlier leader has counted what came before the first one. */
+  /**
+   * Adds a report's counters to the totals. Only the growth since the previous report is added, because an earlier
+   * leader has counted what came before the first one.
+   */
   #count(session: Session, { measures, consumer }: SessionReport, nowMs: number): void {
     const totals = this.#totals[consumer === null ? 'producer' : 'consumer'];
     for (const outcome of OUTCOMES)
@@ -245,7 +251,10 @@ export class SessionRegistry {
     session.rate = { sinceMs: nowMs, succeeded: measures.succeeded, perSecond };
   }
 
-  /** New clients get only a part of the bytes, so that the reports of known ones can grow. */
+  /**
+   * Reserves room for clients and their reports, or refuses. New clients may use only a part of the byte limit, so that
+   * the reports of known ones can grow.
+   */
   #reserve(clients: number, bytes: number, share: number): Result<null> {
     const used = { clients: this.#used.clients + clients, bytes: this.#used.bytes + bytes };
     const mostBytes = clients > 0 ? SESSION_LIMITS.bytesOpenToNewClients : SESSION_LIMITS.bytes;
@@ -271,7 +280,10 @@ export class SessionRegistry {
     return roster;
   }
 
-  /** Whether a new leader is still collecting reports. Without topics no consumer has queues, so a new tier does not wait. */
+  /**
+   * Whether a new leader is still collecting reports. Without topics no consumer has queues, so a new installation does
+   * not wait.
+   */
   #isCollecting(nowMs: number): boolean {
     this.#collectsUntilMs ??=
       nowMs + (this.#context.state().topics.size === 0 ? 0 : SESSION_LIMITS.silenceMs);
@@ -279,8 +291,9 @@ export class SessionRegistry {
   }
 
   /**
-   * A preview and a consumer's first poll are the same request. If they would get different answers, the answer is held
-   * to tell them apart: a preview waits for it, while a consumer times out and polls again.
+   * Handles a poll of a consumer without a session. An operator's preview and a consumer's first poll are the same
+   * request. If they would get different answers, the answer is held to tell them apart: a preview waits for it, while
+   * a consumer times out and polls again.
    */
   #poll(
     requester: Requester,
@@ -319,7 +332,10 @@ export class SessionRegistry {
     } else list.waiting = requester;
   }
 
-  /** Even a small poll makes the leader store a grant for every queue of its topic, so those are charged to it. */
+  /**
+   * The extra bytes that a poll counts against the limit. Even a small poll makes the leader store a record for every
+   * queue of its topic.
+   */
   #grantBytes(cluster: ClusterName, topic: string): number {
     const queues = findTopic(this.#context.state(), cluster, topicName(topic))?.queues ?? [];
     return queues.reduce((bytes, { readQueues }) => bytes + readQueues * POLL_LIMITS.bytesPerQueue, 0);
@@ -492,7 +508,10 @@ export class SessionRegistry {
   }
 }
 
-/** FNV-1a, plus the length. A collision only delays a new assignment until the hold ends. */
+/**
+ * A hash of an assignment: FNV-1a, plus the length. A collision only delays a new assignment until the held request is
+ * answered anyway.
+ */
 function fingerprint(text: string): string {
   let hash = 0x811c9dc5;
   for (let at = 0; at < text.length; at += 1) hash = Math.imul(hash ^ text.charCodeAt(at), 0x01000193);

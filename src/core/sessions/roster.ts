@@ -45,11 +45,11 @@ const COLLECTING = 'A new leader is still collecting the members of the consumer
 export class Roster {
   readonly cluster: ClusterName;
   readonly name: string;
-  /** By session. */
+  /** The members that have a session, by session id. */
   readonly enrolled = new Map<string, Enrolled>();
-  /** By topic. */
+  /** The members that have no session, by topic. */
   readonly pollers = new Map<string, Pollers>();
-  /** When the first withheld queue becomes free. */
+  /** When to rebalance again, because a queue that a consumer without a session may still be reading becomes free. */
   rebalanceAgainMs = Number.POSITIVE_INFINITY;
   readonly #state: () => MetadataState;
   /** The members may still read queues that an earlier leader assigned, and this leader has not rebalanced yet. */
@@ -125,7 +125,7 @@ export class Roster {
   }
 
   /**
-   * Leaves members out of the rebalance for a while if they claim none of their queues. A member may reach the tier but
+   * Leaves members out of the rebalance for a while if they claim none of their queues. A member may reach pollux but
    * no broker, for example with a wrong Redis password, and its queues would stay unread. Returns true if a rebalance
    * is needed.
    */
@@ -160,7 +160,10 @@ export class Roster {
     return needsRebalance;
   }
 
-  /** Null means that the member keeps its current queues. A pause takes effect at once, without a rebalance. */
+  /**
+   * The assignment to send to a member; null means that it keeps its current queues. A pause takes effect at once,
+   * without a rebalance.
+   */
   assignmentOf({ report, claimable }: Enrolled): Result<ConsumerAssignment | null> {
     const terms = this.#termsOf(report);
     if (!terms.ok) return terms;
@@ -171,7 +174,7 @@ export class Roster {
   problemsOf({ report, isShareCut, passedOverUntilMs }: Enrolled): Refusal[] {
     const problems: Refusal[] = [];
     if (passedOverUntilMs !== null) {
-      const message = `Member ${report.member} claimed none of its queues within ${SESSION_LIMITS.unclaimedMs / 1_000} s, so they go to others for ${SESSION_LIMITS.passedOverMs / 1_000} s. The tier does not see why. If a master refuses the member or does not answer, the member reports that as a problem of its own.`;
+      const message = `Member ${report.member} claimed none of its queues within ${SESSION_LIMITS.unclaimedMs / 1_000} s, so they go to others for ${SESSION_LIMITS.passedOverMs / 1_000} s. pollux does not see why. If a master refuses the member or does not answer, the member reports that as a problem of its own.`;
       problems.push({ code: 'brokerUnreachable', message });
     }
     if (this.#unsharedTopic !== undefined) {
@@ -193,8 +196,8 @@ export class Roster {
   }
 
   /**
-   * Gives a new member list the whole topic if no other consumer reads it. A preview and a consumer get the same answer
-   * then, so it need not be held.
+   * Gives the members of a newly polled list the whole topic, if no other consumer reads it, and returns whether it
+   * did. A preview and a real consumer get the same answer then, so the answer need not be held.
    */
   admitAlone(pollers: Pollers, list: PolledList, nowMs: number): boolean {
     if (this.#isInherited || !pollers.isUnused(nowMs) || !list.members.every((one) => this.#mayRead(one)))
@@ -296,8 +299,8 @@ export class Roster {
   /**
    * The first rebalance of a new leader assumes that consumers without a session read every queue that no session
    * holds. Which of them reads which is unknown, because the previous leader may have known other members, so their
-   * queues are recalled. A single list is not recalled, unless it has several names and the group has sessions: its
-   * answer is the same on every leader.
+   * queues are withdrawn for a while. That is not needed if all poll with the same member list, because every leader
+   * answers it alike, unless the list has several names and the group also has sessions.
    */
   #inherit(nowMs: number): void {
     this.#isInherited = false;

@@ -1,7 +1,7 @@
 /**
  * Tells a session whether the routes of its topics have changed, and what is wrong with those topics. The routes' index
- * advances only when the topic or one of its own broker groups changes. Otherwise every client of the tier would fetch
- * all its routes at each step of any failover.
+ * advances only when the topic or one of its own broker groups changes. Otherwise every client would fetch all its
+ * routes at each step of any failover.
  */
 import { commandFor } from '../primitives/command-line.ts';
 import { type ClusterName, type GroupKey, topicName } from '../primitives/identifiers.ts';
@@ -33,7 +33,10 @@ export class TopicNews {
     return true;
   }
 
-  /** Only consumers get `problems`. A producer learns of a wrong topic when it sends. */
+  /**
+   * The routes' index and the topic problems for one session. Only consumers get `problems`; a producer learns of a
+   * wrong topic when it sends.
+   */
   of(
     cluster: ClusterName,
     { topics, consumer }: SessionReport,

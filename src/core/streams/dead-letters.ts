@@ -1,7 +1,7 @@
 /** The scripts by which an operator reads and resends dead letters. KEYS[1] is their Stream. */
 import { DEAD_LETTER_FIELDS, ONLY_FOR_FIELD } from './keys.ts';
 
-/** One request lists, resends or drops at most this many. */
+/** One request lists, resends or drops at most this many dead letters. */
 export const DEAD_LETTERS_PER_REQUEST = 200;
 
 const READ_BYTES_PER_SCRIPT = 4 * 1024 * 1024;

@@ -22,22 +22,29 @@ export const DELAYED_LIMITS = {
   postponeMs: 10_000,
 } as const;
 
-/** The waiting messages. */
+/** The key of the sorted set of delayed messages that are waiting. */
 export const delayedKey = (cluster: string): string => `pollux:${cluster}:delayed`;
 
-/** KEYS of the leader's scripts: the waiting messages, those that a jump has set aside, and the record of the clock. */
+/**
+ * KEYS of the leader's scripts: the waiting messages, those that await new scores after a clock jump, and the record of
+ * the server's clock.
+ */
 export const delayedKeys = (cluster: string) =>
   [delayedKey(cluster), `${delayedKey(cluster)}:set-aside`, clockNote(cluster).key] as const;
 
-/** Twice the leader's tolerance, so that the leader records a drifting clock before it stops any delivery. */
+/**
+ * A server clock that moves by more than this counts as having jumped, which stops delivery. It is twice `toleranceMs`,
+ * so that the leader records a drifting clock before that happens.
+ */
 const JUMP_MS = 2 * MASTER_CLOCK_LIMITS.toleranceMs;
 
 const CLOCK = `local time = redis.call('TIME')
 local function after(ms) return string.format('%.0f', time[1] * 1e6 + time[2] + ms * 1e3) end`;
 
 /**
- * ARGV: the delay in milliseconds, the key of the queue, the fields. Answers an empty text: there is no entry id yet.
- * A repeated send writes a new score, because on newer servers a WAIT covers only what its own connection has changed.
+ * Stores a delayed message. ARGV: the delay in milliseconds, the key of the queue, the fields. Answers an empty text:
+ * there is no entry id yet. A repeated send writes a new score, because on newer servers a WAIT covers only what its
+ * own connection has changed.
  */
 export const SCHEDULE_SCRIPT = `${CLOCK}
 local parts = {}
@@ -45,7 +52,10 @@ for i = 2, #ARGV do parts[i - 1] = #ARGV[i] .. ':' .. ARGV[i] end
 redis.call('ZADD', KEYS[1], after(ARGV[1]), table.concat(parts))
 return ''`;
 
-/** ARGV[1] is the nodes' time. Where it is empty, the server's clock decides alone. */
+/**
+ * Lua that computes `due`, the highest score that is due now. ARGV[1] is the pollux nodes' time; if it is empty, the
+ * server's clock decides alone.
+ */
 const DUE = `${CLOCK}
 local offsetMs = tonumber(redis.call('HGET', KEYS[3], 'offsetMs') or '0')
 local hasJumped = ARGV[1] ~= '' and math.abs(after(0) / 1e3 - offsetMs - ARGV[1]) > ${JUMP_MS}
@@ -61,7 +71,7 @@ const PARTS = `local function partsOf(member)
   end
 end`;
 
-/** Only reads. Answers how many messages are due, and how many are set aside. */
+/** Answers how many delayed messages are due, and how many await new scores after a clock jump. It changes nothing. */
 export const COUNT_DUE_SCRIPT = `${DUE}
 return {redis.call('ZCOUNT', KEYS[1], '-inf', due), redis.call('ZCARD', KEYS[2])}`;
 
@@ -115,8 +125,8 @@ export function jumpValues(
 }
 
 /**
- * Records a jump and returns 1. Returns 0 if the previous jump's messages are not all rescheduled, or another
- * leader recorded it first.
+ * Records a jump of the server's clock and returns 1. Returns 0 if the previous jump's messages are not all
+ * rescheduled, or another leader recorded it first.
  */
 export const CLOCK_JUMPED_SCRIPT = `#!lua flags=allow-oom
 if redis.call('ZCARD', KEYS[2]) > 0 or (redis.call('HGET', KEYS[3], 'offsetMs') or '0') ~= ARGV[1] then return 0 end
@@ -124,7 +134,10 @@ if redis.call('ZCARD', KEYS[1]) > 0 then redis.call('RENAME', KEYS[1], KEYS[2]) 
 redis.call('HSET', KEYS[3], 'offsetMs', ARGV[2], 'shiftMs', ARGV[3], 'fromMs', ARGV[4], 'untilMs', ARGV[5], ARGV[6], ARGV[7])
 return 1`;
 
-/** Brings back the earliest of the messages that are set aside. Answers how many are left. */
+/**
+ * After a clock jump, moves a batch of the earliest messages back to the waiting set, with scores by the new clock.
+ * Answers how many are left.
+ */
 export const RESCHEDULE_SCRIPT = `#!lua flags=allow-oom
 ${PARTS}
 local jump, bytes = redis.call('HMGET', KEYS[3], 'shiftMs', 'fromMs', 'untilMs'), 0

@@ -7,7 +7,7 @@ const rankOf = (id: string): bigint => id.split('-').reduce((rank, part) => rank
 
 export const isLater = (entryId: string, otherId: string): boolean => rankOf(entryId) > rankOf(otherId);
 
-/** The highest id has no successor, and is returned as it is. */
+/** The next possible entry id. The highest id has no successor, and is returned as it is. */
 export function entryIdAfter(id: string): string {
   const rank = rankOf(id) + 1n;
   return id === HIGHEST_ENTRY_ID ? id : `${rank / PART}-${rank % PART}`;

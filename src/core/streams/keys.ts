@@ -3,11 +3,11 @@
  * own servers. Names cannot contain colons or braces, so keys never collide.
  */
 
-/** The Stream of a queue. */
+/** The key of a queue's Stream. */
 export const streamKey = (cluster: string, topic: string, queue: number): string =>
   `pollux:${cluster}:{${topic}}:${queue}`;
 
-/** For `SCAN`. Of all Streams, it matches only queues and dead letters. */
+/** A key pattern for `SCAN`. Of all Streams, it matches only queues and dead letters. */
 export const streamKeyPattern = (cluster: string): string => `pollux:${cluster}:{*`;
 
 /** The inverse of {@link streamKey}; null for any other key. */
@@ -16,7 +16,10 @@ export function queueOfKey(key: string): { readonly topic: string; readonly queu
   return topic === undefined ? null : { topic, queue: Number(queue) };
 }
 
-/** The hash that says who reads a queue for a consumer group, and under which generation. */
+/**
+ * The key of the hash that says which member reads a queue for a consumer group. Its generation rises with each new
+ * owner.
+ */
 export const ownerKey = (stream: string, consumerGroup: string): string => `${stream}:owner:${consumerGroup}`;
 
 /**
@@ -37,47 +40,52 @@ export const DEAD_LETTER_FIELDS = {
 /** A dead letter that was sent again names its consumer group in this field. Other groups acknowledge it unhandled. */
 export const ONLY_FOR_FIELD = 'onlyFor';
 
-/** A hash. Its field `messages` counts what a retention limit took from a queue before every group had acknowledged it. */
+/**
+ * The key of a hash whose field `messages` counts the messages that a retention limit deleted from a queue before every
+ * consumer group had acknowledged them.
+ */
 export const droppedKey = (stream: string): string => `${stream}:dropped`;
 
 /** A hash field in which the leader stores a note on the master. */
 export type NotePlace = { readonly key: string; readonly field: string };
 
 /**
- * The queue's sightings (see `master-clock.ts`). They share the hash of dropped messages, so that both are
- * deleted with the queue.
+ * The hash field with a queue's last entry ids at known times, from which ages are computed (`master-clock.ts`). It is
+ * in the hash of dropped messages, so that both are deleted with the queue.
  */
 export const sightingsNote = (stream: string): NotePlace => ({ key: droppedKey(stream), field: 'sightings' });
 
-/** The Streams with unread messages that no topic declares. */
+/** The hash field that lists the Streams which have unread messages but belong to no declared topic. */
 export const undeclaredNote = (cluster: string): NotePlace => ({
   key: `pollux:${cluster}:undeclared`,
   field: 'streams',
 });
 
-/** Counts the messages of a topic that something other than pollux has deleted. */
+/** The hash field that counts the messages of a topic that something other than pollux has deleted. */
 export const vanishedNote = (cluster: string, topic: string): NotePlace => ({
   key: `pollux:${cluster}:{${topic}}:vanished`,
   field: 'messages',
 });
 
-/** How the master's clock differs from the nodes' time, and how it did before. */
+/** The hash field that records how the master's clock differs from the pollux nodes' time, now and in the past. */
 export const clockNote = (cluster: string): NotePlace => ({
   key: `pollux:${cluster}:clock`,
   field: 'record',
 });
 
 /**
- * A hash that the tier writes while the queues of an ordered topic change. A consumer group reads no new
- * entry after the cut until the tier lets it pass, because older messages with the same keys may still wait
- * in other queues. Until then a take returns `blocked`. Pending entries and unordered reads are not held
- * back.
+ * The key of a queue's cut: a hash with the queue's last entry id when the queues of its ordered topic began to change.
+ * A consumer group reads no new entry after that id until pollux allows it, because older messages with the same keys
+ * may still wait in other queues. Until then the script `TAKE` returns `blocked`. Pending entries and unordered reads
+ * are not held back.
  */
 export const cutKey = (stream: string): string => `${stream}:cut`;
 
 export const CUT_FIELDS = {
-  /** The last entry that every group may take; `0-0` for none. */
+  /** The field with the id of the last entry that every consumer group may read; `0-0` for none. */
   id: 'id',
-  /** Followed by the name of a consumer group that may read on. Any value counts. */
+  /**
+   * The prefix of a field that lets one consumer group read beyond that id. The group's name follows; any value counts.
+   */
   passedPrefix: 'passed:',
 } as const;

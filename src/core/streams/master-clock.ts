@@ -1,8 +1,7 @@
 /**
- * Computes the age of a Stream entry in the nodes' time. An entry id holds the master's clock at the time of
- * XADD, or more if the Stream already had a higher id. So an id is too early while that clock is behind, and
- * too late after any id from the future. Every rule here errs towards a younger entry, so that retention
- * never deletes too soon.
+ * Computes the age of a Stream entry by the pollux nodes' clock. An entry id holds the master's clock at the time of
+ * XADD, or more if the Stream already had a higher id. So an id is too early while that clock is behind, and too late
+ * after any id from the future. Every rule here errs towards a younger entry, so that retention never deletes too soon.
  */
 
 import { z } from 'zod';
@@ -13,23 +12,29 @@ export const MASTER_CLOCK_LIMITS = {
   toleranceMs: 1_000,
   /** The most periods of a slow clock that the record keeps. Beyond this, the two oldest are merged. */
   lags: 16,
-  /** Old sightings are thinned out, so an age computed from them may be too low by up to this fraction. */
+  /**
+   * Old records of a Stream's last id (`Sightings`) are thinned out, so an age computed from them may be too low by up
+   * to this fraction.
+   */
   sightingErrorShare: 1 / 16,
   sightingPauseMs: { shortest: 1_000, longest: 60_000 },
 } as const;
 
-/** Kept on the master, so that it survives failovers and elections. A master whose clock was always right has none. */
+/**
+ * The history of a master's clock error. It is kept on the master, so that it survives failovers and elections. A
+ * master whose clock was always right has none.
+ */
 export const clockRecordSchema = z.object({
   /** How far the master's clock is ahead of the nodes' time. Negative is behind. */
   offsetMs: z.int(),
-  /** Past periods in which it was behind, oldest first. */
+  /** Past periods in which the master's clock was behind, oldest first. */
   lags: z.array(z.object({ behindMs: z.int(), untilMs: z.int() })),
 });
 export type ClockRecord = z.output<typeof clockRecordSchema>;
 
 export const RIGHT_CLOCK: ClockRecord = { offsetMs: 0, lags: [] };
 
-/** `nowMs` is the master's time less its recorded offset. */
+/** A clock record with the current time. `nowMs` is the master's time minus its recorded offset. */
 export type MasterTime = ClockRecord & { readonly nowMs: number };
 
 /**
@@ -69,11 +74,17 @@ export function recordAfter(
 export const sightingsSchema = z.array(z.object({ id: z.string().regex(/^\d+-\d+$/), atMs: z.number() }));
 export type Sightings = Readonly<z.output<typeof sightingsSchema>>;
 
-/** An id from the future says nothing about the age of its entry, or of the entries after it. */
+/**
+ * Whether the timestamp in an entry id lies in the future. Such an id says nothing about the age of its entry, or of
+ * the entries after it.
+ */
 export const isFromFuture = ({ nowMs, offsetMs }: MasterTime, id: string): boolean =>
   Number.parseInt(id, 10) > nowMs + Math.min(0, offsetMs) + MASTER_CLOCK_LIMITS.toleranceMs;
 
-/** `keepMs` is the shortest age that will be asked for. Returns the same list where no new sighting is due. */
+/**
+ * Adds a record of the Stream's last id, and thins out old ones. Returns the same list if no new record is due.
+ * `keepMs` is the shortest age that will be asked for.
+ */
 export function withSighting(sightings: Sightings, seen: Sightings[number], keepMs: number): Sightings {
   const { sightingErrorShare: share, sightingPauseMs } = MASTER_CLOCK_LIMITS;
   const last = sightings.at(-1);
@@ -100,7 +111,7 @@ export function ageOf(time: MasterTime, sightings: Sightings, id: string): numbe
   return Math.max(0, time.nowMs - Math.min(byIdMs, seenMs));
 }
 
-/** Entries below the returned id have at least this age. */
+/** An entry id below which all entries are at least `ageMs` old. */
 export function idAtAge(time: MasterTime, sightings: Sightings, ageMs: number): string {
   if (ageMs === 0) return HIGHEST_ENTRY_ID;
   const limitMs = time.nowMs - ageMs;

@@ -6,7 +6,8 @@
  *
  *  - `session`, `member`: the owner. A release deletes both.
  *  - `generation`: rises with each owner, from {@link firstGenerationOf} in each epoch.
- *  - `renewals`: rises with each claim and renewal. Together with the generation it is the owner's *mark*.
+ *  - `renewals`: rises with each claim and renewal. While it and the generation (together, the *mark*) stay the same,
+ *    the owner has not renewed its lease.
  *  - `position`, `positionId`: how many entries the group had read at that id. If more than that are gone,
  *    unread entries were trimmed.
  *  - `start`: the id after which a new group reads. Without it, a claim creates the group at the beginning.
@@ -20,19 +21,30 @@ import { CUT_FIELDS, DEAD_LETTER_FIELDS, ONLY_FOR_FIELD } from './keys.ts';
 /** All owners read under this Redis consumer name, so a hand-over moves nothing. No member's name has a colon. */
 export const OWNER_CONSUMER = 'pollux:owner';
 
-/** Begins the error of a script whose caller does not own the queue. */
+/** The prefix of the error that a script returns if its caller does not own the queue. */
 export const STALE_GENERATION = 'STALEGENERATION';
 
-/** Small enough that the highest epoch times this is still a safe integer. */
+/**
+ * The number of owner generations reserved for each epoch. It is small enough that the highest epoch times this is
+ * still a safe integer.
+ */
 const GENERATIONS_PER_EPOCH = 1_000_000;
 
-/** A new master may lack the last claims, so each epoch begins above all generations of the one before. */
+/**
+ * The lowest generation (the number that rises with each owner of a queue) in an epoch. A new master may lack the last
+ * claims, so each epoch begins above all generations of the one before.
+ */
 export const firstGenerationOf = (epoch: number): number => epoch * GENERATIONS_PER_EPOCH + 1;
 
-/** A message has at most 1 MiB, so a take reads at most 15 MiB beyond its bytes. */
+/**
+ * How many entries `TAKE` reads at once. A message has at most 1 MiB, so it reads at most 15 MiB beyond its byte limit.
+ */
 const ENTRIES_PER_CHUNK = { first: 4, most: 16 } as const;
 
-/** What one script may read in search of a starting point. Each entry counts with its body and a fixed size. */
+/**
+ * How many bytes one script may read to find where a new consumer group starts. Each entry counts with its body and a
+ * fixed size.
+ */
 const START_SEARCH = { bytes: 8 * 1024 * 1024, bytesPerEntry: 1024 } as const;
 
 /**
@@ -41,7 +53,7 @@ const START_SEARCH = { bytes: 8 * 1024 * 1024, bytesPerEntry: 1024 } as const;
  */
 const FIELDS_PER_DEAD_LETTER = 1_000;
 
-/** ARGV begins with the consumer group and the session. */
+/** The Lua that all these scripts begin with. ARGV begins with the consumer group and the session. */
 const COMMON = `#!lua flags=allow-oom
 local call, unpack = redis.call, unpack or table.unpack
 local group, session, reader = ARGV[1], ARGV[2], '${OWNER_CONSUMER}'
@@ -65,7 +77,10 @@ local function owns(owner, generation)
 end
 `;
 
-/** KEYS begin with the Stream and its owner key. ARGV[3] is the caller's generation. */
+/**
+ * Lua that fails unless the caller owns the queue. KEYS begin with the Stream and its owner key. ARGV[3] is the
+ * caller's generation.
+ */
 const AS_OWNER = `${COMMON}
 local stream, owner = KEYS[1], KEYS[2]
 if not owns(owner, ARGV[3]) then return {err = '${STALE_GENERATION} the queue has another owner'} end
@@ -102,14 +117,19 @@ local function startId(stream, text)
 end
 `;
 
-/** KEYS: Stream and owner key of each queue. Answers 1 if the group reads, or has read, any of them. */
+/**
+ * Answers 1 if the consumer group reads, or has read, any of these queues. KEYS: Stream and owner key of each queue.
+ */
 export const FIND_GROUP = `${COMMON}
 for index = 1, #KEYS, 2 do
   if call('HGET', KEYS[index + 1], 'generation') or (call('EXISTS', KEYS[index]) == 1 and groupOf(KEYS[index])) then return 1 end
 end
 return 0`;
 
-/** KEYS: Stream and owner key of each queue. ARGV[3]: the start. The first member that records a point decides. */
+/**
+ * Records where a new consumer group starts to read, unless another member has done so. KEYS: Stream and owner key of
+ * each queue. ARGV[3]: the start, as for `START_ID`.
+ */
 export const RECORD_START = `${COMMON}${START_ID}
 for index = 1, #KEYS, 2 do
   if not call('HGET', KEYS[index + 1], 'start') then call('HSET', KEYS[index + 1], 'start', startId(KEYS[index], ARGV[3])) end
@@ -117,9 +137,11 @@ end
 return 1`;
 
 /**
- * KEYS: Stream and owner key of each queue. ARGV: the member, then for each queue the lowest generation, the mark that
- * has not changed for a lease, and the start for a queue without a recorded one.
- * Answers for each queue `held, mark`, or `free|own|expired, generation, the id at which the group was made`.
+ * Claims queues for a session. KEYS: Stream and owner key of each queue. ARGV: the member, then three values for each
+ * queue: the lowest generation, the owner's `generation/renewals` if the caller has seen it unchanged for a whole
+ * lease, and the start for a queue without a recorded one. Answers for each queue `held` with its
+ * `generation/renewals`, or else `free|own|expired`, the generation, and the id at which the consumer group was
+ * created.
  */
 export const CLAIM = `${COMMON}${START_ID}
 local function makeGroup(stream, recorded, start)
@@ -148,9 +170,9 @@ end
 return answers`;
 
 /**
- * KEYS as for a claim. ARGV: for each queue the generation, and the entries that the owner is working on. The
- * script resets their idle time, so that no XAUTOCLAIM takes them. Answers 1 for each queue that the caller
- * still owns.
+ * Renews the caller's leases on queues. KEYS: as for `CLAIM`. ARGV: for each queue the generation, and the entries that
+ * the owner is working on. The script resets their idle time, so that no XAUTOCLAIM takes them. Answers 1 for each
+ * queue that the caller still owns.
  */
 export const RENEW = `${COMMON}
 local answers = {}
@@ -187,14 +209,18 @@ for _, consumer in ipairs(call('XINFO', 'CONSUMERS', stream, group)) do
 end
 return {adopted, trimmed, others}`;
 
-/** ARGV: the id after which the page begins, and its length. Answers as XPENDING does. */
+/**
+ * Lists one page of the owner's pending entries, as XPENDING does. ARGV: the id after which the page begins, and its
+ * length.
+ */
 export const LIST_PENDING = `${AS_OWNER}
 return call('XPENDING', stream, group, '(' .. ARGV[4], '+', ARGV[5], reader)`;
 
 /**
- * Nested replies cost more than all else in a take, so entries are packed into two strings. The heads have for each entry
- * its id and a space. Then follows `!` for no message, `>` for another group's, or the length of the body and the texts id,
- * born, key and properties. A length ends with a colon. A text is its length and its bytes, or `-` if it is missing.
+ * Lua that packs entries into two strings, heads and bodies, because nested replies would cost more than all else in
+ * `TAKE`. The heads have for each entry its id and a space. Then follows `!` for no message, `>` for another group's,
+ * or the length of the body and the texts id, born, key and properties. A length ends with a colon. A text is its
+ * length and its bytes, or `-` if it is missing.
  */
 const PACK = `
 local heads, bodies, packed, bytes, largest, rest = {}, {}, 0, 0, 1, {}
@@ -257,7 +283,10 @@ local function countPassed(before, first, last, read)
 end
 `;
 
-/** The size of an entry shows only once it is read. So a take reads in small chunks, sized by its largest entry so far. */
+/**
+ * Lua that reads new entries. The size of an entry shows only once it is read, so it reads in small chunks, sized by
+ * the largest entry so far.
+ */
 const TAKE_NEW = `${COUNT_PASSED}
 local function takeNew(cut)
   local before = field(groupOf(stream) or {}, 'last-delivered-id')
@@ -283,9 +312,10 @@ end
 `;
 
 /**
- * Acknowledges, then takes. KEYS[3]: the cut. ARGV: the entries to acknowledge, a count, a number of bytes, the pending
- * entries to take again (none: new ones), `ordered`, and `newest` to look at the end of the Stream. Answers heads, bodies, the
- * pending entries beyond the bytes, how many entries were trimmed unhandled, `drained|more|blocked`, and the newest id seen.
+ * Acknowledges entries, then fetches more. KEYS[3]: the hash that limits reading while an ordered topic's queues change
+ * (`cutKey`). ARGV: the entries to acknowledge, a count, a number of bytes, the pending entries to take again (none:
+ * new ones), `ordered`, and `newest` to look at the end of the Stream. Answers heads, bodies, the pending entries
+ * beyond the bytes, how many entries were trimmed unhandled, `drained|more|blocked`, and the newest id seen.
  */
 export const TAKE = `${AS_OWNER}
 if ARGV[4] ~= '' then call('XACK', stream, group, unpack(words(ARGV[4]))) end
@@ -316,7 +346,10 @@ elseif count > 0 then
 end
 return {table.concat(heads), table.concat(bodies), rest, trimmed, state, newest}`;
 
-/** ARGV: pairs of an entry and its new delivery count. Answers the entries that were trimmed meanwhile. */
+/**
+ * Records the attempts of pending entries. ARGV: pairs of an entry and its new delivery count. Answers the entries that
+ * were trimmed meanwhile.
+ */
 export const NOTE_ATTEMPTS = `${AS_OWNER}
 local trimmed = {}
 for index = 4, #ARGV, 2 do
@@ -327,11 +360,12 @@ end
 return trimmed`;
 
 /**
- * KEYS[3]: the dead letters. ARGV: entry, queue, attempts, reason, member, and the most dead letters and bytes.
- * Answers `putAside`, `full` (nothing was changed), `trimmed`, or `settled` for an entry that is not pending.
+ * Moves a pending entry to the dead letters, whose Stream is KEYS[3]. ARGV: entry, queue, attempts, reason, member, and
+ * the most dead letters and bytes. Answers `putAside`, `full` (nothing was changed), `trimmed`, or `settled` for an
+ * entry that is not pending.
  *
- * Without `SAMPLES 0`, Redis 7 and Valkey extrapolate a Stream's size from its first five blocks. The limit on the count
- * bounds the walk over all blocks to about 1 ms. A counter would miss what SDKs of earlier releases put aside.
+ * Without `SAMPLES 0`, Redis 7 and Valkey extrapolate a Stream's size from its first five blocks. The limit on the
+ * count bounds the walk over all blocks to about 1 ms. A counter would miss what SDKs of earlier releases put aside.
  */
 export const PUT_ASIDE = `${AS_OWNER}
 local id = ARGV[4]

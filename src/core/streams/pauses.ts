@@ -1,4 +1,7 @@
-/** Which members of a consumer group a pause applies to. The tier and `pollux consumer-group pause --wait` have to agree. */
+/**
+ * Which members of a consumer group a pause applies to. The nodes and `pollux consumer-group pause --wait` have to
+ * agree.
+ */
 import { unreachable } from '../primitives/assert.ts';
 
 export type PauseScope =
@@ -21,7 +24,7 @@ export function coversMember(scope: PauseScope, { member, idc }: MemberPlace): b
   }
 }
 
-/** No two scopes have the same text. */
+/** A pause's scope in words. No two scopes have the same text. */
 export function pauseScopeText(scope: PauseScope): string {
   switch (scope.kind) {
     case 'group':

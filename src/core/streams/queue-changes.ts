@@ -1,18 +1,23 @@
 /**
- * The scripts by which a topic's queues change. `redis/streams/changes/README.md` says why they keep the order of keys.
+ * The scripts by which a topic's queues change. `redis/streams/changes/README.md` says why messages with the same key
+ * stay in order.
  *
- * KEYS[1] is the topic's route fence, a hash. Its `index` is the oldest route revision that may still write,
- * and its `tier` is the tier that issued it. ARGV begins with the caller's tier and a log index. Indexes only
- * grow, so a late script from a former leader has no effect.
+ * KEYS[1] is the topic's route fence: a hash that rejects writes made with an outdated route. Its `index` is the oldest
+ * route revision that may still write, and its `tier` is the id of the pollux installation that issued it. ARGV begins
+ * with the same id, as the caller knows it, and a log index. Indexes only grow, so a late script from a former leader
+ * has no effect.
  */
 import { CUT_FIELDS } from './keys.ts';
 
 export const routeFenceKey = (cluster: string, topic: string): string => `pollux:${cluster}:{${topic}}:fence`;
 
-/** Begins the error of a write whose route is older than the fence. */
+/** The prefix of the error for a write whose route revision is older than the topic still accepts. */
 export const OUTDATED_ROUTE = 'OUTDATEDROUTE';
 
-/** A producer may bypass the fence check only for this long after the tier last confirmed its route. */
+/**
+ * A producer may write without the server's check for an outdated route only for this long after pollux last confirmed
+ * its route.
+ */
 export const ROUTE_TRUSTED_MS = 6_000;
 
 const FENCE = `local fence = redis.call('HMGET', KEYS[1], 'tier', 'index')
@@ -26,12 +31,13 @@ export const behindFence = (
 local KEYS, ARGV = {KEYS[2]}, {(table.unpack or unpack)(ARGV, 3)}
 ${script}`;
 
-/** KEYS[1]: the Stream. ARGV: the fields of the entry. */
+/** Appends one entry. KEYS[1]: the Stream. ARGV: the fields of the entry. */
 export const APPEND_SCRIPT = `return redis.call('XADD', KEYS[1], '*', (table.unpack or unpack)(ARGV))`;
 
 /**
- * Raises the fence. Further KEYS: pairs of a Stream and its cut, which is set to the Stream's last entry in the same step.
- * The script always writes, so that a WAIT behind it covers an earlier run too.
+ * Rejects writes with older routes from now on. Further KEYS: pairs of a Stream and its `cutKey`, in which the Stream's
+ * last entry id is recorded in the same step. The script always writes, so that a WAIT after it covers an earlier run
+ * too.
  */
 export const SEAL_SCRIPT = `#!lua flags=allow-oom
 ${FENCE}if index > fenceIndex then
@@ -43,7 +49,10 @@ ${FENCE}if index > fenceIndex then
 end
 return redis.call('HSET', KEYS[1], 'tier', ARGV[1], 'index', index > fenceIndex and ARGV[2] or fence[2])`;
 
-/** Lets a consumer group read beyond the cuts in the further KEYS. ARGV[3] is its field. */
+/**
+ * Lets a consumer group read beyond the entry ids that `SEAL_SCRIPT` recorded. Further KEYS: the queues' `cutKey`
+ * hashes. ARGV[3]: the group's field in them.
+ */
 export const PASS_CUTS_SCRIPT = `#!lua flags=allow-oom
 ${FENCE}if index < fenceIndex then return 0 end
 for at = 2, #KEYS do
@@ -51,7 +60,7 @@ for at = 2, #KEYS do
 end
 return 1`;
 
-/** Deletes the cuts in the further KEYS. */
+/** Deletes the read limits that `SEAL_SCRIPT` recorded. Further KEYS: the queues' `cutKey` hashes. */
 export const CLEAR_CUTS_SCRIPT = `#!lua flags=allow-oom
 ${FENCE}if index < fenceIndex then return 0 end
 for at = 2, #KEYS do redis.call('DEL', KEYS[at]) end
@@ -60,9 +69,9 @@ return 1`;
 const DELAYED_PER_PAGE = { members: 256, bytes: 1024 * 1024 } as const;
 
 /**
- * KEYS[1]: the delayed messages. ARGV: a cursor, then the member prefixes of the wanted queues. Answers the
- * next cursor, and member and score of each match. A page that is too large is answered in part, with the
- * same cursor.
+ * Finds the delayed messages of some queues. KEYS[1]: their sorted set. ARGV: a cursor, then the member prefixes of the
+ * wanted queues. Answers the next cursor, and member and score of each match. A page that is too large is answered in
+ * part, with the same cursor.
  */
 export const FIND_DELAYED_SCRIPT = `local isWanted, found, bytes = {}, {}, 0
 for at = 2, #ARGV do isWanted[ARGV[at]] = true end

@@ -5,8 +5,8 @@
  */
 
 /**
- * A move acknowledges pending entries within one script, which blocks the server. The SDK never holds this
- * many.
+ * The most pending entries that a rewind or skip handles. It acknowledges them within one script, which blocks the
+ * server. The SDK never holds this many.
  */
 export const MOST_PENDING_ENTRIES = 100_000;
 
@@ -40,9 +40,10 @@ local first, last = idOf(field(about, 'first-entry')), idOf(field(about, 'last-e
 `;
 
 /**
- * Only reads. ARGV[2] is the highest id that lies before the time, or `+`; ARGV[3] is `rewind` or `skip`. Answers the target,
- * the group's position, the pending entries that a skip would settle, how many entries the Stream has and has had
- * removed, its first and last entry, and the last id that it has given out.
+ * Finds where a rewind or skip would move the group, and changes nothing. ARGV[2] is the highest id before the
+ * operator's time, or `+`; ARGV[3] is `rewind` or `skip`. Answers the target, the group's position, the pending entries
+ * that a skip would acknowledge, how many entries the Stream has and has had removed, its first and last entry, and the
+ * last id that it has given out.
  */
 export const FIND_TARGET_SCRIPT = `${COMMON}
 local target, settled = idOf(call('XREVRANGE', stream, ARGV[2], '-', 'COUNT', '1')[1]) or '0-0', 0
@@ -50,11 +51,12 @@ if delivered and ARGV[3] == 'skip' then eachPending('-', target, function(ids) s
 return {target, current, settled, field(about, 'length'), removed, first, last, field(about, 'last-generated-id')}`;
 
 /**
- * ARGV[2] is the target, and ARGV[3] is `rewind` or `skip`. Answers 1 if it changed anything.
+ * Moves the consumer group's position. ARGV[2] is the target entry id, and ARGV[3] is `rewind` or `skip`. Answers 1 if
+ * it changed anything.
  *
- * A rewind settles the pending entries that will be delivered again, or the owner would get them twice and out of order. The
- * new generation makes the owner drop what it has fetched. The session stays, so the owner claims its queue again at once,
- * and no other member starts a handler beside those that still run.
+ * A rewind acknowledges the pending entries that will be delivered again, or the owner would get them twice and out of
+ * order. The new generation makes the owner drop what it has fetched. The session stays, so the owner claims its queue
+ * again at once, and no other member starts a handler beside those that still run.
  */
 export const MOVE_SCRIPT = `${COMMON}
 local target, isSettled = ARGV[2], false

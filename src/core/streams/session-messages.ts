@@ -1,6 +1,6 @@
 /**
- * The messages between a producer or consumer and the tier. Each report is complete, so a new leader needs no
- * earlier state.
+ * The messages between a producer or consumer and pollux. Each report is complete, so a new leader needs no earlier
+ * state.
  */
 import type { Refusal } from '../primitives/refusal.ts';
 
@@ -10,7 +10,7 @@ export type QueueSet = { readonly topic: string; readonly group: string; readonl
 export const queueCount = (sets: readonly QueueSet[]): number =>
   sets.reduce((count, { queues }) => count + queues.length, 0);
 
-/** Upper bounds of the buckets. A histogram has one more count, for everything above. */
+/** The upper bounds of the histograms' buckets. A histogram has one more count, for everything above. */
 export const BUCKETS = {
   durationMs: [1, 2, 5, 10, 20, 50, 100, 200, 500, 1_000, 2_000, 5_000, 10_000, 60_000],
   sizeBytes: [64, 256, 1_024, 4_096, 16_384, 65_536, 262_144],
@@ -49,35 +49,42 @@ export type ConsumerReport = {
 };
 
 export type SessionReport = {
-  /** Random, and new with each producer or consumer. */
+  /** The session's id. It is random, and new with each producer or consumer. */
   readonly session: string;
-  /** Rises with each report, because reports may overtake each other. */
+  /** A number that rises with each report, because reports may overtake each other. */
   readonly sequence: number;
   readonly application: string;
   readonly version: string;
   readonly idc: string | null;
   readonly topics: readonly string[];
-  /** Null for a producer. */
+  /** The part of the report that only consumers send. Null for a producer. */
   readonly consumer: ConsumerReport | null;
   readonly measures: Measures;
   /**
-   * Sent only while the tier's answer has `wantsGaps`, because nodes of earlier releases refuse the field.
+   * A producer's write gaps. Sent only while pollux's answer has `wantsGaps`, because nodes of earlier releases refuse
+   * the field.
    */
   readonly gaps?: readonly GroupGaps[] | undefined;
-  /** The `orders` of the last answer. The tier holds its answer for `holdMs`, or until that value changes. */
+  /**
+   * The version (`orders`) of the last assignment received. pollux holds its answer for `holdMs`, or until that version
+   * changes.
+   */
   readonly ordersSeen: string | null;
   readonly holdMs: number;
-  /** The last report of a session. */
+  /** True in the last report of a session. */
   readonly isLeaving: boolean;
 };
 
 /** How a consumer group treats a message whose handler fails. */
 export type RetryPolicy = {
   readonly maxAttempts: number;
-  /** The delay doubles with each attempt. */
+  /** The delay before the first retry. It doubles with each attempt. */
   readonly firstRetryMs: number;
   readonly longestRetryMs: number;
-  /** After the last attempt, an ordered queue goes on trying, or puts the message aside. */
+  /**
+   * What an ordered queue does after the last attempt: `wait` goes on trying, and `putAside` makes the message a dead
+   * letter.
+   */
   readonly whenOrdered: 'wait' | 'putAside';
 };
 
@@ -89,7 +96,7 @@ export const DEFAULT_RETRY_POLICY: RetryPolicy = {
 };
 
 export type ConsumerAssignment = {
-  /** Empty while the member is paused. */
+  /** The queues that the member should read. Empty while it is paused. */
   readonly queues: readonly QueueSet[];
   readonly isPaused: boolean;
   readonly retry: RetryPolicy;
@@ -101,17 +108,17 @@ export type SessionAssignment = {
   /** An opaque version of this answer's assignment and settings. The client sends it back as `ordersSeen`. */
   readonly orders: string;
   /**
-   * Null for a producer, and until the leader has assigned queues to this member. The member then keeps its
-   * current queues.
+   * The consumer's queues and settings. Null for a producer, and until the leader has assigned queues to this member,
+   * which keeps its current queues meanwhile.
    */
   readonly consumer: ConsumerAssignment | null;
-  /** Differs when a route of the session's topics may differ. */
+  /** A number that changes whenever a route of the session's topics may have changed. */
   readonly routesIndex: number;
   /** Warnings that do not end the session. */
   readonly problems: readonly Refusal[];
-  /** A drill is under way, so a producer reports its gaps. */
+  /** A drill is under way, so a producer should report the times in which its writes went unacknowledged. */
   readonly wantsGaps?: boolean | undefined;
-  /** The tier's time, by which a client judges its own clock. */
+  /** The answering node's wall clock, by which a client checks its own clock. */
   readonly wallMs: number;
 };
 

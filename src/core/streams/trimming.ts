@@ -17,7 +17,10 @@ const PER_SCRIPT = {
   page: 16,
 } as const;
 
-/** The parts of an id have 64 bits, which a Lua number cannot hold. */
+/**
+ * Lua that compares entry ids and finds each consumer group's position. Ids are compared as text, because their parts
+ * have 64 bits, which a Lua number cannot hold.
+ */
 const POSITIONS = `
 local stream = KEYS[1]
 local function isBefore(one, other)
@@ -52,7 +55,10 @@ local function positions(first, namesFrom)
   return all
 end`;
 
-/** XTRIM accepts LIMIT only with approximate trimming. An exact XTRIM follows once few entries are left. */
+/**
+ * Lua that trims in bounded steps. XTRIM accepts LIMIT only with approximate trimming, so an exact XTRIM follows once
+ * few entries are left.
+ */
 const TRIMMING = `${POSITIONS}
 local function bound(text)
   if string.find(text, '-', 1, true) then return text end

@@ -1,6 +1,6 @@
 /**
- * The tier after a failure: which nodes run, which reach each other, which may lead, and which masters a
- * quorum finds dead.
+ * The pollux nodes after a failure: which run, which reach each other, which may lead, and which masters a quorum finds
+ * dead.
  */
 
 import { type DeathKind, judge, kindOfDeath } from '../detection/confirmation.ts';
@@ -30,7 +30,10 @@ export class Aftermath {
   readonly present: Present;
   readonly failure: Failure;
   readonly running: readonly NodeView[];
-  /** The leader if it keeps a majority, or the node that it hands over to; otherwise every node that can win an election. */
+  /**
+   * The possible leaders after the failure: the current one if it keeps a majority, or the node that it hands over to;
+   * otherwise every node that can win an election.
+   */
   readonly leaders: readonly NodeView[];
   readonly keepsLeader: boolean;
   /** The leader is cut off from an IDC, and transfers its leadership to a node that is not. */
@@ -61,7 +64,10 @@ export class Aftermath {
     this.handsOver = staying.length > 0 && !this.keepsLeader;
   }
 
-  /** Each follower waits between one and two election timeouts, and the first of them wins. */
+  /**
+   * The expected time without a leader. Each follower waits between one and two election timeouts, and the first of
+   * them wins.
+   */
   get leaderlessMs(): number {
     return this.keepsLeader || this.handsOver ? 0 : Math.round(1.5 * this.present.electionTimeoutMs);
   }
@@ -76,7 +82,7 @@ export class Aftermath {
     return (one === first && other === second) || (one === second && other === first);
   }
 
-  /** The running nodes that this one hears and is heard by, itself included. */
+  /** The running nodes that can exchange messages with the node `one`, itself included. */
   heardBy(one: NodeView): NodeView[] {
     return this.running.filter(
       (other) =>
@@ -100,14 +106,14 @@ export class Aftermath {
     return server.reachedBy.includes(node) && !this.isCut(site, server.site);
   }
 
-  /** A leader reads and controls a server by itself, or through a node that it hears. */
+  /** Whether the leader can read and reconfigure the server, directly or through a node that it is connected to. */
   controls(leader: NodeView, server: ServerView): boolean {
     return this.heardBy(leader).some((node) => this.reaches(node, server));
   }
 
   /**
-   * The verdict of `core/detection` on the probe results that this leader would collect, or null unless the
-   * master is found dead. `knownTo`: the nodes that have ever reached the master.
+   * The kind of death that `core/detection` would confirm from the probe results that this leader would collect; null
+   * if the master would not be found dead. `knownTo`: the nodes that have ever reached the master.
    */
   deathOf(leader: NodeView, master: ServerView, fate: Fate, knownTo: readonly NodeName[]): DeathKind | null {
     const probeResults = new Map<NodeName, ProbeResult>();

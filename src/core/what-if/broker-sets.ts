@@ -1,7 +1,7 @@
 /**
- * Forecasts the outcome for a RocketMQ broker set, given one leader, by the rules of `core/rocketmq-sets`.
- * The master maintains the sync state set, and its own settings decide what it acknowledges. The tier cannot
- * see those settings, so the forecast assumes the ones that `docs/guides/from-rocketmq.md` recommends.
+ * Forecasts the outcome for a RocketMQ broker set, given one leader, by the rules of `core/rocketmq-sets`. The master
+ * maintains the sync state set, and its own settings decide what it acknowledges. pollux cannot see those settings, so
+ * the forecast assumes the ones that `docs/guides/from-rocketmq.md` recommends.
  */
 
 import { authorOf, lifting } from '../context/brakes.ts';
@@ -36,9 +36,9 @@ import {
 export const BROKER_SETTINGS_ASSUMED =
   'RocketMQ brokers are assumed to run with allAckInSyncStateSet=true, which pollux does not see. Without it a failover may lose messages.';
 
-/** Times of the brokers themselves, with their default settings. */
+/** Estimated durations of the brokers' own steps, with their default settings. */
 const ESTIMATES_MS = {
-  /** From the verdict until a slave has joined the new master, and it takes messages. */
+  /** The time from the confirmed death until a slave has joined the new master, so that the master takes messages. */
   election: 5_000,
   /** `haMaxTimeSlaveNotCatchup`: how long a master waits before it drops a lagging slave. */
   slaveDropped: 15_000,
@@ -79,7 +79,7 @@ export function forecastBrokerSet(after: Aftermath, view: BrokerSetView, leader:
       command: electing(set, { to: 'ID' }),
     });
   }
-  // A broker that any node hears is not suspected for silence.
+  // A broker that still reaches any node is not suspected for silence.
   const isSuspected = isGone(fate) || (leader !== null && !after.controls(leader, server));
   const knownTo = server.isUp ? server.reachedBy : brokers.flatMap((broker) => broker.server.reachedBy);
   const death = leader !== null && isSuspected ? after.deathOf(leader, server, fate, knownTo) : null;
@@ -97,8 +97,8 @@ const stopped = (set: BrokerSet, stop: AutomaticStop): Outlook =>
   });
 
 /**
- * Whether a master without a slave accepts messages depends on its `minInSyncReplicas`, so both cases are
- * shown.
+ * The outlook for a master that is left without a slave. Whether it accepts messages depends on its
+ * `minInSyncReplicas`, so both cases are shown.
  */
 function alone(master: ServerView, otherwise: Outlook): Outlook {
   const detail = `${master.id} is left without a slave. With minInSyncReplicas=2 it refuses messages until one is back.`;
@@ -108,7 +108,10 @@ function alone(master: ServerView, otherwise: Outlook): Outlook {
   ]);
 }
 
-/** Members of the sync state set have every acknowledged message, so their offsets are treated as equal. */
+/**
+ * A simulated answer of this broker to an election's probe. Members of the sync state set have every acknowledged
+ * message, so their offsets are treated as equal.
+ */
 const asAsked = (set: BrokerSet, { id, server }: Broker): AskedBroker => ({
   id,
   site: server.site,
@@ -139,8 +142,8 @@ function withoutSuccessor({ set, master }: Scene, left: readonly Broker[]): Outl
 }
 
 /**
- * Only the leader knows which past elections were caused by a silent master. The forecast assumes that all
- * were.
+ * The remaining cool-down before the next election. Only the leader knows which past elections were caused by a silent
+ * master, so the forecast assumes that all were.
  */
 function coolingMs({ after: { present }, set }: Scene, death: DeathKind): number {
   if (death !== 'silence') return 0;

@@ -1,4 +1,7 @@
-/** Whether an IDC can carry the masters that a failure leaves to it. Rates are bytes a second in the masters' streams. */
+/**
+ * Whether an IDC can carry the write load of the masters that it would have after a failure. Rates are bytes a second
+ * in the masters' replication streams.
+ */
 
 import { commandLine } from '../primitives/command-line.ts';
 import type { SiteName } from '../primitives/identifiers.ts';
@@ -6,11 +9,11 @@ import { sizeText } from '../primitives/size-text.ts';
 
 export type Capacity = {
   readonly declaredBytesPerSecond: number | null;
-  /** The highest mean over a minute that the node has seen. */
+  /** The IDC's highest mean write rate over a minute that the node has seen. */
   readonly provenBytesPerSecond: number | null;
 };
 
-/** The masters of an IDC, and the sum of those rates that are measured. */
+/** The number of an IDC's masters, and the sum of their write rates as far as those are measured. */
 export type Load = { masters: number; unmeasured: number; bytesPerSecond: number };
 
 export type IdcLoad = Capacity & {
@@ -29,8 +32,8 @@ const rateOf = ({ masters, unmeasured, bytesPerSecond }: Load): number | null =>
   masters > 0 && unmeasured === masters ? null : bytesPerSecond;
 
 /**
- * A declared capacity takes precedence over the measured one. A rate above the highest one measured gives
- * `unknown`, not `no`.
+ * Whether the IDC can carry the load, with a sentence that says why. A declared capacity takes precedence over the
+ * measured one. A rate above the highest one measured gives `unknown`, not `no`.
  */
 function judgeLoad(
   idc: SiteName,
@@ -57,14 +60,19 @@ function judgeLoad(
   if (proven !== null && needed <= proven)
     return ['yes', `${carries}, and has carried ${rateText(proven)} for a minute.`];
   const seen =
-    proven === null ? 'Nothing is proven yet' : `The most that it has carried is ${rateText(proven)}`;
+    proven === null
+      ? 'No rate has been measured there for a full minute yet'
+      : `The most that it has carried is ${rateText(proven)}`;
   return [
     'unknown',
     `${carries}. ${seen}; '${commandLine('idc capacity', [idc, 'RATE'])}' declares what it can carry.`,
   ];
 }
 
-/** `gains`: the failure moves at least one master into this IDC. */
+/**
+ * An IDC's load before and after the failure, and whether it can carry it. `gains`: the failure moves at least one
+ * master there.
+ */
 export function idcLoad(idc: SiteName, now: Load, after: Load, gains: boolean, capacity: Capacity): IdcLoad {
   const [carries, detail] = judgeLoad(idc, after, gains, capacity);
   return {

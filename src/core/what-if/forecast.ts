@@ -1,6 +1,6 @@
 /**
- * Assembles a forecast: each group's outlook, the order of recovery, the tier's majority, the IDCs' load, and
- * the verdict.
+ * Assembles a forecast: each group's outlook, the order of recovery, the nodes' majority, the IDCs' load, and the
+ * verdict.
  */
 
 import { counted, durationText } from '../primitives/figure-text.ts';
@@ -31,7 +31,10 @@ import { masterIn, type NodeView, namesOf, type Present, type View } from './pre
  * (`bench -- mass`).
  */
 const CROWDING_MS = 14;
-/** Groups whose pauses differ by less than this share a rank, because their order cannot be predicted. */
+/**
+ * Groups whose write pauses differ by less than this share a rank in the order of recovery, which cannot be predicted
+ * more exactly.
+ */
 const SAME_PLACE_MS = 250;
 
 function underLeader(after: Aftermath, view: View, leader: NodeView | null): Outlook {
@@ -49,7 +52,7 @@ export function outlookOf(after: Aftermath, view: View): Outlook {
   const seesAll = (leader: NodeView): boolean =>
     after.heardBy(leader).length === after.running.length &&
     view.servers.every((server) => after.reaches(leader, server));
-  // Leaders that hear every node and reach every server decide alike.
+  // Leaders that reach every node and every server all decide the same, so one of them is enough.
   const leaders = after.leaders.every(seesAll) ? after.leaders.slice(0, 1) : after.leaders;
   const [first, ...others] = leaders.map((leader) => ({
     condition: `${leader.node} wins the election`,
@@ -140,7 +143,10 @@ function* ordered(rows: readonly Row[]): Steps<Row[]> {
   return all.sort((one, other) => rank(one) - rank(other) || byPause(one, other));
 }
 
-/** A group that stays down counts towards the IDC where it would recover, because its load will return. */
+/**
+ * The IDC that carries a group's load after the failure. A group that stays down counts towards the IDC where it would
+ * recover, because its load will return.
+ */
 function siteAfter(after: Aftermath, { view, nextMaster }: Row): SiteName | null {
   const { key } = namesOf(view);
   const server = nextMaster ?? view.servers.find((one) => !isGone(after.fateOf(key, one)));
@@ -247,7 +253,7 @@ export type Question = {
   readonly text: string;
 };
 
-/** Yields after each group, so that the caller can run it in slices. */
+/** Computes the whole forecast. It yields after each group, so that the caller can run it in slices. */
 export function* forecast(
   present: Present,
   views: readonly View[],

@@ -48,21 +48,21 @@ import {
 import { type GroupView, masterIn, type NodeView, type ServerView, serverOf } from './present.ts';
 
 /**
- * Durations that do not follow from a setting. `test/real/what-if.test.ts` prints them beside its
+ * Estimated durations that do not follow from a setting. `test/real/what-if.test.ts` prints them beside its
  * measurements.
  */
 const ESTIMATES_MS = {
-  /** From the verdict to the first acknowledged write: three commits, and the commands to the servers. */
+  /** From the confirmed death to the first acknowledged write: three commits, and the commands to the servers. */
   promotion: 100,
   /** From the end of a process to the probe that shows it. */
   processEnded: 100,
-  /** Until two nodes have found a slave's host gone, while its master still answers. */
+  /** The time until two nodes have found a slave's host gone, while its master still answers. */
   hostGone: 1_300,
-  /** A silent replication link is still reported as `up` for a while, and is then given time to reconnect. */
+  /** How long a silent replication link is still reported as `up`, plus the time that it is then given to reconnect. */
   silentLink: 3_500,
-  /** Until a leader notices that it is cut off from an IDC, and transfers its leadership. */
+  /** The time until a leader notices that it is cut off from an IDC, and transfers its leadership. */
   handOver: 2_500,
-  /** A slave outside the sync set catches up and joins. */
+  /** The time that a slave outside the sync set needs to catch up and join. */
   joining: 2_000,
 } as const;
 
@@ -71,7 +71,7 @@ type Scene = {
   readonly view: GroupView;
   readonly group: BrokerGroup;
   readonly master: ServerView;
-  /** Null: nobody leads. */
+  /** The pollux leader after the failure; null if there is none. */
   readonly leader: NodeView | null;
   readonly fateOf: (server: ServerView) => Fate;
 };
@@ -136,7 +136,10 @@ function follow(scene: Scene): Outlook {
   return replace(scene, leader, fate, death);
 }
 
-/** Heartbeats of HTTP brokers are passed on to the leader. A Redis master has to answer the leader itself. */
+/**
+ * Whether the leader has signs of life from the master. Other nodes pass on the heartbeats of HTTP brokers, but a Redis
+ * master has to answer the leader's own probes.
+ */
 const hearsMaster = ({ after, group, master }: Scene, leader: NodeView): boolean =>
   group.kind === 'http' ? after.controls(leader, master) : after.reaches(leader, master);
 
@@ -152,7 +155,7 @@ function unconfirmed(scene: Scene, leader: NodeView, knownTo: readonly NodeName[
   });
 }
 
-// The master is dead.
+// Forecasts for a group whose master is dead.
 
 function detectionMs({ after, group }: Scene, fate: Fate): number {
   const { probeIntervalMs } = after.present;
@@ -174,7 +177,7 @@ function stopped({ after, group }: Scene, stop: AutomaticStop, rest: Partial<Out
 
 function replace(scene: Scene, leader: NodeView, fate: Fate, death: DeathKind): Outlook {
   const { after, group } = scene;
-  // A new leader has watched the group as a follower, and still has to ask the others.
+  // A new leader has already watched the group as a follower, so it only needs the other nodes to confirm the death.
   const electedMs = after.keepsLeader ? 0 : after.leaderlessMs + CONFIRMATION_PROBE_MS;
   const confirmedMs = Math.max(detectionMs(scene, fate), electedMs);
   const now = { monotonicMs: 0, wallMs: after.present.wallMs };
@@ -204,8 +207,9 @@ const withOffset = (read: ServerRead, offset: bigint): ServerRead => ({
 });
 
 /**
- * Probes read the slaves at different moments, so small differences between their offsets mean nothing.
- * Slaves that keep up are treated as equal, and then the choice is repeated with each of them one byte ahead.
+ * Forecasts the choice of a new master. Probes read the slaves at different moments, so small differences between their
+ * offsets mean nothing. Slaves that keep up are treated as equal, and then the choice is repeated with each of them one
+ * byte ahead.
  */
 function choose(scene: Scene, leader: NodeView | null, pauseMs: number): Outlook {
   const { after, group, fateOf } = scene;
@@ -240,7 +244,10 @@ function eligibilityIn({ after, group, view }: Scene): ReadonlyMap<ReplicaId, El
   );
 }
 
-/** The bytes that the master has beyond `offset`, plus those that it is written between two probes. */
+/**
+ * The bytes that may be lost: those that the master has beyond `offset`, plus those that it receives between two
+ * probes.
+ */
 function bytesAtStake({ after, view, master }: Scene, offset: bigint | null): number | null {
   if (offset === null || master.report === null) return null;
   const unseenBytes = ((view.bytesPerSecond ?? 0) * after.present.probeIntervalMs) / 1_000;
@@ -308,7 +315,10 @@ function shortage({ group }: Scene, nextMaster: ServerView, before: string): Out
   return outlook('blocked', 'shortage', detail, { nextMaster, command });
 }
 
-/** The slaves that are left to a master, whether they are members now or would join. */
+/**
+ * The slaves that could still replicate from this master after the failure, whether or not they are in the sync set
+ * now.
+ */
 const slavesLeft = ({ after, view, group, fateOf }: Scene, master: ServerView): ServerView[] =>
   view.servers.filter(
     (server) =>
@@ -351,7 +361,7 @@ function newEpoch(
   return succeed(scene, next, said, { pauseMs: pauseMs + waitsMs, loss });
 }
 
-// The master stays.
+// Forecasts for a group whose master survives.
 
 /** How long writes wait for a slave that no longer acknowledges. */
 function removalMs({ after, group, master, fateOf }: Scene, slave: ServerView): number {
@@ -407,7 +417,7 @@ function membersAfter(scene: Scene, linked: readonly ServerView[]): ServerView[]
   return staying.flatMap(({ replica }) => serverOf(view, replica) ?? []);
 }
 
-/** Why no leader can take members out of the sync set; null where one can. */
+/** Why the leader could not remove members from the sync set, as a cause and a sentence; null if it could. */
 function whyFrozen({ after, leader, master }: Scene, isSuspected: boolean): [string, string] | null {
   if (leader === null)
     return ['noMajority', `${NO_MAJORITY}, so the sync set cannot change. Bring a node back.`];
@@ -453,7 +463,7 @@ function keep(scene: Scene, isSuspected: boolean): Outlook {
     });
   const staying = membersAfter(scene, linked);
   if (staying === null) {
-    const detail = `${waits} The sync set cannot change until its earlier changes have settled.`;
+    const detail = `${waits} The sync set cannot change until its members have caught up after earlier changes.`;
     return outlook('blocked', 'unsettled', detail, {
       nextMaster: master,
       command: commandFor(group, 'group show'),
@@ -472,7 +482,7 @@ function keep(scene: Scene, isSuspected: boolean): Outlook {
   });
 }
 
-/** A slave that still receives stays in the sync set, however far behind it is. */
+/** The outlook when a slave lags. A slave that still receives data stays in the sync set, however far behind it is. */
 function lag({ group, master }: Scene, slave: ServerView, isNeeded: boolean, degraded: boolean): Outlook {
   if (!isNeeded) {
     const detail = `No acknowledgement has to wait for ${slave.id}.`;
@@ -483,11 +493,11 @@ function lag({ group, master }: Scene, slave: ServerView, isNeeded: boolean, deg
   return outlook('goesOn', 'slaveLags', detail, { nextMaster: master, degraded, pauseMs: 0, command });
 }
 
-// A disk is full.
+// Forecasts for a server whose disk is full.
 
 /**
- * A master that refuses writes but still replicates is replaced by a switchover, after the group's busy
- * timeout.
+ * The outlook for a master that refuses writes but still replicates. It is replaced by a switchover after the group's
+ * busy timeout.
  */
 function moveAway(scene: Scene): Outlook {
   const { after, group, view, master, leader } = scene;

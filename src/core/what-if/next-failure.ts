@@ -15,7 +15,7 @@ export type NextFailure = {
    * acknowledged writes may be lost.
    */
   readonly cost: 'nothing' | 'stop' | 'loss';
-  /** The server or IDC whose loss costs that. */
+  /** The server or IDC whose loss would have this cost; null if no single loss costs anything. */
   readonly of: string | null;
   readonly detail: string;
 };
@@ -70,7 +70,10 @@ type Known = { readonly stops: Present['stops']; readonly seen: string; readonly
  */
 const known = new WeakMap<object, Known>();
 
-/** Null while the group has no master that answers, and where pollux does not control it. */
+/**
+ * The worst effect of one more failure on this group. Null while it has no master that answers, or if pollux does not
+ * control it.
+ */
 export function costOfNextFailure(present: Present, view: View): NextFailure | null {
   if (view.kind === 'routesOnly' || masterIn(view)?.isUp !== true) return null;
   if (view.kind === 'group' && (view.group.watchOnly || view.group.phase.kind !== 'active')) return null;

@@ -4,7 +4,7 @@
 
 import type { ServerView } from './present.ts';
 
-/** Best first. `docs/guides/what-if.md` says what each means. */
+/** The possible outcomes for a group, best first. `docs/guides/what-if.md` says what each means. */
 export const OUTCOMES = ['unaffected', 'goesOn', 'failsOver', 'unknown', 'blocked', 'staysDown'] as const;
 export type Outcome = (typeof OUTCOMES)[number];
 
@@ -55,7 +55,7 @@ export const untouched = (master: ServerView | null, degraded: boolean): Outlook
 
 export const NO_MAJORITY = 'The remaining nodes are not a majority';
 
-/** `a`, `a and b`, `a, b and c`. */
+/** Joins words into an English list: `a`, `a and b`, `a, b and c`. */
 export function listText(words: readonly string[], joint = 'and'): string {
   return words.length < 2 ? words.join('') : `${words.slice(0, -1).join(', ')} ${joint} ${words.at(-1)}`;
 }

@@ -1,4 +1,4 @@
-/** What a forecast starts from: the tier and its servers, as one node sees them at one moment. */
+/** What a forecast starts from: the pollux nodes and the servers, as one node sees them at one moment. */
 
 import type { BrokerPeriods } from '../context/messages.ts';
 import type { ServerReport } from '../detection/evidence.ts';
@@ -12,14 +12,14 @@ export type NodeView = {
   readonly node: NodeName;
   readonly site: SiteName;
   readonly isUp: boolean;
-  /** Nodes that are up, and that it does not hear. */
+  /** The nodes that are up, but from which this node receives nothing. */
   readonly unheard: readonly NodeName[];
 };
 
-/** An immutable copy of the tier's state, so a forecast may run over several turns of the event loop. */
+/** An immutable copy of the nodes' state, so that a forecast may run over several turns of the event loop. */
 export type Present = Timing &
   Pick<MetadataState, 'stops' | 'sites' | 'brokerSetHistory'> & {
-    /** IDCs that are evacuated, or are being emptied. */
+    /** IDCs that are evacuated, or are being evacuated. */
     readonly avoided: ReadonlySet<SiteName>;
     readonly nodes: readonly NodeView[];
     readonly leader: NodeName | null;
@@ -28,7 +28,9 @@ export type Present = Timing &
 
 type NodesSeen = { readonly nodes: readonly (Omit<NodeView, 'isUp'> & { readonly state: string })[] };
 
-/** A node whose state is still unknown counts as up, as it does in the status. */
+/**
+ * Builds the starting point of a forecast. A node whose state is still unknown counts as up, as it does in the status.
+ */
 export const presentOf = (
   state: Pick<MetadataState, 'stops' | 'sites' | 'idcStates' | 'brokerSetHistory'>,
   { nodes }: NodesSeen,
@@ -79,10 +81,10 @@ export type GroupView = Seen & { readonly kind: 'group'; readonly group: BrokerG
 export type BrokerSetView = Seen & {
   readonly kind: 'brokerSet';
   readonly set: BrokerSet;
-  /** Some of its brokers refuse the nodes, or no node reaches them. */
+  /** Some of the set's brokers refuse pollux's requests, or no node reaches them. */
   readonly isUnaskable?: boolean;
 };
-/** A RocketMQ broker set that only registers here: the tier is not its Controller. */
+/** A RocketMQ broker set for which pollux is only the name server, and not the controller. */
 type RoutesOnlyView = Seen & {
   readonly kind: 'routesOnly';
   readonly set: Named;

@@ -15,7 +15,7 @@ export type Asked = {
   readonly cluster?: string | undefined;
 };
 
-/** `command` is the command line that asks the same question. */
+/** A question with its names resolved. `command` is the command line that asks the same question. */
 export type Understood = Question & { readonly command: string };
 
 /** The maximum number of candidates that a refusal lists. */
@@ -119,7 +119,7 @@ function link(present: Present, views: readonly View[], { target, peer }: Asked)
   const all = [...present.sites.values()];
   const expected = `two of ${listText(all.map(({ name }) => name))}`;
   const idcs = all.filter(({ kind }) => kind === 'idc').map(({ name }) => name);
-  // "The link" of a tier with two IDCs is the one between them.
+  // If no sites are named and there are exactly two IDCs, the link between those two is meant.
   const names = target === undefined && peer === undefined && idcs.length === 2 ? idcs : [target, peer];
   const ends: SiteName[] = [];
   for (const [at, name] of names.entries()) {
