@@ -209,7 +209,9 @@ function* brokerSets({ saved, held, author }: Sides): Generator<Item> {
       name: set.key,
       saved: policyOf(set),
       held: isRestored ? policyOf(present) : undefined,
-      add: isSameTier ? 'it was removed; it reappears when its brokers register' : { type: 'restore.brokerSet', ...known },
+      add: isSameTier
+        ? 'it was removed; it reappears when its brokers register'
+        : { type: 'restore.brokerSet', ...known },
       overwrite: {
         type: 'brokerSet.setPolicy',
         name,

@@ -62,7 +62,8 @@ const GROUP: Entry = {
 
 const RESYNC: Entry = {
   name: 'resync',
-  description: "OVERWRITE a server that was kept detached to save its writes, and make it a slave of the master again",
+  description:
+    'OVERWRITE a server that was kept detached to save its writes, and make it a slave of the master again',
   load: async () => (await import('./commands/forced-failover.ts')).serverResync,
 };
 

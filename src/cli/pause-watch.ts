@@ -110,7 +110,10 @@ export class PauseWatch {
     if (!isComplete) return waiting('a new leader has not heard from all members yet');
     if (!isDealt) return waiting('the leader is rebalancing the queues');
     if (leftOff > 0)
-      return { kind: 'unknowable', text: `the leader's list of clients leaves off ${counted(leftOff, 'member')}` };
+      return {
+        kind: 'unknowable',
+        text: `the leader's list of clients leaves off ${counted(leftOff, 'member')}`,
+      };
     return clients.flatMap(({ session, idc, consumer }) =>
       consumer === null ? [] : { ...consumer, session, idc },
     );

@@ -10,5 +10,8 @@ export const serveCommand = (): Command =>
     )
     .option('--rejoin', 'rejoin the tier with an empty data directory, after the old one was lost; use once')
     .option('--check', 'check the configuration on this machine, and exit without starting')
-    .option('--keep-steering-secret', 'accept a weak steeringSecret when creating a new tier, to keep the secret of a former one; use once')
+    .option(
+      '--keep-steering-secret',
+      'accept a weak steeringSecret when creating a new tier, to keep the secret of a former one; use once',
+    )
     .option('--auto-declare', 'allow undeclared consumer groups (for development)');

@@ -41,7 +41,8 @@ export const brokerSetEndpoints = {
     ...ofBrokerSet,
     method: 'PATCH',
     path: '/v1/broker-sets/:brokerSet',
-    summary: 'Change the write policy, behaviour with too few slaves, detection time or unclean election of a broker set',
+    summary:
+      'Change the write policy, behaviour with too few slaves, detection time or unclean election of a broker set',
     body: brokerSetChangeSchema,
     answer: committedSchema,
   },

@@ -42,11 +42,9 @@ export const replicaDeclarationSchema = z.strictObject({
 const settingsShape = {
   policy: writePolicySchema,
   onShortage: onShortageSchema,
-  timeFenceSeconds: z
-    .int()
-    .min(0)
-    .max(LIMITS.timeFenceSeconds)
-    .meta({ description: 'seconds without enough slaves after which a master refuses writes; 0 turns this off' }),
+  timeFenceSeconds: z.int().min(0).max(LIMITS.timeFenceSeconds).meta({
+    description: 'seconds without enough slaves after which a master refuses writes; 0 turns this off',
+  }),
   /** How long a master may be silent before it is suspected to be dead. */
   detectionMs: detectionMsSchema,
   /** The busy timeout: how long a master may leave commands unanswered while its host accepts connections. */

@@ -146,7 +146,8 @@ export const rotationEndpoints = {
     changes: false,
     needsToken: false,
     path: '/v1/rotation-plans',
-    summary: 'What a rotation would do, with the predicted duration of each step and write outage of each group',
+    summary:
+      'What a rotation would do, with the predicted duration of each step and write outage of each group',
     body: rotationRequestSchema,
     answer: rotationPlanSchema,
   },

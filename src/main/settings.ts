@@ -1,6 +1,6 @@
 /**
- * Makes the options of drivers and listeners from a node's configuration: the Redis driver, the client of Sentinels, the listener
- * for clients of Sentinel, and the table of address ranges.
+ * Makes the options of drivers and listeners from a node's configuration: the Redis driver, the
+ * connections to real Sentinels during a takeover, pollux's own Sentinel listener, and the table of address ranges.
  */
 import { readFileSync } from 'node:fs';
 import { resolve } from 'node:path';

@@ -299,7 +299,7 @@ function moveTables({ groups }: DrillReport): {
         cell(move.recordId ?? '', 'quiet'),
       ]),
     notes: [
-      'A group is stalled while the tier keeps it from acknowledging writes. The history has each record.',
+      'A group is stalled while pollux keeps it from acknowledging writes. The history lists each move.',
     ],
   };
   return { notMoved, moves };

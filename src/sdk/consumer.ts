@@ -42,10 +42,14 @@ export class Consumer<Value = unknown> {
     const { handler } = this.#options;
     const started =
       handler == null
-        ? refused('invalidRequest', '`start` needs the option `handler`. Or read with `for await`, without `start`.', {
-            field: 'handler',
-            expected: 'a function',
-          })
+        ? refused(
+            'invalidRequest',
+            '`start` needs the option `handler`. Or read with `for await`, without `start`.',
+            {
+              field: 'handler',
+              expected: 'a function',
+            },
+          )
         : this.#start({ handler });
     if (!started.ok)
       this.#onEvent({ type: 'problem', code: started.refusal.code, detail: started.refusal.message });

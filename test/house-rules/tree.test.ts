@@ -30,10 +30,10 @@ describe('the tree', () => {
     assert.deepEqual(without, []);
   });
 
-  it('keeps the manual in docs, and only READMEs elsewhere', () => {
+  it('keeps the manual in docs, and only READMEs and the proofs of promotion elsewhere', () => {
     const pages = files.filter((file) => /^(src|test|deploy)\/.*\.md$/.test(file));
     const misplaced = pages.filter((file) => !file.endsWith('/README.md'));
-    assert.deepEqual(misplaced, []);
+    assert.deepEqual(misplaced, ['src/core/promotion/proofs.md']);
   });
 
   it('has a source file behind every test that mirrors one', () => {

@@ -52,7 +52,9 @@ const bytesText = (bytes: string | null): string => (bytes === null ? 'not known
 
 const lossText = ({ predictedBytes, measuredBytes }: HistoryRecordAnswer['loss']): string => {
   const measured =
-    measuredBytes === null ? 'not measured' : `at most ${measuredBytes} bytes by the old master's unreplicated writes`;
+    measuredBytes === null
+      ? 'not measured'
+      : `at most ${measuredBytes} bytes by the old master's unreplicated writes`;
   return `${bytesText(predictedBytes)} predicted, ${measured}`;
 };
 

@@ -71,7 +71,7 @@ async function followToTheEnd(
   const message =
     record.outcome === 'reinstated'
       ? `the old master was reinstated; ${record.from ?? 'it'} stays the master`
-      : `another move took the place of this one; '${commandLine('history list', [], { group: record.group, cluster: record.cluster })}' shows its end`;
+      : `another move took the place of this one; '${commandLine('history list', [], { group: record.group, cluster: record.cluster })}' shows how both ended`;
   return {
     exit: EXIT.refused,
     json: { error: { code: record.outcome, message }, started, record },

@@ -24,7 +24,8 @@ type Options = {
 function roleOf({ replica, stream, exporter, out, from }: Options): 'replica' | 'stream' | 'exporter' {
   if (out === '-') throw usage('--out: name a file; a password is never printed');
   if (replica !== undefined) return 'replica';
-  if (!stream && !exporter) throw usage('name the kind of reader: --replica HOST:PORT, --stream or --exporter');
+  if (!stream && !exporter)
+    throw usage('name the kind of reader: --replica HOST:PORT, --stream or --exporter');
   if ((out ?? from) === undefined)
     throw usage('name a file: --out FILE gets a new password, --from FILE holds one that you made');
   return stream ? 'stream' : 'exporter';

@@ -352,7 +352,8 @@ export const ALERTS = {
     severity: 'warning',
     subjects: ['server'],
     meaning: 'The server started without the fence that keeps it from taking writes after a restart',
-    remedy: 'Remove the `replicaof` that overrides the fence, and restart the server while it is a slave.',
+    remedy:
+      "Remove the other `replicaof` from the server's files or command line, and restart the server while it is a slave.",
     page: 'guides/server-files.md',
     recheckMs: UNTIL_CLEARED,
   },

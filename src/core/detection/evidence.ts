@@ -146,7 +146,7 @@ export const serverReportSchema = z.object({
   holds: holdingsSchema.optional(),
   /** Redis only: the figures that are compared with the checkpoint after a restart. */
   disk: diskSchema.optional(),
-  /** The server refuses writes because it cannot write this file. Only probes read it. */
+  /** Set while the server refuses writes because saving to disk fails. Only probes fill this field in. */
   diskFailure: diskFailureSchema.optional(),
 });
 export type ServerReport = Message<typeof serverReportSchema>;

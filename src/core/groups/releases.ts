@@ -74,7 +74,8 @@ export function createReleases(context: Context) {
       const untilMs = now.monotonicMs + NOTED_FOR_MS;
       waiting.push(...group.replicas.map((server) => ({ group, server, untilMs })));
       const tooMany = waiting.length - LIMITS.releasesWaiting;
-      for (const release of waiting.splice(0, Math.max(0, tooMany))) fails(release, 'too many other servers wait to be released');
+      for (const release of waiting.splice(0, Math.max(0, tooMany)))
+        fails(release, 'too many other servers wait to be released');
       proceed(now);
     },
     proceed,

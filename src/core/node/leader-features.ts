@@ -64,7 +64,8 @@ export function createLeaderFeatures(context: Context): LeaderFeatures {
       leadershipChanged: () => redisReleases.clear(),
       applied: ({ command }, _index, now) => redisReleases.applied(command, now),
     },
-    // Rotations run before drills, so that a pause precedes the next move in the log, and that move is refused.
+    // Rotations run before drills. If a rotation pauses itself in this tick, its pause then enters the log before the
+    // drill's next move of a master, and the state refuses that move.
     {
       tick: (now) => rotations.tick(now),
       leadershipChanged: () => rotations.clear(),

@@ -486,7 +486,7 @@ export function assertLimits(): void {
   assert(LIMITS.peerFrameBytes * 2 < LIMITS.peerQueueBytes, 'a peer queue must hold more than one frame');
   assert(
     LIMITS.entriesKeptBehindSnapshot < LIMITS.entriesBeforeSnapshot,
-    'a snapshot must drop some entries or it would be taken for ever',
+    'a snapshot must shorten the log, or the next snapshot would be due at once',
   );
   assert(
     LIMITS.bytesKeptBehindSnapshot * 2 < LIMITS.bytesBeforeSnapshot,

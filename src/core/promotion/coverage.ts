@@ -154,7 +154,7 @@ function count(group: GroupHistory, branches: Branches, reads: readonly ServerRe
       group.syncSets.some(({ members }) => members.some((member) => member.replica === replica));
     return exclude(
       isNamed
-        ? 'it was restarted, so it is not the process that was committed'
+        ? 'it was restarted, so it is not the process that the nodes have on record'
         : 'it is not a member of a sync set in force',
     );
   }

@@ -30,8 +30,8 @@ import { isSetAside, whyNeeded } from './draining.ts';
 import { ruleOfMembers, sameTimeFence, timeFenceOf } from './write-rule.ts';
 
 /**
- * A slave within this lag may join the sync set. It receives the last bytes while it is being admitted to the master
- * and attached.
+ * A slave within this lag may join the sync set. Joining takes several steps, and the slave receives the
+ * remaining bytes meanwhile.
  */
 export const CATCH_UP_LAG_BYTES = 1024n * 1024n;
 

@@ -174,7 +174,8 @@ export class RegistrationsUnderWay {
   applied(command: RegistrationSet, result: Result<null>, index: number): void {
     const underWay = this.#underWay.get(command.address);
     if (underWay === undefined) return;
-    // Usually no requester waits, so the comparison is skipped. At worst, the same registration is committed once more.
+    // Without a waiting requester, the entry is deleted even if it holds another registration. A repeat of that one is
+    // then proposed again, which is harmless and cheaper than comparing two topic tables each time.
     if (underWay.requesters.length > 0 && !isSameRegistration(underWay.command, command)) return;
     this.#underWay.delete(command.address);
     const value = { kind: 'applied', index, changed: false } as const;

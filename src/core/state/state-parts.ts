@@ -93,8 +93,8 @@ export const textSchema = z.string().max(LIMITS.textCharacters);
 export const detailSchema = z.string();
 
 /**
- * Keys start with a letter, a digit or `+`: no key can then be taken for the tag of a bigint, nor for a name that
- * JavaScript objects inherit specially.
+ * Keys start with a letter, a digit or `+`: so no key is `__proto__`, or the special key with which the state's
+ * JSON encoding marks a bigint.
  */
 export const labelsSchema = z.record(
   z

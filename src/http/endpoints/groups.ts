@@ -84,7 +84,9 @@ function withoutWaiting(group: BrokerGroup, terms: WriteTerms | null): string {
   const fence = set === null ? null : timeFenceOf(group, set);
   if (fence === null) {
     const why =
-      group.timeFenceSeconds === 0 ? 'the time fence is off' : `no slave has to confirm writes (${group.policy})`;
+      group.timeFenceSeconds === 0
+        ? 'the time fence is off'
+        : `no slave has to confirm writes (${group.policy})`;
     return `nothing: ${why}, so an isolated master takes writes until pollux reaches it again, and all of them can be lost`;
   }
   const { minimumSlaves, maximumLagSeconds } = fence;

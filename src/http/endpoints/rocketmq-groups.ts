@@ -79,7 +79,10 @@ export function checkRemoval(state: MetadataState, cluster: string, name: string
 
 type Scope = NonNullable<ConsumerGroup['pauses']>[number]['scope'];
 
-/** Refuses to pause single members that lack the Java library, because a broker can pause only a whole group. */
+/**
+ * A broker can pause only a whole consumer group. A single member pauses itself, through pollux's Java library.
+ * So a pause of members that do not use that library is refused.
+ */
 export async function checkScope(
   ports: HttpListenerPorts,
   cluster: string,

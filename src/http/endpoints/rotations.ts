@@ -68,7 +68,10 @@ function warningsOf(state: MetadataState, { rows, findings }: Plan): string[] {
       withoutOldIdc('degraded').filter(({ isBrokerSet }) => !isBrokerSet),
       'While an IDC is evacuated, these groups acknowledge writes with fewer copies than their policy asks for',
     ),
-    ...warningOf(withoutOldIdc('blocked'), 'These groups acknowledge no writes if the evacuated IDC is switched off'),
+    ...warningOf(
+      withoutOldIdc('blocked'),
+      'These groups acknowledge no writes if the evacuated IDC is switched off',
+    ),
     ...warningOf(
       rows.filter(({ isBrokerSet }) => isBrokerSet),
       'RocketMQ moves without loss only with allAckInSyncStateSet=true, which pollux cannot see',

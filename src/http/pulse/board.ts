@@ -300,8 +300,8 @@ export class GroupBoard {
   }
 
   /**
-   * Decides which unchanged groups are evaluated again in this round. A calm group is one that was healthy and still
-   * passes the quick check.
+   * Decides which unchanged groups are evaluated again in this round. A healthy group whose servers all keep
+   * answering (a calm group) is evaluated less often than the others.
    */
   #dueRule(nowMs: number): (entry: Entry, position: number) => boolean {
     const { frameEveryMs, groupsPerSecond, calmGroupsPerSecond, looksEachSecond } = PULSE_LIMITS;

@@ -133,9 +133,9 @@ export async function verifyGrants(
 }
 
 /**
- * Commands that kill every replica connection whose user is not that of one of `members`, such as a replica that
- * was attached by hand. Declared readers (outside replicas and backups) are spared: their connections close when
- * their users are deleted.
+ * Returns the commands that disconnect unknown replicas, such as one that was attached by hand. A replica is known if
+ * it logged in as one of `members`, or as a declared reader (an outside replica or a backup). To disconnect a reader,
+ * pollux deletes its user instead.
  */
 export async function killUnknownClients(
   session: ControlConnection,

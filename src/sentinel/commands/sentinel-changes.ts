@@ -90,7 +90,7 @@ const termsOf = (named: Named, sites: ReadonlySet<string>): AdoptionTerms => ({
 });
 
 const sayRanges = (): string =>
-  'Add a range to addressRanges in the configuration of the nodes, or declare it with `pollux group add`.';
+  'Add a range to addressRanges in the configuration of the nodes, or declare the group with `pollux group add`.';
 
 async function declare(call: Call, named: Named, master: string, by: string): Promise<Reply> {
   const { listener } = call;

@@ -42,7 +42,7 @@ test('upgrade finish asks for it once', async () => {
   assert.equal(
     ended.stdout,
     lines(
-      'the upgrade is finished: the tier uses all that its nodes know',
+      'the upgrade is finished: all features of this release are enabled',
       'messages that all consumer groups have acknowledged are trimmed when they are 10 min old, unless their topic has a time of its own',
       "'pollux topic set TOPIC --keep-acknowledged DURATION' gives a topic another time",
     ),

@@ -105,7 +105,7 @@ describe('supervise active', () => {
     assert.deepEqual(returned.slice(0, 3), ['m keepTail', 'm revoke', 'm attach']);
     const steps = tier.lastRecord.steps.map(({ step }) => step);
     assert.deepEqual(steps.slice(3), ['tailKept', 'oldMasterFenced', 'syncSet', 'returned']);
-    assert.match(tier.lastRecord.steps[4]?.detail ?? '', /10 bytes beyond the cut/);
+    assert.match(tier.lastRecord.steps[4]?.detail ?? '', /10 bytes that its successor lacks/);
     assert.deepEqual(tier.servers.writable(), [tier.group.master]);
   });
 

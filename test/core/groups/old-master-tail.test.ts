@@ -33,7 +33,7 @@ test('the record names the file, the node that has it, and what is in it, honest
   assert.equal(tail?.cut, tier.group.reigns.at(-1)?.cut);
   const { detail } = stepOf(tier, 'tailKept') ?? { detail: '' };
   assert.match(detail, /2 writes, 0 deletions that may be expiries, 1 other commands; kept on pollux-a/);
-  assert.match(detail, /alone proves no loss/);
+  assert.match(detail, /extra bytes do not prove that writes were lost/);
 });
 
 test('a tail that cannot be kept is not waited for, and the record says why', () => {

@@ -280,7 +280,7 @@ describe('policy outlook', () => {
   test('a shortage blocks or degrades, as the group wants it', () => {
     const blocked = outlook(B1, [B2]);
     assert.deepEqual([blocked.state, blocked.waitCount], ['blocked', null]);
-    assert.match(blocked.detail, /nothing is acknowledged until members return/);
+    assert.match(blocked.detail, /no write is acknowledged until enough slaves are back/);
     const degraded = outlook(B1, [B2], { onShortage: 'degrade' });
     assert.deepEqual([degraded.state, degraded.waitCount], ['degraded', 1]);
   });

@@ -135,7 +135,7 @@ describe('sync set change', () => {
     const alone = { syncSets: [syncSet([A2, B2], 2, { version: 2 })] };
     const held = plan(alone, [...states]);
     assert.ok(held.kind === 'hold', held.kind);
-    assert.match(held.detail, /^b2 away; without, cross-idc cannot be met/);
+    assert.match(held.detail, /^b2 away; without them, cross-idc cannot be met/);
   });
 
   test('block: a member that follows the master without effect is told again, for somebody may have attached it by hand', () => {

@@ -52,8 +52,8 @@ const CHOICE: readonly Omit<Mutant, 'profile'>[] = [
   {
     name: 'take-a-rebooted-master-for-one-that-holds-everything',
     file: 'src/core/promotion/coverage.ts',
-    find: 'group.reigns.findLast((epochRecord) => epochRecord.master === replica && epochRecord.incarnation === report.incarnation) ??',
-    replace: 'group.reigns.findLast((epochRecord) => epochRecord.master === replica) ??',
+    find: 'epochRecord.master === replica && epochRecord.incarnation === report.incarnation',
+    replace: 'epochRecord.master === replica',
   },
   {
     name: 'forget-aborted-promotions',

@@ -17,7 +17,7 @@ export function unknownServerText(stranger: UnknownServer): string {
     case 'otherReplica':
       return "it holds this group's data, but not this replica's password: two servers have swapped addresses, or its users were replaced";
     case 'otherLogin':
-      return 'it is managed under another name, or needs the login of an administrator';
+      return 'pollux manages it under another name, or needs the login of an administrator';
     case 'unknownData':
       return "nothing shows that its data is this group's";
     case 'steeredByHand':

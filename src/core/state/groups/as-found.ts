@@ -49,7 +49,7 @@ export type IncludedUsers = Replicated<typeof includedUsersSchema>;
 
 /** The fields about servers' original configuration, which a group and the command `group.add` both have. */
 export const asFoundShape = {
-  /** Each server's original configuration. It is missing if an older pollux, or one since lost, prepared the server. */
+  /** Each server's original configuration. Missing if an older release, or nodes whose data is lost, prepared it. */
   asFound: groupAsFoundSchema.optional(),
   /** For each server, the users that its last restart showed to be declared in included files. */
   includes: z

@@ -83,7 +83,10 @@ function requireWindow(state: MetadataState, window: Replicated<typeof windowSch
   if (setWallMs !== window.setWallMs) return refused('staleEpoch', `Schedule ${window.name} was changed.`);
   return window.day > (progress.last?.day ?? -1)
     ? found
-    : refused('staleEpoch', `Schedule ${window.name} has used or missed its window of ${dateText(window.day)}.`);
+    : refused(
+        'staleEpoch',
+        `Schedule ${window.name} has used or missed its window of ${dateText(window.day)}.`,
+      );
 }
 
 const scheduleRunSchema = windowSchema.extend({

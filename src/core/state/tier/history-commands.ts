@@ -89,7 +89,9 @@ function historyNote(store: MutableMetadata, command: HistoryNote): Result<null>
     return accepted(null);
   }
   if (!isNote(kept) || kept.group !== group.key || kept.epoch !== group.epoch) {
-    return refused('duplicateName', `History record ${recordId} is about another event.`, { field: 'recordId' });
+    return refused('duplicateName', `History record ${recordId} is about another event.`, {
+      field: 'recordId',
+    });
   }
   if (kept.steps.length >= LIMITS.stepsPerRecord) {
     return refused('limitReached', `Record ${recordId} holds ${LIMITS.stepsPerRecord} steps already.`);

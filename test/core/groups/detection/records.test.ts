@@ -185,7 +185,10 @@ describe('unprovable', () => {
     tier.until(() => tier.lastRecord.loss.measuredBytes !== null, 'the old master is measured', 5_000);
     assert.deepEqual(tier.lastRecord.loss, { predictedBytes: 30n, measuredBytes: 30n });
     const fenced = tier.lastRecord.steps.find(({ step }) => step === 'oldMasterFenced');
-    assert.match(fenced?.detail ?? '', /30 bytes beyond the cut.*acknowledged writes may be among them/);
+    assert.match(
+      fenced?.detail ?? '',
+      /30 bytes that its successor lacks.*acknowledged writes may be among them/,
+    );
   });
 
   test('after a restart of all servers the one whose data is kept has to be named, by what each of them holds', () => {
