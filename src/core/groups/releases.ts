@@ -26,8 +26,6 @@ export const removalOf = (context: Context, key: GroupKey, now: Instant): Comman
   ...(context.state().featureLevel < AS_FOUND_LEVEL ? {} : { releasedWallMs: now.wallMs }),
 });
 
-export type Releases = ReturnType<typeof createReleases>;
-
 export function createReleases(context: Context) {
   let waiting: Release[] = [];
 

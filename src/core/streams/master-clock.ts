@@ -4,7 +4,6 @@
  * after any id from the future. Every rule here errs towards a younger entry, so that retention never deletes too soon.
  */
 
-import { z } from 'zod';
 import { entryIdAfter, HIGHEST_ENTRY_ID, isLater } from './entry-ids.ts';
 
 export const MASTER_CLOCK_LIMITS = {
@@ -24,13 +23,12 @@ export const MASTER_CLOCK_LIMITS = {
  * The history of a master's clock error. It is kept on the master, so that it survives failovers and elections. A
  * master whose clock was always right has none.
  */
-export const clockRecordSchema = z.object({
+export type ClockRecord = {
   /** How far the master's clock is ahead of the nodes' time. Negative is behind. */
-  offsetMs: z.int(),
+  readonly offsetMs: number;
   /** Past periods in which the master's clock was behind, oldest first. */
-  lags: z.array(z.object({ behindMs: z.int(), untilMs: z.int() })),
-});
-export type ClockRecord = z.output<typeof clockRecordSchema>;
+  readonly lags: readonly { readonly behindMs: number; readonly untilMs: number }[];
+};
 
 export const RIGHT_CLOCK: ClockRecord = { offsetMs: 0, lags: [] };
 
@@ -71,8 +69,7 @@ export function recordAfter(
  * A sighting records the Stream's last id at a given time, which proves a minimum age for all entries up to
  * that id. Oldest first.
  */
-export const sightingsSchema = z.array(z.object({ id: z.string().regex(/^\d+-\d+$/), atMs: z.number() }));
-export type Sightings = Readonly<z.output<typeof sightingsSchema>>;
+export type Sightings = readonly { readonly id: string; readonly atMs: number }[];
 
 /**
  * Whether the timestamp in an entry id lies in the future. Such an id says nothing about the age of its entry, or of

@@ -1,17 +1,22 @@
 /** Compares a master's clock with the nodes' time, and records on the master when it has jumped. */
+import { z } from 'zod';
 import type { ClockPort } from '../../core/node/ports.ts';
 import { accepted, type Result } from '../../core/primitives/refusal.ts';
 import { CLOCK_JUMPED_SCRIPT, delayedKeys, jumpValues } from '../../core/streams/delayed.ts';
 import { clockNote } from '../../core/streams/keys.ts';
 import {
   type ClockRecord,
-  clockRecordSchema,
   type MasterTime,
   RIGHT_CLOCK,
   recordAfter,
 } from '../../core/streams/master-clock.ts';
 import { integerReply, type MasterSession, script } from './master-session.ts';
 import { readNote } from './notes.ts';
+
+const clockRecordSchema: z.ZodType<ClockRecord> = z.object({
+  offsetMs: z.int(),
+  lags: z.array(z.object({ behindMs: z.int(), untilMs: z.int() })),
+});
 
 const timeOf = (record: ClockRecord, masterMs: number): MasterTime => ({
   ...record,

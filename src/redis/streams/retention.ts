@@ -10,7 +10,6 @@ import {
   isFromFuture,
   type MasterTime,
   type Sightings,
-  sightingsSchema,
   withSighting,
 } from '../../core/streams/master-clock.ts';
 import { DROP_SCRIPT, TRIM_SCRIPT } from '../../core/streams/trimming.ts';
@@ -77,6 +76,7 @@ const trimReply = z.tuple([
   textReply.nullable(),
   entryIdReply,
 ]);
+const sightingsSchema = z.array(z.object({ id: z.string().regex(/^\d+-\d+$/), atMs: z.number() }));
 const dropReply = z.tuple([integerReply, integerReply, integerReply]);
 
 async function trimBelow(task: RetentionTask, stream: string, id: string) {
