@@ -277,7 +277,10 @@ const FORMER: typeof RESHAPED = [
   ...RESHAPED,
 ];
 
-/** Pairs of a former top-level spelling and today's, both without the leading `pollux`. */
+/**
+ * Pairs of a former top-level spelling and today's, both without the leading `pollux`.
+ * @internal Only the generator of the command reference uses it.
+ */
 export const formerSpellings = (): [former: string, current: string][] =>
   FORMER.flatMap(({ spellings }) => Object.entries(spellings));
 
