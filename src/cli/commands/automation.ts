@@ -61,7 +61,7 @@ const listCommand = (register: Register): Command =>
 
 export const automation = subcommands(pauseCommand, resumeCommand, listCommand);
 
-/** `pollux stop-automatic`, the former spelling of `pollux automation`. Options choose pause, resume or list. */
+/** `stop-automatic`, the former spelling of `pollux automation`. Options choose pause, resume or list. */
 export const stopAutomatic: Complete = (command, register) =>
   register<Options & { readonly resume?: boolean; readonly list?: boolean }>(
     withTerms(command)

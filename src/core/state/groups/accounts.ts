@@ -28,7 +28,7 @@ export type AccountsVersion = Replicated<typeof accountsVersionSchema>;
 export const SHARED_ACCOUNTS = 1;
 export const OWN_ACCOUNTS = 2;
 const OWN_ACCOUNTS_LEVEL = 2;
-/** From this feature level on, each server stores an identity that proves which pollux tier and group manage it. */
+/** From this feature level on, each server stores an identity that proves which tier and group manage it. */
 export const IDENTITY_LEVEL = 3;
 
 /**
