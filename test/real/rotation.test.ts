@@ -104,7 +104,7 @@ async function tellGaps(t: TestContext, report: DrillReport, goal: string): Prom
   for (const { group, idc, longestMs } of await load.takeGaps()) {
     const reported = report.groups.find((one) => one.group === group)?.gaps.find((one) => one.idc === idc);
     t.diagnostic(
-      `${group} stood still for ${longestMs} ms in ${idc}, the report says ${reported?.longestMs} (goal: ${goal})`,
+      `${group} stalled for ${longestMs} ms in ${idc}, the report says ${reported?.longestMs} (goal: ${goal})`,
     );
   }
 }

@@ -181,7 +181,7 @@ test('the only copy outlives a wrong choice and a restart of the nodes, and can 
   await Promise.all([...tier.nodes.map((node) => node.start()), startAll([master, member])]);
   await alerted(
     'wrong',
-    /wrong-1 .* is retained.*holds 50 keys.*--on-shortage degrade.*replica release wrong wrong-1/,
+    /wrong-1 .* is retained.*holds 50 keys.*--on-shortage degrade.*server resync wrong wrong-1/,
   );
   assert.match((await pollux('replica', 'release', 'wrong', 'wrong-2')).stderr, /is not retained/);
   assert.equal((await pollux('replica', 'release', 'wrong', 'wrong-3')).code, 0);

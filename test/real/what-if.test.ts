@@ -104,7 +104,7 @@ async function trial(t: TestContext, failure: Failure): Promise<void> {
   } catch (error) {
     const stalls = [...(await stalledSeconds(ground, struck))];
     const [node] = stalls.find(([name, seconds]) => seconds - (stallsBefore.get(name) ?? 0) >= 1) ?? [];
-    throw node === undefined ? error : new Disturbed(`${node} stood still meanwhile; ${String(error)}`);
+    throw node === undefined ? error : new Disturbed(`${node} stalled meanwhile; ${String(error)}`);
   } finally {
     await repair();
     await ground.restore();

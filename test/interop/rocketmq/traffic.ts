@@ -107,7 +107,7 @@ export class Traffic {
     });
     const toMs = Date.now();
     for (const flow of this.#flows)
-      findings.figure(`${flow.name} stood still`, longestGapMs(flow, fromMs, toMs), 'ms');
+      findings.figure(`${flow.name} stalled`, longestGapMs(flow, fromMs, toMs), 'ms');
   }
 
   /** Ends all of it; every message that was acknowledged is there, and the push consumer got those of its topic. */

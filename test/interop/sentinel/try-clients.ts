@@ -32,6 +32,6 @@ export async function tryClients(
 
 function lineOf({ verdict, client, fault, stalledMs, afterRepairing, written, lost, wrong }: Cell): string {
   const late = afterRepairing ? ' (after repairing)' : '';
-  const figures = `stood still for ${stalledMs} ms${late}, ${written} written, ${lost} lost`;
+  const figures = `stalled for ${stalledMs} ms${late}, ${written} written, ${lost} lost`;
   return `${verdict.padEnd(5)} ${fault}: ${client}: ${figures}${wrong.length === 0 ? '' : ` (${wrong.join('; ')})`}`;
 }

@@ -140,7 +140,7 @@ const failsOver = (ground: RocketmqGround, findings: Findings): Promise<void> =>
     const consumed = await consumedAfter(application, Date.now());
     const times = application.sent.map(({ atMs }) => atMs);
     const gaps = times.map((atMs, at) => (atMs > killedMs ? atMs - (times[at - 1] ?? atMs) : 0));
-    findings.figure('sends stood still', Math.max(...gaps), 'ms');
+    findings.figure('sends stalled', Math.max(...gaps), 'ms');
     findings.figure('sent and consumed afterwards', consumed.length);
   });
 

@@ -86,7 +86,7 @@ async function rotate(ground: RocketmqGround, findings: Findings): Promise<void>
     const gapMs = Math.max(...own.map(({ longestMs }) => longestMs));
     const tierMs = Math.max(...(told?.gaps ?? []).map(({ longestMs }) => longestMs ?? 0));
     findings.figure(
-      `${name} (${VERSIONS[version]}) stood still`,
+      `${name} (${VERSIONS[version]}) stalled`,
       `${gapMs} ms (predicted ${told?.predictedGapMs}; reported ${tierMs})`,
     );
     findings.figure('SEND_OK', sum('acknowledged'));
