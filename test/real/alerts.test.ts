@@ -204,7 +204,7 @@ const WALKS: Readonly<Record<AlertCode, (name: string) => Promise<void>>> = {
     await callAs(server(`${name}-1`), ADMINISTRATOR, `REPLICAOF 127.0.0.1 ${server(`${name}-2`).port}`);
     await type(await told(name, /Stop what controls it.*: (pollux .*)$/));
     await takesWrites(name);
-    await type(`pollux automation pause --group ${name} --resume`);
+    await type(`pollux automation resume --group ${name}`);
   },
   shortage: async (name) => {
     await addGroup(name, { onShortage: 'block' });
