@@ -112,8 +112,12 @@ longTest('a master that was failed over comes back by itself where a rule says s
     const group = await ground.group('orders-a');
     return group.phase.kind === 'active' && group.master?.site === 'idc-a';
   });
-  const { drill } = await pollux<StatusAnswer>('status');
-  assert.deepEqual([drill?.kind, drill?.by], ['return', 'pollux']);
+  // The drill ends a moment after its last move, and no other drill can begin before that.
+  const drill = await eventually('the return is over', async () => {
+    const { drill: newest } = await pollux<StatusAnswer>('status');
+    return newest?.outcome === 'running' ? null : newest;
+  });
+  assert.deepEqual([drill.kind, drill.by, drill.outcome], ['return', 'pollux', 'completed']);
   await acknowledgesMore(50);
 });
 

@@ -78,7 +78,7 @@ const BUGS: readonly Bug[] = [
   {
     name: 'drop-a-slave-that-only-pauses',
     file: 'stuck-members.ts',
-    find: 'atMs - stall.atMs < patienceMs',
+    find: 'atMs - stall.atMs < timeoutMs',
     replace: 'atMs === stall.atMs',
     shownBy: ['stuck-members', 'a pause shorter'],
   },

@@ -183,7 +183,7 @@ for (const [what, known] of [
                 applicationPassword: { environment: 'APPLICATION' },
               },
             },
-            environment: { CONTROL: 'a-steering-secret-of-another-tier-0123456789', APPLICATION: known },
+            environment: { STEERING: 'a-steering-secret-of-another-tier-0123456789', APPLICATION: known },
           });
     const before = tier;
     try {
