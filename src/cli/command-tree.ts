@@ -233,6 +233,34 @@ const SECTIONS: Readonly<Record<string, readonly Entry[]>> = {
       load: async () => (await import('./commands/consumer-group.ts')).consumerGroup,
     },
   ],
+  'Governance:': [
+    {
+      name: 'apply',
+      description:
+        'create or update an application from its file, with its topics and consumer groups; try --plan first',
+      load: async () => (await import('./commands/apply.ts')).apply,
+    },
+    {
+      name: 'application',
+      description: 'list, show, export or remove applications; find what has no owner',
+      load: async () => (await import('./commands/application.ts')).application,
+    },
+    {
+      name: 'flows',
+      description: 'show how far consumer groups are behind, why, and when they will have caught up',
+      load: async () => (await import('./commands/flows.ts')).flows,
+    },
+    {
+      name: 'silence',
+      description: "silence an application's alerts for a time",
+      load: async () => (await import('./commands/silence.ts')).silence,
+    },
+    {
+      name: 'inspect',
+      description: 'write the weekly report by owner; `inspect now` shows the probes and the load of brokers',
+      load: async () => (await import('./commands/inspect.ts')).inspect,
+    },
+  ],
   'pollux itself:': [TIER],
 };
 

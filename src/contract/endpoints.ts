@@ -9,12 +9,14 @@ import { adoptionEndpoints } from './adoption.ts';
 import { alertEventSchema, alertListAnswerSchema } from './alerts.ts';
 import { alignAnswerSchema, alignRequestSchema } from './alignment.ts';
 import { allocationAnswerSchema, allocationQuerySchema, allocationRequestSchema } from './allocation.ts';
+import { applicationEndpoints } from './applications.ts';
 import { backupEndpoints } from './backup.ts';
 import { brokerSetEndpoints } from './broker-set-endpoints.ts';
 import { consumerGroupEndpoints } from './consumer-groups.ts';
 import { drillEndpoints } from './drills.ts';
 import { bare, type EndpointShape, none, ofCluster, read, remove, write } from './endpoint-shapes.ts';
 import { tierEventSchema } from './events.ts';
+import { flowEndpoints } from './flows.ts';
 import { forcedFailoverEndpoints } from './forced-failover.ts';
 import {
   acknowledgeRequestSchema,
@@ -33,6 +35,8 @@ import {
   historyQuerySchema,
   historyRecordSchema,
 } from './history.ts';
+import { inspectionEndpoints } from './inspection.ts';
+import { notificationEndpoints } from './notifications.ts';
 import { passwordEndpoints } from './passwords.ts';
 import { pulseEndpoints } from './pulse.ts';
 import { queueChangeEndpoints } from './queue-changes.ts';
@@ -66,6 +70,7 @@ import {
   topicListAnswerSchema,
 } from './topics.ts';
 import { upgradeEndpoints } from './upgrade.ts';
+import { weeklyReportEndpoints } from './weekly-report.ts';
 import { whatIfEndpoints } from './what-if.ts';
 
 /** An operator's request for a forced failover. */
@@ -458,6 +463,11 @@ export const ENDPOINTS = {
   ...streamEndpoints,
   ...brokerSetEndpoints,
   ...rocketmqTopicEndpoints,
+  ...applicationEndpoints,
+  ...notificationEndpoints,
+  ...flowEndpoints,
+  ...inspectionEndpoints,
+  ...weeklyReportEndpoints,
   ...backupEndpoints,
   ...releaseEndpoints,
   ...upgradeEndpoints,

@@ -1,6 +1,4 @@
 /** Runs one job on this node: it gets the task from the node, and passes it to the code for that kind of broker. */
-import type { BirpcReturn } from 'birpc';
-import type { AddressFilter } from '../connections/address-ranges.ts';
 import { GOVERNANCE_LIMITS } from '../core/governance/limits.ts';
 import type { Finding, Job, SetSample } from '../core/governance/samples.ts';
 import type { SetTask } from '../core/governance/tasks.ts';
@@ -8,39 +6,15 @@ import { unreachable } from '../core/primitives/assert.ts';
 import type { GroupName } from '../core/primitives/identifiers.ts';
 import { type Result, refused } from '../core/primitives/refusal.ts';
 import { pushTo } from '../core/routing/allocate.ts';
-import type { AccessSettings } from '../redis/streams/master-session.ts';
-import { AdminConnection } from '../rocketmq/client/admin-connection.ts';
-import type { BrokerAccess } from '../rocketmq/client/broker-access.ts';
-import type { JobOutcome, NodeCalls } from './ports.ts';
+import type { AdminConnection } from '../rocketmq/client/admin-connection.ts';
+import { runProbes } from './inspection/probe-round.ts';
+import { connectorOf, type JobPorts } from './job-ports.ts';
+import type { JobOutcome } from './ports.ts';
 import { runQueueChange } from './rocketmq/queue-change.ts';
 import { reconcileSet } from './rocketmq/reconcile.ts';
 import type { Connect } from './rocketmq/requests.ts';
 import { type SamplePorts, sampleSet } from './rocketmq/sample.ts';
-import type { SharedResults } from './shared-results.ts';
-import { type StreamsPorts, sampleStreams } from './streams.ts';
-
-export type RemoteNode = Pick<BirpcReturn<NodeCalls>, keyof NodeCalls>;
-
-/** How this node reaches brokers. */
-export type BrokerPorts = StreamsPorts &
-  Pick<SamplePorts, 'idcOfClient'> & {
-    /** The settings for connecting to Redis servers; null if this node has none. */
-    readonly redis: AccessSettings | null;
-    readonly accessOfCluster: (cluster: string | null) => BrokerAccess;
-    readonly mayDial: AddressFilter;
-    /** The longest period in which RocketMQ's clients poll for routes. */
-    readonly clientPollMs: number;
-  };
-
-export type JobPorts = BrokerPorts & { readonly node: RemoteNode; readonly results: () => SharedResults };
-
-export const connectorOf =
-  ({ accessOfCluster, mayDial }: BrokerPorts, cluster: string | null): Connect =>
-  (address, work) =>
-    AdminConnection.use(
-      { address, access: accessOfCluster(cluster), mayDial, timeoutMs: GOVERNANCE_LIMITS.requestTimeoutMs },
-      work,
-    );
+import { sampleStreams } from './streams.ts';
 
 /**
  * Returns, by consumer group, the topics that it reads at other broker sets. A topic counts only if a member subscribes
@@ -152,6 +126,8 @@ export async function runJob(ports: JobPorts, job: Job): Promise<JobOutcome> {
       });
     case 'queueChange':
       return changeQueues(ports, job);
+    case 'probes':
+      return runProbes(ports, job);
     default:
       return unreachable(job);
   }

@@ -2,17 +2,30 @@
  * The calls between the governance worker and its node. All arguments and results are copied between the
  * threads.
  */
+
+import type { AlertFinding } from '../core/alerts/board.ts';
+import type { AlertName } from '../core/alerts/catalogue.ts';
 import type { Reposition, Repositioned } from '../core/context/reposition.ts';
 import type { BrokerAnswer } from '../core/context/rocketmq-port.ts';
-import type { SampledAlert } from '../core/context/session-requests.ts';
 import type { Declaration } from '../core/governance/consumer-groups.ts';
-import type { BacklogPage, BacklogQuery, ClientQuery, SampledClients } from '../core/governance/port.ts';
+import type {
+  BacklogPage,
+  BacklogQuery,
+  ClientQuery,
+  SampledClients,
+  Views,
+} from '../core/governance/port.ts';
 import type { Finding, Job } from '../core/governance/samples.ts';
 import type { QueueChangeTask, SetTask } from '../core/governance/tasks.ts';
 import type { ClusterName, GroupKey, GroupName, NodeName } from '../core/primitives/identifiers.ts';
 import type { Result } from '../core/primitives/refusal.ts';
+import type { Application } from '../core/state/applications/application.ts';
 import type { Command } from '../core/state/command.ts';
 import type { MetadataState, Topic } from '../core/state/state.ts';
+import type { InspectionCalls } from './node-side/inspection.ts';
+import type { NotificationCalls } from './node-side/notifications.ts';
+import type { ReportCalls } from './node-side/report.ts';
+import type { SamplingCalls } from './node-side/sampling.ts';
 
 /** A job, and the nodes that may run it, the most suitable first. */
 export type Order<Of extends Job = Job> = { readonly job: Of; readonly nodes: readonly NodeName[] };
@@ -46,25 +59,37 @@ export type AlertContext = {
 };
 
 /** The functions of the node that the worker thread can call. */
-export type NodeCalls = {
-  /** The broker sets to sample and reconcile periodically; null unless this node is the Raft leader. */
-  watchedSets(): readonly WatchedSet[] | null;
-  /**
-   * The part of the state that a job at one broker set needs. Jobs that write pass `mustBeCurrent`, so that the state
-   * is read after a Raft read barrier.
-   */
-  setTask(set: GroupName, mustBeCurrent: boolean): Promise<Result<SetTask>>;
-  /** One job for each running change of a RocketMQ topic's queues; empty unless this node is the Raft leader. */
-  queueChanges(): readonly QueueChangeOrder[];
-  queueChangeTask(topic: string): Promise<Result<QueueChangeTask>>;
-  streamsTask(group: GroupKey, topics: readonly string[]): Promise<Result<StreamsTask>>;
-  alertContext(): AlertContext;
-  setAlerts(alerts: readonly SampledAlert[]): Promise<void>;
-  propose(command: Command): Promise<Result<unknown>>;
-  /** Sends to the worker of another node. Delivery is not guaranteed. */
-  send(to: NodeName, bytes: Uint8Array): void;
-  log(level: 'info' | 'warn' | 'error', fields: Readonly<Record<string, unknown>>, message: string): void;
-};
+export type NodeCalls = SamplingCalls &
+  NotificationCalls &
+  InspectionCalls &
+  ReportCalls & {
+    /** `applications` is null if they have not changed since the `revision` that the worker passes as `known`. */
+    standing(known: number | null): {
+      readonly isLeader: boolean;
+      readonly revision: number;
+      readonly applications: readonly Application[] | null;
+    };
+    /** The ids of the raised alerts that have one of these names. */
+    raisedIds(names: readonly AlertName[]): ReadonlySet<string>;
+    /** The broker sets to sample and reconcile periodically; null unless this node is the Raft leader. */
+    watchedSets(): readonly WatchedSet[] | null;
+    /**
+     * The part of the state that a job at one broker set needs. Jobs that write pass `mustBeCurrent`, so that the state
+     * is read after a Raft read barrier.
+     */
+    setTask(set: GroupName, mustBeCurrent: boolean): Promise<Result<SetTask>>;
+    /** One job for each running change of a RocketMQ topic's queues; empty unless this node is the Raft leader. */
+    queueChanges(): readonly QueueChangeOrder[];
+    queueChangeTask(topic: string): Promise<Result<QueueChangeTask>>;
+    streamsTask(group: GroupKey, topics: readonly string[]): Promise<Result<StreamsTask>>;
+    alertContext(): AlertContext;
+    /** Replaces all alerts that have one of these names. */
+    setAlerts(names: readonly AlertName[], alerts: readonly AlertFinding[]): Promise<void>;
+    propose(command: Command): Promise<Result<unknown>>;
+    /** Sends to the worker of another node. Delivery is not guaranteed. */
+    send(to: NodeName, bytes: Uint8Array): void;
+    log(level: 'info' | 'warn' | 'error', fields: Readonly<Record<string, unknown>>, message: string): void;
+  };
 
 export type BacklogOrder = {
   readonly query: BacklogQuery;
@@ -97,6 +122,7 @@ export type TopicAtSet = Pick<SetTask, 'cluster' | 'set' | 'masterAddress' | 'sl
 
 /** The functions of the worker thread that its node can call. */
 export type WorkerCalls = {
+  view(name: keyof Views, query: unknown): Promise<Result<unknown>>;
   backlogs(order: BacklogOrder): Promise<Result<BacklogPage>>;
   clients(
     query: ClientQuery,

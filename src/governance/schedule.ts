@@ -4,12 +4,12 @@
  */
 import { alertId } from '../core/alerts/board.ts';
 import { aboutBrokerSet } from '../core/alerts/subject.ts';
-import type { SampledAlert } from '../core/context/session-requests.ts';
+import { SAMPLED_ALERTS, type SampledAlert } from '../core/context/session-requests.ts';
 import { ConsumerAlerts, limited } from '../core/governance/consumer-alerts.ts';
 import { joinGroups } from '../core/governance/consumer-groups.ts';
 import { GOVERNANCE_LIMITS } from '../core/governance/limits.ts';
 import { type GroupName, groupKey } from '../core/primitives/identifiers.ts';
-import type { RemoteNode } from './jobs.ts';
+import type { RemoteNode } from './job-ports.ts';
 import type { AlertContext, WatchedSet } from './ports.ts';
 import type { SharedResults } from './shared-results.ts';
 
@@ -47,7 +47,7 @@ export class Schedule {
     const isComplete = sets.every(({ set }) => this.#results.outcomeOf({ kind: 'rocketmq', set }) !== null);
     if (!isNews || !isComplete || this.#nowMs() - atMs < JUDGE_EVERY_MS) return;
     this.#judged = { atMs: this.#nowMs(), revision: this.#results.revision, sets: sets.length };
-    await this.#node.setAlerts(this.#alerts(sets, await this.#node.alertContext()));
+    await this.#node.setAlerts(SAMPLED_ALERTS, this.#alerts(sets, await this.#node.alertContext()));
   }
 
   /** Begins the jobs that are due at one set. */

@@ -71,6 +71,7 @@ export class SharedResults {
     rocketmq: pLimit(GOVERNANCE_LIMITS.jobsAtOnce),
     reconcile: pLimit(GOVERNANCE_LIMITS.jobsAtOnce),
     queueChange: pLimit(GOVERNANCE_LIMITS.jobsAtOnce),
+    probes: pLimit(GOVERNANCE_LIMITS.jobsAtOnce),
   };
 
   constructor(ports: Ports) {

@@ -9,7 +9,9 @@ import type { Aged, FindingOf, Job } from '../core/governance/samples.ts';
 import { messageOf } from '../core/primitives/error-message.ts';
 import type { NodeName } from '../core/primitives/identifiers.ts';
 import { accepted, type Refusal, type Result, refused } from '../core/primitives/refusal.ts';
-import { type BrokerPorts, connectorOf, runJob } from './jobs.ts';
+import { Features } from './features.ts';
+import { type BrokerPorts, connectorOf } from './job-ports.ts';
+import { runJob } from './jobs.ts';
 import { PeerWorkers } from './peer-workers.ts';
 import type { JobRunner, NodeCalls, Order, SetPlace, WorkerCalls } from './ports.ts';
 import { reposition } from './rocketmq/reposition.ts';
@@ -67,7 +69,18 @@ async function reconcile(results: SharedResults, sets: readonly SetPlace[]): Pro
     : refused('timedOut', problems.slice(0, GOVERNANCE_LIMITS.problemsNamed).join(' '));
 }
 
-const callsOf = (brokers: BrokerPorts, results: SharedResults, peers: PeerWorkers): WorkerCalls => ({
+const callsOf = (
+  brokers: BrokerPorts,
+  results: SharedResults,
+  peers: PeerWorkers,
+  features: () => Features,
+): WorkerCalls => ({
+  async view(name, query) {
+    // A request right after `pollux apply` has to see that application.
+    await features().refreshApplications();
+    const view: (query: never) => unknown = features().views[name];
+    return accepted(await view(query as never));
+  },
   async backlogs({ query, last, streams, sets, declarations }) {
     const [ofStreams, ofSets] = await Promise.all([
       samplesOf(results, streams),
@@ -125,7 +138,7 @@ export function serveNode(port: MessagePort, brokers: BrokerPorts, others: reado
   });
   const results: SharedResults = new SharedResults({ self: brokers.self, run, peers, nowMs });
   const node: BirpcReturn<NodeCalls, WorkerCalls> = createBirpc<NodeCalls, WorkerCalls>(
-    callsOf(brokers, results, peers),
+    callsOf(brokers, results, peers, () => features),
     {
       post: (message) => port.postMessage(message),
       on: (receive) => void port.on('message', receive),
@@ -133,9 +146,11 @@ export function serveNode(port: MessagePort, brokers: BrokerPorts, others: reado
     },
   );
   const schedule = new Schedule(node, results, nowMs);
+  const features: Features = new Features({ node, results, brokers });
   const tick = async (): Promise<void> => {
     if (node.$closed) return;
     await schedule.tick().catch(logBug);
+    await features.tick(logBug).catch(logBug);
     // The timer is unref'd, so that the thread ends when its message port closes.
     setTimeout(tick, TICK_MS).unref();
   };

@@ -8,6 +8,7 @@ import type { ServedEndpoint } from './endpoint.ts';
 import { groupAdopt, sentinelMasters } from './endpoints/adoption.ts';
 import { alertList } from './endpoints/alerts.ts';
 import { allocateMany, allocation, allocationPlan } from './endpoints/allocation.ts';
+import { applicationHandlers } from './endpoints/applications.ts';
 import { backup, restore } from './endpoints/backup.ts';
 import {
   brokerSetChange,
@@ -20,6 +21,7 @@ import {
   topicNearSet,
 } from './endpoints/broker-sets.ts';
 import { consumerGroupHandlers } from './endpoints/consumer-groups.ts';
+import { flowHandlers } from './endpoints/flows.ts';
 import { failoverPlan, replicaRelease } from './endpoints/forced-failover.ts';
 import {
   failover,
@@ -37,7 +39,9 @@ import {
 } from './endpoints/groups.ts';
 import { heartbeat } from './endpoints/heartbeat.ts';
 import { changeList, historyGet, historyList, tailGet } from './endpoints/history.ts';
+import { inspectionHandlers } from './endpoints/inspection.ts';
 import { keyValueGet, keyValueList, keyValueRemove, keyValueSet } from './endpoints/key-values.ts';
+import { notificationHandlers } from './endpoints/notifications.ts';
 import { passwordChange, passwordFinish, passwordList } from './endpoints/passwords.ts';
 import { queueChangeHandlers } from './endpoints/queue-changes.ts';
 import { readerAdd, readerList, readerRemove } from './endpoints/readers.ts';
@@ -62,6 +66,7 @@ import { streamHandlers } from './endpoints/streams.ts';
 import { tokenAdd, tokenList, tokenRevoke, tokenRotate } from './endpoints/tokens.ts';
 import { topicAdd, topicChange, topicGet, topicList, topicRemove } from './endpoints/topics.ts';
 import { upgrade, upgradeFinish } from './endpoints/upgrade.ts';
+import { weeklyReportHandlers } from './endpoints/weekly-report.ts';
 import { whatIfHandlers } from './endpoints/what-if.ts';
 
 export const SERVED_ENDPOINTS: Readonly<
@@ -130,6 +135,11 @@ export const SERVED_ENDPOINTS: Readonly<
   ...consumerGroupHandlers,
   ...repositionHandlers,
   ...streamHandlers,
+  ...weeklyReportHandlers,
+  ...inspectionHandlers,
+  ...flowHandlers,
+  ...notificationHandlers,
+  ...applicationHandlers,
   allocation,
   allocate: allocateMany,
   brokerSetList,

@@ -6,10 +6,14 @@
  * `title` names its type. `implied` documents a default that the schema does not fill in: the code that reads
  * the key applies it.
  */
+
 import { z } from 'zod';
 import { addressFilterOf } from '../connections/address-ranges.ts';
 import { splitAddress } from '../core/primitives/address.ts';
 import { LIMITS } from '../core/primitives/limits.ts';
+import { probesSection } from './governance-settings/probes.ts';
+import { reportSection } from './governance-settings/report.ts';
+import { webhooksSection } from './governance-settings/webhooks.ts';
 
 /** The default `pollNameServerInterval` of RocketMQ's clients. */
 export const STOCK_POLL_MS = 30_000;
@@ -334,6 +338,10 @@ export const configurationSchema = z
       .optional()
       .describe('The users of the Sentinel listener.'),
     rocketmq: rocketmq.nullish().describe("The RocketMQ listener, and the node's access to brokers."),
+    governance: z
+      .strictObject({ webhooks: webhooksSection, probes: probesSection, report: reportSection })
+      .prefault({})
+      .describe('Alerts to owners, and the inspection. It should be the same on all nodes.'),
     console: z
       .strictObject({
         origins: z

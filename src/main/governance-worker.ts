@@ -12,6 +12,9 @@ import { systemClock } from '../platform/clock.ts';
 import { openConnection } from '../redis/connections.ts';
 import type { Configuration } from './config.ts';
 import type { WorkerSetup } from './governance.ts';
+import { probeSettingsOf } from './governance-settings/probes.ts';
+import { reportSettingsOf } from './governance-settings/report.ts';
+import { webhookSettingsOf } from './governance-settings/webhooks.ts';
 import type { SecretReader } from './operator-token.ts';
 import { clusterAccessOf } from './rocketmq-access.ts';
 import { addressTableOf, clientPollMsOf, redisSettingsOf } from './settings.ts';
@@ -38,6 +41,9 @@ serveNode(
   must(parentPort, 'this file runs in a worker thread'),
   {
     ...{ self: nodeName(configuration.node), clock: systemClock(), openConnection, idcOfClient },
+    webhooks: webhookSettingsOf(settings.governance.webhooks, secret(settings.peerSecret, 'peerSecret')),
+    probes: probeSettingsOf(settings.governance.probes),
+    report: reportSettingsOf(settings.governance.report),
     clientPollMs: clientPollMsOf(configuration),
     redis: redisSettingsOf(configuration, secret),
     accessOfCluster: clusterAccessOf(configuration, secret),

@@ -42,6 +42,7 @@ export function openGovernance(
     secrets.set(what, value);
     return value;
   };
+  keep(configuration.peerSecret, 'peerSecret');
   redisSettingsOf(configuration, keep);
   clusterAccessOf(configuration, keep);
   const { placeOf: _, ...settings } = configuration;

@@ -1,11 +1,15 @@
 /** The node's side and the worker's side of governance, joined by a channel on the test's own thread. */
+
 import { EventEmitter } from 'node:events';
 import type { TestContext } from 'node:test';
 import { MessageChannel, type Worker } from 'node:worker_threads';
-import type { BrokerPorts } from '../../src/governance/jobs.ts';
+import type { BrokerPorts } from '../../src/governance/job-ports.ts';
 import { Governance } from '../../src/governance/node-side/governance.ts';
 import { serveNode } from '../../src/governance/worker.ts';
 import { inSlices } from '../../src/http/pulse/turns.ts';
+import { probeSettingsOf, probesSection } from '../../src/main/governance-settings/probes.ts';
+import { reportSection, reportSettingsOf } from '../../src/main/governance-settings/report.ts';
+import { webhookSettingsOf, webhooksSection } from '../../src/main/governance-settings/webhooks.ts';
 import type { FakeNode } from '../http/fake-node.ts';
 
 type Brokers = Pick<BrokerPorts, 'redis' | 'clock' | 'openConnection'>;
@@ -17,6 +21,9 @@ export function governanceFor(t: TestContext, node: FakeNode, brokers: Brokers):
     port1.on('message', (message) => thread.emit('message', message));
     const ports = {
       ...brokers,
+      webhooks: webhookSettingsOf(webhooksSection.parse({}), 'the peer secret'),
+      probes: probeSettingsOf(probesSection.parse({})),
+      report: reportSettingsOf(reportSection.parse({})),
       idcOfClient: () => null,
       clientPollMs: 30_000,
       accessOfCluster: () => ({ account: null, tls: null, settings: { account: 'account', tls: 'tls' } }),

@@ -1,8 +1,9 @@
 /** A governance worker that has sampled nothing, and whose masters take every change. */
 import type { GovernancePort } from '../../src/core/governance/port.ts';
-import { accepted } from '../../src/core/primitives/refusal.ts';
+import { accepted, refused } from '../../src/core/primitives/refusal.ts';
 
 export const IDLE_GOVERNANCE: GovernancePort = {
+  view: async () => refused('overloaded', 'This worker has no views.'),
   backlogs: async () => accepted({ backlogs: [], next: null, problems: [] }),
   clients: async () => accepted({ clients: [], leftOff: 0, undeclared: [], problems: [] }),
   reconcile: async () => accepted(null),

@@ -3,6 +3,7 @@
  * derived from this table. A name never changes its meaning, because operators route and silence alerts by
  * name.
  */
+import { OWNER_ALERTS } from './owner-alerts.ts';
 import type { AlertCode } from './released.ts';
 import type { SubjectKind } from './subject.ts';
 
@@ -674,6 +675,34 @@ export const ALERTS = {
     remedy: 'Fix the cause that the alert names, such as a renamed `EVAL`.',
     page: 'guides/retention.md',
     recheckMs: STREAMS_CHECK_MS,
+  },
+
+  // Applications and the inspection.
+  ...OWNER_ALERTS,
+  brokerCreatesTopics: {
+    severity: 'notice',
+    subjects: ['brokerSet'],
+    meaning: 'A broker creates topics by itself, so a mistyped name becomes a topic without an owner',
+    remedy: "Set `autoCreateTopicEnable=false` in the broker's configuration file, and restart the broker.",
+    page: 'guides/applications.md',
+    recheckMs: SAMPLING_MS,
+  },
+  probeFails: {
+    severity: 'warning',
+    subjects: ['group', 'brokerSet'],
+    meaning: 'Probe messages from an IDC cannot be written to the master and consumed again',
+    remedy: 'Read the error in the alert. `pollux inspect now` shows the last probe from each IDC.',
+    page: 'guides/inspection.md',
+    recheckMs: SERVER_CHECK_MS,
+  },
+  webhookFails: {
+    severity: 'warning',
+    subjects: ['application'],
+    meaning: "An application's webhook cannot be called, so its owner does not hear of alerts",
+    remedy:
+      'Repair the receiver, or allow its host in `governance.webhooks` of every node. The calls are retried.',
+    page: 'guides/owner-alerts.md',
+    recheckMs: SERVER_CHECK_MS,
   },
 
   // RocketMQ's consumers and declarations, as the governance worker finds them.

@@ -21,6 +21,7 @@ type Names = {
   readonly server: ReplicaId;
   readonly topic: string;
   readonly consumerGroup: string;
+  /** The application's cluster and name, as `cluster/name`. */
   readonly application: string;
 };
 
@@ -39,7 +40,11 @@ export type AlertSubject =
   | Subject<'brokerSet', 'group'>
   | Subject<'topic', 'group' | 'topic'>
   | Subject<'consumerGroup', 'group' | 'topic' | 'consumerGroup'>
-  | Subject<'application', 'application'>;
+  | Subject<'application', 'application'>
+  /** A topic or a consumer group of an application, on all broker groups together. */
+  | Subject<'application', 'application' | 'topic'>
+  | Subject<'application', 'application' | 'consumerGroup'>
+  | Subject<'application', 'application' | 'topic' | 'consumerGroup'>;
 
 export const aboutGroup = (group: GroupKey) => ({ kind: 'group', group }) as const;
 export const aboutServer = (group: GroupKey, server: ReplicaId) =>

@@ -1,6 +1,8 @@
 /** Requests about producers, consumers and their Streams. `core/sessions` answers them at the leader. */
+
 import { z } from 'zod';
 import type { AlertFinding } from '../alerts/board.ts';
+import type { AlertName } from '../alerts/catalogue.ts';
 import type { Message } from '../detection/message-parts.ts';
 import type { GroupKey } from '../primitives/identifiers.ts';
 import type { Refusal } from '../primitives/refusal.ts';
@@ -133,8 +135,12 @@ export type MaintenanceRequest =
       readonly group: GroupKey;
       readonly alerts: readonly Extract<AlertFinding, { name: (typeof STREAM_ALERTS)[number] }>[];
     }
-  /** All alerts of the governance worker. */
-  | { readonly type: 'sampledAlerts'; readonly alerts: readonly SampledAlert[] }
+  /** All alerts of the governance worker that have one of these names. */
+  | {
+      readonly type: 'sampledAlerts';
+      readonly names: readonly AlertName[];
+      readonly alerts: readonly AlertFinding[];
+    }
   /** The consumer groups' positions in some or all Streams of a broker group, as just read from its master. */
   | { readonly type: 'queuesSeen'; readonly group: GroupKey; readonly queues: readonly QueueSeen[] };
 

@@ -3,6 +3,10 @@ import type { Reposition, Repositioned } from '../context/reposition.ts';
 import type { BrokerAnswer } from '../context/rocketmq-port.ts';
 import type { ClientList } from '../context/session-requests.ts';
 import type { Refusal, Result } from '../primitives/refusal.ts';
+import type { FlowViews } from './flows/views.ts';
+import type { InspectionViews } from './inspection/views.ts';
+import type { InventoryViews } from './inventory.ts';
+import type { ReportViews } from './report/views.ts';
 import type { ConsumerBacklog, StreamsBacklog } from './samples.ts';
 
 /** The backlog of one RocketMQ queue. `readers` is null if a member has not reported its queues. */
@@ -45,7 +49,15 @@ export type SampledClients = Pick<ClientList, 'clients' | 'leftOff' | 'undeclare
   readonly problems: Refusal[];
 };
 
+/** The read-only questions that the worker answers from its memory. Each is a function of one query. */
+export type Views = FlowViews & InspectionViews & ReportViews & InventoryViews;
+
+type ViewOf<Name extends keyof Views> = Views[Name] & ((query: never) => unknown);
+export type ViewQuery<Name extends keyof Views> = Parameters<ViewOf<Name>>[0];
+export type ViewAnswer<Name extends keyof Views> = Awaited<ReturnType<ViewOf<Name>>>;
+
 export type GovernancePort = {
+  view<Name extends keyof Views>(name: Name, query: ViewQuery<Name>): Promise<Result<ViewAnswer<Name>>>;
   backlogs(query: BacklogQuery): Promise<Result<BacklogPage>>;
   /** RocketMQ's producers and consumers. */
   clients(query: ClientQuery): Promise<Result<SampledClients>>;

@@ -7,6 +7,7 @@ import {
   type Replicated,
   siteNameSchema,
 } from '../state/state-parts.ts';
+import { probeJobSchema, probeRoundSchema } from './inspection/probes.ts';
 
 export const jobSchema = z.discriminatedUnion('kind', [
   /** Samples these topics at the master of a Redis group. Without topics, it samples the undeclared Streams. */
@@ -17,11 +18,12 @@ export const jobSchema = z.discriminatedUnion('kind', [
   z.object({ kind: z.literal('reconcile'), set: groupNameSchema }),
   /** Advances a running change of a RocketMQ topic's queues by one step. */
   z.object({ kind: z.literal('queueChange'), topic: z.string() }),
+  probeJobSchema,
 ]);
 export type Job = Replicated<typeof jobSchema>;
 
 export const subjectOf = (job: Job): string =>
-  job.kind === 'streams' ? job.group : job.kind === 'queueChange' ? job.topic : job.set;
+  'group' in job ? job.group : 'topic' in job ? job.topic : 'idc' in job ? job.idc : job.set;
 
 export const jobKey = (job: Job): string =>
   `${job.kind} ${subjectOf(job)}${job.kind === 'streams' ? ` ${job.topics.join()}` : ''}`;
@@ -169,6 +171,7 @@ export const findingSchema = z.discriminatedUnion('kind', [
   setSampleSchema,
   reconciledSchema,
   queueChangeRoundSchema,
+  probeRoundSchema,
 ]);
 export type Finding = Replicated<typeof findingSchema>;
 export type FindingOf<Kind extends Job['kind']> = Extract<Finding, { readonly kind: Kind }>;

@@ -5,12 +5,7 @@ import type { Context } from '../context/context.ts';
 import type { Requester } from '../context/effects.ts';
 import type { ClientRequest, ReplyValue } from '../context/requests.ts';
 import { proposeForClient } from '../context/rules.ts';
-import {
-  type MaintenanceRequest,
-  SAMPLED_ALERTS,
-  type SessionRequest,
-  STREAM_ALERTS,
-} from '../context/session-requests.ts';
+import { type MaintenanceRequest, type SessionRequest, STREAM_ALERTS } from '../context/session-requests.ts';
 import { alignGroup } from '../groups/alignment/align.ts';
 import { addGroup, failover, switchover, takeGroup } from '../groups/declare.ts';
 import { assess } from '../groups/detection/suspicion.ts';
@@ -132,7 +127,7 @@ function handleStreamRequest(
       answerCurrent(context, requester);
       return;
     case 'sampledAlerts':
-      context.alerts.setAll((alert) => isNamed(alert, ...SAMPLED_ALERTS), request.alerts, now);
+      context.alerts.setAll((alert) => isNamed(alert, ...request.names), request.alerts, now);
       answerCurrent(context, requester);
       return;
     case 'streamAlerts':

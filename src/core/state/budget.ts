@@ -33,6 +33,7 @@ const SHARE_OF: Readonly<Record<FieldName, StateShare | null>> = {
   reportRows: 'groupBytes',
   topics: 'topicBytes',
   consumerGroups: 'topicBytes',
+  applications: 'topicBytes',
   brokerSets: 'rocketmqBrokerBytes',
   registrations: 'rocketmqBrokerBytes',
   namedSets: 'rocketmqBrokerBytes',

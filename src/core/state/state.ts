@@ -10,6 +10,8 @@
 import { z } from 'zod';
 import { epoch, NAME_PATTERN, type Term, term } from '../primitives/identifiers.ts';
 import { LIMITS } from '../primitives/limits.ts';
+import { applicationSchema } from './applications/application.ts';
+import { NOTIFICATION_FIELDS } from './applications/notifications.ts';
 import { AS_FOUND_LEVEL, asFoundShape, sealedLoginSchema } from './groups/as-found.ts';
 import { fromSentinelsSchema } from './groups/from-sentinels.ts';
 import { checkpointSchema, replicaListSchema, retainedSchema } from './groups/restart-state.ts';
@@ -45,6 +47,7 @@ import {
   detailSchema,
   epochSchema,
   featureLevelSchema,
+  GOVERNANCE_LEVEL,
   groupKeySchema,
   groupNameSchema,
   historyEvidenceSchema,
@@ -631,6 +634,9 @@ export const STATE_FIELDS = {
   consumerGroups: valuesBy(consumerGroupSchema, clusterKey),
   /** Whether consumer groups have to be declared before they read. */
   refusesUndeclared: fromLevel(CONSUMERS_LEVEL, single(z.boolean(), false)),
+  /** Key: `cluster/application`. */
+  applications: fromLevel(GOVERNANCE_LEVEL, valuesBy(applicationSchema, clusterKey)),
+  ...NOTIFICATION_FIELDS,
   stops: list(automaticStopSchema),
   /** The IDCs that are evacuated or being evacuated. */
   idcStates: pairs(siteNameSchema, closedIdcSchema),

@@ -5,6 +5,7 @@
 
 import type { Worker } from 'node:worker_threads';
 import { isNamed } from '../../core/alerts/board.ts';
+import type { AlertName } from '../../core/alerts/catalogue.ts';
 import type { Reposition, Repositioned } from '../../core/context/reposition.ts';
 import type { BrokerAnswer } from '../../core/context/rocketmq-port.ts';
 import { SAMPLED_ALERTS } from '../../core/context/session-requests.ts';
@@ -15,25 +16,33 @@ import type {
   ClientQuery,
   GovernancePort,
   SampledClients,
+  ViewAnswer,
+  ViewQuery,
+  Views,
 } from '../../core/governance/port.ts';
 import { nodesFor, queueChangeTaskOf, setTaskOf } from '../../core/governance/tasks.ts';
-import type { NodeApi } from '../../core/node/node-api.ts';
 import type { ClockPort } from '../../core/node/ports.ts';
 import { type GroupKey, groupName, type NodeName } from '../../core/primitives/identifiers.ts';
 import { accepted, type Result, refused } from '../../core/primitives/refusal.ts';
 import type { Steps } from '../../core/primitives/steps.ts';
+import type { Application } from '../../core/state/applications/application.ts';
 import { idcOfSet, setsMeantBy } from '../../core/state/rocketmq/broker-set-queries.ts';
 import { CONSUMERS_LEVEL, GOVERNANCE_LEVEL } from '../../core/state/state-parts.ts';
 import { type Catalog, catalogOf } from '../../redis/streams/catalog.ts';
 import type { AlertContext, NodeCalls, QueueChangeOrder, StreamsTask, WatchedSet } from '../ports.ts';
+import { inspectionCalls } from './inspection.ts';
+import { notificationCalls } from './notifications.ts';
 import { backlogOrderOf, declarationsFor, type NodesFor, placesOf, topicsAtSets } from './orders.ts';
+import type { NodeSide } from './ports.ts';
+import { reportCalls } from './report.ts';
+import { samplingCalls } from './sampling.ts';
 import { type RemoteWorker, WorkerThread } from './worker-thread.ts';
 
 /** How often a leader checks whether its worker has to be started. */
 const WATCH_EVERY_MS = 1_000;
 
 export type GovernancePorts = {
-  readonly nodeApi: Pick<NodeApi, 'state' | 'status' | 'submit' | 'alerts'>;
+  readonly nodeApi: NodeSide['nodeApi'];
   readonly clock: ClockPort;
   readonly spawn: () => Worker;
   readonly isConnected: (node: NodeName) => boolean;
@@ -49,12 +58,32 @@ export class Governance implements GovernancePort {
   readonly #worker: WorkerThread;
   readonly #watch: NodeJS.Timeout;
   #readers = 0;
+  #applications: { readonly revision: number; readonly all: readonly Application[] } = {
+    revision: 0,
+    all: [],
+  };
 
   constructor(ports: GovernancePorts) {
     const { nodeApi, clock, spawn, send, log, inSlices } = ports;
     this.#ports = ports;
     this.#catalog = catalogOf(() => nodeApi.state());
+    const side: NodeSide = {
+      nodeApi,
+      clock,
+      inSlices,
+      catalog: this.#catalog,
+      nodesFor: this.#nodesFor,
+      current: (level) => this.#current(level),
+    };
     this.#worker = new WorkerThread(spawn, {
+      ...{
+        ...samplingCalls(side),
+        ...notificationCalls(side),
+        ...inspectionCalls(side),
+        ...reportCalls(side),
+      },
+      standing: (known) => this.#standing(known),
+      raisedIds: (names) => this.#raisedIds(names),
       watchedSets: () => (this.#leads() ? this.#watchedSets() : null),
       setTask: async (set, mustBeCurrent) => {
         const current = mustBeCurrent ? await this.#current(GOVERNANCE_LEVEL) : accepted(null);
@@ -73,15 +102,23 @@ export class Governance implements GovernancePort {
         return current.ok ? accepted(this.#streamsTask(group, topics)) : current;
       },
       alertContext: () => this.#alertContext(),
-      setAlerts: async (alerts) => void (await nodeApi.submit({ type: 'sampledAlerts', alerts })),
+      setAlerts: async (names, alerts) =>
+        void (await nodeApi.submit({ type: 'sampledAlerts', names, alerts })),
       propose: (command) => nodeApi.submit({ type: 'propose', command, untilApplied: true }),
       send: (to, bytes) => (this.#shares() ? send(to, bytes) : undefined),
       log,
     });
-    // Without RocketMQ broker sets there are no periodic jobs, so the worker starts only when a request needs it.
-    const watch = (): void =>
-      void (this.#leads() && nodeApi.state().namedSets.size > 0 && this.#worker.started());
+    // A tier that only watches caches has no periodic jobs, so its worker starts only when a request needs it.
+    const watch = (): void => {
+      const { namedSets, topics, applications } = nodeApi.state();
+      if (this.#leads() && namedSets.size + topics.size + applications.size > 0) this.#worker.started();
+    };
     this.#watch = setInterval(watch, WATCH_EVERY_MS).unref();
+  }
+
+  view<Name extends keyof Views>(name: Name, query: ViewQuery<Name>): Promise<Result<ViewAnswer<Name>>> {
+    // The calls between the threads cannot be generic, so the answer's type is restored here.
+    return this.#forReader((worker) => worker.view(name, query)) as Promise<Result<ViewAnswer<Name>>>;
   }
 
   backlogs(query: BacklogQuery): Promise<Result<BacklogPage>> {
@@ -143,6 +180,22 @@ export class Governance implements GovernancePort {
   async close(): Promise<void> {
     clearInterval(this.#watch);
     await this.#worker.close();
+  }
+
+  #standing(known: number | null): ReturnType<NodeCalls['standing']> {
+    const all = [...this.#ports.nodeApi.state().applications.values()];
+    const before = this.#applications;
+    // The state replaces a value when it changes, so a comparison of references is enough.
+    if (all.length !== before.all.length || all.some((one, index) => one !== before.all[index]))
+      this.#applications = { revision: before.revision + 1, all };
+    const { revision } = this.#applications;
+    return { isLeader: this.#leads(), revision, applications: revision === known ? null : all };
+  }
+
+  #raisedIds(names: readonly AlertName[]): ReadonlySet<string> {
+    return new Set(
+      this.#ports.nodeApi.alerts().flatMap((alert) => (isNamed(alert, ...names) ? alert.id : [])),
+    );
   }
 
   #leads(): boolean {
@@ -234,9 +287,7 @@ export class Governance implements GovernancePort {
     const clusters = new Set(declarations.map(({ cluster }) => cluster));
     return {
       declarations,
-      raisedIds: new Set(
-        nodeApi.alerts().flatMap((alert) => (isNamed(alert, ...SAMPLED_ALERTS) ? alert.id : [])),
-      ),
+      raisedIds: this.#raisedIds(SAMPLED_ALERTS),
       declaredSets: new Set([
         ...sets.flatMap(({ cluster, name }) => (clusters.has(cluster) ? name : [])),
         ...[...state.declaredTopics.values()].flatMap(({ queues }) => queues.map(({ set }) => set)),

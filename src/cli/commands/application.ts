@@ -1,0 +1,4 @@
+/** `pollux application`. */
+import type { Complete } from '../register.ts';
+
+export const application: Complete = () => undefined;

@@ -1,0 +1,4 @@
+/** `pollux apply`. */
+import type { Complete } from '../register.ts';
+
+export const apply: Complete = () => undefined;

@@ -1,0 +1,4 @@
+/** `pollux inspect`. */
+import type { Complete } from '../register.ts';
+
+export const inspect: Complete = () => undefined;

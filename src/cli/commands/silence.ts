@@ -1,0 +1,4 @@
+/** `pollux silence`. */
+import type { Complete } from '../register.ts';
+
+export const silence: Complete = () => undefined;

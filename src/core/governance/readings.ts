@@ -1,0 +1,62 @@
+/**
+ * What one master says about its topics at one moment, in the same form for every kind of broker. The rules about
+ * backlogs and rates know only this form.
+ */
+
+export type Reader = { readonly member: string; readonly idc: string | null };
+
+/** One consumer group's position in one queue. */
+export type QueuePosition = {
+  readonly queue: number;
+  /** The messages that the group has not acknowledged, including those that a member has fetched. */
+  readonly backlog: number;
+  /** The age of the oldest of them. Null if there is none, or the broker does not say. */
+  readonly oldestAgeMs: number | null;
+  /** The members that hold the queue. Null if that is unknown, as for POP consumers. */
+  readonly readers: readonly Reader[] | null;
+};
+
+export type ConsumerReading = {
+  readonly consumerGroup: string;
+  /** All living members of the group, also those without a queue here. Null if that is unknown. */
+  readonly members: readonly Reader[] | null;
+  /** The whole group is paused, or every member is. */
+  readonly isPaused: boolean;
+  /** The group's dead letters at this master. A RocketMQ group's count stands with its first topic only. */
+  readonly deadLetters: number;
+  readonly queues: readonly QueuePosition[];
+};
+
+export type TopicReading = {
+  readonly topic: string;
+  /** `written` counts all messages ever written to the queue, so only its growth has a meaning. */
+  readonly queues: readonly { readonly queue: number; readonly written: number }[];
+  /** The key that most of the newest messages of the busiest queue have, where it can be seen. */
+  readonly hotKey: { readonly queue: number; readonly key: string } | null;
+  /** How late the most overdue delayed message is. 0 if none is overdue, and null if that is unknown. */
+  readonly overdueMs: number | null;
+  /** The mean size of recent messages. Null if that is unknown. */
+  readonly meanBytes: number | null;
+  readonly consumers: readonly ConsumerReading[];
+};
+
+export type Reading = {
+  readonly kind: 'streams' | 'rocketmq';
+  readonly cluster: string;
+  /** The name of the broker group or broker set. */
+  readonly group: string;
+  /** The IDC of the master. */
+  readonly idc: string | null;
+  /** Identifies the master. After it changes, counters may have jumped in either direction. */
+  readonly master: string;
+  /** When the master was read, by this node's monotonic clock. */
+  readonly atMs: number;
+  readonly topics: readonly TopicReading[];
+};
+
+/** A master that carries topics. `problem` says why its last sample failed, and is null if it succeeded. */
+export type ReadingSource = {
+  readonly cluster: string;
+  readonly group: string;
+  readonly problem: string | null;
+};

@@ -1,0 +1,56 @@
+/** An application: who answers for some topics and consumer groups of one cluster, and when they are alerted. */
+import { z } from 'zod';
+import {
+  clusterNameSchema,
+  consumerGroupNameSchema,
+  type Replicated,
+  textSchema,
+  wallMsSchema,
+} from '../state-parts.ts';
+
+/** The service classes, the most important first. */
+export const SERVICE_CLASSES = ['S1', 'S2', 'S3', 'S4'] as const;
+export type ServiceClass = (typeof SERVICE_CLASSES)[number];
+
+/** Null switches the alert off. An absent bound is inherited: from the application, and then from its class. */
+const bound = z.number().min(0).nullable().optional();
+
+export const boundsSchema = z.strictObject({
+  /** The most messages that a consumer group may have left to handle in one topic. */
+  backlog: bound,
+  /** The greatest age of a message that a consumer group has not handled. */
+  ageMs: bound,
+  /** The longest time without a write to a topic that had traffic. */
+  productionIdleMs: bound,
+  /** The longest time in which a consumer group handles nothing while messages wait. */
+  consumptionIdleMs: bound,
+  /** Production is a surge if it passes this rate and has at least doubled. */
+  surgePerSecond: bound,
+  /** The longest time for which a consumer group that had members may have none. */
+  consumerGoneMs: bound,
+  /** The most that one queue may receive, as a multiple of the mean of the topic's other queues. */
+  imbalance: bound,
+  /** The most dead letters that a consumer group may have. */
+  deadLetters: bound,
+  /** The longest time by which a delayed message may be late. */
+  overdueMs: bound,
+});
+export type Bounds = Replicated<typeof boundsSchema>;
+
+export const applicationSchema = z.strictObject({
+  cluster: clusterNameSchema,
+  name: consumerGroupNameSchema,
+  /** The team. It is the label by which Alertmanager routes the application's alerts. */
+  owner: textSchema,
+  contact: textSchema,
+  businessLine: textSchema,
+  class: z.enum(SERVICE_CLASSES),
+  /** The URL that is called when an alert of the application is raised or cleared. */
+  webhook: textSchema.optional(),
+  bounds: boundsSchema,
+  /** What the application owns. The declarations themselves are in the state's topics and consumer groups. */
+  topics: z.array(z.strictObject({ name: textSchema, bounds: boundsSchema })),
+  consumerGroups: z.array(z.strictObject({ name: textSchema, bounds: boundsSchema })),
+  appliedWallMs: wallMsSchema,
+});
+export type Application = Replicated<typeof applicationSchema>;

@@ -1,0 +1,3 @@
+/** Silences of owners' alerts, and the record of which alerts a webhook has been told. */
+export const NOTIFICATION_FIELDS = {};
+export const NOTIFICATION_COMMANDS = [] as const;

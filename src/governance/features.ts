@@ -1,0 +1,49 @@
+/** The list of the worker's features, and the tick that drives them. */
+import type { Views } from '../core/governance/port.ts';
+import { ownershipOf } from '../core/state/applications/ownership.ts';
+import type { Applications, Feature, FeaturePorts } from './feature.ts';
+import { Flows } from './flows.ts';
+import { Inspection } from './inspection/inspection.ts';
+import { Notifier } from './notifications/notifier.ts';
+import { WeeklyReport } from './report/weekly-report.ts';
+import { Readings } from './sampling/readings.ts';
+
+export class Features {
+  readonly views: Views;
+  readonly #node: FeaturePorts['node'];
+  readonly #all: readonly Feature[];
+  readonly #ticking = new Set<Feature>();
+  #applications: Applications = { all: [], ...ownershipOf([]) };
+  #revision: number | null = null;
+
+  constructor(shared: Omit<FeaturePorts, 'applications'>) {
+    const ports = { ...shared, applications: () => this.#applications };
+    const readings = new Readings(ports);
+    const flows = new Flows(ports, readings);
+    const inspection = new Inspection(ports, flows);
+    const report = new WeeklyReport(ports, flows, inspection);
+    this.#node = ports.node;
+    this.#all = [readings, flows, inspection, report, new Notifier(ports)];
+    this.views = { ...readings.views, ...flows.views, ...inspection.views, ...report.views };
+  }
+
+  async refreshApplications(): Promise<boolean> {
+    const { isLeader, revision, applications } = await this.#node.standing(this.#revision);
+    if (applications !== null) this.#applications = { all: applications, ...ownershipOf(applications) };
+    this.#revision = revision;
+    return isLeader;
+  }
+
+  /** A feature that is slow or fails does not delay the others. */
+  async tick(onBug: (error: unknown) => void): Promise<void> {
+    const isLeader = await this.refreshApplications();
+    for (const feature of this.#all) {
+      if (this.#ticking.has(feature)) continue;
+      this.#ticking.add(feature);
+      void feature
+        .tick(isLeader)
+        .catch(onBug)
+        .finally(() => this.#ticking.delete(feature));
+    }
+  }
+}

@@ -1,0 +1,42 @@
+/** What a job may use: the connections to brokers, its node, and the results of other jobs. */
+
+import type { BirpcReturn } from 'birpc';
+import type { AddressFilter } from '../connections/address-ranges.ts';
+import { GOVERNANCE_LIMITS } from '../core/governance/limits.ts';
+import type { AccessSettings } from '../redis/streams/master-session.ts';
+import { AdminConnection } from '../rocketmq/client/admin-connection.ts';
+import type { BrokerAccess } from '../rocketmq/client/broker-access.ts';
+import type { ProbeSettings } from './inspection/settings.ts';
+import type { WebhookSettings } from './notifications/settings.ts';
+import type { NodeCalls } from './ports.ts';
+import type { ReportSettings } from './report/settings.ts';
+import type { Connect } from './rocketmq/requests.ts';
+import type { SamplePorts } from './rocketmq/sample.ts';
+import type { SharedResults } from './shared-results.ts';
+import type { StreamsPorts } from './streams.ts';
+
+export type RemoteNode = Pick<BirpcReturn<NodeCalls>, keyof NodeCalls>;
+
+/** How this node reaches brokers. */
+export type BrokerPorts = StreamsPorts &
+  Pick<SamplePorts, 'idcOfClient'> & {
+    /** The settings for connecting to Redis servers; null if this node has none. */
+    readonly redis: AccessSettings | null;
+    readonly accessOfCluster: (cluster: string | null) => BrokerAccess;
+    readonly mayDial: AddressFilter;
+    /** The longest period in which RocketMQ's clients poll for routes. */
+    readonly clientPollMs: number;
+    readonly webhooks: WebhookSettings;
+    readonly probes: ProbeSettings;
+    readonly report: ReportSettings;
+  };
+
+export type JobPorts = BrokerPorts & { readonly node: RemoteNode; readonly results: () => SharedResults };
+
+export const connectorOf =
+  ({ accessOfCluster, mayDial }: BrokerPorts, cluster: string | null): Connect =>
+  (address, work) =>
+    AdminConnection.use(
+      { address, access: accessOfCluster(cluster), mayDial, timeoutMs: GOVERNANCE_LIMITS.requestTimeoutMs },
+      work,
+    );

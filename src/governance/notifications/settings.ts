@@ -1,0 +1,2 @@
+/** The node's settings for webhooks. */
+export type WebhookSettings = Record<never, never>;
