@@ -4,7 +4,9 @@ import type { Feature, FeaturePorts } from '../feature.ts';
 import type { Flows } from '../flows.ts';
 
 export class Inspection implements Feature {
-  readonly views: InspectionViews = {};
+  readonly views: InspectionViews = {
+    inspection: () => ({ probeEveryMs: null, clusters: [], groups: [], leftOff: 0 }),
+  };
 
   constructor(_ports: FeaturePorts, _flows: Flows) {}
 

@@ -1,8 +1,9 @@
-/** Serves inspection. */
+/** Serves the inspection from the worker's memory. */
 import { ENDPOINTS } from '../../contract/endpoints.ts';
-import { accepted } from '../../core/primitives/refusal.ts';
 import { serve } from '../endpoint.ts';
 
 export const inspectionHandlers = {
-  inspectionGet: serve(ENDPOINTS.inspectionGet, () => accepted({})),
+  inspectionGet: serve(ENDPOINTS.inspectionGet, ({ ports, query }) =>
+    ports.governance.view('inspection', query),
+  ),
 };
