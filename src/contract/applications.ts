@@ -1,69 +1,258 @@
-/** Schemas of applications. */
+/** Applications: who answers for a topic or a consumer group, and the plan that makes a cluster match a declaration. */
 import { z } from 'zod';
-import { bare, read, write } from './endpoint-shapes.ts';
+import { APPLICATION_LIMITS, SERVICE_CLASSES } from '../core/primitives/applications.ts';
+import { LIMITS } from '../core/primitives/limits.ts';
+import { TOPIC_NEAR_RULES } from './choices.ts';
+import { consumerGroupDeclarationSchema } from './consumer-groups.ts';
+import { bare, type EndpointShape, none, ofCluster, read, remove, write } from './endpoint-shapes.ts';
+import { errorAnswerSchema } from './errors.ts';
+import {
+  brokerNameSchema,
+  clusterQuerySchema,
+  committedSchema,
+  countSchema,
+  knownNameSchema,
+  labelsSchema,
+  nameSchema,
+  noteSchema,
+  permissionSchema,
+  wallMsSchema,
+} from './scalars.ts';
+import { topicDeclarationSchema } from './topics.ts';
+
+const bound = (description: string, least = 0) =>
+  z.number().min(least).nullable().optional().meta({ description });
+
+/** Null switches an alert off. An omitted bound is inherited from the application, and then from its class. */
+const boundsSchema = z.strictObject({
+  backlog: bound('the most messages that a consumer group may have left to handle in one topic'),
+  ageMs: bound('the greatest age of a message that a consumer group has not handled'),
+  productionIdleMs: bound('the longest time without a write to a topic that had traffic'),
+  consumptionIdleMs: bound('the longest time in which a consumer group handles nothing while messages wait'),
+  surgePerSecond: bound('production is a surge if it passes this rate and has at least doubled'),
+  consumerGoneMs: bound('the longest time for which a consumer group that had members may have none'),
+  imbalance: bound('the most that one queue may receive, as a multiple of the mean of the other queues', 1),
+  deadLetters: bound('the most dead letters that a consumer group may have'),
+  overdueMs: bound('the longest time by which a delayed message may be late'),
+});
+
+const queueCountSchema = z.int().min(1).max(LIMITS.queuesPerTopic);
+const queuesExpected = `a number of queues from 1 to ${LIMITS.queuesPerTopic}, or readQueues and writeQueues`;
+
+const queuesSchema = z
+  .record(
+    brokerNameSchema,
+    z.union(
+      [queueCountSchema, z.strictObject({ readQueues: queueCountSchema, writeQueues: queueCountSchema })],
+      { error: queuesExpected },
+    ),
+  )
+  .refine((all) => Object.keys(all).length >= 1 && Object.keys(all).length <= LIMITS.groupsPerTopic, {
+    error: `1 to ${LIMITS.groupsPerTopic} broker groups or broker sets`,
+  })
+  .meta({ description: 'the number of queues on each broker group (Streams) or broker set (RocketMQ)' });
+
+/**
+ * Omitted `permission`, `order`, `near` and `attributes` have their defaults in a new topic, and stay as they are in an
+ * existing one. Every other omitted setting returns to its default.
+ */
+const topicSchema = z.strictObject({
+  name: brokerNameSchema,
+  queues: queuesSchema,
+  permission: permissionSchema.optional(),
+  order: z.boolean().optional().meta({ description: 'messages with the same key keep their order' }),
+  near: z.enum(TOPIC_NEAR_RULES).optional().meta({ description: 'on Streams only prefer or strict' }),
+  attributes: labelsSchema.optional(),
+  labels: labelsSchema.optional(),
+  retention: topicDeclarationSchema.shape.retention.meta({ description: 'only on Streams' }),
+  bounds: boundsSchema.optional(),
+});
+
+const consumerGroupSchema = consumerGroupDeclarationSchema
+  .pick({ name: true, topics: true, retry: true, maxInFlight: true })
+  .extend({ labels: labelsSchema.optional(), bounds: boundsSchema.optional() });
+
+const webhookExpected = 'an http or https URL without a user name or password';
+
+/** One application in one cluster. The cluster is in the query string. */
+export const applicationDeclarationSchema = z.strictObject({
+  name: nameSchema,
+  owner: noteSchema.min(1).meta({ description: 'the team; Alertmanager routes alerts by this label' }),
+  contact: noteSchema.min(1).meta({ description: 'how to reach the owner' }),
+  businessLine: noteSchema.default(''),
+  class: z.enum(SERVICE_CLASSES).meta({ description: 'S1 is the most important' }),
+  webhook: noteSchema
+    .regex(/^https?:\/\/[^\s/?#@]+(?:[/?#]\S*)?$/, { error: webhookExpected })
+    .optional()
+    .meta({ description: 'the URL that is called when an alert is raised or cleared' }),
+  bounds: boundsSchema.optional(),
+  topics: z.array(topicSchema).max(APPLICATION_LIMITS.topicsPerApplication).default([]),
+  consumerGroups: z
+    .array(consumerGroupSchema)
+    .max(APPLICATION_LIMITS.consumerGroupsPerApplication)
+    .default([]),
+});
+export type ApplicationDeclaration = z.output<typeof applicationDeclarationSchema>;
+export type TopicOfApplication = z.output<typeof topicSchema>;
+export type ConsumerGroupOfApplication = z.output<typeof consumerGroupSchema>;
+
+/** In an answer, names are not validated: brokers may hold names and counts that a declaration would refuse. */
+const topicAnswerSchema = z.object({
+  ...topicSchema.shape,
+  name: knownNameSchema,
+  queues: z.record(
+    knownNameSchema,
+    z.union([countSchema, z.object({ readQueues: countSchema, writeQueues: countSchema })]),
+  ),
+  attributes: z.record(z.string(), z.string()).optional(),
+});
+const consumerGroupAnswerSchema = z.object({
+  ...consumerGroupSchema.shape,
+  name: knownNameSchema,
+  topics: z.array(knownNameSchema).optional(),
+});
+
+const requestSchema = z.strictObject({
+  application: applicationDeclarationSchema,
+  /** What the declaration no longer lists is kept, unless it is named here. */
+  remove: z
+    .strictObject({
+      topics: z.array(brokerNameSchema).max(APPLICATION_LIMITS.topicsPerApplication).default([]),
+      consumerGroups: z
+        .array(brokerNameSchema)
+        .max(APPLICATION_LIMITS.consumerGroupsPerApplication)
+        .default([]),
+    })
+    .prefault({}),
+});
+export type ApplicationRequest = z.output<typeof requestSchema>;
+
+const changeSchema = z.object({
+  kind: z.enum(['application', 'topic', 'consumerGroup']),
+  name: knownNameSchema,
+  action: z.enum(['create', 'update', 'adopt', 'keep', 'remove']).meta({
+    description:
+      '`adopt`: it exists without an application. `keep`: the declaration no longer lists it, and `remove` does not name it',
+  }),
+  /** The values are texts. Null means that the field is not set. */
+  fields: z.array(z.object({ field: z.string(), from: z.string().nullable(), to: z.string().nullable() })),
+  notes: z.array(z.string()),
+  outcome: z.enum(['done', 'begun', 'failed', 'skipped']).optional().meta({
+    description:
+      'absent in a plan and for `keep`. `begun`: a change of queues continues in the background. `skipped`: not tried after a failure',
+  }),
+  refusal: errorAnswerSchema.shape.error.optional().meta({ description: 'only with `failed`' }),
+});
+export type ApplicationChange = z.infer<typeof changeSchema>;
+
+/** An invalid declaration is refused as a whole. A failure after the first change is reported in `changes`. */
+const planSchema = z.object({
+  cluster: knownNameSchema,
+  application: knownNameSchema,
+  isPlan: z.boolean(),
+  changes: z.array(changeSchema).meta({ description: 'what is already as declared is not listed' }),
+});
+export type ApplicationPlan = z.infer<typeof planSchema>;
+
+const summarySchema = z.object({
+  cluster: knownNameSchema,
+  name: knownNameSchema,
+  owner: z.string(),
+  contact: z.string(),
+  businessLine: z.string(),
+  class: z.enum(SERVICE_CLASSES),
+  topicCount: countSchema,
+  consumerGroupCount: countSchema,
+  health: z.enum(['healthy', 'warning', 'critical', 'unknown']).meta({
+    description: 'the worst severity of its raised alerts; `unknown` if the node has no current alerts',
+  }),
+  alerts: z.array(z.string()).meta({ description: 'the names of its raised alerts, each once' }),
+  appliedWallMs: wallMsSchema,
+});
+export type ApplicationSummary = z.infer<typeof summarySchema>;
+
+const unownedShape = {
+  cluster: knownNameSchema,
+  source: z.enum(['declared', 'brokers']).meta({ description: '`brokers`: pollux has no declaration of it' }),
+  owner: z.string().meta({ description: 'the free text that its declaration has, if any' }),
+};
+
+const ofApplication = {
+  parameters: z.strictObject({ application: nameSchema }),
+  query: clusterQuerySchema,
+  path: '/v1/applications/:application',
+} as const;
 
 export const applicationEndpoints = {
   applicationList: {
     ...read,
-    ...bare,
-    method: 'GET',
+    parameters: none,
+    query: z.strictObject({
+      cluster: nameSchema.optional(),
+      businessLine: noteSchema.optional(),
+      owner: noteSchema.optional(),
+    }),
     path: '/v1/applications',
-    summary: '',
-    body: null,
-    answer: z.object({}),
+    summary: 'Applications with their health, the least healthy first',
+    answer: z.object({ applications: z.array(summarySchema), requiresApplication: z.boolean() }),
   },
   applicationGet: {
     ...read,
-    ...bare,
-    method: 'GET',
-    path: '/v1/applications/:application',
-    summary: '',
-    body: null,
-    answer: z.object({}),
+    ...ofApplication,
+    summary: 'One application, with the declaration that describes it as it is now',
+    answer: summarySchema.extend({
+      declaration: z.object({
+        ...applicationDeclarationSchema.shape,
+        businessLine: z.string(),
+        topics: z.array(topicAnswerSchema),
+        consumerGroups: z.array(consumerGroupAnswerSchema),
+      }),
+    }),
   },
   applicationPlan: {
     ...read,
-    ...bare,
+    ...ofCluster,
     method: 'POST',
     path: '/v1/application-plans',
-    summary: '',
-    body: null,
-    answer: z.object({}),
+    summary: 'What applying a declaration would change',
+    body: requestSchema,
+    answer: planSchema,
   },
   applicationApply: {
     ...write,
-    ...bare,
-    method: 'POST',
+    ...ofCluster,
     path: '/v1/applications',
-    summary: '',
-    body: null,
-    answer: z.object({}),
+    summary:
+      'Create or change an application with its topics and consumer groups; a repetition changes nothing',
+    body: requestSchema,
+    answer: planSchema,
   },
   applicationRemove: {
-    ...write,
-    ...bare,
-    method: 'DELETE',
-    path: '/v1/applications/:application',
-    summary: '',
-    body: null,
-    answer: z.object({}),
+    ...remove,
+    ...ofApplication,
+    summary: 'Remove an application; its topics and consumer groups stay, without an application',
+    answer: committedSchema,
   },
   unownedList: {
     ...read,
-    ...bare,
-    method: 'GET',
+    parameters: none,
+    query: z.strictObject({ cluster: nameSchema.optional() }),
     path: '/v1/unowned',
-    summary: '',
-    body: null,
-    answer: z.object({}),
+    summary: 'Topics and consumer groups without an application, each as an application would declare it',
+    answer: z.object({
+      topics: z.array(z.object({ ...unownedShape, declaration: topicAnswerSchema })),
+      consumerGroups: z.array(z.object({ ...unownedShape, declaration: consumerGroupAnswerSchema })),
+      leftOff: countSchema,
+      problems: z.array(z.string()).meta({ description: 'why the lists may be incomplete' }),
+    }),
   },
   applicationPolicySet: {
     ...write,
     ...bare,
     method: 'PATCH',
     path: '/v1/application-policy',
-    summary: '',
-    body: null,
-    answer: z.object({}),
+    summary: 'Refuse or allow topics and consumer groups that no application declares, in all clusters',
+    body: z.strictObject({ requiresApplication: z.boolean() }),
+    answer: committedSchema,
   },
-} as const;
+} as const satisfies Record<string, EndpointShape>;

@@ -36,7 +36,7 @@ const topicsSchema = z.array(brokerNameSchema).max(LIMITS.topicsPerConsumerGroup
 /** The maximum number of message handlers that one member runs concurrently. */
 const maxInFlightSchema = z.int().min(1).max(LIMITS.handlersPerMember);
 
-const declarationSchema = z.strictObject({
+export const consumerGroupDeclarationSchema = z.strictObject({
   /** The consumer group's name. `%` and `|` are allowed only on RocketMQ, and a dot only on Redis Streams. */
   name: brokerNameSchema,
   owner: noteSchema.default(''),
@@ -170,7 +170,7 @@ export const consumerGroupEndpoints = {
     ...ofCluster,
     path: '/v1/consumer-groups',
     summary: 'Declare a consumer group',
-    body: declarationSchema,
+    body: consumerGroupDeclarationSchema,
     answer: committedSchema,
     successStatus: 201,
   },

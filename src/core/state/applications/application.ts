@@ -1,5 +1,6 @@
 /** An application: who answers for some topics and consumer groups of one cluster, and when they are alerted. */
 import { z } from 'zod';
+import { SERVICE_CLASSES } from '../../primitives/applications.ts';
 import {
   clusterNameSchema,
   consumerGroupNameSchema,
@@ -7,10 +8,6 @@ import {
   textSchema,
   wallMsSchema,
 } from '../state-parts.ts';
-
-/** The service classes, the most important first. */
-export const SERVICE_CLASSES = ['S1', 'S2', 'S3', 'S4'] as const;
-export type ServiceClass = (typeof SERVICE_CLASSES)[number];
 
 /** Null switches the alert off. An absent bound is inherited: from the application, and then from its class. */
 const bound = z.number().min(0).nullable().optional();
