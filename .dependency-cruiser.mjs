@@ -105,6 +105,7 @@ const mayImport = {
     ...core('governance'),
     '^src/redis/',
     '^src/rocketmq/(wire|client)/',
+    '^src/reports/',
     ...npm('birpc', 'p-limit', 'zod'),
     node,
   ],

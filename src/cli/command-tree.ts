@@ -259,6 +259,13 @@ const SECTIONS: Readonly<Record<string, readonly Entry[]>> = {
       name: 'inspect',
       description: 'write the weekly report by owner; `inspect now` shows the probes and the load of brokers',
       load: async () => (await import('./commands/inspect.ts')).inspect,
+      children: [
+        {
+          name: 'now',
+          description: 'show the probe messages from each IDC, and the load of the brokers',
+          load: async () => (await import('./commands/inspect-now.ts')).inspectNow,
+        },
+      ],
     },
   ],
   'pollux itself:': [TIER],

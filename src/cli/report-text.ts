@@ -1,8 +1,8 @@
-/** The report of a drill at a terminal. `reports/content.ts` decides what it says. */
+/** A report at a terminal. `reports/content.ts` decides what it says. */
 
 import type { DrillReport } from '../contract/drill-reports.ts';
 import { commandLine } from '../core/primitives/command-line.ts';
-import { type Cell, type ReportTable, reportContent } from '../reports/content.ts';
+import { type Cell, type ReportContent, type ReportTable, reportContent } from '../reports/content.ts';
 import { facts, lineList, oneLine, type Paint, section, table } from './terminal.ts';
 
 /** Maximum rows printed per table. Groups with problems are sorted first, so they are not cut off. */
@@ -11,10 +11,13 @@ const MOST_ROWS = 50;
 export const painted = (paint: Paint, { text, tone }: Cell): string =>
   tone === null || text === '' ? text : paint[tone](text);
 
+/** `idcs` keep their spelling in headings. `restCommand` prints the rows that are cut off. */
+type Layout = { readonly idcs: readonly string[]; readonly restCommand: string };
+
 function tableSection(
   paint: Paint,
-  { id, idcs }: DrillReport,
-  { title, columns, rows, notes }: ReportTable,
+  { idcs, restCommand }: Layout,
+  { subject, title, columns, rows, notes }: ReportTable,
 ): string {
   const shown = rows.slice(0, MOST_ROWS);
   const widths = columns.map(({ heading, kind }, at) =>
@@ -31,13 +34,11 @@ function tableSection(
       row.map((cell, at) => painted(paint, { ...cell, text: (cell.text || '-').padStart(widths[at] ?? 0) })),
     ),
   );
-  const more =
-    rows.length > MOST_ROWS
-      ? [`and ${rows.length - MOST_ROWS} more: ${commandLine('drill report', [id], { format: 'markdown' })}`]
-      : [];
+  const more = rows.length > MOST_ROWS ? [`and ${rows.length - MOST_ROWS} more: ${restCommand}`] : [];
   return section(
     paint,
-    title.toUpperCase(),
+    // The title of an owner's table holds a name and contacts, which keep their spelling.
+    subject === 'findings' ? title : title.toUpperCase(),
     [drawn, ...[...more, ...notes].map((note) => paint.quiet(oneLine(note)))].join('\n'),
   );
 }
@@ -45,6 +46,12 @@ function tableSection(
 /** Formats a drill's report for the terminal. The table of individual moves is included only with `withMoves`. */
 export function reportText(paint: Paint, report: DrillReport, { withMoves = false } = {}): string {
   const content = reportContent(report);
+  const tables = content.tables.filter(({ subject }) => withMoves || subject !== 'moves');
+  const restCommand = commandLine('drill report', [report.id], { format: 'markdown' });
+  return pageText(paint, { ...content, tables }, { idcs: report.idcs, restCommand });
+}
+
+export function pageText(paint: Paint, content: ReportContent, layout: Layout): string {
   const figures = content.figures.map(({ label, value, note }): [string, string] => [
     label,
     `${painted(paint, value)}${note === '' ? '' : ` (${note})`}`,
@@ -52,8 +59,6 @@ export function reportText(paint: Paint, report: DrillReport, { withMoves = fals
   return [
     `${lineList([`${paint.heading(`${content.title}:`)} ${painted(paint, content.state)}`, content.headline])}\n\n`,
     `${facts([...figures, ...content.facts])}\n`,
-    ...content.tables
-      .filter(({ subject }) => withMoves || subject !== 'moves')
-      .map((one) => tableSection(paint, report, one)),
+    ...content.tables.map((one) => tableSection(paint, layout, one)),
   ].join('');
 }

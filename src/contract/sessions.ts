@@ -28,6 +28,8 @@ const totalsShape = {
   failed: countSchema,
   retried: countSchema,
   deadLetters: countSchema,
+  /** Sends or handlers that took over 800 ms. A client reports it only after an answer with `wantsSlow`. */
+  slow: countSchema.optional(),
 };
 
 const histogramOf = (bounds: readonly number[]) =>
@@ -117,6 +119,7 @@ export const sessionAssignmentSchema = z.object({
   routesIndex: countSchema,
   problems: problemsSchema,
   wantsGaps: z.boolean().optional(),
+  wantsSlow: z.boolean().optional(),
   wallMs: wallMsSchema,
 }) satisfies z.ZodType<SessionAssignment>;
 

@@ -5,7 +5,7 @@ import type { Applications, Feature, FeaturePorts } from './feature.ts';
 import { Flows } from './flows.ts';
 import { Inspection } from './inspection/inspection.ts';
 import { Notifier } from './notifications/notifier.ts';
-import { WeeklyReport } from './report/weekly-report.ts';
+import { Reporter } from './report/reporter.ts';
 import { Readings } from './sampling/readings.ts';
 
 export class Features {
@@ -21,10 +21,17 @@ export class Features {
     const readings = new Readings(ports);
     const flows = new Flows(ports, readings);
     const inspection = new Inspection(ports, flows);
-    const report = new WeeklyReport(ports, flows, inspection);
+    const report = new Reporter(ports, flows, inspection);
+    const notifier = new Notifier(ports);
     this.#node = ports.node;
-    this.#all = [readings, flows, inspection, report, new Notifier(ports)];
-    this.views = { ...readings.views, ...flows.views, ...inspection.views, ...report.views };
+    this.#all = [readings, flows, inspection, report, notifier];
+    this.views = {
+      ...readings.views,
+      ...flows.views,
+      ...inspection.views,
+      ...report.views,
+      ...notifier.views,
+    };
   }
 
   async refreshApplications(): Promise<boolean> {

@@ -168,7 +168,10 @@ export async function checkMachine(configuration: Configuration): Promise<readon
     ...about('dataDirectory', dataDirectory, 'directory'),
     ...(isLogBesideNewData ? [] : about('log.file', log.file, 'file')),
   ];
-  const warnings = about('backups.directory', backups?.directory, 'directory');
+  const warnings = [
+    ...about('backups.directory', backups?.directory, 'directory'),
+    ...about('governance.report.directory', configuration.governance.report.directory, 'directory'),
+  ];
   for (const [name, address] of listenersOf(listen)) {
     const server = createServer((socket) => socket.destroy());
     try {

@@ -43,7 +43,7 @@ serveNode(
     ...{ self: nodeName(configuration.node), clock: systemClock(), openConnection, idcOfClient },
     webhooks: webhookSettingsOf(settings.governance.webhooks, secret(settings.peerSecret, 'peerSecret')),
     probes: probeSettingsOf(settings.governance.probes),
-    report: reportSettingsOf(settings.governance.report),
+    report: reportSettingsOf(settings.governance.report, settings.directory),
     clientPollMs: clientPollMsOf(configuration),
     redis: redisSettingsOf(configuration, secret),
     accessOfCluster: clusterAccessOf(configuration, secret),

@@ -7,7 +7,7 @@ type Tone = 'good' | 'warning' | 'bad' | 'quiet';
 export type Cell = { readonly text: string; readonly tone: Tone | null };
 
 export type ReportTable = {
-  readonly subject: 'steps' | 'losses' | 'notMoved' | 'pauses' | 'groups' | 'moves';
+  readonly subject: 'steps' | 'losses' | 'notMoved' | 'pauses' | 'groups' | 'moves' | 'clusters' | 'findings';
   readonly title: string;
   readonly columns: readonly Column[];
   readonly rows: readonly (readonly Cell[])[];
@@ -28,11 +28,12 @@ export type ReportContent = {
   readonly tables: readonly ReportTable[];
 };
 
-const cell = (text: string, tone: Tone | null = null): Cell => ({ text, tone });
-const columns = (kind: Column['kind'], ...headings: readonly string[]): Column[] =>
+export const cell = (text: string, tone: Tone | null = null): Cell => ({ text, tone });
+export const columns = (kind: Column['kind'], ...headings: readonly string[]): Column[] =>
   headings.map((heading) => ({ heading, kind }));
 
-const dateAndTime = (wallMs: number): string => new Date(wallMs).toISOString().slice(0, 19).replace('T', ' ');
+export const dateAndTime = (wallMs: number): string =>
+  new Date(wallMs).toISOString().slice(0, 19).replace('T', ' ');
 const timeOfDay = (wallMs: number | null): string => (wallMs === null ? '' : dateAndTime(wallMs).slice(11));
 const knownDuration = (durationMs: number | null): string =>
   durationMs === null ? '' : durationText(Math.round(durationMs));

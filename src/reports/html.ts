@@ -1,6 +1,6 @@
 /** A report as one page that needs nothing else: no script, no external resource. It follows the reader's colour scheme. */
 import type { DrillReport } from '../contract/drill-reports.ts';
-import { type Cell, type ReportTable, reportContent } from './content.ts';
+import { type Cell, type ReportContent, type ReportTable, reportContent } from './content.ts';
 import { html, type Markup } from './markup.ts';
 import { gapPlots, stepsPlot } from './plots.ts';
 
@@ -70,18 +70,26 @@ ${notes.map((note) => html`<p class="note">${note}</p>\n`)}`;
 }
 
 export function reportHtml(report: DrillReport): string {
-  const { title, state, headline, figures, facts, tables } = reportContent(report);
   const plotsOf = ({ subject }: ReportTable): Markup[] => {
     if (subject === 'steps') return [stepsPlot(report)];
     return subject === 'groups' ? gapPlots(report) : [];
   };
+  return pageHtml(reportContent(report), `drill ${report.id} of pollux`, plotsOf);
+}
+
+/** `origin` ends the page's title. `plotsOf` gives the plots that stand above a table. */
+export function pageHtml(
+  { title, state, headline, figures, facts, tables }: ReportContent,
+  origin = 'pollux',
+  plotsOf: (table: ReportTable) => Markup[] = () => [],
+): string {
   return html`<!doctype html>
 <html lang="en">
 <head>
 <meta charset="utf-8">
 <meta http-equiv="Content-Security-Policy" content="default-src 'none'; style-src 'unsafe-inline'; base-uri 'none'; form-action 'none'">
 <meta name="viewport" content="width=device-width, initial-scale=1">
-<title>${title}: ${state.text} (drill ${report.id} of pollux)</title>
+<title>${title}: ${state.text} (${origin})</title>
 <style>${STYLE}</style>
 </head>
 <body><main>

@@ -1,7 +1,7 @@
 /** A report as Markdown with tables, for a ticket or a wiki. Its columns line up, so it can be read as it is. */
 import type { DrillReport } from '../contract/drill-reports.ts';
 import { visibleText } from '../core/primitives/visible-text.ts';
-import { type Cell, type ReportTable, reportContent } from './content.ts';
+import { type Cell, type ReportContent, type ReportTable, reportContent } from './content.ts';
 
 /**
  * Matches the characters to escape within a line: those that start markup, a link, an entity, a formula or an emoji. An
@@ -37,8 +37,9 @@ function tableText({ columns, rows }: Pick<ReportTable, 'columns' | 'rows'>): st
     .join('\n');
 }
 
-export function reportMarkdown(report: DrillReport): string {
-  const { title, state, headline, figures, facts, tables } = reportContent(report);
+export const reportMarkdown = (report: DrillReport): string => pageMarkdown(reportContent(report));
+
+export function pageMarkdown({ title, state, headline, figures, facts, tables }: ReportContent): string {
   const summary = [
     ...figures.map(
       ({ label, value, note }) =>

@@ -10,6 +10,7 @@ import {
   type Measures,
   type SessionAssignment,
   type SessionReport,
+  SLOW_MS,
 } from '../core/streams/session-messages.ts';
 import { SDK_LIMITS } from './limits.ts';
 import type { TierPort, TimePort } from './ports.ts';
@@ -20,12 +21,14 @@ export const SDK_VERSION = '0.2.0';
 /** Counts the sends of a producer, or the handlers of a consumer. */
 export class Meter {
   readonly #totals = { succeeded: 0, failed: 0, retried: 0, deadLetters: 0 };
+  #slow = 0;
   readonly #durationMs = new Array<number>(BUCKETS.durationMs.length + 1).fill(0);
   readonly #sizeBytes = new Array<number>(BUCKETS.sizeBytes.length + 1).fill(0);
 
   /** Counts a send or a handler that has ended, also in both histograms. */
   record(end: 'succeeded' | 'failed', durationMs: number, sizeBytes: number): void {
     this.#totals[end] += 1;
+    if (durationMs > SLOW_MS) this.#slow += 1;
     countIn(this.#durationMs, BUCKETS.durationMs, durationMs);
     countIn(this.#sizeBytes, BUCKETS.sizeBytes, sizeBytes);
   }
@@ -34,8 +37,13 @@ export class Meter {
     this.#totals[total] += 1;
   }
 
-  read(): Measures {
-    return { ...this.#totals, durationMs: [...this.#durationMs], sizeBytes: [...this.#sizeBytes] };
+  read(withSlow = false): Measures {
+    return {
+      ...this.#totals,
+      ...(withSlow ? { slow: this.#slow } : {}),
+      durationMs: [...this.#durationMs],
+      sizeBytes: [...this.#sizeBytes],
+    };
   }
 }
 
@@ -70,6 +78,7 @@ export class Session {
   #sequence = 0;
   #seenAssignmentId: string | null = null;
   #failures = 0;
+  #wantsSlow = false;
   /** Whether the client has a change that pollux has not received yet. */
   #hasNews = true;
   /** Ends the report or the pause that is under way. */
@@ -133,7 +142,7 @@ export class Session {
       version: SDK_VERSION,
       idc,
       ...describe(),
-      measures: this.meter.read(),
+      measures: this.meter.read(this.#wantsSlow),
       ordersSeen: this.#seenAssignmentId,
       holdMs,
       isLeaving: this.#state === 'left',
@@ -165,6 +174,7 @@ export class Session {
     this.#state = 'reporting';
     this.#failures = 0;
     this.#seenAssignmentId = assignment.orders;
+    this.#wantsSlow = assignment.wantsSlow ?? false;
     this.#reportAfter(isEarly ? Math.max(0, sent.monotonicMs + SDK_LIMITS.reportGapMs - now.monotonicMs) : 0);
     this.#isIdle = isEarly;
     this.#settings.onAssignment(assignment);
@@ -181,6 +191,8 @@ export class Session {
 
   #refused(refusal: Refusal): void {
     this.#hasNews = true;
+    // The tier may have been restored under an older release, which refuses the count.
+    this.#wantsSlow = false;
     if (refusal.code === 'upgradeUnfinished' || refusal.code === 'unknownPath') {
       this.#state = 'withoutSessions';
       this.#reportAfter(SDK_LIMITS.noSessionsAgainMs);

@@ -23,7 +23,7 @@ export function governanceFor(t: TestContext, node: FakeNode, brokers: Brokers):
       ...brokers,
       webhooks: webhookSettingsOf(webhooksSection.parse({}), 'the peer secret'),
       probes: probeSettingsOf(probesSection.parse({})),
-      report: reportSettingsOf(reportSection.parse({})),
+      report: reportSettingsOf(reportSection.parse({}), '.'),
       idcOfClient: () => null,
       clientPollMs: 30_000,
       accessOfCluster: () => ({ account: null, tls: null, settings: { account: 'account', tls: 'tls' } }),

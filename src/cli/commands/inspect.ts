@@ -1,4 +1,56 @@
-/** `pollux inspect`. */
-import type { Complete } from '../register.ts';
+/** `pollux inspect`: the weekly report, at the terminal or in a file. */
+import { writeFile } from 'node:fs/promises';
+import { extname } from 'node:path';
+import { Command } from 'commander';
+import { commandLine } from '../../core/primitives/command-line.ts';
+import { messageOf } from '../../core/primitives/error-message.ts';
+import type { ReportContent } from '../../reports/content.ts';
+import { pageHtml } from '../../reports/html.ts';
+import { pageMarkdown } from '../../reports/markdown.ts';
+import { weeklyContent } from '../../reports/weekly.ts';
+import { done, failed, failureOutcome } from '../outcome.ts';
+import { addDefaultSubcommand, type Complete, type Register } from '../register.ts';
+import { pageText } from '../report-text.ts';
+import { forScreen, oneLine } from '../terminal.ts';
 
-export const inspect: Complete = () => undefined;
+type Options = { readonly owner?: string; readonly businessLine?: string; readonly output?: string };
+
+const RENDERERS = new Map<string, (content: ReportContent) => string>([
+  ['.html', pageHtml],
+  ['.htm', pageHtml],
+  ['.md', pageMarkdown],
+  ['.txt', pageMarkdown],
+]);
+
+const report = (command: Command, register: Register): Command =>
+  register<Options>(
+    command
+      .description('print or save the weekly report: slow, large, outdated and unused things, by owner')
+      .option('--owner <team>', "only this owner's findings")
+      .option('--business-line <name>', 'only the findings of this business line')
+      .option('-o, --output <file>', 'write the report to this .html, .md or .txt file, replacing it'),
+    async ({ client, paint, progress }, { options: { owner, businessLine, output } }) => {
+      const render = RENDERERS.get(extname(output ?? '').toLowerCase());
+      if (output !== undefined && render === undefined)
+        return failed('usage', oneLine(`the ending of ${output} names no format; use .html, .md or .txt`));
+      const { cluster } = command.optsWithGlobals<{ readonly cluster?: string }>();
+      const isNamed = command.getOptionValueSourceWithGlobals('cluster') === 'cli';
+      const query = { owner, businessLine, cluster: isNamed ? cluster : undefined };
+      const answer = await progress.during('asking for the report', client.call('weeklyReport', { query }));
+      if (!answer.ok) return failureOutcome(answer.failure);
+      const content = weeklyContent(answer.value);
+      if (output === undefined || render === undefined) {
+        const restCommand = commandLine('inspect', [], { output: 'report.html' });
+        return done(answer.value, pageText(paint, content, { idcs: [], restCommand }).trimEnd());
+      }
+      try {
+        await writeFile(output, forScreen(render(content)));
+      } catch (error) {
+        return failed('usage', oneLine(`${output} cannot be written: ${messageOf(error)}`));
+      }
+      return done({ file: output }, oneLine(`the report (${content.state.text}) is in ${output}`));
+    },
+  );
+
+export const inspect: Complete = (command, register) =>
+  addDefaultSubcommand(command, report(new Command('report'), register));

@@ -38,6 +38,7 @@ const reportSchema: z.ZodType<SessionReport> = z.object({
     failed: countSchema,
     retried: countSchema,
     deadLetters: countSchema,
+    slow: countSchema.optional(),
     durationMs: countsSchema,
     sizeBytes: countsSchema,
   }),

@@ -6,6 +6,7 @@ import type { Refusal, Result } from '../primitives/refusal.ts';
 import type { FlowViews } from './flows/views.ts';
 import type { InspectionViews } from './inspection/views.ts';
 import type { InventoryViews } from './inventory.ts';
+import type { NotificationViews } from './notices.ts';
 import type { ReportViews } from './report/views.ts';
 import type { ConsumerBacklog, StreamsBacklog } from './samples.ts';
 
@@ -50,11 +51,10 @@ export type SampledClients = Pick<ClientList, 'clients' | 'leftOff' | 'undeclare
 };
 
 /** The read-only questions that the worker answers from its memory. Each is a function of one query. */
-export type Views = FlowViews & InspectionViews & ReportViews & InventoryViews;
+export type Views = NotificationViews & FlowViews & InspectionViews & ReportViews & InventoryViews;
 
-type ViewOf<Name extends keyof Views> = Views[Name] & ((query: never) => unknown);
-export type ViewQuery<Name extends keyof Views> = Parameters<ViewOf<Name>>[0];
-export type ViewAnswer<Name extends keyof Views> = Awaited<ReturnType<ViewOf<Name>>>;
+export type ViewQuery<Name extends keyof Views> = Parameters<Views[Name]>[0];
+export type ViewAnswer<Name extends keyof Views> = Awaited<ReturnType<Views[Name]>>;
 
 export type GovernancePort = {
   view<Name extends keyof Views>(name: Name, query: ViewQuery<Name>): Promise<Result<ViewAnswer<Name>>>;

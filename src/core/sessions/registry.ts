@@ -21,7 +21,7 @@ import { accepted, type Result, refused } from '../primitives/refusal.ts';
 import { pushTo } from '../routing/allocate.ts';
 import type { Command } from '../state/command.ts';
 import { findGroup, findTopic } from '../state/queries.ts';
-import { CONSUMERS_LEVEL } from '../state/state-parts.ts';
+import { CONSUMERS_LEVEL, GOVERNANCE_LEVEL } from '../state/state-parts.ts';
 import { queueCount, type SessionAssignment, type SessionReport } from '../streams/session-messages.ts';
 import { ProducerGaps } from './gaps.ts';
 import { POLL_LIMITS, SESSION_LIMITS } from './limits.ts';
@@ -442,7 +442,8 @@ export class SessionRegistry {
       problems: all.slice(0, SESSION_LIMITS.problemsPerSession),
       ...(place === null && this.gaps.areWanted ? { wantsGaps: true } : {}),
     };
-    return accepted({ orders: fingerprint(JSON.stringify(content)), ...content, wallMs });
+    const wanted = this.#context.state().featureLevel >= GOVERNANCE_LEVEL ? { wantsSlow: true } : {};
+    return accepted({ orders: fingerprint(JSON.stringify(content)), ...content, ...wanted, wallMs });
   }
 
   #send(requester: Requester, { place }: Session, assignment: Result<SessionAssignment>): void {

@@ -16,12 +16,17 @@ export const BUCKETS = {
   sizeBytes: [64, 256, 1_024, 4_096, 16_384, 65_536, 262_144],
 } as const;
 
+/** A send or a handler that takes longer than this counts as slow. */
+export const SLOW_MS = 800;
+
 /** Totals since the session began: of sends for a producer, and of handlers for a consumer. */
 export type Measures = {
   readonly succeeded: number;
   readonly failed: number;
   readonly retried: number;
   readonly deadLetters: number;
+  /** Those that took longer than `SLOW_MS`. Sent only after an answer with `wantsSlow`: older nodes refuse the field. */
+  readonly slow?: number | undefined;
   readonly durationMs: readonly number[];
   readonly sizeBytes: readonly number[];
 };
@@ -118,6 +123,8 @@ export type SessionAssignment = {
   readonly problems: readonly Refusal[];
   /** A drill is under way, so a producer should report the times in which its writes went unacknowledged. */
   readonly wantsGaps?: boolean | undefined;
+  /** Every node accepts the count of slow sends or handlers. */
+  readonly wantsSlow?: boolean | undefined;
   /** The answering node's wall clock, by which a client checks its own clock. */
   readonly wallMs: number;
 };

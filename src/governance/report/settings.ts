@@ -1,2 +1,11 @@
 /** The node's settings for the weekly report. */
-export type ReportSettings = Record<never, never>;
+import type { VersionRules } from '../../core/governance/report/client-week.ts';
+
+export type ReportSchedule = {
+  readonly directory: string;
+  readonly intervalSeconds: number;
+  readonly keep: number;
+};
+
+/** Without a `schedule` the report is made only on request. */
+export type ReportSettings = { readonly clients: VersionRules; readonly schedule: ReportSchedule | null };

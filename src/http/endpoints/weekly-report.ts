@@ -1,8 +1,9 @@
-/** Serves weekly-report. */
+/** Serves the weekly report, which the governance worker makes. */
 import { ENDPOINTS } from '../../contract/endpoints.ts';
-import { accepted } from '../../core/primitives/refusal.ts';
 import { serve } from '../endpoint.ts';
 
 export const weeklyReportHandlers = {
-  weeklyReport: serve(ENDPOINTS.weeklyReport, () => accepted({})),
+  weeklyReport: serve(ENDPOINTS.weeklyReport, ({ query, ports }) =>
+    ports.governance.view('weeklyReport', query),
+  ),
 };

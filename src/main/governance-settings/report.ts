@@ -1,7 +1,53 @@
 /** The section `governance.report` of the configuration file. */
+import { resolve } from 'node:path';
 import { z } from 'zod';
+import { WEEK_MS } from '../../core/governance/report/findings.ts';
 import type { ReportSettings } from '../../governance/report/settings.ts';
 
-export const reportSection = z.strictObject({}).prefault({}).describe('The weekly report.');
+const VERSION_FORM = 'has to be a version with three numbers, such as 4.9.0';
+const version = z
+  .string(VERSION_FORM)
+  .regex(/^\d+\.\d+\.\d+$/, VERSION_FORM)
+  .meta({ title: 'version' });
 
-export const reportSettingsOf = (_section: z.output<typeof reportSection>): ReportSettings => ({});
+const versionRule = (clients: string) =>
+  z
+    .strictObject({
+      oldest: version.optional().describe('The report names clients that are older than this version.'),
+      barred: z
+        .array(version)
+        .max(100)
+        .default([])
+        .describe('The report names clients of these versions first.'),
+    })
+    .prefault({})
+    .describe(`The accepted versions of ${clients}.`);
+
+export const reportSection = z
+  .strictObject({
+    directory: z
+      .string()
+      .min(1)
+      .meta({ title: 'path' })
+      .optional()
+      .describe('With a directory, the node writes the report there on a schedule, as text and as HTML.'),
+    intervalSeconds: z
+      .int()
+      .min(1)
+      .default(WEEK_MS / 1_000)
+      .describe('The time between two reports.'),
+    keep: z.int().min(1).max(1_000).default(26).describe('The number of reports to keep.'),
+    sdk: versionRule("pollux's SDK"),
+    rocketmq: versionRule("RocketMQ's Java client"),
+  })
+  .prefault({})
+  .describe('The weekly report.');
+
+/** A relative directory counts from `base`, the directory of the configuration file. */
+export const reportSettingsOf = (
+  { directory, intervalSeconds, keep, sdk, rocketmq }: z.output<typeof reportSection>,
+  base: string,
+): ReportSettings => ({
+  clients: { sdk, rocketmq },
+  schedule: directory === undefined ? null : { directory: resolve(base, directory), intervalSeconds, keep },
+});
