@@ -54,7 +54,7 @@ groups:
       - alert: PolluxCriticalAlert
         expr: >-
           max by (job, name, subject, group, broker_set, server, topic, consumer_group, application)
-          (pollux_alert{severity="critical", subject!="node"})
+          (pollux_alert{severity="critical", subject!~"node|application"})
         for: 30s
         labels: { severity: critical }
         annotations:
@@ -122,11 +122,13 @@ groups:
             Check the load of its host, and the network to its master. If it is in the sync set, writers may be
             waiting for it.
 
-      # The alert `degraded` has two rules of its own above.
+      # The alert `degraded` has two rules of its own above. Of the alerts about applications, operators get only
+      # `webhookFails`, because the webhook may be the owner's only channel.
       - alert: PolluxNeedsOperator
         expr: >-
           max by (job, name, subject, group, broker_set, server, topic, consumer_group, application)
-          (pollux_alert{severity="warning", subject!="node", name!="degraded"})
+          (pollux_alert{severity="warning", subject!~"node|application", name!="degraded"}
+          or pollux_alert{name="webhookFails", silenced!="true"})
         for: 2m
         labels: { severity: warning }
         annotations:
@@ -141,6 +143,28 @@ groups:
           summary: "Automatic failover has been paused for an hour (scope {{ $labels.scope }})."
           description: >-
             `pollux automation list` says who paused it, and why. If that work is over, run `pollux automation resume`.
+
+  # The alerts that belong to an application. Alertmanager routes them by the label `owner`.
+  - name: pollux-owners
+    interval: 5s
+    rules:
+      # There is no `for`, because pollux has already waited. Nodes hide their alerts after 10 s without a leader, and
+      # `keep_firing_for` (Prometheus 2.42 or later) bridges such an election.
+      - alert: PolluxOwnerAlert
+        expr: >-
+          max by (job, name, severity, application, owner, class, group, topic, consumer_group)
+          (pollux_alert{silenced="false"})
+        keep_firing_for: 30s
+        annotations:
+          summary: >-
+            {{ $labels.application }} has the alert {{ $labels.name }}
+            {{- with $labels.topic }}, topic {{ . }}{{ end }}
+            {{- with $labels.consumer_group }}, consumer group {{ . }}{{ end }}.
+          description: "`pollux alerts` prints it with its figures and the next step."
+          cause: >-
+            {{ with printf "pollux_flow_cause{job=%q, application=%q, topic=%q, consumer_group=%q}"
+            $labels.job $labels.application $labels.topic $labels.consumer_group | query }}
+            {{- . | first | label "cause" }}{{ end }}
 
   # The nodes themselves.
   - name: pollux-nodes

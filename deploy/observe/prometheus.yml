@@ -1,10 +1,16 @@
 # One job for each tier. Its name has to begin with `pollux`: the rules and dashboards find the nodes by that.
 global:
-  scrape_interval: 15s
+  scrape_interval: 10s
   evaluation_interval: 15s
 
 rule_files:
   - alerts.yml
+
+# alertmanager.yml is an example of its routes.
+alerting:
+  alertmanagers:
+    - static_configs:
+        - targets: ["127.0.0.1:9093"]
 
 scrape_configs:
   - job_name: pollux

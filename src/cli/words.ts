@@ -116,8 +116,10 @@ export const severityText = (paint: Paint, severity: Severity): string =>
 
 function alertText(paint: Paint, alert: AlertAnswer): string {
   const { name, severity } = nameAndSeverity(alert);
-  const place = alert.node === undefined ? `${alert.cluster}/${alert.group}` : `node ${alert.node}`;
-  const detail = oneLine(subjectDetail(alert));
+  const { node, subject, owner, silenced } = alert;
+  const place = node === undefined ? `${subject?.cluster ?? alert.cluster}/${alert.group}` : `node ${node}`;
+  const details = [subjectDetail(alert), owner && `owner ${owner}`, silenced && 'silenced'];
+  const detail = oneLine(details.filter(Boolean).join(', '));
   const head = `${place} ${name} since ${timeText(alert.sinceWallMs)} (${severityText(paint, severity)}${detail && `, ${detail}`})`;
   return `${paint.bad('!')} ${head}\n  ${oneLine(alert.message)}`;
 }

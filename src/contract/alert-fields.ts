@@ -12,8 +12,8 @@ export function nameAndSeverity(alert: AlertAnswer): { readonly name: string; re
  * Names the server, topic, consumer group or application that an alert is about, such as `topic orders`. Empty for an
  * alert about a whole group or a node.
  */
-export function subjectDetail({ subject }: AlertAnswer): string {
-  const { server, topic, consumerGroup, application } = subject ?? {};
+export function subjectDetail(alert: AlertAnswer): string {
+  const { server, topic, consumerGroup, application = alert.application } = alert.subject ?? {};
   const parts = { server, topic, 'consumer group': consumerGroup, application };
   return Object.entries(parts)
     .flatMap(([kind, name]) => (name === undefined ? [] : `${kind} ${name}`))

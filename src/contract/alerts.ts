@@ -35,7 +35,7 @@ export const alertSchema = z.object({
    */
   node: knownNameSchema.optional(),
   /**
-   * The alert's class, which is coarser than `name`. The list is fixed, because released clients accept no other value.
+   * The alert's category, which is coarser than `name`. The list is fixed, because released clients accept no other value.
    */
   code: z.enum(ALERT_CODES),
   /** A copy of `name`, present only if it differs from `code`. */
@@ -43,6 +43,16 @@ export const alertSchema = z.object({
   /** What happened, and the command that helps. */
   message: z.string(),
   sinceWallMs: wallMsSchema,
+  /**
+   * The application that the alert belongs to, in the subject's cluster. This and the next three fields are present
+   * only for such an alert, and only in the list of alerts and in the status.
+   */
+  application: knownNameSchema.optional(),
+  owner: z.string().optional(),
+  /** The application's service class, `S1` to `S4`. */
+  class: z.string().optional(),
+  /** True while a silence keeps the alert from the application's webhook and from Alertmanager. */
+  silenced: z.boolean().optional(),
 });
 
 export type AlertAnswer = z.infer<typeof alertSchema>;

@@ -5,6 +5,7 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { type Alert, isNamed, isTrouble, mostSevere } from '../core/alerts/board.ts';
 import { ALERT_CODES } from '../core/alerts/released.ts';
+import { ownerOfAlerts } from '../core/governance/alert-owners.ts';
 import type { NodeApi } from '../core/node/node-api.ts';
 import { SERVER_STATES, type ServerHealth } from '../core/node/server-health.ts';
 import { tierHealth } from '../core/node/tier-health.ts';
@@ -27,6 +28,7 @@ export async function setHealth(
   measures: Measures,
   nodeApi: NodeApi,
   nodeAlerts: readonly Alert[],
+  wallMs: number,
 ): Promise<void> {
   const servers = nodeApi.serverHealth();
   await nextTurn();
@@ -34,13 +36,17 @@ export async function setHealth(
   for (const state of SERVER_STATES)
     measures.set('pollux_servers', { state }, servers.filter((server) => server.state === state).length);
   measures.set('pollux_health', {}, HEALTH_VALUES[tierHealth(nodeApi, servers, nodeAlerts).level]);
-  setAlerts(measures, alerts);
+  setAlerts(measures, alerts, ownerOfAlerts(nodeApi.state(), wallMs));
   setReleasedAlerts(measures, nodeApi, alerts);
   await nextTurn();
   setWrites(measures, nodeApi, servers, alerts);
 }
 
-function setAlerts(measures: Measures, alerts: readonly Alert[]): void {
+function setAlerts(
+  measures: Measures,
+  alerts: readonly Alert[],
+  ownerOf: ReturnType<typeof ownerOfAlerts>,
+): void {
   measures.clear('pollux_alert');
   for (const { name, severity, subject } of mostSevere(alerts, LIMITS.alertsListed)) {
     const {
@@ -52,6 +58,7 @@ function setAlerts(measures: Measures, alerts: readonly Alert[]): void {
       consumerGroup = '',
       application = '',
     } = subject;
+    const found = ownerOf({ name, subject });
     const place = kind === 'brokerSet' ? { group: '', broker_set: group } : { group, broker_set: '' };
     const labels = {
       name,
@@ -62,7 +69,10 @@ function setAlerts(measures: Measures, alerts: readonly Alert[]): void {
       server,
       topic,
       consumer_group: consumerGroup,
-      application,
+      application: found?.key ?? application,
+      owner: found?.application.owner ?? '',
+      class: found?.application.class ?? '',
+      silenced: found === null ? '' : String(found.silence !== null),
     };
     measures.set('pollux_alert', labels, 1);
   }

@@ -8,6 +8,7 @@ import type { TierEvent } from '../core/context/effects.ts';
 import type { BrokerAnswer } from '../core/context/rocketmq-port.ts';
 import type { ClientFigures } from '../core/context/session-requests.ts';
 import type { Observation } from '../core/detection/evidence.ts';
+import type { GovernancePort } from '../core/governance/port.ts';
 import type { NodeApi } from '../core/node/node-api.ts';
 import type { ClockPort } from '../core/node/ports.ts';
 import { LIMITS, STATE_SHARES } from '../core/primitives/limits.ts';
@@ -28,6 +29,7 @@ import type { NodeLogger } from '../platform/logger.ts';
 import { createMetrics, type NodeMetrics as Measures } from '../platform/metrics.ts';
 import type { AnswerTimes } from '../platform/peers/answer-times.ts';
 import { brokerMeasures } from './broker-measures.ts';
+import { flowMeasures } from './flow-measures.ts';
 import { setHealth } from './health-measures.ts';
 import type { NodeAlerts } from './node-alerts.ts';
 import { rocketmqAnswers } from './rocketmq-answers.ts';
@@ -257,6 +259,7 @@ type MetricSources = {
   readonly clock: ClockPort;
   readonly alerts?: Pick<NodeAlerts, 'list'>;
   readonly guards?: { show(measures: Measures): void };
+  readonly governance?: () => GovernancePort;
   readonly stateBytes?: () => ShareBytes;
   readonly logger?: Pick<NodeLogger, 'figures'>;
 };
@@ -288,8 +291,10 @@ export function nodeMetrics(sources: MetricSources): NodeMetrics {
     () => nodeApi.state().brokerSetHistory,
     () => clock.now().wallMs,
   );
+  const setFlows = flowMeasures(measures, sources);
   return {
     text: async () => {
+      await setFlows();
       await setLargeGauges(measures, sources, [brokers, answers]);
       setConsensus(measures, nodeApi);
       setPeers(measures, peers());
@@ -328,7 +333,7 @@ async function setLargeGauges(
     () => setGroups(measures, nodeApi.state(), clock.now().wallMs),
     () => setBrokerSets(measures, nodeApi.state()),
     () => setBrokerEvidence(measures, nodeApi),
-    () => setHealth(measures, nodeApi, alerts?.list() ?? []),
+    () => setHealth(measures, nodeApi, alerts?.list() ?? [], clock.now().wallMs),
     () => setEvidence(measures, nodeApi),
     () => setTraffic(measures, nodeApi),
   ];

@@ -10,6 +10,7 @@ import { BackupSchedule } from '../backup/schedule.ts';
 import type { AlertChange } from '../core/alerts/board.ts';
 import type { CoordinatorOptions } from '../core/context/context.ts';
 import type { RocketmqPort } from '../core/context/rocketmq-port.ts';
+import type { GovernancePort } from '../core/governance/port.ts';
 import { NodeLoop } from '../core/node/node-loop.ts';
 import type { ClockPort, DriverPort, LogPort, NodeOptions } from '../core/node/ports.ts';
 import { must } from '../core/primitives/assert.ts';
@@ -175,7 +176,7 @@ async function openNode(
   clock.follow(runtime);
   const nodeApi = runtime.nodeApi();
   const findings = () => [...runtime.nodeFindings(), ...accessFindings(self, rocketmq, state())];
-  const { alerts, metrics } = watchNode(transport, runtime, findings, shared);
+  const { alerts, metrics } = watchNode(transport, runtime, findings, shared, () => governance);
   const governance = openGovernance(configuration, { ...shared, nodeApi, transport, secret });
   const voters = membership.voters.length;
   const parts = { ...shared, runtime, metrics, alerts, transport, secret, governance, voters };
@@ -220,6 +221,7 @@ function watchNode(
     logger,
     guards,
   }: { readonly clock: ClockPort; readonly logger: NodeLogger; readonly guards: Guards },
+  governance: () => GovernancePort,
 ) {
   const ports = {
     ...{ nodeApi: runtime.nodeApi(), clock, logger },
@@ -229,7 +231,7 @@ function watchNode(
     publish: (change: AlertChange) => runtime.publishAlert(change),
   };
   const alerts = watchNodeAlerts(ports, findings);
-  const metrics = nodeMetrics({ ...ports, guards, alerts });
+  const metrics = nodeMetrics({ ...ports, guards, alerts, governance });
   runtime.nodeApi().subscribe((event) => metrics.published(event));
   return { alerts, metrics };
 }

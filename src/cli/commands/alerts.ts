@@ -6,15 +6,15 @@ import { counted } from '../../core/primitives/figure-text.ts';
 import { askForStatus } from '../ask-for-status.ts';
 import { done, failed, failureOutcome, type Outcome } from '../outcome.ts';
 import { addDefaultSubcommand, type Complete, type Invocation } from '../register.ts';
-import { facts, type Paint, table } from '../terminal.ts';
+import { facts, oneLine, type Paint, table } from '../terminal.ts';
 import { alertLines, severityText } from '../words.ts';
 
-type ListOptions = { readonly severity?: Severity };
+type ListOptions = { readonly severity?: Severity; readonly owner?: string; readonly application?: string };
 
 /** Takes the alerts from the status, because nodes of every release serve that. Prefers an up-to-date node. */
 async function list(
   { connection, paint, progress }: Invocation,
-  { severity = 'notice' }: ListOptions,
+  { severity = 'notice', owner, application }: ListOptions,
 ): Promise<Outcome> {
   const answer = await progress.during('asking for the alerts', askForStatus(connection));
   if (!answer.ok) return failureOutcome(answer.failure);
@@ -22,10 +22,13 @@ async function list(
   const leftOut = answer.value.leftOut?.alerts ?? 0;
   const alerts = answer.value.alerts
     .map((alert) => ({ ...alert, ...nameAndSeverity(alert) }))
-    .filter((alert) => SEVERITIES.indexOf(alert.severity) <= SEVERITIES.indexOf(severity));
+    .filter((alert) => SEVERITIES.indexOf(alert.severity) <= SEVERITIES.indexOf(severity))
+    .filter((alert) => owner === undefined || alert.owner === owner)
+    .filter((alert) => application === undefined || alert.application === application);
+  const whose = [owner && ` of the owner ${owner}`, application && ` of the application ${application}`];
   const isUnwell = alerts.length === 0 && health !== undefined && health.level !== 'ok';
   const lines = [
-    alerts.length === 0 ? 'no alerts' : `${alertLines(paint, alerts)}\n`,
+    alerts.length === 0 ? oneLine(`no alerts${whose.join('')}`) : `${alertLines(paint, alerts)}\n`,
     alerts.length > 0 &&
       `${counted(alerts.length, 'alert')}; 'pollux alerts explain NAME' says more about one`,
     leftOut > 0 && `${leftOut} less severe ones are left out`,
@@ -79,7 +82,11 @@ export const alerts: Complete = (command, register) => {
   addDefaultSubcommand(
     command,
     register<ListOptions>(
-      new Command('list').description('list the active alerts, the most severe first').addOption(severity),
+      new Command('list')
+        .description('list the active alerts, the most severe first')
+        .addOption(severity)
+        .option('--owner <team>', "only alerts of this owner's applications")
+        .option('--application <name>', 'only alerts of this application'),
       (invocation, { options }) => list(invocation, options),
     ),
   );

@@ -1,4 +1,105 @@
-/** `pollux silence`. */
-import type { Complete } from '../register.ts';
+/** `pollux silence`: keeps an application's alerts from its webhook and from Alertmanager for a time. */
+import { Command } from 'commander';
+import type { SilenceAnswer } from '../../contract/notifications.ts';
+import { commandLine } from '../../core/primitives/command-line.ts';
+import { counted } from '../../core/primitives/figure-text.ts';
+import { readDuration } from '../option-values.ts';
+import { done, failureOutcome, type Outcome } from '../outcome.ts';
+import { addDefaultSubcommand, type Complete, type Invocation } from '../register.ts';
+import { oneLine, table } from '../terminal.ts';
+import { timeText } from '../words.ts';
 
-export const silence: Complete = () => undefined;
+type AddOptions = {
+  readonly alert?: string;
+  readonly topic?: string;
+  readonly consumerGroup?: string;
+  /** How long the silence lasts, in milliseconds. */
+  readonly for: number;
+  readonly reason: string;
+};
+
+function scopeText({ alert, topic, consumerGroup }: SilenceAnswer): string {
+  const parts = [
+    alert ?? 'all alerts',
+    topic && `topic ${topic}`,
+    consumerGroup && `consumer group ${consumerGroup}`,
+  ];
+  return parts.filter(Boolean).join(', ');
+}
+
+async function add(
+  { client, cluster, progress }: Invocation,
+  application: string,
+  { alert, topic, consumerGroup, for: forMs, reason }: AddOptions,
+): Promise<Outcome> {
+  const body = { application, alert, topic, consumerGroup, forMs, reason };
+  const answer = await progress.during(
+    'adding the silence',
+    client.call('silenceAdd', { query: { cluster }, body }),
+  );
+  if (!answer.ok) return failureOutcome(answer.failure);
+  const { silence, alerts } = answer.value;
+  const lines = [
+    oneLine(
+      `silenced ${cluster}/${application} (${scopeText(silence)}) until ${timeText(silence.untilWallMs)}`,
+    ),
+    `it covers ${counted(alerts.length, 'raised alert')} now; '${commandLine('silence remove', [silence.id])}' ends it`,
+  ];
+  return done(answer.value, lines.join('\n'));
+}
+
+async function list(
+  { client, cluster, paint, progress }: Invocation,
+  application?: string,
+): Promise<Outcome> {
+  const query = application === undefined ? {} : { cluster, application };
+  const answer = await progress.during('asking for the silences', client.call('silenceList', { query }));
+  if (!answer.ok) return failureOutcome(answer.failure);
+  const rows = answer.value.silences.map((one) => [
+    one.id,
+    `${one.cluster}/${one.application}`,
+    scopeText(one),
+    timeText(one.untilWallMs),
+    one.by,
+    one.reason,
+  ]);
+  const head = ['ID', 'APPLICATION', 'COVERS', 'UNTIL', 'BY', 'REASON'];
+  return done(answer.value, rows.length === 0 ? 'no silences' : table(paint, head, rows));
+}
+
+async function remove({ client, progress }: Invocation, id: string): Promise<Outcome> {
+  const answer = await progress.during(
+    'ending the silence',
+    client.call('silenceRemove', { parameters: { id } }),
+  );
+  return answer.ok ? done(answer.value, `silence ${id} has ended`) : failureOutcome(answer.failure);
+}
+
+export const silence: Complete = (command, register) => {
+  addDefaultSubcommand(
+    command,
+    register(
+      new Command('list').description('list the silences that are in force').argument('[application]'),
+      (invocation, { positionals: [application] }) => list(invocation, application),
+    ),
+  );
+  command.addCommand(
+    register<AddOptions>(
+      new Command('add')
+        .description("keep an application's alerts from its webhook and from Alertmanager; they stay listed")
+        .argument('<application>')
+        .option('--alert <name>', 'only alerts of this name, such as backlogTooLarge')
+        .option('--topic <topic>', 'only alerts about this topic')
+        .option('--consumer-group <group>', 'only alerts about this consumer group')
+        .requiredOption('--for <duration>', 'how long, such as 30m or 2h; at most 30d', readDuration)
+        .requiredOption('--reason <text>', 'why; shown in the list and in the history'),
+      (invocation, { positionals: [application = ''], options }) => add(invocation, application, options),
+    ),
+  );
+  command.addCommand(
+    register(
+      new Command('remove').description('end a silence before its time').argument('<id>'),
+      (invocation, { positionals: [id = ''] }) => remove(invocation, id),
+    ),
+  );
+};

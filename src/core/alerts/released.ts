@@ -40,4 +40,4 @@ export const nameOfReleased = ({ code, cause }: ReleasedName): string =>
  * `(tier)`, which cannot collide with a valid name.
  */
 export const releasedGroup = ({ group, node, application }: AlertSubject): GroupKey =>
-  group ?? parseGroupKey(`(tier)/${node ?? application}`);
+  group ?? parseGroupKey(`(tier)/${node ?? application?.slice(application.indexOf('/') + 1)}`);

@@ -60,7 +60,10 @@ export const subjectKey = ({
   topic,
   consumerGroup,
   application,
-}: AlertSubject): string =>
-  `${kind}/${node ?? application ?? group}${part(server)}${part(topic)}${part(consumerGroup)}`;
+}: AlertSubject): string => {
+  // An empty topic keeps an application's consumer group apart from a topic of the same name.
+  const ofTopic = part(topic ?? (consumerGroup === undefined ? undefined : ''));
+  return `${kind}/${node ?? application ?? group}${part(server)}${ofTopic}${part(consumerGroup)}`;
+};
 
 const part = (name: string | undefined): string => (name === undefined ? '' : `/${name}`);

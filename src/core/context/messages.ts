@@ -26,13 +26,18 @@ import {
 import type { BrokerAnswer, BrokerAsk } from './rocketmq-port.ts';
 
 const ofGroup = { group: groupKeySchema };
-const alertSubjectSchema: z.ZodType<AlertSubject> = z.discriminatedUnion('kind', [
+const ofApplication = { kind: z.literal('application'), application: z.string() };
+const alertSubjectSchema: z.ZodType<AlertSubject> = z.union([
   z.object({ kind: z.literal('group'), ...ofGroup }),
   z.object({ kind: z.literal('brokerSet'), ...ofGroup }),
   z.object({ kind: z.literal('server'), ...ofGroup, server: replicaIdSchema }),
   z.object({ kind: z.literal('topic'), ...ofGroup, topic: z.string() }),
   z.object({ kind: z.literal('consumerGroup'), ...ofGroup, topic: z.string(), consumerGroup: z.string() }),
-  z.object({ kind: z.literal('application'), application: z.string() }),
+  // The first form that fits is taken, and it drops the fields that it does not name.
+  z.object({ ...ofApplication, topic: z.string(), consumerGroup: z.string() }),
+  z.object({ ...ofApplication, topic: z.string() }),
+  z.object({ ...ofApplication, consumerGroup: z.string() }),
+  z.object(ofApplication),
 ]);
 
 /** An alert as the leader sends it to other nodes. Older releases neither read nor send `severity` and `subject`. */

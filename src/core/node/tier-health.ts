@@ -60,7 +60,7 @@ export const serverTrouble = ({ role, state, group, id }: ServerHealth): Trouble
 const alertTrouble = (alert: Alert): Trouble => ({
   isCritical: isCritical(alert),
   what: alert.name,
-  who: alert.subject.node ?? releasedGroup(alert.subject),
+  who: alert.subject.node ?? alert.subject.application ?? releasedGroup(alert.subject),
 });
 
 type HealthApi = Pick<NodeApi, 'state' | 'isCurrent' | 'alerts' | 'nodeHealth'>;

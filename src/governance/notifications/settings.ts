@@ -1,2 +1,8 @@
 /** The node's settings for webhooks. */
-export type WebhookSettings = Record<never, never>;
+export type WebhookSettings = {
+  /** Host names or addresses, each with an optional port. A name may begin with `*.`. */
+  readonly allowedHosts: readonly string[];
+  readonly timeoutMs: number;
+  /** The key from which each application's signing secret is derived. It is the same on all nodes. */
+  readonly rootKey: Uint8Array;
+};

@@ -3,9 +3,23 @@ import type { AlertAnswer } from '../../contract/alerts.ts';
 import { ENDPOINTS } from '../../contract/endpoints.ts';
 import { type Alert, mostSevere } from '../../core/alerts/board.ts';
 import { releasedGroup, releasedName } from '../../core/alerts/released.ts';
+import type { AlertSubject } from '../../core/alerts/subject.ts';
+import { ownerOfAlerts } from '../../core/governance/alert-owners.ts';
+import { parseGroupKey } from '../../core/primitives/identifiers.ts';
 import { LIMITS } from '../../core/primitives/limits.ts';
 import { accepted } from '../../core/primitives/refusal.ts';
-import { keyParts, serve } from '../endpoint.ts';
+import { type HttpListenerPorts, keyParts, serve } from '../endpoint.ts';
+
+/** The two names in an application's key `cluster/name`. */
+export function applicationParts(key: string): { readonly cluster: string; readonly application: string } {
+  const { cluster, group: application } = keyParts(parseGroupKey(key));
+  return { cluster, application };
+}
+
+function subjectAnswer(subject: AlertSubject): NonNullable<AlertAnswer['subject']> {
+  if (subject.kind === 'application') return { ...subject, ...applicationParts(subject.application) };
+  return subject.group === undefined ? subject : { ...subject, ...keyParts(subject.group) };
+}
 
 export function alertAnswer(alert: Alert): AlertAnswer {
   const { id, name, severity, subject, message, sinceWallMs } = alert;
@@ -13,7 +27,7 @@ export function alertAnswer(alert: Alert): AlertAnswer {
     id,
     name,
     severity,
-    subject: subject.group === undefined ? subject : { ...subject, ...keyParts(subject.group) },
+    subject: subjectAnswer(subject),
     ...keyParts(releasedGroup(subject)),
     ...(subject.node === undefined ? {} : { node: subject.node }),
     ...releasedName(alert),
@@ -22,14 +36,32 @@ export function alertAnswer(alert: Alert): AlertAnswer {
   };
 }
 
-export function listedAlerts(all: readonly Alert[]): {
+export function listedAlerts(
+  all: readonly Alert[],
+  { nodeApi, clock }: Pick<HttpListenerPorts, 'nodeApi' | 'clock'>,
+): {
   readonly alerts: AlertAnswer[];
   readonly leftOut: number;
 } {
-  const alerts = mostSevere(all, LIMITS.alertsListed).map(alertAnswer);
+  const ownerOf = ownerOfAlerts(nodeApi.state(), clock.now().wallMs);
+  const alerts = mostSevere(all, LIMITS.alertsListed).map((alert): AlertAnswer => {
+    const found = ownerOf(alert);
+    if (found === null) return alertAnswer(alert);
+    const { name: application, owner, class: serviceClass } = found.application;
+    return {
+      ...alertAnswer(alert),
+      application,
+      owner,
+      class: serviceClass,
+      silenced: found.silence !== null,
+    };
+  });
   return { alerts, leftOut: all.length - alerts.length };
 }
 
-export const alertList = serve(ENDPOINTS.alertList, ({ ports: { nodeApi, nodeAlerts } }) =>
-  accepted({ ...listedAlerts([...nodeAlerts(), ...nodeApi.alerts()]), stale: !nodeApi.isCurrent() }),
+export const alertList = serve(ENDPOINTS.alertList, ({ ports: { nodeApi, nodeAlerts, clock } }) =>
+  accepted({
+    ...listedAlerts([...nodeAlerts(), ...nodeApi.alerts()], { nodeApi, clock }),
+    stale: !nodeApi.isCurrent(),
+  }),
 );

@@ -116,12 +116,13 @@ function rankOf(server: ServerHealth): number {
 async function healthView({
   nodeApi,
   nodeAlerts,
+  clock,
 }: HttpListenerPorts): Promise<Pick<StatusAnswer, 'health' | 'servers' | 'alerts' | 'leftOut'>> {
   const rows = nodeApi.serverHealth();
   await nextTurn();
   const servers = rows.toSorted((one, other) => rankOf(one) - rankOf(other));
   const ofNodes = nodeAlerts();
-  const { alerts, leftOut } = listedAlerts([...ofNodes, ...nodeApi.alerts()]);
+  const { alerts, leftOut } = listedAlerts([...ofNodes, ...nodeApi.alerts()], { nodeApi, clock });
   return {
     health: tierHealth(nodeApi, servers, ofNodes),
     servers: servers.slice(0, MOST_SERVERS).map(serverView),

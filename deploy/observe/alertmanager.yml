@@ -1,0 +1,27 @@
+# An example: owners hear of their applications' alerts, and the operators hear of everything else.
+# Only the rule PolluxOwnerAlert sets the label `owner`. Its value is the `owner` of the application's file.
+route:
+  receiver: operators
+  group_by: [job, alertname]
+  routes:
+    - matchers: ['alertname="PolluxOwnerAlert"']
+      # pollux has already waited for the condition to last, so a longer wait here only delays the owner.
+      group_by: [job, application]
+      group_wait: 1s
+      group_interval: 10s
+      repeat_interval: 4h
+      # An owner without a route of their own stays with the operators.
+      routes:
+        - matchers: ['owner="team-orders"', 'class="S1"']
+          receiver: team-orders-pager
+        - matchers: ['owner="team-orders"']
+          receiver: team-orders
+        - matchers: ['owner="team-billing"']
+          receiver: team-billing
+
+# Give each receiver the integration that its team uses, such as `webhook_configs`, `email_configs` or `pagerduty_configs`.
+receivers:
+  - name: operators
+  - name: team-orders-pager
+  - name: team-orders
+  - name: team-billing
