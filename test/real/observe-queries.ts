@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { parse } from 'yaml';
 import { z } from 'zod';
 import { ALERTS, type AlertEntry } from '../../src/core/alerts/catalogue.ts';
+import { CAUSES } from '../../src/core/primitives/backlog-causes.ts';
 import { METRICS } from '../../src/platform/metrics.ts';
 import { repositoryRoot } from '../support/repository.ts';
 
@@ -21,7 +22,8 @@ const rulesSchema = z.object({
         z.object({
           alert: z.string(),
           expr: z.string(),
-          labels: z.object({ severity: z.enum(['warning', 'critical']) }),
+          /** A rule without it passes on the severity of pollux's own alert. */
+          labels: z.object({ severity: z.enum(['warning', 'critical']) }).optional(),
           /** The description is the next step. */
           annotations: z.object({ summary: z.string().min(1), description: z.string().min(1) }),
         }),
@@ -88,7 +90,7 @@ export function seriesOf(page: string): Series[] {
 }
 
 /** `pollux_alert` has a series only while an alert is up. These stand for all that the catalogue allows. */
-export const seriesOfCatalogue = (): Series[] =>
+const seriesOfAlerts = (): Series[] =>
   Object.entries<AlertEntry>(ALERTS).flatMap(([name, { severity, subjects }]) =>
     subjects.map((subject) => ({
       name: 'pollux_alert',
@@ -98,6 +100,24 @@ export const seriesOfCatalogue = (): Series[] =>
       ]),
     })),
   );
+
+/** The series that only a tier with applications has. `owner-alerts.test.ts` reads real ones. */
+const seriesOfOwners = (): Series[] => [
+  ...['true', 'false'].map((silenced) => ({
+    name: 'pollux_alert',
+    labels: new Map([['silenced', silenced]]),
+  })),
+  ...Object.entries(METRICS)
+    .filter(([name]) => name.startsWith('pollux_flow_'))
+    .flatMap(([name, { labels }]) =>
+      CAUSES.map((cause) => ({
+        name,
+        labels: new Map(labels.map((label) => [label, label === 'cause' ? cause : ''])),
+      })),
+    ),
+];
+
+export const seriesOfCatalogue = (): Series[] => [...seriesOfAlerts(), ...seriesOfOwners()];
 
 /** Every word that is no function, operator, label or duration is a metric. */
 function selectorsOf(expression: string): { readonly name: string; readonly matchers: string }[] {

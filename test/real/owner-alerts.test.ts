@@ -1,0 +1,90 @@
+/** An owner's alert on real nodes: its labels, its webhook across an election, and its silence. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { Redis } from 'ioredis';
+import { streamKey } from '../../src/core/streams/keys.ts';
+import { eventually } from '../support/eventually.ts';
+import { operate, prepareGround, taken } from '../support/ground.ts';
+import { isSigned, startReceiver } from '../support/webhook-receiver.ts';
+
+const STREAM = streamKey('default', 'invoices', 0);
+/** Nobody consumes in this test, which would raise these alerts too. */
+const QUIET = { ageMs: null, productionIdleMs: null, consumptionIdleMs: null, consumerGoneMs: null };
+
+test('an owner hears of an alert once, and of its end from the next leader', async (t) => {
+  const receiver = await startReceiver();
+  t.after(receiver.close);
+  const ground = await prepareGround({
+    layout: [{ group: 'orders-a', sites: ['idc-a', 'idc-b'] }],
+    tier: { configuration: { governance: { webhooks: { allowedHosts: [receiver.host] } } } },
+  });
+  t.after(() => ground.close());
+  const { admin, tier } = ground;
+  const apply = (backlog: number | null) =>
+    eventually('the application is applied', async () => {
+      const application = {
+        ...({ name: 'billing', owner: 'team "billing"', contact: 'ann', class: 'S1' } as const),
+        ...{ webhook: receiver.url, bounds: { ...QUIET, backlog } },
+        topics: [{ name: 'invoices', queues: { 'orders-a': 1 } }],
+        consumerGroups: [{ name: 'mailer', topics: ['invoices'] }],
+      };
+      return taken(await admin.call('applicationApply', { body: { application } }), 'apply');
+    });
+  const metrics = async (): Promise<string> =>
+    (await fetch(`${(await tier.leader()).httpUrl}/metrics`)).text();
+  const labelled = (silenced: boolean) =>
+    eventually('the alert has its labels', async () =>
+      (await metrics()).includes(
+        `application="default/billing",owner="team \\"billing\\"",class="S1",silenced="${silenced}"} 1`,
+      ),
+    );
+
+  await apply(5);
+  const added = await operate(
+    ground,
+    'silence add billing --alert backlogTooLarge --for 1h --reason migration',
+  );
+  const { master } = await ground.group('orders-a');
+  const server = ground.groups[0]?.servers.find(({ id }) => id === master?.replica) ?? assert.fail();
+  const redis = new Redis(server.redis.port, '127.0.0.1');
+  t.after(() => redis.disconnect());
+  await redis.xgroup('CREATE', STREAM, 'mailer', '0', 'MKSTREAM').catch(() => undefined);
+  for (let count = 0; count < 20; count += 1) await redis.xadd(STREAM, '*', 'body', 'x');
+  redis.disconnect();
+
+  await labelled(true);
+  assert.match(
+    await operate(ground, 'alerts --application billing'),
+    /default\/billing backlogTooLarge .* silenced\)/,
+  );
+  assert.match(await operate(ground, 'alerts --owner others'), /^no alerts of the owner others/);
+  assert.match(await operate(ground, 'silence list'), /default\/billing +backlogTooLarge .* migration/);
+  assert.match(
+    await metrics(),
+    /^pollux_flow_backlog_messages\{application="default\/billing",.*"mailer"\} 20$/m,
+  );
+  await assert.rejects(
+    operate(ground, 'silence add billing --alert backlog --for 1h --reason typo'),
+    /Owners get no/,
+  );
+  assert.deepEqual(receiver.heard(), []);
+
+  await operate(ground, /pollux (silence remove \w+)/.exec(added)?.[1] ?? '');
+  await eventually('the webhook is called', () => receiver.calls.length > 0);
+  await (await tier.leader()).kill();
+  await labelled(false);
+  await apply(null);
+  await eventually('the webhook hears of the end', () =>
+    receiver.heard().includes('alert.cleared backlogTooLarge'),
+  );
+  // The leader may have died between the call and its record. The repeated call then has the same id.
+  const told = new Map(receiver.calls.map(({ id, type }) => [id, type]));
+  assert.deepEqual([...told.values()], ['alert.raised', 'alert.cleared']);
+  const { secret } = taken(
+    await admin.call('webhookSecret', { parameters: { application: 'billing' } }),
+    'secret',
+  );
+  assert.ok(receiver.calls.every((call) => isSigned(call, secret)));
+  const { httpUrl } = await tier.leader();
+  assert.equal((await fetch(`${httpUrl}/v1/applications/billing/webhook-secret`)).status, 401);
+});
