@@ -2,6 +2,7 @@
 import { InvalidArgumentError } from 'commander';
 import type { ReplicaDeclaration } from '../contract/groups.ts';
 import type { TopicDeclaration } from '../contract/topics.ts';
+import { parseBytes, parseDurationMs } from '../core/primitives/quantities.ts';
 
 const REPLICA_FORM = '[ID=]HOST:PORT@SITE[,priority=N][,replication=HOST:PORT][,announced=HOST:PORT]';
 const QUEUES_FORM = 'GROUP=QUEUES or GROUP=READ/WRITE';
@@ -100,36 +101,16 @@ export function readSeconds(text: string): number {
 /** Parses `--time-fence` (the master's `min-replicas-max-lag`) into whole seconds. `off` becomes 0. */
 export const readTimeFence = (text: string): number => (text === 'off' ? 0 : readCount(1)(text));
 
-/** The units of a duration. A capital `M` is refused, because a user who means months must not get minutes. */
-const UNITS_MS: readonly (readonly [spellings: RegExp, unitMs: number])[] = [
-  [/^(ms|milliseconds?)$/i, 1],
-  [/^(s|secs?|seconds?)$/i, 1_000],
-  [/^m$/, 60_000],
-  [/^(mins?|minutes?)$/i, 60_000],
-  [/^(h|hrs?|hours?)$/i, 3_600_000],
-  [/^(d|days?)$/i, 86_400_000],
-  [/^(w|weeks?)$/i, 7 * 86_400_000],
-  [/^(y|years?)$/i, 365 * 86_400_000],
-];
-const AMOUNT = /(\d{1,12}(?:\.\d+)?)\s*([a-z]+)\s*/giy;
-
-/** Parses a duration such as `500ms`, `90s`, `1h30m`, `1.5h` or `3 days` into milliseconds. */
+/** Parses a duration such as `90s` or `1h30m` into milliseconds. */
 export function readDuration(text: string): number {
-  let totalMs = 0;
-  for (const [, count, unit = ''] of text.trim().matchAll(AMOUNT))
-    totalMs += Number(count) * (UNITS_MS.find(([spellings]) => spellings.test(unit))?.[1] ?? Number.NaN);
-  if (text.trim().replace(AMOUNT, '') !== '' || !(totalMs >= 1))
-    throw wrong(text, 'NUMBER above 0 followed by ms, s, m, h, d or w, such as 2h');
+  const totalMs = parseDurationMs(text);
+  if (!(totalMs >= 1)) throw wrong(text, 'NUMBER above 0 followed by ms, s, m, h, d or w, such as 2h');
   return Math.round(totalMs);
 }
 
-/**
- * Parses a size such as `512MB`, `1.5 GiB` or `2g` into bytes. Every unit is a power of 1024, as `mb` and `gb` are in
- * redis.conf.
- */
+/** Parses a size such as `512MB` into bytes. */
 export function readSize(text: string): number {
-  const [, count, prefix = 'b'] = /^(\d+(?:\.\d+)?)\s*(?:([kmgt])i?b?|b|bytes?)$/i.exec(text.trim()) ?? [];
-  const bytes = Math.round(Number(count) * 1_024 ** 'bkmgt'.indexOf(prefix.toLowerCase()));
+  const bytes = Math.round(parseBytes(text));
   if (!Number.isSafeInteger(bytes) || bytes < 1)
     throw wrong(text, 'NUMBER above 0 followed by B, KB, MB, GB or TB, such as 512MB');
   return bytes;
