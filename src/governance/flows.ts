@@ -1,12 +1,61 @@
 /** Follows backlogs and rates from the readings, and raises the alerts of owners. */
-import type { FlowViews } from '../core/governance/flows/views.ts';
+import { flowViews } from '../core/governance/flows/answers.ts';
+import { FLOW_LIMITS } from '../core/governance/flows/limits.ts';
+import { JUDGED_ALERTS, OwnerAlarms } from '../core/governance/flows/owner-alarms.ts';
+import { FlowTracker } from '../core/governance/flows/tracker.ts';
+import type { FlowViews, MasterRate, TopicActivity } from '../core/governance/flows/views.ts';
 import type { Feature, FeaturePorts } from './feature.ts';
 import type { Readings } from './sampling/readings.ts';
 
+type FlowPorts = Pick<FeaturePorts, 'applications'> & {
+  readonly node: Pick<FeaturePorts['node'], 'raisedIds' | 'setAlerts'>;
+  readonly brokers: Pick<FeaturePorts['brokers'], 'clock'>;
+};
+
 export class Flows implements Feature {
-  readonly views: FlowViews = {};
+  readonly views: FlowViews;
+  readonly #ports: FlowPorts;
+  readonly #readings: Pick<Readings, 'takeNew' | 'sources'>;
+  readonly #tracker = new FlowTracker();
+  /** Null unless this node leads. */
+  #alarms: OwnerAlarms | null = null;
+  #joinedAtMs = -Infinity;
+  /** Whether the board may hold alerts to owners. If it holds none, the node's thread is not called to say so again. */
+  #mayBeRaised = true;
 
-  constructor(_ports: FeaturePorts, _readings: Pick<Readings, 'takeNew' | 'sources'>) {}
+  constructor(ports: FlowPorts, readings: Pick<Readings, 'takeNew' | 'sources'>) {
+    this.#ports = ports;
+    this.#readings = readings;
+    this.views = flowViews(this.#tracker, ports.applications, () => this.#nowMs());
+  }
 
-  async tick(_isLeader: boolean): Promise<void> {}
+  async tick(isLeader: boolean): Promise<void> {
+    const { node, applications } = this.#ports;
+    if (!isLeader) this.#alarms = null;
+    for (const reading of this.#readings.takeNew()) this.#tracker.add(reading);
+    const [sources, nowMs] = [this.#readings.sources(), this.#nowMs()];
+    if (sources === null || nowMs - this.#joinedAtMs < FLOW_LIMITS.judgeEveryMs) return;
+    this.#joinedAtMs = nowMs;
+    this.#tracker.join(sources, applications(), nowMs);
+    if (!isLeader) return;
+    if (this.#alarms === null) {
+      this.#alarms = new OwnerAlarms(await node.raisedIds(JUDGED_ALERTS), nowMs);
+      this.#mayBeRaised = true;
+    }
+    const findings = this.#alarms.find(this.#tracker, applications(), nowMs);
+    if (findings.length > 0 || this.#mayBeRaised) await node.setAlerts(JUDGED_ALERTS, findings);
+    this.#mayBeRaised = findings.length > 0;
+  }
+
+  masterRates(): MasterRate[] {
+    return this.#tracker.masterRates();
+  }
+
+  topicActivity(): TopicActivity[] {
+    return this.#tracker.topicActivity(this.#nowMs());
+  }
+
+  #nowMs(): number {
+    return this.#ports.brokers.clock.now().monotonicMs;
+  }
 }

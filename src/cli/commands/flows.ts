@@ -1,4 +1,197 @@
-/** `pollux flows`. */
-import type { Complete } from '../register.ts';
+/** `pollux flows`: how far consumer groups are behind, and why. */
+import type { AnswerOf } from '../../contract/endpoints.ts';
+import type { FlowAnswer, FlowDetailAnswer, TopicRateAnswer } from '../../contract/flows.ts';
+import { CAUSE_WORDS, type Cause, isFault, rateText } from '../../core/primitives/backlog-causes.ts';
+import { commandLine } from '../../core/primitives/command-line.ts';
+import { counted, durationText } from '../../core/primitives/figure-text.ts';
+import { sizeText } from '../../core/primitives/size-text.ts';
+import { readCount } from '../option-values.ts';
+import { done, EXIT, failureOutcome, type Outcome } from '../outcome.ts';
+import type { Complete, Invocation } from '../register.ts';
+import { facts, lineList, type Paint, section, table } from '../terminal.ts';
 
-export const flows: Complete = () => undefined;
+type Filter = {
+  readonly application?: string;
+  readonly owner?: string;
+  readonly businessLine?: string;
+};
+type Options = Filter & {
+  readonly consumerGroup?: string;
+  readonly rates?: boolean;
+  readonly limit?: number;
+};
+type Figures = Omit<FlowDetailAnswer['idcs'][number], 'idc' | 'queues'>;
+
+const SPARK = { bars: '▁▂▃▄▅▆▇█', columns: 60 } as const;
+
+function painted(paint: Paint, cause: Cause, text = CAUSE_WORDS[cause]): string {
+  if (isFault(cause)) return paint.bad(text);
+  return cause === 'none' ? paint.good(text) : paint.warning(text);
+}
+
+const timeText = (durationMs: number | null): string =>
+  durationMs === null ? '-' : durationText(durationMs);
+
+const FIGURE_HEADINGS = ['BACKLOG', 'OLDEST', 'WRITTEN', 'CONSUMED', 'DONE IN', 'CAUSE'];
+
+const figureCells = (paint: Paint, figures: Figures): string[] => [
+  String(figures.backlog),
+  timeText(figures.oldestAgeMs),
+  rateText(figures.writtenPerSecond),
+  rateText(figures.consumedPerSecond),
+  timeText(figures.timeToZeroMs),
+  painted(paint, figures.cause),
+];
+
+function listText(paint: Paint, rows: readonly FlowAnswer[]): string {
+  const shown = table(
+    paint,
+    ['TOPIC', 'CONSUMER GROUP', 'OWNER', ...FIGURE_HEADINGS],
+    rows.map((row) => [row.topic, row.consumerGroup, row.owner ?? '', ...figureCells(paint, row)]),
+  );
+  const worst = rows.find(({ cause }) => isFault(cause));
+  if (worst === undefined) return shown;
+  const { cluster, topic, consumerGroup, causeText } = worst;
+  const command = commandLine('flows', [topic], { 'consumer-group': consumerGroup, cluster });
+  return `${shown}\n\n${lineList([`${consumerGroup} in ${topic}: ${causeText}`, `see its queues with: ${command}`])}`;
+}
+
+/** One bar for the largest backlog in each slice of the history, coloured by its cause. */
+function historyText(paint: Paint, history: FlowDetailAnswer['history']): string {
+  const perBar = Math.ceil(history.length / SPARK.columns);
+  const most = Math.max(0, ...history.map(({ backlog }) => backlog));
+  const bars: string[] = [];
+  for (let first = 0; first < history.length; first += perBar) {
+    const { backlog, cause } = history
+      .slice(first, first + perBar)
+      .reduce((one, other) => (other.backlog > one.backlog ? other : one));
+    const height = Math.round((backlog / Math.max(1, most)) * (SPARK.bars.length - 1));
+    bars.push(painted(paint, cause, SPARK.bars.charAt(height)));
+  }
+  const [oldest] = history;
+  return oldest === undefined ? '-' : `${bars.join('')}  last ${durationText(oldest.agoMs)}, at most ${most}`;
+}
+
+const readersText = (readers: FlowDetailAnswer['members']): string =>
+  readers === null
+    ? 'unknown'
+    : readers.map(({ member, idc }) => (idc === null ? member : `${member} (${idc})`)).join(', ') || 'none';
+
+function detailText(paint: Paint, flow: FlowDetailAnswer): string {
+  const oldest = flow.oldestAgeMs === null ? '' : `, the oldest ${durationText(flow.oldestAgeMs)} old`;
+  const head = facts([
+    ['topic', flow.topic],
+    ['consumer group', flow.consumerGroup],
+    [
+      'owner',
+      flow.owner === null ? 'no application owns it' : `${flow.owner} (application ${flow.application})`,
+    ],
+    ['backlog', `${counted(flow.backlog, 'message')}${oldest}`],
+    ['speed', `${rateText(flow.writtenPerSecond)} written, ${rateText(flow.consumedPerSecond)} consumed`],
+    ['cause', painted(paint, flow.cause, flow.causeText)],
+    ['members', readersText(flow.members)],
+    ['dead letters', String(flow.deadLetters)],
+    ['history', historyText(paint, flow.history)],
+    ['sampled', `${durationText(flow.sampledMsAgo)} ago`],
+  ]);
+  const idcs = table(
+    paint,
+    ['IDC', 'QUEUES', ...FIGURE_HEADINGS],
+    flow.idcs.map((one) => [one.idc ?? '', String(one.queues), ...figureCells(paint, one)]),
+  );
+  const queues = table(
+    paint,
+    ['GROUP', 'QUEUE', 'IDC', ...FIGURE_HEADINGS, 'READERS'],
+    flow.queues.map((one) => [
+      one.group,
+      String(one.queue),
+      one.idc ?? '',
+      ...figureCells(paint, one),
+      readersText(one.readers),
+    ]),
+  );
+  return `${head}\n${section(paint, 'IDCS', idcs)}${section(paint, 'QUEUES', queues)}`.trimEnd();
+}
+
+const shareText = (share: number | null): string => (share === null ? '' : `${Math.round(share * 100)} %`);
+
+function ratesText(paint: Paint, topics: readonly TopicRateAnswer[]): string {
+  const shown = table(
+    paint,
+    ['TOPIC', 'OWNER', 'WRITTEN', 'MEAN SIZE', 'QUEUES', 'LARGEST SHARE', 'HOT KEY'],
+    topics.map(({ topic, owner, writtenPerSecond, meanBytes, queues, hotKey }) => [
+      topic,
+      owner ?? '',
+      rateText(writtenPerSecond),
+      meanBytes === null ? '' : sizeText(Math.round(meanBytes)),
+      String(queues.length),
+      shareText(Math.max(0, ...queues.map(({ share }) => share ?? 0)) || null),
+      hotKey?.key ?? '',
+    ]),
+  );
+  const [only] = topics;
+  if (only === undefined || topics.length > 1) return shown;
+  const queues = only.queues.map(({ group, queue, idc, writtenPerSecond, share }) => [
+    group,
+    String(queue),
+    idc ?? '',
+    rateText(writtenPerSecond),
+    shareText(share),
+  ]);
+  const headings = ['GROUP', 'QUEUE', 'IDC', 'WRITTEN', 'SHARE'];
+  return `${shown}\n${section(paint, 'QUEUES', table(paint, headings, queues))}`.trimEnd();
+}
+
+/** If some masters have no current sample, the rows are printed, but the exit code reports a failure. */
+function listOutcome(answer: Pick<AnswerOf<'flowList'>, 'leftOff' | 'problems'>, rows: string): Outcome {
+  const { leftOff, problems } = answer;
+  const shown =
+    leftOff === 0 ? rows : `${rows}\n${counted(leftOff, 'more row')} left off; use --limit or a filter`;
+  if (problems.length === 0) return done(answer, shown);
+  const lines = problems.map(({ group, message }) => `  ${group}: ${message}`);
+  const text = lineList(['pollux: the figures of some broker groups are missing or outdated', ...lines]);
+  return { exit: EXIT.refused, json: answer, shown, text };
+}
+
+async function show(invocation: Invocation, topic: string | undefined, options: Options): Promise<Outcome> {
+  const { client, cluster, paint } = invocation;
+  const { consumerGroup, rates, application, owner, businessLine } = options;
+  const query = { cluster, topic, application, owner, businessLine, limit: options.limit?.toString() };
+  const nothing = (what: string): string =>
+    `no sample of the cluster '${cluster}' shows such a ${what}; a new one appears within half a minute`;
+  if (rates) {
+    const answer = await client.call('topicRateList', { query });
+    if (!answer.ok) return failureOutcome(answer.failure);
+    const { topics } = answer.value;
+    return listOutcome(answer.value, topics.length === 0 ? nothing('topic') : ratesText(paint, topics));
+  }
+  if (topic !== undefined && consumerGroup !== undefined) {
+    const answer = await client.call('flowGet', { query: { cluster, topic, consumerGroup } });
+    return answer.ok ? done(answer.value, detailText(paint, answer.value)) : failureOutcome(answer.failure);
+  }
+  const answer = await client.call('flowList', { query: { ...query, consumerGroup } });
+  if (!answer.ok) return failureOutcome(answer.failure);
+  const rows = answer.value.flows;
+  return listOutcome(answer.value, rows.length === 0 ? nothing('consumer group') : listText(paint, rows));
+}
+
+export const flows: Complete = (command, register) => {
+  register<Options>(
+    command
+      .argument('[topic]')
+      .option(
+        '--consumer-group <name>',
+        'only this consumer group; with a topic, show its queues and its last hour',
+      )
+      .option('--application <name>', 'only what this application owns')
+      .option('--owner <team>', 'only what this team owns')
+      .option('--business-line <name>', 'only what this business line owns')
+      .option('--limit <count>', 'maximum number of rows', readCount(1))
+      .addOption(
+        command
+          .createOption('--rates', "show the topics' rates of writes instead, and each queue's share")
+          .conflicts('consumerGroup'),
+      ),
+    (invocation, { positionals: [topic], options }) => show(invocation, topic, options),
+  );
+};

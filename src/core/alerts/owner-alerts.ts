@@ -7,13 +7,58 @@ const ofApplication = {
 } as const;
 
 export const OWNER_ALERTS = {
-  backlogTooLarge: { ...ofApplication, meaning: '', remedy: '' },
-  backlogTooOld: { ...ofApplication, meaning: '', remedy: '' },
-  productionStopped: { ...ofApplication, meaning: '', remedy: '' },
-  consumptionStopped: { ...ofApplication, meaning: '', remedy: '' },
-  productionSurge: { ...ofApplication, meaning: '', remedy: '' },
-  consumerGone: { ...ofApplication, meaning: '', remedy: '' },
-  queuesUnbalanced: { ...ofApplication, meaning: '', remedy: '' },
-  deadLettersFound: { ...ofApplication, meaning: '', remedy: '' },
-  delayedOverdue: { ...ofApplication, meaning: '', remedy: '' },
+  backlogTooLarge: {
+    ...ofApplication,
+    meaning: 'A consumer group has more messages left to handle than its owner allows',
+    remedy:
+      'Act on the cause in the alert: start consumers, restart a stuck one, or add members and queues. `pollux flows` shows each queue.',
+  },
+  backlogTooOld: {
+    ...ofApplication,
+    meaning: 'A message has waited for its consumer group longer than the owner allows',
+    remedy:
+      'Act on the cause in the alert. `pollux flows` shows which queue holds the message, and who reads it.',
+  },
+  productionStopped: {
+    ...ofApplication,
+    meaning: 'Nothing is written to a topic that had traffic',
+    remedy: 'Check that its producers run and that their sends succeed. `pollux topic clients` lists them.',
+  },
+  consumptionStopped: {
+    ...ofApplication,
+    meaning: 'A consumer group acknowledges nothing while messages wait',
+    remedy: 'Start its consumers, or find what blocks the handlers of the members that the alert names.',
+  },
+  productionSurge: {
+    ...ofApplication,
+    meaning: "The rate of writes to a topic has at least doubled, and has passed its owner's bound",
+    remedy:
+      'Find the producer with `pollux topic clients`, and check with `pollux flows` that the consumers keep up.',
+  },
+  consumerGone: {
+    ...ofApplication,
+    meaning: 'A consumer group that had members has none',
+    remedy:
+      'Start its consumers. If they are stopped on purpose, pause the group with `pollux consumer-group pause`.',
+  },
+  queuesUnbalanced: {
+    ...ofApplication,
+    meaning: 'One queue of a topic receives far more messages than the others',
+    remedy:
+      'Give the messages keys that vary, or no key if their order does not matter. More consumers do not help, because one member reads a queue.',
+  },
+  deadLettersFound: {
+    ...ofApplication,
+    meaning: 'A consumer group has more dead letters than its owner allows',
+    remedy:
+      'Fix the handler, and then resend or drop the dead letters. On Streams, `pollux topic dead-letters` does both.',
+  },
+  delayedOverdue: {
+    ...ofApplication,
+    meaning: 'Delayed messages of a topic are not delivered on time',
+    remedy:
+      'On Streams the leader moves due messages, so check with `pollux status` that the masters take writes. On RocketMQ, check the load and the log of the brokers.',
+  },
 } as const;
+
+export type OwnerAlertName = keyof typeof OWNER_ALERTS;

@@ -1,0 +1,112 @@
+/** Answers the views from the tracker: filters, sorts and bounds the rows. */
+import { CAUSES } from '../../primitives/backlog-causes.ts';
+import { pushTo } from '../../routing/allocate.ts';
+import type { Owned, Ownership } from '../../state/applications/ownership.ts';
+import { causeText, type FlowQueue, totalOf } from './causes.ts';
+import { type Flow, flowKey, type JoinedTopic, type Sampling } from './join.ts';
+import type { FlowTracker } from './tracker.ts';
+import type { FlowDetail, FlowFilter, FlowRow, FlowViews, Listed, Owner, TopicRate } from './views.ts';
+
+const ownerOf = (owned: Owned | null): Owner => ({
+  application: owned?.application.name ?? null,
+  owner: owned?.application.owner ?? null,
+  businessLine: owned?.application.businessLine ?? null,
+});
+
+const FILTERED = ['cluster', 'topic', 'consumerGroup', 'application', 'owner', 'businessLine'] as const;
+
+const matches = (
+  filter: FlowFilter,
+  row: Partial<Record<(typeof FILTERED)[number], string | null>>,
+): boolean => FILTERED.every((field) => filter[field] === undefined || filter[field] === row[field]);
+
+const sampled = ({ kind, oldestAtMs }: Sampling, nowMs: number) =>
+  ({ kind, sampledMsAgo: Math.max(0, Math.round(nowMs - oldestAtMs)) }) as const;
+
+function flowRow(flow: Flow, owner: Owner, nowMs: number): FlowRow {
+  const { cluster, topic, consumerGroup, figures, deadLetters } = flow;
+  const explained = { ...figures, causeText: causeText(flow), deadLetters };
+  return { cluster, topic, consumerGroup, ...owner, ...sampled(flow, nowMs), ...explained };
+}
+
+function detailOf({ queues, members }: Flow): Pick<FlowDetail, 'queues' | 'idcs' | 'members'> {
+  const byIdc = new Map<string | null, FlowQueue[]>();
+  for (const queue of queues) pushTo(byIdc, queue.idc, queue);
+  return {
+    queues: queues.map(({ stalledMs: _, isMissing: __, readers, ...shown }) => ({
+      ...shown,
+      readers: readers && [...readers],
+    })),
+    idcs: [...byIdc].map(([idc, own]) => ({ idc, queues: own.length, ...totalOf(own) })),
+    members: members && [...members],
+  };
+}
+
+function topicRate(joined: JoinedTopic, owner: Owner, nowMs: number): TopicRate {
+  const { cluster, topic, writtenPerSecond: all, meanBytes, overdueMs, hotKey } = joined;
+  return {
+    cluster,
+    topic,
+    ...owner,
+    ...sampled(joined, nowMs),
+    writtenPerSecond: all,
+    meanBytes,
+    overdueMs,
+    hotKey,
+    consumerGroups: joined.flows.map(({ consumerGroup }) => consumerGroup).sort(),
+    queues: joined.queues.map(({ group, queue, idc, writtenPerSecond }) => ({
+      group,
+      queue,
+      idc,
+      writtenPerSecond,
+      share: writtenPerSecond === null || !all ? null : writtenPerSecond / all,
+    })),
+  };
+}
+
+/** Flows that keep up are sorted by name, so that their rows do not jump with every sample. */
+const worstFirst = (one: Flow, other: Flow): number =>
+  CAUSES.indexOf(one.figures.cause) - CAUSES.indexOf(other.figures.cause) ||
+  (one.figures.cause === 'none' ? 0 : other.figures.backlog - one.figures.backlog) ||
+  (flowKey(one) < flowKey(other) ? -1 : 1);
+
+const busiestFirst = (one: JoinedTopic, other: JoinedTopic): number =>
+  (other.writtenPerSecond ?? 0) - (one.writtenPerSecond ?? 0) || (one.topic < other.topic ? -1 : 1);
+
+export function flowViews(tracker: FlowTracker, ownership: () => Ownership, nowMs: () => number): FlowViews {
+  const ofFlow = ({ cluster, consumerGroup }: Flow): Owner =>
+    ownerOf(ownership().ofConsumerGroup(cluster, consumerGroup));
+  const ofTopic = ({ cluster, topic }: JoinedTopic): Owner => ownerOf(ownership().ofTopic(cluster, topic));
+  const allFlows = (): Flow[] => tracker.topics().flatMap(({ flows }) => flows);
+  const listed = ({ cluster, limit }: FlowFilter, found: number): Listed => ({
+    leftOff: Math.max(0, found - limit),
+    problems: tracker.problems().filter((problem) => (cluster ?? problem.cluster) === problem.cluster),
+  });
+  return {
+    flowList(filter) {
+      const found = allFlows().filter((flow) => matches(filter, { ...flow, ...ofFlow(flow) }));
+      const shown = found.sort(worstFirst).slice(0, filter.limit);
+      return {
+        flows: shown.map((flow) => flowRow(flow, ofFlow(flow), nowMs())),
+        ...listed(filter, found.length),
+      };
+    },
+    flowGet(name) {
+      const flow = allFlows().find((one) => flowKey(one) === flowKey(name));
+      if (flow === undefined) return null;
+      return {
+        ...flowRow(flow, ofFlow(flow), nowMs()),
+        ...detailOf(flow),
+        history: tracker.history(name, nowMs()),
+      };
+    },
+    topicRateList(filter) {
+      const found = tracker.topics().filter((topic) => matches(filter, { ...topic, ...ofTopic(topic) }));
+      const shown = found.sort(busiestFirst).slice(0, filter.limit);
+      return {
+        topics: shown.map((one) => topicRate(one, ofTopic(one), nowMs())),
+        ...listed(filter, found.length),
+      };
+    },
+  };
+}

@@ -1,0 +1,133 @@
+/** Finds why a consumer group is behind, in one queue and in several together, and says it in a sentence. */
+import { CAUSE_WORDS, type Cause, rateText, worstCause } from '../../primitives/backlog-causes.ts';
+import { counted, durationText, runsText } from '../../primitives/figure-text.ts';
+import { pushTo } from '../../routing/allocate.ts';
+import type { Reader, Reading } from '../readings.ts';
+import { FLOW_LIMITS } from './limits.ts';
+import { type ConsumerTrack, hasAdvanced, type PositionTrack } from './master-track.ts';
+import { mostOf, sumOf } from './meter.ts';
+import type { Figures, QueuePlace } from './views.ts';
+
+type Speeds = Pick<Figures, 'backlog' | 'writtenPerSecond' | 'consumedPerSecond'>;
+
+export type FlowQueue = QueuePlace &
+  Figures & {
+    readonly readers: readonly Reader[] | null;
+    readonly stalledMs: number;
+    /** Its master cannot be sampled. The backlog is the last one known. */
+    readonly isMissing: boolean;
+  };
+
+/** The time in which the backlog is gone at the present speeds. Null if it does not shrink. */
+export function drainMsOf({ backlog, writtenPerSecond, consumedPerSecond }: Speeds): number | null {
+  if (writtenPerSecond === null || consumedPerSecond === null) return null;
+  return consumedPerSecond > writtenPerSecond * FLOW_LIMITS.shrinkingRatio
+    ? Math.round((1_000 * backlog) / (consumedPerSecond - writtenPerSecond))
+    : null;
+}
+
+const trendOf = (speeds: Speeds): Cause => (drainMsOf(speeds) === null ? 'slow' : 'catchingUp');
+
+/** A member that has just joined has not reported its queues, and may still be waiting for a rebalance. */
+export const isStuck = ({ stalledMs, readers }: Pick<FlowQueue, 'stalledMs' | 'readers'>): boolean =>
+  stalledMs >= FLOW_LIMITS.stuckMs * (readers === null ? 2 : 1);
+
+export function queueCause(
+  kind: Reading['kind'],
+  { isPaused, members }: ConsumerTrack,
+  position: PositionTrack,
+  speeds: Speeds,
+): Cause {
+  const { backlog, oldestAgeMs, readers } = position;
+  if (isPaused) return 'paused';
+  // If the position advances, the queue has a reader, whatever the members report.
+  const isDeserted = members?.length === 0 || (readers?.length === 0 && backlog > 0);
+  if (isDeserted && !hasAdvanced(position)) return 'noReader';
+  if (backlog === 0) return 'none';
+  if (isStuck(position)) return 'stuck';
+  const { inFlightMs } = FLOW_LIMITS.byKind[kind];
+  if (oldestAgeMs !== null && oldestAgeMs <= inFlightMs) return 'none';
+  if (speeds.consumedPerSecond === null) return 'unknown';
+  // One old message that is being retried does not make a reader slow, so the size of the backlog counts too.
+  const ordinaryMs = oldestAgeMs === null ? inFlightMs : 1_000;
+  return backlog <= (speeds.consumedPerSecond * ordinaryMs) / 1_000 ? 'none' : trendOf(speeds);
+}
+
+/** The figures of several queues together. */
+export function totalOf(queues: readonly FlowQueue[]): Figures {
+  const speeds = {
+    backlog: sumOf(queues, (one) => one.backlog) ?? 0,
+    writtenPerSecond: sumOf(queues, (one) => one.writtenPerSecond),
+    consumedPerSecond: sumOf(queues, (one) => one.consumedPerSecond),
+  };
+  const worst = worstCause(queues.map(({ cause }) => cause));
+  // A member takes turns among its queues, so only their sum shows whether it gains or loses.
+  const trend = worst === 'slow' || worst === 'catchingUp' ? trendOf(speeds) : worst;
+  const cause = trend === 'catchingUp' && queues.some(({ isMissing }) => isMissing) ? 'unknown' : trend;
+  return {
+    ...speeds,
+    oldestAgeMs: mostOf(queues, (one) => one.oldestAgeMs),
+    timeToZeroMs: cause === 'catchingUp' ? drainMsOf(speeds) : null,
+    cause,
+  };
+}
+
+/** Clients choose their names and keys, so a sentence takes only the beginning of one. */
+export const shortened = (text: string): string =>
+  text.length > FLOW_LIMITS.named.characters ? `${text.slice(0, FLOW_LIMITS.named.characters)}...` : text;
+
+function listText(items: Iterable<string>): string {
+  const all = [...new Set(items)];
+  const more = all.length - FLOW_LIMITS.named.items;
+  const named = all.slice(0, FLOW_LIMITS.named.items).map(shortened).join(', ');
+  return more > 0 ? `${named} and ${more} more` : named;
+}
+
+/** For example `queues 0-3 on orders-a, 2 on orders-b`. */
+function queuesText(queues: readonly QueuePlace[]): string {
+  const byGroup = new Map<string, number[]>();
+  for (const { group, queue } of queues) pushTo(byGroup, group, queue);
+  const places = [...byGroup].map(([group, numbers]) => `${runsText(numbers)} on ${group}`);
+  return `${queues.length === 1 ? 'queue' : 'queues'} ${listText(places)}`;
+}
+
+type Explained = {
+  readonly figures: Figures;
+  readonly queues: readonly FlowQueue[];
+  readonly members: readonly Reader[] | null;
+};
+
+function evidenceOf({ figures, queues, members }: Explained): string | null {
+  const concerned = queues.filter(({ cause }) => cause === figures.cause);
+  const speeds = `${rateText(figures.consumedPerSecond)} consumed, ${rateText(figures.writtenPerSecond)} written`;
+  switch (figures.cause) {
+    case 'noReader':
+      return members?.length === 0
+        ? 'the consumer group has no member'
+        : `no member holds ${queuesText(concerned)}${members === null ? '' : `; the group has ${counted(members.length, 'member')}`}`;
+    case 'stuck': {
+      const readers = listText(concerned.flatMap((one) => one.readers ?? []).map(({ member }) => member));
+      const time = durationText(mostOf(concerned, (one) => one.stalledMs) ?? 0);
+      return `nothing acknowledged for ${time} in ${queuesText(concerned)}${readers === '' ? '' : `, held by ${readers}`}`;
+    }
+    case 'slow':
+      return concerned.length > 0 && concerned.length < queues.length
+        ? `${speeds}; behind in ${queuesText(concerned)}`
+        : speeds;
+    case 'catchingUp':
+      return `${speeds}, done in ${durationText(figures.timeToZeroMs ?? 0)}`;
+    case 'unknown': {
+      const groups = listText(concerned.flatMap(({ isMissing, group }) => (isMissing ? group : [])));
+      return groups === '' ? 'waiting for a second sample' : `no current sample of ${groups}`;
+    }
+    case 'paused':
+    case 'none':
+      return null;
+  }
+}
+
+/** The cause in words, followed by its evidence in parentheses. */
+export function causeText(flow: Explained): string {
+  const [words, evidence] = [CAUSE_WORDS[flow.figures.cause], evidenceOf(flow)];
+  return evidence === null ? words : `${words} (${evidence})`;
+}

@@ -1,0 +1,166 @@
+/**
+ * What the successive readings of one broker group show: rates, and how long something has stood still. Such durations
+ * are sums of the intervals that were observed, so the time of a failover or an outage is never part of them.
+ */
+import type { ConsumerReading, QueuePosition, Reading, TopicReading } from '../readings.ts';
+import { FLOW_LIMITS } from './limits.ts';
+import { type Meter, metered, NO_METER } from './meter.ts';
+
+type QueueTrack = {
+  readonly written: number;
+  /** The growth of `written` in the last interval. Null if the two samples cannot be compared. */
+  readonly growth: number | null;
+  readonly meter: Meter;
+};
+
+export type PositionTrack = QueuePosition & {
+  /** The most messages that the group has been seen to be done with, on the scale of the queue's `written`. */
+  readonly done: number;
+  readonly meter: Meter;
+  /** How long messages have waited while the group acknowledged none. */
+  readonly stalledMs: number;
+};
+
+export type ConsumerTrack = Omit<ConsumerReading, 'queues'> & {
+  readonly atMs: number;
+  readonly positions: ReadonlyMap<number, PositionTrack>;
+  readonly pausedAtMs: number | null;
+  readonly readAtMs: number | null;
+  readonly hadMembers: boolean;
+  readonly withoutMembersMs: number;
+};
+
+export type TopicTrack = Omit<TopicReading, 'queues' | 'consumers'> & {
+  readonly atMs: number;
+  readonly firstAtMs: number;
+  readonly queues: ReadonlyMap<number, QueueTrack>;
+  readonly consumers: ReadonlyMap<string, ConsumerTrack>;
+  readonly writtenAtMs: number | null;
+  readonly idleMs: number;
+};
+
+export type MasterTrack = Omit<Reading, 'topics'> & {
+  readonly topics: ReadonlyMap<string, TopicTrack>;
+  readonly intervalMs: number;
+  /** The time of the first sample after the last change of master or outage. */
+  readonly disturbedAtMs: number | null;
+};
+
+/** The time from one reading to the next. `intervalMs` is 0 if their counters cannot be compared. */
+type Step = { readonly atMs: number; readonly intervalMs: number; readonly keepsAbsent: boolean };
+
+/** The two counters of a queue are not read at the same instant, so a position may seem to fall back by this much. */
+const jitterOf = (growth: number): number => 2 + growth / 20;
+
+function nextPosition(
+  before: PositionTrack | undefined,
+  { queue, backlog, oldestAgeMs, readers }: QueuePosition,
+  { written, growth }: Pick<QueueTrack, 'written' | 'growth'>,
+  intervalMs: number,
+  isPaused: boolean,
+): PositionTrack {
+  let [done, meter] = [written - backlog, before?.meter ?? NO_METER];
+  let stalledMs = backlog === 0 || isPaused ? 0 : (before?.stalledMs ?? 0);
+  if (before !== undefined && growth !== null && intervalMs > 0) {
+    const isRewound = done < before.done - jitterOf(growth);
+    if (!isRewound) done = Math.max(done, before.done);
+    meter = metered(meter, intervalMs, isRewound ? 0 : done - before.done);
+    const isStalled = done === before.done && before.backlog > 0 && backlog > 0 && !isPaused;
+    stalledMs = isStalled ? stalledMs + intervalMs : 0;
+  }
+  return { queue, backlog, oldestAgeMs, readers, done, meter, stalledMs };
+}
+
+/** Whether the group acknowledged something in the last interval that was measured. */
+export const hasAdvanced = ({ meter }: PositionTrack): boolean => (meter[1] ?? 0) > 0;
+
+function nextConsumer(
+  before: ConsumerTrack | undefined,
+  { consumerGroup, members, isPaused, deadLetters, queues: read }: ConsumerReading,
+  queues: TopicTrack['queues'],
+  { atMs, intervalMs }: Step,
+): ConsumerTrack {
+  const positions = new Map<number, PositionTrack>();
+  for (const position of read) {
+    const queue = queues.get(position.queue) ?? { written: 0, growth: null };
+    const earlier = before?.positions.get(position.queue);
+    positions.set(position.queue, nextPosition(earlier, position, queue, intervalMs, isPaused));
+  }
+  const hasMembers = (members?.length ?? 0) > 0;
+  const emptyMs = members?.length === 0 && before?.members?.length === 0 ? intervalMs : 0;
+  return {
+    consumerGroup,
+    members,
+    isPaused,
+    deadLetters,
+    atMs,
+    positions,
+    pausedAtMs: isPaused ? atMs : (before?.pausedAtMs ?? null),
+    readAtMs: [...positions.values()].some(hasAdvanced) ? atMs : (before?.readAtMs ?? null),
+    hadMembers: hasMembers || before?.hadMembers === true,
+    withoutMembersMs: hasMembers || isPaused ? 0 : (before?.withoutMembersMs ?? 0) + emptyMs,
+  };
+}
+
+/** The step for a topic or consumer group. One that the previous reading lacked has no interval. */
+const stepFrom = (before: { readonly atMs: number } | undefined, step: Step): Step =>
+  before !== undefined && Math.abs(step.atMs - before.atMs - step.intervalMs) < 1
+    ? step
+    : { ...step, intervalMs: 0 };
+
+function nextTopic(before: TopicTrack | undefined, reading: TopicReading, step: Step): TopicTrack {
+  const { atMs, intervalMs } = step;
+  const queues = new Map<number, QueueTrack>();
+  let isWritten = false;
+  for (const { queue, written } of reading.queues) {
+    const earlier = before?.queues.get(queue);
+    // A counter falls when its queue is deleted and created again.
+    const isComparable = earlier !== undefined && intervalMs > 0 && written >= earlier.written;
+    const growth = isComparable ? written - earlier.written : null;
+    const meter = earlier?.meter ?? NO_METER;
+    queues.set(queue, {
+      written,
+      growth,
+      meter: growth === null ? meter : metered(meter, intervalMs, growth),
+    });
+    isWritten ||= (growth ?? 0) > 0;
+  }
+  const consumers = new Map(step.keepsAbsent ? before?.consumers : []);
+  for (const consumer of reading.consumers) {
+    const earlier = before?.consumers.get(consumer.consumerGroup);
+    consumers.set(consumer.consumerGroup, nextConsumer(earlier, consumer, queues, stepFrom(earlier, step)));
+  }
+  return {
+    ...reading,
+    atMs,
+    queues,
+    consumers,
+    meanBytes: reading.meanBytes ?? before?.meanBytes ?? null,
+    firstAtMs: before?.firstAtMs ?? atMs,
+    writtenAtMs: isWritten ? atMs : (before?.writtenAtMs ?? null),
+    idleMs: isWritten ? 0 : (before?.idleMs ?? 0) + intervalMs,
+  };
+}
+
+/** `hasFailed`: an attempt to sample the master has failed since `before`. */
+export function nextMaster(
+  before: MasterTrack | undefined,
+  reading: Reading,
+  hasFailed: boolean,
+): MasterTrack {
+  const { atMs } = reading;
+  const { outageMs, graceMs } = FLOW_LIMITS.byKind[reading.kind];
+  const gapMs = atMs - (before?.atMs ?? atMs);
+  const isDisturbed =
+    before !== undefined && (before.master !== reading.master || (hasFailed && gapMs > outageMs));
+  const disturbedAtMs = isDisturbed ? atMs : (before?.disturbedAtMs ?? null);
+  // A new master of RocketMQ may lack topics and groups until they are restored. They must not look deleted.
+  const keepsAbsent = disturbedAtMs !== null && atMs - disturbedAtMs < graceMs;
+  const step = { atMs, intervalMs: isDisturbed ? 0 : gapMs, keepsAbsent };
+  const topics = new Map(keepsAbsent ? before?.topics : []);
+  for (const topic of reading.topics) {
+    const earlier = before?.topics.get(topic.topic);
+    topics.set(topic.topic, nextTopic(earlier, topic, stepFrom(earlier, step)));
+  }
+  return { ...reading, topics, intervalMs: step.intervalMs, disturbedAtMs };
+}

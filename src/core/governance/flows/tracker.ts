@@ -1,0 +1,136 @@
+/** Follows the readings of all masters. Every node has one, so a new leader knows the last hour. */
+import { boundsOf } from '../../state/applications/bounds.ts';
+import type { Ownership } from '../../state/applications/ownership.ts';
+import type { Reading, ReadingSource } from '../readings.ts';
+import { type Baseline, NO_BASELINE, nextBaseline, usualRate } from './baseline.ts';
+import { FlowHistory } from './history.ts';
+import { flowKey, type JoinedTopic, joinMasters, topicKey, type WatchedMaster } from './join.ts';
+import { FLOW_LIMITS } from './limits.ts';
+import { type MasterTrack, nextMaster } from './master-track.ts';
+import { rateOf, sumOf } from './meter.ts';
+import type { FlowName, HistoryPoint, Listed, MasterRate, TopicActivity, TopicName } from './views.ts';
+
+const masterKey = ({ cluster, group }: Pick<Reading, 'cluster' | 'group'>): string => `${cluster}/${group}`;
+
+export class FlowTracker {
+  /** The replicated state bounds the masters and their topics. */
+  readonly #masters = new Map<string, MasterTrack>();
+  /** The masters whose sampling has failed since their last reading. */
+  readonly #failed = new Set<string>();
+  readonly #histories = new Map<string, FlowHistory>();
+  #baselines = new Map<string, Baseline>();
+  #sources: readonly ReadingSource[] = [];
+  #watched: readonly WatchedMaster[] = [];
+  #topics: readonly JoinedTopic[] = [];
+  #joinedAtMs: number | null = null;
+
+  add(reading: Reading): void {
+    const key = masterKey(reading);
+    const before = this.#masters.get(key);
+    if (before !== undefined && reading.atMs <= before.atMs) return;
+    this.#masters.set(key, nextMaster(before, reading, this.#failed.delete(key)));
+  }
+
+  /** Joins the readings that have been added. All questions are answered from the result. */
+  join(sources: readonly ReadingSource[], ownership: Ownership, nowMs: number): void {
+    this.#sources = sources;
+    this.#watched = this.#watch(nowMs);
+    this.#topics = joinMasters(this.#watched);
+    this.#followBaselines(ownership, nowMs - (this.#joinedAtMs ?? nowMs));
+    this.#record(nowMs);
+    this.#joinedAtMs = nowMs;
+  }
+
+  topics(): readonly JoinedTopic[] {
+    return this.#topics;
+  }
+
+  history(name: FlowName, nowMs: number): HistoryPoint[] {
+    return this.#histories.get(flowKey(name))?.points(nowMs) ?? [];
+  }
+
+  usualRate(name: TopicName): number | null {
+    return usualRate(this.#baselines.get(topicKey(name)) ?? NO_BASELINE);
+  }
+
+  /** The masters of which this node has no current sample. */
+  problems(): Listed['problems'] {
+    const current = new Set(
+      this.#watched.flatMap(({ master, isMissing }) => (isMissing ? [] : masterKey(master))),
+    );
+    return this.#sources.flatMap(({ cluster, group, problem }) =>
+      current.has(masterKey({ cluster, group }))
+        ? []
+        : { cluster, group, message: problem ?? 'This node has no current sample of the master.' },
+    );
+  }
+
+  masterRates(): MasterRate[] {
+    return this.#watched.map(({ master: { cluster, group, topics, intervalMs }, isMissing }) => {
+      const all = isMissing ? [] : [...topics.values()];
+      const queues = all.flatMap((topic) => [...topic.queues.values()]);
+      const positions = all
+        .flatMap(({ consumers }) => [...consumers.values()])
+        .flatMap((consumer) => [...consumer.positions.values()]);
+      const ifNone = isMissing || intervalMs === 0 ? null : 0;
+      return {
+        cluster,
+        group,
+        writtenPerSecond: sumOf(queues, ({ meter }) => rateOf(meter)) ?? ifNone,
+        consumedPerSecond: sumOf(positions, ({ meter }) => rateOf(meter)) ?? ifNone,
+      };
+    });
+  }
+
+  topicActivity(nowMs: number): TopicActivity[] {
+    const ago = (atMs: number | null): number | null => (atMs === null ? null : nowMs - atMs);
+    return this.#topics.map(({ cluster, topic, kind, meanBytes, writtenAtMs, readAtMs, firstAtMs }) => ({
+      cluster,
+      topic,
+      kind,
+      meanBytes,
+      writtenMsAgo: ago(writtenAtMs),
+      readMsAgo: ago(readAtMs),
+      watchedForMs: nowMs - firstAtMs,
+    }));
+  }
+
+  #watch(nowMs: number): WatchedMaster[] {
+    const problems = new Map(this.#sources.map((source) => [masterKey(source), source.problem]));
+    return [...this.#masters].flatMap(([key, master]) => {
+      const ageMs = nowMs - master.atMs;
+      if (!problems.has(key) && ageMs > FLOW_LIMITS.forgetMs) {
+        this.#masters.delete(key);
+        this.#failed.delete(key);
+        return [];
+      }
+      const isFailing = problems.get(key) !== null;
+      if (isFailing) this.#failed.add(key);
+      const isOutdated = ageMs > Math.max(FLOW_LIMITS.outdatedMs, 3 * master.intervalMs);
+      return { master, isMissing: isFailing || isOutdated };
+    });
+  }
+
+  #followBaselines(ownership: Ownership, elapsedMs: number): void {
+    this.#baselines = new Map(
+      this.#topics.map((topic) => {
+        const before = this.#baselines.get(topicKey(topic)) ?? NO_BASELINE;
+        if (topic.writtenPerSecond === null || topic.isIncomplete) return [topicKey(topic), before];
+        const owned = ownership.ofTopic(topic.cluster, topic.topic);
+        const bound = owned && boundsOf(owned.application, owned.bounds).surgePerSecond;
+        return [topicKey(topic), nextBaseline(before, topic.writtenPerSecond, bound, elapsedMs)];
+      }),
+    );
+  }
+
+  #record(nowMs: number): void {
+    for (const [key, { newestAtMs }] of this.#histories)
+      if (nowMs - newestAtMs > FLOW_LIMITS.forgetMs) this.#histories.delete(key);
+    for (const flow of this.#topics.flatMap(({ flows }) => flows)) {
+      const key = flowKey(flow);
+      if (!this.#histories.has(key) && this.#histories.size < FLOW_LIMITS.history.flows)
+        this.#histories.set(key, new FlowHistory());
+      this.#histories.get(key)?.record(flow.figures, nowMs);
+    }
+  }
+}
