@@ -38,7 +38,8 @@ const healthShape = {
     .nullable()
     .meta({ description: 'the times of the successful probes of the last five minutes' }),
   slowShare: shareSchema.meta({
-    description: "the share of the master's requests in the last five minutes that it reports as slow",
+    description:
+      "RocketMQ: the share of the master's writes over 500 ms in its last minute. Redis: of slow probes",
   }),
   memory: z
     .object({ usedBytes: countSchema, limitBytes: countSchema.nullable() })
@@ -61,11 +62,9 @@ const groupSchema = z.object({
 
 const answerSchema = z.object({
   probeEveryMs: millisecondsSchema.nullable().meta({ description: 'null if probes are switched off' }),
-  clusters: z
-    .array(z.object({ cluster: knownNameSchema, groups: countSchema, ...healthShape }))
-    .meta({
-      description: 'counts, rates and bytes are sums; lights, times and shares are the worst of a group',
-    }),
+  clusters: z.array(z.object({ cluster: knownNameSchema, groups: countSchema, ...healthShape })).meta({
+    description: 'counts, rates and bytes are sums; lights, times and shares are the worst of a group',
+  }),
   groups: z.array(groupSchema).meta({ description: 'the worst light first' }),
   leftOff: countSchema.meta({ description: 'the groups beyond `limit`; the clusters include them' }),
 });

@@ -1,12 +1,87 @@
 /** One round of probe messages from this node's IDC. */
+import pLimit from 'p-limit';
+import { INSPECTION_LIMITS } from '../../core/governance/inspection/limits.ts';
+import { type Probe, targetKey } from '../../core/governance/inspection/probes.ts';
 import type { Job } from '../../core/governance/samples.ts';
-import { accepted } from '../../core/primitives/refusal.ts';
-import type { JobPorts } from '../job-ports.ts';
+import type { GroupKey } from '../../core/primitives/identifiers.ts';
+import { accepted, type Result, refused } from '../../core/primitives/refusal.ts';
+import { MasterSession } from '../../redis/streams/master-session.ts';
+import { connectorOf, type JobPorts } from '../job-ports.ts';
+import type { ProbeTask } from '../node-side/inspection.ts';
 import type { JobOutcome } from '../ports.ts';
+import { Attempt } from './attempt.ts';
+import { probeBrokerSet } from './rocketmq-probe.ts';
+import { probeStreams } from './streams-probe.ts';
 
+type Target = Parameters<typeof targetKey>[0] & { run(attempt: Attempt): Promise<Result<unknown>> };
+
+async function atGroup(
+  { redis, self, clock, openConnection }: JobPorts,
+  state: ProbeTask['state'],
+  key: GroupKey,
+  attempt: Attempt,
+): Promise<Result<unknown>> {
+  if (redis === null)
+    return refused('brokerUnreachable', `${self} has no \`redis\` section in its configuration.`);
+  // The state was current when the round began. A probe that is over sends nothing more.
+  const nodeApi = { state: () => state, status: () => ({ node: self }), isCurrent: () => !attempt.isOver };
+  const session = await MasterSession.open(redis, { nodeApi, clock, openConnection }, key);
+  return session.ok ? probeStreams(session.value, attempt).finally(() => session.value.close()) : session;
+}
+
+const targetsOf = (ports: JobPorts, { state, sets }: ProbeTask): Target[] => [
+  ...[...state.groups.values()].map(
+    ({ key, cluster, name }): Target => ({
+      ...{ kind: 'streams', cluster, group: name },
+      run: (attempt) => atGroup(ports, state, key, attempt),
+    }),
+  ),
+  ...sets.map(
+    ({ cluster, group, masterAddress }): Target => ({
+      ...{ kind: 'rocketmq', cluster, group },
+      run: async (attempt) =>
+        masterAddress === null
+          ? refused('notActive', `Broker set ${group} has no master at the moment.`)
+          : connectorOf(ports, cluster)(masterAddress, (master) =>
+              probeBrokerSet(master, group, ports.clock.now().wallMs, attempt),
+            ),
+    }),
+  ),
+];
+
+async function probe({ clock, self }: JobPorts, target: Target): Promise<Probe> {
+  const { probeTimeoutMs } = INSPECTION_LIMITS;
+  const attempt = new Attempt(clock);
+  const late = `${self} gets no answer from the master of ${target.group} within ${probeTimeoutMs / 1_000} s.`;
+  let timer: NodeJS.Timeout | undefined;
+  const timeout = new Promise<Result<never>>((resolve) => {
+    timer = setTimeout(() => resolve(refused('timedOut', late)), probeTimeoutMs);
+  });
+  const done = await Promise.race([target.run(attempt), timeout]).finally(() => clearTimeout(timer));
+  attempt.isOver = true;
+  return {
+    target: targetKey(target),
+    tookMs: done.ok ? attempt.tookMs : null,
+    error: done.ok ? null : done.refusal.message,
+    isDryRun: attempt.isDryRun,
+    usage: attempt.usage,
+  };
+}
+
+/** The round succeeds even if its probes fail: their errors are its result. */
 export async function runProbes(
-  _ports: JobPorts,
+  ports: JobPorts,
   _job: Extract<Job, { kind: 'probes' }>,
 ): Promise<JobOutcome> {
-  return { finding: accepted({ kind: 'probes' }), restMs: 0 };
+  const { probes: settings, node, self, clock } = ports;
+  const task =
+    settings.everyMs === null
+      ? refused('notActive', `Probes are switched off in the configuration of ${self}.`)
+      : await node.probeTask(settings.probesAllSets);
+  if (!task.ok) return { finding: task, restMs: 0 };
+  const { wallMs } = clock.now();
+  const probes = await pLimit(INSPECTION_LIMITS.probesAtOnce).map(targetsOf(ports, task.value), (target) =>
+    probe(ports, target),
+  );
+  return { finding: accepted({ kind: 'probes', wallMs, probes }), restMs: 0 };
 }

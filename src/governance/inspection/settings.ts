@@ -1,2 +1,8 @@
 /** The node's settings for probe messages. */
-export type ProbeSettings = Record<never, never>;
+export type ProbeSettings = {
+  /** Null if probes are switched off. */
+  readonly everyMs: number | null;
+  readonly slowMs: number;
+  /** Whether broker sets are probed even if none of their topics is declared or owned. */
+  readonly probesAllSets: boolean;
+};

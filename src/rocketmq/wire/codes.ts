@@ -52,10 +52,12 @@ export const ADMIN_REQUEST = {
   updateTopic: 17,
   getAllTopics: 21,
   getBrokerConfig: 26,
+  getRuntimeInfo: 28,
   searchOffset: 29,
   getMaxOffset: 30,
   getMinOffset: 31,
   getOldestStoreTime: 32,
+  viewMessage: 33,
   getAllConsumerOffsets: 43,
   getAllDelayOffsets: 45,
   getTimerMetrics: 61,
@@ -70,6 +72,8 @@ export const ADMIN_REQUEST = {
   getConsumeTimeSpans: 303,
   /** The broker passes it on to one consumer. */
   getConsumerRunningInfo: 307,
+  sendMessage: 310,
+  queryConsumeQueue: 321,
   getAllProducers: 328,
 } as const;
 
