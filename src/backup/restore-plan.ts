@@ -27,6 +27,7 @@ import type {
   Topic,
 } from '../core/state/state.ts';
 import { CONSUMERS_LEVEL } from '../core/state/state-parts.ts';
+import { patchTo } from '../core/state/tier/patches.ts';
 import { lowestTerm } from '../core/state/tier/restore.ts';
 import { withChangeBegunAnew } from '../core/state/tier/topic-changes.ts';
 import type { Backup } from './backup-file.ts';
@@ -234,12 +235,6 @@ function* itemsOf<Key extends string, Value>(
     yield { kind, name: key, saved: value, held: present?.get(key), ...commandsOf(value, key) };
 }
 
-/** The patch that turns the fields of `held` into those of `saved`. */
-const patchTo = <Values extends object>(saved: Values | undefined, held: Values | undefined) => ({
-  ...Object.fromEntries(Object.keys(held ?? {}).map((name) => [name, null])),
-  ...saved,
-});
-
 /** Returns the topic with those fields blanked that `topic.set` can change, so that the rest can be compared. */
 const fixedPartOf = (topic: Topic | undefined) => ({ ...topic, owner: '', labels: {}, retention: {} });
 
@@ -318,6 +313,29 @@ function* consumerGroups({ saved, held, author }: Sides): Generator<Item> {
       ...(present === undefined && group.pauses && { detail: 'paused as in the backup' }),
     };
   }
+}
+
+/** Applications follow their topics and consumer groups. The policy is restored as for undeclared consumer groups. */
+function* applications({ saved, held, author }: Sides): Generator<Item> {
+  for (const [name, application] of saved.applications) {
+    const present = held.applications.get(name);
+    yield {
+      kind: 'application',
+      name,
+      saved: { ...application, appliedWallMs: 0 },
+      held: present && { ...present, appliedWallMs: 0 },
+      add: { type: 'application.set', application, ...author },
+    };
+  }
+  const { requiresApplication } = saved;
+  if (requiresApplication === held.requiresApplication) return;
+  yield {
+    kind: 'policy',
+    name: `${requiresApplication ? 'refuse' : 'allow'} topics and consumer groups without an application`,
+    saved: requiresApplication,
+    held: saved.tierId === held.tierId || !requiresApplication ? held.requiresApplication : undefined,
+    add: { type: 'application.setPolicy', requiresApplication, ...author },
+  };
 }
 
 function* configuration(sides: Sides): Generator<Item> {
@@ -439,6 +457,7 @@ const ITEM_SOURCES = [
   undeclaredGroups,
   topics,
   configuration,
+  applications,
   schedules,
 ];
 

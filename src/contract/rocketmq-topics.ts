@@ -67,7 +67,7 @@ const declaredQueuesSchema = z
   .max(LIMITS.groupsPerTopic);
 
 /** Brokers receive attributes as one text, `+name=value,+name=value`, so a value cannot contain `,` or `=`. */
-const attributesSchema = labelsSchema.refine(
+export const rocketmqAttributesSchema = labelsSchema.refine(
   (all) => Object.values(all).every((value) => /^[^,=]+$/.test(value)),
   {
     error: 'values without a comma or an equals sign',
@@ -135,7 +135,7 @@ export const rocketmqTopicEndpoints = {
        * to it yet.
        */
       near: topicNearRuleSchema.optional(),
-      attributes: attributesSchema.default({}),
+      attributes: rocketmqAttributesSchema.default({}),
       owner: noteSchema.default(''),
       labels: labelsSchema.default({}),
     }),

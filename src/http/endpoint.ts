@@ -220,8 +220,14 @@ export async function proposeForSets(
   wrapper: string | null = null,
 ): Promise<Result<Committed>> {
   const committed = await propose(ports, command, wrapper);
-  const taken = committed.ok && sets.length > 0 ? await ports.governance.reconcile(sets) : null;
-  if (taken === null || taken.ok) return committed;
+  const taken = committed.ok ? await awaitSets(ports, sets) : committed;
+  return taken.ok ? committed : taken;
+}
+
+/** Waits until the masters of these RocketMQ broker sets have applied what is committed. */
+export async function awaitSets(ports: HttpListenerPorts, sets: readonly string[]): Promise<Result<null>> {
+  const taken = sets.length > 0 ? await ports.governance.reconcile(sets) : accepted(null);
+  if (taken.ok) return taken;
   return refused(
     'timedOut',
     `pollux has stored the change and keeps trying, but not every master has taken it. ${taken.refusal.message}`,

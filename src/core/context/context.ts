@@ -27,6 +27,7 @@ import type { Instant } from '../primitives/instant.ts';
 import { LIMITS } from '../primitives/limits.ts';
 import { refused } from '../primitives/refusal.ts';
 import type { ControlAction } from '../promotion/control.ts';
+import { ranksOf } from '../state/applications/priority.ts';
 import type { Command } from '../state/command.ts';
 import { accountsOf } from '../state/groups/accounts.ts';
 import { findGroup, findReplica } from '../state/queries.ts';
@@ -332,6 +333,9 @@ export function createPreflightClaims() {
  * for this long. A running resync has no time limit.
  */
 const BEGINS_WITHIN_MS = 5_000;
+/** A server that was refused a resync slot counts as waiting for this long. It asks again with each probe. */
+const WAITS_FOR_MS = 2_000;
+const RANKS_KEPT_MS = 5_000;
 
 type LetIn = { readonly ref: ReplicaRef; readonly sinceMs: number };
 
@@ -346,24 +350,49 @@ type LetIn = { readonly ref: ReplicaRef; readonly sinceMs: number };
 export class Resyncs {
   readonly #limit: number;
   readonly #letIn = new Map<string, LetIn>();
+  /** When a server of each rank was last refused a slot. */
+  readonly #refusedMs = new Map<number, number>();
+  #ranks: { readonly atMs: number; readonly rankOf: (group: string) => number } | null = null;
 
   constructor(limit: number = LIMITS.resyncsAtOnce) {
     this.#limit = limit;
   }
 
-  /** Whether the server may start or continue catching up now. If so, it occupies a slot. */
-  admits(ref: ReplicaRef, evidenceOf: (ref: ReplicaRef) => ReplicaEvidence | null, nowMs: number): boolean {
+  /** The rank of a group (`ranksOf`). It is cached, because waiting servers and drills ask many times a second. */
+  rankOf(state: MetadataState, group: string, nowMs: number): number {
+    if (this.#ranks === null || nowMs - this.#ranks.atMs >= RANKS_KEPT_MS)
+      this.#ranks = { atMs: nowMs, rankOf: ranksOf(state) };
+    return this.#ranks.rankOf(group);
+  }
+
+  /**
+   * Whether the server may start or continue catching up now. If so, it occupies a slot. A free slot is left for a
+   * waiting server of a lower `rank`, whose group carries topics of a higher class.
+   */
+  admits(
+    ref: ReplicaRef,
+    evidenceOf: (ref: ReplicaRef) => ReplicaEvidence | null,
+    nowMs: number,
+    rank = 0,
+  ): boolean {
     const key = replicaKey(ref);
     for (const [other, entry] of this.#letIn)
       if (!isUnderWay(entry, evidenceOf(entry.ref), nowMs)) this.#letIn.delete(other);
     if (this.#letIn.has(key)) return true;
-    if (this.#letIn.size >= this.#limit) return false;
+    const isOutranked = [...this.#refusedMs].some(
+      ([other, atMs]) => other < rank && nowMs - atMs < WAITS_FOR_MS,
+    );
+    if (isOutranked || this.#letIn.size >= this.#limit) {
+      this.#refusedMs.set(rank, nowMs);
+      return false;
+    }
     this.#letIn.set(key, { ref, sinceMs: nowMs });
     return true;
   }
 
   clear(): void {
     this.#letIn.clear();
+    this.#refusedMs.clear();
   }
 }
 

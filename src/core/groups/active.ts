@@ -328,7 +328,8 @@ function perform(context: Context, group: BrokerGroup, run: GroupRun, step: Chan
 
 function mayCatchUp(context: Context, group: BrokerGroup, replica: ReplicaId, now: Instant): boolean {
   const ref = { group: group.key, replica };
-  if (context.resyncs.admits(ref, (one) => context.evidenceStore.of(one), now.monotonicMs)) return true;
+  const rank = context.resyncs.rankOf(context.state(), group.key, now.monotonicMs);
+  if (context.resyncs.admits(ref, (one) => context.evidenceStore.of(one), now.monotonicMs, rank)) return true;
   // Too many resyncs are running, so this slave must wait. Mark all of the group's absent slaves as waiting.
   for (const absence of absencesOf(context.run(group.key, now)).values()) absence.queuedMs = now.monotonicMs;
   return false;

@@ -10,6 +10,7 @@ import {
   topicName,
 } from '../../core/primitives/identifiers.ts';
 import { accepted, type Result } from '../../core/primitives/refusal.ts';
+import { checkMayCreate } from '../../core/state/applications/ownership.ts';
 import type { ConsumerGroup, MetadataState } from '../../core/state/state.ts';
 import { CONSUMERS_LEVEL, GOVERNANCE_LEVEL } from '../../core/state/state-parts.ts';
 import {
@@ -102,6 +103,7 @@ const consumerGroupAdd = serveBody(ENDPOINTS.consumerGroupAdd, async ({ query, b
   const { name, topics, ...settings } = body;
   const state = ports.nodeApi.state();
   const checks = [
+    checkMayCreate(state, `consumer group ${name}`),
     checkName(state, query.cluster, name),
     checkCluster(state, query.cluster, name),
     checkSettings(state, query.cluster, settings),

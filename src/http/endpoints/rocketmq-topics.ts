@@ -7,6 +7,7 @@ import { groupName, siteName } from '../../core/primitives/identifiers.ts';
 import { accepted, type Result, refused } from '../../core/primitives/refusal.ts';
 import { type Steps, VALUE_WORK_BYTES } from '../../core/primitives/steps.ts';
 import { isWritable, routeOfTopic } from '../../core/routing/topic-route.ts';
+import { checkMayCreate } from '../../core/state/applications/ownership.ts';
 import { setsMeantBy } from '../../core/state/rocketmq/broker-set-queries.ts';
 import { type DeclaredTopic, EVERY_TOPIC } from '../../core/state/rocketmq/broker-set-state.ts';
 import { declarationInForce } from '../../core/state/rocketmq/queue-changes.ts';
@@ -138,6 +139,8 @@ function knownQueues<Queues extends { readonly set: string }>(
 
 const rocketmqTopicAdd = serveBody(ENDPOINTS.rocketmqTopicAdd, ({ body: { near, ...topic }, by, ports }) => {
   const state = ports.nodeApi.state();
+  const allowed = checkMayCreate(state, `topic ${topic.name}`);
+  if (!allowed.ok) return allowed;
   const queues = knownQueues(state, topic.queues);
   if (!queues.ok) return queues;
   const isUntouched =
@@ -187,7 +190,11 @@ const rocketmqTopicChange = serveBody(
 );
 
 /** Refuses to remove a topic with unread messages, because brokers delete the messages with the topic. */
-async function checkAllRead(ports: HttpListenerPorts, topic: string): Promise<Result<null>> {
+export async function checkAllRead(
+  ports: HttpListenerPorts,
+  topic: string,
+  forcing = '--force',
+): Promise<Result<null>> {
   const page = await ports.governance.backlogs({ cluster: '', topic });
   if (!page.ok) return page;
   const { backlogs, problems } = page.value;
@@ -204,7 +211,10 @@ async function checkAllRead(ports: HttpListenerPorts, topic: string): Promise<Re
       : problems[0]?.message;
   return why === undefined
     ? accepted(null)
-    : refused('invalidRequest', `${why} Nothing was changed; --force deletes the topic with its messages.`);
+    : refused(
+        'invalidRequest',
+        `${why} Nothing was changed; ${forcing} deletes the topic with its messages.`,
+      );
 }
 
 const rocketmqTopicRemove = serve(

@@ -5,6 +5,7 @@ import type { TopicAnswer } from '../../contract/topics.ts';
 import { clusterName, topicName } from '../../core/primitives/identifiers.ts';
 import { accepted } from '../../core/primitives/refusal.ts';
 import { type Steps, VALUE_WORK_BYTES } from '../../core/primitives/steps.ts';
+import { checkMayCreate } from '../../core/state/applications/ownership.ts';
 import type { MetadataState, Topic } from '../../core/state/state.ts';
 import { CONSUMERS_LEVEL } from '../../core/state/state-parts.ts';
 import { declaredQueuesOf } from '../../core/state/tier/topic-changes.ts';
@@ -52,6 +53,8 @@ export const topicGet = serve(ENDPOINTS.topicGet, ({ parameters, query, ports: {
 
 export const topicAdd = serveBody(ENDPOINTS.topicAdd, ({ query, body, ports }) => {
   const { name, queues, permission, order, near, attributes, owner, labels, retention } = body;
+  const allowed = checkMayCreate(ports.nodeApi.state(), `topic ${name}`);
+  if (!allowed.ok) return allowed;
   const topic = {
     cluster: clusterName(query.cluster),
     name: topicName(name),

@@ -107,6 +107,15 @@ describe('resyncs', () => {
   const LINKED = { linkUp: true, syncing: false };
   const WITHOUT_EFFECT = { linkUp: false, syncing: false };
 
+  test('a free slot is left for a waiting server of a higher class, but not for ever', () => {
+    const { of } = createEvidenceStore();
+    const resyncs = new Resyncs(1);
+    assert.equal(resyncs.admits(ref('a'), of, 0, 2), true);
+    assert.equal(resyncs.admits(ref('b'), of, 4_900, 0), false);
+    assert.equal(resyncs.admits(ref('c'), of, 5_001, 2), false);
+    assert.equal(resyncs.admits(ref('c'), of, 6_900, 2), true);
+  });
+
   test('no more servers than may be are let in at once; one that is asked again keeps its place', () => {
     const evidenceStore = createEvidenceStore();
     const resyncs = new Resyncs(2);

@@ -367,6 +367,33 @@ const everyCommand: { readonly [Type in Command['type']]: Extract<Command, { typ
     by: 'ann',
     wallMs: 1,
   },
+  'application.set': {
+    type: 'application.set',
+    application: {
+      ...{ cluster: MAIN, name: consumerGroupName('shop'), owner: 'ann', contact: '#shop', businessLine: '' },
+      ...{ class: 'S1', bounds: { backlog: null }, appliedWallMs: 1 },
+      topics: [{ name: 'paid', bounds: { ageMs: 5 } }],
+      consumerGroups: [],
+    },
+    by: 'ann',
+    wallMs: 1,
+  },
+  'application.remove': { type: 'application.remove', ...ofBilling },
+  'application.setPolicy': { type: 'application.setPolicy', requiresApplication: true, by: 'ann', wallMs: 1 },
+  'silence.add': {
+    type: 'silence.add',
+    silence: {
+      id: 's-1',
+      application: 'main/shop',
+      by: 'ann',
+      reason: 'rollout',
+      sinceWallMs: 1,
+      untilWallMs: 2,
+    },
+  },
+  'silence.remove': { type: 'silence.remove', id: 's-1', by: 'ann', wallMs: 1 },
+  'notice.queue': { type: 'notice.queue', raised: [], cleared: ['n-1'], dropped: [], wallMs: 1 },
+  'notice.delivered': { type: 'notice.delivered', id: 'n-1', event: 'raised' },
   'consumerGroup.setUndeclared': {
     type: 'consumerGroup.setUndeclared',
     refusesUndeclared: true,

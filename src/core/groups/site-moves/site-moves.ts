@@ -239,9 +239,11 @@ export class DrillDriver {
   #beginNext(drill: Drill, now: Instant): void {
     const { drillMoves } = this.#context.state();
     const moving = [...drillMoves.values()].filter(({ state }) => state === 'moving');
+    const rankOf = ({ group }: DrillMove): number =>
+      this.#context.resyncs.rankOf(this.#context.state(), group, now.monotonicMs);
     const chosen = nextToBegin({
       drill,
-      moves: drillMoves.values(),
+      moves: [...drillMoves.values()].sort((one, other) => rankOf(one) - rankOf(other)),
       pending: new Set(
         [...drillMoves.values()]
           .filter((move) => move.state === 'waiting' && this.#rows.isNoted(move, now))

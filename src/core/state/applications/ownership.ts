@@ -1,4 +1,5 @@
-/** Finds the application that owns a topic or a consumer group. */
+/** Which application owns a topic or a consumer group, and whether one may be made without an application. */
+import { accepted, type Result, refused } from '../../primitives/refusal.ts';
 import type { Application, Bounds } from './application.ts';
 
 /** `bounds` are the ones set for this topic or consumer group itself. */
@@ -23,4 +24,23 @@ export function ownershipOf(applications: Iterable<Application>): Ownership {
     ofTopic: (cluster, topic) => topics.get(`${cluster}/${topic}`) ?? null,
     ofConsumerGroup: (cluster, name) => groups.get(`${cluster}/${name}`) ?? null,
   };
+}
+
+/** Takes a removed topic or consumer group out of its application. */
+export function disown(
+  applications: Map<string, Application>,
+  list: 'topics' | 'consumerGroups',
+  isRemoved: (cluster: string, name: string) => boolean,
+): void {
+  for (const [key, application] of applications) {
+    const left = application[list].filter(({ name }) => !isRemoved(application.cluster, name));
+    if (left.length < application[list].length) applications.set(key, { ...application, [list]: left });
+  }
+}
+
+/** Refuses to make a topic or a consumer group by itself, if the tier requires an application for that. */
+export function checkMayCreate(state: { readonly requiresApplication: boolean }, what: string): Result<null> {
+  if (!state.requiresApplication) return accepted(null);
+  const why = `This tier requires an application for ${what}: list it in the application's file, and run \`pollux apply FILE\`.`;
+  return refused('notPermitted', why);
 }

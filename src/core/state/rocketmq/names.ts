@@ -1,8 +1,10 @@
 /** The NameServer commands that `mqadmin` and brokers send to change topics, write permissions and key-values. */
+
 import { z } from 'zod';
 import { must } from '../../primitives/assert.ts';
 import { LIMITS } from '../../primitives/limits.ts';
 import { accepted, type Result, refused } from '../../primitives/refusal.ts';
+import { disown } from '../applications/ownership.ts';
 import { commandRule } from '../command-rule.ts';
 import type { MutableMetadata } from '../state.ts';
 import {
@@ -71,8 +73,17 @@ function undeclare(store: MutableMetadata, topic: string, cluster: string | null
     ({ set }) => cluster !== null && store.namedSets.get(set)?.cluster !== cluster,
   );
   if (queues.length < declared.queues.length) store.rocketmqQueueChanges.delete(topic);
-  if (queues.length === 0) store.declaredTopics.delete(topic);
-  else store.declaredTopics.set(topic, { ...declared, queues });
+  if (queues.length > 0) {
+    store.declaredTopics.set(topic, { ...declared, queues });
+    return;
+  }
+  store.declaredTopics.delete(topic);
+  // A topic on Redis Streams may have the same name.
+  disown(
+    store.applications,
+    'topics',
+    (home, name) => name === topic && !store.topics.has(`${home}/${name}`),
+  );
 }
 
 export function namingDeleteTopic(

@@ -4,6 +4,7 @@ import { z } from 'zod';
 import type { GroupKey } from '../../primitives/identifiers.ts';
 import { LIMITS } from '../../primitives/limits.ts';
 import { accepted, type Result, refused } from '../../primitives/refusal.ts';
+import { ranksOf } from '../applications/priority.ts';
 import { commandRule } from '../command-rule.ts';
 import { refuseUnknownReplica, requireGroup } from '../groups/group-changes.ts';
 import { setSlavesDrained } from '../groups/sync-set.ts';
@@ -183,7 +184,12 @@ function unknownOf(state: MetadataState, groups: readonly GroupKey[]): Result<nu
   });
 }
 
-/** The groups that a drill would move, in the order of their keys. */
+function byRankAndKey(state: MetadataState): (one: { key: GroupKey }, other: { key: GroupKey }) => number {
+  const rankOf = ranksOf(state);
+  return (one, other) => rankOf(one.key) - rankOf(other.key) || (one.key < other.key ? -1 : 1);
+}
+
+/** The groups that a drill would move, by the class of their topics and then by their keys. */
 export function groupsOfDrill(
   state: MetadataState,
   { kind, idc, groups }: Pick<DrillBegin, 'kind' | 'idc' | 'groups'>,
@@ -196,10 +202,10 @@ export function groupsOfDrill(
       group.master !== null && masterOf(group)?.site !== idc && hostsReplica(group, idc);
     return named?.filter(isAway) ?? groupsToReturn(state, idc);
   };
-  return concerned().sort((one, other) => (one.key < other.key ? -1 : 1));
+  return concerned().sort(byRankAndKey(state));
 }
 
-/** The broker sets that a drill would move, in the order of their keys. A set returns into the IDC that it was taken out of. */
+/** The broker sets that a drill would move, ordered as groups are. A set returns into the IDC that it was taken out of. */
 export function setsOfDrill(
   state: MetadataState,
   { kind, idc, groups }: Pick<DrillBegin, 'kind' | 'idc' | 'groups'>,
@@ -216,7 +222,7 @@ export function setsOfDrill(
     );
   };
   const sets = groups?.flatMap((key) => movableSet(state, key) ?? []) ?? movableSets(state);
-  return sets.filter(isConcerned).sort((one, other) => (one.key < other.key ? -1 : 1));
+  return sets.filter(isConcerned).sort(byRankAndKey(state));
 }
 
 export function drillBegin(store: MutableMetadata, command: DrillBegin): Result<null> {

@@ -11,6 +11,7 @@ import {
   DEFAULT_RETRY_POLICY,
   type RetryPolicy,
 } from '../../streams/session-messages.ts';
+import { checkMayCreate, disown } from '../applications/ownership.ts';
 import { checkClusters, checkLabels } from '../clusters.ts';
 import { commandRule } from '../command-rule.ts';
 import { consumerGroupKey, findConsumerGroup } from '../queries.ts';
@@ -74,6 +75,10 @@ export function termsOf(
   member: MemberPlace,
 ): Result<Omit<ConsumerAssignment, 'queues'>> {
   const found = requireConsumerGroup(state, cluster, consumerGroup);
+  const allowed = found.ok ? found : checkMayCreate(state, `consumer group ${consumerGroup}`);
+  // Clients know this code as the refusal of an undeclared group, and keep asking until it is declared.
+  if (!allowed.ok)
+    return refused('unknownConsumerGroup', allowed.refusal.message, { field: 'consumerGroup' });
   if (!found.ok && state.refusesUndeclared) return found;
   const group: Partial<ConsumerGroup> = found.ok ? found.value : {};
   return accepted({
@@ -176,6 +181,11 @@ function remove(store: MutableMetadata, command: Replicated<typeof removeSchema>
   const found = requireConsumerGroup(store, command.cluster, command.name);
   if (!found.ok) return found;
   store.consumerGroups.delete(consumerGroupKey(command.cluster, command.name));
+  disown(
+    store.applications,
+    'consumerGroups',
+    (home, name) => home === command.cluster && name === command.name,
+  );
   record(store, command, 'consumerGroupRemoved');
   return accepted(null);
 }

@@ -19,6 +19,12 @@ export function patched<Values extends object>(values: Values, patch: NoInfer<Pa
   return Object.fromEntries(fields) as Values;
 }
 
+/** The patch that turns the fields of `held` into those of `wanted`. */
+export const patchTo = <Values extends object>(wanted: Values | undefined, held: Values | undefined) => ({
+  ...Object.fromEntries(Object.keys(held ?? {}).map((name) => [name, null])),
+  ...wanted,
+});
+
 /** Returns null for an empty list or object, which a patch then removes. So equal settings are stored alike. */
 export const unlessEmpty = <Values extends object>(values: Values): Values | null =>
   Object.keys(values).length === 0 ? null : values;

@@ -1,8 +1,10 @@
 /** Topics of the clusters whose broker groups pollux manages. */
+
 import { z } from 'zod';
 import type { GroupKey } from '../../primitives/identifiers.ts';
 import { LIMITS } from '../../primitives/limits.ts';
 import { accepted, type Result, refused } from '../../primitives/refusal.ts';
+import { disown } from '../applications/ownership.ts';
 import { checkLabels } from '../clusters.ts';
 import { commandRule } from '../command-rule.ts';
 import { topicKey } from '../queries.ts';
@@ -104,9 +106,10 @@ const topicRemoveSchema = z.strictObject({
 type TopicRemove = Replicated<typeof topicRemoveSchema>;
 
 export function topicRemove(store: MutableMetadata, { cluster, name }: TopicRemove): Result<null> {
-  return store.topics.delete(topicKey(cluster, name))
-    ? accepted(null)
-    : refused('unknownTopic', `No topic ${topicKey(cluster, name)} is declared.`, { field: 'name' });
+  if (!store.topics.delete(topicKey(cluster, name)))
+    return refused('unknownTopic', `No topic ${topicKey(cluster, name)} is declared.`, { field: 'name' });
+  disown(store.applications, 'topics', (home, topic) => home === cluster && topic === name);
+  return accepted(null);
 }
 
 /** Changes the given fields of a topic (`patches.ts`). */

@@ -2,8 +2,11 @@
  * Changes of topics and write permissions in the routes. Brokers keep their own topics and permissions: a topic that a
  * broker still has comes back with its next registration.
  */
+
 import { splitAddress } from '../../../core/primitives/address.ts';
 import { clusterName, groupName } from '../../../core/primitives/identifiers.ts';
+import { checkMayCreate } from '../../../core/state/applications/ownership.ts';
+import { isSystemTopic, requireRocketmqTopic } from '../../../core/state/rocketmq/topic-queries.ts';
 import { REQUEST, RESPONSE, type RequestCode } from '../../wire/codes.ts';
 import { decodeTopicQueues } from '../../wire/messages/topics.ts';
 import { type Answer, failure, refusalAnswer, SUCCESS, success, unreadable } from '../answer.ts';
@@ -47,6 +50,10 @@ export const registerTopic: ListenerCommand = {
   run: async ({ listener, request: { fields, body } }: Call): Promise<Answer> => {
     const topic = topicIn(textIn(fields, 'topic'));
     if (!topic.ok) return refusalAnswer(topic.refusal);
+    const state = listener.nodeApi.state();
+    const isNew = !requireRocketmqTopic(state, topic.value).ok && !isSystemTopic(state, topic.value);
+    const allowed = checkMayCreate(state, `topic ${topic.value}`);
+    if (isNew && !allowed.ok) return refusalAnswer(allowed.refusal);
     const topicQueues = decodeTopicQueues(body);
     if (topicQueues.kind === 'damaged') return unreadable(topicQueues.damage);
     if (topicQueues.value.length === 0) return failure(RESPONSE.systemError, 'the route has no queues');

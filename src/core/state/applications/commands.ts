@@ -1,0 +1,130 @@
+/** The commands that store and remove applications. Their topics and consumer groups are made by the ordinary commands. */
+import { z } from 'zod';
+import { APPLICATION_LIMITS } from '../../primitives/applications.ts';
+import { accepted, type Result, refused } from '../../primitives/refusal.ts';
+import { commandRule } from '../command-rule.ts';
+import type { MetadataState, MutableMetadata } from '../state.ts';
+import { GOVERNANCE_LEVEL, type Replicated, textSchema, wallMsSchema } from '../state-parts.ts';
+import { addChange } from '../tier/history.ts';
+import { differencesText } from '../tier/patches.ts';
+import { type Application, applicationSchema } from './application.ts';
+import { ownershipOf } from './ownership.ts';
+
+const authorShape = { by: textSchema, wallMs: wallMsSchema };
+type Author = { readonly by: string; readonly wallMs: number };
+
+function record(store: MutableMetadata, { by, wallMs }: Author, detail: string): void {
+  addChange(store, { scope: { kind: 'all' }, change: 'groupSet', by, detail, wallMs });
+}
+
+export function requireApplication(state: MetadataState, cluster: string, name: string): Result<Application> {
+  const application = state.applications.get(`${cluster}/${name}`);
+  if (application !== undefined) return accepted(application);
+  const why = `Cluster ${cluster} has no application ${name}; \`pollux application list\` shows all.`;
+  return refused('unknownApplication', why, { field: 'application' });
+}
+
+/** A topic or a consumer group has at most one application. */
+function checkClaims(
+  state: MetadataState,
+  { cluster, name, topics, consumerGroups }: Application,
+): Result<null> {
+  const others = [...state.applications.values()].filter(
+    (one) => one.cluster === cluster && one.name !== name,
+  );
+  const { ofTopic, ofConsumerGroup } = ownershipOf(others);
+  const lists = [
+    ['Topic', 'topics', topics, ofTopic],
+    ['Consumer group', 'consumerGroups', consumerGroups, ofConsumerGroup],
+  ] as const;
+  for (const [noun, list, claimed, ownerOf] of lists) {
+    for (const [position, claim] of claimed.entries()) {
+      const field = `${list}.${position}.name`;
+      const other = ownerOf(cluster, claim.name)?.application;
+      if (other !== undefined) {
+        const why = `${noun} ${claim.name} belongs to application ${other.name} of ${other.owner} (${other.contact}).`;
+        return refused('duplicateName', why, { field });
+      }
+      if (claimed.findIndex((one) => one.name === claim.name) < position)
+        return refused('duplicateName', `${noun} ${claim.name} is listed twice.`, { field });
+    }
+  }
+  return accepted(null);
+}
+
+function checkCounts(state: MetadataState, application: Application): Result<null> {
+  const { applications, topicsPerApplication, consumerGroupsPerApplication } = APPLICATION_LIMITS;
+  const { cluster, name, topics, consumerGroups } = application;
+  if (!state.applications.has(`${cluster}/${name}`) && state.applications.size >= applications)
+    return refused('limitReached', `The tier holds ${applications} applications already.`);
+  if (topics.length <= topicsPerApplication && consumerGroups.length <= consumerGroupsPerApplication)
+    return accepted(null);
+  const why = `An application has at most ${topicsPerApplication} topics and ${consumerGroupsPerApplication} consumer groups, including those that it keeps.`;
+  return refused('limitReached', why);
+}
+
+const boundsByName = (owned: Application['topics']) =>
+  Object.fromEntries(owned.map(({ name, bounds }) => [name, { ...bounds, owned: true }]));
+
+const forHistory = ({ appliedWallMs: _, topics, consumerGroups, ...head }: Application) => ({
+  ...head,
+  topics: boundsByName(topics),
+  consumerGroups: boundsByName(consumerGroups),
+});
+
+/** Creates or replaces an application. It may claim names that do not exist yet, so that nobody else can take them. */
+const setSchema = z.strictObject({
+  type: z.literal('application.set'),
+  application: applicationSchema,
+  ...authorShape,
+});
+
+function set(store: MutableMetadata, command: Replicated<typeof setSchema>): Result<null> {
+  const { application } = command;
+  const counted = checkCounts(store, application);
+  const checked = counted.ok ? checkClaims(store, application) : counted;
+  if (!checked.ok) return checked;
+  const key = `${application.cluster}/${application.name}`;
+  const former = store.applications.get(key);
+  store.applications.set(key, application);
+  const what = former ? differencesText(forHistory(former), forHistory(application)) : 'created';
+  if (what !== '') record(store, command, `application ${key}: ${what}`);
+  return accepted(null);
+}
+
+/** Its topics and consumer groups stay, without an application. */
+const removeSchema = applicationSchema
+  .pick({ cluster: true, name: true })
+  .extend({ type: z.literal('application.remove'), ...authorShape });
+
+function remove(store: MutableMetadata, command: Replicated<typeof removeSchema>): Result<null> {
+  const { cluster, name } = command;
+  const found = requireApplication(store, cluster, name);
+  if (!found.ok) return found;
+  store.applications.delete(`${cluster}/${name}`);
+  record(store, command, `application ${cluster}/${name}: removed`);
+  return accepted(null);
+}
+
+const setPolicySchema = z.strictObject({
+  type: z.literal('application.setPolicy'),
+  requiresApplication: z.boolean(),
+  ...authorShape,
+});
+
+function setPolicy(store: MutableMetadata, command: Replicated<typeof setPolicySchema>): Result<null> {
+  const { requiresApplication } = command;
+  if (requiresApplication === store.requiresApplication) return accepted(null);
+  store.requiresApplication = requiresApplication;
+  const verdict = requiresApplication ? 'refused' : 'allowed';
+  record(store, command, `new topics and consumer groups without an application are ${verdict}`);
+  return accepted(null);
+}
+
+const level = { command: GOVERNANCE_LEVEL };
+
+export const APPLICATION_COMMANDS = [
+  commandRule(setSchema, set, 'nothing', level),
+  commandRule(removeSchema, remove, 'nothing', level),
+  commandRule(setPolicySchema, setPolicy, 'nothing', level),
+] as const;

@@ -1,0 +1,50 @@
+/** Carries out the plan of an application, and reports the outcome of each step. */
+import type { ApplicationChange } from '../../contract/applications.ts';
+import { accepted, type Refusal, type Result } from '../../core/primitives/refusal.ts';
+import { awaitSets, type HttpListenerPorts, propose } from '../endpoint.ts';
+import { isChange } from './plan.ts';
+import type { Step } from './steps.ts';
+
+async function commit(ports: HttpListenerPorts, { commands }: Step): Promise<Result<null>> {
+  for (const command of commands) {
+    const committed = await propose(ports, command);
+    if (!committed.ok) return committed;
+  }
+  return accepted(null);
+}
+
+const failed = ({ change }: Step, refusal: Refusal): ApplicationChange => ({
+  ...change,
+  outcome: 'failed',
+  refusal,
+});
+
+const beginsQueueChange = ({ commands }: Step): boolean =>
+  commands.some(({ type }) => type === 'queueChange.begin' || type === 'rocketmqQueueChange.begin');
+
+/** Stops at the first failure. RocketMQ's masters are asked once, after all commands are committed. */
+export async function applySteps(
+  ports: HttpListenerPorts,
+  steps: readonly Step[],
+): Promise<ApplicationChange[]> {
+  const committed = new Set<Step>();
+  let failure: { readonly step: Step; readonly refusal: Refusal } | null = null;
+  for (const step of steps) {
+    const result = await commit(ports, step);
+    if (!result.ok) {
+      failure = { step, refusal: result.refusal };
+      break;
+    }
+    committed.add(step);
+  }
+  const setsOf = (step: Step): readonly string[] => (step.commands.length > 0 ? step.sets : []);
+  const taken = await awaitSets(ports, [...new Set([...committed].flatMap(setsOf))]);
+  return steps.flatMap((step): ApplicationChange[] => {
+    if (step === failure?.step) return [failed(step, failure.refusal)];
+    if (!isChange(step)) return [];
+    if (step.change.action === 'keep') return [step.change];
+    if (!committed.has(step)) return [{ ...step.change, outcome: 'skipped' }];
+    if (!taken.ok && setsOf(step).length > 0) return [failed(step, taken.refusal)];
+    return [{ ...step.change, outcome: beginsQueueChange(step) ? 'begun' : 'done' }];
+  });
+}

@@ -1,0 +1,50 @@
+/** The steps of an application's plan, and the comparison of settings that they are made from. */
+import type { ApplicationChange } from '../../contract/applications.ts';
+import type { ClusterName } from '../../core/primitives/identifiers.ts';
+import type { Result } from '../../core/primitives/refusal.ts';
+import type { Application } from '../../core/state/applications/application.ts';
+import type { Command } from '../../core/state/command.ts';
+import type { MetadataState } from '../../core/state/state.ts';
+
+/** One line of the plan, with the commands that carry it out. `sets` are the broker sets that have to apply them. */
+export type Step = {
+  readonly change: ApplicationChange;
+  readonly commands: readonly Command[];
+  readonly sets: readonly string[];
+};
+
+export type Planning = {
+  readonly state: MetadataState;
+  readonly cluster: ClusterName;
+  readonly owner: string;
+  /** The application as it is stored now. */
+  readonly former: Application | undefined;
+  readonly author: { readonly by: string; readonly wallMs: number };
+};
+
+const textsOf = (values: object, prefix = ''): (readonly [string, string])[] =>
+  Object.entries(values).flatMap(([name, value]: [string, unknown]) => {
+    if (value === null) return [[prefix + name, 'off'] as const];
+    if (typeof value === 'object' && !Array.isArray(value)) return textsOf(value, `${prefix}${name}.`);
+    const text = Array.isArray(value) ? value.join(', ') : String(value ?? '');
+    return text === '' ? [] : [[prefix + name, text] as const];
+  });
+
+export function differences(before: object, after: object): ApplicationChange['fields'] {
+  const [from, to] = [new Map(textsOf(before)), new Map(textsOf(after))];
+  return [...new Set([...to.keys(), ...from.keys()])]
+    .filter((field) => from.get(field) !== to.get(field))
+    .map((field) => ({ field, from: from.get(field) ?? null, to: to.get(field) ?? null }));
+}
+
+export const differs = (before: object, after: object): boolean => differences(before, after).length > 0;
+
+export const actionOf = (exists: boolean, isOwned: boolean): ApplicationChange['action'] =>
+  exists ? (isOwned ? 'update' : 'adopt') : 'create';
+
+/** Makes the field of a refusal a path in the request, so that the command line can point to its line in the file. */
+export function located<Value>(result: Result<Value>, path: string): Result<Value> {
+  if (result.ok) return result;
+  const inner = result.refusal.field?.replace(/^topic(\.|$)/, '').replace(/^queues\.\d+\.group$/, 'queues');
+  return { ok: false, refusal: { ...result.refusal, field: inner ? `${path}.${inner}` : path } };
+}

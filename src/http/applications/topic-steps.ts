@@ -1,0 +1,182 @@
+/** Plans the commands that make one topic as its application declares it, on Streams or on RocketMQ. */
+
+import { z } from 'zod';
+import type { TopicOfApplication } from '../../contract/applications.ts';
+import { newTopicNameSchema, rocketmqAttributesSchema } from '../../contract/rocketmq-topics.ts';
+import { topicDeclarationSchema } from '../../contract/topics.ts';
+import { groupName, topicName } from '../../core/primitives/identifiers.ts';
+import { groupsOf, isSameLayout, layoutText, type QueueCounts } from '../../core/primitives/queue-counts.ts';
+import { accepted, type Result, refused } from '../../core/primitives/refusal.ts';
+import type { Command } from '../../core/state/command.ts';
+import { EVERY_TOPIC } from '../../core/state/rocketmq/broker-set-state.ts';
+import { patched, patchTo } from '../../core/state/tier/patches.ts';
+import { keyOf, parsePart } from '../endpoint.ts';
+import { brokerSetsOf } from '../endpoints/rocketmq-groups.ts';
+import { type HeldTopic, heldOnRocketmq, heldOnStreams } from './declarations.ts';
+import { actionOf, differences, differs, type Planning, type Step } from './steps.ts';
+
+type Kind = HeldTopic['kind'];
+
+const RULES = {
+  streams: {
+    schema: z.object({ name: topicDeclarationSchema.shape.name, near: topicDeclarationSchema.shape.near }),
+    fixed: ['permission', 'order', 'near', 'attributes'],
+  },
+  rocketmq: {
+    schema: z.object({ name: newTopicNameSchema, attributes: rocketmqAttributesSchema.optional() }),
+    fixed: ['order', 'attributes'],
+  },
+} as const;
+
+const QUEUE_CHANGE_NOTE =
+  'The queues change in the background. An old queue is deleted only when every consumer group has read it.';
+const ORDER_WARNING =
+  'RocketMQ keeps order within each queue only. To keep the order of keys, stop the producers until the backlog is 0 and the change is over.';
+
+const layoutOf = ({ queues }: TopicOfApplication): QueueCounts[] =>
+  Object.entries(queues).map(([group, counts]) => ({
+    group,
+    ...(typeof counts === 'number' ? { readQueues: counts, writeQueues: counts } : counts),
+  }));
+
+/** The kind of broker follows from the names of the broker groups or broker sets. */
+function kindOf({ state, cluster }: Planning, layout: readonly QueueCounts[]): Result<Kind> {
+  const sets = brokerSetsOf(state, cluster);
+  const isGroup = (name: string): boolean => state.groups.has(keyOf({ cluster }, name));
+  const names = groupsOf(layout);
+  if (names.every(isGroup)) return accepted('streams');
+  if (names.every((name) => sets.includes(name))) return accepted('rocketmq');
+  const unknown = names.find((name) => !isGroup(name) && !sets.includes(name));
+  if (unknown === undefined)
+    return refused('invalidRequest', 'A topic is either on Redis Streams or on RocketMQ.', {
+      field: 'queues',
+    });
+  const why = `Cluster ${cluster} has no broker group or broker set ${unknown}; \`pollux status\` shows all.`;
+  return refused('unknownGroup', why, { field: `queues.${unknown}` });
+}
+
+function wantedTopic(
+  planning: Planning,
+  topic: TopicOfApplication,
+  kind: Kind,
+  held: HeldTopic | null,
+): HeldTopic {
+  const { name, labels = {}, retention, permission, order, near, attributes } = topic;
+  const { topicNears } = planning.state;
+  const inherited = kind === 'rocketmq' ? (topicNears.get(name) ?? topicNears.get(EVERY_TOPIC)) : undefined;
+  const fresh = {
+    permission: 'readWrite',
+    order: false,
+    near: inherited ?? 'prefer',
+    attributes: {},
+  } as const;
+  const traits = patched<HeldTopic['traits']>(held?.traits ?? fresh, { permission, order, near, attributes });
+  return { kind, name, layout: layoutOf(topic), owner: planning.owner, labels, retention, traits };
+}
+
+function checkTopic({ state, cluster }: Planning, wanted: HeldTopic, held: HeldTopic | null): Result<null> {
+  const { kind, name, layout, traits } = wanted;
+  if (kind === 'rocketmq' && wanted.retention !== undefined)
+    return refused('invalidRequest', 'RocketMQ brokers have one retention for all their topics.', {
+      field: 'retention',
+    });
+  const isNewLayout = held === null || !isSameLayout(held.layout, layout);
+  if (isNewLayout && layout.some(({ readQueues, writeQueues }) => readQueues < writeQueues))
+    return refused('invalidRequest', `${name} needs at least as many read queues as write queues.`, {
+      field: 'queues',
+    });
+  if (held === null) return accepted(null);
+  if (held.kind !== kind)
+    return refused('invalidRequest', `${name} cannot move from Redis Streams to RocketMQ.`, {
+      field: 'queues',
+    });
+  const sets = brokerSetsOf(state, cluster);
+  const foreign = kind === 'rocketmq' ? groupsOf(held.layout).find((set) => !sets.includes(set)) : undefined;
+  if (foreign !== undefined) {
+    const why = `RocketMQ topic ${name} has queues on ${foreign}, which is not in cluster ${cluster}. A topic's name is the same in all RocketMQ clusters of a tier.`;
+    return refused('duplicateName', why, { field: 'name' });
+  }
+  const field = RULES[kind].fixed.find((one) => differs({ [one]: held.traits[one] }, { [one]: traits[one] }));
+  if (field === undefined) return accepted(null);
+  const why = `Topic ${name} has ${field} ${JSON.stringify(held.traits[field])}, which cannot be changed. Keep that, or declare a new topic.`;
+  return refused('invalidRequest', why, { field });
+}
+
+const settingsOf = ({ owner, labels, retention }: HeldTopic) => ({ owner, labels, retention });
+
+function onStreams({ cluster, author }: Planning, wanted: HeldTopic, held: HeldTopic | null): Command[] {
+  const { owner, labels, retention, traits } = wanted;
+  const named = { cluster, name: topicName(wanted.name) };
+  const queues = wanted.layout.map((one) => ({ ...one, group: keyOf({ cluster }, one.group) }));
+  if (held === null) {
+    const near = traits.near === 'strict' ? 'strict' : 'prefer';
+    const topic = { ...named, ...traits, near, queues, owner, labels, source: 'declared' } as const;
+    return [{ type: 'topic.add', topic: { ...topic, ...(retention && { retention }) } }];
+  }
+  const commands: Command[] = [];
+  if (differs(settingsOf(held), settingsOf(wanted))) {
+    const patches = { labels: patchTo(labels, held.labels), retention: patchTo(retention, held.retention) };
+    commands.push({ type: 'topic.set', ...named, owner, ...patches, ...author });
+  }
+  if (!isSameLayout(held.layout, wanted.layout))
+    commands.push({ type: 'queueChange.begin', ...named, to: queues, ...author });
+  return commands;
+}
+
+function onRocketmq({ author }: Planning, wanted: HeldTopic, held: HeldTopic | null): Command[] {
+  const { name, owner, labels } = wanted;
+  const { near, ...traits } = wanted.traits;
+  const { permission } = traits;
+  const to = wanted.layout.map((one) => ({ ...one, group: groupName(one.group) }));
+  if (held === null) {
+    const queues = to.map(({ group: set, ...counts }) => ({ set, ...counts }));
+    return [
+      { type: 'rocketmqTopic.add', topic: { name, queues, ...traits, owner, labels }, near, ...author },
+    ];
+  }
+  const commands: Command[] = [];
+  if (differs(settingsOf(held), settingsOf(wanted)) || permission !== held.traits.permission) {
+    const settings = { permission, owner, labels: patchTo(labels, held.labels) };
+    commands.push({ type: 'rocketmqTopic.set', name, ...settings, ...author });
+  }
+  if (near !== held.traits.near) commands.push({ type: 'naming.setTopicNear', topic: name, near, ...author });
+  if (!isSameLayout(held.layout, to))
+    commands.push({ type: 'rocketmqQueueChange.begin', name, to, ...author });
+  return commands;
+}
+
+const shown = (topic: HeldTopic) => ({
+  queues: layoutText(topic.layout.toSorted((one, other) => (one.group < other.group ? -1 : 1))),
+  ...topic.traits,
+  ...settingsOf(topic),
+});
+
+export function topicStep(planning: Planning, topic: TopicOfApplication): Result<Step> {
+  const { state, cluster, former } = planning;
+  const { name } = topic;
+  const found = kindOf(planning, layoutOf(topic));
+  if (!found.ok) return found;
+  const kind = found.value;
+  const parsed = parsePart<z.ZodType>('body', RULES[kind].schema, topic);
+  if (!parsed.ok) return parsed;
+  const held =
+    heldOnStreams(state, cluster, name) ?? (kind === 'rocketmq' ? heldOnRocketmq(state, name) : null);
+  const wanted = wantedTopic(planning, topic, kind, held);
+  const checked = checkTopic(planning, wanted, held);
+  if (!checked.ok) return checked;
+  const owned = former?.topics.find((one) => one.name === name);
+  const fields = differences(held === null ? {} : { ...shown(held), bounds: owned?.bounds }, {
+    ...shown(wanted),
+    bounds: topic.bounds,
+  });
+  const breaksOrder = kind === 'rocketmq' && wanted.traits.order;
+  const notes =
+    held === null || isSameLayout(held.layout, wanted.layout)
+      ? []
+      : [QUEUE_CHANGE_NOTE, ...(breaksOrder ? [ORDER_WARNING] : [])];
+  return accepted({
+    change: { kind: 'topic', name, action: actionOf(held !== null, owned !== undefined), fields, notes },
+    commands: (kind === 'streams' ? onStreams : onRocketmq)(planning, wanted, held),
+    sets: kind === 'streams' ? [] : groupsOf((held ?? wanted).layout),
+  });
+}

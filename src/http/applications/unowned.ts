@@ -1,0 +1,69 @@
+/** Lists the topics and consumer groups without an application: declared ones, and those that only brokers have. */
+import type { AnswerOf } from '../../contract/endpoints.ts';
+import type { Inventory } from '../../core/governance/inventory.ts';
+import { APPLICATION_LIMITS } from '../../core/primitives/applications.ts';
+import { groupName } from '../../core/primitives/identifiers.ts';
+import { type Steps, VALUE_WORK_BYTES } from '../../core/primitives/steps.ts';
+import { ownershipOf } from '../../core/state/applications/ownership.ts';
+import { isSystemTopic } from '../../core/state/rocketmq/topic-queries.ts';
+import type { MetadataState } from '../../core/state/state.ts';
+import { consumerGroupDeclaration, heldOnRocketmq, heldOnStreams, topicDeclaration } from './declarations.ts';
+
+type Unowned = Omit<AnswerOf<'unownedList'>, 'problems'>;
+
+/** `inventories` has an entry for each cluster that is asked for. */
+export function* unownedOf(
+  state: MetadataState,
+  inventories: ReadonlyMap<string, Inventory>,
+): Steps<Unowned> {
+  const { ofTopic, ofConsumerGroup } = ownershipOf(state.applications.values());
+  const found: Unowned = { topics: [], consumerGroups: [], leftOff: 0 };
+  const add = <Row extends { cluster: string; declaration: { name: string } }>(
+    rows: Row[],
+    row: Row,
+  ): void => {
+    const ownerOf = Object.is(rows, found.topics) ? ofTopic : ofConsumerGroup;
+    if (!inventories.has(row.cluster) || ownerOf(row.cluster, row.declaration.name) !== null) return;
+    if (rows.length < APPLICATION_LIMITS.unownedListed) rows.push(row);
+    else found.leftOff += 1;
+  };
+  for (const { cluster, name, owner } of state.topics.values()) {
+    const held = heldOnStreams(state, cluster, name);
+    if (held) add(found.topics, { cluster, source: 'declared', owner, declaration: topicDeclaration(held) });
+    yield VALUE_WORK_BYTES;
+  }
+  for (const names of [state.declaredTopics, state.topicQueues]) {
+    const source = names === state.declaredTopics ? 'declared' : 'brokers';
+    for (const name of names.keys()) {
+      yield VALUE_WORK_BYTES;
+      if (isSystemTopic(state, name) || (source === 'brokers' && state.declaredTopics.has(name))) continue;
+      const held = heldOnRocketmq(state, name);
+      const cluster = state.namedSets.get(groupName(held?.layout[0]?.group ?? name))?.cluster;
+      if (held && cluster)
+        add(found.topics, { cluster, source, owner: held.owner, declaration: topicDeclaration(held) });
+    }
+  }
+  for (const group of state.consumerGroups.values()) {
+    const { cluster, owner } = group;
+    add(found.consumerGroups, {
+      cluster,
+      source: 'declared',
+      owner,
+      declaration: consumerGroupDeclaration(group),
+    });
+    yield VALUE_WORK_BYTES;
+  }
+  for (const [cluster, { undeclaredTopics, consumerGroups }] of inventories) {
+    const atBrokers = { cluster, source: 'brokers', owner: '' } as const;
+    for (const { name, queues } of undeclaredTopics) {
+      const declaration = { name, queues: Object.fromEntries(queues.map((one) => [one.group, one.queues])) };
+      if (!state.topics.has(`${cluster}/${name}`)) add(found.topics, { ...atBrokers, declaration });
+    }
+    for (const { name, topics } of consumerGroups) {
+      const declaration = { name, ...(topics.length > 0 && { topics: [...topics] }) };
+      if (!state.consumerGroups.has(`${cluster}/${name}`))
+        add(found.consumerGroups, { ...atBrokers, declaration });
+    }
+  }
+  return found;
+}
