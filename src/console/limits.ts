@@ -22,6 +22,13 @@ export const PAGE_LIMITS = {
   listRows: 20,
   cardsPerIdc: 18,
   searchResults: 8,
+  /** Columns and rows of one page of the grid of queues by members. */
+  gridQueues: 32,
+  gridMembers: 32,
+  /** How many reasons are shown when masters cannot be sampled. */
+  problems: 3,
+  /** The topics whose rates the list of topics fetches, the busiest first. */
+  ratedTopics: 2_000,
   /** How long the headline reports a failover, and its row stays expanded. */
   newsMs: 120_000,
   /** How long an expanded failover stays before another group's failover may replace it. */
@@ -29,3 +36,6 @@ export const PAGE_LIMITS = {
   /** The duration of a failover's replay, regardless of how long the failover took. */
   playbackMs: 4_000,
 } as const;
+
+/** How a view of sampled figures refreshes. It keeps its rows while a filter changes. */
+export const LIVE = { everySeconds: 2, keepsLast: true } as const;

@@ -7,10 +7,12 @@ import { headlineOf } from './headline.ts';
 import { listenToKeys } from './keyboard.ts';
 import { dialog, followAddress, openDialog, place, SECTIONS } from './navigation.ts';
 import { Alerts } from './pages/alerts.tsx';
+import { Consumers, Flow } from './pages/consumers.tsx';
 import { Drills } from './pages/drills.tsx';
 import { Failover, Failovers } from './pages/failovers.tsx';
 import { Group } from './pages/group.tsx';
 import { Groups } from './pages/groups.tsx';
+import { Inspection } from './pages/inspection.tsx';
 import { Now } from './pages/now.tsx';
 import { Report } from './pages/report.tsx';
 import { RocketmqTopic, Topic, Topics } from './pages/topics.tsx';
@@ -32,7 +34,7 @@ const pathKey = computed(() => linkTo(place.value.path));
 const open = { search: () => openDialog(<Search />), keys: () => openDialog(<Keys />) };
 
 function Page({ now }: { readonly now: PulseFrame }) {
-  const [section = '', first, second] = place.value.path;
+  const [section = '', first, second, third] = place.value.path;
   const named = first === undefined || second === undefined ? null : { cluster: first, name: second };
   switch (section) {
     case '':
@@ -52,6 +54,11 @@ function Page({ now }: { readonly now: PulseFrame }) {
     case 'topics':
       if (named !== null) return <Topic topic={named} frame={now} />;
       return first === undefined ? <Topics frame={now} /> : <RocketmqTopic topic={first} frame={now} />;
+    case 'consumers':
+      if (named === null || third === undefined) return <Consumers />;
+      return <Flow name={{ cluster: named.cluster, topic: named.name, consumerGroup: third }} frame={now} />;
+    case 'inspection':
+      return <Inspection frame={now} />;
     case 'alerts':
       return <Alerts frame={now} />;
     default:

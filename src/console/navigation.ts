@@ -13,6 +13,8 @@ export const SECTIONS = [
   { path: 'drills', name: 'Drills', key: 'd' },
   { path: 'what-if', name: 'What if', key: 'w' },
   { path: 'topics', name: 'Topics', key: 't' },
+  { path: 'consumers', name: 'Consumers', key: 'c' },
+  { path: 'inspection', name: 'Inspection', key: 'i' },
   { path: 'alerts', name: 'Alerts', key: 'a' },
 ] as const;
 

@@ -37,3 +37,15 @@ export const topicLink = ({ cluster, name }: { readonly cluster: string; readonl
 
 /** The link to a RocketMQ topic. It names no cluster, because such a topic may span several. */
 export const rocketmqTopicLink = (name: string): string => linkTo(['topics', name]);
+
+export const topicLinkOf = (of: {
+  readonly cluster: string;
+  readonly topic: string;
+  readonly kind: string;
+}): string =>
+  of.kind === 'rocketmq' ? rocketmqTopicLink(of.topic) : topicLink({ cluster: of.cluster, name: of.topic });
+
+export type FlowName = { readonly cluster: string; readonly topic: string; readonly consumerGroup: string };
+
+export const flowLink = ({ cluster, topic, consumerGroup }: FlowName): string =>
+  linkTo(['consumers', cluster, topic, consumerGroup]);

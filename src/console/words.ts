@@ -43,6 +43,13 @@ export function bytesText(bytes: number | string | null): string {
 export const rateText = (bytesPerSecond: number | null): string =>
   bytesPerSecond === null ? UNKNOWN : `${bytesText(bytesPerSecond)}/s`;
 
+/** Formats a rate of messages. */
+export const perSecondText = (perSecond: number | null): string =>
+  perSecond === null ? UNKNOWN : `${numberText(Number(rounded(perSecond)))}/s`;
+
+export const shareText = (share: number | null): string =>
+  share === null ? UNKNOWN : `${Number(rounded(100 * share))} %`;
+
 /** Formats a duration as the command line does, but rounded to 0.1 ms, because response times change every second. */
 export const spanText = (durationMs: number | null): string =>
   durationMs === null ? UNKNOWN : durationText(Number(durationMs.toFixed(1)));

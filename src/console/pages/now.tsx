@@ -8,6 +8,7 @@ import { groupKeyOf, idcNamesOf, troubleFirst } from '../groups.ts';
 import { PAGE_LIMITS } from '../limits.ts';
 import { Ago, Card, Command, State } from '../parts/basics.tsx';
 import { GroupTable, Legend } from '../parts/group-table.tsx';
+import { ProbeSummary } from '../parts/probes.tsx';
 import { Sites } from '../parts/sites.tsx';
 import { StoryView } from '../parts/story-view.tsx';
 import { linkTo, storyLink } from '../places.ts';
@@ -110,6 +111,7 @@ export function Now({ frame }: { readonly frame: PulseFrame }) {
   return (
     <>
       <Sites frame={frame} />
+      <ProbeSummary idcs={idcNamesOf(frame)} />
       {sums.groups === 0 ? (
         <FirstSteps frame={frame} />
       ) : (

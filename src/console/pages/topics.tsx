@@ -1,11 +1,10 @@
-/** The topic pages: each topic's number of queues on each group, and the route that a client gets in each IDC. */
+/** The topic pages: each topic's rate and queues, and the route that a client gets in each IDC. */
 
-import type { AnswerOf } from '../../contract/endpoints.ts';
 import type { PulseFrame } from '../../contract/pulse.ts';
 import { commandLine, DEFAULT_CLUSTER } from '../../core/primitives/command-line.ts';
 import { counted } from '../../core/primitives/figure-text.ts';
 import { byName, type GroupName, idcNamesOf } from '../groups.ts';
-import { PAGE_LIMITS } from '../limits.ts';
+import { LIVE, PAGE_LIMITS } from '../limits.ts';
 import { changeQuery, queryValue } from '../navigation.ts';
 import {
   Callout,
@@ -15,15 +14,17 @@ import {
   GroupLink,
   Loaded,
   PageHead,
-  Pager,
   State,
   Table,
   TextField,
 } from '../parts/basics.tsx';
+import { chosenFilters, Filters, isFiltered, PagedTable } from '../parts/filters.tsx';
+import { Owner } from '../parts/flow-table.tsx';
 import { RocketmqConsumers } from '../parts/rocketmq-consumers.tsx';
-import { rocketmqTopicLink, topicLink } from '../places.ts';
+import { TopicTraffic } from '../parts/topic-traffic.tsx';
+import { rocketmqTopicLink, topicLink, topicLinkOf } from '../places.ts';
 import { useAnswer } from '../tier/hooks.ts';
-import { bytesText, numberText, spanText, UNKNOWN } from '../words.ts';
+import { perSecondText, shareText, UNKNOWN } from '../words.ts';
 
 type Share = { readonly group: string; readonly queues: number };
 
@@ -47,31 +48,42 @@ function Strip({ shares }: { readonly shares: readonly Share[] }) {
   );
 }
 
-export function Topics({ frame }: { readonly frame: PulseFrame }) {
-  const search = queryValue('search');
-  const wanted = search.trim().toLowerCase();
-  const offset = Math.max(Number.parseInt(queryValue('offset'), 10) || 0, 0);
+/** The declared topics of Streams and the registered ones of RocketMQ, each with its rate if it has a sample. */
+function useTopics(frame: PulseFrame, wanted: string) {
+  const filters = chosenFilters();
   const declared = useAnswer('topicList', {}, { everySeconds: 30 });
   const call = frame.sums.byKind.rocketmq > 0 ? { query: { search: wanted } } : null;
   const registered = useAnswer('rocketmqTopicList', call, { everySeconds: 30, keepsLast: true }).value;
+  const query = { ...filters, limit: String(PAGE_LIMITS.ratedTopics) };
+  const rates = useAnswer('topicRateList', { query }, { ...LIVE, everySeconds: 5 }).value;
+  const rateOf = new Map(rates?.topics.map((one) => [topicLinkOf(one), one]));
+  const needsRate = filters.owner !== undefined || filters.businessLine !== undefined;
   const topics = [
-    ...(declared.value?.topics ?? [])
-      .filter(({ name, owner }) => `${name} ${owner}`.toLowerCase().includes(wanted))
-      .map((topic) => ({
-        ...{ name: topic.name, href: topicLink(topic) },
-        note: [
-          topic.cluster !== DEFAULT_CLUSTER && `cluster ${topic.cluster}`,
-          `near: ${topic.near}`,
-          topic.owner,
-        ],
-        shares: topic.queues.map(({ group, writeQueues }) => ({ group, queues: writeQueues })),
-      })),
+    ...(declared.value?.topics ?? []).map((topic) => ({
+      ...{ name: topic.name, href: topicLink(topic), cluster: topic.cluster, owner: topic.owner },
+      note: [topic.cluster !== DEFAULT_CLUSTER && `cluster ${topic.cluster}`, `near: ${topic.near}`],
+      shares: topic.queues.map(({ group, writeQueues }) => ({ group, queues: writeQueues })),
+    })),
     ...(registered?.topics ?? []).map(({ name, queues }) => ({
-      ...{ name, href: rocketmqTopicLink(name), note: ['RocketMQ'] },
+      ...{ name, href: rocketmqTopicLink(name), cluster: null, owner: '' },
+      note: ['RocketMQ'],
       shares: queues.map(({ set, writeQueues }) => ({ group: set, queues: writeQueues })),
     })),
-  ].sort((one, other) => byName(one.name, other.name));
-  const rows = topics.slice(offset, offset + PAGE_LIMITS.listRows).map(({ name, href, note, shares }) => ({
+  ]
+    .map((topic) => ({ ...topic, rate: rateOf.get(topic.href) }))
+    .filter(({ name, owner, rate }) => `${name} ${rate?.owner ?? owner}`.toLowerCase().includes(wanted))
+    // The list of RocketMQ's topics names no cluster, but the node has filtered the rates by it.
+    .filter(
+      ({ cluster, rate }) => filters.cluster === undefined || (cluster ?? rate?.cluster) === filters.cluster,
+    )
+    .filter(({ rate }) => !needsRate || rate !== undefined)
+    .sort((one, other) => byName(one.name, other.name));
+  return { declared, topics, hasMore: registered?.hasMore === true };
+}
+
+function topicRow({ name, href, note, owner, shares, rate }: ReturnType<typeof useTopics>['topics'][number]) {
+  const known = rate?.queues.flatMap(({ share }) => share ?? []) ?? [];
+  return {
     key: href,
     cells: [
       <>
@@ -80,35 +92,46 @@ export function Topics({ frame }: { readonly frame: PulseFrame }) {
         </a>
         <span class="muted small block">{note.filter(Boolean).join(' · ')}</span>
       </>,
+      rate?.application == null && owner !== '' ? owner : rate === undefined ? UNKNOWN : <Owner of={rate} />,
+      perSecondText(rate?.writtenPerSecond ?? null),
+      shareText(known.length === 0 ? null : Math.max(...known)),
       <Strip shares={shares} />,
     ],
-  }));
+  };
+}
+
+export function Topics({ frame }: { readonly frame: PulseFrame }) {
+  const search = queryValue('search');
+  const wanted = search.trim().toLowerCase();
+  const { declared, topics, hasMore } = useTopics(frame, wanted);
+  const headings = ['Topic', 'Application', 'Written>', 'Busiest queue>', 'Write queues on each group'];
+  const empty =
+    wanted === '' && !isFiltered()
+      ? 'No topic is declared or registered. The file of an application declares one.'
+      : 'No topic matches.';
   return (
     <>
-      <PageHead title="Topics" about="Open one to see the route that its clients get in each IDC." />
-      <div class="fields">
+      <PageHead
+        title="Topics"
+        about="Open one to see each queue's share, its consumers, and its route in each IDC."
+      />
+      <Filters clusters={declared.value?.topics}>
         <TextField
           label="Filter"
           hint="Name or owner"
           value={search}
           onText={(text) => changeQuery({ search: text, offset: '' })}
         />
-      </div>
+      </Filters>
       <Loaded answer={declared}>
         {() => (
           <section class="card topics" aria-label="Topics">
-            {rows.length === 0 ? (
-              <Empty>{wanted === '' ? 'No topic is declared or registered.' : 'No topic matches.'}</Empty>
+            {topics.length === 0 ? (
+              <Empty>{empty}</Empty>
             ) : (
-              <Table headings={['Topic', 'Write queues on each group']} rows={rows} />
+              <PagedTable headings={headings} items={topics} row={topicRow} />
             )}
-            {registered?.hasMore === true && <Empty>RocketMQ has more topics. The filter finds them.</Empty>}
-            <Pager
-              offset={offset}
-              size={PAGE_LIMITS.listRows}
-              total={topics.length}
-              onOffset={(at) => changeQuery({ offset: String(at) })}
-            />
+            {hasMore && <Empty>RocketMQ has more topics. The filter finds them.</Empty>}
           </section>
         )}
       </Loaded>
@@ -196,56 +219,17 @@ function RocketmqRoute({ topic, idc }: { readonly topic: string; readonly idc: s
   );
 }
 
-function Backlogs({
-  answer: { backlogs, problems },
-  cluster,
-}: {
-  readonly answer: AnswerOf<'backlogList'>;
-  readonly cluster: string;
-}) {
-  const rows = backlogs.map(({ group, messages, bytes, consumerGroups }) => ({
-    key: group,
-    cells: [
-      <GroupLink cluster={cluster} name={group} />,
-      numberText(messages),
-      bytesText(bytes),
-      consumerGroups.length === 0
-        ? UNKNOWN
-        : consumerGroups.map(({ consumerGroup, unread, isEstimate, oldestAgeMs, deadLetters }) => (
-            <span key={consumerGroup} class="block">
-              <b>{consumerGroup}</b>: {isEstimate && 'about '}
-              {numberText(unread)} unread
-              {oldestAgeMs !== null && `, the oldest for ${spanText(oldestAgeMs)}`}
-              {deadLetters > 0 && `, ${counted(deadLetters, 'dead letter')}`}
-            </span>
-          )),
-    ],
-  }));
-  return (
-    <>
-      {rows.length > 0 && <Table headings={['Group', 'Messages>', 'Size>', 'Consumer groups']} rows={rows} />}
-      {rows.length + problems.length === 0 && <Empty>Its queues hold nothing.</Empty>}
-      {problems.map(({ message }) => (
-        <Callout key={message} tone="warning" title={message} />
-      ))}
-    </>
-  );
-}
-
 export function Topic({ topic, frame }: { readonly topic: GroupName; readonly frame: PulseFrame }) {
   const { cluster, name } = topic;
-  const backlogs = useAnswer('backlogList', { query: { cluster, topic: name } }, { everySeconds: 10 });
   return (
     <>
       <PageHead title={name} about={`Topic of cluster ${cluster}. A route names the near groups first.`} />
+      <TopicTraffic topic={name} cluster={cluster} />
       <div class="pair">
         {idcNamesOf(frame).map((idc) => (
           <StreamsRoute key={idc} topic={topic} idc={idc} />
         ))}
       </div>
-      <Card title="What its queues hold">
-        <Loaded answer={backlogs}>{(answer) => <Backlogs answer={answer} cluster={cluster} />}</Loaded>
-      </Card>
     </>
   );
 }
@@ -258,8 +242,9 @@ export function RocketmqTopic({ topic, frame }: { readonly topic: string; readon
     <>
       <PageHead
         title={topic}
-        about={`Topic of RocketMQ${rule}. These are the routes of clients without zone mode.`}
+        about={`Topic of RocketMQ${rule}. The routes are those of clients without zone mode.`}
       />
+      <TopicTraffic topic={topic} />
       <div class="pair">
         {idcNamesOf(frame).map((idc) => (
           <RocketmqRoute key={idc} topic={topic} idc={idc} />

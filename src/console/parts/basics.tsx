@@ -76,7 +76,7 @@ export function Card(props: Parent & { readonly title: string; readonly aside?: 
 
 export const Empty = ({ children }: Parent) => <p class="empty">{children}</p>;
 
-type Row = { readonly key: string; readonly cells: readonly ComponentChildren[] };
+export type Row = { readonly key: string; readonly cells: readonly ComponentChildren[] };
 
 /**
  * On a phone each row becomes a block, and each cell shows its heading. A heading that ends in `>` marks a

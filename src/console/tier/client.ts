@@ -29,11 +29,16 @@ const LINES = {
   brokerSetHistoryGet: 'GET /v1/broker-set-history/:id',
   topicList: 'GET /v1/topics',
   route: 'GET /v1/routes/:topic',
-  backlogList: 'GET /v1/backlogs',
   clientList: 'GET /v1/clients',
   rocketmqTopicGet: 'GET /v1/rocketmq-topics/:topic',
   rocketmqTopicList: 'GET /v1/rocketmq-topics',
   rocketmqRoute: 'GET /v1/rocketmq-topics/:topic/route',
+  applicationList: 'GET /v1/applications',
+  flowList: 'GET /v1/flows',
+  flowGet: 'GET /v1/flow',
+  topicRateList: 'GET /v1/topic-rates',
+  inspectionGet: 'GET /v1/inspection',
+  weeklyReport: 'GET /v1/inspection/report',
   whatIf: 'GET /v1/what-if',
   movePlan: 'GET /v1/groups/:group/move-plan',
   drillPlan: 'POST /v1/drill-plans',
@@ -97,7 +102,7 @@ export async function request<Name extends CallName>(
 ): Promise<Outcome<AnswerOf<Name>>> {
   try {
     const response = await fetch(urlOf(origin, name, call), {
-      method: LINES[name].startsWith('GET') ? 'GET' : 'POST',
+      method: LINES[name].slice(0, LINES[name].indexOf(' ')),
       headers: {
         ...(call.body === undefined ? {} : { 'content-type': 'application/json' }),
         ...(token === null ? {} : { authorization: `Bearer ${token}` }),

@@ -1,0 +1,46 @@
+/** Turns a flow (one consumer group in one topic) into what its page draws: causes over time, and members by queues. */
+import type { FlowDetailAnswer } from '../contract/flows.ts';
+import type { Cause } from '../core/primitives/backlog-causes.ts';
+import { byName } from './groups.ts';
+import type { Tone } from './words.ts';
+
+export const CAUSE_TONES: Readonly<Record<Cause, Tone>> = {
+  noReader: 'critical',
+  stuck: 'critical',
+  slow: 'warning',
+  unknown: 'quiet',
+  paused: 'busy',
+  catchingUp: 'busy',
+  none: 'ok',
+};
+
+type Band = { readonly cause: Cause; readonly fromAgoMs: number; readonly toAgoMs: number };
+
+/** Joins neighbouring points that have the same cause. A cause lasts until the next point, and the last one until now. */
+export function bandsOf(history: readonly { readonly agoMs: number; readonly cause: Cause }[]): Band[] {
+  const starts = history.filter(({ cause }, at) => cause !== history[at - 1]?.cause);
+  return starts.map(({ cause, agoMs }, at) => ({
+    cause,
+    fromAgoMs: agoMs,
+    toAgoMs: starts[at + 1]?.agoMs ?? 0,
+  }));
+}
+
+/** The smallest of 10, 20, 50, 100, 200 and so on that is at least `peak`, as the top of an axis. */
+export function axisTop(peak: number): number {
+  const power = 10 ** Math.floor(Math.log10(Math.max(peak, 10)));
+  return power * ([1, 2, 5].find((step) => step * power >= peak) ?? 10);
+}
+
+type Member = NonNullable<FlowDetailAnswer['members']>[number];
+
+/** The members by IDC and name. It includes readers that have left the list of members since the sample was taken. */
+export function membersOf(flow: {
+  readonly members: readonly Member[] | null;
+  readonly queues: readonly { readonly readers: readonly Member[] | null }[];
+}): Member[] {
+  const all = [...flow.queues.flatMap(({ readers }) => readers ?? []), ...(flow.members ?? [])];
+  return [...new Map(all.map((one) => [one.member, one])).values()].sort(
+    (one, other) => byName(one.idc ?? '', other.idc ?? '') || byName(one.member, other.member),
+  );
+}

@@ -1,0 +1,79 @@
+/** A topic's rate of writes, each queue's share of it, and the consumer groups that read it. */
+import type { TopicRateAnswer } from '../../contract/flows.ts';
+import { LIVE } from '../limits.ts';
+import { useAnswer } from '../tier/hooks.ts';
+import { bytesText, perSecondText, shareText, spanText, UNKNOWN } from '../words.ts';
+import { Bar, Callout, Card, Empty, Figures, GroupLink, Loaded } from './basics.tsx';
+import { PagedTable } from './filters.tsx';
+import { FlowTable, Owner } from './flow-table.tsx';
+
+function Shares({ topic }: { readonly topic: TopicRateAnswer }) {
+  const { cluster, queues, hotKey } = topic;
+  const largest = Math.max(0, ...queues.map(({ share }) => share ?? 0)) || 1;
+  return (
+    <>
+      <Figures
+        figures={[
+          ['Written', perSecondText(topic.writtenPerSecond)],
+          ['Mean size of a message', bytesText(topic.meanBytes)],
+          ['Delayed messages are late by', spanText(topic.overdueMs)],
+          ['Application', topic.application ?? UNKNOWN, <Owner of={topic} />],
+        ]}
+      />
+      <Card title="Each queue's share of the writes">
+        {hotKey !== null && (
+          <Callout
+            tone="warning"
+            title={`Most new messages in queue ${hotKey.queue} of ${hotKey.group} have one key.`}
+          >
+            <p>
+              The key is <code>{hotKey.key}</code>. A key always goes to the same queue, so choose one that
+              varies.
+            </p>
+          </Callout>
+        )}
+        <PagedTable
+          headings={['Queue', 'Master in', 'Written>', 'Share>', 'Against the busiest']}
+          parameter="queues"
+          items={queues}
+          row={({ group, queue, idc, writtenPerSecond, share }) => ({
+            key: `${group}/${queue}`,
+            cells: [
+              <>
+                <GroupLink cluster={cluster} name={group} /> {queue}
+              </>,
+              idc ?? UNKNOWN,
+              perSecondText(writtenPerSecond),
+              shareText(share),
+              <Bar share={(share ?? 0) / largest} />,
+            ],
+          })}
+        />
+      </Card>
+    </>
+  );
+}
+
+/** Without `cluster`, it shows the topic in every cluster, because a topic of RocketMQ may span several. */
+export function TopicTraffic(query: { readonly topic: string; readonly cluster?: string }) {
+  const rates = useAnswer('topicRateList', { query }, LIVE);
+  const flows = useAnswer('flowList', { query }, LIVE);
+  return (
+    <>
+      <Loaded answer={rates}>
+        {({ topics }) =>
+          topics.length === 0 ? (
+            <Empty>The topic has no sample yet. Its rates appear once its masters have answered.</Empty>
+          ) : (
+            topics.map((topic) => <Shares key={topic.cluster} topic={topic} />)
+          )
+        }
+      </Loaded>
+      <Card title="Consumer groups">
+        <Loaded answer={flows}>
+          {(answer) => <FlowTable answer={answer} empty="No consumer group reads this topic." />}
+        </Loaded>
+      </Card>
+    </>
+  );
+}
