@@ -4,6 +4,7 @@ import type { FlowDetailAnswer } from '../../contract/flows.ts';
 import { counted } from '../../core/primitives/figure-text.ts';
 import { membersOf } from '../flows.ts';
 import { PAGE_LIMITS } from '../limits.ts';
+import { GroupLink } from './basics.tsx';
 import { pageOf } from './filters.tsx';
 
 /** The number of `.idc-N` classes in the style sheet. Further IDCs repeat the colours, but not the letters. */
@@ -27,7 +28,7 @@ const Hole = () => (
 
 type Props = { readonly flow: FlowDetailAnswer; readonly idcs: readonly string[] };
 
-function Grid({ flow: { queues, members }, idcs }: Props) {
+function Grid({ flow: { cluster, queues, members }, idcs }: Props) {
   const groups = [...new Map(queues.map(({ group, idc }) => [group, idc]))];
   const keyOf = ({ group, queue }: (typeof queues)[number]): string => `${group}/${queue}`;
   const cellsOf = (content: (readers: (typeof queues)[number]['readers']) => ComponentChildren) =>
@@ -39,7 +40,7 @@ function Grid({ flow: { queues, members }, idcs }: Props) {
   const rows = pageOf(membersOf({ queues, members }), 'members', PAGE_LIMITS.gridMembers);
   return (
     <>
-      <section class="grid-box" aria-label="Queues by members" tabIndex={0}>
+      <section class="grid-box" aria-label="Queues by members">
         <table class="grid">
           <thead>
             <tr>
@@ -48,7 +49,7 @@ function Grid({ flow: { queues, members }, idcs }: Props) {
               </th>
               {groups.map(([name, idc]) => (
                 <th key={name} scope="colgroup" colSpan={queues.filter(({ group }) => group === name).length}>
-                  <IdcMark idc={idc} idcs={idcs} /> {name}
+                  <IdcMark idc={idc} idcs={idcs} /> <GroupLink cluster={cluster} name={name} />
                 </th>
               ))}
             </tr>
