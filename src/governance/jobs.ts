@@ -4,7 +4,7 @@ import type { Finding, Job, SetSample } from '../core/governance/samples.ts';
 import type { SetTask } from '../core/governance/tasks.ts';
 import { unreachable } from '../core/primitives/assert.ts';
 import type { GroupName } from '../core/primitives/identifiers.ts';
-import { type Result, refused } from '../core/primitives/refusal.ts';
+import { accepted, type Result } from '../core/primitives/refusal.ts';
 import { pushTo } from '../core/routing/allocate.ts';
 import type { AdminConnection } from '../rocketmq/client/admin-connection.ts';
 import { runProbes } from './inspection/probe-round.ts';
@@ -14,7 +14,8 @@ import { runQueueChange } from './rocketmq/queue-change.ts';
 import { reconcileSet } from './rocketmq/reconcile.ts';
 import type { Connect } from './rocketmq/requests.ts';
 import { type SamplePorts, sampleSet } from './rocketmq/sample.ts';
-import { sampleStreams } from './streams.ts';
+import { sampleQueues } from './sampling/stream-queues.ts';
+import { atMaster, sampleStreams } from './streams.ts';
 
 /**
  * Returns, by consumer group, the topics that it reads at other broker sets. A topic counts only if a member subscribes
@@ -86,23 +87,43 @@ async function changeQueues(
   };
 }
 
+async function readQueues(ports: JobPorts, job: Extract<Job, { kind: 'queues' }>): Promise<JobOutcome> {
+  const { node, results, clock } = ports;
+  const task = await node.streamsTask(job.group, await node.topicsAt(job.group));
+  if (!task.ok) return { finding: task, restMs: 0 };
+  const before = results().lastFinding(job)?.value ?? null;
+  const finding = await atMaster(ports, job.group, task.value, (session, time) =>
+    sampleQueues({ session, time, clock, before }, task.value.topics),
+  );
+  // The leader's period allows for the declared consumer groups. This also bounds the load of undeclared ones.
+  const positions = (finding.ok ? finding.value.topics : []).reduce(
+    (sum, { queues, consumerGroups }) => sum + queues.length * consumerGroups.length,
+    0,
+  );
+  return { finding, restMs: (positions * 1_000) / GOVERNANCE_LIMITS.streams.queuesPerSecond };
+}
+
 export async function runJob(ports: JobPorts, job: Job): Promise<JobOutcome> {
-  const { node, results, clock, idcOfClient, redis } = ports;
+  const { node, results, clock, idcOfClient } = ports;
   switch (job.kind) {
     case 'streams': {
-      if (redis === null)
-        return {
-          finding: refused(
-            'brokerUnreachable',
-            `${ports.self} has no \`redis\` section in its configuration.`,
-          ),
-          restMs: 0,
-        };
       const task = await node.streamsTask(job.group, job.topics);
-      return {
-        finding: task.ok ? await sampleStreams(redis, ports, job.group, task.value) : task,
-        restMs: 0,
-      };
+      if (!task.ok) return { finding: task, restMs: 0 };
+      const finding = await atMaster(ports, job.group, task.value, (session, time) =>
+        sampleStreams(session, time, task.value, clock),
+      );
+      return { finding, restMs: 0 };
+    }
+    case 'queues':
+      return readQueues(ports, job);
+    case 'members': {
+      const listed = await node.sessionMembers(job.cluster);
+      return listed.ok
+        ? {
+            finding: accepted({ kind: 'members', members: listed.value.members }),
+            restMs: listed.value.sessions * GOVERNANCE_LIMITS.streams.restMsPerSession,
+          }
+        : { finding: listed, restMs: 0 };
     }
     case 'rocketmq':
       return atSet(ports, job.set, false, (master, task) => {

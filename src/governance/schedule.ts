@@ -2,7 +2,7 @@
  * The periodic work of the leader's worker: it has each RocketMQ master sampled and reconciled, drives queue
  * changes, and raises the alerts.
  */
-import { alertId } from '../core/alerts/board.ts';
+import { type AlertFinding, alertId } from '../core/alerts/board.ts';
 import { aboutBrokerSet } from '../core/alerts/subject.ts';
 import { SAMPLED_ALERTS, type SampledAlert } from '../core/context/session-requests.ts';
 import { ConsumerAlerts, limited } from '../core/governance/consumer-alerts.ts';
@@ -16,8 +16,8 @@ import type { SharedResults } from './shared-results.ts';
 /** Alerts are evaluated at most this often, and only after a new result. */
 const JUDGE_EVERY_MS = 5_000;
 
-/** A broker set's master and topics at the last tick, and when its master or its topics last changed. */
-type Seen = Pick<WatchedSet, 'master' | 'topics'> & { readonly changedMs: number };
+/** A broker set's master and topics at the last tick, when either last changed, and when this leader first saw the set. */
+type Seen = Pick<WatchedSet, 'master' | 'topics'> & { readonly changedMs: number; readonly firstMs: number };
 
 export class Schedule {
   readonly #node: RemoteNode;
@@ -44,10 +44,27 @@ export class Schedule {
     const { atMs, revision, sets: judgedSets } = this.#judged;
     const isNews = revision !== this.#results.revision || judgedSets !== sets.length;
     // Wait until every set has a result. Otherwise a newly started worker would clear alerts whose cause persists.
-    const isComplete = sets.every(({ set }) => this.#results.outcomeOf({ kind: 'rocketmq', set }) !== null);
+    // The wait is bounded, so that one set cannot withhold the alerts of the others.
+    const isComplete = [...this.#seen].every(
+      ([set, { firstMs }]) =>
+        this.#results.outcomeOf({ kind: 'rocketmq', set }) !== null ||
+        this.#nowMs() - firstMs >= GOVERNANCE_LIMITS.firstSampleWithinMs,
+    );
     if (!isNews || !isComplete || this.#nowMs() - atMs < JUDGE_EVERY_MS) return;
     this.#judged = { atMs: this.#nowMs(), revision: this.#results.revision, sets: sets.length };
     await this.#node.setAlerts(SAMPLED_ALERTS, this.#alerts(sets, await this.#node.alertContext()));
+    await this.#node.setAlerts(['brokerCreatesTopics'], this.#creatingTopics(sets));
+  }
+
+  #creatingTopics(sets: readonly WatchedSet[]): AlertFinding[] {
+    return sets
+      .filter(({ set }) => this.#results.lastFinding({ kind: 'rocketmq', set })?.value.createsTopics)
+      .slice(0, GOVERNANCE_LIMITS.alertsPerName)
+      .map(({ cluster, set }) => ({
+        name: 'brokerCreatesTopics',
+        subject: aboutBrokerSet(groupKey(cluster, set)),
+        message: `The master of broker set ${set} has autoCreateTopicEnable=true, so it creates any topic that a producer names.`,
+      }));
   }
 
   /** Begins the jobs that are due at one set. */
@@ -66,9 +83,8 @@ export class Schedule {
     );
     if ((last?.ageMs ?? periodMs) >= periodMs)
       void this.#results.refresh({ job: reconcile, nodes }, hasNewMaster && before !== undefined);
-    if ((this.#results.outcomeOf(sample)?.ageMs ?? samplePeriodMs) >= samplePeriodMs)
-      void this.#results.refresh({ job: sample, nodes });
-    return { master, topics, changedMs };
+    this.#results.keepFresh({ job: sample, nodes }, samplePeriodMs);
+    return { master, topics, changedMs, firstMs: before?.firstMs ?? this.#nowMs() };
   }
 
   #alerts(sets: readonly WatchedSet[], context: AlertContext): SampledAlert[] {

@@ -3,6 +3,7 @@
  * a job runs once at a time, on the first node that can run it, and not again before its rest period
  * (`restMs`) is over. That bounds the load on brokers.
  */
+import { setTimeout as sleep } from 'node:timers/promises';
 import pLimit, { type LimitFunction } from 'p-limit';
 import { GOVERNANCE_LIMITS } from '../core/governance/limits.ts';
 import {
@@ -14,7 +15,7 @@ import {
   subjectOf,
 } from '../core/governance/samples.ts';
 import type { NodeName } from '../core/primitives/identifiers.ts';
-import { accepted, type Result, refused } from '../core/primitives/refusal.ts';
+import { accepted, type Refusal, type Result, refused } from '../core/primitives/refusal.ts';
 import type { JobOutcome, JobRunner, Order } from './ports.ts';
 
 /** An outcome as it is sent to another node: with an age instead of a time, because clocks differ. */
@@ -59,6 +60,21 @@ class SingleFlight<Value> {
   }
 }
 
+/** Waits for `work` for at most `limitMs`, and returns whether it finished. */
+export async function isDoneWithin(work: Promise<unknown>, limitMs: number): Promise<boolean> {
+  const timer = new AbortController();
+  try {
+    return await Promise.race([work.then(() => true), sleep(limitMs, false, { signal: timer.signal })]);
+  } finally {
+    timer.abort();
+  }
+}
+
+type Samples<Of extends Job> = {
+  readonly samples: Aged<FindingOf<Of['kind']>>[];
+  readonly problems: Refusal[];
+};
+
 export class SharedResults {
   /** A counter that rises whenever a job's outcome is stored. */
   revision = 0;
@@ -68,6 +84,8 @@ export class SharedResults {
   readonly #runs = new SingleFlight<Stored>();
   readonly #lanes: Readonly<Record<Job['kind'], LimitFunction>> = {
     streams: pLimit(GOVERNANCE_LIMITS.jobsAtOnce),
+    queues: pLimit(GOVERNANCE_LIMITS.jobsAtOnce),
+    members: pLimit(1),
     rocketmq: pLimit(GOVERNANCE_LIMITS.jobsAtOnce),
     reconcile: pLimit(GOVERNANCE_LIMITS.jobsAtOnce),
     queueChange: pLimit(GOVERNANCE_LIMITS.jobsAtOnce),
@@ -128,6 +146,24 @@ export class SharedResults {
     });
   }
 
+  /** Has the job run again if its newest outcome is at least `periodMs` old. It does not wait for the run. */
+  keepFresh(order: Order, periodMs: number): void {
+    if ((this.outcomeOf(order.job)?.ageMs ?? periodMs) >= periodMs) void this.refresh(order);
+  }
+
+  /** Refreshes the results whose rate limit allows it, waits a short time for them, and returns the newest ones. */
+  async samplesOf<Of extends Job>(orders: readonly Order<Of>[]): Promise<Samples<Of>> {
+    await isDoneWithin(
+      Promise.all(orders.map((order) => this.refresh(order))),
+      GOVERNANCE_LIMITS.readerWaitMs,
+    );
+    const read = orders.map(({ job }) => this.read(job));
+    const problems = new Map(
+      read.flatMap((one) => (one.ok ? [] : [[one.refusal.message, one.refusal] as const])),
+    );
+    return { samples: read.flatMap((one) => (one.ok ? [one.value] : [])), problems: [...problems.values()] };
+  }
+
   /** Runs the job on this node. `requester` is the other node that asked for it, if any. */
   async runHere(job: Job, isForced: boolean, requester: NodeName | null): Promise<SharedOutcome> {
     const own = this.#entries.get(jobKey(job))?.own;
@@ -163,14 +199,15 @@ export class SharedResults {
     const beganMs = nowMs();
     const { finding, restMs: budgetMs } = await run(job);
     const entry = this.#entryOf(job);
-    const failures = finding.ok || job.kind === 'streams' ? 0 : (entry.own?.failures ?? 0) + 1;
+    const isOfRedis = job.kind === 'streams' || job.kind === 'queues' || job.kind === 'members';
+    const failures = finding.ok || isOfRedis ? 0 : (entry.own?.failures ?? 0) + 1;
     const backoffMs = Math.min(longestBackoffMs, shortestRestMs * 2 ** failures);
     const restMs = Math.max(backoffMs, budgetMs, finding.ok ? (nowMs() - beganMs) * restPerDuration : 0);
     entry.own = { finding, restMs, beganMs, failures };
     if (!finding.ok) return entry.own;
     this.#store(job, entry.own);
-    // Streams are sampled only on demand. RocketMQ results are shared, so that the next leader can continue
-    // from them.
+    // A `streams` job answers one request. The other results are shared, so that every node can show them, and the
+    // next leader can continue from them.
     if (job.kind !== 'streams') peers.share(job, this.#aged(entry.own), requester);
     return entry.own;
   }

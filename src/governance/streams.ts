@@ -3,7 +3,7 @@ import pLimit from 'p-limit';
 import { ABSENT_GROUP, type FindingOf, type StreamsBacklog } from '../core/governance/samples.ts';
 import type { ClockPort } from '../core/node/ports.ts';
 import type { GroupKey, NodeName } from '../core/primitives/identifiers.ts';
-import { accepted, type Result } from '../core/primitives/refusal.ts';
+import { accepted, type Result, refused } from '../core/primitives/refusal.ts';
 import type { MasterTime } from '../core/streams/master-clock.ts';
 import type { OpenConnection } from '../redis/connections.ts';
 import { readBacklog } from '../redis/streams/backlogs.ts';
@@ -18,32 +18,51 @@ export type StreamsPorts = {
   readonly self: NodeName;
   readonly clock: ClockPort;
   readonly openConnection: OpenConnection;
+  /** The settings for connecting to Redis servers; null if this node has none. */
+  readonly redis: AccessSettings | null;
 };
 
-export async function sampleStreams(
-  settings: AccessSettings,
-  { self, clock, openConnection }: StreamsPorts,
+/** Runs `work` on a new connection to the group's master, and closes it. */
+export async function atMaster<Value>(
+  { self, clock, openConnection, redis }: StreamsPorts,
   group: GroupKey,
-  { state, topics, owners }: StreamsTask,
-): Promise<Result<FindingOf<'streams'>>> {
+  { state }: StreamsTask,
+  work: (session: MasterSession, time: MasterTime) => Promise<Result<Value>>,
+): Promise<Result<Value>> {
+  if (redis === null)
+    return refused('brokerUnreachable', `${self} has no \`redis\` section in its configuration.`);
   // The node has just confirmed that this state is current. If the master is fenced or its group released meanwhile,
   // the server closes this connection.
   const nodeApi = { state: () => state, status: () => ({ node: self }), isCurrent: () => true };
-  const opened = await MasterSession.open(settings, { nodeApi, clock, openConnection }, group);
+  const opened = await MasterSession.open(redis, { nodeApi, clock, openConnection }, group);
   if (!opened.ok) return opened;
   const session = opened.value;
+  try {
+    const looked = await session.look();
+    const time = looked.ok ? await recordedTime(session) : looked;
+    return time.ok ? await work(session, time.value) : time;
+  } finally {
+    session.close();
+  }
+}
+
+export async function sampleStreams(
+  session: MasterSession,
+  time: MasterTime,
+  { topics, owners }: StreamsTask,
+  clock: ClockPort,
+): Promise<Result<FindingOf<'streams'>>> {
   const untilMs = clock.now().monotonicMs + STREAM_LIMITS.countingMs;
   const lanes = pLimit(STREAM_LIMITS.countsAtOnce);
   const inTurn = <Value>(count: () => Promise<Value>): Promise<Value | null> =>
     lanes(async () => (clock.now().monotonicMs < untilMs ? count() : null));
   const sample = async (
     { topic, declaredGroups }: StreamsTask['topics'][number],
-    time: MasterTime,
     undeclared: readonly UndeclaredQueues[],
   ): Promise<Result<StreamsBacklog>> => {
     const further = undeclared.find((one) => one.topic === topic.name)?.queues ?? [];
     const queues = new Set([
-      ...Array(queueCountOn(topic, group)).keys(),
+      ...Array(queueCountOn(topic, session.group.key)).keys(),
       ...further.toSorted((one, other) => one - other),
     ]);
     const streams = await findQueues(session, topic, [...queues]);
@@ -56,20 +75,13 @@ export async function sampleStreams(
     }));
     return readBacklog({ session, time, topic, streams: streams.value, consumerGroups, inTurn });
   };
-  try {
-    const looked = await session.look();
-    const time = looked.ok ? await recordedTime(session) : looked;
-    if (!time.ok) return time;
-    const undeclared = await readUndeclared(session);
-    if (!undeclared.ok) return undeclared;
-    const placeholders = undeclared.value.map(({ topic, declaredGroups }) => ({
-      topic: placeholderTopic(session.group.cluster, topic),
-      declaredGroups,
-    }));
-    const wanted = topics.length === 0 ? placeholders : topics;
-    const backlogs = await allOf(wanted.map((one) => sample(one, time.value, undeclared.value)));
-    return backlogs.ok ? accepted({ kind: 'streams', backlogs: backlogs.value }) : backlogs;
-  } finally {
-    session.close();
-  }
+  const undeclared = await readUndeclared(session);
+  if (!undeclared.ok) return undeclared;
+  const placeholders = undeclared.value.map(({ topic, declaredGroups }) => ({
+    topic: placeholderTopic(session.group.cluster, topic),
+    declaredGroups,
+  }));
+  const wanted = topics.length === 0 ? placeholders : topics;
+  const backlogs = await allOf(wanted.map((one) => sample(one, undeclared.value)));
+  return backlogs.ok ? accepted({ kind: 'streams', backlogs: backlogs.value }) : backlogs;
 }

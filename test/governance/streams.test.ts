@@ -15,6 +15,9 @@ const given = <Value>(result: Result<Value>): Value =>
 
 async function sampled(t: TestContext) {
   const fixture = await streamsFixture(t);
+  // A follower's worker samples nothing unasked.
+  const status = fixture.node.status.bind(fixture.node);
+  fixture.node.status = () => ({ ...status(), role: 'follower' });
   return { ...fixture, port: governanceFor(t, fixture.node, fixture.brokerPorts) };
 }
 

@@ -1,2 +1,17 @@
 /** What a listener may ask the worker about what exists on the brokers. */
-export type InventoryViews = Record<never, never>;
+
+export type Inventory = {
+  /** The consumer groups that have members or positions on the cluster's brokers, declared or not, sorted by name. */
+  readonly consumerGroups: readonly { readonly name: string; readonly topics: readonly string[] }[];
+  /** The Streams with unread messages whose topic is not declared. `queues` is the highest queue number plus one. */
+  readonly undeclaredTopics: readonly {
+    readonly name: string;
+    readonly queues: readonly { readonly group: string; readonly queues: number }[];
+  }[];
+  /** One sentence for each master that could not be read, so that the lists may lack what it holds. */
+  readonly problems: readonly string[];
+};
+
+export type InventoryViews = {
+  inventory(query: { readonly cluster: string }): Promise<Inventory>;
+};

@@ -21,6 +21,40 @@ export const GOVERNANCE_LIMITS = {
    */
   samplePeriodMs: 10_000,
   reconcilePeriodMs: 60_000,
+  /** The leader's alerts wait this long for the first sample of a broker set, and are then judged without it. */
+  firstSampleWithinMs: 60_000,
+  streams: {
+    /** How often each Redis master that carries topics is read, as far as the two rates allow. */
+    periodMs: 5_000,
+    /** A queue counts once for each consumer group that is declared with it, and at least once. */
+    queuesPerSecond: 2_000,
+    mastersPerSecond: 40,
+    /** A script blocks the server, so it stops at either bound. */
+    perScript: { queues: 50, bytes: 4 * 1024 * 1024 },
+    /** The time in which one sample counts long backlogs. The rest is estimated, and counted by the next samples. */
+    countingMs: 500,
+    /** A client that reads without a claim counts as a reader for this long after its last read. */
+    plainReaderIdleMs: 30_000,
+    /** The leader lists sessions on its consensus thread, so each one lengthens the pause between two lists. */
+    restMsPerSession: 4,
+  },
+  /** A result counts as outdated after both this time and three of the pauses between its job's runs. */
+  outdatedMs: 30_000,
+  hotQueue: {
+    /** A queue is hot if it got at least `messages` since the last sample, and `ratio` times the mean of the others. */
+    messages: 10,
+    ratio: 2,
+    /** How many hot queues one sample looks into, and how many of the newest messages of each. */
+    perSample: 4,
+    newest: 8,
+    keyCharacters: 128,
+  },
+  /** How many RocketMQ topics one sample measures the message size of. */
+  sizesPerSample: 16,
+  /** A larger RocketMQ message is not fetched for its key. */
+  viewedBytes: 256 * 1024,
+  /** A delayed message is overdue after `graceMs`. `oldest` of them are read to find their topics. */
+  overdue: { graceMs: 2_000, oldest: 16 },
   /** A request for backlogs or clients waits this long for a new sample, and then gets the previous one. */
   readerWaitMs: 5_000,
   /** An operator's change waits this long for the masters. */

@@ -24,6 +24,8 @@ export type ConsumerReading = {
   readonly isPaused: boolean;
   /** The group's dead letters at this master. A RocketMQ group's count stands with its first topic only. */
   readonly deadLetters: number;
+  /** RocketMQ only: the backlog of the group's retry topic at this master. It also stands with the first topic only. */
+  readonly retries?: number;
   readonly queues: readonly QueuePosition[];
 };
 

@@ -12,6 +12,10 @@ import { probeJobSchema, probeRoundSchema } from './inspection/probes.ts';
 export const jobSchema = z.discriminatedUnion('kind', [
   /** Samples these topics at the master of a Redis group. Without topics, it samples the undeclared Streams. */
   z.object({ kind: z.literal('streams'), group: groupKeySchema, topics: z.array(z.string()) }),
+  /** Reads all queues at the master of a Redis group. Unlike `streams`, it is periodic, and its result is shared. */
+  z.object({ kind: z.literal('queues'), group: groupKeySchema }),
+  /** Lists the consumers of a cluster's Streams that have a session with the leader. */
+  z.object({ kind: z.literal('members'), cluster: clusterNameSchema }),
   /** Samples the master of a RocketMQ broker set. */
   z.object({ kind: z.literal('rocketmq'), set: groupNameSchema }),
   /** Applies the declared topics, consumer groups and pauses to that master. */
@@ -22,8 +26,10 @@ export const jobSchema = z.discriminatedUnion('kind', [
 ]);
 export type Job = Replicated<typeof jobSchema>;
 
-export const subjectOf = (job: Job): string =>
-  'group' in job ? job.group : 'topic' in job ? job.topic : 'idc' in job ? job.idc : job.set;
+export function subjectOf(job: Job): string {
+  if (job.kind === 'members') return job.cluster;
+  return 'group' in job ? job.group : 'topic' in job ? job.topic : 'idc' in job ? job.idc : job.set;
+}
 
 export const jobKey = (job: Job): string =>
   `${job.kind} ${subjectOf(job)}${job.kind === 'streams' ? ` ${job.topics.join()}` : ''}`;
@@ -61,6 +67,63 @@ export type StreamsBacklog = z.output<typeof streamsBacklogSchema>;
 export const ABSENT_GROUP = '(no such group)';
 
 const streamsSampleSchema = z.object({ kind: z.literal('streams'), backlogs: z.array(streamsBacklogSchema) });
+
+/** One consumer group's position in one Stream. */
+const streamPositionSchema = z.object({
+  consumerGroup: z.string(),
+  backlog: z.number(),
+  oldestAgeMs: z.number().nullable(),
+  /** The member that renews its claim on the queue, or the active clients that read without a claim. */
+  readers: z.array(z.string()).nullable(),
+  /** How often the claim has been renewed. The next sample tells by it whether the claim's holder lives. */
+  renewals: z.number(),
+  /** An entry and the number of entries written before it. The next sample counts from there. */
+  mark: z.object({ id: z.string(), before: z.number() }).optional(),
+});
+export type StreamPosition = Replicated<typeof streamPositionSchema>;
+
+const streamSchema = z.object({
+  queue: z.number(),
+  written: z.number(),
+  positions: z.array(streamPositionSchema),
+});
+export type SampledStream = Replicated<typeof streamSchema>;
+
+/** `TopicReading` in `readings.ts` explains the fields. */
+const trafficShape = {
+  hotKey: z.object({ queue: z.number(), key: z.string() }).nullable(),
+  overdueMs: z.number().nullable(),
+  meanBytes: z.number().nullable(),
+};
+
+const queuesSampleSchema = z.object({
+  kind: z.literal('queues'),
+  master: z.string(),
+  idc: siteNameSchema.nullable(),
+  topics: z.array(
+    z.object({
+      topic: z.string(),
+      ...trafficShape,
+      queues: z.array(streamSchema),
+      consumerGroups: z.array(z.object({ name: z.string(), deadLetters: z.number() })),
+    }),
+  ),
+});
+export type QueuesSample = Replicated<typeof queuesSampleSchema>;
+
+const membersSampleSchema = z.object({
+  kind: z.literal('members'),
+  members: z.array(
+    z.object({
+      consumerGroup: z.string(),
+      member: z.string(),
+      idc: z.string().nullable(),
+      isPaused: z.boolean(),
+      held: z.array(z.object({ topic: z.string(), group: z.string(), queues: z.array(z.number()) })),
+    }),
+  ),
+});
+export type SessionMember = Replicated<typeof membersSampleSchema>['members'][number];
 
 const clientShape = { clientId: z.string(), idc: siteNameSchema.nullable(), version: z.string() };
 
@@ -118,6 +181,15 @@ const groupSchema = z.object({
 });
 export type SampledGroup = Replicated<typeof groupSchema>;
 
+const topicTrafficSchema = z.object({
+  topic: z.string(),
+  queues: z.array(z.object({ queue: z.number(), written: z.number() })),
+  ...trafficShape,
+  /** When `meanBytes` was measured; 0 if never. Topics take turns by it. */
+  measuredWallMs: z.number(),
+});
+export type TopicTraffic = Replicated<typeof topicTrafficSchema>;
+
 const setSampleSchema = z.object({
   kind: z.literal('rocketmq'),
   cluster: clusterNameSchema,
@@ -126,6 +198,11 @@ const setSampleSchema = z.object({
   topics: z.array(z.object({ topic: z.string(), messages: z.number() })),
   producers: z.array(z.object({ ...clientShape, producerGroup: z.string() })),
   groups: z.array(groupSchema),
+  master: z.string().optional(),
+  /** The topics of applications, without retry and dead-letter topics. */
+  traffic: z.array(topicTrafficSchema).optional(),
+  /** The broker's `autoCreateTopicEnable`. Absent if the broker did not say. */
+  createsTopics: z.boolean().optional(),
 });
 export type SetSample = Replicated<typeof setSampleSchema>;
 
@@ -168,6 +245,8 @@ export type QueueChangeRound = Replicated<typeof queueChangeRoundSchema>;
 
 export const findingSchema = z.discriminatedUnion('kind', [
   streamsSampleSchema,
+  queuesSampleSchema,
+  membersSampleSchema,
   setSampleSchema,
   reconciledSchema,
   queueChangeRoundSchema,

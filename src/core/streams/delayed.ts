@@ -76,6 +76,26 @@ export const COUNT_DUE_SCRIPT = `${DUE}
 return {redis.call('ZCOUNT', KEYS[1], '-inf', due), redis.call('ZCARD', KEYS[2])}`;
 
 /**
+ * Finds overdue messages among the ARGV[1] earliest. Answers for each the key of its queue, and how late it is in
+ * milliseconds. A message that its queue refuses gets a new score with each attempt, so if the queue's key is no
+ * Stream, the message's own fields say when it was due. The script changes nothing.
+ */
+export const OVERDUE_SCRIPT = `${CLOCK}
+${PARTS}
+local found, nowMs = {}, after(0) / 1e3
+local earliest = redis.call('ZRANGEBYSCORE', KEYS[1], '-inf', after(${DELAYED_LIMITS.postponeMs}), 'WITHSCORES', 'LIMIT', '0', ARGV[1])
+for at = 1, #earliest, 2 do
+  local parts, dueMs = partsOf(earliest[at]), earliest[at + 1] / 1e3
+  if type(redis.pcall('XLEN', parts[1] or '')) == 'table' then
+    local fields = {}
+    for field = 2, #parts, 2 do fields[parts[field]] = tonumber(parts[field + 1]) end
+    if fields.born and fields.delay then dueMs = math.min(dueMs, fields.born + fields.delay) end
+  end
+  if dueMs < nowMs then found[#found + 1] = {parts[1] or '', nowMs - dueMs} end
+end
+return found`;
+
+/**
  * Moves due messages into their queues, oldest first. Answers how many it moved, how many are still due, and the error of a
  * queue that refused one, or an empty text.
  *

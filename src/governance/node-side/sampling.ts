@@ -1,6 +1,96 @@
 /** The parts of the state that the worker needs for the sampling of masters. */
+import { groupsWithUndeclaredStreams } from '../../core/governance/backlogs.ts';
+import type { Declaration } from '../../core/governance/consumer-groups.ts';
+import type { Job, SessionMember } from '../../core/governance/samples.ts';
+import type { ClusterName, GroupKey, GroupName, NodeName } from '../../core/primitives/identifiers.ts';
+import { accepted, type Result, refused } from '../../core/primitives/refusal.ts';
+import { standsIn } from '../../core/routing/route.ts';
+import { isManagedRedis } from '../../core/state/queries.ts';
+import { idcOfSet } from '../../core/state/rocketmq/broker-set-queries.ts';
+import { GOVERNANCE_LEVEL } from '../../core/state/state-parts.ts';
+import { queueCountOn, sum } from '../../redis/streams/catalog.ts';
 import type { NodeSide } from './ports.ts';
 
-export type SamplingCalls = Record<never, never>;
+/** A master that carries topics, the job that samples it, and the nodes that may run that job. */
+export type SampledMaster = {
+  readonly cluster: ClusterName;
+  readonly group: GroupName;
+  readonly job: Extract<Job, { kind: 'queues' | 'rocketmq' }>;
+  readonly nodes: readonly NodeName[];
+};
 
-export const samplingCalls = (_side: NodeSide): SamplingCalls => ({});
+export type SamplingPlan = {
+  readonly masters: readonly SampledMaster[];
+  /** The number of Redis queues, each counted as `GOVERNANCE_LIMITS.streams.queuesPerSecond` says. */
+  readonly queues: number;
+  /** The consumer groups that have a pause. */
+  readonly paused: readonly Declaration[];
+};
+
+export type SamplingCalls = {
+  samplingPlan(): SamplingPlan;
+  topicsAt(group: GroupKey): readonly string[];
+  /** Refuses unless the leader's list is complete. `sessions` also counts producers. */
+  sessionMembers(
+    cluster: ClusterName,
+  ): Promise<Result<{ readonly members: readonly SessionMember[]; readonly sessions: number }>>;
+  /** The masters at which the leader has found undeclared Streams, and the cluster's declared topics. */
+  undeclaredPlaces(cluster: string): {
+    readonly masters: readonly { readonly group: GroupKey; readonly nodes: readonly NodeName[] }[];
+    readonly declaredTopics: ReadonlySet<string>;
+  };
+};
+
+function samplingPlan({ nodeApi, catalog, nodesFor }: NodeSide): SamplingPlan {
+  const state = nodeApi.state();
+  // Below this level, workers cannot share their results.
+  if (state.featureLevel < GOVERNANCE_LEVEL) return { masters: [], queues: 0, paused: [] };
+  const masters: SampledMaster[] = [];
+  let queues = 0;
+  for (const [key, topics] of catalog.topicsByGroup()) {
+    const group = state.groups.get(key);
+    if (group === undefined || !isManagedRedis(state, key)) continue;
+    const job = { kind: 'queues', group: key } as const;
+    masters.push({ cluster: group.cluster, group: group.name, job, nodes: nodesFor(standsIn(group)) });
+    queues += sum(topics.map((one) => queueCountOn(one, key) * Math.max(1, catalog.declaredFor(one).length)));
+  }
+  for (const { cluster, name: set } of state.namedSets.values())
+    masters.push({
+      cluster,
+      group: set,
+      job: { kind: 'rocketmq', set },
+      nodes: nodesFor(idcOfSet(state, set)),
+    });
+  return {
+    masters,
+    queues,
+    paused: [...state.consumerGroups.values()].filter(({ pauses }) => pauses?.length),
+  };
+}
+
+export const samplingCalls = (side: NodeSide): SamplingCalls => ({
+  samplingPlan: () => samplingPlan(side),
+  topicsAt: (group) => (side.catalog.topicsByGroup().get(group) ?? []).map(({ name }) => name),
+  async sessionMembers(cluster) {
+    const reply = await side.nodeApi.submit({ type: 'clientList', cluster, consumerGroup: null });
+    if (!reply.ok) return reply;
+    const list = reply.value.kind === 'clientList' ? reply.value.list : null;
+    if (list === null || !list.isComplete || list.leftOff > 0)
+      return refused('stale', `The leader has no complete list of the clients of cluster ${cluster}.`);
+    const members = list.clients.flatMap(({ idc, consumer }) => {
+      if (consumer === null) return [];
+      const { consumerGroup, member, isPaused, held } = consumer;
+      return { consumerGroup, member, idc, isPaused, held };
+    });
+    return accepted({ members, sessions: list.clients.length });
+  },
+  undeclaredPlaces(cluster) {
+    const state = side.nodeApi.state();
+    const masters = groupsWithUndeclaredStreams(state, side.nodeApi.alerts(), cluster).flatMap((key) => {
+      const group = state.groups.get(key);
+      return group === undefined ? [] : { group: key, nodes: side.nodesFor(standsIn(group)) };
+    });
+    const topics = [...state.topics.values()].filter((topic) => topic.cluster === cluster);
+    return { masters, declaredTopics: new Set(topics.map(({ name }) => name)) };
+  },
+});

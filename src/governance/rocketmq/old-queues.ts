@@ -11,7 +11,7 @@ import { delayOffsetsSchema, timerMetricsSchema } from '../../rocketmq/wire/mess
 import { askForEach, readExtents } from './requests.ts';
 
 /** Messages with a delay level wait in this topic; level n is in queue n - 1. */
-const SCHEDULE_TOPIC = 'SCHEDULE_TOPIC_XXXX';
+export const SCHEDULE_TOPIC = 'SCHEDULE_TOPIC_XXXX';
 
 export type TopicAtMaster = {
   readonly master: AdminConnection;

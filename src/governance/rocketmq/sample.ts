@@ -7,6 +7,7 @@ import type {
   SampledGroup,
   SampledQueue,
   SetSample,
+  TopicTraffic,
 } from '../../core/governance/samples.ts';
 import type { SetTask } from '../../core/governance/tasks.ts';
 import type { ClockPort } from '../../core/node/ports.ts';
@@ -23,6 +24,7 @@ import {
   runningInfoSchema,
   timeSpansSchema,
 } from '../../rocketmq/wire/messages/admin.ts';
+import { readTraffic } from '../sampling/rocketmq-traffic.ts';
 import { askForEach, readExtents, readGroups, readMembers, SYSTEM_GROUP } from './requests.ts';
 
 /** The internal producer group that every RocketMQ client registers, even one that only consumes. */
@@ -62,7 +64,7 @@ class SetSampler {
   }
 
   async sample(): Promise<Result<SetSample>> {
-    const { cluster, set, idc, declaredGroups } = this.#task;
+    const { cluster, set, idc, declaredGroups, masterAddress, election } = this.#task;
     const configs = await readGroups(this.#broker);
     if (!configs.ok) return configs;
     const offsets = await this.#broker.read(allOffsetsSchema, { code: ADMIN_REQUEST.getAllConsumerOffsets });
@@ -81,6 +83,9 @@ class SetSampler {
     );
     const topics = await this.#topics(used);
     if (!topics.ok) return topics;
+    const traffic = await this.#traffic();
+    if (!traffic.ok) return traffic;
+    const config = await this.#broker.ask({ code: ADMIN_REQUEST.getBrokerConfig });
     const producers = await this.#producers();
     const mayAsk = reportGuard([{ topics: topics.value, groups: used }, ...this.#ports.others]);
     return accepted({
@@ -90,8 +95,28 @@ class SetSampler {
       idc,
       topics: topics.value,
       producers,
+      master: `${masterAddress} ${election?.masterEpoch ?? 0}`,
+      traffic: traffic.value,
+      ...(config.ok && { createsTopics: /^autoCreateTopicEnable=true\s*$/m.test(config.value.toString()) }),
       groups: await this.#withReports(used, mayAsk),
     });
+  }
+
+  async #traffic(): Promise<Result<TopicTraffic[]>> {
+    const names = [...this.#task.topics.keys()].filter(
+      (topic) => !topic.startsWith(RETRY_PREFIX) && !topic.startsWith(DEAD_LETTER_PREFIX),
+    );
+    const counts = await askForEach(names, async (topic) => {
+      const extents = await this.#extentsOf(topic);
+      if (!extents.ok) return extents;
+      const queues = [...extents.value].map(([queue, { maxOffset }]) => ({ queue, written: maxOffset }));
+      return accepted({ topic, queues: queues.sort((one, other) => one.queue - other.queue) });
+    });
+    if (!counts.ok) return counts;
+    const { before, clock } = this.#ports;
+    return accepted(
+      await readTraffic(this.#broker, counts.value, before?.value.traffic ?? [], clock.now().wallMs),
+    );
   }
 
   /**

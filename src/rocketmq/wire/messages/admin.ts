@@ -57,6 +57,15 @@ export const delayOffsetsSchema = z.object({ offsetTable: tableOf(count) });
 /** By topic: the messages that wait in the timer wheel. RocketMQ 4 has none. */
 export const timerMetricsSchema = z.object({ timingCount: tableOf(z.object({ count })) });
 
+/** How many seconds the timer wheel is behind, from the broker's runtime information. RocketMQ 4 has no wheel. */
+export const timerLagSchema = z.object({ table: z.object({ timerReadBehind: z.coerce.number().catch(0) }) });
+
+/** Where a message is in the commit log, and how many bytes it takes there. */
+const queueEntrySchema = z.object({ physicOffset: count, physicSize: count, tagsCode: count.catch(0) });
+export type QueueEntry = z.output<typeof queueEntrySchema>;
+
+export const queueEntriesSchema = z.object({ queueData: listOf(queueEntrySchema) });
+
 export const topicStatsSchema = z.object({
   offsetTable: queueTableOf(
     z.object({ minOffset: count, maxOffset: count, lastUpdateTimestamp: count.optional() }),
