@@ -43,6 +43,8 @@ export type Host = Machine & {
 };
 
 export type Sites = {
+  /** The address at which hosts reach the calling process. */
+  readonly callerAddress: string;
   /** A new host; the name is unique over all sites. */
   host(site: string, name: string): Promise<Host>;
   /** One that was made before. */
@@ -205,6 +207,7 @@ export async function createSites(): Promise<Sites> {
   };
 
   return {
+    callerAddress: addressOf(1),
     host: async (site, name) => {
       if (hosts.has(name)) throw new Error(`${name} is a host already`);
       const address = takeAddress();

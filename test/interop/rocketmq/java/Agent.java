@@ -68,6 +68,8 @@ public final class Agent {
       case "close":
         RECEIVERS.remove(of[0]).close();
         return "null";
+      case "workload":
+        return Workload.perform(nameServers, of);
       case "read":
         return Reading.all(nameServers, of[0]);
       case "mqadmin":

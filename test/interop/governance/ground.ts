@@ -1,0 +1,138 @@
+/** One tier with both kinds of brokers in both IDCs, watched by Prometheus and Alertmanager. */
+import { copyFileSync, mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { basename, join } from 'node:path';
+import { AdminClient } from '../../../src/sdk/admin-client.ts';
+import { ANSWER_TIMEOUT_MS, eventually } from '../../support/eventually.ts';
+import { type Layout, prepareGround as prepareRedis } from '../../support/ground.ts';
+import { runPollux } from '../../support/pollux-process.ts';
+import { createSites, type Sites } from '../../support/sites.ts';
+import { startTier, type Tier } from '../../support/tier.ts';
+import type { Progress } from '../outcome.ts';
+import type { Jars } from '../rocketmq/jars.ts';
+import { rocketmqTierOf } from '../rocketmq/pollux-tier.ts';
+import { prepareGround as prepareRocketmq } from '../rocketmq/prepare.ts';
+import type { Brokers } from './brokers.ts';
+import { type Programs, startMonitoring } from './monitoring.ts';
+import { type Receiver, startReceiver } from './receiver.ts';
+import { planOf, rocketmqOf } from './rocketmq.ts';
+import { streamsOf } from './streams.ts';
+
+const LAYOUT: Layout = [
+  { group: 'orders-a', sites: ['idc-a', 'idc-b'] },
+  { group: 'orders-b', sites: ['idc-b', 'idc-a'] },
+];
+
+export type GroundOptions = {
+  readonly hasStreams: boolean;
+  /** Null leaves RocketMQ out. */
+  readonly jars: Jars | null;
+  readonly hasFailover: boolean;
+  readonly programs: Programs;
+  readonly keep: boolean;
+};
+
+export type Ground = {
+  readonly tier: Tier;
+  readonly admin: AdminClient;
+  readonly brokers: readonly Brokers[];
+  readonly receiver: Receiver;
+  readonly directory: string;
+  /** Starts Prometheus, and an Alertmanager with a route for each team. */
+  monitor(teams: readonly string[]): Promise<void>;
+  /** Runs a command as the operator. It has to succeed; returns its standard output. */
+  pollux(...line: readonly string[]): Promise<string>;
+  /** Kills the leader, and starts it again once another node leads. */
+  elect(): Promise<void>;
+};
+
+type Closers = (() => unknown)[];
+type Base = { readonly sites: Sites; readonly tier: Tier; readonly brokers: readonly Brokers[] };
+
+async function startNodes(sites: Sites, hasStreams: boolean, closers: Closers): Promise<Base> {
+  const machineFor = (site: string, name: string) => sites.host(site, name);
+  const configuration = { governance: { webhooks: { allowedHosts: [sites.callerAddress] } } };
+  if (!hasStreams) return { sites, tier: await startTier({ machineFor, configuration }), brokers: [] };
+  const redis = await prepareRedis({ layout: LAYOUT, machineFor, tier: { machineFor, configuration } });
+  closers.push(() =>
+    Promise.all(redis.groups.flatMap(({ servers }) => servers.map((one) => one.redis.stop()))),
+  );
+  return { sites, tier: redis.tier, brokers: [streamsOf(redis)] };
+}
+
+async function startBase(options: GroundOptions, progress: Progress, closers: Closers): Promise<Base> {
+  const { jars, hasStreams, hasFailover, keep } = options;
+  if (jars === null) {
+    const sites = await createSites();
+    closers.push(() => sites.close());
+    const base = await startNodes(sites, hasStreams, closers);
+    closers.push(() => base.tier.close());
+    return base;
+  }
+  const others: Brokers[] = [];
+  const rocketmq = await prepareRocketmq(
+    jars,
+    async (sites, directory) => {
+      const { tier, brokers } = await startNodes(sites, hasStreams, closers);
+      others.push(...brokers);
+      return rocketmqTierOf(tier, directory);
+    },
+    progress,
+    { keep, planner: (_, sites) => planOf(sites, hasFailover) },
+  );
+  closers.push(() => rocketmq.close());
+  const { sites, tier } = rocketmq;
+  if (tier.pollux === null) throw new Error('the tier is ours');
+  return { sites, tier: tier.pollux, brokers: [...others, rocketmqOf(rocketmq)] };
+}
+
+/** Prepares the ground, runs `work` on it, and removes it. */
+export async function withGround<Result>(
+  options: GroundOptions,
+  progress: Progress,
+  work: (ground: Ground) => Promise<Result>,
+): Promise<Result> {
+  const directory = mkdtempSync(join(tmpdir(), 'pollux-governance-'));
+  if (!options.keep)
+    process.once('exit', () => rmSync(directory, { recursive: true, force: true, maxRetries: 3 }));
+  const closers: Closers = [];
+  try {
+    const { sites, tier, brokers } = await startBase(options, progress, closers);
+    const receiver = await startReceiver(sites.callerAddress);
+    closers.push(receiver.close, ...brokers.map(({ close }) => close), () => {
+      for (const { logFile } of tier.nodes) copyFileSync(logFile, join(directory, basename(logFile)));
+    });
+    const host = await sites.host('witness', 'monitoring');
+    return await work({
+      tier,
+      admin: new AdminClient({ nodes: tier.urls, token: tier.token, timeoutMs: ANSWER_TIMEOUT_MS }),
+      brokers,
+      receiver,
+      directory,
+      monitor: (teams) => startMonitoring(options.programs, { host, directory, tier, receiver }, teams),
+      pollux: (...line) => operate(tier, line),
+      elect: async () => {
+        const leader = await tier.leader();
+        await leader.kill();
+        await tier.leader();
+        await leader.start();
+        await eventually(
+          `${leader.name} is ready again`,
+          async () => (await tier.call('GET', '/readyz', undefined, leader)).status === 200,
+        );
+      },
+    });
+  } finally {
+    for (const close of closers.toReversed()) await close();
+    if (options.keep) progress(`kept: ${directory}`);
+  }
+}
+
+async function operate({ urls, token }: Tier, line: readonly string[]): Promise<string> {
+  const { code, stdout, stderr } = await runPollux(line, {
+    POLLUX_NODES: urls.join(','),
+    POLLUX_TOKEN: token,
+  });
+  if (code !== 0) throw new Error(`'pollux ${line.join(' ')}' ended with ${code}: ${stdout}${stderr}`);
+  return stdout;
+}

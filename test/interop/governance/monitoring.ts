@@ -1,0 +1,94 @@
+/** A real Prometheus and Alertmanager on the files of `deploy/observe`. Only addresses and the list of teams are replaced. */
+import { copyFileSync, existsSync, openSync, readFileSync, writeFileSync } from 'node:fs';
+import { delimiter, join } from 'node:path';
+import { parseDocument } from 'yaml';
+import { z } from 'zod';
+import { eventually } from '../../support/eventually.ts';
+import { repositoryRoot } from '../../support/repository.ts';
+import type { Host } from '../../support/sites.ts';
+import type { Tier } from '../../support/tier.ts';
+import type { Receiver } from './receiver.ts';
+
+/** Alertmanager's receiver of everything that has no owner. */
+export const OPERATORS = 'operators';
+const PORTS = { prometheus: 9_090, alertmanager: 9_093 } as const;
+
+export type Programs = { readonly prometheus: string; readonly alertmanager: string };
+
+const shipped = (file: string): string => join(repositoryRoot, 'deploy/observe', file);
+
+const onPath = (...names: readonly string[]): string | undefined =>
+  (process.env['PATH'] ?? '')
+    .split(delimiter)
+    .flatMap((directory) => names.map((name) => join(directory, name)))
+    .find((file) => existsSync(file));
+
+/** The programs, or what is missing. */
+export function findPrograms(): Programs | { readonly why: string } {
+  const prometheus = onPath('prometheus');
+  const alertmanager = onPath('prometheus-alertmanager', 'alertmanager');
+  if (prometheus === undefined) return { why: "there is no prometheus (Debian's package: prometheus)" };
+  if (alertmanager === undefined)
+    return { why: "there is no Alertmanager (Debian's package: prometheus-alertmanager)" };
+  return { prometheus, alertmanager };
+}
+
+type Place = {
+  readonly host: Host;
+  readonly directory: string;
+  readonly tier: Tier;
+  readonly receiver: Receiver;
+};
+
+function writeFiles({ directory, tier, receiver }: Place, teams: readonly string[]): void {
+  const rewrite = (
+    file: string,
+    ...changes: readonly [path: (string | number)[], value: unknown][]
+  ): void => {
+    const document = parseDocument(readFileSync(shipped(file), 'utf8'));
+    for (const [path, value] of changes) document.setIn(path, value);
+    writeFileSync(join(directory, file), document.toString());
+  };
+  copyFileSync(shipped('alerts.yml'), join(directory, 'alerts.yml'));
+  const targets = tier.nodes.map(({ name, httpUrl }) => ({
+    targets: [new URL(httpUrl).host],
+    labels: { instance: name },
+  }));
+  rewrite('prometheus.yml', [['scrape_configs', 0, 'static_configs'], targets]);
+  const routes = teams.map((team) => ({ matchers: [`owner="${team}"`], receiver: team }));
+  const receivers = [OPERATORS, ...teams].map((name) => ({
+    name,
+    webhook_configs: [{ url: receiver.urlOf('alertmanager', name) }],
+  }));
+  rewrite('alertmanager.yml', [['route', 'routes', 0, 'routes'], routes], [['receivers'], receivers]);
+}
+
+const vectorSchema = z.object({ data: z.object({ result: z.array(z.unknown()) }) });
+
+/** Returns once Prometheus scrapes every node. Both programs end with their host. */
+export async function startMonitoring(
+  programs: Programs,
+  place: Place,
+  teams: readonly string[],
+): Promise<void> {
+  const { host, directory, tier } = place;
+  writeFiles(place, teams);
+  const start = (name: keyof Programs, ...options: readonly string[]): void => {
+    const log = openSync(join(directory, `${name}.log`), 'w');
+    const line = [
+      programs[name],
+      `--config.file=${name}.yml`,
+      `--web.listen-address=:${PORTS[name]}`,
+      ...options,
+    ];
+    host.spawn(line, { cwd: directory, stdio: ['ignore', log, log] });
+  };
+  start('alertmanager', '--storage.path=alertmanager-data', '--cluster.listen-address=');
+  start('prometheus', '--storage.tsdb.path=prometheus-data');
+  const get = (name: keyof Programs, path: string) => fetch(`http://${host.address}:${PORTS[name]}${path}`);
+  await eventually('Alertmanager is ready', async () => (await get('alertmanager', '/-/ready')).ok);
+  await eventually('Prometheus scrapes every node', async () => {
+    const answer = await get('prometheus', `/api/v1/query?query=${encodeURIComponent('up == 1')}`);
+    return vectorSchema.parse(await answer.json()).data.result.length === tier.nodes.length;
+  });
+}
