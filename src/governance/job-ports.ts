@@ -3,7 +3,6 @@
 import type { BirpcReturn } from 'birpc';
 import type { AddressFilter } from '../connections/address-ranges.ts';
 import { GOVERNANCE_LIMITS } from '../core/governance/limits.ts';
-import type { AccessSettings } from '../redis/streams/master-session.ts';
 import { AdminConnection } from '../rocketmq/client/admin-connection.ts';
 import type { BrokerAccess } from '../rocketmq/client/broker-access.ts';
 import type { ProbeSettings } from './inspection/settings.ts';
@@ -20,8 +19,6 @@ export type RemoteNode = Pick<BirpcReturn<NodeCalls>, keyof NodeCalls>;
 /** How this node reaches brokers. */
 export type BrokerPorts = StreamsPorts &
   Pick<SamplePorts, 'idcOfClient'> & {
-    /** The settings for connecting to Redis servers; null if this node has none. */
-    readonly redis: AccessSettings | null;
     readonly accessOfCluster: (cluster: string | null) => BrokerAccess;
     readonly mayDial: AddressFilter;
     /** The longest period in which RocketMQ's clients poll for routes. */

@@ -1,56 +1,23 @@
 /** The governance worker: it answers its node's requests from shared samples, and runs the periodic jobs. */
-import { setTimeout as sleep } from 'node:timers/promises';
 import type { MessagePort } from 'node:worker_threads';
 import { type BirpcReturn, createBirpc } from 'birpc';
 import { pageOf, rocketmqRows, streamsRows } from '../core/governance/backlogs.ts';
 import { sampledClients } from '../core/governance/clients.ts';
 import { GOVERNANCE_LIMITS } from '../core/governance/limits.ts';
-import type { Aged, FindingOf, Job } from '../core/governance/samples.ts';
 import { messageOf } from '../core/primitives/error-message.ts';
 import type { NodeName } from '../core/primitives/identifiers.ts';
-import { accepted, type Refusal, type Result, refused } from '../core/primitives/refusal.ts';
+import { accepted, type Result, refused } from '../core/primitives/refusal.ts';
 import { Features } from './features.ts';
 import { type BrokerPorts, connectorOf } from './job-ports.ts';
 import { runJob } from './jobs.ts';
 import { PeerWorkers } from './peer-workers.ts';
-import type { JobRunner, NodeCalls, Order, SetPlace, WorkerCalls } from './ports.ts';
+import type { JobRunner, NodeCalls, SetPlace, WorkerCalls } from './ports.ts';
 import { reposition } from './rocketmq/reposition.ts';
 import { awaitCopy } from './rocketmq/slave-copy.ts';
 import { Schedule } from './schedule.ts';
-import { SharedResults } from './shared-results.ts';
+import { isDoneWithin, SharedResults } from './shared-results.ts';
 
 const TICK_MS = 1_000;
-
-/** Waits for `work` for at most `limitMs`, and returns whether it finished. */
-async function isDoneWithin(work: Promise<unknown>, limitMs: number): Promise<boolean> {
-  const timer = new AbortController();
-  try {
-    return await Promise.race([work.then(() => true), sleep(limitMs, false, { signal: timer.signal })]);
-  } finally {
-    timer.abort();
-  }
-}
-
-type Samples<Of extends Job> = {
-  readonly samples: Aged<FindingOf<Of['kind']>>[];
-  readonly problems: Refusal[];
-};
-
-/** Refreshes the samples whose rate limit allows it, and returns the newest ones. */
-async function samplesOf<Of extends Job>(
-  results: SharedResults,
-  orders: readonly Order<Of>[],
-): Promise<Samples<Of>> {
-  await isDoneWithin(
-    Promise.all(orders.map((order) => results.refresh(order))),
-    GOVERNANCE_LIMITS.readerWaitMs,
-  );
-  const read = orders.map(({ job }) => results.read(job));
-  const problems = new Map(
-    read.flatMap((one) => (one.ok ? [] : [[one.refusal.message, one.refusal] as const])),
-  );
-  return { samples: read.flatMap((one) => (one.ok ? [one.value] : [])), problems: [...problems.values()] };
-}
 
 const sampleOrders = (sets: readonly SetPlace[]) =>
   sets.map(({ set, nodes }) => ({ job: { kind: 'rocketmq', set } as const, nodes }));
@@ -83,8 +50,8 @@ const callsOf = (
   },
   async backlogs({ query, last, streams, sets, declarations }) {
     const [ofStreams, ofSets] = await Promise.all([
-      samplesOf(results, streams),
-      samplesOf(results, sampleOrders(sets)),
+      results.samplesOf(streams),
+      results.samplesOf(sampleOrders(sets)),
     ]);
     const rows = [
       ...streamsRows(ofStreams.samples, declarations, query, last),
@@ -93,12 +60,12 @@ const callsOf = (
     return accepted({ ...pageOf(rows, last), problems: [...ofStreams.problems, ...ofSets.problems] });
   },
   async clients(query, sets, declarations) {
-    const { samples, problems } = await samplesOf(results, sampleOrders(sets));
+    const { samples, problems } = await results.samplesOf(sampleOrders(sets));
     return accepted({ ...sampledClients(samples, declarations, query), problems });
   },
   reconcile: (sets) => reconcile(results, sets),
   async queueChangeObstacles(order) {
-    const { samples, problems } = await samplesOf(results, [order]);
+    const { samples, problems } = await results.samplesOf([order]);
     return accepted([
       ...samples.flatMap(({ value }) => value.waitsFor),
       ...problems.map(({ message }) => message),

@@ -51,6 +51,7 @@ export const REFUSAL_STATUS: Readonly<Record<RefusalCode, number>> = {
   memberOutdated: 409,
   memberUnreachable: 409,
   unknownConsumerGroup: 404,
+  unknownApplication: 404,
   unknownSilence: 404,
   unknownDeadLetter: 404,
   notPermitted: 403,

@@ -32,6 +32,7 @@ import { brokerMeasures } from './broker-measures.ts';
 import { flowMeasures } from './flow-measures.ts';
 import { setHealth } from './health-measures.ts';
 import type { NodeAlerts } from './node-alerts.ts';
+import { setProbes } from './probe-measures.ts';
 import { rocketmqAnswers } from './rocketmq-answers.ts';
 import { setAnswerTimes, setTraffic } from './traffic-measures.ts';
 
@@ -294,7 +295,7 @@ export function nodeMetrics(sources: MetricSources): NodeMetrics {
   const setFlows = flowMeasures(measures, sources);
   return {
     text: async () => {
-      await setFlows();
+      await Promise.all([setFlows(), setProbes(measures, sources)]);
       await setLargeGauges(measures, sources, [brokers, answers]);
       setConsensus(measures, nodeApi);
       setPeers(measures, peers());

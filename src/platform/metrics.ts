@@ -80,6 +80,16 @@ export const METRICS = {
     help: 'Write rate of the master of a RocketMQ broker set; absent if this node cannot measure it.',
     labels: ['broker_set'],
   },
+  pollux_inspection_probe_success: {
+    kind: 'gauge',
+    help: '1 if the last probe message from the IDC was written and consumed; absent without a recent probe.',
+    labels: ['group', 'idc'],
+  },
+  pollux_inspection_probe_seconds: {
+    kind: 'gauge',
+    help: 'Time to write and consume the last probe message from the IDC; absent if it failed.',
+    labels: ['group', 'idc'],
+  },
   pollux_idc_written_bytes_per_second: {
     kind: 'gauge',
     help: 'Total write rate of the masters in an IDC; absent if this node can measure none of them.',
@@ -186,7 +196,45 @@ export const METRICS = {
       'topic',
       'consumer_group',
       'application',
+      'owner',
+      'class',
+      'silenced',
     ],
+  },
+  pollux_flow_backlog_messages: {
+    kind: 'gauge',
+    help: "Messages that an application's consumer group has not acknowledged in a topic; on the leader.",
+    labels: ['application', 'owner', 'topic', 'consumer_group'],
+  },
+  pollux_flow_oldest_age_seconds: {
+    kind: 'gauge',
+    help: 'The age of the oldest of these messages; on the leader.',
+    labels: ['application', 'owner', 'topic', 'consumer_group'],
+  },
+  pollux_flow_written_per_second: {
+    kind: 'gauge',
+    help: 'Messages written to the topic in a second; on the leader.',
+    labels: ['application', 'owner', 'topic', 'consumer_group'],
+  },
+  pollux_flow_consumed_per_second: {
+    kind: 'gauge',
+    help: 'Messages that the consumer group handles in a second; on the leader.',
+    labels: ['application', 'owner', 'topic', 'consumer_group'],
+  },
+  pollux_flow_dead_letters: {
+    kind: 'gauge',
+    help: "The consumer group's dead letters; on the leader.",
+    labels: ['application', 'owner', 'topic', 'consumer_group'],
+  },
+  pollux_flow_cause: {
+    kind: 'gauge',
+    help: "1 for the cause of the consumer group's backlog; on the leader.",
+    labels: ['application', 'owner', 'topic', 'consumer_group', 'cause'],
+  },
+  pollux_flows_left_off: {
+    kind: 'gauge',
+    help: 'Flows that have no series, because there are too many; on the leader.',
+    labels: [],
   },
   pollux_alerts: { kind: 'gauge', help: 'Active alerts by code; on the leader.', labels: ['code'] },
   pollux_node_alerts: {

@@ -70,6 +70,8 @@ export const REFUSAL_MEANINGS = {
   noWritableGroup: 'No broker group of the topic can take writes at the moment.',
   unknownConsumerGroup:
     'No consumer group of that name is declared; `pollux consumer-group add` declares one.',
+  unknownApplication: 'No application of that cluster and name is declared.',
+  unknownSilence: 'No silence of that id is in force.',
   unknownDeadLetter: 'The consumer group has no dead letter of that id.',
   notPermitted: 'The permission of the topic, or the rights of the Redis user, forbid this.',
   invalidMessage: 'The body of the message does not match the schema of the topic.',

@@ -8,6 +8,8 @@ import { z } from 'zod';
 import { must } from '../primitives/assert.ts';
 import type { GroupKey } from '../primitives/identifiers.ts';
 import type { Result } from '../primitives/refusal.ts';
+import { APPLICATION_COMMANDS } from './applications/commands.ts';
+import { NOTIFICATION_COMMANDS } from './applications/notification-commands.ts';
 import { type Announced, checkLevels } from './command-rule.ts';
 import { ACCOUNTS_COMMANDS } from './groups/accounts.ts';
 import { DECLARATION_COMMANDS } from './groups/declare.ts';
@@ -57,6 +59,8 @@ const [first, ...others] = [
   ...TOPIC_COMMANDS,
   ...QUEUE_CHANGE_COMMANDS,
   ...CONSUMER_GROUP_COMMANDS,
+  ...APPLICATION_COMMANDS,
+  ...NOTIFICATION_COMMANDS,
   ...DRILL_COMMANDS,
   ...ROTATION_COMMANDS,
   ...SCHEDULE_COMMANDS,

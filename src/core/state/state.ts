@@ -520,6 +520,8 @@ const historyChangeSchema = z.strictObject({
     'consumersResumed',
     'consumersRewound',
     'consumersSkipped',
+    'silenceAdded',
+    'silenceRemoved',
   ]),
   by: textSchema,
   detail: detailSchema,
@@ -636,6 +638,8 @@ export const STATE_FIELDS = {
   refusesUndeclared: fromLevel(CONSUMERS_LEVEL, single(z.boolean(), false)),
   /** Key: `cluster/application`. */
   applications: fromLevel(GOVERNANCE_LEVEL, valuesBy(applicationSchema, clusterKey)),
+  /** Whether new topics and consumer groups can only be made by applying an application. */
+  requiresApplication: fromLevel(GOVERNANCE_LEVEL, single(z.boolean(), false)),
   ...NOTIFICATION_FIELDS,
   stops: list(automaticStopSchema),
   /** The IDCs that are evacuated or being evacuated. */

@@ -7,7 +7,7 @@ import type { Steps } from '../../core/primitives/steps.ts';
 import type { Catalog } from '../../redis/streams/catalog.ts';
 
 export type NodeSide = {
-  readonly nodeApi: Pick<NodeApi, 'state' | 'status' | 'submit' | 'alerts' | 'isCurrent'>;
+  readonly nodeApi: Pick<NodeApi, 'state' | 'status' | 'submit' | 'alerts' | 'figures' | 'isCurrent'>;
   readonly clock: ClockPort;
   readonly catalog: Catalog;
   /** The connected nodes, in the order in which they are asked to run a job for this IDC. */
