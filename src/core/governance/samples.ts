@@ -136,6 +136,8 @@ const memberReportSchema = z.object({
     .nullable(),
   /** The number of messages that the consumer has fetched and not yet handled. */
   cachedMessages: z.number(),
+  /** The mean time that the consumer's handler takes for a message, in its slowest topic. */
+  handlingMs: z.number().optional(),
 });
 export type MemberReport = Replicated<typeof memberReportSchema>;
 

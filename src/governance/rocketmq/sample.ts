@@ -323,7 +323,8 @@ class SetSampler {
       timeoutMs: GOVERNANCE_LIMITS.reportTimeoutMs,
     });
     if (!info.ok) return null;
-    const { subscriptionSet, mqTable, mqPopTable } = info.value;
+    const { subscriptionSet, mqTable, mqPopTable, statusTable } = info.value;
+    const handlingMs = Math.max(0, ...Object.values(statusTable).map(({ consumeRT }) => consumeRT));
     const held = new Map<string, { topic: string; group: SetTask['set']; queues: number[] }>();
     for (const [{ topic, brokerName, queueId }, { droped }] of mqTable) {
       if (droped) continue;
@@ -335,6 +336,7 @@ class SetSampler {
       subscriptions: subscriptionSet.map(({ topic, subString }) => ({ topic, expression: subString })),
       held: mqPopTable.size > 0 ? null : [...held.values()],
       cachedMessages: mqTable.reduce((sum, [, { cachedMsgCount }]) => sum + cachedMsgCount, 0),
+      ...(handlingMs > 0 ? { handlingMs } : {}),
     };
   }
 }

@@ -103,6 +103,8 @@ export const runningInfoSchema = z.object({
   subscriptionSet: listOf(z.object({ topic: z.string(), subString: z.string().default('*') })),
   mqTable: queueTableOf(z.object({ cachedMsgCount: count.default(0), droped: z.boolean().default(false) })),
   mqPopTable: tableOf(z.unknown()),
+  /** The consumer's statistics by topic. `consumeRT` is the mean time of its handler in milliseconds. */
+  statusTable: z.record(z.string(), z.object({ consumeRT: z.number().default(0) })).catch({}),
 });
 
 /** RocketMQ numbers its releases. From 4.0.0 on, each digit of a version is one decimal digit of half that ordinal. */
