@@ -178,6 +178,7 @@ run_all() {
   try 'real tests on Valkey' on_valkey tests real --run all-on-valkey
   try 'Sentinel clients' interop sentinel --ci
   try 'RocketMQ brokers and clients' interop rocketmq --ci --lanes 2
+  try 'alerts to owners' interop governance --ci
 }
 
 # One process would compute for nearly an hour.
@@ -225,9 +226,9 @@ need_tools_of_longer_runs() {
   need_file '/usr/lib/python3/dist-packages/redis/__init__.py' python3-redis
   need_tool javac default-jdk-headless
   need_tool mvn maven
-  if ! command -v promtool >/dev/null; then
-    # To install the package would start a Prometheus server on this machine.
-    step 'unpack promtool' unpack_packages "$scratch/prometheus" bookworm prometheus
+  if ! command -v promtool >/dev/null || ! command -v prometheus-alertmanager >/dev/null; then
+    # To install the packages would start their servers on this machine.
+    step 'unpack Prometheus' unpack_packages "$scratch/prometheus" bookworm prometheus prometheus-alertmanager
     PATH=$PATH:$scratch/prometheus/usr/bin
   fi
   if [ -z "${VALKEY_SERVER:-}" ] && { $all || has both-servers "${named[@]}"; }; then
