@@ -71,6 +71,7 @@ const mayImport = {
   'src/reports': [...core('primitives'), '^src/contract/'],
   'src/connections': [...core('primitives', 'routing'), node],
   'src/dialing': [node],
+  'src/yaml': [...core('primitives'), ...npm('yaml', 'zod')],
   'src/backup': [
     ...core('primitives', 'state', 'node'),
     '^src/platform/disk-log/durable-names',
@@ -131,6 +132,7 @@ const mayImport = {
     '^src/sdk/(admin-client|request-lines)',
     '^src/redis/template-lines',
     '^src/backup/',
+    '^src/yaml/',
     ...npm('commander', 'cli-table3', 'picocolors'),
     node,
   ],
@@ -140,7 +142,7 @@ const mayImport = {
     '^src/contract/',
     ...npm('preact', '@preact', 'uplot'),
   ],
-  'src/main': ['^src/', ...npm('commander', 'pino', 'yaml', 'zod'), node],
+  'src/main': ['^src/', ...npm('commander', 'pino', 'zod'), node],
 };
 
 const folders = Object.keys(mayImport);

@@ -65,7 +65,7 @@ export function tokenInFile(file: string, source: string): string {
 }
 
 /** The error never quotes the input, because text that is not a token may be some other secret. */
-function tokenOfText(text: string, source: string): string {
+export function tokenOfText(text: string, source: string): string {
   const token = text.trim();
   if (!/^[\x21-\x7e]+$/.test(token) || token.length > LONGEST_TOKEN) {
     throw usage(

@@ -67,9 +67,9 @@ const isPlan = (request: object): boolean =>
 
 /** The HTTP client that commands use. It counts each request that changes something, for the message on Ctrl-C. */
 export class InterruptibleClient extends AdminClient {
-  readonly #interruption: Interruption;
+  readonly #interruption: Pick<Interruption, 'during'>;
 
-  constructor(options: AdminClientOptions, interruption: Interruption) {
+  constructor(options: AdminClientOptions, interruption: Pick<Interruption, 'during'>) {
     super(options);
     this.#interruption = interruption;
   }

@@ -50,6 +50,7 @@ const NEXT_STEPS: Readonly<Record<string, string>> = {
   unknownTopic: "'pollux topic list' shows the topics; --cluster chooses another cluster",
   unknownConsumerGroup:
     "'pollux consumer-group list' shows the consumer groups; --cluster chooses another cluster",
+  unknownApplication: "'pollux application list' shows the applications; --cluster chooses another cluster",
   unknownReplica: "'pollux group show GROUP' lists the group's servers",
   unknownSite: "'pollux status' lists the sites",
   unknownMaster: 'omit --master to adopt all masters that the Sentinel watches',

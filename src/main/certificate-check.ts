@@ -9,9 +9,9 @@ import { resolve } from 'node:path';
 import { createSecureContext } from 'node:tls';
 import { messageOf } from '../core/primitives/error-message.ts';
 import { decodeText } from '../core/primitives/saved-text.ts';
+import type { SettingPath } from '../yaml/settings-text.ts';
 import { type Configuration, ConfigurationError } from './config.ts';
 import type { CertificateFiles } from './config-schema.ts';
-import type { SettingPath } from './config-text.ts';
 
 type PemFile = {
   readonly text: string;

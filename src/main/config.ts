@@ -3,8 +3,9 @@ import { readFileSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
 import type { z } from 'zod';
 import { decodeText } from '../core/primitives/saved-text.ts';
+import { checkSettings } from '../yaml/mistakes.ts';
+import { parseSettingsText, type SettingPath } from '../yaml/settings-text.ts';
 import { configurationSchema } from './config-schema.ts';
-import { issueText, parseConfigurationText, type SettingPath } from './config-text.ts';
 
 export type Configuration = z.infer<typeof configurationSchema> & {
   readonly directory: string;
@@ -25,20 +26,17 @@ export function readConfiguration(path: string): Configuration {
   } catch (error) {
     throw new ConfigurationError(`${path} cannot be read (${String(error)}); name a file with --config`);
   }
-  const yaml = parseConfigurationText(text);
+  const yaml = parseSettingsText(text, 'node');
   if (!yaml.ok) throw new ConfigurationError(`${path} is not valid YAML: ${yaml.refusal.message}`);
-  const { content, placeOf } = yaml.value;
+  const { content, positionOf } = yaml.value;
+  const placeOf = (setting: SettingPath): string => {
+    const [line, name] = [positionOf(setting)?.line, setting.join('.') || '(the file)'];
+    return line === undefined ? name : `line ${line}, ${name}`;
+  };
   if (content === null)
     throw new ConfigurationError(`${path} is empty; deploy/site.example.yaml shows a configuration`);
-  const parsed = configurationSchema.safeParse(content, { error: issueText });
-  if (parsed.success) return { ...parsed.data, directory: dirname(resolve(path)), placeOf };
-  const lines = parsed.error.issues.flatMap((issue) =>
-    issue.code === 'unrecognized_keys'
-      ? issue.keys.map(
-          (key) =>
-            `${placeOf([...issue.path, key])}: is not a setting here; check its spelling and indentation`,
-        )
-      : [`${placeOf(issue.path)}: ${issue.message}`],
-  );
+  const parsed = checkSettings(configurationSchema, content);
+  if (parsed.ok) return { ...parsed.value, directory: dirname(resolve(path)), placeOf };
+  const lines = parsed.mistakes.map((mistake) => `${placeOf(mistake.path)}: ${mistake.message}`);
   throw new ConfigurationError([`${path} is not a valid configuration:`, ...lines].join('\n  '));
 }

@@ -1,4 +1,227 @@
-/** `pollux apply`. */
-import type { Complete } from '../register.ts';
+/** `pollux apply`: plans an application's file in every environment, and then applies it in the file's order. */
+import type { ApplicationChange, ApplicationRequest } from '../../contract/applications.ts';
+import { counted } from '../../core/primitives/figure-text.ts';
+import type { AdminClient, AdminFailure } from '../../sdk/admin-client.ts';
+import { type Environment, readApplicationFile } from '../applications/file.ts';
+import { isChange, planText, subjectOf } from '../applications/plan-text.ts';
+import { tokenOfText, usage } from '../connection.ts';
+import { InterruptibleClient } from '../interruption.ts';
+import { collect } from '../option-values.ts';
+import { EXIT, failed, failureOutcome, type Outcome } from '../outcome.ts';
+import type { Complete, Invocation } from '../register.ts';
+import { lineList, oneLine } from '../terminal.ts';
 
-export const apply: Complete = () => undefined;
+type Options = {
+  readonly plan?: boolean;
+  readonly environment?: readonly string[];
+  readonly removeTopic?: readonly string[];
+  readonly removeConsumerGroup?: readonly string[];
+};
+
+type Target = Environment & {
+  readonly cluster: string;
+  readonly title: string;
+  readonly client: AdminClient;
+  /** Tiers are told apart by the URLs of their nodes. */
+  readonly urls: readonly string[];
+};
+
+/** What happened in one environment. `changes` is null if no plan came back. */
+type Report = {
+  readonly target: Target;
+  readonly state: 'planned' | 'applied' | 'unchanged' | 'failed' | 'skipped';
+  readonly changes: readonly ApplicationChange[] | null;
+  readonly failure?: Outcome;
+};
+
+const tokenVariable = (environment: string): string =>
+  `POLLUX_TOKEN_OF_${environment.toUpperCase().replaceAll('-', '_')}`;
+
+/** Whoever edits the file chooses its `nodes`, so the general token goes only to the nodes that the operator named. */
+function targetOf(invocation: Invocation, environment: Environment): Target {
+  const { connection } = invocation;
+  const { name, nodes = connection.nodes, cluster = invocation.cluster } = environment;
+  const urls = nodes.map((node) => new URL(node).origin);
+  const isNamed = urls.every((url) => connection.nodes.some((node) => new URL(node).origin === url));
+  const own = name !== null && invocation.environment[tokenVariable(name)];
+  const token = own ? tokenOfText(own, tokenVariable(name)) : isNamed ? connection.token : null;
+  const client = new InterruptibleClient({ ...connection, nodes, token }, invocation.interruption);
+  const title = name === null ? `cluster ${cluster}` : `environment ${name} (cluster ${cluster})`;
+  return { ...environment, cluster, title, client, urls };
+}
+
+function targetsOf(
+  invocation: Invocation,
+  all: readonly Environment[],
+  chosen?: readonly string[],
+): Target[] {
+  const names = all.flatMap(({ name }) => name ?? []);
+  const unknown = chosen?.find((name) => !names.includes(name));
+  if (unknown !== undefined)
+    throw usage(`the file has no environment ${unknown}; it has ${names.join(', ') || 'none'}`);
+  const targets = all
+    .filter(({ name }) => chosen?.some((one) => one === name) ?? true)
+    .map((environment) => targetOf(invocation, environment));
+  for (const [at, { name, cluster, urls }] of targets.entries()) {
+    const twin = targets
+      .slice(0, at)
+      .find((one) => one.cluster === cluster && one.urls.some((url) => urls.includes(url)));
+    if (twin !== undefined)
+      throw usage(
+        `environments ${twin.name} and ${name} are both cluster ${cluster} of the same tier; give each its own nodes or cluster, or choose one with --environment`,
+      );
+  }
+  return targets;
+}
+
+/** Words a failure with its environment, and with its place in the file if a setting was refused. */
+function failureIn(target: Target, failure: AdminFailure, subject?: string): Outcome {
+  const refusal = failure.kind === 'refused' ? failure.refusal : undefined;
+  const outcome = failureOutcome(failure);
+  const place = refusal?.field && target.placeOf(refusal.field);
+  let lines = outcome.text.replace(/^pollux: /, '').split('\n');
+  if (place) lines = lines.map((line) => (line.startsWith('  field: ') ? `  at: ${place}` : line));
+  if (target.name !== null && refusal?.code === 'unauthorized')
+    lines = [
+      lines[0] ?? '',
+      `  next: put the operator token of this environment's tier into ${tokenVariable(target.name)}`,
+    ];
+  if (target.nodes !== undefined && failure.kind === 'unreachable')
+    lines[lines.length - 1] =
+      "  next: check the environment's nodes in the file; --environment chooses the others";
+  const where = oneLine([target.title, subject].filter(Boolean).join(', '));
+  return { ...outcome, text: `pollux: ${where}: ${lineList(lines)}` };
+}
+
+async function send(
+  target: Target,
+  endpoint: 'applicationPlan' | 'applicationApply',
+  remove: ApplicationRequest['remove'],
+): Promise<Report> {
+  const request = { query: { cluster: target.cluster }, body: { application: target.declaration, remove } };
+  const answer = await target.client.call(endpoint, request);
+  if (!answer.ok)
+    return { target, state: 'failed', changes: null, failure: failureIn(target, answer.failure) };
+  const { changes, isPlan } = answer.value;
+  const broken = changes.find(({ refusal }) => refusal !== undefined);
+  if (broken?.refusal === undefined)
+    return {
+      target,
+      state: changes.some(isChange) ? (isPlan ? 'planned' : 'applied') : 'unchanged',
+      changes,
+    };
+  const { code, message } = broken.refusal;
+  const failure = failureIn(
+    target,
+    { kind: 'refused', refusal: { code, message }, node: answer.node },
+    subjectOf(broken),
+  );
+  return { target, state: 'failed', changes, failure };
+}
+
+/** A plan needs no token. Without this check, a wrong token would show only after earlier environments have changed. */
+async function withTokenChecked(report: Report): Promise<Report> {
+  const answer = report.state === 'planned' ? await report.target.client.call('tokenList', {}) : null;
+  if (answer?.ok !== false) return report;
+  return { ...report, state: 'failed', changes: null, failure: failureIn(report.target, answer.failure) };
+}
+
+function summaryOf(reports: readonly Report[], isPlan: boolean, hasBegun: boolean): string {
+  const count = reports.flatMap(({ changes }) => changes ?? []).filter(isChange).length;
+  if (reports.every(({ failure }) => failure === undefined)) {
+    if (count === 0) return 'nothing to change';
+    return isPlan
+      ? `${counted(count, 'change')} planned; nothing was changed`
+      : `${counted(count, 'change')} applied`;
+  }
+  if (!hasBegun) return reports.length > 1 ? 'pollux: no environment was changed' : '';
+  const states = reports.flatMap(({ target, state }) =>
+    target.name === null ? [] : `${target.name} ${state}`,
+  );
+  return `pollux: ${states.join(', ') || 'the apply is incomplete'}; the same command continues where this one stopped`;
+}
+
+function outcomeOf(
+  { paint }: Invocation,
+  reports: readonly Report[],
+  isPlan: boolean,
+  hasBegun: boolean,
+): Outcome {
+  const failures = reports.flatMap(({ failure }) => failure ?? []);
+  const environments = reports.map(({ target: { name, cluster }, state, changes, failure }) => ({
+    ...{ name, cluster, state, changes: changes ?? [] },
+    ...Object(failure?.json),
+  }));
+  const json = {
+    application: reports[0]?.target.declaration.name,
+    isPlan,
+    environments,
+    ...Object(failures[0]?.json),
+  };
+  const diffs = reports.flatMap(({ target, changes }) =>
+    changes === null ? [] : planText(paint, target.title, changes),
+  );
+  const text = [...failures.map((one) => one.text), summaryOf(reports, isPlan, hasBegun)].join('\n');
+  // The other codes promise that nothing is left half done.
+  const isPartial = reports.some(({ changes }) =>
+    changes?.some(({ outcome }) => outcome === 'done' || outcome === 'begun'),
+  );
+  const exit = failures[0] === undefined ? EXIT.done : isPartial ? EXIT.outcomeUnknown : failures[0].exit;
+  return { exit, json, text, ...(diffs.length > 0 && { shown: diffs.join('\n\n') }) };
+}
+
+const skipped = ({ target }: Report): Report => ({ target, state: 'skipped', changes: null });
+
+async function applyFile(invocation: Invocation, path: string, options: Options): Promise<Outcome> {
+  const { progress } = invocation;
+  const file = await readApplicationFile(path);
+  if (!file.ok) return failed('usage', file.refusal.message);
+  const targets = targetsOf(invocation, file.value, options.environment);
+  const remove = {
+    topics: [...(options.removeTopic ?? [])],
+    consumerGroups: [...(options.removeConsumerGroup ?? [])],
+  };
+  const planning = Promise.all(targets.map((target) => send(target, 'applicationPlan', remove)));
+  const plans = await progress.during('planning', planning);
+  if (options.plan) return outcomeOf(invocation, plans, true, false);
+  const checked = await progress.during('checking the tokens', Promise.all(plans.map(withTokenChecked)));
+  if (checked.some(({ failure }) => failure))
+    return outcomeOf(
+      invocation,
+      checked.map((one) => (one.failure ? one : skipped(one))),
+      false,
+      false,
+    );
+  const reports: Report[] = [];
+  for (const plan of plans) {
+    const { target } = plan;
+    if (reports.some(({ failure }) => failure)) reports.push(skipped(plan));
+    else if (plan.state === 'unchanged') reports.push(plan);
+    else
+      reports.push(
+        await progress.during(`applying in ${target.title}`, send(target, 'applicationApply', remove)),
+      );
+  }
+  return outcomeOf(invocation, reports, false, true);
+}
+
+export const apply: Complete = (command, register) => {
+  const names = collect(String);
+  register<Options>(
+    command
+      .argument('<file>', "the application's YAML file; - is standard input")
+      .option('--plan', 'show the changes as a diff, and change nothing')
+      .option('--environment <name>', "only this one of the file's environments, repeatable", names)
+      .option('--remove-topic <name>', 'remove a topic that the file no longer lists, repeatable', names)
+      .option(
+        '--remove-consumer-group <name>',
+        'remove a consumer group that the file no longer lists, repeatable',
+        names,
+      )
+      .addHelpText(
+        'after',
+        '\nThe operator token of an environment is in POLLUX_TOKEN_OF_<ENVIRONMENT>, such as POLLUX_TOKEN_OF_PRODUCTION.',
+      ),
+    (invocation, { positionals: [path = ''], options }) => applyFile(invocation, path, options),
+  );
+};

@@ -1,17 +1,16 @@
-/** Parses the YAML of a configuration, finds the line of each setting, and words mistakes for operators. */
+/** Parses a YAML file that people write, and finds the line and column of each setting. */
 import { type Document, isMap, isNode, isScalar, isSeq, LineCounter, parseDocument, visit } from 'yaml';
-import type { z } from 'zod';
 import { accepted, type Result, refused } from '../core/primitives/refusal.ts';
 import { UNDECODED } from '../core/primitives/saved-text.ts';
 
 export type SettingPath = readonly PropertyKey[];
 
-type ConfigurationText = {
+export type Position = { readonly line: number; readonly col: number };
+
+export type SettingsText = {
   readonly content: unknown;
-  /**
-   * Where a setting is in the file, such as `line 12, nodes.2.peer`. A missing setting gets the line of its section.
-   */
-  placeOf(path: SettingPath): string;
+  /** A missing setting has the position of its section, and none at the top level. */
+  positionOf(path: SettingPath): Position | undefined;
 };
 
 type Flaw = { readonly offset: number; readonly why: string };
@@ -29,7 +28,7 @@ const LOOKALIKES: readonly (readonly [RegExp, string])[] = [
   [new RegExp(`[${UNDECODED}\0]`), 'bytes of an unknown encoding; save the file as UTF-8'],
 ];
 
-function firstFlaw(document: Document): Flaw | undefined {
+function firstFlaw(document: Document, subject: string): Flaw | undefined {
   const flaws: Flaw[] = [];
   const note = (node: unknown, why: string): void => {
     flaws.push({ offset: offsetOf(node) ?? 0, why });
@@ -49,7 +48,7 @@ function firstFlaw(document: Document): Flaw | undefined {
   });
   const errors = document.errors.map(({ code, pos: [offset], message }) => ({
     offset,
-    why: code === 'MULTIPLE_DOCS' ? 'a second document begins; a file configures one node' : message,
+    why: code === 'MULTIPLE_DOCS' ? `a second document begins; a file configures one ${subject}` : message,
   }));
   return [...flaws, ...errors].sort((one, other) => one.offset - other.offset)[0];
 }
@@ -60,44 +59,27 @@ function offsetOfSetting(node: unknown, [step, ...rest]: SettingPath): number | 
   if (step === undefined) return undefined;
   if (isSeq(node))
     return offsetOfSetting(node.items[Number(step)], rest) ?? offsetOf(node.items[Number(step)]);
-  const pair = isMap(node) ? node.items.find(({ key }) => isScalar(key) && key.value === step) : undefined;
+  const pair = isMap(node)
+    ? node.items.find(({ key }) => isScalar(key) && String(key.value) === step)
+    : undefined;
   return pair && (offsetOfSetting(pair.value, rest) ?? offsetOf(pair.key));
 }
 
-/** Parses the YAML. An error never quotes the offending line, because it may contain a secret. */
-export function parseConfigurationText(text: string): Result<ConfigurationText> {
+/** `subject` is what one file describes. An error never quotes the offending line, because it may contain a secret. */
+export function parseSettingsText(text: string, subject: string): Result<SettingsText> {
   const lineCounter = new LineCounter();
   const document = parseDocument(text, { lineCounter, merge: true, prettyErrors: false, logLevel: 'error' });
-  const placeOf = (path: SettingPath): string => {
+  const positionOf = (path: SettingPath): Position | undefined => {
     const offset = offsetOfSetting(document.contents, path);
-    const setting = path.join('.') || '(the file)';
-    return offset === undefined ? setting : `line ${lineCounter.linePos(offset).line}, ${setting}`;
+    return offset === undefined ? undefined : lineCounter.linePos(offset);
   };
   try {
-    const flaw = firstFlaw(document);
-    if (flaw === undefined) return accepted({ content: document.toJS(), placeOf });
+    const flaw = firstFlaw(document, subject);
+    if (flaw === undefined) return accepted({ content: document.toJS(), positionOf });
     const { line, col } = lineCounter.linePos(flaw.offset);
     return refused('invalidRequest', `line ${line}, column ${col}: ${flaw.why}`);
   } catch (error) {
     // The YAML library throws for too many aliases, and for a merge key whose value is not a mapping.
     return refused('invalidRequest', error instanceof Error ? error.message : String(error));
   }
-}
-
-const EXPECTED: Readonly<Record<string, string>> = {
-  string: 'a text; put it in quotes',
-  number: 'a number, without quotes or a unit',
-  int: 'a whole number',
-  boolean: 'true or false, without quotes',
-  array: 'a list: [one, another], or lines that begin with "- "',
-  object: 'a section of "key: value" lines, each with a space after the colon',
-};
-
-/** A plainer message for a validation error. Undefined where the schema's own message is good enough. */
-export function issueText(issue: z.core.$ZodRawIssue): string | undefined {
-  if (issue.input === undefined) return 'is missing';
-  if (issue.input === null) return 'is empty; fill it in, or leave it out';
-  return issue.code === 'invalid_type'
-    ? `has to be ${EXPECTED[issue.expected] ?? issue.expected}`
-    : undefined;
 }

@@ -1,0 +1,47 @@
+/** The changes of an application's plan as a diff. */
+import type { ApplicationChange } from '../../contract/applications.ts';
+import { optionsText } from '../../core/primitives/command-line.ts';
+import { lineList, type Paint } from '../terminal.ts';
+
+const NOUNS = { application: 'application', topic: 'topic', consumerGroup: 'consumer group' } as const;
+
+const ACTIONS = {
+  create: { sign: '+', brush: 'good' },
+  update: { sign: '~', brush: 'warning' },
+  adopt: { sign: '~', brush: 'warning' },
+  remove: { sign: '-', brush: 'bad' },
+  keep: { sign: '=', brush: 'quiet' },
+} as const;
+
+const OUTCOMES = {
+  done: 'done',
+  begun: 'begun, and continues in the background',
+  failed: 'FAILED',
+  skipped: 'not tried',
+} as const;
+
+export const subjectOf = ({ kind, name }: ApplicationChange): string => `${NOUNS[kind]} ${name}`;
+
+function fieldLine(paint: Paint, { field, from, to }: ApplicationChange['fields'][number]): string {
+  if (from === null) return paint.good(`+ ${field}: ${to}`);
+  return to === null ? paint.bad(`- ${field}: ${from}`) : paint.warning(`~ ${field}: ${from} -> ${to}`);
+}
+
+function changeLines(paint: Paint, change: ApplicationChange): string[] {
+  const { kind, name, action, outcome } = change;
+  const { sign, brush } = ACTIONS[action];
+  const removal = optionsText({ [kind === 'topic' ? 'remove-topic' : 'remove-consumer-group']: name });
+  const verb =
+    action === 'keep' ? `kept, although the file no longer lists it; ${removal} removes it` : action;
+  const head = `${sign} ${subjectOf(change)}: ${verb}${outcome === undefined ? '' : ` (${OUTCOMES[outcome]})`}`;
+  const details = [...change.fields.map((field) => fieldLine(paint, field)), ...change.notes];
+  return [paint[outcome === 'failed' ? 'bad' : brush](head), ...details.map((line) => `    ${line}`)];
+}
+
+export const isChange = ({ action }: ApplicationChange): boolean => action !== 'keep';
+
+export const planText = (paint: Paint, title: string, changes: readonly ApplicationChange[]): string =>
+  lineList([
+    `${paint.heading(title)}${changes.some(isChange) ? '' : ': no changes'}`,
+    ...changes.flatMap((change) => changeLines(paint, change)).map((line) => `  ${line}`),
+  ]);

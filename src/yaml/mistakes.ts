@@ -1,0 +1,87 @@
+/** Validates the content of a YAML file, and words each mistake for the person who wrote it. */
+import { z } from 'zod';
+import type { SettingPath } from './settings-text.ts';
+
+export type Mistake = { readonly path: SettingPath; readonly message: string };
+
+export type Checked<Value> =
+  | { readonly ok: true; readonly value: Value }
+  | { readonly ok: false; readonly mistakes: readonly Mistake[] };
+
+const EXPECTED: Readonly<Record<string, string>> = {
+  string: 'a text; put it in quotes',
+  number: 'a number, without quotes or a unit',
+  int: 'a whole number',
+  boolean: 'true or false, without quotes',
+  array: 'a list: [one, another], or lines that begin with "- "',
+  object: 'a section of "key: value" lines, each with a space after the colon',
+  record: 'a section of "key: value" lines, each with a space after the colon',
+};
+
+/**
+ * A plainer message for a validation error. Undefined where the schema's own message is good enough. For unknown keys
+ * it is the list of known ones, because only here does zod tell which section was expected.
+ */
+function issueText(issue: z.core.$ZodRawIssue): string | undefined {
+  if (issue.input === undefined) return 'is missing';
+  if (issue.input === null) return 'is empty; fill it in, or leave it out';
+  if (issue.code === 'unrecognized_keys')
+    return issue.inst instanceof z.ZodObject ? Object.keys(issue.inst.shape).join(' ') : '';
+  return issue.code === 'invalid_type'
+    ? `has to be ${EXPECTED[issue.expected] ?? issue.expected}`
+    : undefined;
+}
+
+/** The Levenshtein distance. */
+function editDistance(one: string, other: string): number {
+  let row = Array.from({ length: other.length + 1 }, (_, at) => at);
+  for (const letter of one) {
+    const next = [(row[0] ?? 0) + 1];
+    for (let at = 0; at < other.length; at += 1) {
+      const replaced = (row[at] ?? 0) + (letter === other[at] ? 0 : 1);
+      next.push(Math.min(replaced, (row[at + 1] ?? 0) + 1, (next[at] ?? 0) + 1));
+    }
+    row = next;
+  }
+  return row.at(-1) ?? 0;
+}
+
+const MOST_TYPOS = 2;
+
+/** Text that ends a message with the most similar of `known`. Empty if none is similar. */
+export function suggestion(typed: string, known: readonly string[]): string {
+  const plain = (word: string): string => word.toLowerCase().replaceAll(/[-_ ]/g, '');
+  const [nearest] = known
+    .map((word) => ({ word, distance: editDistance(plain(typed), plain(word)) }))
+    .filter(({ word, distance }) => distance <= MOST_TYPOS && distance < word.length)
+    .sort((one, other) => one.distance - other.distance);
+  return nearest === undefined ? '' : `; did you mean ${nearest.word}?`;
+}
+
+/** Whether a union's option failed although the value has its type, so that its own issues say what is wrong. */
+const isMeant = (issues: readonly z.core.$ZodIssue[]): boolean =>
+  issues.every(({ path, code }) => path.length > 0 || !['invalid_type', 'invalid_value'].includes(code));
+
+function mistakesOf(issue: z.core.$ZodIssue, parent: SettingPath): Mistake[] {
+  const path = [...parent, ...issue.path];
+  if (issue.code === 'unrecognized_keys')
+    return issue.keys.map((key) => ({
+      path: [...path, key],
+      message: `is not a setting here${suggestion(key, issue.message.split(' ')) || '; check its spelling and indentation'}`,
+    }));
+  const inner =
+    issue.code === 'invalid_key'
+      ? issue.issues
+      : issue.code === 'invalid_union' && issue.errors.find(isMeant);
+  return inner ? inner.flatMap((one) => mistakesOf(one, path)) : [{ path, message: issue.message }];
+}
+
+export function checkSettings<Schema extends z.ZodType>(
+  schema: Schema,
+  content: unknown,
+): Checked<z.output<Schema>> {
+  const parsed = schema.safeParse(content, { error: issueText });
+  return parsed.success
+    ? { ok: true, value: parsed.data }
+    : { ok: false, mistakes: parsed.error.issues.flatMap((issue) => mistakesOf(issue, [])) };
+}
