@@ -44,6 +44,18 @@ const byQueue = (rows: readonly (readonly [queue: object, value: object])[]): st
 const ofQueue = (key: string, queueId: number | string): string =>
   Number(queueId) === 0 ? key : `${key}/${queueId}`;
 
+/** A message with an empty header, the body `b` and the topic `t`. */
+function storedMessage(properties: Record<string, string>): Buffer {
+  const text = Object.entries(properties)
+    .map((pair) => pair.join('\u0001'))
+    .join('\u0002');
+  return Buffer.concat([
+    Buffer.alloc(84),
+    Buffer.from([0, 0, 0, 1, 98, 1, 116, 0, text.length]),
+    Buffer.from(text),
+  ]);
+}
+
 export class AdminBroker {
   readonly name: string;
   readonly server: ScriptedBroker;
@@ -60,6 +72,10 @@ export class AdminBroker {
   readonly delayed = { written: 0, delivered: 0 };
   /** Null: it has no timer wheel. */
   timers: number | null = null;
+  timerLagSeconds = 0;
+  /** What every message looks like when it is read by its position. */
+  stored = { size: 100, dueMs: 0, properties: {} as Record<string, string> };
+  createsTopics = false;
   showsAllQueues = false;
   /** Of all members, as a broker words them. */
   memberTraits: { readonly consumeType?: string; readonly messageModel?: string } = {};
@@ -132,7 +148,7 @@ export class AdminBroker {
         });
       case ADMIN_REQUEST.getBrokerConfig:
         return ok(
-          `brokerName=${this.name}\nminInSyncReplicas=${this.minInSyncReplicas}\nuseServerSideResetOffset=${this.useServerSideResetOffset}\n`,
+          `autoCreateTopicEnable=${this.createsTopics}\nbrokerName=${this.name}\nminInSyncReplicas=${this.minInSyncReplicas}\nuseServerSideResetOffset=${this.useServerSideResetOffset}\n`,
         );
       case ADMIN_REQUEST.updateTopic:
         this.topics.set(field('topic'), {
@@ -218,6 +234,14 @@ export class AdminBroker {
           ? ok(`{"mqTable":${held},"subscriptionSet":[{"topic":"orders"}]}`)
           : { code: RESPONSE.systemError };
       }
+      case ADMIN_REQUEST.getRuntimeInfo:
+        return ok({ table: { timerReadBehind: String(this.timerLagSeconds) } });
+      case ADMIN_REQUEST.queryConsumeQueue: {
+        const entry = { physicOffset: 0, physicSize: this.stored.size, tagsCode: this.stored.dueMs };
+        return ok({ queueData: Array.from({ length: 8 }, () => entry) });
+      }
+      case ADMIN_REQUEST.viewMessage:
+        return { code: RESPONSE.success, body: storedMessage(this.stored.properties) };
       case ADMIN_REQUEST.getAllProducers:
         return ok({ data: { shop: till, CLIENT_INNER_PRODUCER: till } });
       default:
