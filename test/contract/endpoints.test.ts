@@ -44,15 +44,23 @@ describe('the table of endpoints', () => {
     const open = endpoints.filter(([, { method, needsToken }]) => method !== 'GET' && !needsToken);
     assert.deepEqual(
       open.map(([name]) => name),
-      ['drillPlan', 'rotationPlan', 'allocate', 'clientSession', 'streamPlan', 'allocationPlan'],
+      [
+        'drillPlan',
+        'rotationPlan',
+        'allocate',
+        'clientSession',
+        'streamPlan',
+        'allocationPlan',
+        'applicationPlan',
+      ],
     );
   });
 
-  it('shows what applications wrote to nobody without a token, and everything else to everybody', () => {
+  it('shows secrets and what applications wrote to nobody without a token, and everything else to everybody', () => {
     const closed = endpoints.filter(([, { method, needsToken }]) => method === 'GET' && needsToken);
     assert.deepEqual(
       closed.map(([name]) => name),
-      ['tailGet', 'tokenList', 'passwordList', 'deadLetterList', 'deadLetterGet', 'backup'],
+      ['tailGet', 'tokenList', 'passwordList', 'deadLetterList', 'deadLetterGet', 'webhookSecret', 'backup'],
     );
     assert.ok(endpoints.every(([, { changes, needsToken }]) => needsToken || !changes));
   });

@@ -63,10 +63,10 @@ const KNOWN_HOSTS = [
   /^[a-z0-9-]+$/,
   /(?:^|\.)example(?:\.(?:com|org|net))?$/,
   /\.(?:test|invalid)$/,
-  /^(?:www\.)?(?:github\.com|apache\.org|w3\.org|redis\.io|raft\.github\.io|json-schema\.org|spec\.openapis\.org)$/,
+  /^(?:www\.)?(?:github\.com|apache\.org|w3\.org|redis\.io|raft\.github\.io|json-schema\.org|spec\.openapis\.org|standardwebhooks\.com)$/,
 ];
 
 /** True for a host that is neither this machine, nor reserved for documentation, nor a public page that we cite. */
 export function isForeignHost(host: string): boolean {
-  return !KNOWN_HOSTS.some((known) => known.test(host));
+  return !KNOWN_HOSTS.some((known) => known.test(host.toLowerCase()));
 }
