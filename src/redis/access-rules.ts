@@ -245,12 +245,16 @@ export const writerRules = (password: string): readonly string[] =>
     '+discard',
   );
 
+/** The channel on which a master passes the inspection's probe messages to its slaves. */
+export const PROBE_CHANNEL = 'pollux:probe';
+
 export const streamsRules = (password: string): readonly string[] =>
   fresh(
     password,
     '~pollux:*',
     ...['+info', '+time', '+wait', '+eval', '+exists', '+del', '+rename', '+scan', '+memory|usage'],
     ...['+@stream', '+@hash', '+@sortedset'],
+    ...['+publish', `&${PROBE_CHANNEL}`],
   );
 
 /** Valkey's dual-channel replication fetches its snapshot with `SYNC`. */

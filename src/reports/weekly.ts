@@ -1,7 +1,7 @@
 /** What the weekly report says, in plain text and without a format. Times are UTC. */
 import type { WeeklyReportAnswer } from '../contract/weekly-report.ts';
 import { counted, durationText } from '../core/primitives/figure-text.ts';
-import { FINDING_TITLES, type FindingKind } from '../core/primitives/finding-kinds.ts';
+import { FINDING_TITLES, type FindingKind, WEEK_MS } from '../core/primitives/finding-kinds.ts';
 import { type Cell, cell, columns, dateAndTime, type ReportContent, type ReportTable } from './content.ts';
 
 const TONES: Readonly<Record<FindingKind, Cell['tone']>> = {
@@ -56,8 +56,13 @@ const clustersTable = ({ clusters }: WeeklyReportAnswer): ReportTable => ({
   notes: [],
 });
 
+const periodText = ({ node, fromWallMs, toWallMs }: WeeklyReportAnswer): string =>
+  toWallMs - fromWallMs >= WEEK_MS
+    ? `It covers the last week, as node ${node} saw it.`
+    : `It covers only the last ${durationText(toWallMs - fromWallMs)}, because node ${node} has not watched for longer.`;
+
 export function weeklyContent(report: WeeklyReportAnswer): ReportContent {
-  const { node, fromWallMs, toWallMs, owners, leftOut, clusters, notes } = report;
+  const { fromWallMs, toWallMs, owners, leftOut, clusters, notes } = report;
   const count = owners.reduce((sum, { findings }) => sum + findings.length, leftOut);
   const unwell = clusters.filter(
     (one) => one.failedProbes.length > 0 || one.brokersPresent < one.brokersExpected,
@@ -72,7 +77,7 @@ export function weeklyContent(report: WeeklyReportAnswer): ReportContent {
       parts.length === 0
         ? cell('nothing found', 'good')
         : cell(parts.join(', '), unwell.length > 0 ? 'bad' : 'warning'),
-    headline: `Node ${node} has watched for ${durationText(toWallMs - fromWallMs)}.${count === 0 ? '' : ' The owner of the worst finding comes first.'}`,
+    headline: `${periodText(report)}${count === 0 ? '' : ' The owner of the worst finding comes first.'}`,
     figures: [],
     facts: [
       ['Period', `${dateAndTime(fromWallMs)} to ${dateAndTime(toWallMs)} UTC`],

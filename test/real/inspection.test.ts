@@ -1,19 +1,27 @@
-/** Probe messages at real servers: what they show, and what they leave untouched. */
+/** The inspection on a real tier: what the probes show and leave untouched, and what the weekly report names. */
 import assert from 'node:assert/strict';
+import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
 import { after, before, it } from 'node:test';
-import type { Redis } from 'ioredis';
+import { setTimeout as pause } from 'node:timers/promises';
 import type { InspectionAnswer } from '../../src/contract/inspection.ts';
+import { SLOW_MS } from '../../src/core/streams/session-messages.ts';
+import { Consumer, Producer } from '../../src/sdk/index.ts';
+import { SDK_VERSION } from '../../src/sdk/session.ts';
 import { runLine } from '../cli/run-against.ts';
 import { eventually } from '../support/eventually.ts';
-import { type Ground, prepareGround, TOPIC, taken } from '../support/ground.ts';
-import { OBSERVER } from '../support/server-picture.ts';
+import { type Ground, isWhole, prepareGround, TOPIC, taken } from '../support/ground.ts';
+import type { RedisServer } from '../support/redis-server.ts';
 
 type Probe = InspectionAnswer['groups'][number]['probes'][number];
 
+const reports = mkdtempSync(join(tmpdir(), 'pollux-reports-'));
 let ground: Ground;
 
-const serverOf = (group: number, number = 1) =>
-  ground.groups[group]?.servers[number - 1]?.redis ?? assert.fail('no such server');
+const serversOf = (group: number): RedisServer[] =>
+  ground.groups[group]?.servers.map(({ redis }) => redis) ?? [];
+const serverOf = (group: number, number = 1) => serversOf(group)[number - 1] ?? assert.fail('no such server');
 
 /** Asks a node that does not lead. */
 async function pollux(line: string): Promise<string> {
@@ -33,42 +41,56 @@ const probesAre = (what: string, isSo: (probe: Probe) => boolean): Promise<Inspe
     return probes.length === 2 && probes.every(isSo) ? answer : null;
   });
 
-const changesAt = async (server: Redis): Promise<number> =>
-  Number(/rdb_changes_since_last_save:(\d+)/.exec(await server.info('persistence'))?.[1]);
+async function figureOf(server: RedisServer, pattern: RegExp): Promise<number> {
+  const client = server.client();
+  const info = await client.info('all').finally(() => client.disconnect());
+  return Number(pattern.exec(info)?.[1] ?? 0);
+}
+
+/** A slave counts a probe too, when it executes the probe's PUBLISH. */
+async function moreProbesAt(server: RedisServer): Promise<void> {
+  const probes = (): Promise<number> => figureOf(server, /cmdstat_publish:calls=(\d+)/);
+  const earlier = await probes();
+  await eventually('more probes arrive', async () => (await probes()) > earlier + 2);
+}
 
 before(async () => {
+  const report = {
+    directory: reports,
+    intervalSeconds: 2,
+    keep: 2,
+    idleSeconds: 2,
+    sdk: { barred: [SDK_VERSION] },
+  };
   ground = await prepareGround({
     layout: [
       { group: 'orders-a', sites: ['idc-a', 'idc-a', 'idc-b'] },
       { group: 'cache', sites: ['idc-b', 'idc-a'] },
     ],
-    redisConfig: [OBSERVER],
+    onShortage: 'block',
+    redisConfig: ['appendonly yes'],
+    tier: { configuration: { governance: { probes: { intervalSeconds: 1 }, report } } },
   });
   await pollux(`topic remove ${TOPIC}`);
-  await pollux('topic add payments --queues orders-a=1');
+  await pollux('topic add forgotten --queues orders-a=1');
 });
-after(() => ground.close());
-
-it('writes nothing to a master whose snapshot is complete', async () => {
-  await probesAre('are dry runs', ({ light, isDryRun }) => light === 'ok' && isDryRun);
-  assert.equal(await changesAt(serverOf(0).client()), 0);
+after(async () => {
+  await ground.close();
+  rmSync(reports, { recursive: true, force: true });
 });
 
-it('writes and consumes a message, leaves no key, and never touches a cache', async (t) => {
+it('probes from each IDC, leaves no key, and never touches a cache', async (t) => {
   const [master, cache] = [serverOf(0).client(), serverOf(1).client()];
   await eventually('writes are taken', () => Promise.all([master.set('one', '1'), cache.set('one', '1')]));
-  const cacheChanges = await changesAt(cache);
   const { groups } = await probesAre('are real', ({ light, isDryRun }) => light === 'ok' && !isDryRun);
   assert.deepEqual(
     groups.map(({ group, brokers }) => ({ group, ...brokers })),
     [{ group: 'orders-a', present: 3, expected: 3 }],
   );
-  assert.ok((await changesAt(master)) > 1);
+  await moreProbesAt(serverOf(0, 3));
   assert.deepEqual(await master.keys('*probe*'), []);
-  assert.deepEqual(await cache.keys('*'), ['one']);
-  // Replication pings move the offset of an idle master too, so the count of changes is compared.
-  assert.equal(await changesAt(cache), cacheChanges);
-  assert.doesNotMatch(await cache.info('commandstats'), /cmdstat_xadd/);
+  assert.doesNotMatch(await cache.info('commandstats'), /cmdstat_(xadd|publish)/);
+  for (const client of [master, cache]) client.disconnect();
 
   const text = await eventually('a follower shows the probes', async () => {
     const said = await pollux('inspect now');
@@ -79,15 +101,80 @@ it('writes and consumes a message, leaves no key, and never touches a cache', as
   assert.match(metrics, /pollux_inspection_probe_success\{group="default\/orders-a",idc="idc-b"\} 1/);
 });
 
-it('follows the master through a switchover', async () => {
-  await pollux('group switchover orders-a --to orders-a-2');
-  await eventually('the new master is probed', async () =>
-    /cmdstat_eval:/.test(await serverOf(0, 2).client().info('commandstats')),
-  );
-  await probesAre('succeed', ({ light }) => light === 'ok');
+it('adds nothing to the files of a quiet group, which resumes by itself after a power cut', async () => {
+  const servers = serversOf(0);
+  const sizes = () => Promise.all(servers.map((server) => figureOf(server, /aof_current_size:(\d+)/)));
+  const [earlier, { epoch }] = [await sizes(), await ground.group('orders-a')];
+  await moreProbesAt(serverOf(0, 3));
+  // What is not in a file cannot be cut off its end.
+  assert.deepEqual(await sizes(), earlier);
+  for (const server of servers) server.signal('SIGSTOP');
+  await Promise.all(servers.map((server) => server.kill()));
+  await Promise.all(servers.map((server) => server.start()));
+  await eventually('the group resumes', async () => {
+    const group = await ground.group('orders-a');
+    return group.epoch > epoch && isWhole(group);
+  });
+  await moreProbesAt(serverOf(0, 3));
 });
 
-it('fails while the write policy cannot be met', async (t) => {
+it('reports slow, large, barred and unused things by owner, on request and on schedule', async (t) => {
+  const application = {
+    ...({ name: 'billing', owner: 'team <billing>', contact: 'ann@example.com', class: 'S4' } as const),
+    topics: [{ name: 'invoices', queues: { 'orders-a': 1 } }],
+    consumerGroups: [{ name: 'mailer', topics: ['invoices'] }],
+  };
+  taken(await ground.admin.call('applicationApply', { body: { application } }), 'apply');
+  const tier = { nodes: ground.tier.urls, application: 'billing' };
+  await using producer = new Producer(tier);
+  await using consumer = new Consumer({
+    ...tier,
+    topic: 'invoices',
+    consumerGroup: 'mailer',
+    handler: () => pause(SLOW_MS + 100),
+  });
+  consumer.start();
+  const send = () => producer.send('invoices', { body: 'x'.repeat(20_000) });
+  await send();
+  // The policy waits for this slave.
+  serverOf(0, 3).signal('SIGSTOP');
+  await Promise.all([send(), pause(SLOW_MS + 100).then(() => serverOf(0, 3).signal('SIGCONT'))]);
+
+  const rows = [
+    'Owner team <billing> \\(ann@example.com\\)',
+    'barred client .* consumer group mailer',
+    'barred client .* producer billing',
+    'slow sending .* producer billing',
+    'slow handling .* consumer group mailer',
+    'large messages .* topic invoices',
+    'Without an owner',
+    'nobody writes .* topic forgotten',
+  ];
+  const text = await eventually('the report names all', async () => {
+    await send();
+    await pause(SLOW_MS);
+    const said = await pollux('inspect');
+    assert.match(said, new RegExp(rows.join('[^]*')));
+    return said;
+  });
+  t.diagnostic(`\n${text}`);
+  assert.match(text, /It covers only the last /);
+  const page = join(reports, 'asked.html');
+  await pollux(`inspect --output ${page}`);
+  assert.match(readFileSync(page, 'utf8'), /team &#60;billing&#62;.*slow handling/s);
+  await eventually('a scheduled report has the findings', () => {
+    const files = readdirSync(reports).filter((name) => /^pollux-report-pollux-a-.*\.html$/.test(name));
+    return (
+      files.length === 2 &&
+      files.every((name) => readFileSync(join(reports, name), 'utf8').includes('slow handling'))
+    );
+  });
+});
+
+it('follows the master through a switchover, and fails while the write policy cannot be met', async (t) => {
+  await pollux('group switchover orders-a --to orders-a-2');
+  await moreProbesAt(serverOf(0, 3));
+  await probesAre('succeed', ({ light }) => light === 'ok');
   await Promise.all([serverOf(0, 1).stop(), serverOf(0, 3).stop()]);
   await probesAre('fail', ({ light }) => light === 'failed');
   t.diagnostic(`\n${await pollux('inspect now')}`);

@@ -1,4 +1,9 @@
-/** The kinds of finding in the weekly report, the worst first. */
+/** The vocabulary of the weekly report. */
+
+/** The longest period that a report covers. */
+export const WEEK_MS = 7 * 86_400_000;
+
+/** The worst first. */
 export const FINDING_KINDS = [
   'barredClient',
   'slowSending',

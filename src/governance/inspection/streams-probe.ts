@@ -1,23 +1,30 @@
-/** Writes a probe message to the master of a Redis group, and consumes it. */
+/** Writes a probe message to the master of a Redis group, and reads it back. */
 import { INSPECTION_LIMITS } from '../../core/governance/inspection/limits.ts';
 import type { Usage } from '../../core/governance/inspection/probes.ts';
 import { accepted, type Result, refused } from '../../core/primitives/refusal.ts';
 import { writeTermsOf } from '../../core/routing/route.ts';
+import { PROBE_CHANNEL } from '../../redis/access-rules.ts';
 import { type InfoFields, parseInfo } from '../../redis/info-report.ts';
 import { integerReply, type MasterSession, script, textReply } from '../../redis/streams/master-session.ts';
 import type { Attempt } from './attempt.ts';
 
 /**
- * A script is atomic, on slaves and in the append-only file too, so nobody ever sees the key. XADD comes first, because
- * a full server refuses only a script's first write.
+ * A script is atomic, so nobody ever sees the key. XADD comes first, because a full server refuses only a script's first
+ * write.
+ *
+ * The message must reach no append-only file. A power cut could otherwise take a probe that was not synced yet, and a
+ * quiet group would not resume by itself, because its file had shrunk (`doubtAboutDisk`). So the writes are not
+ * propagated, and the slaves confirm a PUBLISH instead. That is stored nowhere, and it is no write in an old master's
+ * tail. XREADGROUP cannot be used, because it propagates whatever `set_repl` says.
  */
 const PROBE_SCRIPT = `
+redis.set_repl(redis.REPL_NONE)
 local id = redis.call('XADD', KEYS[1], '*', 'probe', '1')
-redis.call('XGROUP', 'CREATE', KEYS[1], 'probe', '0')
-redis.call('XREADGROUP', 'GROUP', 'probe', 'probe', 'STREAMS', KEYS[1], '>')
-local acknowledged = redis.call('XACK', KEYS[1], 'probe', id)
+local entries = redis.call('XRANGE', KEYS[1], id, id)
 redis.call('DEL', KEYS[1])
-return acknowledged`;
+redis.set_repl(redis.REPL_ALL)
+redis.call('PUBLISH', '${PROBE_CHANNEL}', id)
+return #entries`;
 
 const countIn = (info: InfoFields, name: string): number => Number(info.get(name)) || 0;
 
@@ -28,6 +35,12 @@ const countIn = (info: InfoFields, name: string): number => Number(info.get(name
 const restsOnSnapshot = (info: InfoFields): boolean =>
   countIn(info, 'aof_enabled') === 0 &&
   (countIn(info, 'rdb_changes_since_last_save') === 0 || countIn(info, 'rdb_bgsave_in_progress') === 1);
+
+/** A full master is not tried, because a planned move counts its error replies as those of applications. */
+const isFull = (info: InfoFields): boolean =>
+  info.get('maxmemory_policy') === 'noeviction' &&
+  countIn(info, 'maxmemory') > 0 &&
+  countIn(info, 'used_memory') - countIn(info, 'mem_not_counted_for_evict') > countIn(info, 'maxmemory');
 
 const usageOf = (info: InfoFields): Usage => ({
   memory: { usedBytes: countIn(info, 'used_memory'), limitBytes: countIn(info, 'maxmemory') || null },
@@ -55,6 +68,8 @@ export async function probeStreams(session: MasterSession, attempt: Attempt): Pr
   if (!text.ok) return text;
   const info = parseInfo(text.value);
   attempt.usage = usageOf(info);
+  if (isFull(info))
+    return refused('brokerFull', `The memory of the master of ${session.group.name} is full.`);
   attempt.isDryRun = restsOnSnapshot(info);
   const looked = await session.look({ createsKeys: !attempt.isDryRun });
   if (!looked.ok) return looked;

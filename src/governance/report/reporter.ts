@@ -3,7 +3,7 @@
  * change of leader loses nothing.
  */
 import { ClientWeek } from '../../core/governance/report/client-week.ts';
-import { byOwner, topicFindings, WEEK_MS } from '../../core/governance/report/findings.ts';
+import { byOwner, topicFindings } from '../../core/governance/report/findings.ts';
 import { WEEKLY_LIMITS } from '../../core/governance/report/limits.ts';
 import type {
   ClusterSummary,
@@ -13,6 +13,7 @@ import type {
 } from '../../core/governance/report/views.ts';
 import { messageOf } from '../../core/primitives/error-message.ts';
 import { durationText } from '../../core/primitives/figure-text.ts';
+import { WEEK_MS } from '../../core/primitives/finding-kinds.ts';
 import type { Feature, FeaturePorts } from '../feature.ts';
 import type { Flows } from '../flows.ts';
 import type { Inspection } from '../inspection/inspection.ts';
@@ -90,15 +91,15 @@ export class Reporter implements Feature {
     const topics = this.#flows.topicActivity();
     const findings = [
       ...this.#clients.findings(applications),
-      ...topics.flatMap((activity) => topicFindings(activity, applications, wallMs)),
+      ...topics.flatMap((activity) => topicFindings(activity, applications, wallMs, report.idleMs)),
     ];
     const hasVersionRule = Object.values(report.clients).some(
       ({ oldest, barred }) => oldest !== undefined || barred.length > 0,
     );
     const notes = [
       !this.#collected.hasSessions && "The leader did not answer, so the SDK's clients are as last seen.",
-      watchedMs < WEEKLY_LIMITS.watchedMs &&
-        `Unused and unread topics are named after ${durationText(WEEKLY_LIMITS.watchedMs)} of watching.`,
+      watchedMs < report.idleMs &&
+        `Unused and unread topics are named after ${durationText(report.idleMs)} of watching.`,
       !hasVersionRule &&
         'Client versions are not checked, because `governance.report` sets no rule for them.',
       topics.some(({ kind }) => kind === 'rocketmq') &&

@@ -8,4 +8,8 @@ export type ReportSchedule = {
 };
 
 /** Without a `schedule` the report is made only on request. */
-export type ReportSettings = { readonly clients: VersionRules; readonly schedule: ReportSchedule | null };
+export type ReportSettings = {
+  readonly clients: VersionRules;
+  readonly idleMs: number;
+  readonly schedule: ReportSchedule | null;
+};

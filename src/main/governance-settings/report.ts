@@ -1,7 +1,7 @@
 /** The section `governance.report` of the configuration file. */
 import { resolve } from 'node:path';
 import { z } from 'zod';
-import { WEEK_MS } from '../../core/governance/report/findings.ts';
+import { WEEK_MS } from '../../core/primitives/finding-kinds.ts';
 import type { ReportSettings } from '../../governance/report/settings.ts';
 
 const VERSION_FORM = 'has to be a version with three numbers, such as 4.9.0';
@@ -37,6 +37,14 @@ export const reportSection = z
       .default(WEEK_MS / 1_000)
       .describe('The time between two reports.'),
     keep: z.int().min(1).max(1_000).default(26).describe('The number of reports to keep.'),
+    idleSeconds: z
+      .int()
+      .min(1)
+      .max(WEEK_MS / 1_000)
+      .default(600)
+      .describe(
+        'How long a node must have watched a topic before it reports that nobody writes or reads it.',
+      ),
     sdk: versionRule("pollux's SDK"),
     rocketmq: versionRule("RocketMQ's Java client"),
   })
@@ -45,9 +53,10 @@ export const reportSection = z
 
 /** A relative directory counts from `base`, the directory of the configuration file. */
 export const reportSettingsOf = (
-  { directory, intervalSeconds, keep, sdk, rocketmq }: z.output<typeof reportSection>,
+  { directory, intervalSeconds, keep, idleSeconds, sdk, rocketmq }: z.output<typeof reportSection>,
   base: string,
 ): ReportSettings => ({
   clients: { sdk, rocketmq },
+  idleMs: idleSeconds * 1_000,
   schedule: directory === undefined ? null : { directory: resolve(base, directory), intervalSeconds, keep },
 });

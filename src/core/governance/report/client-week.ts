@@ -1,12 +1,12 @@
 /** What producers and consumers did in the last week. Clients come and go, so their figures are summed by day. */
 import type { ClientRow } from '../../context/session-requests.ts';
 import { counted, durationText } from '../../primitives/figure-text.ts';
-import type { FindingKind } from '../../primitives/finding-kinds.ts';
+import { type FindingKind, WEEK_MS } from '../../primitives/finding-kinds.ts';
 import type { Application } from '../../state/applications/application.ts';
 import type { Ownership } from '../../state/applications/ownership.ts';
 import { BUCKETS, type Measures, SLOW_MS } from '../../streams/session-messages.ts';
 import type { SetSample } from '../samples.ts';
-import { WEEK_MS, type WeighedFinding } from './findings.ts';
+import type { WeighedFinding } from './findings.ts';
 import { WEEKLY_LIMITS } from './limits.ts';
 
 export type VersionRule = { readonly oldest?: string | undefined; readonly barred: readonly string[] };

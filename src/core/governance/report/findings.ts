@@ -1,6 +1,6 @@
 /** Turns the use of topics into findings, and sorts all findings by owner. */
 import { durationText } from '../../primitives/figure-text.ts';
-import { FINDING_KINDS, type FindingKind } from '../../primitives/finding-kinds.ts';
+import { FINDING_KINDS, type FindingKind, WEEK_MS } from '../../primitives/finding-kinds.ts';
 import { sizeText } from '../../primitives/size-text.ts';
 import { pushTo } from '../../routing/allocate.ts';
 import type { Application } from '../../state/applications/application.ts';
@@ -15,12 +15,12 @@ export type WeighedFinding = Omit<ReportFinding, 'application'> & {
   readonly weight: number;
 };
 
-export const WEEK_MS = WEEKLY_LIMITS.days * WEEKLY_LIMITS.dayMs;
-
+/** A topic is named as unused or unread only after it has been watched for `idleMs`. */
 export function topicFindings(
   activity: TopicActivity,
   ownership: Ownership,
   wallMs: number,
+  idleMs: number,
 ): WeighedFinding[] {
   const { cluster, topic, writtenMsAgo, readMsAgo, meanBytes } = activity;
   const application = ownership.ofTopic(cluster, topic)?.application ?? null;
@@ -33,7 +33,7 @@ export function topicFindings(
     isWritten && meanBytes !== null && meanBytes > WEEKLY_LIMITS.largeBytes
       ? finding('largeMessages', `Recent messages have ${sizeText(meanBytes)} on average.`, meanBytes)
       : [];
-  if (watchedMs < WEEKLY_LIMITS.watchedMs || (isWritten && isRead)) return large;
+  if (watchedMs < idleMs || (isWritten && isRead)) return large;
   const period = `in the last ${durationText(watchedMs)}`;
   return isWritten
     ? [

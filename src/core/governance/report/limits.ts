@@ -1,7 +1,6 @@
 /** The thresholds and bounds of the weekly report. */
 export const WEEKLY_LIMITS = {
   dayMs: 86_400_000,
-  days: 7,
   /** How often a node looks at the clients. */
   collectEveryMs: 30_000,
   /** A request for the report looks at the clients again, unless the last look is younger than this. */
@@ -10,8 +9,6 @@ export const WEEKLY_LIMITS = {
   /** Sending or handling is named if at least this share was slow. A failover alone stays below it. */
   slowShare: 0.01,
   largeBytes: 10 * 1024,
-  /** A topic is named as unused or unread only after it has been watched for this long. */
-  watchedMs: 600_000,
   /** How long the totals of a session are remembered after it was last listed. */
   sessionKeptMs: 300_000,
   /** The producers and consumer groups whose figures one node keeps. */

@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import type { TopicActivity } from '../../../../src/core/governance/flows/views.ts';
-import { byOwner, topicFindings, WEEK_MS } from '../../../../src/core/governance/report/findings.ts';
+import { byOwner, topicFindings } from '../../../../src/core/governance/report/findings.ts';
+import { WEEK_MS } from '../../../../src/core/primitives/finding-kinds.ts';
 import { APPLICATIONS } from './fixture.ts';
 
 const BUSY = {
@@ -12,7 +13,7 @@ const BUSY = {
   meanBytes: 200,
 } as const;
 const findingsOf = (topic: string, changes: Partial<TopicActivity>) =>
-  topicFindings({ cluster: 'default', topic, ...BUSY, ...changes }, APPLICATIONS, 0);
+  topicFindings({ cluster: 'default', topic, ...BUSY, ...changes }, APPLICATIONS, 0, 600_000);
 const kindsOf = (changes: Partial<TopicActivity>) => findingsOf('orders', changes).map(({ kind }) => kind);
 
 describe('findings about a topic', () => {
