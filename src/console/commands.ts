@@ -21,7 +21,7 @@ const QUOTED = '"[^"$`\\\\!]+"';
 /** Commands that need a subcommand. An alternative that is a prefix of another stands after it. */
 const NOUNS = [
   'group (?:tail|reader|password)|topic dead-letters|tier token|drill schedule',
-  'group|server|broker-set|idc|drill|automation|topic|consumer-group|history',
+  'group|server|broker-set|idc|drill|automation|topic|consumer-group|history|application|silence',
   // Nodes of earlier releases print the former spellings.
   'replica|reader|password|token|backlog',
 ].join('|');
@@ -29,11 +29,11 @@ const NOUNS = [
 const VERBS = [
   // "pollux tier" is also prose, so its subcommands are spelled out.
   'tier (?:backup|restore)|(?:tier )?upgrade(?: finish)?',
-  'topic backlog(?: forget| list)?|alerts(?: explain| list)?|status|serve',
+  'topic backlog(?: forget| list)?|alerts(?: explain| list)?|status|serve|flows',
   // The former spellings, as above.
   'failover|switchover|acknowledge|stop-automatic|evacuate|return|tail',
 ].join('|');
-const VALUED = 'to|group|idc|cluster|on-shortage|policy|replica|from|epoch';
+const VALUED = 'to|group|idc|cluster|on-shortage|policy|replica|from|epoch|consumer-group|topic|application';
 
 /**
  * Extracts the `pollux` commands from a node's message. Many are not quoted, so a command ends before the first word
@@ -55,8 +55,10 @@ export function commandsIn(text: string, names: readonly string[]): string[] {
 
 /** Returns the commands in an alert's message. If it has none, returns the command that shows the alert's subject. */
 export function commandsOfAlert(alert: AlertAnswer, isBrokerSet: boolean): string[] {
-  const named = commandsIn(alert.message, [alert.group]);
+  const { application, cluster, topic, consumerGroup } = alert.subject ?? {};
+  const named = commandsIn(alert.message, [alert.group, topic ?? [], consumerGroup ?? []].flat());
   if (named.length > 0) return named;
+  if (application !== undefined) return [commandLine('application show', [application], { cluster })];
   if (alert.node !== undefined) return [commandLine('status')];
   if (isBrokerSet) return [commandLine('broker-set show', [alert.group])];
   return [commandLine('group show', [alert.group], { cluster: alert.cluster })];

@@ -1,7 +1,9 @@
 /** The one sentence that answers: is everything all right, and if not, what is being done? */
 import type { PulseFrame, PulseGroup } from '../contract/pulse.ts';
+import { OWNER_ALERTS } from '../core/alerts/owner-alerts.ts';
 import { counted } from '../core/primitives/figure-text.ts';
 import {
+  byName,
   groupKeyOf,
   isFailingOver,
   masterOf,
@@ -13,7 +15,7 @@ import {
 import { PAGE_LIMITS } from './limits.ts';
 import { groupLink, linkTo, storyLink } from './places.ts';
 import { isNews, type Story } from './story.ts';
-import { capitalized, listed, numberText, spanText, type Tone } from './words.ts';
+import { capitalized, listed, numberText, spaced, spanText, type Tone } from './words.ts';
 
 export type Headline = {
   readonly tone: Tone;
@@ -177,6 +179,23 @@ function lacksOnlyClosedIdc({ servers, troubles }: PulseGroup, { idcs }: PulseFr
   );
 }
 
+/** Null unless the alerts to owners are all that is wrong. */
+function onlyApplications({ health, alerts, sums }: PulseFrame): Headline | null {
+  const kinds = health.reasons.map((reason) => reason.slice(0, reason.indexOf(':')));
+  if (kinds.length === 0 || !kinds.every((kind) => Object.hasOwn(OWNER_ALERTS, kind))) return null;
+  const names = [...new Set(alerts.flatMap(({ subject }) => subject?.application ?? []))].sort(byName);
+  const named =
+    names.length === 1
+      ? `Application ${names[0]} needs its owner.`
+      : `Applications ${listed(names)} need their owners.`;
+  return {
+    tone: 'warning',
+    text: sums.alerts > alerts.length ? 'Applications need their owners.' : named,
+    detail: `${capitalized(listed(kinds.map(spaced)))}. The nodes and brokers are well.`,
+    link: { text: 'See the applications', href: linkTo(['applications']) },
+  };
+}
+
 function warning(frame: PulseFrame): Headline | null {
   const { sums, stops, health } = frame;
   const wide = stops.find(({ scope }) => scope.kind !== 'group');
@@ -209,7 +228,8 @@ function warning(frame: PulseFrame): Headline | null {
   }
   if (health.level === 'ok' || sums.moving > 0) return null;
   const text = `${capitalized(health.reasons[0] ?? 'something needs a look')}.`;
-  return { tone: health.level, text, detail: health.reasons.slice(1, 4).join('; '), link: ALERTS_LINK };
+  const detail = health.reasons.slice(1, 4).join('; ');
+  return onlyApplications(frame) ?? { tone: health.level, text, detail, link: ALERTS_LINK };
 }
 
 /** Whether the nodes outside of any one site are a majority. */

@@ -10,6 +10,8 @@ export const PAGE_LIMITS = {
   hiddenPeekMs: 15_000,
   /** After this many stale status updates in a row, the page looks for a node that is up to date. */
   staleFrames: 3,
+  /** The form of an application asks for a plan once nothing was typed for this long. */
+  typingPauseMs: 400,
   readTimeoutMs: 10_000,
   actionTimeoutMs: 30_000,
   /** History records: the most that the page keeps, that it fetches on request, and that it fetches on load. */

@@ -7,6 +7,9 @@ import { headlineOf } from './headline.ts';
 import { listenToKeys } from './keyboard.ts';
 import { dialog, followAddress, openDialog, place, SECTIONS } from './navigation.ts';
 import { Alerts } from './pages/alerts.tsx';
+import { Application } from './pages/application.tsx';
+import { ApplicationFile, NewApplication } from './pages/application-form.tsx';
+import { Applications } from './pages/applications.tsx';
 import { Consumers, Flow } from './pages/consumers.tsx';
 import { Drills } from './pages/drills.tsx';
 import { Failover, Failovers } from './pages/failovers.tsx';
@@ -51,6 +54,9 @@ function Page({ now }: { readonly now: PulseFrame }) {
       return first === undefined ? <Drills frame={now} /> : <Report id={first} frame={now} />;
     case 'what-if':
       return <WhatIf frame={now} />;
+    case 'applications':
+      if (named === null) return first === 'new' ? <NewApplication frame={now} /> : <Applications />;
+      return third === 'file' ? <ApplicationFile name={named} frame={now} /> : <Application name={named} />;
     case 'topics':
       if (named !== null) return <Topic topic={named} frame={now} />;
       return first === undefined ? <Topics frame={now} /> : <RocketmqTopic topic={first} frame={now} />;

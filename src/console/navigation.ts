@@ -12,6 +12,7 @@ export const SECTIONS = [
   { path: 'failovers', name: 'Failovers', key: 'f' },
   { path: 'drills', name: 'Drills', key: 'd' },
   { path: 'what-if', name: 'What if', key: 'w' },
+  { path: 'applications', name: 'Applications', key: 'p' },
   { path: 'topics', name: 'Topics', key: 't' },
   { path: 'consumers', name: 'Consumers', key: 'c' },
   { path: 'inspection', name: 'Inspection', key: 'i' },

@@ -27,6 +27,14 @@ export function linkTo(path: readonly string[], query: Readonly<Record<string, s
 export const groupLink = ({ cluster, name }: { readonly cluster: string; readonly name: string }): string =>
   linkTo(['groups', cluster, name]);
 
+export const applicationLink = ({
+  cluster,
+  name,
+}: {
+  readonly cluster: string;
+  readonly name: string;
+}): string => linkTo(['applications', cluster, name]);
+
 export const storyLink = ({ source, id }: { readonly source: string; readonly id: string }): string =>
   linkTo(['failovers', source, id]);
 

@@ -1,14 +1,14 @@
-/** What a person has chosen for this browser: light or dark, and whether times are in UTC or local. */
+/** What a person has chosen for this browser: light or dark, whether times are in UTC or local, and their team. */
 import { type Signal, signal } from '@preact/signals';
 
 function remembered<Choice extends string>(
   name: string,
-  choices: readonly [Choice, ...Choice[]],
+  read: (stored: string | null) => Choice,
 ): Signal<Choice> {
   const key = `pollux.${name}`;
-  const choice = signal(choices[0]);
+  const choice = signal(read(null));
   try {
-    choice.value = choices.find((one) => one === localStorage.getItem(key)) ?? choices[0];
+    choice.value = read(localStorage.getItem(key));
     choice.subscribe((value) => localStorage.setItem(key, value));
   } catch {
     // The browser forbids storage: the choice lasts as long as the tab.
@@ -16,8 +16,12 @@ function remembered<Choice extends string>(
   return choice;
 }
 
-export const theme = remembered('theme', ['system', 'light', 'dark']);
-export const zone = remembered('zone', ['utc', 'local']);
+export const theme = remembered('theme', (stored) =>
+  stored === 'light' || stored === 'dark' ? stored : 'system',
+);
+export const zone = remembered('zone', (stored) => (stored === 'local' ? stored : 'utc'));
+/** The owner whose applications are listed first. Empty if none was chosen. */
+export const myOwner = remembered('owner', (stored) => stored ?? '');
 
 function matching(query: string): Signal<boolean> {
   const media = matchMedia(query);

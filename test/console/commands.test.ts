@@ -1,12 +1,41 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { readDuration } from '../../src/cli/option-values.ts';
-import { commandsIn, durationWord } from '../../src/console/commands.ts';
+import { commandsIn, commandsOfAlert, durationWord } from '../../src/console/commands.ts';
 
 describe('command lines', () => {
   it('name durations as the command line reads them', () => {
     for (const durationMs of [1, 1_500, 10_000, 90_000, 3_600_000, 86_400_000])
       assert.equal(readDuration(durationWord(durationMs)), durationMs);
+  });
+});
+
+describe("the commands of an owner's alert", () => {
+  const commands = (message: string) =>
+    commandsOfAlert(
+      {
+        ...{ cluster: '(tier)', group: 'audit', code: 'unprovable', message, sinceWallMs: 0 },
+        subject: {
+          kind: 'application',
+          cluster: 'eu',
+          application: 'audit',
+          topic: 'payments',
+          consumerGroup: 'ledger',
+        },
+      },
+      false,
+    );
+
+  it('keep its topic and its consumer group', () => {
+    for (const line of [
+      'pollux flows payments --consumer-group ledger --cluster eu',
+      'pollux topic dead-letters list payments ledger --cluster eu',
+    ])
+      assert.deepEqual(commands(`See: ${line}`), [line]);
+  });
+
+  it('show the application if the message names none', () => {
+    assert.deepEqual(commands('It is late.'), ['pollux application show audit --cluster eu']);
   });
 });
 

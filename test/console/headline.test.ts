@@ -26,6 +26,20 @@ const failing = group('failing', {
 });
 
 describe('the headline', () => {
+  it('calls the brokers well only if the alerts to owners are all that is wrong', () => {
+    const alert = {
+      ...{ cluster: '(tier)', group: 'audit', code: 'unprovable', message: '', sinceWallMs: START_MS },
+      subject: { kind: 'application', cluster: 'default', application: 'audit' },
+    } as const;
+    const because = (...reasons: string[]) =>
+      said(frame([well], { alerts: [alert], health: { level: 'warning', reasons } }));
+    assert.equal(because('backlogTooOld: default/audit'), 'warning: Application audit needs its owner.');
+    assert.equal(
+      because('not current: pollux-a', 'backlogTooOld: default/audit'),
+      'warning: Not current: pollux-a.',
+    );
+  });
+
   it('tells the most urgent thing', () => {
     assert.equal(said(frame([well, risky, ailing, stuck, failing])), 'critical: failing is failing over.');
     assert.equal(said(frame([well, risky, ailing, stuck])), 'critical: stuck needs an operator.');

@@ -1,12 +1,14 @@
 /** The alerts page: each active alert with the command that helps, and where automatic failover is stopped. */
 
+import type { ComponentChildren } from 'preact';
 import { nameAndSeverity, subjectDetail } from '../../contract/alert-fields.ts';
 import type { AlertAnswer } from '../../contract/alerts.ts';
 import type { PulseFrame } from '../../contract/pulse.ts';
 import { entryOf } from '../../core/alerts/catalogue.ts';
+import { DEFAULT_CLUSTER } from '../../core/primitives/command-line.ts';
 import { commandsOfAlert } from '../commands.ts';
 import { groupKeyOf, idcNamesOf } from '../groups.ts';
-import { PAGE_LIMITS } from '../limits.ts';
+import { LIVE, PAGE_LIMITS } from '../limits.ts';
 import { changeQuery, queryValue } from '../navigation.ts';
 import { ActionButton } from '../parts/action.tsx';
 import {
@@ -23,28 +25,56 @@ import {
   Time,
 } from '../parts/basics.tsx';
 import { ResumeAutomatic, StopAutomatic, scopeText } from '../parts/group-actions.tsx';
+import { applicationLink, flowLink } from '../places.ts';
 import { useAnswer } from '../tier/hooks.ts';
 import { capitalized, spaced, UNKNOWN } from '../words.ts';
 
-export function Alert({
-  alert,
-  isBrokerSet,
-}: {
+/** Links what an alert is about. An owner's alert has only a placeholder in `cluster` and `group`. */
+function Subject({ alert }: { readonly alert: AlertAnswer }) {
+  const { node, cluster, group } = alert;
+  const { application, topic, consumerGroup, cluster: own = cluster } = alert.subject ?? {};
+  if (application === undefined) {
+    const detail = subjectDetail(alert);
+    return (
+      <>
+        {node === undefined ? <GroupLink cluster={cluster} name={group} isRow /> : <b>node {node}</b>}
+        {detail && `, ${detail}`}
+      </>
+    );
+  }
+  return (
+    <>
+      <a class="name" href={applicationLink({ cluster: own, name: application })} data-row>
+        {own === DEFAULT_CLUSTER ? application : `${own}/${application}`}
+      </a>
+      {topic !== undefined && consumerGroup !== undefined && (
+        <>
+          ,{' '}
+          <a href={flowLink({ cluster: own, topic, consumerGroup })}>
+            {consumerGroup} in {topic}
+          </a>
+        </>
+      )}
+    </>
+  );
+}
+
+export function Alert(props: {
   readonly alert: AlertAnswer;
   readonly isBrokerSet: boolean;
+  /** Buttons that act on the alert. */
+  readonly children?: ComponentChildren;
 }) {
-  const { node, cluster, group } = alert;
+  const { alert, isBrokerSet } = props;
   const { name, severity } = nameAndSeverity(alert);
-  const detail = subjectDetail(alert);
   return (
     <Callout
-      tone={severity === 'notice' ? 'quiet' : severity}
+      tone={severity === 'notice' || alert.silenced ? 'quiet' : severity}
       title={entryOf(name)?.meaning ?? capitalized(spaced(name))}
+      aside={alert.silenced ? <b class="tag">silenced</b> : props.children}
     >
       <span class="alert-about">
-        <code>{name}</code> on{' '}
-        {node === undefined ? <GroupLink cluster={cluster} name={group} isRow /> : <b>node {node}</b>}
-        {detail && `, ${detail}`}, raised <Ago wallMs={alert.sinceWallMs} />
+        <code>{name}</code> on <Subject alert={alert} />, raised <Ago wallMs={alert.sinceWallMs} />
       </span>
       <p>{alert.message}</p>
       {commandsOfAlert(alert, isBrokerSet).map((line) => (
@@ -90,6 +120,10 @@ export function Alerts({ frame }: { readonly frame: PulseFrame }) {
   // The full status is large, so fetch it only if the streamed update omits some alerts or pauses of failover.
   const isCut = sums.alerts > frame.alerts.length || sums.stops > frame.stops.length;
   const { alerts, stops } = useAnswer('status', isCut ? {} : null, { everySeconds: 10 }).value ?? frame;
+  // Streamed updates do not say which alerts are silenced.
+  const hasOwners = alerts.some(({ subject }) => subject?.application !== undefined);
+  const listed = useAnswer('alertList', hasOwners ? {} : null, LIVE).value?.alerts ?? [];
+  const silenced = new Set(listed.filter((one) => one.silenced).map(({ id }) => id));
   const sets = new Set(frame.groups.filter(({ kind }) => kind === 'rocketmq').map(groupKeyOf));
   const wanted = Number.parseInt(queryValue('offset'), 10);
   const offset = wanted > 0 && wanted < alerts.length ? wanted : 0;
@@ -100,7 +134,11 @@ export function Alerts({ frame }: { readonly frame: PulseFrame }) {
       {alerts.slice(offset, offset + PAGE_LIMITS.listRows).map((alert) => {
         const key = groupKeyOf({ cluster: alert.cluster, name: alert.group });
         return (
-          <Alert key={alert.id ?? `${key} ${alert.message}`} alert={alert} isBrokerSet={sets.has(key)} />
+          <Alert
+            key={alert.id ?? `${key} ${alert.message}`}
+            alert={{ ...alert, silenced: silenced.has(alert.id) }}
+            isBrokerSet={sets.has(key)}
+          />
         );
       })}
       <Pager

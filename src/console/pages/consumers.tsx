@@ -35,8 +35,7 @@ export function Consumers() {
 }
 
 function FlowFigures({ flow }: { readonly flow: FlowDetailAnswer }) {
-  const zeroNote =
-    flow.backlog > 0 && flow.timeToZeroMs === null ? 'the backlog is not shrinking' : undefined;
+  const zeroNote = flow.backlog > 0 && flow.timeToZeroMs === null ? 'it is not shrinking' : undefined;
   return (
     <Figures
       figures={[

@@ -42,9 +42,7 @@ function Capacity({
   return (
     <>
       {provenPerSecond ? <Bar share={(perSecond ?? 0) / provenPerSecond} /> : null}
-      <Note>
-        {provenPerSecond ? `of ${perSecondText(provenPerSecond)} proven` : 'no capacity proven yet'}
-      </Note>
+      <Note>{provenPerSecond ? `of ${perSecondText(provenPerSecond)} proven` : 'capacity unproven'}</Note>
       {change !== 0 && (
         <Note>{`${change > 0 ? 'up' : 'down'} ${perSecondText(Math.abs(change))} in a minute`}</Note>
       )}
@@ -83,7 +81,7 @@ function ClusterFigures({ cluster }: { readonly cluster: Cluster }) {
             spanText(answerMs?.median ?? null),
             `at worst ${spanText(answerMs?.worst ?? null)}`,
           ],
-          ['Slow requests', shareText(cluster.slowShare), 'in the last five minutes'],
+          ['Slow requests', shareText(cluster.slowShare), 'in the last 5 min'],
           ['Memory', bytesText(cluster.memory?.usedBytes ?? null), limitText(cluster)],
           ['Disk', diskText(cluster), cluster.disk === null ? 'not reported' : undefined],
         ]}
@@ -177,7 +175,7 @@ function Findings({ report }: { readonly report: WeeklyReportAnswer }) {
         <Empty>The report leaves out {counted(report.leftOut, 'finding')}. Choose an owner.</Empty>
       )}
       {report.notes.map((note) => (
-        <Note key={note}>{note}</Note>
+        <Note key={note}>{note.replaceAll('`', '')}</Note>
       ))}
     </>
   );

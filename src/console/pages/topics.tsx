@@ -24,7 +24,7 @@ import { RocketmqConsumers } from '../parts/rocketmq-consumers.tsx';
 import { TopicTraffic } from '../parts/topic-traffic.tsx';
 import { rocketmqTopicLink, topicLink, topicLinkOf } from '../places.ts';
 import { useAnswer } from '../tier/hooks.ts';
-import { perSecondText, shareText, UNKNOWN } from '../words.ts';
+import { bytesText, numberText, perSecondText, shareText, UNKNOWN } from '../words.ts';
 
 type Share = { readonly group: string; readonly queues: number };
 
@@ -219,12 +219,44 @@ function RocketmqRoute({ topic, idc }: { readonly topic: string; readonly idc: s
   );
 }
 
+function Stored({ topic: { cluster, name } }: { readonly topic: GroupName }) {
+  const answer = useAnswer('backlogList', { query: { cluster, topic: name } }, { everySeconds: 10 });
+  return (
+    <Card title="What its queues hold">
+      <Loaded answer={answer}>
+        {({ backlogs, problems }) => (
+          <>
+            {backlogs.length > 0 && (
+              <Table
+                headings={['Group', 'Messages>', 'Size>']}
+                rows={backlogs.map(({ group, messages, bytes }) => ({
+                  key: group,
+                  cells: [
+                    <GroupLink cluster={cluster} name={group} />,
+                    numberText(messages),
+                    bytesText(bytes),
+                  ],
+                }))}
+              />
+            )}
+            {backlogs.length + problems.length === 0 && <Empty>Its queues hold nothing.</Empty>}
+            {problems.map(({ message }) => (
+              <Callout key={message} tone="warning" title={message} />
+            ))}
+          </>
+        )}
+      </Loaded>
+    </Card>
+  );
+}
+
 export function Topic({ topic, frame }: { readonly topic: GroupName; readonly frame: PulseFrame }) {
   const { cluster, name } = topic;
   return (
     <>
       <PageHead title={name} about={`Topic of cluster ${cluster}. A route names the near groups first.`} />
       <TopicTraffic topic={name} cluster={cluster} />
+      <Stored topic={topic} />
       <div class="pair">
         {idcNamesOf(frame).map((idc) => (
           <StreamsRoute key={idc} topic={topic} idc={idc} />

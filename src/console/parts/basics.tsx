@@ -41,14 +41,16 @@ export const State = ({ tone, children }: Parent & { readonly tone: Tone }) => (
 export const Callout = ({
   tone,
   title,
+  aside,
   children,
-}: Parent & { readonly tone: Tone; readonly title: string }) => (
+}: Parent & { readonly tone: Tone; readonly title: string; readonly aside?: ComponentChildren }) => (
   <div class={`callout ${tone}`}>
     <Sign tone={tone} />
     <div>
       <strong>{title}</strong>
       {children}
     </div>
+    {aside && <span>{aside}</span>}
   </div>
 );
 

@@ -6,7 +6,7 @@ import { DEFAULT_CLUSTER } from '../../core/primitives/command-line.ts';
 import { counted } from '../../core/primitives/figure-text.ts';
 import { CAUSE_TONES } from '../flows.ts';
 import { PAGE_LIMITS } from '../limits.ts';
-import { flowLink } from '../places.ts';
+import { applicationLink, flowLink } from '../places.ts';
 import { capitalized, listed, numberText, perSecondText, spanText } from '../words.ts';
 import { Callout, Empty, State } from './basics.tsx';
 import { PagedTable } from './filters.tsx';
@@ -31,11 +31,11 @@ export const figureCells = (figures: Figures) => [
   spanText(figures.timeToZeroMs),
 ];
 
-export function Owner({ of }: { readonly of: Pick<FlowAnswer, 'application' | 'owner'> }) {
+export function Owner({ of }: { readonly of: Pick<FlowAnswer, 'cluster' | 'application' | 'owner'> }) {
   if (of.application === null) return <span class="muted">no owner</span>;
   return (
     <>
-      {of.application}
+      <a href={applicationLink({ cluster: of.cluster, name: of.application })}>{of.application}</a>
       <span class="muted"> of {of.owner}</span>
     </>
   );
@@ -53,7 +53,11 @@ function SamplingProblems({ problems }: Pick<AnswerOf<'flowList'>, 'problems'>) 
   );
 }
 
-export function FlowTable(props: { readonly answer: AnswerOf<'flowList'>; readonly empty: string }) {
+export function FlowTable(props: {
+  readonly answer: AnswerOf<'flowList'>;
+  readonly empty: string;
+  readonly hidesOwner?: boolean;
+}) {
   const { flows, leftOff, problems } = props.answer;
   const row = (flow: FlowAnswer) => ({
     key: flowLink(flow),
@@ -67,7 +71,7 @@ export function FlowTable(props: { readonly answer: AnswerOf<'flowList'>; readon
           {flow.cluster !== DEFAULT_CLUSTER && ` · cluster ${flow.cluster}`}
         </span>
       </>,
-      <Owner of={flow} />,
+      ...(props.hidesOwner ? [] : [<Owner of={flow} />]),
       ...figureCells(flow),
     ],
   });
@@ -78,7 +82,7 @@ export function FlowTable(props: { readonly answer: AnswerOf<'flowList'>; readon
         <Empty>{props.empty}</Empty>
       ) : (
         <PagedTable
-          headings={['Consumer group', 'Application', ...FIGURE_HEADINGS]}
+          headings={['Consumer group', ...(props.hidesOwner ? [] : ['Application']), ...FIGURE_HEADINGS]}
           items={flows}
           row={row}
         />

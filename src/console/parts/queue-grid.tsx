@@ -1,10 +1,11 @@
 /** Which member reads which queue. Each IDC has a colour and a letter, and a queue that nobody reads is a hole. */
 import type { ComponentChildren } from 'preact';
 import type { FlowDetailAnswer } from '../../contract/flows.ts';
+import { CAUSE_WORDS, CAUSES } from '../../core/primitives/backlog-causes.ts';
 import { counted } from '../../core/primitives/figure-text.ts';
-import { membersOf } from '../flows.ts';
+import { CAUSE_TONES, membersOf } from '../flows.ts';
 import { PAGE_LIMITS } from '../limits.ts';
-import { GroupLink } from './basics.tsx';
+import { GroupLink, Sign } from './basics.tsx';
 import { pageOf } from './filters.tsx';
 
 /** The number of `.idc-N` classes in the style sheet. Further IDCs repeat the colours, but not the letters. */
@@ -81,6 +82,17 @@ function Grid({ flow: { cluster, queues, members }, idcs }: Props) {
                 {cellsOf((readers) => readers?.length === 0 && <Hole />)}
               </tr>
             )}
+            <tr>
+              <th scope="row" class="muted">
+                Cause
+              </th>
+              {queues.map((queue) => (
+                <td key={keyOf(queue)} title={CAUSE_WORDS[queue.cause]}>
+                  <Sign tone={CAUSE_TONES[queue.cause]} />
+                  <span class="unseen">{CAUSE_WORDS[queue.cause]}</span>
+                </td>
+              ))}
+            </tr>
           </tbody>
         </table>
       </section>
@@ -97,15 +109,20 @@ export function QueueGrid({ flow, idcs }: Props) {
       <Grid flow={{ ...flow, queues: shown }} idcs={idcs} />
       {unknown > 0 && <p class="muted">The readers of {counted(unknown, 'queue')} are not known.</p>}
       {pager}
-      <ul class="legend">
+      <ul class="legend near">
         {idcs.map((idc) => (
           <li key={idc}>
             <IdcMark idc={idc} idcs={idcs} /> in {idc}
           </li>
         ))}
         <li>
-          <Hole /> nobody reads the queue
+          <Hole /> no reader
         </li>
+        {CAUSES.filter((cause) => shown.some((queue) => queue.cause === cause)).map((cause) => (
+          <li key={cause}>
+            <Sign tone={CAUSE_TONES[cause]} /> {CAUSE_WORDS[cause]}
+          </li>
+        ))}
       </ul>
     </>
   );

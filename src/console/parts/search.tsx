@@ -1,11 +1,11 @@
-/** The search dialog, which finds groups (by name, owner or server), topics and pages, and the list of shortcuts. */
+/** The search dialog, which finds groups (by name, owner or server), topics, applications and pages, and the list of shortcuts. */
 
 import { useState } from 'preact/hooks';
 import { KIND_NAMES } from '../../reports/content.ts';
 import { groupKeyOf, troublesText } from '../groups.ts';
 import { PAGE_LIMITS } from '../limits.ts';
 import { closeDialog, SECTIONS } from '../navigation.ts';
-import { groupLink, linkTo, rocketmqTopicLink, topicLink } from '../places.ts';
+import { applicationLink, groupLink, linkTo, rocketmqTopicLink, topicLink } from '../places.ts';
 import { useAnswer } from '../tier/hooks.ts';
 import { Dialog, Facts } from './basics.tsx';
 
@@ -22,10 +22,13 @@ function useFound(search: string): readonly Found[] | null {
   const groups = useAnswer('pulseGroups', call, seldom);
   const registered = useAnswer('rocketmqTopicList', call, seldom);
   const topics = useAnswer('topicList', {}, seldom);
+  const applications = useAnswer('applicationList', {}, seldom);
   const matches = (text: string): boolean => text.toLowerCase().includes(search.toLowerCase());
   if (
     call !== null &&
-    [groups, registered, topics].some(({ value, failure }) => value === null && failure === null)
+    [groups, registered, topics, applications].some(
+      ({ value, failure }) => value === null && failure === null,
+    )
   )
     return null;
   const found = [
@@ -45,6 +48,10 @@ function useFound(search: string): readonly Found[] | null {
       .filter(({ name, owner }) => call !== null && (matches(name) || matches(owner)))
       .slice(0, limit)
       .map((topic) => ({ name: topic.name, note: 'topic', href: topicLink(topic) })),
+    ...(applications.value?.applications ?? [])
+      .filter(({ name, owner }) => call !== null && (matches(name) || matches(owner)))
+      .slice(0, limit)
+      .map((one) => ({ name: one.name, note: `application of ${one.owner}`, href: applicationLink(one) })),
     ...(registered.value?.topics ?? []).map(({ name }) => ({
       name,
       note: 'RocketMQ topic',
@@ -75,8 +82,8 @@ export function Search() {
         type="text"
         role="combobox"
         class="search"
-        aria-label="Group, owner, server, address or topic"
-        placeholder="Group, owner, server, address or topic"
+        aria-label="Group, owner, server, address, topic or application"
+        placeholder="Group, owner, server, address, topic or application"
         aria-expanded={count > 0}
         aria-controls="found"
         aria-activedescendant={count > 0 ? `found-${chosen}` : undefined}

@@ -1,15 +1,22 @@
 /** A topic's rate of writes, each queue's share of it, and the consumer groups that read it. */
 import type { TopicRateAnswer } from '../../contract/flows.ts';
 import { LIVE } from '../limits.ts';
+import { applicationLink } from '../places.ts';
 import { useAnswer } from '../tier/hooks.ts';
 import { bytesText, perSecondText, shareText, spanText, UNKNOWN } from '../words.ts';
 import { Bar, Callout, Card, Empty, Figures, GroupLink, Loaded } from './basics.tsx';
 import { PagedTable } from './filters.tsx';
-import { FlowTable, Owner } from './flow-table.tsx';
+import { FlowTable } from './flow-table.tsx';
 
 function Shares({ topic }: { readonly topic: TopicRateAnswer }) {
   const { cluster, queues, hotKey } = topic;
   const largest = Math.max(0, ...queues.map(({ share }) => share ?? 0)) || 1;
+  const application =
+    topic.application === null ? (
+      'none'
+    ) : (
+      <a href={applicationLink({ cluster, name: topic.application })}>{topic.application}</a>
+    );
   return (
     <>
       <Figures
@@ -17,7 +24,7 @@ function Shares({ topic }: { readonly topic: TopicRateAnswer }) {
           ['Written', perSecondText(topic.writtenPerSecond)],
           ['Mean size of a message', bytesText(topic.meanBytes)],
           ['Delayed messages are late by', spanText(topic.overdueMs)],
-          ['Application', topic.application ?? UNKNOWN, <Owner of={topic} />],
+          ['Application', application, topic.owner === null ? undefined : `of ${topic.owner}`],
         ]}
       />
       <Card title="Each queue's share of the writes">

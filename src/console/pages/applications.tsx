@@ -1,0 +1,214 @@
+/** The list of applications: the reader's own first, each with its health, and then what has no owner. */
+import type { ApplicationSummary } from '../../contract/applications.ts';
+import type { AnswerOf } from '../../contract/endpoints.ts';
+import { worstCause } from '../../core/primitives/backlog-causes.ts';
+import { DEFAULT_CLUSTER } from '../../core/primitives/command-line.ts';
+import { counted } from '../../core/primitives/figure-text.ts';
+import { queuesText } from '../draft.ts';
+import { byName } from '../groups.ts';
+import { LIVE } from '../limits.ts';
+import { Callout, Card, Empty, Loaded, PageHead, Select, State } from '../parts/basics.tsx';
+import { chosenFilters, Filters, isFiltered, PagedTable } from '../parts/filters.tsx';
+import { CauseState } from '../parts/flow-table.tsx';
+import { applicationLink, flowLink, linkTo } from '../places.ts';
+import { myOwner } from '../preferences.ts';
+import { useAnswer } from '../tier/hooks.ts';
+import { capitalized, listed, numberText, spaced, UNKNOWN } from '../words.ts';
+
+function Health({ of: { health, alerts } }: { readonly of: ApplicationSummary }) {
+  if (health === 'unknown') return <State tone="quiet">Unknown</State>;
+  if (health === 'healthy') return <State tone="ok">No alerts</State>;
+  return <State tone={health}>{capitalized(listed(alerts.map(spaced)))}</State>;
+}
+
+/** The node lists flows with the worst first, so an application that is missing from a cut list is no worse off. */
+function WorstFlow({
+  of,
+  flows,
+}: {
+  readonly of: ApplicationSummary;
+  readonly flows: AnswerOf<'flowList'>['flows'];
+}) {
+  const own = flows.filter(({ cluster, application }) => cluster === of.cluster && application === of.name);
+  const cause = worstCause(own.map((flow) => flow.cause));
+  const worst = own.find((flow) => flow.cause === cause);
+  if (worst === undefined) return <>{UNKNOWN}</>;
+  return (
+    <>
+      <CauseState cause={cause} />
+      {cause !== 'none' && (
+        <span class="muted small block">
+          <a href={flowLink(worst)}>{worst.consumerGroup}</a> is {numberText(worst.backlog)} behind in{' '}
+          {worst.topic}
+        </span>
+      )}
+    </>
+  );
+}
+
+function List(props: {
+  readonly applications: readonly ApplicationSummary[];
+  readonly flows: AnswerOf<'flowList'>['flows'];
+  readonly parameter: string;
+}) {
+  const row = (one: ApplicationSummary) => ({
+    key: applicationLink(one),
+    cells: [
+      <>
+        <a class="name" href={applicationLink(one)} data-row>
+          {one.name}
+        </a>{' '}
+        <b class={one.class === 'S1' ? 'tag leads' : 'tag'}>{one.class}</b>
+        <span class="muted small block">
+          {[one.cluster !== DEFAULT_CLUSTER && `cluster ${one.cluster}`, one.businessLine]
+            .filter(Boolean)
+            .join(' · ')}
+        </span>
+      </>,
+      <Health of={one} />,
+      <WorstFlow of={one} flows={props.flows} />,
+      <>
+        {one.owner}
+        <span class="muted small block">{one.contact}</span>
+      </>,
+      one.topicCount,
+      one.consumerGroupCount,
+    ],
+  });
+  return (
+    <div class="applications">
+      <PagedTable
+        headings={['Application', 'Health', 'Worst backlog', 'Owner', 'Topics>', 'Consumer groups>']}
+        parameter={props.parameter}
+        items={props.applications}
+        row={row}
+      />
+    </div>
+  );
+}
+
+function Unowned({ answer }: { readonly answer: AnswerOf<'unownedList'> }) {
+  const items = [
+    ...answer.topics.map((one) => ({
+      ...one,
+      kind: 'Topic',
+      detail: `queues ${queuesText(one.declaration.queues)}`,
+    })),
+    ...answer.consumerGroups.map((one) => {
+      const { topics = [] } = one.declaration;
+      return {
+        ...one,
+        kind: 'Consumer group',
+        detail: topics.length === 0 ? UNKNOWN : `reads ${listed(topics)}`,
+      };
+    }),
+  ];
+  const row = ({ cluster, kind, declaration: { name }, detail, source, owner }: (typeof items)[number]) => ({
+    key: `${kind} ${cluster}/${name}`,
+    cells: [
+      <>
+        <b>{name}</b>
+        {cluster !== DEFAULT_CLUSTER && <span class="muted small block">cluster {cluster}</span>}
+      </>,
+      kind,
+      detail,
+      source === 'brokers' ? 'found on the brokers' : `declared${owner && ` for ${owner}`}`,
+    ],
+  });
+  return (
+    <>
+      {answer.problems.length > 0 && (
+        <Callout tone="warning" title="This list may be incomplete.">
+          <p>{capitalized(listed(answer.problems))}</p>
+        </Callout>
+      )}
+      {items.length === 0 && answer.problems.length === 0 && (
+        <State tone="ok">Every topic and consumer group has an owner.</State>
+      )}
+      {items.length > 0 && (
+        <>
+          <p class="muted">
+            No team is alerted about these. Adopt them in the file of a new or an existing application.
+          </p>
+          <PagedTable
+            headings={['Name', 'Kind', 'Detail', 'Origin']}
+            parameter="unowned"
+            items={items}
+            row={row}
+          />
+        </>
+      )}
+      {answer.leftOff > 0 && (
+        <Empty>The list leaves out {counted(answer.leftOff, 'row')}. Choose a cluster.</Empty>
+      )}
+    </>
+  );
+}
+
+function MyTeam() {
+  const all = useAnswer('applicationList', {}, { everySeconds: 30 }).value?.applications ?? [];
+  const owners = [...new Set([myOwner.value, ...all.map(({ owner }) => owner)])].filter(Boolean).sort(byName);
+  const choose = (owner: string): void => {
+    myOwner.value = owner;
+  };
+  return (
+    <Select
+      label="My team, shown first"
+      value={myOwner.value}
+      choices={[['', 'None'], ...owners.map((owner) => [owner, owner] as const)]}
+      onChoice={choose}
+    />
+  );
+}
+
+export function Applications() {
+  const query = chosenFilters();
+  const { cluster } = query;
+  const answer = useAnswer('applicationList', { query }, LIVE);
+  const flows = useAnswer('flowList', { query }, LIVE).value?.flows ?? [];
+  const unowned = useAnswer('unownedList', { query: { cluster } }, { ...LIVE, everySeconds: 10 });
+  const empty = isFiltered()
+    ? 'No application matches. Set the filters to All to see every one.'
+    : 'No application is declared yet. An application names the team that answers for some topics and consumer groups.';
+  return (
+    <>
+      <PageHead
+        title="Applications"
+        about="Who answers for each topic and consumer group, the least healthy first."
+      >
+        <a class="button" href={linkTo(['applications', 'new'], { cluster: cluster ?? '' })}>
+          New application
+        </a>
+      </PageHead>
+      <Filters clusters={unowned.value?.topics}>
+        <MyTeam />
+      </Filters>
+      <Loaded answer={answer}>
+        {({ applications }) => {
+          const mine = applications.filter(({ owner }) => owner === myOwner.value);
+          const others = applications.filter(({ owner }) => owner !== myOwner.value);
+          return (
+            <>
+              {applications.length === 0 && <Callout tone="quiet" title={empty} />}
+              {mine.length > 0 && (
+                <Card title="Mine">
+                  <List applications={mine} flows={flows} parameter="mine" />
+                </Card>
+              )}
+              {others.length > 0 && (
+                <Card title={mine.length > 0 ? 'Of other teams' : counted(others.length, 'application')}>
+                  <List applications={others} flows={flows} parameter="offset" />
+                </Card>
+              )}
+            </>
+          );
+        }}
+      </Loaded>
+      {query.owner === undefined && query.businessLine === undefined && (
+        <Card title="Without an owner">
+          <Loaded answer={unowned}>{(value) => <Unowned answer={value} />}</Loaded>
+        </Card>
+      )}
+    </>
+  );
+}
