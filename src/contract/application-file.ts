@@ -75,7 +75,10 @@ const consumerGroupSchema = declaredGroup
 
 const byName = <Value extends z.ZodType>(value: Value) =>
   z
-    .record(brokerNameSchema, value, { error: 'a section with one "NAME:" line for each, not a list' })
+    .record(brokerNameSchema, value, {
+      error: ({ input }) =>
+        Array.isArray(input) ? 'a section with one "NAME:" line for each, not a list' : undefined,
+    })
     .optional();
 
 const orOff = <Value extends z.ZodType>(value: Value, expected: string) =>
@@ -84,6 +87,14 @@ const orOff = <Value extends z.ZodType>(value: Value, expected: string) =>
 const cluster = nameSchema
   .optional()
   .meta({ description: 'the cluster that holds the application; default: --cluster' });
+
+/** A contact is often a chat channel, and YAML reads `#shop` as a comment. */
+const contact = z
+  .string({
+    error: ({ input }) => (input === null ? 'is empty; a text that begins with # needs quotes' : undefined),
+  })
+  .pipe(declared.contact)
+  .meta(declared.contact.meta() ?? {});
 
 const environmentSchema = z.strictObject({
   nodes: z
@@ -94,7 +105,7 @@ const environmentSchema = z.strictObject({
     .meta({ description: "the URLs of the tier's nodes; default: --node or POLLUX_NODES" }),
   cluster,
   owner: declared.owner.optional(),
-  contact: declared.contact.optional(),
+  contact: contact.optional(),
   businessLine: declared.businessLine.unwrap().optional(),
   class: declared.class.optional(),
   webhook: orOff(declared.webhook.unwrap(), 'an http or https URL').optional(),
@@ -106,10 +117,13 @@ const environmentSchema = z.strictObject({
 /** No two such names give the same variable `POLLUX_TOKEN_OF_<ENVIRONMENT>`. */
 const environmentNameSchema = z
   .string()
-  .regex(/^[a-z0-9][a-z0-9-]{0,62}$/, { error: 'a name of lower-case letters, digits and hyphens' });
+  .regex(/^[a-z][a-z0-9-]{0,62}$/, {
+    error: 'a name of lower-case letters, digits and hyphens that begins with a letter',
+  });
 
 export const applicationFileSchema = applicationDeclarationSchema
   .extend({
+    contact,
     cluster,
     bounds,
     topics: byName(topicSchema.nullable()),
@@ -127,4 +141,4 @@ export type ApplicationFile = z.output<typeof applicationFileSchema>;
 
 /** The schema for editors. Draft 7 is the newest that all common YAML plugins understand. */
 export const applicationJsonSchema = (): z.core.JSONSchema.BaseSchema =>
-  z.toJSONSchema(applicationFileSchema, { io: 'input', target: 'draft-7' });
+  z.toJSONSchema(applicationFileSchema, { io: 'input', target: 'draft-7', reused: 'ref' });

@@ -1,6 +1,6 @@
 /** Applications: who answers for a topic or a consumer group, and the plan that makes a cluster match a declaration. */
 import { z } from 'zod';
-import { APPLICATION_LIMITS, SERVICE_CLASSES } from '../core/primitives/applications.ts';
+import { APPLICATION_LIMITS, SERVICE_CLASSES, WITHHELD } from '../core/primitives/applications.ts';
 import { LIMITS } from '../core/primitives/limits.ts';
 import { TOPIC_NEAR_RULES } from './choices.ts';
 import { consumerGroupDeclarationSchema } from './consumer-groups.ts';
@@ -83,6 +83,7 @@ export const applicationDeclarationSchema = z.strictObject({
   class: z.enum(SERVICE_CLASSES).meta({ description: 'S1 is the most important' }),
   webhook: noteSchema
     .regex(/^https?:\/\/[^\s/?#@]+(?:[/?#]\S*)?$/, { error: webhookExpected })
+    .refine((url) => !url.endsWith(WITHHELD), { error: 'the whole URL; this one was read without a token' })
     .optional()
     .meta({ description: 'the URL that is called when an alert is raised or cleared' }),
   bounds: boundsSchema.optional(),
@@ -134,7 +135,7 @@ const changeSchema = z.object({
     description:
       '`adopt`: it exists without an application. `keep`: the declaration no longer lists it, and `remove` does not name it',
   }),
-  /** The values are texts. Null means that the field is not set. */
+  /** Names and values are written as in an application's file. Null means that the field is not set. */
   fields: z.array(z.object({ field: z.string(), from: z.string().nullable(), to: z.string().nullable() })),
   notes: z.array(z.string()),
   outcome: z.enum(['done', 'begun', 'failed', 'skipped']).optional().meta({
@@ -204,6 +205,10 @@ export const applicationEndpoints = {
       declaration: z.object({
         ...applicationDeclarationSchema.shape,
         businessLine: z.string(),
+        webhook: z
+          .string()
+          .optional()
+          .meta({ description: `without a token, its path is \`${WITHHELD}\`` }),
         topics: z.array(topicAnswerSchema),
         consumerGroups: z.array(consumerGroupAnswerSchema),
       }),

@@ -69,14 +69,22 @@ export class Authorization {
 
   /**
    * Calls `work` with the token's id, in the same turn of the event loop that validated the token. The id is empty if
-   * no token is needed.
+   * no token was checked.
    */
   async run<Outcome>(
     endpoint: Endpoint,
     header: string | undefined,
     work: (by: string) => Promise<Outcome>,
   ): Promise<Outcome | Extract<Result<never>, { readonly ok: false }>> {
-    if (!endpoint.needsToken) return work('');
+    if (!endpoint.needsToken) {
+      // This read needs no token, but shows the whole URL of the webhook to an operator.
+      const mayShowMore = endpoint === ENDPOINTS.applicationGet && BEARER.test(header ?? '');
+      const reader =
+        mayShowMore && (await this.#barrier.passForLogin()).ok
+          ? authorize(this.#nodeApi.state().tokens, header)
+          : null;
+      return work(reader?.ok ? reader.value.by : '');
+    }
     // Brokers' heartbeats skip the read barrier. A node that refused them during an election would report a living
     // broker as silent.
     const passed = endpoint === ENDPOINTS.heartbeat ? accepted(null) : await this.#barrier.pass();

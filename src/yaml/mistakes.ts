@@ -25,6 +25,12 @@ const EXPECTED: Readonly<Record<string, string>> = {
 function issueText(issue: z.core.$ZodRawIssue): string | undefined {
   if (issue.input === undefined) return 'is missing';
   if (issue.input === null) return 'is empty; fill it in, or leave it out';
+  if (issue.input === '' && issue.code === 'too_small') return 'is empty; fill it in';
+  if (issue.code === 'invalid_value') return `has to be one of ${issue.values.join(', ')}`;
+  if (issue.code === 'too_small' && issue.origin === 'number' && issue.inclusive)
+    return `has to be at least ${issue.minimum}`;
+  if (issue.code === 'too_big' && issue.origin === 'number' && issue.inclusive)
+    return `has to be at most ${issue.maximum}`;
   if (issue.code === 'unrecognized_keys')
     return issue.inst instanceof z.ZodObject ? Object.keys(issue.inst.shape).join(' ') : '';
   return issue.code === 'invalid_type'

@@ -13,13 +13,16 @@ export type SettingsText = {
   positionOf(path: SettingPath): Position | undefined;
 };
 
+/** A pattern for the source text of a key or value, and what the text has if it matches. */
+export type Suspect = readonly [pattern: RegExp, what: string];
+
 type Flaw = { readonly offset: number; readonly why: string };
 
 /**
  * Characters that come from copying out of web pages or word processors. YAML would accept them as part of a
  * key or value.
  */
-const LOOKALIKES: readonly (readonly [RegExp, string])[] = [
+const LOOKALIKES: readonly Suspect[] = [
   [
     /^[\u00a0\u200b\u3000]|:[\u00a0\u3000]|[\u00a0\u200b\u3000]$/,
     'a non-breaking or invisible space; type a plain one',
@@ -28,7 +31,7 @@ const LOOKALIKES: readonly (readonly [RegExp, string])[] = [
   [new RegExp(`[${UNDECODED}\0]`), 'bytes of an unknown encoding; save the file as UTF-8'],
 ];
 
-function firstFlaw(document: Document, subject: string): Flaw | undefined {
+function firstFlaw(document: Document, subject: string, suspects: readonly Suspect[]): Flaw | undefined {
   const flaws: Flaw[] = [];
   const note = (node: unknown, why: string): void => {
     flaws.push({ offset: offsetOf(node) ?? 0, why });
@@ -39,7 +42,9 @@ function firstFlaw(document: Document, subject: string): Flaw | undefined {
         note(alias, `the alias *${alias.source} leads nowhere; a text that begins with * needs quotes`);
     },
     Scalar: (_key, scalar) => {
-      const found = LOOKALIKES.find(([pattern]) => pattern.test(String(scalar.value)));
+      const found =
+        LOOKALIKES.find(([pattern]) => pattern.test(String(scalar.value))) ??
+        suspects.find(([pattern]) => scalar.type === 'PLAIN' && pattern.test(scalar.source ?? ''));
       if (found !== undefined) note(scalar, `it has ${found[1]}`);
     },
     Pair: (_key, { key }) => {
@@ -59,22 +64,33 @@ function offsetOfSetting(node: unknown, [step, ...rest]: SettingPath): number | 
   if (step === undefined) return undefined;
   if (isSeq(node))
     return offsetOfSetting(node.items[Number(step)], rest) ?? offsetOf(node.items[Number(step)]);
-  const pair = isMap(node)
-    ? node.items.find(({ key }) => isScalar(key) && String(key.value) === step)
-    : undefined;
+  const pair = isMap(node) ? node.items.find(({ key }) => isScalar(key) && key.value === step) : undefined;
   return pair && (offsetOfSetting(pair.value, rest) ?? offsetOf(pair.key));
 }
 
-/** `subject` is what one file describes. An error never quotes the offending line, because it may contain a secret. */
-export function parseSettingsText(text: string, subject: string): Result<SettingsText> {
+/**
+ * `subject` is what one file describes. `suspects` are refused unless they are in quotes. An error never quotes the
+ * offending line, because it may contain a secret.
+ */
+export function parseSettingsText(
+  text: string,
+  subject: string,
+  suspects: readonly Suspect[] = [],
+): Result<SettingsText> {
   const lineCounter = new LineCounter();
   const document = parseDocument(text, { lineCounter, merge: true, prettyErrors: false, logLevel: 'error' });
+  // A key is a name, so `007:` must not become the number 7.
+  visit(document, {
+    Pair: (_key, { key }) => {
+      if (isScalar(key) && typeof key.value !== 'symbol' && key.type === 'PLAIN') key.value = key.source;
+    },
+  });
   const positionOf = (path: SettingPath): Position | undefined => {
     const offset = offsetOfSetting(document.contents, path);
     return offset === undefined ? undefined : lineCounter.linePos(offset);
   };
   try {
-    const flaw = firstFlaw(document, subject);
+    const flaw = firstFlaw(document, subject, suspects);
     if (flaw === undefined) return accepted({ content: document.toJS(), positionOf });
     const { line, col } = lineCounter.linePos(flaw.offset);
     return refused('invalidRequest', `line ${line}, column ${col}: ${flaw.why}`);

@@ -6,6 +6,7 @@ import { consumerGroupName, nodeName, topicName } from '../../src/core/primitive
 import { LIMITS } from '../../src/core/primitives/limits.ts';
 import { restoreSnapshot } from '../../src/core/state/snapshot.ts';
 import { BROKER_SETS_LEVEL, GOVERNANCE_LEVEL, ROTATIONS_LEVEL } from '../../src/core/state/state-parts.ts';
+import { applicationOf } from '../core/state/applications/application-fixture.ts';
 import {
   applyId,
   BROKER_A,
@@ -279,4 +280,35 @@ test('declared RocketMQ topics come back before any broker has registered, and r
   assert.equal(tier.store.declaredTopics.get('paid')?.permission, 'read');
   restore(saved, tier, { overwrite: true });
   assert.deepEqual(held(), [topic, 'prefer']);
+});
+
+test('applications come back with their topics on both kinds of broker, and with the policy that requires them', () => {
+  const upgrade = { type: 'tier.raiseLevel', level: GOVERNANCE_LEVEL } as const;
+  const application = applicationOf('shop', 'S1', ['paid', 'shipped']);
+  const saved = backupOf(
+    currentMaster().accept(
+      upgrade,
+      addTopic('paid'),
+      { type: 'rocketmqTopic.add', topic: declaredTopic('shipped'), near: null, ...author },
+      { type: 'application.set', application, ...author },
+      { type: 'application.setPolicy', requiresApplication: true, ...author },
+    ),
+  );
+  const tier = founded().accept(upgrade);
+  restore(saved, tier);
+  const { applications, topics, declaredTopics, requiresApplication } = tier.store;
+  assert.deepEqual(
+    [
+      applications.get('main/shop'),
+      topics.has('main/paid'),
+      declaredTopics.has('shipped'),
+      requiresApplication,
+    ],
+    [application, true, true, true],
+  );
+  assert.deepEqual(restore(saved, tier), []);
+  tier.accept({ type: 'application.set', application: { ...application, class: 'S4' }, ...author });
+  assert.deepEqual(restore(saved, tier), ['keep application']);
+  assert.deepEqual(restore(saved, tier, { overwrite: true }), ['overwrite application']);
+  assert.deepEqual(tier.store.applications.get('main/shop'), application);
 });

@@ -6,8 +6,13 @@ import { fileKeyOf, isSection } from '../../contract/application-text.ts';
 import { type ApplicationDeclaration, applicationDeclarationSchema } from '../../contract/applications.ts';
 import { accepted, type Result, refused } from '../../core/primitives/refusal.ts';
 import { decodeText } from '../../core/primitives/saved-text.ts';
-import { type Checked, checkSettings, type Mistake } from '../../yaml/mistakes.ts';
-import { parseSettingsText, type SettingPath, type SettingsText } from '../../yaml/settings-text.ts';
+import { type Checked, checkSettings, type Mistake, suggestion } from '../../yaml/mistakes.ts';
+import {
+  parseSettingsText,
+  type SettingPath,
+  type SettingsText,
+  type Suspect,
+} from '../../yaml/settings-text.ts';
 import { usage } from '../connection.ts';
 import { readNodeUrl } from '../option-values.ts';
 import { lineList } from '../terminal.ts';
@@ -26,6 +31,16 @@ type Section = Readonly<Record<string, unknown>>;
 type Overrides = NonNullable<NonNullable<ApplicationFile['environments']>[string]>;
 
 const LISTS = ['topics', 'consumerGroups'] as const;
+
+/** Valid YAML that would be applied with another meaning than its writer's. */
+const SUSPECTS: readonly Suspect[] = [
+  [
+    /^[1-9]\d{0,2}\.\d{3}$/,
+    'a dot that may separate thousands; write the number without it, or with fewer decimals',
+  ],
+  [/\$\{\w+\}/, 'a variable that was not filled in; pipe the file through envsubst into `pollux apply -`'],
+  [/^__proto__$/, 'a name that a file cannot declare'],
+];
 
 /** `queues` is replaced as a whole, because each environment has its own broker groups. */
 function merged(base: Section, overrides: Section, depth = 0): Section {
@@ -75,6 +90,12 @@ function placeIn(fileName: string, yaml: SettingsText, path: SettingPath): strin
   return [`${fileName}:${line}:${col}`, path.join('.')].filter((part) => part !== '').join(': ');
 }
 
+/** The contract's messages often only name what is expected, such as "a duration". This makes a sentence of them. */
+function predicateOf(content: unknown, path: SettingPath, message: string): string {
+  if (!/^(?:an?|at|the|\d+) /.test(message)) return message;
+  return `${depthIn(content, path) < path.length ? 'is missing; it ' : ''}has to be ${message}`;
+}
+
 function nodeMistakes(nodes: readonly string[], path: SettingPath): Mistake[] {
   return nodes.flatMap((node, at) => {
     try {
@@ -86,6 +107,18 @@ function nodeMistakes(nodes: readonly string[], path: SettingPath): Mistake[] {
     }
   });
 }
+
+/** A misspelt name would leave the topic or consumer group in the environment, unnoticed. */
+const omissionMistakes = (file: ApplicationFile, overrides: Overrides, path: SettingPath): Mistake[] =>
+  LISTS.flatMap((list) => {
+    const known = Object.keys(file[list] ?? {});
+    return Object.entries(overrides[list] ?? {})
+      .filter(([name, settings]) => settings === null && !known.includes(name))
+      .map(([name]) => ({
+        path: [...path, list, name],
+        message: `is not among the file's ${list}${suggestion(name, known)}`,
+      }));
+  });
 
 function resolve(
   fileName: string,
@@ -111,6 +144,7 @@ function resolve(
   const where = name === null ? '' : ` (environment ${name})`;
   const mistakes = [
     ...nodeMistakes(overrides.nodes ?? [], own),
+    ...omissionMistakes(file, overrides, own),
     ...(checked.ok ? [] : checked.mistakes).map(({ path, message }) => ({
       path: pathInFile(path),
       message: message + where,
@@ -127,9 +161,9 @@ function resolve(
 
 /** The environments in the file's order, or a refusal that lists every mistake with its line and column. */
 export function parseApplicationFile(fileName: string, bytes: Uint8Array): Result<Environment[]> {
-  const yaml = parseSettingsText(decodeText(bytes), 'application');
+  const yaml = parseSettingsText(decodeText(bytes), 'application', SUSPECTS);
   if (!yaml.ok)
-    return refused('invalidRequest', lineList([`${fileName} is not valid YAML: ${yaml.refusal.message}`]));
+    return refused('invalidRequest', lineList([`${fileName} cannot be read: ${yaml.refusal.message}`]));
   if (yaml.value.content === null)
     return refused(
       'invalidRequest',
@@ -139,7 +173,10 @@ export function parseApplicationFile(fileName: string, bytes: Uint8Array): Resul
     const lineOf = ({ path }: Mistake): number => yaml.value.positionOf(path)?.line ?? 0;
     const lines = mistakes
       .toSorted((one, other) => lineOf(one) - lineOf(other))
-      .map(({ path, message }) => `  ${placeIn(fileName, yaml.value, path)}: ${message}`);
+      .map(
+        ({ path, message }) =>
+          `  ${placeIn(fileName, yaml.value, path)}: ${predicateOf(yaml.value.content, path, message)}`,
+      );
     return refused(
       'invalidRequest',
       lineList([`${fileName} is not a valid application; nothing was changed`, ...lines]),

@@ -1,4 +1,195 @@
-/** `pollux application`. */
-import type { Complete } from '../register.ts';
+/** `pollux application`: lists, shows, exports and removes applications, and finds what has none. */
+import { Command, Option } from 'commander';
+import { applicationText } from '../../contract/application-text.ts';
+import type { ApplicationSummary } from '../../contract/applications.ts';
+import { SERVICE_CLASSES } from '../../core/primitives/applications.ts';
+import { commandLine } from '../../core/primitives/command-line.ts';
+import { type ExportOptions, exportFile } from '../applications/export.ts';
+import { collect } from '../option-values.ts';
+import { done, EXIT, failureOutcome } from '../outcome.ts';
+import { type Register, subcommands } from '../register.ts';
+import { facts, lineList, oneLine, type Paint, section, table } from '../terminal.ts';
+import { timeText } from '../words.ts';
+import { objectionToRefusing } from './consumer-group.ts';
 
-export const application: Complete = () => undefined;
+const healthText = (paint: Paint, { health, alerts }: ApplicationSummary): string =>
+  ({ healthy: paint.good, warning: paint.warning, critical: paint.bad, unknown: paint.quiet })[health](
+    alerts.length === 0 ? health : `${health}: ${alerts.join(', ')}`,
+  );
+
+const policyText = (requiresApplication: boolean): string =>
+  requiresApplication
+    ? "new topics and consumer groups need an application: only 'pollux apply' creates them"
+    : 'topics and consumer groups may be created without an application';
+
+const about = (application: string, cluster: string) => ({ parameters: { application }, query: { cluster } });
+
+const list = (register: Register): Command =>
+  register<{ readonly owner?: string; readonly businessLine?: string }>(
+    new Command('list')
+      .description('list the applications of all clusters, the least healthy first')
+      .option('--owner <team>', 'only those of this team')
+      .option('--business-line <name>', 'only those of this business line'),
+    async ({ client, paint, progress }, { options }) => {
+      const answer = await progress.during(
+        'asking for the applications',
+        client.call('applicationList', { query: options }),
+      );
+      if (!answer.ok) return failureOutcome(answer.failure);
+      const rows = answer.value.applications.map((one) => [
+        `${one.cluster}/${one.name}`,
+        ...[one.class, one.owner, one.businessLine, String(one.topicCount), String(one.consumerGroupCount)],
+        healthText(paint, one),
+      ]);
+      const head = ['APPLICATION', 'CLASS', 'OWNER', 'BUSINESS LINE', 'TOPICS', 'CONSUMER GROUPS', 'HEALTH'];
+      const listed =
+        rows.length === 0 ? "no applications; 'pollux apply FILE' creates one" : table(paint, head, rows);
+      return done(
+        answer.value,
+        answer.value.requiresApplication ? `${listed}\n\n${policyText(true)}` : listed,
+      );
+    },
+  );
+
+const show = (register: Register): Command =>
+  register(
+    new Command('show').description("show an application's health and declaration").argument('<application>'),
+    async ({ client, cluster, paint, progress }, { positionals: [name = ''] }) => {
+      const answer = await progress.during(
+        `asking for ${name}`,
+        client.call('applicationGet', about(name, cluster)),
+      );
+      if (!answer.ok) return failureOutcome(answer.failure);
+      const head = facts([
+        ['application', `${cluster}/${name}`],
+        ['health', healthText(paint, answer.value)],
+        ['last changed', timeText(answer.value.appliedWallMs)],
+        ['backlogs', commandLine('flows', [], { application: name, cluster })],
+      ]);
+      return done(
+        answer.value,
+        `${head}\n${section(paint, 'DECLARATION', applicationText(answer.value.declaration))}`,
+      );
+    },
+  );
+
+const exportCommand = (register: Register): Command =>
+  register<ExportOptions>(
+    new Command('export')
+      .description("print an application's file; it may be a new application that adopts what has no owner")
+      .argument('<application>')
+      .option('--topic <name>', 'add this topic, which has no application yet; repeatable', collect(String))
+      .option(
+        '--consumer-group <name>',
+        'add this consumer group, which has no application yet; repeatable',
+        collect(String),
+      )
+      .option('--unowned', "add all of the cluster's topics and consumer groups that have no application")
+      .option('--owner <team>', 'the owner to write into the file')
+      .option('--contact <text>', 'how to reach the owner')
+      .addOption(
+        new Option('--class <class>', 'the class; S3 for a new application').choices(SERVICE_CLASSES),
+      ),
+    (invocation, { positionals: [name = ''], options }) => exportFile(invocation, name, options),
+  );
+
+const remove = (register: Register): Command =>
+  register(
+    new Command('remove')
+      .description('remove an application; its topics and consumer groups stay, without an owner to alert')
+      .argument('<application>'),
+    async ({ client, cluster, progress }, { positionals: [name = ''] }) => {
+      const answer = await progress.during(
+        `removing ${name}`,
+        client.call('applicationRemove', about(name, cluster)),
+      );
+      if (!answer.ok) return failureOutcome(answer.failure);
+      const text = `removed application ${cluster}/${name}; its topics and consumer groups stay, and 'pollux application unowned' lists them`;
+      return done(answer.value, oneLine(text));
+    },
+  );
+
+const unowned = (register: Register): Command =>
+  register(
+    new Command('unowned').description(
+      'list the topics and consumer groups of all clusters that have no application',
+    ),
+    async ({ client, paint, progress }) => {
+      const answer = await progress.during('asking the brokers', client.call('unownedList', {}));
+      if (!answer.ok) return failureOutcome(answer.failure);
+      const { topics, consumerGroups, leftOff, problems } = answer.value;
+      const rowsOf = (kind: string, found: typeof topics | typeof consumerGroups): string[][] =>
+        found.map(({ cluster, declaration, source, owner }) => [
+          ...[kind, `${cluster}/${declaration.name}`],
+          ...[source === 'declared' ? 'declared' : 'only on the brokers', owner],
+        ]);
+      const rows = [...rowsOf('topic', topics), ...rowsOf('consumer group', consumerGroups)];
+      const next =
+        "'pollux application export APPLICATION --topic TOPIC --consumer-group GROUP' writes a file that adopts them";
+      const listed = `${table(paint, ['KIND', 'NAME', 'SOURCE', 'NOTED OWNER'], rows)}\n${leftOff > 0 ? `and ${leftOff} more\n` : ''}\n${next}`;
+      if (problems.length === 0)
+        return done(
+          answer.value,
+          rows.length > 0 ? listed : 'every topic and consumer group has an application',
+        );
+      const text = lineList([
+        'pollux: the list may be incomplete',
+        ...problems.map((problem) => `  ${problem}`),
+      ]);
+      return { exit: EXIT.refused, json: answer.value, text, ...(rows.length > 0 && { shown: listed }) };
+    },
+  );
+
+const policy =
+  (command: () => Command, requiresApplication: boolean) =>
+  (register: Register): Command =>
+    register<{ readonly force?: boolean }>(command(), async (invocation, { options }) => {
+      const against = requiresApplication && !options.force ? await objectionToRefusing(invocation) : null;
+      if (against !== null) return against;
+      const setting = invocation.client.call('applicationPolicySet', { body: { requiresApplication } });
+      const answer = await invocation.progress.during('changing the policy', setting);
+      return answer.ok ? done(answer.value, policyText(requiresApplication)) : failureOutcome(answer.failure);
+    });
+
+const requireCommand = (): Command =>
+  new Command('require')
+    .description('refuse new topics and consumer groups that no application declares, in all clusters')
+    .option('--force', 'do so even if undeclared consumer groups read from Streams; those stop reading');
+
+const allowCommand = (): Command =>
+  new Command('allow').description('allow topics and consumer groups without an application again');
+
+const webhookSecret = (register: Register): Command =>
+  register(
+    new Command('webhook-secret')
+      .description("print the secret with which a receiver verifies the calls of an application's webhook")
+      .argument('<application>'),
+    async ({ client, cluster, progress }, { positionals: [name = ''] }) => {
+      const answer = await progress.during(
+        'asking for the secret',
+        client.call('webhookSecret', about(name, cluster)),
+      );
+      return answer.ok ? done(answer.value, answer.value.secret) : failureOutcome(answer.failure);
+    },
+  );
+
+const schema = (register: Register): Command =>
+  register(
+    new Command('schema').description("print the JSON Schema of an application's file, for editors"),
+    async () => {
+      const json = (await import('../../contract/application-file.ts')).applicationJsonSchema();
+      return done(json, JSON.stringify(json, null, 2));
+    },
+  );
+
+export const application = subcommands(
+  list,
+  show,
+  exportCommand,
+  remove,
+  unowned,
+  policy(requireCommand, true),
+  policy(allowCommand, false),
+  webhookSecret,
+  schema,
+);

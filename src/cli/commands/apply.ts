@@ -1,8 +1,9 @@
 /** `pollux apply`: plans an application's file in every environment, and then applies it in the file's order. */
 import type { ApplicationChange, ApplicationRequest } from '../../contract/applications.ts';
+import { DEFAULT_CLUSTER } from '../../core/primitives/command-line.ts';
 import { counted } from '../../core/primitives/figure-text.ts';
 import type { AdminClient, AdminFailure } from '../../sdk/admin-client.ts';
-import { type Environment, readApplicationFile } from '../applications/file.ts';
+import type { Environment } from '../applications/file.ts';
 import { isChange, planText, subjectOf } from '../applications/plan-text.ts';
 import { tokenOfText, usage } from '../connection.ts';
 import { InterruptibleClient } from '../interruption.ts';
@@ -29,7 +30,7 @@ type Target = Environment & {
 /** What happened in one environment. `changes` is null if no plan came back. */
 type Report = {
   readonly target: Target;
-  readonly state: 'planned' | 'applied' | 'unchanged' | 'failed' | 'skipped';
+  readonly state: 'planned' | 'applied' | 'unchanged' | 'failed' | 'unknown' | 'skipped';
   readonly changes: readonly ApplicationChange[] | null;
   readonly failure?: Outcome;
 };
@@ -41,6 +42,8 @@ const tokenVariable = (environment: string): string =>
 function targetOf(invocation: Invocation, environment: Environment): Target {
   const { connection } = invocation;
   const { name, nodes = connection.nodes, cluster = invocation.cluster } = environment;
+  if (invocation.cluster !== DEFAULT_CLUSTER && invocation.cluster !== cluster)
+    throw usage(`--cluster says ${invocation.cluster}, and the file says ${cluster}; leave one of them out`);
   const urls = nodes.map((node) => new URL(node).origin);
   const isNamed = urls.every((url) => connection.nodes.some((node) => new URL(node).origin === url));
   const own = name !== null && invocation.environment[tokenVariable(name)];
@@ -100,8 +103,10 @@ async function send(
 ): Promise<Report> {
   const request = { query: { cluster: target.cluster }, body: { application: target.declaration, remove } };
   const answer = await target.client.call(endpoint, request);
-  if (!answer.ok)
-    return { target, state: 'failed', changes: null, failure: failureIn(target, answer.failure) };
+  if (!answer.ok) {
+    const state = answer.failure.kind === 'outcomeUnknown' ? 'unknown' : 'failed';
+    return { target, state, changes: null, failure: failureIn(target, answer.failure) };
+  }
   const { changes, isPlan } = answer.value;
   const broken = changes.find(({ refusal }) => refusal !== undefined);
   if (broken?.refusal === undefined)
@@ -121,7 +126,7 @@ async function send(
 
 /** A plan needs no token. Without this check, a wrong token would show only after earlier environments have changed. */
 async function withTokenChecked(report: Report): Promise<Report> {
-  const answer = report.state === 'planned' ? await report.target.client.call('tokenList', {}) : null;
+  const answer = report.failure === undefined ? await report.target.client.call('tokenList', {}) : null;
   if (answer?.ok !== false) return report;
   return { ...report, state: 'failed', changes: null, failure: failureIn(report.target, answer.failure) };
 }
@@ -174,7 +179,8 @@ const skipped = ({ target }: Report): Report => ({ target, state: 'skipped', cha
 
 async function applyFile(invocation: Invocation, path: string, options: Options): Promise<Outcome> {
   const { progress } = invocation;
-  const file = await readApplicationFile(path);
+  // Help and completion load this module too, and need neither YAML nor the schemas.
+  const file = await (await import('../applications/file.ts')).readApplicationFile(path);
   if (!file.ok) return failed('usage', file.refusal.message);
   const targets = targetsOf(invocation, file.value, options.environment);
   const remove = {
@@ -195,8 +201,8 @@ async function applyFile(invocation: Invocation, path: string, options: Options)
   const reports: Report[] = [];
   for (const plan of plans) {
     const { target } = plan;
+    // An empty plan is applied too, because only an apply asks RocketMQ's masters whether they have what is declared.
     if (reports.some(({ failure }) => failure)) reports.push(skipped(plan));
-    else if (plan.state === 'unchanged') reports.push(plan);
     else
       reports.push(
         await progress.during(`applying in ${target.title}`, send(target, 'applicationApply', remove)),

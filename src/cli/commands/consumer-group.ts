@@ -366,8 +366,12 @@ const adopt = (register: Register): Command =>
   );
 
 /** Returns a failure if refusing undeclared consumer groups might stop an application in any cluster, or else null. */
-async function objection(invocation: Invocation): Promise<Outcome | null> {
+export async function objectionToRefusing(invocation: Invocation): Promise<Outcome | null> {
   const { client, paint, progress } = invocation;
+  const query = { cluster: invocation.cluster };
+  const before = await progress.during('asking for the policy', client.call('consumerGroupList', { query }));
+  if (!before.ok) return failureOutcome(before.failure);
+  if (before.value.refusesUndeclared !== false) return null;
   const groups = await progress.during('asking for the clusters', client.call('groupList', {}));
   if (!groups.ok) return failureOutcome(groups.failure);
   for (const cluster of new Set(groups.value.groups.map((group) => group.cluster))) {
@@ -392,15 +396,9 @@ const undeclared = (register: Register): Command =>
       )
       .option('--force', 'refuse undeclared groups even if some exist; those stop reading'),
     async (invocation, { positionals: [policy], options: { force = false } }) => {
-      const { client, cluster, progress } = invocation;
+      const { client, progress } = invocation;
       const refusesUndeclared = policy === 'refuse';
-      const before = await progress.during(
-        'asking for the policy',
-        client.call('consumerGroupList', { query: { cluster } }),
-      );
-      if (!before.ok) return failureOutcome(before.failure);
-      const isStricter = refusesUndeclared && before.value.refusesUndeclared === false;
-      const against = isStricter && !force ? await objection(invocation) : null;
+      const against = refusesUndeclared && !force ? await objectionToRefusing(invocation) : null;
       if (against !== null) return against;
       const answer = await progress.during(
         'changing the policy',

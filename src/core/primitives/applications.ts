@@ -12,3 +12,10 @@ export const APPLICATION_LIMITS = {
   /** The most topics, and the most consumer groups, in one list of what has no application. */
   unownedListed: 2_000,
 } as const;
+
+/** Ends a webhook's URL whose path and query are withheld. A declaration with this ending is refused. */
+export const WITHHELD = '/…';
+
+/** The URL for readers without a token. Chat services put the secret of a webhook into its path or query. */
+export const shownWebhook = (url: string): string =>
+  url.replace(/^(\w+:\/\/[^/?#]+)(?:\/.+|[?#].*)$/s, `$1${WITHHELD}`);

@@ -1,7 +1,8 @@
 /** Carries out the plan of an application, and reports the outcome of each step. */
-import type { ApplicationChange } from '../../contract/applications.ts';
+import type { ApplicationChange, ApplicationRequest } from '../../contract/applications.ts';
 import { accepted, type Refusal, type Result } from '../../core/primitives/refusal.ts';
 import { awaitSets, type HttpListenerPorts, propose } from '../endpoint.ts';
+import { brokerSetsOf } from '../endpoints/rocketmq-groups.ts';
 import { isChange } from './plan.ts';
 import type { Step } from './steps.ts';
 
@@ -22,9 +23,26 @@ const failed = ({ change }: Step, refusal: Refusal): ApplicationChange => ({
 const beginsQueueChange = ({ commands }: Step): boolean =>
   commands.some(({ type }) => type === 'queueChange.begin' || type === 'rocketmqQueueChange.begin');
 
-/** Stops at the first failure. RocketMQ's masters are asked once, after all commands are committed. */
+/** The broker sets that have to hold what the request declares, or to lose what it removes. */
+function setsOfRequest(
+  ports: HttpListenerPorts,
+  cluster: string,
+  { application, remove }: ApplicationRequest,
+): string[] {
+  const isOnAll = application.consumerGroups.length + remove.topics.length > 0;
+  return brokerSetsOf(ports.nodeApi.state(), cluster).filter(
+    (set) => isOnAll || application.topics.some(({ queues }) => Object.hasOwn(queues, set)),
+  );
+}
+
+/**
+ * Stops at the first failure. RocketMQ's masters are asked once, after all commands are committed. They are asked
+ * even if nothing was committed, because an earlier apply may have stored what they have not taken yet.
+ */
 export async function applySteps(
   ports: HttpListenerPorts,
+  cluster: string,
+  request: ApplicationRequest,
   steps: readonly Step[],
 ): Promise<ApplicationChange[]> {
   const committed = new Set<Step>();
@@ -38,8 +56,12 @@ export async function applySteps(
     committed.add(step);
   }
   const setsOf = (step: Step): readonly string[] => (step.commands.length > 0 ? step.sets : []);
-  const taken = await awaitSets(ports, [...new Set([...committed].flatMap(setsOf))]);
-  return steps.flatMap((step): ApplicationChange[] => {
+  const sets = [
+    ...[...committed].flatMap(setsOf),
+    ...(failure ? [] : setsOfRequest(ports, cluster, request)),
+  ];
+  const taken = await awaitSets(ports, [...new Set(sets)]);
+  const changes = steps.flatMap((step): ApplicationChange[] => {
     if (step === failure?.step) return [failed(step, failure.refusal)];
     if (!isChange(step)) return [];
     if (step.change.action === 'keep') return [step.change];
@@ -47,4 +69,19 @@ export async function applySteps(
     if (!taken.ok && setsOf(step).length > 0) return [failed(step, taken.refusal)];
     return [{ ...step.change, outcome: beginsQueueChange(step) ? 'begun' : 'done' }];
   });
+  if (taken.ok || changes.some(({ outcome }) => outcome === 'failed')) return changes;
+  const { name } = request.application;
+  const notes = ['RocketMQ has not confirmed its topics and consumer groups.'];
+  return [
+    ...changes,
+    {
+      kind: 'application',
+      name,
+      action: 'update',
+      fields: [],
+      notes,
+      outcome: 'failed',
+      refusal: taken.refusal,
+    },
+  ];
 }

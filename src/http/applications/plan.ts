@@ -5,6 +5,7 @@ import type {
   ApplicationRequest,
   ConsumerGroupOfApplication,
 } from '../../contract/applications.ts';
+import { shownWebhook } from '../../core/primitives/applications.ts';
 import { clusterName, consumerGroupName, topicName } from '../../core/primitives/identifiers.ts';
 import { groupsOf } from '../../core/primitives/queue-counts.ts';
 import { accepted, type Result, refused } from '../../core/primitives/refusal.ts';
@@ -69,7 +70,7 @@ function consumerGroupStep(
       }
     : { type: 'consumerGroup.add', ...named, ...after, author };
   const owned = former?.consumerGroups.find((one) => one.name === name);
-  const fields = differences({ ...before, bounds: held ? owned?.bounds : {} }, { ...after, bounds });
+  const fields = differences(held ? { ...before, bounds: owned?.bounds } : { owner }, { ...after, bounds });
   const action = actionOf(held !== null, owned !== undefined);
   return accepted({
     change: { kind: 'consumerGroup', name, action, fields, notes: [] },
@@ -167,7 +168,12 @@ function applicationStep(
     webhook,
     bounds,
   });
-  const fields = differences(former ? headOf(former) : {}, headOf(application));
+  const fields = differences(former ? headOf(former) : {}, headOf(application)).map((one) =>
+    // A plan needs no token, and often ends up in the log of a pipeline.
+    one.field === 'webhook'
+      ? { ...one, from: one.from && shownWebhook(one.from), to: one.to && shownWebhook(one.to) }
+      : one,
+  );
   return {
     change: { kind: 'application', name, action: former ? 'update' : 'create', fields, notes: [] },
     commands: [{ type: 'application.set', application, ...author }],

@@ -1,4 +1,5 @@
 /** The steps of an application's plan, and the comparison of settings that they are made from. */
+import { fileKeyOf, OFF, unitOf } from '../../contract/application-text.ts';
 import type { ApplicationChange } from '../../contract/applications.ts';
 import type { ClusterName } from '../../core/primitives/identifiers.ts';
 import type { Result } from '../../core/primitives/refusal.ts';
@@ -24,7 +25,9 @@ export type Planning = {
 
 const textsOf = (values: object, prefix = ''): (readonly [string, string])[] =>
   Object.entries(values).flatMap(([name, value]: [string, unknown]) => {
-    if (value === null) return [[prefix + name, 'off'] as const];
+    if (value === null) return [[prefix + fileKeyOf(name), OFF] as const];
+    if (typeof value === 'number')
+      return [[prefix + fileKeyOf(name), unitOf(name)?.text(value) ?? String(value)] as const];
     if (typeof value === 'object' && !Array.isArray(value)) return textsOf(value, `${prefix}${name}.`);
     const text = Array.isArray(value) ? value.join(', ') : String(value ?? '');
     return text === '' ? [] : [[prefix + name, text] as const];

@@ -12,7 +12,7 @@ import { EVERY_TOPIC } from '../../core/state/rocketmq/broker-set-state.ts';
 import { patched, patchTo } from '../../core/state/tier/patches.ts';
 import { keyOf, parsePart } from '../endpoint.ts';
 import { brokerSetsOf } from '../endpoints/rocketmq-groups.ts';
-import { type HeldTopic, heldOnRocketmq, heldOnStreams } from './declarations.ts';
+import { type HeldTopic, heldOnRocketmq, heldOnStreams, topicDeclaration } from './declarations.ts';
 import { actionOf, differences, differs, type Planning, type Step } from './steps.ts';
 
 type Kind = HeldTopic['kind'];
@@ -165,10 +165,11 @@ export function topicStep(planning: Planning, topic: TopicOfApplication): Result
   const checked = checkTopic(planning, wanted, held);
   if (!checked.ok) return checked;
   const owned = former?.topics.find((one) => one.name === name);
-  const fields = differences(held === null ? {} : { ...shown(held), bounds: owned?.bounds }, {
-    ...shown(wanted),
-    bounds: topic.bounds,
-  });
+  const after = { ...shown(wanted), bounds: topic.bounds };
+  const fields =
+    held === null
+      ? differences({ name }, { ...topicDeclaration(wanted), queues: after.queues, bounds: after.bounds })
+      : differences({ ...shown(held), bounds: owned?.bounds }, after);
   const breaksOrder = kind === 'rocketmq' && wanted.traits.order;
   const notes =
     held === null || isSameLayout(held.layout, wanted.layout)

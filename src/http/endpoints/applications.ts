@@ -3,6 +3,7 @@ import type { ApplicationRequest, ApplicationSummary } from '../../contract/appl
 import { ENDPOINTS } from '../../contract/endpoints.ts';
 import type { Alert } from '../../core/alerts/board.ts';
 import type { Inventory } from '../../core/governance/inventory.ts';
+import { shownWebhook } from '../../core/primitives/applications.ts';
 import { clusterName, consumerGroupName } from '../../core/primitives/identifiers.ts';
 import { accepted, type Result } from '../../core/primitives/refusal.ts';
 import type { Application, Bounds } from '../../core/state/applications/application.ts';
@@ -63,7 +64,7 @@ const applicationList = serve(ENDPOINTS.applicationList, ({ query, ports }) => {
 
 const ownBounds = (bounds: Bounds) => (isFilled(bounds) ? { bounds } : {});
 
-const applicationGet = serve(ENDPOINTS.applicationGet, ({ parameters, query, ports }) => {
+const applicationGet = serve(ENDPOINTS.applicationGet, ({ parameters, query, by, ports }) => {
   const state = ports.nodeApi.state();
   const found = requireApplication(state, query.cluster, parameters.application);
   if (!found.ok) return found;
@@ -71,6 +72,7 @@ const applicationGet = serve(ENDPOINTS.applicationGet, ({ parameters, query, por
   const sets = brokerSetsOf(state, cluster);
   const declaration = {
     ...head,
+    ...(head.webhook !== undefined && by === '' && { webhook: shownWebhook(head.webhook) }),
     ...ownBounds(bounds),
     topics: topics.flatMap((owned) => {
       const topic = heldTopic(state, cluster, sets, owned.name);
@@ -114,7 +116,7 @@ const applicationPlan = serveBody(ENDPOINTS.applicationPlan, async (call) => {
 const applicationApply = serveBody(ENDPOINTS.applicationApply, async (call) => {
   const steps = await stepsOf(call);
   if (!steps.ok) return steps;
-  const changes = await applySteps(call.ports, steps.value);
+  const changes = await applySteps(call.ports, call.query.cluster, call.body, steps.value);
   return accepted({ ...call.query, application: call.body.application.name, isPlan: false, changes });
 });
 

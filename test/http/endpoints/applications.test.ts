@@ -3,14 +3,15 @@ import { afterEach, describe, it } from 'node:test';
 import type { ApplicationPlan } from '../../../src/contract/applications.ts';
 import { ENDPOINTS } from '../../../src/contract/endpoints.ts';
 import { siteName } from '../../../src/core/primitives/identifiers.ts';
-import { accepted, refused } from '../../../src/core/primitives/refusal.ts';
+import { accepted, type Result, refused } from '../../../src/core/primitives/refusal.ts';
 import { ranksOf } from '../../../src/core/state/applications/priority.ts';
 import { groupsOfDrill } from '../../../src/core/state/site-moves/drills.ts';
 import { GOVERNANCE_LEVEL } from '../../../src/core/state/state-parts.ts';
 import { termsOf } from '../../../src/core/state/tier/consumer-groups.ts';
 import { registration } from '../../core/state/broker-set-fixture.ts';
+import { IDLE_GOVERNANCE } from '../fake-governance.ts';
 import { addActiveGroup, fakeNode, must } from '../fake-node.ts';
-import { closeListeners, openListener } from '../listener-fixture.ts';
+import { closeListeners, openListener, type Sent } from '../listener-fixture.ts';
 
 afterEach(closeListeners);
 
@@ -23,11 +24,11 @@ const SHOP = { ...HEAD, topics: [PAID], consumerGroups: [BILLING] };
 const lines = ({ changes }: ApplicationPlan): string[] =>
   changes.map(({ action, name, outcome = '' }) => `${action} ${name} ${outcome}`.trim());
 
-async function open() {
+async function open(governance = IDLE_GOVERNANCE) {
   const node = fakeNode();
   node.store.featureLevel = GOVERNANCE_LEVEL;
   node.answer = () => accepted({ kind: 'current', index: node.store.appliedIndex });
-  const listener = await openListener(node);
+  const listener = await openListener(node, undefined, undefined, undefined, { governance });
   const apply = async (application: object, remove = {}, query = '') =>
     lines(await listener.ask(ENDPOINTS.applicationApply, PATH + query, { body: { application, remove } }));
   return { ...listener, apply };
@@ -132,6 +133,44 @@ describe('POST /v1/applications', () => {
     );
   });
 
+  it('fails again while the masters of RocketMQ have not taken what is stored', async () => {
+    let atMasters: Result<null> = refused('timedOut', 'broker-a refuses.');
+    const { node, apply } = await open({ ...IDLE_GOVERNANCE, reconcile: async () => atMasters });
+    must(node.apply(registration(1)));
+    const [{ cluster = '' } = {}] = node.store.namedSets.values();
+    for (const part of [
+      { topics: [{ name: 'TopicB', queues: { 'broker-a': 2 } }] },
+      { consumerGroups: [{ name: 'readers' }] },
+    ]) {
+      const name = Object.keys(part).join();
+      const applyIt = () => apply({ ...HEAD, name, ...part }, {}, `?cluster=${cluster}`);
+      atMasters = refused('timedOut', 'broker-a refuses.');
+      assert.match(String(await applyIt()), /^create \w+ done,create \w+ failed$/);
+      assert.deepEqual(await applyIt(), [`update ${name} failed`]);
+      atMasters = accepted(null);
+      assert.deepEqual(await applyIt(), []);
+    }
+  });
+
+  it('shows the path of a webhook only to an operator, and refuses a URL that was read without it', async () => {
+    const { node, ask, refusal, apply } = await open();
+    const [webhook, shown] = ['https://chat.example.com/hooks/s3cret', 'https://chat.example.com/…'];
+    await apply({ ...SHOP, webhook: `${webhook}-before` });
+    const body = { application: { ...SHOP, webhook } };
+    const plan = await ask(ENDPOINTS.applicationPlan, '/v1/application-plans', { body, token: false });
+    assert.deepEqual(plan.changes[0]?.fields, [{ field: 'webhook', from: shown, to: shown }]);
+    await apply(body.application);
+    const read = async (sent: Sent) =>
+      (await ask(ENDPOINTS.applicationGet, `${PATH}/shop`, sent)).declaration.webhook;
+    const stranger = { token: false, headers: { authorization: 'Bearer wrong' } };
+    assert.deepEqual(
+      [await read({}), await read({ token: false }), await read(stranger)],
+      [webhook, shown, shown],
+    );
+    assert.equal(node.store.changes.at(-1)?.detail, `default/shop: webhook ${shown} -> ${shown}`);
+    await refusal('invalidRequest', PATH, { body: { application: { ...SHOP, webhook: shown } } });
+  });
+
   it('moves the broker groups of an S1 topic first', async () => {
     const { node, apply } = await open();
     addActiveGroup(node, 'orders-z', ['idc-a', 'idc-a', 'idc-b'], 7_301);
@@ -142,6 +181,37 @@ describe('POST /v1/applications', () => {
       ['orders-z', 'orders-a'],
     );
     assert.equal(ranksOf(node.store)('default/orders-z'), 0);
+  });
+});
+
+describe('GET and DELETE /v1/applications', () => {
+  it('filters the list; a removed application leaves its topics unowned, and the history tells both', async () => {
+    const { node, ask, refusal, apply } = await open();
+    await apply(SHOP);
+    await apply({ ...HEAD, name: 'audit', owner: 'team-audit', businessLine: '' });
+    const names = async (query = '') =>
+      (await ask(ENDPOINTS.applicationList, PATH + query)).applications.map(({ name }) => name);
+    assert.deepEqual(
+      await Promise.all(['', '?owner=team-audit', '?businessLine=retail', '?cluster=other'].map(names)),
+      [['audit', 'shop'], ['audit'], ['shop'], []],
+    );
+    await refusal('unauthorized', `${PATH}/shop`, { method: 'DELETE', token: false });
+    await ask(ENDPOINTS.applicationRemove, `${PATH}/shop`, { method: 'DELETE' });
+    await refusal('unknownApplication', `${PATH}/shop`, { method: 'DELETE' });
+    const { topics, consumerGroups } = await ask(ENDPOINTS.unownedList, '/v1/unowned');
+    assert.deepEqual(
+      [...topics, ...consumerGroups].map(({ declaration }) => declaration.name),
+      ['orders', 'paid', 'billing'],
+    );
+    assert.deepEqual(
+      node.store.changes
+        .filter(({ detail }) => detail.startsWith('default/shop'))
+        .map(({ change, detail }) => `${change} ${detail}`),
+      [
+        'applicationAdded default/shop: owner team-shop; class S1; topics paid; consumer groups billing',
+        'applicationRemoved default/shop',
+      ],
+    );
   });
 });
 

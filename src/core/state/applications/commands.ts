@@ -1,9 +1,9 @@
 /** The commands that store and remove applications. Their topics and consumer groups are made by the ordinary commands. */
 import { z } from 'zod';
-import { APPLICATION_LIMITS } from '../../primitives/applications.ts';
+import { APPLICATION_LIMITS, shownWebhook } from '../../primitives/applications.ts';
 import { accepted, type Result, refused } from '../../primitives/refusal.ts';
 import { commandRule } from '../command-rule.ts';
-import type { MetadataState, MutableMetadata } from '../state.ts';
+import type { HistoryChange, MetadataState, MutableMetadata } from '../state.ts';
 import { GOVERNANCE_LEVEL, type Replicated, textSchema, wallMsSchema } from '../state-parts.ts';
 import { addChange } from '../tier/history.ts';
 import { differencesText } from '../tier/patches.ts';
@@ -13,8 +13,13 @@ import { ownershipOf } from './ownership.ts';
 const authorShape = { by: textSchema, wallMs: wallMsSchema };
 type Author = { readonly by: string; readonly wallMs: number };
 
-function record(store: MutableMetadata, { by, wallMs }: Author, detail: string): void {
-  addChange(store, { scope: { kind: 'all' }, change: 'groupSet', by, detail, wallMs });
+function record(
+  store: MutableMetadata,
+  { by, wallMs }: Author,
+  change: HistoryChange['change'],
+  detail: string,
+): void {
+  addChange(store, { scope: { kind: 'all' }, change, by, detail, wallMs });
 }
 
 export function requireApplication(state: MetadataState, cluster: string, name: string): Result<Application> {
@@ -64,13 +69,30 @@ function checkCounts(state: MetadataState, application: Application): Result<nul
 }
 
 const boundsByName = (owned: Application['topics']) =>
-  Object.fromEntries(owned.map(({ name, bounds }) => [name, { ...bounds, owned: true }]));
+  Object.fromEntries(
+    owned.flatMap(({ name, bounds }) => [
+      [name, 'owned'],
+      [`${name}.bounds`, bounds],
+    ]),
+  );
 
-const forHistory = ({ appliedWallMs: _, topics, consumerGroups, ...head }: Application) => ({
+const forHistory = ({ appliedWallMs: _at, webhook: _url, topics, consumerGroups, ...head }: Application) => ({
   ...head,
   topics: boundsByName(topics),
   consumerGroups: boundsByName(consumerGroups),
 });
+
+/** The history is readable without a token, so it never has the whole URL of the webhook. */
+function changeText(former: Application, application: Application): string {
+  const [from, to] = [former, application].map(({ webhook }) => shownWebhook(webhook ?? 'unset'));
+  const webhook = former.webhook === application.webhook ? '' : `webhook ${from} -> ${to}`;
+  return [differencesText(forHistory(former), forHistory(application)), webhook].filter(Boolean).join('; ');
+}
+
+function creationText({ owner, class: serviceClass, topics, consumerGroups }: Application): string {
+  const names = (owned: Application['topics']): string => owned.map(({ name }) => name).join(', ') || 'none';
+  return `owner ${owner}; class ${serviceClass}; topics ${names(topics)}; consumer groups ${names(consumerGroups)}`;
+}
 
 /** Creates or replaces an application. It may claim names that do not exist yet, so that nobody else can take them. */
 const setSchema = z.strictObject({
@@ -87,8 +109,8 @@ function set(store: MutableMetadata, command: Replicated<typeof setSchema>): Res
   const key = `${application.cluster}/${application.name}`;
   const former = store.applications.get(key);
   store.applications.set(key, application);
-  const what = former ? differencesText(forHistory(former), forHistory(application)) : 'created';
-  if (what !== '') record(store, command, `application ${key}: ${what}`);
+  const what = former ? changeText(former, application) : creationText(application);
+  if (what !== '') record(store, command, former ? 'applicationSet' : 'applicationAdded', `${key}: ${what}`);
   return accepted(null);
 }
 
@@ -102,7 +124,7 @@ function remove(store: MutableMetadata, command: Replicated<typeof removeSchema>
   const found = requireApplication(store, cluster, name);
   if (!found.ok) return found;
   store.applications.delete(`${cluster}/${name}`);
-  record(store, command, `application ${cluster}/${name}: removed`);
+  record(store, command, 'applicationRemoved', `${cluster}/${name}`);
   return accepted(null);
 }
 
@@ -117,7 +139,12 @@ function setPolicy(store: MutableMetadata, command: Replicated<typeof setPolicyS
   if (requiresApplication === store.requiresApplication) return accepted(null);
   store.requiresApplication = requiresApplication;
   const verdict = requiresApplication ? 'refused' : 'allowed';
-  record(store, command, `new topics and consumer groups without an application are ${verdict}`);
+  record(
+    store,
+    command,
+    'applicationPolicySet',
+    `new topics and consumer groups without an application are ${verdict}`,
+  );
   return accepted(null);
 }
 

@@ -345,6 +345,17 @@ describe('get cluster info', () => {
       assert.equal((await ask(REQUEST.deleteTopicInNamesrv)).code, RESPONSE.systemError);
     });
 
+    it('is refused if it is new and the tier requires an application', async (t) => {
+      const { one, node } = await opened(t);
+      Object.assign(node.state(), { requiresApplication: true });
+      const body = { queueDatas: [{ brokerName: 'broker-b', readQueueNums: 2, writeQueueNums: 2, perm: 6 }] };
+      const put = (topic: string) => one.ask(REQUEST.registerTopicInNamesrv, { fields: { topic }, body });
+      assert.match((await put('TopicD')).remark ?? '', /requires an application for topic TopicD/);
+      assert.equal(node.state().topicQueues.has('TopicD'), false);
+      for (const topic of ['TopicB', '%RETRY%readers'])
+        assert.equal((await put(topic)).code, RESPONSE.success, topic);
+    });
+
     it('is put on them by a broker of a known set, and by no other', async (t) => {
       const { one, node } = await opened(t);
       const queueDatas = [

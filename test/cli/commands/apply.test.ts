@@ -1,0 +1,77 @@
+/** What real tiers cannot be made to do on demand. test/real/applications.test.ts has the rest. */
+import assert from 'node:assert/strict';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { type TestContext, test } from 'node:test';
+import { json, startFakeNode } from '../../sdk/fake-node.ts';
+import { runLine } from '../run-against.ts';
+
+const CREATION = { kind: 'application', name: 'shop', action: 'create', fields: [], notes: [] };
+const REFUSAL = { code: 'limitReached', message: 'The tier is full.' };
+
+/** Three environments, each on a node of its own. The apply fails in `canary`. */
+async function environments(t: TestContext) {
+  const directory = mkdtempSync(join(tmpdir(), 'pollux-apply-'));
+  t.after(() => rmSync(directory, { recursive: true }));
+  const start = async (name: string) => {
+    const node = await startFakeNode(({ pathname: path }) => {
+      if (path.startsWith('/v1/tokens')) return json({ tokens: [] });
+      const isPlan = path.startsWith('/v1/application-plans');
+      const outcome = name === 'canary' ? { outcome: 'failed', refusal: REFUSAL } : { outcome: 'done' };
+      return json({
+        cluster: 'default',
+        application: 'shop',
+        isPlan,
+        changes: [{ ...CREATION, ...(!isPlan && outcome) }],
+      });
+    });
+    t.after(() => node.stop());
+    return node;
+  };
+  const nodes = {
+    test: await start('test'),
+    canary: await start('canary'),
+    'prod-eu': await start('prod-eu'),
+  };
+  const file = join(directory, 'shop.yaml');
+  const sections = Object.entries(nodes).map(([name, { url }]) => `  ${name}: { nodes: ["${url}"] }\n`);
+  writeFileSync(
+    file,
+    `name: shop\nowner: team\ncontact: mail\nclass: S1\nenvironments:\n${sections.join('')}`,
+  );
+  return { file, nodes };
+}
+
+test('a failure stops the later environments, and the exit code says that the work broke off', async (t) => {
+  const { file, nodes } = await environments(t);
+  const env = { POLLUX_NODES: nodes.test.url };
+  const { exit, stderr } = await runLine(['apply', file], { env });
+  assert.equal(exit, 4);
+  assert.equal(
+    stderr,
+    `pollux: environment canary (cluster default), application shop: limitReached: The tier is full.
+pollux: test applied, canary failed, prod-eu skipped; the same command continues where this one stopped\n`,
+  );
+  assert.equal(
+    nodes['prod-eu'].requests.some(({ url }) => url.pathname === '/v1/applications'),
+    false,
+  );
+  const printed = JSON.parse((await runLine(['apply', file, '--json'], { env })).stdout);
+  assert.deepEqual(
+    [printed.error, printed.environments.map(({ state }: { state: string }) => state)],
+    [REFUSAL, ['applied', 'failed', 'skipped']],
+  );
+});
+
+test('the general token goes to no node that only the file names', async (t) => {
+  const { file, nodes } = await environments(t);
+  const env = { POLLUX_NODES: nodes.test.url, POLLUX_TOKEN: 'general', POLLUX_TOKEN_OF_PROD_EU: 'own' };
+  await runLine(['apply', file], { env });
+  assert.deepEqual(
+    Object.values(nodes).map(({ requests }) =>
+      [...new Set(requests.map(({ authorization }) => authorization))].filter(Boolean),
+    ),
+    [['Bearer general'], [], ['Bearer own']],
+  );
+});
