@@ -27,10 +27,10 @@ export const GOVERNANCE_LIMITS = {
     /** How often each Redis master that carries topics is read, as far as the two rates allow. */
     periodMs: 5_000,
     /** A queue counts once for each consumer group that is declared with it, and at least once. */
-    queuesPerSecond: 2_000,
+    queuesPerSecond: 1_000,
     mastersPerSecond: 40,
     /** A script blocks the server, so it stops at either bound. */
-    perScript: { queues: 50, bytes: 4 * 1024 * 1024 },
+    perScript: { queues: 50, lengths: 500, bytes: 4 * 1024 * 1024 },
     /** The time in which one sample counts long backlogs. The rest is estimated, and counted by the next samples. */
     countingMs: 500,
     /** A client that reads without a claim counts as a reader for this long after its last read. */

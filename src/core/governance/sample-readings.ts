@@ -56,9 +56,12 @@ export const streamTopics = (
   consumers: StreamConsumers,
 ): TopicReading[] =>
   sample.topics.map((sampled) => {
-    const { consumerGroups, queues, ...traffic } = sampled;
+    const { topic, hotKey, overdueMs, meanBytes, consumerGroups, queues } = sampled;
     return {
-      ...traffic,
+      topic,
+      hotKey,
+      overdueMs,
+      meanBytes,
       queues: queues.map(({ queue, written }) => ({ queue, written })),
       consumers: consumerGroups.map((one) => streamConsumer(group, sampled, one, consumers)),
     };

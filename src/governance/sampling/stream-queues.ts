@@ -8,9 +8,8 @@ import { accepted, type Result } from '../../core/primitives/refusal.ts';
 import { standsIn } from '../../core/routing/route.ts';
 import { delayedKey, OVERDUE_SCRIPT } from '../../core/streams/delayed.ts';
 import { isLater } from '../../core/streams/entry-ids.ts';
-import { queueOfKey, streamKey } from '../../core/streams/keys.ts';
+import { deadLettersKey, queueOfKey, streamKey } from '../../core/streams/keys.ts';
 import { ageOf, type MasterTime } from '../../core/streams/master-clock.ts';
-import { countDeadLetters } from '../../redis/streams/backlogs.ts';
 import { queueCountOn, sum } from '../../redis/streams/catalog.ts';
 import {
   allOf,
@@ -23,6 +22,7 @@ import { readSightings } from '../../redis/streams/retention.ts';
 import type { StreamsTask } from '../ports.ts';
 import {
   type GroupRow,
+  LENGTHS_SCRIPT,
   NEWEST_KEYS_SCRIPT,
   STREAMS_SCRIPT,
   type StreamRow,
@@ -37,10 +37,16 @@ type Ports = {
   /** The previous sample of the group, whichever node took it. */
   readonly before: QueuesSample | null;
 };
-type Sampling = Ports & { readonly counter: UnreadCounter; readonly isSameMaster: boolean };
+type Sampling = Ports & {
+  readonly counter: UnreadCounter;
+  readonly isSameMaster: boolean;
+  readonly deadLetters: ReadonlyMap<string, number>;
+  readonly overdueOf: (topic: string) => number | null;
+};
 type SampledTopic = QueuesSample['topics'][number];
 
 const NO_STREAM: StreamRow = { written: 0, length: 0, first: null, last: null, lastBytes: null, groups: [] };
+const lengthsReply = z.array(integerReply);
 const overdueReply = z.array(z.tuple([textReply, integerReply]));
 
 /** The scripts run one after another, so that the master serves its other clients in between. */
@@ -64,8 +70,15 @@ async function readRows(
 
 /** A consumer group that does not exist on a Stream has read nothing of it. */
 const absentGroup = (name: string, { first, length }: StreamRow): GroupRow => ({
-  ...{ name, pending: 0, firstPending: null, firstUnread: first, unread: length },
-  ...{ claimant: null, renewals: 0, plainReaders: null, hasIdleReaders: false },
+  name,
+  pending: 0,
+  firstPending: null,
+  firstUnread: first,
+  unread: length,
+  claimant: null,
+  renewals: 0,
+  plainReaders: null,
+  hasIdleReaders: false,
 });
 
 function readersOf(group: GroupRow, backlog: number, before: StreamPosition | undefined): string[] | null {
@@ -107,35 +120,61 @@ async function positionsOf(
       firstPending && !(firstUnread && isLater(firstPending, firstUnread)) ? firstPending : firstUnread;
     const oldestAgeMs = oldest === null ? null : ageOf(time, sightings.value, oldest);
     const readers = readersOf(group, backlog, before);
-    positions.push({ consumerGroup: name, backlog, oldestAgeMs, readers, renewals, ...(mark && { mark }) });
+    const position = { consumerGroup: name, backlog, oldestAgeMs, readers, renewals };
+    positions.push(mark === undefined ? position : { ...position, mark });
   }
   return accepted(positions);
 }
 
+/** One topic's Streams at the master, and the consumer groups that are declared with it or exist on them. */
+type FoundTopic = {
+  readonly topic: string;
+  readonly streams: readonly { readonly key: string; readonly row: StreamRow }[];
+  readonly names: readonly string[];
+};
+
+/** The number of dead letters by their key. One command for each would cost more than the rest of the sample. */
+async function readDeadLetters(
+  session: MasterSession,
+  topics: readonly FoundTopic[],
+): Promise<Result<ReadonlyMap<string, number>>> {
+  const { lengths } = GOVERNANCE_LIMITS.streams.perScript;
+  const keys = topics.flatMap(({ topic, names }) =>
+    names.map((name) => deadLettersKey(session.group.cluster, topic, name)),
+  );
+  const counts = new Map<string, number>();
+  for (let from = 0; session.hasKeys && from < keys.length; from += lengths) {
+    const batch = keys.slice(from, from + lengths);
+    const read = await session.ask(script(LENGTHS_SCRIPT, batch, []), lengthsReply);
+    if (!read.ok) return read;
+    for (const [at, key] of batch.entries()) counts.set(key, read.value[at] ?? 0);
+  }
+  return accepted(counts);
+}
+
 async function sampleTopic(
   sampling: Sampling,
-  { topic, declaredGroups }: StreamsTask['topics'][number],
-  streams: readonly { readonly key: string; readonly row: StreamRow }[],
+  { topic, streams, names }: FoundTopic,
   before: SampledTopic | undefined,
-): Promise<Result<Omit<SampledTopic, 'hotKey' | 'overdueMs'>>> {
-  const found = streams.flatMap(({ row }) => row.groups.map(({ name }) => name));
-  const names = [...new Set([...declaredGroups, ...found])].sort();
-  const [dead, positions] = await Promise.all([
-    allOf(names.map((name) => countDeadLetters(sampling.session, topic, name))),
-    allOf(streams.map((stream, queue) => positionsOf(sampling, stream, names, before?.queues[queue]))),
-  ]);
-  if (!dead.ok) return dead;
-  if (!positions.ok) return positions;
+): Promise<Result<SampledTopic>> {
+  const { session, deadLetters, overdueOf } = sampling;
+  const queues: SampledStream[] = [];
+  for (const [queue, stream] of streams.entries()) {
+    const positions = await positionsOf(sampling, stream, names, before?.queues[queue]);
+    if (!positions.ok) return positions;
+    queues.push({ queue, written: stream.row.written, positions: positions.value });
+  }
   const sizes = streams.flatMap(({ row }) => row.lastBytes ?? []);
   return accepted({
-    topic: topic.name,
+    topic,
+    hotKey: null,
+    overdueMs: overdueOf(topic),
     meanBytes: sizes.length === 0 ? (before?.meanBytes ?? null) : Math.round(sum(sizes) / sizes.length),
-    queues: streams.map(({ row }, queue) => ({
-      queue,
-      written: row.written,
-      positions: positions.value[queue] ?? [],
+    queues,
+    consumerGroups: names.map((name) => ({
+      name,
+      deadLetters: deadLetters.get(deadLettersKey(session.group.cluster, topic, name)) ?? 0,
     })),
-    consumerGroups: names.map((name, at) => ({ name, deadLetters: dead.value[at] ?? 0 })),
   });
 }
 
@@ -158,11 +197,6 @@ export async function sampleQueues(
   const { session, clock, before } = ports;
   const { group } = session;
   const master = `${group.master} ${group.epoch}`;
-  const sampling = {
-    ...ports,
-    counter: new UnreadCounter(session, clock),
-    isSameMaster: before?.master === master,
-  };
   const keys = topics.map(({ topic }) =>
     Array.from({ length: queueCountOn(topic, group.key) }, (_, queue) =>
       streamKey(group.cluster, topic.name, queue),
@@ -171,13 +205,23 @@ export async function sampleQueues(
   const [rows, overdue] = await Promise.all([readRows(session, keys.flat()), readOverdue(session)]);
   if (!rows.ok) return rows;
   if (!overdue.ok) return overdue;
+  const found = topics.map(({ topic, declaredGroups }, at): FoundTopic => {
+    const streams = (keys[at] ?? []).map((key) => ({ key, row: rows.value.get(key) ?? NO_STREAM }));
+    const names = new Set<string>(declaredGroups);
+    for (const { row } of streams) for (const { name } of row.groups) names.add(name);
+    return { topic: topic.name, streams, names: [...names].sort() };
+  });
+  const deadLetters = await readDeadLetters(session, found);
+  if (!deadLetters.ok) return deadLetters;
+  const sampling = {
+    ...ports,
+    counter: new UnreadCounter(session, clock),
+    isSameMaster: before?.master === master,
+    deadLetters: deadLetters.value,
+    overdueOf: overdue.value,
+  };
   const earlier = new Map(before?.topics.map((one) => [one.topic, one]));
-  const sampled = await allOf(
-    topics.map((one, at) => {
-      const streams = (keys[at] ?? []).map((key) => ({ key, row: rows.value.get(key) ?? NO_STREAM }));
-      return sampleTopic(sampling, one, streams, earlier.get(one.topic.name));
-    }),
-  );
+  const sampled = await allOf(found.map((one) => sampleTopic(sampling, one, earlier.get(one.topic))));
   if (!sampled.ok) return sampled;
   const hotKeys = new Map<string, SampledTopic['hotKey']>();
   for (const [topic, queue] of hotQueues(sampled.value, before?.topics ?? [])) {
@@ -189,10 +233,9 @@ export async function sampleQueues(
     kind: 'queues',
     master,
     idc: standsIn(group),
-    topics: sampled.value.map((one) => ({
-      ...one,
-      hotKey: hotKeys.get(one.topic) ?? null,
-      overdueMs: overdue.value(one.topic),
-    })),
+    topics: sampled.value.map((one) => {
+      const hotKey = hotKeys.get(one.topic);
+      return hotKey ? { ...one, hotKey } : one;
+    }),
   });
 }

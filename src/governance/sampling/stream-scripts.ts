@@ -131,6 +131,12 @@ export const streamsReply = textReply
   })
   .pipe(z.array(orNone(streamRow)).min(1));
 
+/** Answers the length of each Stream in KEYS. A key that is no Stream counts as empty. */
+export const LENGTHS_SCRIPT = `
+local lengths = {}
+for at, key in ipairs(KEYS) do lengths[at] = tonumber(redis.pcall('XLEN', key)) or 0 end
+return lengths`;
+
 /** Answers the key of each of the newest entries of KEYS[1], or an empty text for an entry without one. */
 export const NEWEST_KEYS_SCRIPT = `
 local keys = {}
