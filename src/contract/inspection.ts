@@ -11,7 +11,7 @@ const shareSchema = z.number().min(0).max(1).nullable();
 const probeSchema = z.object({
   idc: z.string().meta({ description: 'the IDC of the node that sent the probe' }),
   light: lightSchema.meta({ description: '`unknown` if no recent probe was sent from this IDC' }),
-  tookMs: z.number().nullable().meta({ description: 'the time to write the message and to consume it' }),
+  tookMs: z.number().nullable().meta({ description: 'the time to write the message and to read it back' }),
   ageMs: millisecondsSchema.nullable(),
   error: z.string().nullable().meta({ description: 'why the light is `failed` or `unknown`' }),
   isDryRun: z

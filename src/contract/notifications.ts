@@ -53,8 +53,7 @@ export const notificationEndpoints = {
       consumerGroup: brokerNameSchema.optional(),
       forMs: z
         .int({ error: lengthExpected })
-        .min(1_000, { error: lengthExpected })
-        .max(LONGEST_SILENCE_MS, { error: lengthExpected }),
+        .refine((ms) => ms >= 1_000 && ms <= LONGEST_SILENCE_MS, { error: lengthExpected }),
       reason: noteSchema.regex(/\S/, { error: 'a text that says why' }),
     }),
     answer: committedSchema.extend({

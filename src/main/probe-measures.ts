@@ -32,7 +32,8 @@ export async function setProbes(measures: Measures, { nodeApi, governance }: Sou
       const labels = { group: `${cluster}/${group}`, idc };
       if (light !== 'unknown')
         measures.set('pollux_inspection_probe_success', labels, Number(tookMs !== null));
-      if (tookMs !== null) measures.set('pollux_inspection_probe_seconds', labels, tookMs / 1_000);
+      if (tookMs !== null)
+        measures.set('pollux_inspection_probe_seconds', labels, Math.round(tookMs * 10) / 10_000);
     }
   }
 }

@@ -1,4 +1,5 @@
 /** `pollux inspect now`: the last probe from each IDC, and the load of each broker group that carries topics. */
+import type { Command } from 'commander';
 import type { InspectionAnswer } from '../../contract/inspection.ts';
 import { counted, durationText } from '../../core/primitives/figure-text.ts';
 import { sizeText } from '../../core/primitives/size-text.ts';
@@ -44,7 +45,6 @@ function loadCells({ brokers, written, consumed, answerMs, slowShare, memory, di
 }
 
 function inspectionText(paint: Paint, { probeEveryMs, clusters, groups, leftOff }: InspectionAnswer): string {
-  if (groups.length === 0) return 'no broker group carries topics, so there is nothing to inspect';
   const nameOf = ({ cluster, group }: Group): string => (clusters.length > 1 ? `${cluster}/${group}` : group);
   const idcs = [...new Set(groups.flatMap(({ probes }) => probes.map(({ idc }) => idc)))];
   const probeRows = groups.map((group) => [
@@ -85,15 +85,18 @@ function inspectionText(paint: Paint, { probeEveryMs, clusters, groups, leftOff 
     .join('\n\n');
 }
 
+/** The inspection covers all clusters, unless the command line or the environment names one. */
+export const namesCluster = (command: Command): boolean =>
+  ['cli', 'env'].includes(command.getOptionValueSourceWithGlobals('cluster') ?? '');
+
 export const inspectNow: Complete = (command, register) =>
   register(command, async ({ client, cluster, paint, progress }) => {
-    const isNamed = ['cli', 'env'].includes(command.getOptionValueSourceWithGlobals('cluster') ?? '');
-    const query = isNamed ? { cluster } : {};
+    const query = namesCluster(command) ? { cluster } : {};
     const answer = await progress.during(
       'asking for the inspection',
       client.call('inspectionGet', { query }),
     );
-    return answer.ok
-      ? done(answer.value, inspectionText(paint, answer.value))
-      : failureOutcome(answer.failure);
+    if (!answer.ok) return failureOutcome(answer.failure);
+    const none = `no broker group${'cluster' in query ? ` of cluster ${cluster}` : ''} carries topics, so there is nothing to inspect`;
+    return done(answer.value, answer.value.groups.length === 0 ? none : inspectionText(paint, answer.value));
   });

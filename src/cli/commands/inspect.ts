@@ -12,6 +12,7 @@ import { done, failed, failureOutcome } from '../outcome.ts';
 import { addDefaultSubcommand, type Complete, type Register } from '../register.ts';
 import { pageText } from '../report-text.ts';
 import { forScreen, oneLine } from '../terminal.ts';
+import { namesCluster } from './inspect-now.ts';
 
 type Options = { readonly owner?: string; readonly businessLine?: string; readonly output?: string };
 
@@ -29,13 +30,11 @@ const report = (command: Command, register: Register): Command =>
       .option('--owner <team>', "only this owner's findings")
       .option('--business-line <name>', 'only the findings of this business line')
       .option('-o, --output <file>', 'write the report to this .html, .md or .txt file, replacing it'),
-    async ({ client, paint, progress }, { options: { owner, businessLine, output } }) => {
+    async ({ client, cluster, paint, progress }, { options: { owner, businessLine, output } }) => {
       const render = RENDERERS.get(extname(output ?? '').toLowerCase());
       if (output !== undefined && render === undefined)
         return failed('usage', oneLine(`the ending of ${output} names no format; use .html, .md or .txt`));
-      const { cluster } = command.optsWithGlobals<{ readonly cluster?: string }>();
-      const isNamed = command.getOptionValueSourceWithGlobals('cluster') === 'cli';
-      const query = { owner, businessLine, cluster: isNamed ? cluster : undefined };
+      const query = { owner, businessLine, cluster: namesCluster(command) ? cluster : undefined };
       const answer = await progress.during('asking for the report', client.call('weeklyReport', { query }));
       if (!answer.ok) return failureOutcome(answer.failure);
       const content = weeklyContent(answer.value);

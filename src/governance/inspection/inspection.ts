@@ -16,7 +16,9 @@ const jobOf = (idc: string) => ({ kind: 'probes', idc }) as const;
 
 export class Inspection implements Feature {
   readonly views: InspectionViews = {
-    inspection: (query) => {
+    inspection: async (query) => {
+      // A request may have started the worker, and must not be told that no group carries topics.
+      if (this.#groups.size === 0) await this.#plan();
       const judging = this.#judging();
       const groups = [...this.#groups.values()].map(({ group, record }) => record.health(group, judging));
       return { probeEveryMs: this.#ports.brokers.probes.everyMs, ...inspectionOf(groups, query) };

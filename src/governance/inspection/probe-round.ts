@@ -62,7 +62,8 @@ async function probe({ clock, self }: JobPorts, target: Target): Promise<Probe> 
   return {
     target: targetKey(target),
     tookMs: done.ok ? attempt.tookMs : null,
-    error: done.ok ? null : done.refusal.message,
+    // Redis appends the script's hash and line to an error, which tell an operator nothing.
+    error: done.ok ? null : done.refusal.message.replace(/\.? script: \w{40}, on @user_script:\d+/, ''),
     isDryRun: attempt.isDryRun,
     usage: attempt.usage,
   };

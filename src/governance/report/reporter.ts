@@ -56,7 +56,7 @@ export class Reporter implements Feature {
     if (this.#files === null || monotonicMs < this.#writeNotBeforeMs) return;
     try {
       if (!(await this.#files.isDue(wallMs, monotonicMs - this.#startedMs))) return;
-      const path = await this.#files.write(this.#report({}));
+      const path = await this.#files.write(await this.#report({}));
       void node.log('info', { event: 'report.written', path }, 'the weekly report was written');
     } catch (error) {
       this.#writeNotBeforeMs = monotonicMs + WEEKLY_LIMITS.writeRetryMs;
@@ -83,7 +83,7 @@ export class Reporter implements Feature {
     }
   }
 
-  #report(filter: ReportFilter): WeeklyReport {
+  async #report(filter: ReportFilter): Promise<WeeklyReport> {
     const { self, clock, report } = this.#ports.brokers;
     const { monotonicMs, wallMs } = clock.now();
     const applications = this.#ports.applications();
@@ -96,7 +96,18 @@ export class Reporter implements Feature {
     const hasVersionRule = Object.values(report.clients).some(
       ({ oldest, barred }) => oldest !== undefined || barred.length > 0,
     );
+    const clusters = await this.#clusters(filter);
+    const { cluster, owner, businessLine } = filter;
     const notes = [
+      cluster !== undefined &&
+        clusters.length === 0 &&
+        `No broker group of cluster ${cluster} carries topics.`,
+      owner !== undefined &&
+        !applications.all.some((one) => one.owner === owner) &&
+        `No application has the owner ${owner}.`,
+      businessLine !== undefined &&
+        !applications.all.some((one) => one.businessLine === businessLine) &&
+        `No application has the business line ${businessLine}.`,
       !this.#collected.hasSessions && "The leader did not answer, so the SDK's clients are as last seen.",
       watchedMs < report.idleMs &&
         `Unused and unread topics are named after ${durationText(report.idleMs)} of watching.`,
@@ -106,11 +117,11 @@ export class Reporter implements Feature {
         "RocketMQ's producers do not report how long a send takes.",
     ].filter((note) => note !== false);
     const period = { fromWallMs: wallMs - watchedMs, toWallMs: wallMs };
-    return { node: self, ...period, ...byOwner(findings, filter), clusters: this.#clusters(filter), notes };
+    return { node: self, ...period, ...byOwner(findings, filter), clusters, notes };
   }
 
-  #clusters({ cluster }: ReportFilter): ClusterSummary[] {
-    const { clusters, groups } = this.#inspection.views.inspection({
+  async #clusters({ cluster }: ReportFilter): Promise<ClusterSummary[]> {
+    const { clusters, groups } = await this.#inspection.views.inspection({
       cluster,
       limit: WEEKLY_LIMITS.findingsListed,
     });

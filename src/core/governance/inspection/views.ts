@@ -48,4 +48,4 @@ export type InspectionView = {
   readonly leftOff: number;
 };
 
-export type InspectionViews = { inspection(query: InspectionQuery): InspectionView };
+export type InspectionViews = { inspection(query: InspectionQuery): Promise<InspectionView> };
