@@ -8,6 +8,7 @@ import { core } from './core.ts';
 import { election } from './election.ts';
 import { etcdCommits } from './etcd-commits.ts';
 import { failover } from './failover.ts';
+import { governance } from './governance.ts';
 import { heap } from './heap.ts';
 import { mass } from './mass.ts';
 import { memory } from './memory.ts';
@@ -41,4 +42,5 @@ export const BENCHMARKS: Readonly<Record<string, Benchmark>> = {
   rocketmq,
   'rocketmq-failover': rocketmqFailover,
   sampler,
+  governance,
 };

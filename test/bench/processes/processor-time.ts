@@ -8,9 +8,14 @@ const USER_TIME = 11;
 const SYSTEM_TIME = 12;
 
 /** Milliseconds of user and system time so far; NaN where the system does not say. */
-export function processorTimeMs(pid: number): number {
+export const processorTimeMs = (pid: number): number => timeIn(`/proc/${pid}/stat`);
+
+/** The same for the main thread alone. */
+export const mainThreadTimeMs = (pid: number): number => timeIn(`/proc/${pid}/task/${pid}/stat`);
+
+function timeIn(file: string): number {
   try {
-    const line = readFileSync(`/proc/${pid}/stat`, 'latin1');
+    const line = readFileSync(file, 'latin1');
     const fields = line.slice(line.lastIndexOf(')') + 2).split(' ');
     return (Number(fields[USER_TIME]) + Number(fields[SYSTEM_TIME])) * MILLISECONDS_PER_TICK;
   } catch {
