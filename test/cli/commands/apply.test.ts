@@ -15,7 +15,7 @@ async function environments(t: TestContext) {
   const directory = mkdtempSync(join(tmpdir(), 'pollux-apply-'));
   t.after(() => rmSync(directory, { recursive: true }));
   const start = async (name: string) => {
-    const node = await startFakeNode(({ pathname: path }) => {
+    const node = await startFakeNode(({ url: { pathname: path } }) => {
       if (path.startsWith('/v1/tokens')) return json({ tokens: [] });
       const isPlan = path.startsWith('/v1/application-plans');
       const outcome = name === 'canary' ? { outcome: 'failed', refusal: REFUSAL } : { outcome: 'done' };
