@@ -47,7 +47,10 @@ export function openGovernance(
   clusterAccessOf(configuration, keep);
   const { placeOf: _, ...settings } = configuration;
   const workerData: WorkerSetup = { configuration: settings, secrets };
-  const resourceLimits = { maxOldGenerationSizeMb: GOVERNANCE_LIMITS.workerHeapMb };
+  const resourceLimits = {
+    maxOldGenerationSizeMb: GOVERNANCE_LIMITS.workerHeapMb,
+    maxYoungGenerationSizeMb: GOVERNANCE_LIMITS.workerYoungHeapMb,
+  };
   const governance = new Governance({
     ...{ nodeApi, clock, inSlices },
     spawn: () =>

@@ -14,7 +14,8 @@ import { mainThreadTimeMs, processorTimeMs } from './processes/processor-time.ts
 import { residentBytes } from './processes/resident-memory.ts';
 import { rounded } from './samples.ts';
 
-const GOAL = { percent: 10, megabytes: 100 } as const;
+/** A worker that gets too little processor time samples less often, so a low figure counts only with fresh samples. */
+const GOAL = { percent: 10, megabytes: 100, sampleAgeMs: 20_000 } as const;
 const QUEUES_PER_MASTER = 5;
 const GROUPS_PER_APPLICATION = 10;
 /** Each second, one topic in so many gets a message in every queue. */
@@ -83,16 +84,14 @@ async function loadOver(pids: readonly number[], windowMs: number) {
   }));
 }
 
-/** The age of the sample behind the worst flow, once all flows are known. */
-const sampledFlows = ({ admin }: Ground, groups: number): Promise<number> =>
+const worstFlow = async ({ admin }: Ground) =>
+  taken(await admin.call('flowList', { query: { limit: '1' } }), 'flows');
+
+const sampledFlows = (ground: Ground, groups: number): Promise<boolean> =>
   eventually('every flow is sampled', async () => {
-    const { flows, leftOff, problems } = taken(
-      await admin.call('flowList', { query: { limit: '1' } }),
-      'flows',
-    );
-    if (leftOff + 1 === groups && problems.length === 0 && flows[0]?.backlog) return flows[0].sampledMsAgo;
     await pause(1_000);
-    return null;
+    const { flows, leftOff, problems } = await worstFlow(ground);
+    return leftOff + 1 === groups && problems.length === 0 && (flows[0]?.backlog ?? 0) > 0;
   });
 
 async function measure(size: Size, progress: Progress): Promise<Outcome> {
@@ -116,7 +115,7 @@ async function measure(size: Size, progress: Progress): Promise<Outcome> {
     const pids = nodes.map((node) => node.pid());
     const load = await loadOver(pids, windowMs);
     const addedMegabytes = pids.map((pid, at) => rounded((residentBytes(pid) - (emptyBytes[at] ?? 0)) / 1e6));
-    const sampleAgeMs = await sampledFlows(ground, groups);
+    const sampleAgeMs = (await worstFlow(ground)).flows[0]?.sampledMsAgo ?? Number.POSITIVE_INFINITY;
     end.abort();
     await traffic;
     const figure = Math.max(...load.map(({ all, main }) => all - main));
@@ -124,8 +123,11 @@ async function measure(size: Size, progress: Progress): Promise<Outcome> {
     return {
       ...{ figure: rounded(figure), peer: rounded(peer), ratio: rounded(figure / peer) },
       unit: '% of a core at the busiest node',
-      met: figure < GOAL.percent && Math.max(...addedMegabytes) < GOAL.megabytes,
-      goal: `at each node, the threads beside the main one take less than ${GOAL.percent} % of a core, and memory grows by less than ${GOAL.megabytes} MB`,
+      met:
+        figure < GOAL.percent &&
+        Math.max(...addedMegabytes) < GOAL.megabytes &&
+        sampleAgeMs < GOAL.sampleAgeMs,
+      goal: `at each node, the threads beside the main one take less than ${GOAL.percent} % of a core, and memory grows by less than ${GOAL.megabytes} MB, with samples younger than ${GOAL.sampleAgeMs / 1_000} s`,
       comparedWith: 'all threads, with the main one that keeps consensus and trims Streams',
       details: {
         ...{ groups, queues: groups * QUEUES_PER_MASTER * ground.groups.length, sampleAgeMs },

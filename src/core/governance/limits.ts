@@ -113,4 +113,6 @@ export const GOVERNANCE_LIMITS = {
   /** The maximum number of callers' requests that wait for the worker. */
   readersAtOnce: 64,
   workerHeapMb: 512,
+  /** V8 would grow the young generation to 48 MB, which is half of the memory that governance may take. */
+  workerYoungHeapMb: 12,
 } as const;
