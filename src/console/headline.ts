@@ -186,11 +186,11 @@ function onlyApplications({ health, alerts, sums }: PulseFrame): Headline | null
   const names = [...new Set(alerts.flatMap(({ subject }) => subject?.application ?? []))].sort(byName);
   const named =
     names.length === 1
-      ? `Application ${names[0]} needs its owner.`
-      : `Applications ${listed(names)} need their owners.`;
+      ? `Application ${names[0]} has an alert.`
+      : `Applications ${listed(names)} have alerts.`;
   return {
     tone: 'warning',
-    text: sums.alerts > alerts.length ? 'Applications need their owners.' : named,
+    text: sums.alerts > alerts.length ? 'Applications have alerts.' : named,
     detail: `${capitalized(listed(kinds.map(spaced)))}. The nodes and brokers are well.`,
     link: { text: 'See the applications', href: linkTo(['applications']) },
   };

@@ -28,12 +28,16 @@ const failing = group('failing', {
 describe('the headline', () => {
   it('calls the brokers well only if the alerts to owners are all that is wrong', () => {
     const alert = {
-      ...{ cluster: '(tier)', group: 'audit', code: 'unprovable', message: '', sinceWallMs: START_MS },
+      cluster: '(tier)',
+      group: 'audit',
+      code: 'unprovable',
+      message: '',
+      sinceWallMs: START_MS,
       subject: { kind: 'application', cluster: 'default', application: 'audit' },
     } as const;
     const because = (...reasons: string[]) =>
       said(frame([well], { alerts: [alert], health: { level: 'warning', reasons } }));
-    assert.equal(because('backlogTooOld: default/audit'), 'warning: Application audit needs its owner.');
+    assert.equal(because('backlogTooOld: default/audit'), 'warning: Application audit has an alert.');
     assert.equal(
       because('not current: pollux-a', 'backlogTooOld: default/audit'),
       'warning: Not current: pollux-a.',

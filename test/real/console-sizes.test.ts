@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { after, before, describe, it } from 'node:test';
 import type { Browser, Page } from 'playwright-core';
 import { z } from 'zod';
-import { barriersOf, openTab, reads, startBrowser } from '../support/browser.ts';
+import { barriersOf, goTo, openTab, reads, startBrowser } from '../support/browser.ts';
 import { WAIT_LIMIT_MS } from '../support/eventually.ts';
 import { loneNode } from '../support/lone-node.ts';
 import { startManyGroups } from '../support/many-groups.ts';
@@ -44,6 +44,7 @@ const INTERACTIONS = {
   'filter the list': timedClick(typeIn('orders-0777'), 'tbody tr', 'orders-0777'),
   'open a group': timedClick(clickOn('tbody a'), 'main', 'Which clients are protected'),
   'open the topics': timedClick(clickOn('nav a[href="#/topics"]'), 'main', `1 to 20 of ${GROUPS / 2}`),
+  'open the applications': timedClick(clickOn('nav a[href="#/applications"]'), 'main', 'No team is alerted'),
   'go home': timedClick(clickOn('nav a[href="#/"]'), 'main', '988 more groups'),
 };
 
@@ -73,6 +74,16 @@ describe('the console', () => {
       /It has no broker groups yet.*pollux group add orders-a .*@idc-a --plan.*pollux topic add/,
     );
     assert.deepEqual([...mishaps, ...(await barriersOf(page))], []);
+    const pages = {
+      '#/applications': 'No application is declared yet.',
+      '#/consumers': 'No consumer group reads a topic yet.',
+      '#/inspection': 'No group carries a topic here.',
+    };
+    for (const [hash, text] of Object.entries(pages)) {
+      await goTo(page, hash);
+      await reads(page.getByRole('main'), text);
+      assert.deepEqual([...mishaps, ...(await barriersOf(page))], [], hash);
+    }
   });
 
   it(`answers within ${LIMIT_MS} ms with ${GROUPS} groups, and has the one in trouble on top`, async (t) => {

@@ -39,10 +39,13 @@ function Capacity({
   readonly rate: Group['written'];
 }) {
   const change = Math.round(changePerMinute ?? 0);
+  const relation = (perSecond ?? 0) > (provenPerSecond ?? 0) ? 'above' : 'of';
   return (
     <>
       {provenPerSecond ? <Bar share={(perSecond ?? 0) / provenPerSecond} /> : null}
-      <Note>{provenPerSecond ? `of ${perSecondText(provenPerSecond)} proven` : 'capacity unproven'}</Note>
+      <Note>
+        {provenPerSecond ? `${relation} ${perSecondText(provenPerSecond)} proven` : 'capacity unproven'}
+      </Note>
       {change !== 0 && (
         <Note>{`${change > 0 ? 'up' : 'down'} ${perSecondText(Math.abs(change))} in a minute`}</Note>
       )}
