@@ -34,7 +34,9 @@ export class Flows implements Feature {
     if (!isLeader) this.#alarms = null;
     for (const reading of this.#readings.takeNew()) this.#tracker.add(reading);
     const [sources, nowMs] = [this.#readings.sources(), this.#nowMs()];
-    if (sources === null || nowMs - this.#joinedAtMs < FLOW_LIMITS.judgeEveryMs) return;
+    const { perTopicMs, longestMs } = FLOW_LIMITS.judgingPause;
+    const pauseMs = Math.min(longestMs, perTopicMs * this.#tracker.topics().length);
+    if (sources === null || nowMs - this.#joinedAtMs < Math.max(FLOW_LIMITS.judgeEveryMs, pauseMs)) return;
     this.#joinedAtMs = nowMs;
     this.#tracker.join(sources, applications(), nowMs);
     if (!isLeader) return;

@@ -65,7 +65,9 @@ export function totalOf(queues: readonly FlowQueue[]): Figures {
   const trend = worst === 'slow' || worst === 'catchingUp' ? trendOf(speeds) : worst;
   const cause = trend === 'catchingUp' && queues.some(({ isMissing }) => isMissing) ? 'unknown' : trend;
   return {
-    ...speeds,
+    backlog: speeds.backlog,
+    writtenPerSecond: speeds.writtenPerSecond,
+    consumedPerSecond: speeds.consumedPerSecond,
     oldestAgeMs: mostOf(queues, (one) => one.oldestAgeMs),
     timeToZeroMs: cause === 'catchingUp' ? drainMsOf(speeds) : null,
     cause,

@@ -106,8 +106,13 @@ function joinFlow(name: FlowName, parts: readonly FlowPart[]): Flow {
   const sinceReadMs = sampling.newestAtMs - (mostOf(consumers, (one) => one.readAtMs) ?? -Infinity);
   const present = parts.filter(({ isMissing }) => !isMissing);
   return {
-    ...name,
-    ...sampling,
+    cluster: name.cluster,
+    topic: name.topic,
+    consumerGroup: name.consumerGroup,
+    kind: sampling.kind,
+    oldestAtMs: sampling.oldestAtMs,
+    newestAtMs: sampling.newestAtMs,
+    isIncomplete: sampling.isIncomplete,
     disturbedAtMs: mostOf(
       [sampling.disturbedAtMs, ...consumers.map((one) => one.pausedAtMs)],
       (atMs) => atMs,
@@ -149,11 +154,19 @@ function joinTopic(name: TopicName, parts: readonly TopicPart[]): JoinedTopic {
   const busiest = busiestOf(queues);
   const hotKey = parts.find(({ master }) => master.group === busiest?.group)?.topic.hotKey;
   const sizes = topics.flatMap(({ meanBytes }) => meanBytes ?? []);
+  const { cluster, topic } = name;
+  const sampling = samplingOf(parts, (part) => part.topic.atMs);
+  // An object that begins with a spread takes V8 several times as long to build, and this runs for every topic.
   return {
-    ...name,
-    ...samplingOf(parts, ({ topic }) => topic.atMs),
+    cluster,
+    topic,
+    kind: sampling.kind,
+    oldestAtMs: sampling.oldestAtMs,
+    newestAtMs: sampling.newestAtMs,
+    isIncomplete: sampling.isIncomplete,
+    disturbedAtMs: sampling.disturbedAtMs,
     queues,
-    flows: [...byGroup].map(([consumerGroup, of]) => joinFlow({ ...name, consumerGroup }, of)),
+    flows: [...byGroup].map(([consumerGroup, of]) => joinFlow({ cluster, topic, consumerGroup }, of)),
     writtenPerSecond: sumOf(queues, (one) => one.writtenPerSecond),
     meanBytes: sumOf(sizes, (bytes) => bytes / sizes.length),
     overdueMs: mostOf(topics, (one) => one.overdueMs),

@@ -2,6 +2,8 @@
 export const FLOW_LIMITS = {
   /** How often the masters' figures are joined and judged. */
   judgeEveryMs: 1_900,
+  /** Many topics are judged less often, but at least twice in each step of the history. */
+  judgingPause: { perTopicMs: 5, longestMs: 4_500 },
   /**
    * Rates cover the fewest sample intervals that span this time. This and other times lie just below a multiple of
    * the sampling periods, so that a slightly early sample still counts.

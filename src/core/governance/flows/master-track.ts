@@ -131,7 +131,9 @@ function nextTopic(before: TopicTrack | undefined, reading: TopicReading, step: 
     consumers.set(consumer.consumerGroup, nextConsumer(earlier, consumer, queues, stepFrom(earlier, step)));
   }
   return {
-    ...reading,
+    topic: reading.topic,
+    hotKey: reading.hotKey,
+    overdueMs: reading.overdueMs,
     atMs,
     queues,
     consumers,

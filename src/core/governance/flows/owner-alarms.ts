@@ -110,7 +110,7 @@ export class OwnerAlarms {
     for (const topic of tracker.topics()) {
       const owned = ownership.ofTopic(topic.cluster, topic.topic);
       if (owned !== null) {
-        const watched = { ...topic, usualPerSecond: tracker.usualRate(topic) };
+        const watched = { usualPerSecond: tracker.usualRate(topic), ...topic };
         for (const rule of TOPIC_RULES) this.#apply(rule, watched, owned, { topic: topic.topic }, [topic]);
       }
       for (const flow of topic.flows) {
