@@ -13,8 +13,8 @@ usage: deploy/test.sh [--all] [--long [PART...]]
                      and Debian's redis-server, openssl, iproute2, nftables and chromium.
   --all              What continuous integration runs, about 30 minutes: each promise of the README with real processes,
                      and with third-party clients and brokers. Also installs strace, systemd, libfaketime, python3-redis,
-                     a JDK and Maven. Unpacks promtool and Valkey 8 into a temporary folder, unless promtool is on the
-                     PATH and VALKEY_SERVER names a server.
+                     a JDK and Maven. Unpacks Prometheus, Alertmanager and Valkey 8 into a temporary folder, unless the
+                     first two are on the PATH and VALKEY_SERVER names a server.
   --long [PART...]   What --all leaves out: the named parts, or all of them. Each takes less than 45 minutes.
                      Run all parts before a release, and a part after a change to what it covers:
 
@@ -32,6 +32,8 @@ usage: deploy/test.sh [--all] [--long [PART...]]
                      After a change to src/rocketmq or src/core/rocketmq-sets.
     nearness         Real RocketMQ producers and consumers in two IDCs, through rules, faults, pauses and drills.
                      After a change to src/governance, src/core/routing or the Java library.
+    governance       Every alert to owners on real Redis and RocketMQ, and twenty minutes of traffic that must raise none.
+                     After a change to src/governance, src/core/governance or deploy/observe.
     tools            The API pages, and the tests of developers' commands: test runner, simulator, benchmarks, import rules.
                      After a change to one of them, or to what the package exports.
 
@@ -42,7 +44,7 @@ or with the failed steps and status 1.
 END
 }
 
-known_parts=(planted-bugs simulations faults operations limits both-servers rocketmq nearness tools)
+known_parts=(planted-bugs simulations faults operations limits both-servers rocketmq nearness governance tools)
 
 refuse() {
   printf '%s\n' "$1" >&2
@@ -212,6 +214,10 @@ run_part() {
       ;;
     rocketmq) try 'rocketmq' interop rocketmq --not-ci --except near- --lanes 2 ;;
     nearness) try 'nearness' interop rocketmq --not-ci --only near- --lanes 2 ;;
+    governance)
+      try 'governance: alerts to owners' interop governance
+      try 'governance: no false alert' interop governance --quiet
+      ;;
     tools)
       try 'tools: test files' tests unit --run tools
       try 'tools: API pages' npm run -s docs:api

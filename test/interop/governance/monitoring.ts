@@ -1,6 +1,6 @@
 /** A real Prometheus and Alertmanager on the files of `deploy/observe`. Only addresses and the list of teams are replaced. */
 import { copyFileSync, existsSync, openSync, readFileSync, writeFileSync } from 'node:fs';
-import { delimiter, join } from 'node:path';
+import { delimiter, dirname, join } from 'node:path';
 import { parseDocument } from 'yaml';
 import { z } from 'zod';
 import { eventually } from '../../support/eventually.ts';
@@ -63,6 +63,16 @@ function writeFiles({ directory, tier, receiver }: Place, teams: readonly string
   rewrite('alertmanager.yml', [['route', 'routes', 0, 'routes'], routes], [['receivers'], receivers]);
 }
 
+/**
+ * Debian's Alertmanager reads its templates from a fixed path under /usr/share. If its package was only unpacked, the
+ * program runs in a mount namespace of its own, in which the package's folder stands at that path.
+ */
+function commandOf(program: string): readonly string[] {
+  const share = join(dirname(program), '../share');
+  if (share === '/usr/share' || !existsSync(join(share, 'prometheus/alertmanager'))) return [program];
+  return ['unshare', '--mount', 'sh', '-c', 'mount --bind "$0" /usr/share && exec "$@"', share, program];
+}
+
 const vectorSchema = z.object({ data: z.object({ result: z.array(z.unknown()) }) });
 
 /** Returns once Prometheus scrapes every node. Both programs end with their host. */
@@ -76,7 +86,7 @@ export async function startMonitoring(
   const start = (name: keyof Programs, ...options: readonly string[]): void => {
     const log = openSync(join(directory, `${name}.log`), 'w');
     const line = [
-      programs[name],
+      ...commandOf(programs[name]),
       `--config.file=${name}.yml`,
       `--web.listen-address=:${PORTS[name]}`,
       ...options,
