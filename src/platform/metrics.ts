@@ -7,6 +7,7 @@
 import { monitorEventLoopDelay } from 'node:perf_hooks';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { Counter, collectDefaultMetrics, Gauge, Histogram, Registry } from 'prom-client';
+import { visibleText } from '../core/primitives/visible-text.ts';
 
 type MetricShape = {
   readonly kind: 'gauge' | 'counter' | 'histogram';
@@ -495,6 +496,10 @@ export type NodeMetrics = {
 
 const LARGE_METRIC_CHARACTERS = 64 * 1024;
 
+/** Labels hold users' text, such as an owner. The format knows no `\u` escape, so its backslash is doubled. */
+const withVisibleLabels = (text: string): string =>
+  text.replace(/[^\n -~]+/g, (run) => visibleText(run).replaceAll('\\', '\\\\'));
+
 /**
  * Like `registry.metrics()`, but yields to the event loop after each large metric, as a large tier's page has many
  * megabytes.
@@ -503,7 +508,7 @@ async function textOf(registry: Registry): Promise<string> {
   const parts: string[] = [];
   for (const { name } of registry.getMetricsAsArray()) {
     const part = await registry.getSingleMetricAsString(name);
-    parts.push(part);
+    parts.push(withVisibleLabels(part));
     if (part.length >= LARGE_METRIC_CHARACTERS) await nextTurn();
   }
   return `${parts.join('\n\n')}\n`;

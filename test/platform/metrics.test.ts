@@ -11,6 +11,13 @@ describe('metrics', () => {
     }
   });
 
+  it('escape control characters in labels, and keep all other text', async () => {
+    const metrics = createMetrics();
+    metrics.set('pollux_groups', { phase: '支付😀\u001b[31m\r\n\u202e' }, 1);
+    const line = String.raw`pollux_groups{phase="支付😀\\u001b[31m\\r\n\\u202e"} 1`;
+    assert.ok((await metrics.text()).split('\n').includes(line));
+  });
+
   it('show on one page what was measured', async () => {
     const metrics = createMetrics();
     metrics.set('pollux_node_term', {}, 7);
