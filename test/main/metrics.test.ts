@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { aboutGroup } from '../../src/core/alerts/subject.ts';
 import type { Observation } from '../../src/core/detection/evidence.ts';
+import type { GovernancePort } from '../../src/core/governance/port.ts';
 import {
   epoch,
   incarnation,
@@ -11,12 +12,14 @@ import {
   siteName,
 } from '../../src/core/primitives/identifiers.ts';
 import { LIMITS } from '../../src/core/primitives/limits.ts';
+import { accepted } from '../../src/core/primitives/refusal.ts';
 import type { HistoryRecord } from '../../src/core/state/state.ts';
 import { readConfiguration } from '../../src/main/config.ts';
 import { Guards } from '../../src/main/guards.ts';
 import { brokerSetMeasures, nodeMetrics, setBrokerSets } from '../../src/main/metrics.ts';
 import { createMetrics, METRICS } from '../../src/platform/metrics.ts';
 import { World } from '../core/sessions/fixture.ts';
+import { applicationOf } from '../core/state/applications/application-fixture.ts';
 import {
   addressOf,
   alterSyncStateSet,
@@ -30,6 +33,7 @@ import {
   registration,
 } from '../core/state/broker-set-fixture.ts';
 import { bootstrap, Ledger } from '../core/state/ledger.ts';
+import { IDLE_GOVERNANCE } from '../http/fake-governance.ts';
 import { fakeNode, keyOf, must, serverRow } from '../http/fake-node.ts';
 import { recordingLogger } from '../platform/recording-logger.ts';
 import { alertOf } from '../support/alerts.ts';
@@ -42,7 +46,37 @@ describe('node metrics', () => {
 
   const answerTimes = () => new Map([['node-a', new Map([['node-w', 2]])]]);
 
-  function scenery() {
+  /** Only the fields that metrics are made of. */
+  const VIEWS: Readonly<Record<string, unknown>> = {
+    flowList: {
+      leftOff: 0,
+      flows: [
+        {
+          ...{
+            cluster: 'main',
+            application: 'shop',
+            owner: 'team-shop',
+            topic: 'orders',
+            consumerGroup: 'billing',
+          },
+          ...{
+            backlog: 7,
+            oldestAgeMs: 1_500,
+            writtenPerSecond: 2,
+            consumedPerSecond: 1,
+            deadLetters: 0,
+            cause: 'slow',
+          },
+        },
+      ],
+    },
+    inspection: {
+      groups: [{ cluster: 'main', group: 'orders-a', probes: [{ idc: 'idc-a', light: 'ok', tookMs: 2 }] }],
+    },
+  };
+  const sampling = { ...IDLE_GOVERNANCE, view: async (name) => accepted(VIEWS[name]) } as GovernancePort;
+
+  function scenery(governance = IDLE_GOVERNANCE) {
     const node = fakeNode();
     const seenFrom = (vantage: string, answerMs: number | null, standing: 'alive' | 'suspect') => ({
       observer: nodeName(vantage),
@@ -65,6 +99,7 @@ describe('node metrics', () => {
       answerTimes,
       clock,
       guards,
+      governance: () => governance,
       stateBytes: () => LIMITS,
     });
     const page = async (): Promise<readonly string[]> => (await metrics.text()).text.split('\n');
@@ -318,7 +353,8 @@ describe('node metrics', () => {
   }
 
   test('every metric of the list has a value', async () => {
-    const { node, metrics, page } = scenery();
+    const { node, metrics, page } = scenery(sampling);
+    node.store.applications.set('main/shop', applicationOf('shop', 'S1', ['orders']));
     Object.assign(node, { clientFigures: () => new World().registry.figures() });
     metrics.persisted(1, 1);
     metrics.stalled(1);
@@ -338,6 +374,10 @@ describe('node metrics', () => {
     assert.ok(shown.includes('pollux_peer_answer_seconds{peer="node-w"} 0.002'));
     const heard = 'broker_set="DefaultCluster/broker-a",broker="1",vantage="node-b"';
     assert.ok(shown.includes(`pollux_broker_evidence_age_seconds{${heard}} 0.25`));
+    const flow = 'application="main/shop",owner="team-shop",topic="orders",consumer_group="billing"';
+    assert.ok(shown.includes(`pollux_flow_oldest_age_seconds{${flow}} 1.5`));
+    assert.ok(shown.includes(`pollux_flow_cause{${flow},cause="slow"} 1`));
+    assert.ok(shown.includes('pollux_inspection_probe_seconds{group="main/orders-a",idc="idc-a"} 0.002'));
     const without = Object.keys(METRICS).filter((name) => !shown.some((line) => line.startsWith(name)));
     assert.deepEqual(without, []);
   });

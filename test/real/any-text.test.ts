@@ -12,6 +12,7 @@ import { Redis } from 'ioredis';
 import { ENDPOINTS, type Endpoint } from '../../src/contract/endpoints.ts';
 import { errorAnswerSchema } from '../../src/contract/errors.ts';
 import { REQUEST } from '../../src/rocketmq/wire/codes.ts';
+import { Consumer } from '../../src/sdk/index.ts';
 import { COMMANDS, SUBCOMMANDS } from '../../src/sentinel/commands/command-table.ts';
 import { runLine } from '../cli/run-against.ts';
 import { BrokerCaller, registrationBody } from '../support/broker-caller.ts';
@@ -56,6 +57,7 @@ const TEXTS = [
 /** Of Redis, of RocketMQ, and of brokers that send heartbeats. */
 const [GROUP, BROKER_SET, HTTP_GROUP] = ['__proto__', 'toString', 'valueOf'];
 const CONSUMER_GROUP = 'isPrototypeOf';
+const APPLICATION = 'toLocaleString';
 
 /** Free fields whose text no page shows afterwards, each with the reason. */
 const NOT_SHOWN: readonly RegExp[] = [
@@ -76,6 +78,9 @@ const NOT_SHOWN: readonly RegExp[] = [
   // The name of a topic that has to be known already, and where a page begins.
   /^backlogList\.query\.(topic|after)$/,
   /^consumerGroup(Rewind|Skip)\.body\.topics\.0$/,
+  /^flowGet\.query\.topic$|^silenceAdd\.body\.topic$/,
+  // Filters.
+  /^(applicationList|flowList|topicRateList|weeklyReport)\.query\./,
   // These succeed only where a real master takes the change, and need names that brokers have registered.
   /^rocketmq(Topic(Get|Add|Change|Remove)|ClusterTopics)\./,
   // These need a rotation that runs, and have a test of their own.
@@ -168,6 +173,9 @@ async function examplesFor(endpoint: string): Promise<Examples> {
       topics: [TOPIC],
       consumerGroup: CONSUMER_GROUP,
     }),
+    ...(/^application(Plan|Apply)$/.test(endpoint)
+      ? { queues: { [HTTP_GROUP]: 1 } }
+      : { application: APPLICATION }),
     ...(endpoint === 'rocketmqRoute' && { idc: 'idc-a' }),
     ...(endpoint === 'drillBegin' ? { plan: true, idc: 'idc-a' } : {}),
   };
@@ -181,6 +189,7 @@ const STORED = [
   'topicNearList',
   'stopList',
   'changeList',
+  'silenceList',
 ] as const;
 
 async function storedPages(): Promise<string> {
@@ -188,11 +197,12 @@ async function storedPages(): Promise<string> {
   return pages.map(({ json }) => json).join('\n');
 }
 
-async function allPages(group: string): Promise<string> {
+async function allPages(added: string): Promise<string> {
   const pages = await Promise.all([
     send(ENDPOINTS.historyList, {}),
     send(ENDPOINTS.clientList, {}),
-    ...[group, HTTP_GROUP].map((name) => send(ENDPOINTS.groupGet, { parameters: { group: name } })),
+    send(ENDPOINTS.applicationGet, { parameters: { application: added } }),
+    ...[added, HTTP_GROUP].map((name) => send(ENDPOINTS.groupGet, { parameters: { group: name } })),
   ]);
   return pages.map(({ json }) => json).join('\n') + (await storedPages());
 }
@@ -274,7 +284,10 @@ test('every field of every RocketMQ request', async () => {
     address: await mockAt(await freePort()),
     zone: ALL_PIECES,
   });
-  const registered = await broker.register({ stateVersion: 2, topics: [TOPIC, ...TEXTS] });
+  const register = () => broker.register({ stateVersion: 2, topics: [TOPIC, ...TEXTS] });
+  const registered = await register();
+  // As a stock broker does. On a busy machine the later tests outlast one registration.
+  setInterval(() => void register().catch(() => undefined), 30_000).unref();
   assert.equal(registered.code, 0, registered.remark ?? '');
   assert.match(
     await printed('broker-set', 'show', BROKER_SET),
@@ -316,9 +329,44 @@ test('every text field of the HTTP contract', async (t) => {
       if (name === 'groupAdd') await printed('group', 'show', added);
       if (name === 'clientSession') await printed('clients');
       if (name.startsWith('consumerGroup')) await printed('consumer-group', 'show', CONSUMER_GROUP);
+      if (name === 'applicationApply') await printed('application', 'show', added);
       if (name === 'topicAdd') await printed('topic', 'show', added);
     }
   }
+});
+
+test("an application's owner and a silence's reason, wherever they are shown", async () => {
+  const application = {
+    ...{ name: APPLICATION, owner: ALL_PIECES, contact: ALL_PIECES, businessLine: ALL_PIECES, class: 'S1' },
+    consumerGroups: [{ name: CONSUMER_GROUP, topics: [TOPIC] }],
+  };
+  const applied = await send(ENDPOINTS.applicationApply, { body: { application } });
+  assert.ok(applied.ok, applied.json);
+  const silence = { application: APPLICATION, forMs: 3_600_000, reason: ALL_PIECES };
+  const silenced = await send(ENDPOINTS.silenceAdd, { body: silence });
+  assert.ok(silenced.ok, silenced.json);
+  await using consumer = new Consumer({
+    ...{ nodes: ground.tier.urls, idc: 'idc-a', topic: TOPIC, consumerGroup: CONSUMER_GROUP },
+    ...{ application: ALL_PIECES, handler: () => undefined, onEvent: () => undefined },
+  });
+  consumer.start();
+  await eventually('the consumer group is sampled', async () =>
+    holds(
+      (await send(ENDPOINTS.flowGet, { query: { topic: TOPIC, consumerGroup: CONSUMER_GROUP } })).json,
+      ALL_PIECES,
+    ),
+  );
+  for (const line of [
+    ['application', 'list'],
+    ['application', 'show', APPLICATION],
+    ['application', 'export', APPLICATION],
+    ['silence', 'list'],
+    ['flows'],
+    ['flows', TOPIC, '--consumer-group', CONSUMER_GROUP],
+  ])
+    assert.match(await printed(...line), /\\u001b\[31m.*\\r\\nFORGED\\u202e/, line.join(' '));
+  for (const line of [['flows', '--rates'], ['inspect'], ['inspect', 'now'], ['alerts']])
+    await printed(...line);
 });
 
 test('the reasons for pausing and aborting a rotation', async () => {

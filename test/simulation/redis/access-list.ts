@@ -21,6 +21,8 @@ export class User {
   /** Of rules such as `~pollux:*`. */
   keyPrefixes: string[] = [];
   allChannels = false;
+  /** Of rules such as `&pollux:probe`. */
+  #channels: string[] = [];
   readonly #passwords = new Set<string>();
   #rules: string[] = [];
   readonly #judged = new Map<string, boolean>();
@@ -67,6 +69,7 @@ export class User {
       case '&*':
       case 'allchannels':
       case 'resetchannels':
+        this.#channels = [];
         this.allChannels = rule !== 'resetchannels';
         return true;
       default:
@@ -80,6 +83,7 @@ export class User {
     this.allKeys = false;
     this.keyPrefixes = [];
     this.allChannels = false;
+    this.#channels = [];
     this.#passwords.clear();
     this.#rules = [];
     this.#judged.clear();
@@ -94,6 +98,10 @@ export class User {
     }
     if (/^~[\w:]+\*$/.test(rule)) {
       this.keyPrefixes.push(rest.slice(0, -1));
+      return true;
+    }
+    if (/^&[\w:]+$/.test(rule)) {
+      this.#channels.push(rule);
       return true;
     }
     if (!/^[+-]@?[a-z|-]+$/.test(rule)) return false;
@@ -131,7 +139,7 @@ export class User {
       ...(this.anyPassword ? ['nopass'] : []),
       ...[...this.#passwords].map((hash) => `#${hash}`),
       ...(this.allKeys ? ['~*'] : this.keyPrefixes.map((prefix) => `~${prefix}*`)),
-      this.allChannels ? '&*' : 'resetchannels',
+      ...(this.allChannels ? ['&*'] : ['resetchannels', ...this.#channels]),
       ...commands,
     ];
   }
