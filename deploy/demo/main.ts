@@ -1,27 +1,30 @@
 /**
  * `deploy/demo.sh`: the main job on one machine. With `--once` it ends by itself, with 0 only if the failover or the drill
- * happened and nothing acknowledged was lost; without, it stays up and says what to try. It cleans up in every case.
+ * happened and nothing acknowledged was lost; without, it stays up with light traffic and says what to try.
+ * It cleans up in every case.
  */
 
 import { createInterface } from 'node:readline/promises';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
 import { forScreen, paintFor } from '../../src/cli/terminal.ts';
 import { polluxOf } from '../../test/interop/rocketmq/near/ground.ts';
-import { declareConsumerGroup, type Ground } from '../../test/support/ground.ts';
+import type { Ground } from '../../test/support/ground.ts';
 import { readBack } from '../../test/support/read-back.ts';
 import type { Tier } from '../../test/support/tier.ts';
+import { ORDERS, PARCELS, startLightTraffic } from './light-traffic.ts';
 import { startLiveView } from './live-view.ts';
 import { describe, makeReport, type Report, succeeded } from './report.ts';
 import { describeNear, prepareBrokers, runNear } from './rocketmq.ts';
 import { describeRotation, hasRotated, runRotation } from './rotation.ts';
 import { type Cleanups, consoleUrl, findBrokers, prepareStage } from './stage.ts';
 import { killAndRecover } from './story.ts';
-import { Tour } from './tour.ts';
-import { CONSUMER_GROUP, startTraffic, type Traffic } from './traffic.ts';
+import { applyApplications, Tour } from './tour.ts';
+import { startTraffic, type Traffic } from './traffic.ts';
 
 const USAGE = `deploy/demo.sh [--drill rotation | --rocketmq] [--once] [--json]
   three nodes, two broker groups of three Redis servers, a master killed under traffic;
-  also paused consumers, typed and delayed messages, a dead letter, and trimming
+  also paused consumers, typed and delayed messages, a dead letter, trimming, and a backlog with its cause
   --drill rotation  instead: empty each IDC in turn under traffic, and return into it
   --no-rocketmq     without real RocketMQ brokers; they take part in the drill where a JDK, Maven and root allow it
   --rocketmq        instead: Java producers and consumers on real RocketMQ brokers write and read in their IDC,
@@ -32,21 +35,28 @@ const USAGE = `deploy/demo.sh [--drill rotation | --rocketmq] [--once] [--json]
 Nothing listens outside of this machine; everything is stopped and removed at the end, also after Ctrl-C.
 `;
 const DRAIN_TIMEOUT_MS = 15_000;
+const CLOSE_TIMEOUT_MS = 1_000;
 
 async function waitUntilDelivered(traffic: Traffic): Promise<void> {
   const deadline = performance.now() + DRAIN_TIMEOUT_MS;
   const open = (): boolean =>
     traffic.load.idcs.some((one) => [...one.acknowledged].some((id) => !traffic.deliveries.has(id)));
-  while (open() && performance.now() < deadline) await new Promise((done) => setTimeout(done, 100));
+  while (open() && performance.now() < deadline) await sleep(100);
 }
 
 async function runFailover(ground: Ground, cleanups: Cleanups): Promise<Report> {
-  await declareConsumerGroup(ground.admin, CONSUMER_GROUP);
+  const applied = await applyApplications(ground);
+  startLightTraffic(ground.tier.urls, PARCELS, cleanups);
   const traffic = startTraffic(ground.tier.urls);
   cleanups.push(() => traffic.close());
   const view = startLiveView(ground, traffic, process.stderr);
   cleanups.push(async () => view.stop());
   const tour = new Tour(ground, view);
+  view.chapter('Two teams declare their applications, each in one file');
+  for (const [line, printed] of applied) {
+    view.tell(`$ ${line}`);
+    view.quote(printed);
+  }
   await tour.deployment(traffic);
   view.chapter('A master dies under traffic');
   const failover = await killAndRecover(ground, (line) => view.tell(line));
@@ -55,8 +65,10 @@ async function runFailover(ground: Ground, cleanups: Cleanups): Promise<Report> 
   await waitUntilDelivered(traffic);
   view.stop();
   const kept = await readBack(ground);
+  await tour.backlog();
   await tour.refunds();
   await tour.trimming(kept.size);
+  await traffic.close();
   view.chapter('The traffic and the failover in figures');
   return makeReport(traffic, kept, failover);
 }
@@ -77,7 +89,10 @@ function whatToTry({ tier }: Ground): string {
   const [url] = tier.urls;
   return `${stayingUp(tier)}  npm run -s pollux -- group show orders-a
   npm run -s pollux -- clients
-  npm run -s pollux -- backlog
+  npm run -s pollux -- application list
+  npm run -s pollux -- flows parcels --consumer-group labels
+  npm run -s pollux -- alerts --owner team-logistics
+  npm run -s pollux -- inspect
   npm run -s pollux -- history list
   npm run -s pollux -- switchover orders-b --plan
   npm run -s pollux -- drill rotation --hold 5s
@@ -146,9 +161,14 @@ async function demonstrate(
     await waitForViewer(ground.tier, isDrill ? 'the rotation begins' : 'a master dies under traffic');
   if (!isDrill) {
     const report = await runFailover(ground, cleanups);
+    if (!options.once) startLightTraffic(ground.tier.urls, ORDERS, cleanups);
     return { toTry: whatToTry(ground), json: report, text: describe(report), isGood: succeeded(report) };
   }
   const result = await runRotation(stage, cleanups);
+  if (!options.once) {
+    await applyApplications(ground);
+    for (const flow of [ORDERS, PARCELS]) startLightTraffic(ground.tier.urls, flow, cleanups);
+  }
   const text = describeRotation(paint, result);
   return { toTry: whatToTry(ground), json: result, text, isGood: hasRotated(result) };
 }
@@ -168,7 +188,9 @@ async function main(): Promise<number> {
     for (const one of cleanups.splice(0).reverse()) await one().catch(() => undefined);
   };
   const interrupted = new Promise<'interrupted'>((done) => {
-    for (const signal of ['SIGINT', 'SIGTERM'] as const) process.once(signal, () => done('interrupted'));
+    // The listeners of `test/support` would exit with 1 at once. On exit it still removes what it has started.
+    for (const signal of ['SIGINT', 'SIGTERM'] as const)
+      process.removeAllListeners(signal).on(signal, () => done('interrupted'));
   });
   try {
     const shown = await Promise.race([demonstrate(options, cleanups), interrupted]);
@@ -181,7 +203,8 @@ async function main(): Promise<number> {
     }
     return shown.isGood ? 0 : 1;
   } finally {
-    await cleanUp();
+    // Ctrl-C ends the nodes too, and clients that close would wait for them.
+    await Promise.race([cleanUp(), interrupted.then(() => sleep(CLOSE_TIMEOUT_MS))]);
   }
 }
 

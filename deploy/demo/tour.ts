@@ -1,9 +1,12 @@
 /** Around the failover: what operators and developers do with consumers, through the real command line and the SDK. */
+import { join, relative } from 'node:path';
 import { z } from 'zod';
 import { Consumer, Producer } from '../../src/sdk/index.ts';
 import { eventually } from '../../test/support/eventually.ts';
 import { type Ground, operate, TOPIC } from '../../test/support/ground.ts';
 import { readBack } from '../../test/support/read-back.ts';
+import { repositoryRoot } from '../../test/support/repository.ts';
+import { PARCELS } from './light-traffic.ts';
 import type { LiveView } from './live-view.ts';
 import { CONSUMER_GROUP, type Traffic } from './traffic.ts';
 
@@ -12,6 +15,16 @@ const ATTEMPTS = 3;
 /** So many deliveries show that an IDC reads. */
 const ENOUGH = 500;
 const refundSchema = z.object({ customer: z.string(), cents: z.int().positive() });
+
+/** Applies the files of both applications, and returns each command with what it printed. */
+export async function applyApplications(ground: Ground): Promise<readonly (readonly [string, string])[]> {
+  const applied: [string, string][] = [];
+  for (const name of ['shop', 'shipping']) {
+    const file = relative('.', join(repositoryRoot, 'deploy/demo', `${name}.yaml`));
+    applied.push([`pollux apply ${file}`, await operate(ground, 'apply', file)]);
+  }
+  return applied;
+}
 
 export class Tour {
   readonly #ground: Ground;
@@ -85,6 +98,16 @@ export class Tour {
     locked.clear();
     await this.#pollux('dead-letters resend refunds bank --all');
     await eventually('the resent refund is paid', () => paid.has('Grace'));
+  }
+
+  async backlog(): Promise<void> {
+    this.#view.chapter('The consumers of another team have fallen behind, and the tier says why');
+    const query = { topic: PARCELS.topic, consumerGroup: PARCELS.consumerGroup };
+    await eventually('the backlog has a cause', async () => {
+      const answer = await this.#ground.admin.call('flowGet', { query });
+      return answer.ok && ['slow', 'catchingUp'].includes(answer.value.cause);
+    });
+    await this.#pollux('flows');
   }
 
   async trimming(held: number): Promise<void> {

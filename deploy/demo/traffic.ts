@@ -26,7 +26,7 @@ export function startTraffic(nodes: readonly string[]): Traffic {
         topic: TOPIC,
         consumerGroup: CONSUMER_GROUP,
         member,
-        application: 'invoicing',
+        application: 'shop',
         // The view tells of the killed master.
         onEvent: () => undefined,
         handler: (message) => {

@@ -129,9 +129,9 @@ export async function prepareGround(options: GroundOptions): Promise<Ground> {
 }
 
 /** Runs a command line of `pollux` as the tier's operator. It has to succeed; returns its standard output. */
-export async function operate({ tier }: Ground, line: string): Promise<string> {
+export async function operate({ tier }: Ground, line: string, ...paths: readonly string[]): Promise<string> {
   const environment = { POLLUX_NODES: tier.urls.join(','), POLLUX_TOKEN: tier.token };
-  const { code, stdout, stderr } = await runPollux(line.split(' '), environment);
+  const { code, stdout, stderr } = await runPollux([...line.split(' '), ...paths], environment);
   if (code !== 0) throw new Error(`'pollux ${line}' ended with ${code}: ${stdout}${stderr}`);
   return stdout;
 }
