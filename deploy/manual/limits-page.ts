@@ -1,8 +1,20 @@
 /** The manual's page of limits. It lists those that a user can reach, and takes each value from the code. */
+import { FLOW_LIMITS } from '../../src/core/governance/flows/limits.ts';
+import { APPLICATION_LIMITS } from '../../src/core/primitives/applications.ts';
 import { LIMITS, STATE_SHARES, type StateShare } from '../../src/core/primitives/limits.ts';
+import { NOTIFICATION_LIMITS } from '../../src/core/state/applications/notifications.ts';
 import { code, numberText, pageTitle, table } from './markdown.ts';
 
-type Limit = keyof typeof LIMITS;
+const VALUES = {
+  ...LIMITS,
+  ...APPLICATION_LIMITS,
+  ...NOTIFICATION_LIMITS,
+  ownerAlerts: FLOW_LIMITS.alerts.all,
+  ownerAlertsPerApplication: FLOW_LIMITS.alerts.perApplication,
+  flowHistories: FLOW_LIMITS.history.flows,
+};
+
+type Limit = keyof typeof VALUES;
 type Units = readonly (readonly [size: number, unit: string])[];
 
 const BYTE_UNITS: Units = [
@@ -21,7 +33,7 @@ const TIME_UNITS: Units = [
 
 /** In the largest unit that divides the value. The limit's name says whether it is a size or a time. */
 function shown(limit: Limit): string {
-  const value = LIMITS[limit];
+  const value = VALUES[limit];
   const units = limit.includes('Bytes') ? BYTE_UNITS : limit.endsWith('Ms') ? TIME_UNITS : [];
   const [size, unit] = units.find(([candidate]) => value % candidate === 0) ?? [1, ''];
   return `${numberText(value / size)} ${unit}`.trim();
@@ -29,7 +41,8 @@ function shown(limit: Limit): string {
 
 const SHARE_CONTENTS: Readonly<Record<StateShare, string>> = {
   groupBytes: 'broker groups, their drills, and the newest drill report',
-  topicBytes: 'declared topics and consumer groups, of Redis and of RocketMQ',
+  topicBytes:
+    'declared topics and consumer groups, of Redis and of RocketMQ; applications, silences and webhook calls',
   rocketmqBrokerBytes: 'RocketMQ broker sets and registered brokers',
   rocketmqTopicBytes: 'the topics that RocketMQ brokers register',
   staticTopicBytes: 'the queue mappings of static topics',
@@ -81,6 +94,18 @@ const SECTIONS: Readonly<Record<string, Partial<Record<Limit, string>>>> = {
     handlersPerMember: 'concurrent handlers of one member',
     attemptsPerMessage: 'attempts to handle a message',
     longestRetryDelayMs: 'delay before a retry',
+  },
+  Applications: {
+    applications: 'applications',
+    topicsPerApplication: 'topics of an application',
+    consumerGroupsPerApplication: 'consumer groups of an application',
+    ownerAlerts: 'raised alerts about bounds',
+    ownerAlertsPerApplication: 'such alerts of one application',
+    silences: 'silences',
+    silencesPerApplication: 'silences of one application',
+    notices: 'alerts whose webhook calls the tier keeps track of',
+    noticesPerApplication: 'such alerts for one webhook',
+    flowHistories: 'flows whose last hour a node keeps',
   },
   RocketMQ: {
     brokerSets: 'broker sets',

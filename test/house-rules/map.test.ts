@@ -33,6 +33,7 @@ const MOST_FILES = {
   'A RocketMQ registration, function by function': 15,
   'A consumer that joins, function by function': 10,
   'An alert, function by function': 10,
+  'A backlog, function by function': 10,
 } as const;
 const FAILOVER = 'A failover, function by function';
 
