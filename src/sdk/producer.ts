@@ -101,7 +101,8 @@ export class Producer<Schemas extends TopicSchemas = Record<never, never>> {
   #isAdmitting = false;
   #isClosed = false;
   #left: Promise<void> | null = null;
-  #turn = 0;
+  /** The number of calls for each topic. With one count, a producer that alternates topics would skip queues. */
+  readonly #turns = new Map<string, number>();
 
   /**
    * Connects with the first send. Throws InvariantError when `nodes` is no list, empty or too long. With any other wrong
@@ -209,10 +210,9 @@ export class Producer<Schemas extends TopicSchemas = Record<never, never>> {
     }
     const excess = this.#excess(sends.length, bytes);
     if (excess !== null) return this.#refuse(ids, excess);
-    this.#turn += 1;
     const startedMs = performance.now();
     const deadlineMs = startedMs + this.#options.numbers.sendTimeoutMs;
-    const call = { topic, sends, turn: this.#turn, deadlineMs, signal: signal.value, full: null };
+    const call = { topic, sends, turn: this.#nextTurn(topic), deadlineMs, signal: signal.value, full: null };
     this.#count(sends.length, bytes);
     try {
       const refusal = schema === undefined ? null : await this.#validate(call, schema);
@@ -223,6 +223,13 @@ export class Producer<Schemas extends TopicSchemas = Record<never, never>> {
     } finally {
       this.#count(-sends.length, -bytes);
     }
+  }
+
+  #nextTurn(topic: string): number {
+    const turn = (this.#turns.get(topic) ?? 0) + 1;
+    if (turn === 1 && this.#turns.size >= SDK_LIMITS.topicsPerClient) this.#turns.clear();
+    this.#turns.set(topic, turn);
+    return turn;
   }
 
   #excess(messages: number, bytes: number): Refusal | null {

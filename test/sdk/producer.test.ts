@@ -98,6 +98,19 @@ test('a message is written to a queue of the nearest group and acknowledged with
   assert.deepEqual(node.requests[0]?.url.searchParams.get('idc'), 'idc-a');
 });
 
+test('a producer that alternates between two topics uses every queue of both', async () => {
+  const groups = [routeGroup('a', proxy.address)];
+  node.answerWith(({ url }) => json(routeAnswer(1, groups, { topic: url.pathname.split('/').at(-1) ?? '' })));
+  const sender = producer();
+  const used = new Set<string>();
+  for (const topic of ['orders', 'parcels', 'orders', 'parcels']) {
+    const outcome = await sender.send(topic, { body: 'hello' });
+    assertAcknowledged(outcome);
+    used.add(`${topic} ${outcome.queue}`);
+  }
+  assert.deepEqual([...used].sort(), ['orders 0', 'orders 1', 'parcels 0', 'parcels 1']);
+});
+
 test('gaps are reported only while the tier wants them, also of a group between two masters', async () => {
   node.ordersWith(() => json(producerOrders({ wallMs: Date.now() })));
   serve(routeAnswer(1, [routeGroup('a', null)]));
