@@ -6,7 +6,6 @@ import { eventually } from '../../support/eventually.ts';
 import type { Ground, GroundServer, Idc } from '../../support/ground.ts';
 import { type Brokers, DELAY_MS, type Handling, type Member, QUEUES, type Repair } from './brokers.ts';
 
-const LAST_STREAM_ID = '18446744073709551615-18446744073709551615';
 const HANG_STEP_MS = 100;
 /** The cases provoke problems on purpose. */
 const onEvent = (): void => undefined;
@@ -38,7 +37,7 @@ export function streamsOf(ground: Ground): Brokers {
       return member;
     },
     blockDelayed: async (topic) => {
-      const repairs = await Promise.all(groups.map((group) => exhaustQueues(ground, group, topic)));
+      const repairs = await Promise.all(groups.map((group) => overwriteQueues(ground, group, topic)));
       await eventually('a delayed message is accepted', () => send('idc-a', topic, { isDelayed: true }));
       return async () => {
         for (const repair of repairs) await repair();
@@ -99,12 +98,12 @@ async function masterOf(ground: Ground, name: string): Promise<GroundServer> {
   return server;
 }
 
-/** A Stream that has used its last possible id refuses every entry. */
-async function exhaustQueues(ground: Ground, group: string, topic: string): Promise<Repair> {
+/** Another program has put a string under each queue's key, so the master refuses every entry. */
+async function overwriteQueues(ground: Ground, group: string, topic: string): Promise<Repair> {
   const client = (await masterOf(ground, group)).redis.client();
   const keys = Array.from({ length: QUEUES }, (_, queue) => `pollux:${DEFAULT_CLUSTER}:{${topic}}:${queue}`);
-  for (const key of keys) await client.xsetid(key, LAST_STREAM_ID);
+  for (const key of keys) await client.multi().rename(key, `saved:${key}`).set(key, 'no Stream').exec();
   return async () => {
-    for (const key of keys) await client.xsetid(key, `${Date.now()}-0`);
+    for (const key of keys) await client.rename(`saved:${key}`, key);
   };
 }

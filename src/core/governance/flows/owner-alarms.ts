@@ -73,11 +73,11 @@ function untilRaised(before: Alarm | undefined, check: Check, nowMs: number): Al
 
 /** Reads the id of an alert that an earlier leader or worker raised. Null if it is not an alert to an owner. */
 function inheritedAlarm(id: string, nowMs: number): Alarm | null {
-  const [prefix, , cluster = '', application, first = '', second] = id.split('/');
+  const [prefix, , cluster = '', application, topic = '', consumerGroup] = id.split('/');
   const name = JUDGED_ALERTS.find((one) => one === prefix);
   if (name === undefined) return null;
-  const ofTopic = second === undefined ? { topic: first } : { topic: first, consumerGroup: second };
-  const names = GROUP_RULES.some((rule) => rule.name === name) ? { consumerGroup: first } : ofTopic;
+  const names =
+    consumerGroup === undefined ? { topic } : topic === '' ? { consumerGroup } : { topic, consumerGroup };
   const command = commandLine('flows', [], { application, cluster });
   return {
     name,

@@ -17,7 +17,10 @@ const highest = combined(Math.max);
 
 const sumOfRates = (rates: readonly Rate[]): Rate => ({
   perSecond: sum(rates, (rate) => rate.perSecond),
-  provenPerSecond: sum(rates, (rate) => rate.provenPerSecond),
+  // The sum of some groups would be compared with the traffic of all.
+  provenPerSecond: rates.some(({ perSecond, provenPerSecond }) => perSecond && provenPerSecond === null)
+    ? null
+    : sum(rates, (rate) => rate.provenPerSecond),
   changePerMinute: sum(rates, (rate) => rate.changePerMinute),
 });
 

@@ -37,13 +37,17 @@ const CASES: readonly Case[] = [
   ],
 ];
 
+const idsOf = ({ alerts }: Traffic): string[] => alerts.map(({ name, subject }) => alertId(name, subject));
+
 for (const [alert, bounds, provoke, message] of CASES)
-  test(`${alert} is raised within 35 s of its bound, and cleared after the repair`, () => {
+  test(`${alert} is raised within 35 s of its bound, outlasts an election, and is cleared after the repair`, () => {
     const traffic = new Traffic('S4', bounds);
     assert.deepEqual([...traffic.everRaised], []);
     provoke(traffic);
     assert.deepEqual(traffic.run(50).raised, [alert]);
     assert.match(traffic.alerts[0]?.message ?? '', message);
+    const ids = idsOf(traffic);
+    assert.deepEqual(idsOf(traffic.elect(ids).run(1)), ids);
     Object.assign(traffic.startConsumers().set({ writes: 2 }), {
       deadLetters: 0,
       overdueMs: 0,
@@ -80,10 +84,8 @@ test('an outage of the master is not taken for stopped producers', () => {
   assert.deepEqual([...traffic.run(15).set({ writes: 2 }).run(60).everRaised], []);
 });
 
-test('a raised alert outlasts an election and an outage of the master', () => {
+test('a raised alert outlasts an outage of the master', () => {
   const traffic = new Traffic('S4', { backlog: 20 }).stopConsumers().run(50);
-  const ids = traffic.alerts.map(({ name, subject }) => alertId(name, subject));
-  assert.deepEqual(traffic.elect(ids).run(1).raised, ['backlogTooLarge']);
   traffic.problem = 'connection refused';
   assert.deepEqual(traffic.run(300).raised, ['backlogTooLarge']);
 });
