@@ -161,9 +161,11 @@ groups:
             {{- with $labels.topic }}, topic {{ . }}{{ end }}
             {{- with $labels.consumer_group }}, consumer group {{ . }}{{ end }}.
           description: "`pollux alerts` prints it with its figures and the next step."
+          # An alert about a whole consumer group has no topic, and takes the cause from any of the group's topics.
           cause: >-
-            {{ with printf "pollux_flow_cause{job=%q, application=%q, topic=%q, consumer_group=%q}"
-            $labels.job $labels.application $labels.topic $labels.consumer_group | query }}
+            {{ $operator := "!=" }}{{ if $labels.topic }}{{ $operator = "=" }}{{ end -}}
+            {{ with printf "pollux_flow_cause{cause!='none', job=%q, application=%q, topic%s%q, consumer_group=%q}"
+            $labels.job $labels.application $operator $labels.topic $labels.consumer_group | query }}
             {{- . | first | label "cause" }}{{ end }}
 
   # The nodes themselves.
