@@ -69,7 +69,11 @@ export function rocketmqOf(ground: RocketmqGround): Brokers {
       const agent = agents[idc];
       joined += 1;
       const name = `member-${joined}`;
-      await agent.ask('workload', 'join', name, consumerGroup, topic);
+      // A JVM that is still loading its classes can exceed the client's 3 s for the first request, and then fails to start.
+      await eventually(`${name} starts`, async () => {
+        await agent.ask('workload', 'join', name, consumerGroup, topic);
+        return true;
+      });
       return {
         handled: () => agent.gotBy(name).length,
         handle: async (handling) => {

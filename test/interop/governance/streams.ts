@@ -7,14 +7,16 @@ import type { Ground, GroundServer, Idc } from '../../support/ground.ts';
 import { type Brokers, DELAY_MS, type Handling, type Member, QUEUES, type Repair } from './brokers.ts';
 
 const HANG_STEP_MS = 100;
+/** Thirty clients share this process, and the default poll of routes would take much of its time. */
+const POLL_MS = 10_000;
 /** The cases provoke problems on purpose. */
 const onEvent = (): void => undefined;
 
 export function streamsOf(ground: Ground): Brokers {
   const nodes = ground.tier.urls;
   const producers = {
-    'idc-a': new Producer({ nodes, idc: 'idc-a', onEvent }),
-    'idc-b': new Producer({ nodes, idc: 'idc-b', onEvent }),
+    'idc-a': new Producer({ nodes, idc: 'idc-a', onEvent, routePollMs: POLL_MS }),
+    'idc-b': new Producer({ nodes, idc: 'idc-b', onEvent, routePollMs: POLL_MS }),
   };
   const members: Member[] = [];
   const groups = ground.groups.map(({ name }) => name);
@@ -75,6 +77,7 @@ function startMember(nodes: readonly string[], idc: Idc, topic: string, consumer
     consumerGroup,
     member,
     maxInFlight: 1,
+    refreshMs: POLL_MS,
     handler,
     onEvent,
   });
