@@ -101,7 +101,7 @@ export class Producer<Schemas extends TopicSchemas = Record<never, never>> {
   #isAdmitting = false;
   #isClosed = false;
   #left: Promise<void> | null = null;
-  /** The number of calls for each topic. With one count, a producer that alternates topics would skip queues. */
+  /** A count of calls for each topic. With one count, a producer that alternates topics would skip queues. */
   readonly #turns = new Map<string, number>();
 
   /**
@@ -226,8 +226,9 @@ export class Producer<Schemas extends TopicSchemas = Record<never, never>> {
   }
 
   #nextTurn(topic: string): number {
-    const turn = (this.#turns.get(topic) ?? 0) + 1;
-    if (turn === 1 && this.#turns.size >= SDK_LIMITS.topicsPerClient) this.#turns.clear();
+    // Topics start at different counts, so that their first messages spread too.
+    const turn = (this.#turns.get(topic) ?? this.#turns.size) + 1;
+    if (!this.#turns.has(topic) && this.#turns.size >= SDK_LIMITS.topicsPerClient) this.#turns.clear();
     this.#turns.set(topic, turn);
     return turn;
   }
