@@ -34,6 +34,9 @@ before(async () => {
     const [master] = await pictures();
     return master?.settings['min-replicas-to-write'] === '2';
   });
+  await eventually('the first probe has made its user on the master', async () =>
+    JSON.stringify((await pictures())[0]).includes('user pollux-streams'),
+  );
   stateBefore = await state();
   serversBefore = await pictures();
 });
