@@ -115,11 +115,9 @@ const environmentSchema = z.strictObject({
 });
 
 /** No two such names give the same variable `POLLUX_TOKEN_OF_<ENVIRONMENT>`. */
-const environmentNameSchema = z
-  .string()
-  .regex(/^[a-z][a-z0-9-]{0,62}$/, {
-    error: 'a name of lower-case letters, digits and hyphens that begins with a letter',
-  });
+const environmentNameSchema = z.string().regex(/^[a-z][a-z0-9-]{0,62}$/, {
+  error: 'a name of lower-case letters, digits and hyphens that begins with a letter',
+});
 
 export const applicationFileSchema = applicationDeclarationSchema
   .extend({

@@ -153,7 +153,6 @@ const planSchema = z.object({
   isPlan: z.boolean(),
   changes: z.array(changeSchema).meta({ description: 'what is already as declared is not listed' }),
 });
-export type ApplicationPlan = z.infer<typeof planSchema>;
 
 const summarySchema = z.object({
   cluster: knownNameSchema,

@@ -366,12 +366,12 @@ const adopt = (register: Register): Command =>
   );
 
 /** Returns a failure if refusing undeclared consumer groups might stop an application in any cluster, or else null. */
-export async function objectionToRefusing(invocation: Invocation): Promise<Outcome | null> {
+export async function objectionToRefusing(invocation: Invocation, isChecked = true): Promise<Outcome | null> {
   const { client, paint, progress } = invocation;
   const query = { cluster: invocation.cluster };
   const before = await progress.during('asking for the policy', client.call('consumerGroupList', { query }));
   if (!before.ok) return failureOutcome(before.failure);
-  if (before.value.refusesUndeclared !== false) return null;
+  if (!isChecked || before.value.refusesUndeclared !== false) return null;
   const groups = await progress.during('asking for the clusters', client.call('groupList', {}));
   if (!groups.ok) return failureOutcome(groups.failure);
   for (const cluster of new Set(groups.value.groups.map((group) => group.cluster))) {
@@ -398,7 +398,7 @@ const undeclared = (register: Register): Command =>
     async (invocation, { positionals: [policy], options: { force = false } }) => {
       const { client, progress } = invocation;
       const refusesUndeclared = policy === 'refuse';
-      const against = refusesUndeclared && !force ? await objectionToRefusing(invocation) : null;
+      const against = await objectionToRefusing(invocation, refusesUndeclared && !force);
       if (against !== null) return against;
       const answer = await progress.during(
         'changing the policy',

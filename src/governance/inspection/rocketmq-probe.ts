@@ -9,6 +9,7 @@ import type { Usage } from '../../core/governance/inspection/probes.ts';
 import { type Result, refused } from '../../core/primitives/refusal.ts';
 import type { AdminConnection } from '../../rocketmq/client/admin-connection.ts';
 import { ADMIN_REQUEST } from '../../rocketmq/wire/codes.ts';
+import { queueEntriesSchema } from '../../rocketmq/wire/messages/admin.ts';
 import type { Attempt } from './attempt.ts';
 
 const runtimeSchema = z.object({
@@ -17,7 +18,6 @@ const runtimeSchema = z.object({
     putMessageDistributeTime: z.string().optional(),
   }),
 });
-const queueEntriesSchema = z.object({ queueData: z.array(z.object({ physicOffset: z.coerce.string() })) });
 
 /** The broker's histogram of its last minute's writes, such as `[<=0ms]:7 [0~10ms]:2 … [500ms~1s]:0 [1~2s]:0`. */
 function slowShareOf(histogram: string): number | null {
@@ -72,7 +72,7 @@ async function sendAndRead(master: AdminConnection, topic: string, wallMs: numbe
     fields: { ...queue, index: index.value, count: 1 },
   });
   if (!entries.ok) return entries;
-  const offset = entries.value.queueData[0]?.physicOffset ?? '-1';
+  const offset = entries.value.queueData[0]?.physicOffset ?? -1;
   const message = await master.ask({ code: ADMIN_REQUEST.viewMessage, fields: { topic, offset } });
   return !message.ok || message.value.includes(body)
     ? message

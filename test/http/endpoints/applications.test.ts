@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { afterEach, describe, it } from 'node:test';
-import type { ApplicationPlan } from '../../../src/contract/applications.ts';
+import type { AnswerOf } from '../../../src/contract/endpoints.ts';
 import { ENDPOINTS } from '../../../src/contract/endpoints.ts';
 import { siteName } from '../../../src/core/primitives/identifiers.ts';
 import { accepted, type Result, refused } from '../../../src/core/primitives/refusal.ts';
@@ -21,7 +21,7 @@ const BILLING = { name: 'billing', topics: ['paid'], maxInFlight: 8, bounds: { b
 const HEAD = { name: 'shop', owner: 'team-shop', contact: '#shop', businessLine: 'retail', class: 'S1' };
 const SHOP = { ...HEAD, topics: [PAID], consumerGroups: [BILLING] };
 
-const lines = ({ changes }: ApplicationPlan): string[] =>
+const lines = ({ changes }: AnswerOf<'applicationPlan'>): string[] =>
   changes.map(({ action, name, outcome = '' }) => `${action} ${name} ${outcome}`.trim());
 
 async function open(governance = IDLE_GOVERNANCE) {

@@ -64,9 +64,13 @@ function topicRate(joined: JoinedTopic, owner: Owner, nowMs: number): TopicRate 
   };
 }
 
+/** A group without a reader harms nobody until a message waits, so it follows every flow that is behind. */
+const rankOf = ({ figures: { cause, backlog } }: Flow): number =>
+  cause === 'noReader' && backlog === 0 ? CAUSES.indexOf('none') - 0.5 : CAUSES.indexOf(cause);
+
 /** Flows that keep up are sorted by name, so that their rows do not jump with every sample. */
 const worstFirst = (one: Flow, other: Flow): number =>
-  CAUSES.indexOf(one.figures.cause) - CAUSES.indexOf(other.figures.cause) ||
+  rankOf(one) - rankOf(other) ||
   (one.figures.cause === 'none' ? 0 : other.figures.backlog - one.figures.backlog) ||
   (flowKey(one) < flowKey(other) ? -1 : 1);
 
