@@ -1,5 +1,6 @@
 /** The ways in which traffic is broken. Each case has an application of its own, with only the bound that it passes. */
 import type { Cause } from '../../../src/core/primitives/backlog-causes.ts';
+import { eventually } from '../../support/eventually.ts';
 import type { Application, Settings } from './application.ts';
 import { DELAY_MS, type Repair } from './brokers.ts';
 
@@ -93,6 +94,10 @@ export const CASES: readonly Case[] = [
     cause: 'catchingUp',
     provoke: async (application) => {
       await application.pause();
+      await eventually(
+        'a sample shows the pause',
+        async () => (await application.flow())?.cause === 'paused',
+      );
       await application.handle(200);
       await application.burst(300);
       await application.resume();

@@ -53,6 +53,25 @@ export function queueCause(
   return backlog <= (speeds.consumedPerSecond * ordinaryMs) / 1_000 ? 'none' : trendOf(speeds);
 }
 
+/**
+ * A member with few threads works off one queue's backlog before the next. While it does, its other queues stand still
+ * because it is busy, and not because it is stuck.
+ */
+export function withBusyReaders(queues: readonly FlowQueue[]): readonly FlowQueue[] {
+  if (!queues.some(({ cause }) => cause === 'stuck')) return queues;
+  const busy = new Set(
+    queues
+      .filter(({ cause, stalledMs }) => (cause === 'slow' || cause === 'catchingUp') && stalledMs === 0)
+      .flatMap(({ readers }) => readers ?? [])
+      .map(({ member }) => member),
+  );
+  return queues.map((one) =>
+    one.cause === 'stuck' && one.readers?.some(({ member }) => busy.has(member))
+      ? { ...one, cause: 'slow' }
+      : one,
+  );
+}
+
 /** The figures of several queues together. */
 export function totalOf(queues: readonly FlowQueue[]): Figures {
   const speeds = {

@@ -1,7 +1,7 @@
 /** Joins what each master shows of a topic or a flow into one picture. */
 import { pushTo } from '../../routing/allocate.ts';
 import type { Reader, Reading } from '../readings.ts';
-import { drainMsOf, type FlowQueue, queueCause, totalOf } from './causes.ts';
+import { drainMsOf, type FlowQueue, queueCause, totalOf, withBusyReaders } from './causes.ts';
 import type { ConsumerTrack, MasterTrack, TopicTrack } from './master-track.ts';
 import { leastOf, mostOf, NO_METER, rateOf, sumOf } from './meter.ts';
 import type { Figures, FlowName, QueuePlace, TopicName, TopicRate } from './views.ts';
@@ -100,7 +100,7 @@ function membersOf(parts: readonly FlowPart[]): Reader[] | null {
 }
 
 function joinFlow(name: FlowName, parts: readonly FlowPart[]): Flow {
-  const queues = parts.flatMap(flowQueues);
+  const queues = withBusyReaders(parts.flatMap(flowQueues));
   const consumers = parts.map(({ consumer }) => consumer);
   const sampling = samplingOf(parts, ({ consumer }) => consumer.atMs);
   const sinceReadMs = sampling.newestAtMs - (mostOf(consumers, (one) => one.readAtMs) ?? -Infinity);

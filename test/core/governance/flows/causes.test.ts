@@ -31,6 +31,13 @@ test('a reader that acknowledges nothing is stuck, and is named', () => {
   );
 });
 
+test('a queue is not stuck while its reader works off another one, but is afterwards', () => {
+  const traffic = new Traffic().set({ reads: 0 }).run(100);
+  traffic.queues[0].reads = 7;
+  assert.equal(traffic.run(25).flow.cause, 'catchingUp');
+  assert.equal(traffic.run(30).flow.cause, 'stuck');
+});
+
 test('a slow reader has no time to zero, and one that catches up has the true one', () => {
   const traffic = new Traffic().set({ reads: 1 }).run(100);
   assert.deepEqual([traffic.flow.cause, traffic.flow.timeToZeroMs], ['slow', null]);
