@@ -1,7 +1,7 @@
 /**
  * Counts long backlogs of Streams. Redis before 7.4 does not replicate the counter behind its own `lag`, so entries are
  * counted. Each count leaves a mark, and the next sample counts only the entries that the group has read since. So a
- * backlog that stands still costs nothing, however long it is.
+ * backlog that nobody reads costs nothing, however long it is.
  */
 import pLimit from 'p-limit';
 import { z } from 'zod';

@@ -54,7 +54,7 @@ export function queueCause(
 }
 
 /**
- * A member with few threads works off one queue's backlog before the next. While it does, its other queues stand still
+ * A member with few threads works off one queue's backlog before the next. While it does, its other queues stall
  * because it is busy, and not because it is stuck.
  */
 export function withBusyReaders(queues: readonly FlowQueue[]): readonly FlowQueue[] {

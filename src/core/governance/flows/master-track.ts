@@ -1,5 +1,5 @@
 /**
- * What the successive readings of one broker group show: rates, and how long something has stood still. Such durations
+ * What the successive readings of one broker group show: rates, and how long a queue has stalled. Such durations
  * are sums of the intervals that were observed, so the time of a failover or an outage is never part of them.
  */
 import type { ConsumerReading, QueuePosition, Reading, TopicReading } from '../readings.ts';
