@@ -103,7 +103,7 @@ const clientLines = ({ sessions, feeds, settings }: ServerProcess): Lines => [
   `maxclients:${settings.text('maxclients')}`,
 ];
 
-const SECTIONS: readonly (readonly [
+export const SECTIONS: readonly (readonly [
   name: string,
   title: string,
   lines: (process: ServerProcess) => Lines,

@@ -15,6 +15,8 @@ import { isAtLeast, type MasterAddress, parseServerFile, type ServerFile } from 
 export type Pace = { transferMs(): number; loadMs(): number };
 
 export type ModelServerOptions = {
+  /** All servers of a run have the same one; loopback by default. */
+  readonly ip?: string;
   readonly port: number;
   readonly place: Place;
   readonly pace: Pace;
@@ -26,6 +28,8 @@ export type ModelServerOptions = {
   readonly hasFile?: boolean;
   /** Its file can't be written. */
   readonly readOnlyFile?: boolean;
+  /** Answers `INFO` in place of `infoText`. */
+  readonly info?: (process: ServerProcess, sections: readonly string[]) => string;
 };
 
 type Saved = { readonly writes: readonly Write[]; readonly replicationId: string; readonly offset: bigint };
@@ -41,8 +45,10 @@ export class ModelServer {
   readonly network: Network;
   readonly journal: Journal;
   readonly place: Place;
+  readonly ip: string;
   readonly port: number;
   readonly pace: Pace;
+  readonly info: ModelServerOptions['info'];
   version: string;
   /** From 7.2 on `WAIT` covers only the last write of its own connection. */
   readonly waitsForOwnWrites: boolean;
@@ -87,7 +93,9 @@ export class ModelServer {
     this.network = world.network;
     this.journal = world.journal;
     this.#others = world.servers;
+    this.ip = options.ip ?? '127.0.0.1';
     this.port = options.port;
+    this.info = options.info;
     this.place = options.place;
     this.pace = options.pace;
     this.version = options.version ?? '7.0.15';
@@ -100,7 +108,7 @@ export class ModelServer {
   }
 
   get address(): string {
-    return `127.0.0.1:${this.port}`;
+    return `${this.ip}:${this.port}`;
   }
 
   /** What runs now; only for looking at it. */

@@ -6,7 +6,7 @@ import type { Place } from './network.ts';
 import { type StreamEntry, wireWords, wordsOfWrite } from './replication-stream.ts';
 import { ErrorReply } from './reply.ts';
 
-function wordsOf({ kind, write }: StreamEntry): readonly string[] {
+export function wordsOf({ kind, write }: StreamEntry): readonly string[] {
   switch (kind) {
     case 'write':
       return wordsOfWrite(write);

@@ -217,7 +217,7 @@ export class ReplicaFeeds {
     const now = this.#process.nowMs();
     return [...this.#feeds.values()].map(({ session, state, ackOffset, ackMs }, index) => {
       const lag = Math.floor((now - ackMs) / 1_000);
-      return `slave${index}:ip=127.0.0.1,port=${session.listeningPort},state=${STATE_NAMES[state]},offset=${ackOffset},lag=${lag}`;
+      return `slave${index}:ip=${this.#process.host.ip},port=${session.listeningPort},state=${STATE_NAMES[state]},offset=${ackOffset},lag=${lag}`;
     });
   }
 }

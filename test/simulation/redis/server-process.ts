@@ -19,7 +19,7 @@ import { Session } from './session.ts';
 import { Waiters } from './waiters.ts';
 
 const CRON_MS = 1_000;
-const FIRST_DAY_MS = Date.UTC(2026, 0, 1);
+export const FIRST_DAY_MS = Date.UTC(2026, 0, 1);
 /** A server that is to save takes a snapshot so often, whatever its rules say in detail. */
 const SNAPSHOT_SECONDS = 2;
 

@@ -2,7 +2,7 @@
 import type { Command } from '../../../../src/redis/connections.ts';
 import { DATA_COMMANDS } from '../command-table.ts';
 import { infoText } from '../info-text.ts';
-import { type AnyReply, ErrorReply, type NIL, OK } from '../reply.ts';
+import { type AnyReply, ErrorReply, NIL, OK } from '../reply.ts';
 import type { ServerProcess } from '../server-process.ts';
 import type { Session } from '../session.ts';
 import { runAccessCommand } from './access-commands.ts';
@@ -38,7 +38,7 @@ export function runCommand(
     case 'auth':
       return authenticate(process, session, command);
     case 'info':
-      return infoText(process, command.slice(1));
+      return (process.host.info ?? infoText)(process, command.slice(1));
     case 'multi':
       if (session.transaction !== null) return new ErrorReply('ERR MULTI calls can not be nested');
       session.transaction = [];
@@ -56,7 +56,7 @@ export function runCommand(
       });
       return OK;
     case 'get':
-      return process.read(first);
+      return process.read(first) ?? NIL;
     case 'exists':
       return command.slice(1).filter((key) => process.data.keyspace.has(key) || process.read(key) !== null)
         .length;

@@ -17,6 +17,8 @@ export class DataStore {
   readonly #scripts = new Map<string, string>();
   readonly #blocked = new Map<Session, Command>();
   #effects: Effect[] = [];
+  /** False after a script's `redis.set_repl(redis.REPL_NONE)`. Such a script has to undo what it writes meanwhile. */
+  #isReplicating = true;
 
   constructor(process: ServerProcess) {
     this.#process = process;
@@ -49,9 +51,10 @@ export class DataStore {
     const isReadOnly = /^#!.*no-writes/.test(source);
     const refusal = source.startsWith('#!') && !isReadOnly ? this.#process.writeRefusal() : null;
     const call = (command: Command): AnyReply => this.#callFromScript(session, command, isReadOnly);
-    return (
-      refusal ?? runLua(source, words.slice(0, Number(second)), words.slice(Number(second)), call) ?? NIL
-    );
+    const reply =
+      refusal ?? runLua(source, words.slice(0, Number(second)), words.slice(Number(second)), call);
+    this.#isReplicating = true;
+    return reply ?? NIL;
   }
 
   /** Makes one write of all that a command, script or transaction has changed. False if that is nothing. */
@@ -73,6 +76,15 @@ export class DataStore {
 
   #callFromScript(session: Session, command: Command, isReadOnly: boolean): AnyReply {
     const name = fullName(command);
+    if (name === 'set_repl') {
+      this.#isReplicating = command[1] === 'all';
+      return OK;
+    }
+    if (name === 'publish') {
+      // Like a ping, a message moves the offset and is stored nowhere.
+      this.#process.produce('ping', null);
+      return 0;
+    }
     const facts = factsOf(name);
     if (facts === null) throw new Error(`a script calls ${name}, which the model does not know`);
     if (isReadOnly && facts.isWrite)
@@ -90,7 +102,7 @@ export class DataStore {
       nowMs: this.#process.timeOfDayMs(),
       change: (effect) => {
         keyspace.apply(effect);
-        this.#effects.push(effect);
+        if (this.#isReplicating) this.#effects.push(effect);
       },
     };
     try {

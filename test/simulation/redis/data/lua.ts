@@ -43,6 +43,9 @@ local call, protected = ...
 redis = {
   call = call,
   pcall = protected,
+  set_repl = function(targets) call('set_repl', targets) end,
+  REPL_NONE = 'none',
+  REPL_ALL = 'all',
   error_reply = function(text) return {err = text} end,
   status_reply = function(text) return {ok = text} end,
 }
