@@ -18,15 +18,32 @@ export type Outcome = {
   readonly comparedWith: string;
   /** Whatever else helps to judge the figure; numbers carry their unit in the name. */
   readonly details: Readonly<Record<string, unknown>>;
+  /** The details for people. Without `--json` it is printed in their place. */
+  readonly table?: string;
 };
 
 /** `tiny` goes through the same motions within seconds, for the test that the motions work; its figures mean nothing. */
 export type Size = 'full' | 'tiny';
 
+/** What the command line asks of a benchmark with parts. Null leaves a size to the benchmark. */
+export type Selection = {
+  readonly parts: readonly string[];
+  /** The length of a window. */
+  readonly seconds: number | null;
+  /** How many windows or faults a median is taken of. */
+  readonly rounds: number | null;
+  /** The number of model groups. */
+  readonly groups: number | null;
+  /** Leaves the peer out, so the goals that compare with it are not met. */
+  readonly alone: boolean;
+};
+
 export type Benchmark = {
   readonly summary: string;
   /** Programs of others that have to be on the path; `tools.ts` knows where they come from. */
   readonly needs?: readonly string[];
+  /** The names that `--only` takes. */
+  readonly parts?: readonly string[];
   /** `progress` takes lines for whoever waits; the result is the value. */
-  readonly measure: (size: Size, progress: Progress) => Promise<Outcome>;
+  readonly measure: (size: Size, progress: Progress, selection: Selection) => Promise<Outcome>;
 };

@@ -8,6 +8,7 @@ import { core } from './core.ts';
 import { election } from './election.ts';
 import { etcdCommits } from './etcd-commits.ts';
 import { failover } from './failover.ts';
+import { fleet } from './fleet.ts';
 import { governance } from './governance.ts';
 import { heap } from './heap.ts';
 import { mass } from './mass.ts';
@@ -21,6 +22,7 @@ import { sampler } from './sampler.ts';
 import { sdk } from './sdk.ts';
 import { sentinel } from './sentinel.ts';
 import { state } from './state.ts';
+import { watching } from './watching.ts';
 
 export const BENCHMARKS: Readonly<Record<string, Benchmark>> = {
   routes,
@@ -30,6 +32,8 @@ export const BENCHMARKS: Readonly<Record<string, Benchmark>> = {
   failover,
   partition,
   mass,
+  watching,
+  fleet,
   core,
   allocation,
   memory,

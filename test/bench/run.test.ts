@@ -24,7 +24,13 @@ async function run(...words: readonly string[]): Promise<Ended> {
 }
 
 test('what is no benchmark ends with 2 and the names of those that are', async () => {
-  for (const words of [['constructor'], [], ['routes', 'commits'], ['routes', '--jsno']]) {
+  for (const words of [
+    ['constructor'],
+    [],
+    ['routes', 'commits'],
+    ['routes', '--jsno'],
+    ['watching', '--only', '41'],
+  ]) {
     const { code, stdout, stderr } = await run(...words);
     assert.equal(code, 2, words.join(' '));
     assert.equal(stdout, '');

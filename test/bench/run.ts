@@ -5,53 +5,95 @@
  */
 import { availableParallelism, cpus } from 'node:os';
 import { parseArgs } from 'node:util';
-import type { Outcome, Size } from './benchmark.ts';
+import type { Benchmark, Outcome, Selection, Size } from './benchmark.ts';
 import { BENCHMARKS } from './catalogue.ts';
 import { rounded } from './samples.ts';
 import { needPrograms } from './tools.ts';
 
 const EXIT_USAGE = 2;
+const SELECTING =
+  '       watching and fleet also take [--only PART,...] [--seconds N] [--rounds N] [--groups N] [--alone]';
 
 function usage(problem: string): never {
   const names = Object.entries(BENCHMARKS).map(([name, { summary }]) => `  ${name.padEnd(18)}${summary}`);
   process.stderr.write(
-    `${problem}\nusage: npm run -s bench -- NAME [--json] [--tiny]\n${names.join('\n')}\n`,
+    `${problem}\nusage: npm run -s bench -- NAME [--json] [--tiny]\n${SELECTING}\n${names.join('\n')}\n`,
   );
   process.exit(EXIT_USAGE);
 }
 
-function parse(): { readonly name: string; readonly json: boolean; readonly size: Size } {
+type Asked = {
+  readonly name: string;
+  readonly benchmark: Benchmark;
+  readonly json: boolean;
+  readonly size: Size;
+  readonly selection: Selection;
+};
+
+function countOf(option: string, text: string | undefined): number | null {
+  if (text === undefined) return null;
+  return /^[1-9]\d*$/.test(text)
+    ? Number(text)
+    : usage(`--${option} takes a positive whole number, not '${text}'`);
+}
+
+function parse(): Asked {
   try {
     const { values, positionals } = parseArgs({
       options: {
         json: { type: 'boolean', default: false },
         /** Small sizes: shows that a benchmark runs, not how fast. */
         tiny: { type: 'boolean', default: false },
+        only: { type: 'string' },
+        seconds: { type: 'string' },
+        rounds: { type: 'string' },
+        groups: { type: 'string' },
+        alone: { type: 'boolean' },
       },
       allowPositionals: true,
     });
     const [name, ...more] = positionals;
     if (name === undefined || more.length > 0) return usage('exactly one benchmark is run at a time');
-    return { name, json: values.json, size: values.tiny ? 'tiny' : 'full' };
+    const benchmark = Object.hasOwn(BENCHMARKS, name) ? BENCHMARKS[name] : undefined;
+    if (benchmark === undefined) return usage(`there is no benchmark '${name}'`);
+    const { json, tiny, ...selecting } = values;
+    const { parts: known = [] } = benchmark;
+    const [option] = Object.keys(selecting);
+    if (known.length === 0 && option !== undefined) return usage(`${name} does not take --${option}`);
+    const parts = values.only?.split(',') ?? known;
+    const unknown = parts.find((part) => !known.includes(part));
+    if (unknown !== undefined) return usage(`${name} has no part '${unknown}'; it has ${known.join(', ')}`);
+    const selection = {
+      parts,
+      seconds: countOf('seconds', values.seconds),
+      rounds: countOf('rounds', values.rounds),
+      groups: countOf('groups', values.groups),
+      alone: values.alone === true,
+    };
+    return { name, benchmark, json, size: tiny ? 'tiny' : 'full', selection };
   } catch (error) {
     return usage(error instanceof Error ? error.message : String(error));
   }
 }
 
-function print(name: string, { figure, peer, ratio, unit, met, goal, comparedWith, details }: Outcome): void {
+const shown = (value: number, unit = ''): string =>
+  Number.isNaN(value) ? 'not measured' : `${rounded(value)} ${unit}`.trimEnd();
+
+function print(name: string, outcome: Outcome): void {
+  const { figure, peer, ratio, unit, met, goal, comparedWith, details, table } = outcome;
   const lines = [
-    `${name}: ${rounded(figure)} ${unit}`,
-    `  compared with ${comparedWith}: ${rounded(peer)} ${unit}`,
-    `  ratio ${rounded(ratio)}`,
+    `${name}: ${shown(figure, unit)}`,
+    `  compared with ${comparedWith}: ${shown(peer, unit)}`,
+    `  ratio ${shown(ratio)}`,
     `  goal ${met ? 'met' : 'NOT MET'}: ${goal}`,
-    ...Object.entries(details).map(([key, value]) => `  ${key}: ${JSON.stringify(value)}`),
+    ...(
+      table?.split('\n') ?? Object.entries(details).map(([key, value]) => `${key}: ${JSON.stringify(value)}`)
+    ).map((line) => `  ${line}`),
   ];
   process.stdout.write(`${lines.join('\n')}\n`);
 }
 
-const { name, json, size } = parse();
-const benchmark = Object.hasOwn(BENCHMARKS, name) ? BENCHMARKS[name] : undefined;
-if (benchmark === undefined) usage(`there is no benchmark '${name}'`);
+const { name, benchmark, json, size, selection } = parse();
 
 const startedMs = performance.now();
 const progress = (line: string): void => {
@@ -64,9 +106,9 @@ try {
   process.stderr.write(`${name}: ${error instanceof Error ? error.message : String(error)}\n`);
   process.exit(1);
 }
-const outcome = await benchmark.measure(size, progress);
+const outcome = await benchmark.measure(size, progress, selection);
 const machine = `${availableParallelism()} x ${cpus()[0]?.model.trim() ?? 'unknown processor'}, Node ${process.version}`;
-const { figure, peer, ratio, ...rest } = outcome;
+const { figure, peer, ratio, table: _forPeople, ...rest } = outcome;
 if (json) {
   const numbers = { figure: rounded(figure), peer: rounded(peer), ratio: rounded(ratio) };
   process.stdout.write(`${JSON.stringify({ name, size, ...numbers, ...rest, machine })}\n`);

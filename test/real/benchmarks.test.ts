@@ -23,6 +23,8 @@ const BY_HAND_ONLY: readonly string[] = [
   'failover',
   'partition',
   'mass',
+  'watching',
+  'fleet',
   'rocketmq',
   'rocketmq-failover',
   'sampler',

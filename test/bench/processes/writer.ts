@@ -8,13 +8,14 @@ import { writeFileSync } from 'node:fs';
 import { z } from 'zod';
 import { clientThroughPollux } from '../writing/through-pollux.ts';
 import { clientThroughSentinel } from '../writing/through-sentinel.ts';
+import { clientThroughSwitches } from '../writing/through-switches.ts';
 import type { WritingClient } from '../writing/writing-client.ts';
 import { answerQuestions } from './forked.ts';
 
 const through = z.discriminatedUnion('kind', [
   z.strictObject({ kind: z.literal('pollux'), nodes: z.array(z.url()), idc: z.string() }),
   z.strictObject({
-    kind: z.literal('sentinel'),
+    kind: z.enum(['sentinel', 'switches']),
     sentinels: z.array(z.strictObject({ host: z.string(), port: z.int() })),
     waitCount: z.int().min(0),
   }),
@@ -30,8 +31,8 @@ const question = z.discriminatedUnion('ask', [
     lanesPerTarget: z.int().min(1),
     pauseMs: z.number(),
   }),
-  /** Gaps are measured from now on. */
-  z.strictObject({ ask: z.literal('mark') }),
+  /** Gaps are measured from now on. With `clips` the first one begins now, not at the last acknowledgement. */
+  z.strictObject({ ask: z.literal('mark'), clips: z.boolean() }),
   z.strictObject({ ask: z.literal('gaps') }),
   z.strictObject({ ask: z.literal('stop'), idsFile: z.string() }),
 ]);
@@ -48,6 +49,7 @@ type Target = {
 
 /** A lane that got no acknowledgement does not try again in the same moment. */
 const AFTER_FAILURE_MS = 10;
+const SENTINEL_CLIENTS = { sentinel: clientThroughSentinel, switches: clientThroughSwitches } as const;
 const BODY = 'x'.repeat(100);
 
 const pause = (ms: number): Promise<void> => new Promise((done) => setTimeout(done, ms));
@@ -91,7 +93,7 @@ async function start({
   const client =
     way.kind === 'pollux'
       ? clientThroughPollux(way.nodes, way.idc)
-      : clientThroughSentinel(way.sentinels, way.waitCount);
+      : SENTINEL_CLIENTS[way.kind](way.sentinels, way.waitCount);
   const targets = names.map((target) => ({
     name: target,
     acknowledged: [],
@@ -118,7 +120,10 @@ answerQuestions(question, async (asked) => {
   const { client, targets, lanes } = writing;
   switch (asked.ask) {
     case 'mark':
-      for (const target of targets) target.longestGapMs = 0;
+      for (const target of targets) {
+        target.longestGapMs = 0;
+        if (asked.clips) target.lastMs = performance.now();
+      }
       return { marked: true };
     case 'gaps':
       return {

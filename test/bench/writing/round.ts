@@ -3,6 +3,7 @@ import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { z } from 'zod';
+import { WAIT_LIMIT_MS } from '../../support/eventually.ts';
 import { type Forked, forkBeside } from '../processes/forked.ts';
 import { readBack, type System } from './system.ts';
 
@@ -16,7 +17,8 @@ const startedSchema = z.object({ started: z.literal(true) });
 const markedSchema = z.object({ marked: z.literal(true) });
 
 export type Writer = {
-  mark(): Promise<void>;
+  /** With `clips` the first gap begins at the mark, not at the last acknowledgement before it. */
+  mark(options?: { readonly clips: boolean }): Promise<void>;
   /** Longest time without an acknowledgement since the mark, of each target. */
   gaps(): Promise<z.infer<typeof gapsSchema>>;
   /** Ids of what was acknowledged. */
@@ -35,7 +37,7 @@ let lastWriter = 0;
 
 /** A writer that has had an acknowledgement from every target. `under` is a command line that runs the writer's. */
 export async function startWriter(
-  system: System,
+  system: Pick<System, 'targets' | 'through'>,
   idc: string,
   load: Load,
   under: (line: readonly string[]) => readonly string[] = (line) => line,
@@ -50,14 +52,18 @@ export async function startWriter(
   };
   const { targets } = system;
   try {
-    await forked.ask({ ask: 'start', name, through: system.through(idc), targets, ...load }, startedSchema);
+    await forked.ask(
+      { ask: 'start', name, through: system.through(idc), targets, ...load },
+      startedSchema,
+      WAIT_LIMIT_MS,
+    );
   } catch (error) {
     await end();
     throw error;
   }
   return {
-    mark: async () => {
-      await forked.ask({ ask: 'mark' }, markedSchema);
+    mark: async ({ clips } = { clips: false }) => {
+      await forked.ask({ ask: 'mark', clips }, markedSchema);
     },
     gaps: () => forked.ask({ ask: 'gaps' }, gapsSchema),
     stop: async () => {

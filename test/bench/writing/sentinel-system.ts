@@ -50,22 +50,27 @@ async function startGroup(
   return { name, servers };
 }
 
-const sentinelConfig = (groups: readonly Group[]): string[] =>
-  groups.flatMap(({ name, servers }) => [
-    `sentinel monitor ${name} ${servers[0]?.redis.address.replace(':', ' ')} ${QUORUM}`,
-    `sentinel down-after-milliseconds ${name} ${DOWN_AFTER_MS}`,
-    `sentinel failover-timeout ${name} ${FAILOVER_TIMEOUT_MS}`,
-    `sentinel parallel-syncs ${name} 1`,
-  ]);
+export const monitorLines = (name: string, masterAddress: string): string[] => [
+  `sentinel monitor ${name} ${masterAddress.replace(':', ' ')} ${QUORUM}`,
+  `sentinel down-after-milliseconds ${name} ${DOWN_AFTER_MS}`,
+  `sentinel failover-timeout ${name} ${FAILOVER_TIMEOUT_MS}`,
+  `sentinel parallel-syncs ${name} 1`,
+];
 
-const addressOf = ({ address, port }: RedisServer): { readonly host: string; readonly port: number } => ({
+const sentinelConfig = (groups: readonly Group[]): string[] =>
+  groups.flatMap(({ name, servers }) => monitorLines(name, servers[0]?.redis.address ?? ''));
+
+export const addressOf = ({
+  address,
+  port,
+}: RedisServer): { readonly host: string; readonly port: number } => ({
   host: address.slice(0, address.lastIndexOf(':')),
   port,
 });
 
 const wordsOf = (answer: unknown): readonly string[] => (Array.isArray(answer) ? answer.map(String) : []);
 
-const pairs = (answer: unknown): ReadonlyMap<string, string> => {
+export const pairs = (answer: unknown): ReadonlyMap<string, string> => {
   const words = wordsOf(answer);
   return new Map(words.flatMap((word, at) => (at % 2 === 0 ? [[word, words[at + 1] ?? '']] : [])));
 };

@@ -11,7 +11,8 @@ import type { RedisServer } from '../../support/redis-server.ts';
 export type Through =
   | { readonly kind: 'pollux'; readonly nodes: readonly string[]; readonly idc: string }
   | {
-      readonly kind: 'sentinel';
+      /** `switches` is the client for many masters, `through-switches.ts`. */
+      readonly kind: 'sentinel' | 'switches';
       readonly sentinels: readonly { readonly host: string; readonly port: number }[];
       readonly waitCount: number;
     };
@@ -69,14 +70,19 @@ async function readStream(client: Redis, key: string, found: Set<string>): Promi
   }
 }
 
+/** Adds the ids of the messages that one server holds of a target to `found`. */
+export async function readTarget(client: Redis, target: string, found: Set<string>): Promise<void> {
+  for (let queue = 0; queue < QUEUES; queue += 1)
+    await readStream(client, streamKey('default', target, queue), found);
+}
+
 /** Ids of all messages that the masters of today hold. */
 export async function readBack(system: System): Promise<ReadonlySet<string>> {
   const found = new Set<string>();
   for (const target of system.targets) {
     const { redis } = await system.masterOf(target);
     const client = redis.client({ commandTimeout: ANSWER_TIMEOUT_MS });
-    for (let queue = 0; queue < QUEUES; queue += 1)
-      await readStream(client, streamKey('default', target, queue), found);
+    await readTarget(client, target, found);
     client.disconnect();
   }
   return found;

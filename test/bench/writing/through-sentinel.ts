@@ -22,6 +22,32 @@ const QUEUES = 4;
 
 export type Address = { readonly host: string; readonly port: number };
 
+/** Appends a message to the queue whose turn it is, and waits for `waitCount` slaves. */
+export async function writeAndWait(
+  client: Redis,
+  { name, turn, waitCount }: { readonly name: string; readonly turn: number; readonly waitCount: number },
+  { id, body }: { readonly id: string; readonly body: string },
+): Promise<Written> {
+  const write = ['*', 'id', id, 'body', body] as const;
+  const key = streamKey('default', name, turn % QUEUES);
+  try {
+    if (waitCount === 0) {
+      await client.xadd(key, ...write);
+      return 'acknowledged';
+    }
+    const pipeline = client
+      .pipeline()
+      .xadd(key, ...write)
+      .wait(waitCount, WAIT_MS);
+    const [added, waited] = (await pipeline.exec()) ?? [];
+    if (added === undefined || added[0] !== null) return 'unknown';
+    const replicas = waited?.[0] === null ? waited[1] : 0;
+    return typeof replicas === 'number' && replicas >= waitCount ? 'acknowledged' : 'unknown';
+  } catch {
+    return 'unknown';
+  }
+}
+
 export function clientThroughSentinel(sentinels: readonly Address[], waitCount: number): WritingClient {
   const clients = new Map<string, Redis>();
   let turn = 0;
@@ -46,27 +72,9 @@ export function clientThroughSentinel(sentinels: readonly Address[], waitCount: 
     return client;
   };
   return {
-    write: async (name, { id, body }): Promise<Written> => {
+    write: (name, message) => {
       turn += 1;
-      const client = clientOf(name);
-      const write = ['*', 'id', id, 'body', body] as const;
-      const key = streamKey('default', name, turn % QUEUES);
-      try {
-        if (waitCount === 0) {
-          await client.xadd(key, ...write);
-          return 'acknowledged';
-        }
-        const pipeline = client
-          .pipeline()
-          .xadd(key, ...write)
-          .wait(waitCount, WAIT_MS);
-        const [added, waited] = (await pipeline.exec()) ?? [];
-        if (added === undefined || added[0] !== null) return 'unknown';
-        const replicas = waited?.[0] === null ? waited[1] : 0;
-        return typeof replicas === 'number' && replicas >= waitCount ? 'acknowledged' : 'unknown';
-      } catch {
-        return 'unknown';
-      }
+      return writeAndWait(clientOf(name), { name, turn, waitCount }, message);
     },
     close: async () => {
       for (const client of clients.values()) client.disconnect();
