@@ -1,14 +1,17 @@
 /** Three nodes with the product's own timing, which manage many groups. Everything goes through the public API. */
+import pLimit from 'p-limit';
 import type { GroupDetail } from '../../../src/contract/groups.ts';
 import { must } from '../../../src/core/primitives/assert.ts';
-import { AdminClient } from '../../../src/sdk/admin-client.ts';
+import { type AdminAnswer, AdminClient } from '../../../src/sdk/admin-client.ts';
 import { ANSWER_TIMEOUT_MS, eventually } from '../../support/eventually.ts';
-import { declareTopic, isWhole, taken, takenByLeader } from '../../support/ground.ts';
+import { isWhole, QUEUES_PER_GROUP, taken } from '../../support/ground.ts';
 import { logLinesOf } from '../../support/node-output.ts';
 import { startTier, type Tier, type TierNode, type TierOptions } from '../../support/tier.ts';
 import type { Progress } from '../benchmark.ts';
 import { concurrently, type Group, positions } from './servers.ts';
 
+/** These keep the leader busy. More would only run into their time limit, and be repeated. */
+const PREFLIGHTS_AT_ONCE = 8;
 const GROUPS_PER_PROGRESS_LINE = 200;
 const ORDER_AGAIN_MS = 5_000;
 
@@ -41,6 +44,17 @@ export const groupWhen = (
 export const wholeGroup = (admin: AdminClient, { name }: Group): Promise<GroupDetail> =>
   groupWhen(admin, name, 'is whole', isWhole);
 
+type Call = () => Promise<AdminAnswer<unknown>>;
+
+/** A busy tier may refuse a request for now, or carry it out after its caller has given up. */
+async function addOnce(what: string, add: Call, get: Call): Promise<void> {
+  await eventually(what, async () => {
+    const added = await add();
+    if (!added.ok && !(await get()).ok) taken(added, what);
+    return true;
+  });
+}
+
 function declare(admin: AdminClient, { name, first, servers }: Group): Promise<void> {
   const body = {
     name,
@@ -51,7 +65,11 @@ function declare(admin: AdminClient, { name, first, servers }: Group): Promise<v
     // One master is killed several times a minute.
     cooldownMs: 0,
   } as const;
-  return takenByLeader(() => admin.call('groupAdd', { body }), `group add ${name}`);
+  return addOnce(
+    `group add ${name}`,
+    () => admin.call('groupAdd', { body }),
+    () => admin.call('groupGet', { parameters: { group: name } }),
+  );
 }
 
 /** Resolves when every group is whole. Close `tier` afterwards. */
@@ -66,7 +84,7 @@ export async function startManaged(
   );
   const admin = adminAt(tier, tier.nodes);
   let declared = 0;
-  await concurrently(groups, async (group) => {
+  await pLimit(PREFLIGHTS_AT_ONCE).map(groups, async (group) => {
     await declare(admin, group);
     declared += 1;
     if (declared % GROUPS_PER_PROGRESS_LINE === 0)
@@ -84,8 +102,14 @@ export async function declareTopics(
   count: number,
 ): Promise<void> {
   await concurrently(positions(count), (position) => {
-    const { name } = must(groups[position % groups.length], 'topics have a group');
-    return declareTopic(admin, position < groups.length ? name : `topic-${position + 1}`, [name]);
+    const group = must(groups[position % groups.length], 'topics have a group').name;
+    const name = position < groups.length ? group : `topic-${position + 1}`;
+    const queues = [{ group, readQueues: QUEUES_PER_GROUP, writeQueues: QUEUES_PER_GROUP }];
+    return addOnce(
+      `topic add ${name}`,
+      () => admin.call('topicAdd', { body: { name, queues } }),
+      () => admin.call('topicGet', { parameters: { topic: name } }),
+    );
   });
 }
 
