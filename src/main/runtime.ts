@@ -275,6 +275,9 @@ export class Runtime {
         for (const [kind, driver] of drivers)
           driver.watch(effect.targets.filter((target) => target.kind === kind));
         return;
+      case 'pace':
+        for (const driver of drivers.values()) driver.pace?.(effect.paces);
+        return;
       case 'probe':
         this.#probe(effect);
         return;

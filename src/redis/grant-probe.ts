@@ -9,14 +9,14 @@ import type { ControlTarget } from '../core/promotion/control.ts';
 import { OWN_ACCOUNTS } from '../core/state/groups/accounts.ts';
 import { derivePassword, KEEPER_USER, syncSetVersionOf } from './access-rules.ts';
 import type { OpenConnection } from './connections.ts';
-import type { ProberSettings } from './prober.ts';
+import type { ProbeSettings } from './probe.ts';
 
 /**
  * Returns an observation in which only `grantedVersion` matters. It says nothing about the server's health, and
  * failure detection ignores it.
  */
 export async function probeGrant(
-  { steeringSecret, tls }: Pick<ProberSettings, 'steeringSecret' | 'tls'>,
+  { steeringSecret, tls }: Pick<ProbeSettings, 'steeringSecret' | 'tls'>,
   openConnection: OpenConnection,
   target: ControlTarget,
   timeoutMs: number,

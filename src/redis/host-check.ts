@@ -4,10 +4,15 @@
  * handshake or a login needs the server itself.
  */
 import type { HostState, ProbeOutcome } from '../core/detection/evidence.ts';
-import type { TimerPort } from '../core/node/ports.ts';
+import type { ClockPort, TimerPort } from '../core/node/ports.ts';
 import type { Connection, OpenConnection } from './connections.ts';
 
 const OVERDUE_MS = 50;
+/**
+ * If the timer of `OVERDUE_MS` is this late, this process was busy, and the answer may be waiting in its socket. The
+ * probe then gets this much more time.
+ */
+const LATE_TIMER_MS = 10;
 /**
  * When each attempt of a check starts. Each is a connection of its own, because a kernel repeats a lost SYN only
  * after a second.
@@ -32,12 +37,18 @@ type Probe = {
   readonly connection: Connection | null;
 };
 
-type Ports = { readonly timers: TimerPort; readonly openConnection: OpenConnection };
+type Ports = {
+  readonly clock: ClockPort;
+  readonly timers: TimerPort;
+  readonly openConnection: OpenConnection;
+};
 
 /** The prober reports the start and the outcome of each probe of one server here. */
 export type HostWatch = {
   probing(connection: Connection | null): void;
   probed(outcome: ProbeOutcome): void;
+  /** The same for a light probe that was answered. */
+  answered(answerMs: number): void;
   stop(): void;
 };
 
@@ -49,11 +60,13 @@ export class HostChecks {
     this.#ports = ports;
   }
 
-  watch(address: string, found: (host: HostState) => void): HostWatch {
+  /** `found` is told when a probe becomes overdue, and then what the check has found. */
+  watch(address: string, found: (host: HostState | 'overdue', waitedMs: number) => void): HostWatch {
     // Null while checks would be wasted: the server has never answered, or not since a check found its host
     // unreachable.
     let lastAnswerMs: number | null = null;
     let cancel: (() => void) | null = null;
+    const overdue = (waitedMs: number): void => found('overdue', waitedMs);
     const stop = (): void => {
       cancel?.();
       cancel = null;
@@ -61,13 +74,17 @@ export class HostChecks {
     const checked = (host: HostState | null): void => {
       cancel = null;
       if (host === 'gone') lastAnswerMs = null;
-      if (host !== null) found(host);
+      if (host !== null) found(host, 0);
     };
     return {
       stop,
       probing: (connection) => {
         if (lastAnswerMs !== null)
-          cancel ??= this.#whenOverdue({ address, lastAnswerMs, connection }, checked);
+          cancel ??= this.#whenOverdue({ address, lastAnswerMs, connection }, overdue, checked);
+      },
+      answered: (answerMs) => {
+        stop();
+        lastAnswerMs = answerMs;
       },
       probed: (outcome) => {
         if (outcome.kind !== 'silent') stop();
@@ -80,11 +97,23 @@ export class HostChecks {
    * Checks the host when the probe becomes overdue. Calls `found` once, with null where nothing was learned. The
    * returned function cancels the check.
    */
-  #whenOverdue(probe: Probe, found: (host: HostState | null) => void): () => void {
+  #whenOverdue(
+    probe: Probe,
+    overdue: (waitedMs: number) => void,
+    found: (host: HostState | null) => void,
+  ): () => void {
+    const { clock, timers } = this.#ports;
     const allowanceMs = Math.min(LONGEST_ALLOWANCE_MS, Math.round(2 * probe.lastAnswerMs));
-    let cancel = this.#ports.timers.after(OVERDUE_MS + allowanceMs, () => {
+    const askedMs = clock.now().monotonicMs;
+    const waitedMs = (): number => clock.now().monotonicMs - askedMs;
+    const check = (): void => {
       if (this.#running >= CHECKS_AT_ONCE) found(null);
       else cancel = this.#check(probe, CHECK_MS + allowanceMs, found);
+      overdue(waitedMs());
+    };
+    let cancel = timers.after(OVERDUE_MS + allowanceMs, () => {
+      if (waitedMs() < OVERDUE_MS + allowanceMs + LATE_TIMER_MS) check();
+      else cancel = timers.after(LATE_TIMER_MS, check);
     });
     return () => cancel();
   }

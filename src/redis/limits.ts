@@ -38,14 +38,14 @@ export const REDIS_LIMITS = {
   tailReadTimeoutMs: 5_000,
   /**
    * After this idle time, a control connection logs in as the probe user again. Its socket stays open as a spare
-   * connection.
+   * connection. The time is longer than the interval between periodic checks, so a failover finds the leader logged in.
    */
-  handIdleMs: 30_000,
+  handIdleMs: 900_000,
   /**
    * Interval between pings on the spare (standing) connection to a server. They keep the server's `timeout` and
-   * firewalls from closing it.
+   * firewalls from closing it. With many servers the interval grows, up to the longest.
    */
-  standingPingEveryMs: 2_000,
+  standingPingEveryMs: { shortest: 2_000, perServer: 100, longest: 30_000 },
   standingAnswerTimeoutMs: 60_000,
   /**
    * Interval between attempts to open the spare (standing) connection. A temporary raise of `maxclients`

@@ -1,420 +1,93 @@
-/**
- * Probes servers over one connection each: one `INFO` per interval, and never two at once. A closed
- * connection is reported and reopened at once, because it reveals a dead process long before a timeout would.
- * The other servers of the group are then probed a few extra times: slaves lose their link just as fast, and
- * their reports count as evidence that the master is dead.
- *
- * Invariant: every probe yields exactly one observation: answered, answered with an error, refused, or
- * silent. An overdue probe may first yield an observation of the server's host (`host-check.ts`).
- */
+/** Keeps one watcher for each declared server (`server-watcher.ts`), at the pace that the core asks for. */
 
-import type { ConnectionOptions } from 'node:tls';
-import type { WatchTarget } from '../core/context/effects.ts';
-import {
-  LOCKED_OUT,
-  type Observation,
-  type ProbeOutcome,
-  type ReplicaRef,
-} from '../core/detection/evidence.ts';
-import type { ClockPort, TimerPort } from '../core/node/ports.ts';
-import type { GroupKey, ReplicaId } from '../core/primitives/identifiers.ts';
+import type { GroupPace, WatchTarget } from '../core/context/effects.ts';
+import { type Observation, type ReplicaRef, replicaKey } from '../core/detection/evidence.ts';
+import type { GroupKey } from '../core/primitives/identifiers.ts';
 import type { ControlTarget } from '../core/promotion/control.ts';
-import { type AccountsVersion, OWN_ACCOUNTS, SHARED_ACCOUNTS } from '../core/state/groups/accounts.ts';
-import { derivePassword, KEEPER_USER, PROBE_USER } from './access-rules.ts';
-import type { Connection, ConnectionSettings, Credentials, OpenConnection } from './connections.ts';
-import { ownerLogin } from './control-connection.ts';
-import { HostChecks, type HostWatch } from './host-check.ts';
-import { failedFile, parseInfo, REPORT_COMMAND, serverReport } from './info-report.ts';
-import { type CallFailure, isAuthenticationError } from './outcome.ts';
-import { nameProbe } from './tier-mark.ts';
+import { HostChecks } from './host-check.ts';
+import { probeOnNewConnection } from './probe.ts';
+import { ProbePaces } from './probe-pace.ts';
+import { ServerWatcher, type WatcherPorts, type WatcherSettings, type Watchers } from './server-watcher.ts';
 
-export type ProberSettings = {
-  readonly steeringSecret: string;
-  readonly tls: ConnectionOptions | null;
-  /** The operator's login. It is used for watch-only groups, and where {@link ownerLogin} allows it. */
-  readonly owner: Credentials;
-  readonly probeIntervalMs: number;
-  readonly probeTimeoutMs: number;
-};
+export class Prober {
+  readonly #all: Watchers;
+  readonly #watchers = new Map<string, ServerWatcher>();
+  readonly #groups = new Map<GroupKey, readonly ServerWatcher[]>();
+  #handler: (observation: Observation) => void = () => undefined;
 
-export type Prober = {
-  watch(targets: readonly WatchTarget[]): void;
-  onObservation(handler: (observation: Observation) => void): void;
-  probeFresh(target: ControlTarget, timeoutMs: number): Promise<Observation>;
-  /** The path of the file that the replica's last process was started from; null if this node never saw one. */
-  lastConfigFile(ref: ReplicaRef): string | null;
-  close(): void;
-};
-
-type ProberPorts = {
-  readonly clock: ClockPort;
-  readonly timers: TimerPort;
-  readonly openConnection: OpenConnection;
-  /**
-   * Called when a probe has reconnected. The cause, a firewall for example, may also have broken this node's
-   * other connections to the server.
-   */
-  readonly onReconnected?: (address: string) => void;
-};
-type Login = NonNullable<Credentials>;
-type Asked = { readonly outcome: ProbeOutcome; readonly configFile?: string | undefined };
-type Probed = Asked & { readonly connection: Connection | null };
-type Watcher = {
-  /** Mutable, because the target's accounts can change while the connection stays open. */
-  readonly current: { target: WatchTarget; configFile: string | null };
-  readonly group: GroupKey;
-  readonly replica: ReplicaId;
-  /** Probes ahead of schedule, unless the last answer already showed that the server has lost its master. */
-  look(): void;
-  stop(): void;
-};
-
-/**
- * Delays of the extra probes of a group after a connection to one of its servers closed. Slaves may notice a
- * dead master slightly later than this node.
- */
-const LOOKS_AFTER_MS = [1, 10, 30, 70] as const;
-
-/** Longer than any probe timeout, so that a silent server is detected by a probe and not by this command. */
-const NAMING_TIMEOUT_MS = 30_000;
-
-function outcomeOf(failure: CallFailure, elapsedMs: number): ProbeOutcome {
-  switch (failure.kind) {
-    case 'connectionRefused':
-      return { kind: 'refused', error: failure.detail };
-    case 'silent':
-      return { kind: 'silent', waitedMs: elapsedMs };
-    case 'disconnected':
-      return { kind: 'disconnected', error: failure.detail };
-    case 'answeredError':
-      return { kind: 'answeredError', answerMs: elapsedMs, error: failure.detail };
-  }
-}
-
-async function ask(connection: Connection, timeoutMs: number, clock: ClockPort): Promise<Asked> {
-  const askedMs = clock.now().monotonicMs;
-  const answer = await connection.call(REPORT_COMMAND, timeoutMs);
-  const answerMs = clock.now().monotonicMs - askedMs;
-  if (!answer.ok) return { outcome: outcomeOf(answer, answerMs) };
-  const fields = parseInfo(String(answer.value));
-  const report = serverReport(fields);
-  if (report === null)
-    return { outcome: { kind: 'answeredError', answerMs, error: 'INFO is not that of a master or a slave' } };
-  const configFile = fields.get('config_file');
-  const diskFailure = failedFile(fields);
-  if (diskFailure === null) return { outcome: { kind: 'answered', answerMs, report }, configFile };
-  // Redis answers PING with MISCONF exactly when a disk error makes it refuse writes.
-  const ping = await connection.call(['PING'], timeoutMs);
-  const bothMs = clock.now().monotonicMs - askedMs;
-  if (!ping.ok && ping.kind !== 'answeredError') return { outcome: outcomeOf(ping, bothMs) };
-  const shown = !ping.ok && ping.detail.includes('MISCONF') ? { ...report, diskFailure } : report;
-  return { outcome: { kind: 'answered', answerMs: bothMs, report: shown }, configFile };
-}
-
-/**
- * Switches a connection's login from the operator's account to the probe user as soon as the server knows that
- * user. Fencing a server closes the connections of the operator's account, and an ended probe looks like a dead
- * server.
- */
-function movingToProbeUser(connection: Connection, { username, password }: Login): Connection {
-  let login: 'due' | 'done' = 'due';
-  // From Redis 7.2 on, a refused login gets no answer while other answers are pending.
-  let unanswered = 0;
-  return {
-    ...connection,
-    call: (command, timeoutMs) => {
-      if (login === 'due' && unanswered === 0) {
-        // The probe has the shorter timeout, so a silent server shows as a probe timeout, not as a closed
-        // connection.
-        void connection.call(['AUTH', username, password], 2 * timeoutMs).then(({ ok }) => {
-          if (ok) login = 'done';
-        });
-      }
-      unanswered += 1;
-      return connection.call(command, timeoutMs).finally(() => {
-        unanswered -= 1;
-      });
-    },
-  };
-}
-
-/**
- * True once the group's adoption is complete. From then on, a probe counts only if the server accepts the passwords
- * that were derived for it.
- */
-const needsOwnLogin = ({ accounts }: ControlTarget): boolean =>
-  accounts?.tier !== undefined && accounts.tier.claim !== 'adoption';
-
-/**
- * True if a login error cannot come from a managed server. Such a server answers a login with no error other than a
- * wrong password or `maxclients`. Any other error comes from another program or an old Redis.
- */
-const isStrangeLoginError = (error: string): boolean =>
-  error.includes('ERR unknown command') ||
-  (error.startsWith('AUTH') && !error.includes('max number of clients'));
-
-/**
- * The logins to try, in order. An impostor could refuse each one just to collect them all. So none of them is
- * valid on another server, unless the committed state allows such a login.
- */
-function loginsFor(
-  settings: ProberSettings,
-  target: ControlTarget,
-  wallMs: number,
-): readonly [Login, ...Credentials[]] {
-  const {
-    version = OWN_ACCOUNTS,
-    fileVersion = SHARED_ACCOUNTS,
-    requestedUntilWallMs,
-  } = target.accounts ?? {};
-  const login = (username: string, of: AccountsVersion): Login => ({
-    username,
-    password: derivePassword(settings.steeringSecret, { ...target, version: of }, username),
-  });
-  // A node may learn of a finished upgrade later than the server does.
-  const other = version === SHARED_ACCOUNTS ? OWN_ACCOUNTS : fileVersion;
-  return [
-    login(PROBE_USER, version),
-    ...(other === version ? [] : [login(PROBE_USER, other)]),
-    ...(needsOwnLogin(target) ? [] : [ownerLogin(settings, wallMs < (requestedUntilWallMs ?? 0))]),
-    login(KEEPER_USER, OWN_ACCOUNTS),
-  ];
-}
-
-/**
- * Connects, tries each login in turn, and probes once. A group that pollux only watches has no probe user, and
- * trying that user would fill the server's ACL LOG. A managed server that accepts none of the logins counts as
- * refusing connections: an unknown server at a dead master's address must not make that master look alive.
- */
-async function probeOnNewConnection(
-  ports: ProberPorts,
-  settings: ProberSettings,
-  target: ControlTarget & { readonly watchOnly?: boolean },
-  timeoutMs: number,
-): Promise<Probed> {
-  const { address } = target;
-  const { tls } = settings;
-  if (target.watchOnly === true)
-    return probeAs(ports, { address, tls, timeoutMs, credentials: settings.owner });
-  const started = ports.clock.now();
-  const logins = loginsFor(settings, target, started.wallMs);
-  const elapsedMs = (): number => ports.clock.now().monotonicMs - started.monotonicMs;
-  for (const credentials of logins) {
-    const leftMs = Math.max(1, Math.round(timeoutMs - elapsedMs()));
-    const login = { address, tls, credentials, timeoutMs: leftMs };
-    const { outcome, connection, configFile } = await probeAs(ports, login, target);
-    if (
-      outcome.kind === 'answeredError' &&
-      (isAuthenticationError(outcome.error) || outcome.error.includes('NOPERM'))
-    )
-      continue;
-    if (outcome.kind === 'answeredError' && needsOwnLogin(target) && isStrangeLoginError(outcome.error))
-      return { outcome: { kind: 'refused', error: `${LOCKED_OUT} (${outcome.error})` }, connection };
-    if (outcome.kind === 'silent') return { outcome: { ...outcome, waitedMs: elapsedMs() }, connection };
-    const isBorrowed = connection !== null && credentials?.username !== PROBE_USER;
-    return {
-      outcome,
-      configFile,
-      connection: isBorrowed ? movingToProbeUser(connection, logins[0]) : connection,
-    };
-  }
-  return { outcome: { kind: 'refused', error: `${LOCKED_OUT} (WRONGPASS)` }, connection: null };
-}
-
-const namedConnections = new WeakSet<Connection>();
-
-/**
- * Puts this pollux installation's id into the connection's name before the first probe, so that the nodes never
- * mistake their own probes for another installation's.
- */
-function nameAfterTier(connection: Connection, { accounts }: ControlTarget): void {
-  if (accounts?.tier === undefined || namedConnections.has(connection)) return;
-  namedConnections.add(connection);
-  void connection.call(nameProbe(accounts.tier.id), NAMING_TIMEOUT_MS);
-}
-
-async function probeAs(
-  ports: ProberPorts,
-  settings: ConnectionSettings,
-  managed?: ControlTarget,
-): Promise<Probed> {
-  const { timeoutMs } = settings;
-  const { clock } = ports;
-  const startedMs = clock.now().monotonicMs;
-  const elapsedMs = (): number => clock.now().monotonicMs - startedMs;
-  const opened = await ports.openConnection(settings);
-  if (!opened.ok) return { outcome: outcomeOf(opened, elapsedMs()), connection: null };
-  const connection = opened.value;
-  if (managed !== undefined && settings.credentials?.username === PROBE_USER)
-    nameAfterTier(connection, managed);
-  const { outcome, configFile } = await ask(connection, Math.max(1, timeoutMs - elapsedMs()), clock);
-  if (outcome.kind === 'answered') return { outcome, connection, configFile };
-  connection.close();
-  // A connection that ended before its first answer was never established, because the server refused it.
-  return outcome.kind === 'disconnected'
-    ? { outcome: { kind: 'refused', error: outcome.error }, connection: null }
-    : { outcome, connection: null };
-}
-
-function watchServer(
-  target: WatchTarget,
-  settings: ProberSettings,
-  ports: ProberPorts,
-  observe: (observation: Observation) => void,
-  onLost: () => void,
-  host: HostWatch,
-): Watcher {
-  const ref: ReplicaRef = { group: target.group, replica: target.replica };
-  const current: Watcher['current'] = { target, configFile: null };
-  let connection: Connection | null = null;
-  let hasLostMaster = false;
-  let asking = false;
-  let askAgainAtOnce = false;
-  let stopped = false;
-
-  const lost = (ended: Connection) => (error: string) => {
-    if (stopped || connection !== ended) return;
-    connection = null;
-    observe({ ref, fresh: false, outcome: { kind: 'disconnected', error } });
-    askAtOnce();
-    onLost();
-  };
-
-  const askAtOnce = (): void => {
-    askAgainAtOnce = asking;
-    if (!asking) void probe();
-  };
-
-  const seen = (fresh: boolean, outcome: ProbeOutcome): void => {
-    hasLostMaster = outcome.kind === 'answered' && outcome.report.follows?.linkUp === false;
-    host.probed(outcome);
-    observe({ ref, fresh, outcome });
-  };
-
-  const probeEstablished = async (established: Connection): Promise<void> => {
-    // The connection may have been opened before an upgrade enabled connection names.
-    if (!target.watchOnly) nameAfterTier(established, current.target);
-    const { outcome } = await ask(established, settings.probeTimeoutMs, ports.clock);
-    // A closed connection is reported by `lost`, and must not be reported twice.
-    if (stopped || outcome.kind === 'disconnected') return;
-    if (!established.isOpen() && connection === established) connection = null;
-    seen(false, outcome);
-  };
-
-  const probeFresh = async (): Promise<void> => {
-    const probed = await probeOnNewConnection(ports, settings, current.target, settings.probeTimeoutMs);
-    if (stopped) {
-      probed.connection?.close();
-      return;
-    }
-    connection = probed.connection;
-    current.configFile = probed.configFile ?? current.configFile;
-    if (connection !== null) ports.onReconnected?.(target.address);
-    seen(true, probed.outcome);
-    if (connection !== null) connection.onLost(lost(connection));
-  };
-
-  const probe = async (): Promise<void> => {
-    if (asking || stopped) return;
-    asking = true;
-    host.probing(connection);
-    await (connection === null ? probeFresh() : probeEstablished(connection));
-    asking = false;
-    if (!askAgainAtOnce) return;
-    askAgainAtOnce = false;
-    void probe();
-  };
-
-  let stopTimer = (): void => undefined;
-  const probeAgainLater = (): void => {
-    stopTimer = ports.timers.after(settings.probeIntervalMs, () => {
-      probeAgainLater();
-      void probe();
-    });
-  };
-  probeAgainLater();
-  void probe();
-  return {
-    current,
-    group: target.group,
-    replica: target.replica,
-    look: () => {
-      if (!hasLostMaster) askAtOnce();
-    },
-    stop: () => {
-      stopped = true;
-      stopTimer();
-      host.stop();
-      connection?.close();
-    },
-  };
-}
-
-export function createProber(settings: ProberSettings, ports: ProberPorts): Prober {
-  const watchers = new Map<string, Watcher>();
-  const groups = new Map<GroupKey, Set<Watcher>>();
-  const hosts = new HostChecks(ports);
-  let handler: (observation: Observation) => void = () => undefined;
-  const keyOf = ({ group, replica }: ReplicaRef): string => `${group} ${replica}`;
-
-  const lookAround = (lost: ControlTarget): void => {
-    for (const delayMs of LOOKS_AFTER_MS) {
-      ports.timers.after(delayMs, () => {
-        for (const watcher of groups.get(lost.group) ?? [])
-          if (watcher.replica !== lost.replica) watcher.look();
-      });
-    }
-  };
-
-  const forget = (key: string, watcher: Watcher): void => {
-    watcher.stop();
-    watchers.delete(key);
-    const others = groups.get(watcher.group);
-    others?.delete(watcher);
-    if (others?.size === 0) groups.delete(watcher.group);
-  };
-
-  const begin = (key: string, target: WatchTarget): void => {
-    const ref = { group: target.group, replica: target.replica };
-    const watcher = watchServer(
-      target,
+  constructor(settings: WatcherSettings, ports: WatcherPorts) {
+    this.#all = {
       settings,
       ports,
-      (observation) => handler(observation),
-      () => lookAround(target),
-      hosts.watch(target.address, (host) =>
-        handler({ ref, fresh: true, outcome: { kind: 'silent', waitedMs: 0, host } }),
-      ),
-    );
-    watchers.set(key, watcher);
-    const others = groups.get(target.group) ?? new Set();
-    groups.set(target.group, others.add(watcher));
-  };
+      paces: new ProbePaces(settings.probeIntervalMs),
+      hosts: new HostChecks(ports),
+      observe: (observation) => this.#handler(observation),
+      othersOf: (watcher) => this.#ofGroup(watcher.target.group).filter((other) => other !== watcher),
+    };
+  }
 
-  return {
-    onObservation: (next) => {
-      handler = next;
-    },
-    watch: (targets) => {
-      const wanted = new Map(targets.map((target) => [keyOf(target), target]));
-      for (const [key, watcher] of watchers) {
-        const target = wanted.get(key);
-        const { address, watchOnly } = watcher.current.target;
-        if (target?.address === address && target.watchOnly === watchOnly) watcher.current.target = target;
-        else forget(key, watcher);
-      }
-      for (const [key, target] of wanted) if (!watchers.has(key)) begin(key, target);
-    },
-    probeFresh: async (target, timeoutMs) => {
-      const watched = { ...watchers.get(keyOf(target))?.current.target, ...target };
-      const probed = await probeOnNewConnection(ports, settings, watched, timeoutMs);
-      probed.connection?.close();
-      const ref = { group: target.group, replica: target.replica };
-      return { ref, fresh: true, outcome: probed.outcome };
-    },
-    lastConfigFile: (ref) => watchers.get(keyOf(ref))?.current.configFile ?? null,
-    close: () => {
-      for (const [key, watcher] of watchers) forget(key, watcher);
-    },
-  };
+  onObservation(handler: (observation: Observation) => void): void {
+    this.#handler = handler;
+  }
+
+  watch(targets: readonly WatchTarget[]): void {
+    const wanted = new Map(targets.map((target) => [replicaKey(target), target]));
+    for (const [key, watcher] of this.#watchers) {
+      const target = wanted.get(key);
+      const { address, watchOnly } = watcher.target;
+      if (target?.address === address && target.watchOnly === watchOnly) watcher.target = target;
+      else this.#forget(key, watcher);
+    }
+    const added = [...wanted]
+      .filter(([key]) => !this.#watchers.has(key))
+      .map(([key, target]) => this.#add(key, target));
+    // Only now is it known whether the new servers exceed the budget.
+    for (const watcher of added) watcher.begin();
+  }
+
+  pace(paces: readonly GroupPace[]): void {
+    for (const pace of paces) this.#all.paces.set(pace);
+    for (const { group, steady } of paces)
+      if (steady === null) for (const watcher of this.#ofGroup(group)) watcher.begin();
+  }
+
+  /** Call this when an action has changed a server. */
+  changed(ref: ReplicaRef): void {
+    this.#watchers.get(replicaKey(ref))?.changed();
+  }
+
+  async probeFresh(target: ControlTarget, timeoutMs: number): Promise<Observation> {
+    const watched = { ...this.#watchers.get(replicaKey(target))?.target, ...target };
+    const probed = await probeOnNewConnection(this.#all.ports, this.#all.settings, watched, timeoutMs);
+    probed.connection?.close();
+    return { ref: { group: target.group, replica: target.replica }, fresh: true, outcome: probed.outcome };
+  }
+
+  /** The path of the file that the replica's last process was started from; null if this node never saw one. */
+  lastConfigFile(ref: ReplicaRef): string | null {
+    return this.#watchers.get(replicaKey(ref))?.configFile ?? null;
+  }
+
+  close(): void {
+    this.watch([]);
+  }
+
+  #ofGroup(group: GroupKey): readonly ServerWatcher[] {
+    return this.#groups.get(group) ?? [];
+  }
+
+  #add(key: string, target: WatchTarget): ServerWatcher {
+    const watcher = new ServerWatcher(target, this.#all);
+    this.#watchers.set(key, watcher);
+    this.#groups.set(target.group, [...this.#ofGroup(target.group), watcher]);
+    return watcher;
+  }
+
+  #forget(key: string, watcher: ServerWatcher): void {
+    watcher.stop();
+    this.#watchers.delete(key);
+    const others = this.#all.othersOf(watcher);
+    if (others.length > 0) this.#groups.set(watcher.target.group, others);
+    else this.#groups.delete(watcher.target.group);
+  }
 }

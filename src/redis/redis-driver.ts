@@ -36,7 +36,7 @@ import { probeGrant } from './grant-probe.ts';
 import { REDIS_LIMITS } from './limits.ts';
 import { withCommandsTried } from './needed-commands.ts';
 import { failed, type Step, stop } from './outcome.ts';
-import { createProber, type Prober } from './prober.ts';
+import { Prober } from './prober.ts';
 import { type ReadStream, readStream } from './replication-stream.ts';
 import { ServerAccess } from './server-access.ts';
 import { withChangedLogins } from './users/changed-logins.ts';
@@ -311,7 +311,7 @@ export function createRedisDriver(options: RedisDriverOptions, ports: RedisDrive
   const sessions = createSessionHolder(settings, timers);
   let newestTerm = 0;
   let closed = false;
-  const prober = createProber(
+  const prober = new Prober(
     {
       ...settings,
       probeIntervalMs: options.probeIntervalMs ?? DEFAULTS.probeIntervalMs,
@@ -347,6 +347,7 @@ export function createRedisDriver(options: RedisDriverOptions, ports: RedisDrive
     const outcome = await (target.isVisit ? performAsVisitor : performWithIdentity)(context, action, prober);
     const tookMs = clock.now().monotonicMs - startedMs;
     logOutcome(ports.logger, request, outcome, tookMs);
+    if (outcome.kind === 'done' && action.kind !== 'upkeep') prober.changed(request.target);
     return outcome;
   };
 
@@ -358,6 +359,7 @@ export function createRedisDriver(options: RedisDriverOptions, ports: RedisDrive
       access.watch(servers);
       prober.watch(servers);
     },
+    pace: (paces) => prober.pace(paces),
     onObservation: (handler) => prober.onObservation((observation) => handler(access.observed(observation))),
     probeFresh: async (target, timeoutMs) =>
       target.readsGrant

@@ -179,7 +179,11 @@ export class ServerAccess {
       server.failed = null;
       return;
     }
-    server.standing?.keepAlive(nowMs);
+    const { shortest, perServer, longest } = REDIS_LIMITS.standingPingEveryMs;
+    server.standing?.keepAlive(
+      nowMs,
+      Math.min(longest, Math.max(shortest, perServer * this.#byReplica.size)),
+    );
     const isWell = server.standing?.isOpen() === true && server.failed?.obstacle === undefined;
     if (!isWell && nowMs >= server.dialDueMs) void this.#dial(server);
   }

@@ -50,12 +50,12 @@ export class StandingConnection {
    * Call this when the server has answered a probe. If the server answers probes but not this connection's
    * ping, the connection is dead and is closed.
    */
-  keepAlive(nowMs: number): void {
+  keepAlive(nowMs: number, everyMs: number): void {
     if (this.#ping !== null) {
       this.#ping.overtakenMs ??= nowMs;
       if (nowMs - this.#ping.overtakenMs >= REDIS_LIMITS.controlCommandTimeoutMs) this.#connection.close();
     } else if (nowMs >= this.#pingDueMs) {
-      this.#pingDueMs = nowMs + REDIS_LIMITS.standingPingEveryMs;
+      this.#pingDueMs = nowMs + everyMs;
       this.#ping = { overtakenMs: null };
       void this.ask(['PING']).then(() => {
         this.#ping = null;

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { HostState } from '../../src/core/detection/evidence.ts';
-import { systemTimers } from '../../src/platform/clock.ts';
+import { systemClock, systemTimers } from '../../src/platform/clock.ts';
 import {
   type Connection,
   failure,
@@ -14,7 +14,10 @@ import { serverFor } from '../support/redis-group.ts';
 
 function check(address: string, open: OpenConnection, connection: Connection | null): Promise<HostState> {
   return new Promise((found) => {
-    const watch = new HostChecks({ timers: systemTimers, openConnection: open }).watch(address, found);
+    const ports = { clock: systemClock(), timers: systemTimers, openConnection: open };
+    const watch = new HostChecks(ports).watch(address, (host) => {
+      if (host !== 'overdue') found(host);
+    });
     watch.probed({ kind: 'answeredError', answerMs: 1, error: '' });
     watch.probing(connection);
   });

@@ -13,7 +13,7 @@ import {
   replicaKey,
   type ServerReport,
 } from '../detection/evidence.ts';
-import { ObserverReports, Portions } from '../detection/observer-reports.ts';
+import { ObserverReports, PEER_SILENT_MS } from '../detection/observer-reports.ts';
 import { WriteRates } from '../detection/write-rates.ts';
 import type {
   GroupKey,
@@ -25,6 +25,7 @@ import type {
 } from '../primitives/identifiers.ts';
 import type { Instant } from '../primitives/instant.ts';
 import { LIMITS } from '../primitives/limits.ts';
+import { RateLimit } from '../primitives/rate-limit.ts';
 import { refused } from '../primitives/refusal.ts';
 import type { ControlAction } from '../promotion/control.ts';
 import { ranksOf } from '../state/applications/priority.ts';
@@ -32,9 +33,11 @@ import type { Command } from '../state/command.ts';
 import { accountsOf } from '../state/groups/accounts.ts';
 import { findGroup, findReplica } from '../state/queries.ts';
 import type { BrokerGroup, MetadataState, OperatorToken, Site, TierMember } from '../state/state.ts';
+import { CloseWatch } from './close-watch.ts';
 import { type ControlDispatcher, createControlDispatcher } from './control-dispatcher.ts';
 import type { CoordinatorEffect, LogLevel, Requester } from './effects.ts';
 import { type GroupRun, newGroupRun, type PlannedMove } from './group-run.ts';
+import type { CoordinatorMessage } from './messages.ts';
 
 export type CoordinatorOptions = {
   readonly self: NodeName;
@@ -71,22 +74,17 @@ const PROPOSAL_TIMEOUT_MS = 2_000;
  */
 const CONTROL_RETRY_MS = { first: 200, longest: 3_200 } as const;
 
-/** Nodes exchange messages twice a second. A node that sends nothing for this long counts as silent. */
-export const PEER_SILENT_MS = 1_500;
-/** An action is relayed through another node only if that node has reached the server within this time. */
-const PEER_EVIDENCE_MS = 1_500;
-
 export class Context {
   readonly options: CoordinatorOptions;
   readonly state: () => MetadataState;
-  readonly evidenceStore = new EvidenceStore();
+  readonly evidenceStore: EvidenceStore;
+  readonly closeWatch: CloseWatch;
   /** The probe results that the other nodes have shared. */
   readonly observerReports = new ObserverReports<ReplicaRef, ProbeOutcome>({
     keyOf: replicaKey,
     reaches: ({ kind }) => kind === 'answered',
     serversKept: LIMITS.groups * LIMITS.replicasPerGroup,
   });
-  readonly portions = new Portions();
   readonly writeRates = new WriteRates();
   readonly dispatcher: ControlDispatcher;
   readonly alerts = new AlertBoard((change) => this.#alertChanged(change));
@@ -104,8 +102,9 @@ export class Context {
   lookedForSuccessorMs = Number.NEGATIVE_INFINITY;
   /** Since when this node has been probing each group without interruption. */
   readonly watchingSinceMs = new Map<GroupKey, number>();
-  /** Rate limit for history notes about suspicions: how many were proposed in the current second. */
-  #notes = { sinceMs: Number.NEGATIVE_INFINITY, count: 0 };
+  readonly #notes = new RateLimit(LIMITS.notesPerSecond);
+  /** Limits the periodic checks of servers. The window is short, so that they do not all fall into one turn of the loop. */
+  readonly checks = new RateLimit(LIMITS.checksPerSecond / 5, 200);
   /** When the last message of any kind arrived from each peer. */
   readonly peerHeardMs = new Map<NodeName, number>();
   #out: CoordinatorEffect[] = [];
@@ -114,6 +113,8 @@ export class Context {
   constructor(options: CoordinatorOptions, state: () => MetadataState, leadership: Leadership) {
     this.options = options;
     this.state = state;
+    this.evidenceStore = new EvidenceStore(options.probeIntervalMs);
+    this.closeWatch = new CloseWatch(state);
     this.dispatcher = createControlDispatcher({
       takeId: () => this.takeId(),
       isWatchOnly: (group) => findGroup(state(), group)?.watchOnly === true,
@@ -135,6 +136,11 @@ export class Context {
 
   emit(effect: CoordinatorEffect): void {
     this.#out.push(effect);
+  }
+
+  sendToOthers(message: CoordinatorMessage): void {
+    for (const { node } of this.options.voters)
+      if (node !== this.options.self) this.emit({ kind: 'send', to: node, message });
   }
 
   takeEffects(): CoordinatorEffect[] {
@@ -171,12 +177,19 @@ export class Context {
 
   /**
    * Issues one action on one server of a group, through a node that can reach it. Returns false if nothing was issued:
-   * the lease has expired, another action on that server is in flight, or the server is in its retry backoff.
+   * the lease has expired, another action on that server is in flight, the server is in its retry backoff, or too many
+   * actions have just begun. A change of the master gets twice the room, so it does not queue behind routine work.
    */
   control(group: BrokerGroup, run: GroupRun, id: ReplicaId, action: ControlAction, now: Instant): boolean {
     const replica = findReplica(group, id);
     if (replica === null || !this.leads(now)) return false;
     if ((run.retryAtMs.get(id) ?? 0) > now.monotonicMs) return false;
+    const isUrgent = group.phase.kind !== 'active' || run.move !== null;
+    if (this.dispatcher.justBegun(now.monotonicMs) >= LIMITS.actionsAtOnce * (isUrgent ? 2 : 1)) {
+      // The sweep visits only groups under close watch.
+      if (action.kind !== 'check') this.closeWatch.doubt(group.key, now);
+      return false;
+    }
     const ref = { group: group.key, replica: id };
     const effect = this.dispatcher.issue(
       { ref, address: replica.endpoints.client, broker: group.kind },
@@ -190,6 +203,8 @@ export class Context {
     );
     if (effect === null) return false;
     this.emit(effect);
+    // Probes have to show what the action has changed. A periodic check normally changes nothing.
+    if (action.kind !== 'check' || action.writeFile) this.closeWatch.doubt(group.key, now);
     return true;
   }
 
@@ -214,7 +229,7 @@ export class Context {
 
   /** The other nodes that the server has answered recently, the most recent first. */
   nodesThatReach(ref: ReplicaRef, now: Instant): NodeName[] {
-    const reaching = this.observerReports.reaching(ref, now.monotonicMs - PEER_EVIDENCE_MS);
+    const reaching = this.observerReports.reaching(ref, now.monotonicMs - PEER_SILENT_MS);
     const unhindered = reaching.filter(({ said }) => said.obstacle?.cannotSteer !== true);
     return (unhindered.length > 0 ? unhindered : reaching).map(({ node }) => node);
   }
@@ -223,8 +238,8 @@ export class Context {
   freshReport(group: BrokerGroup, replica: ReplicaId, now: Instant): ServerReport | null {
     const ref = { group: group.key, replica };
     const sinceMs = now.monotonicMs - group.detectionMs;
-    const own = this.evidenceStore.of(ref)?.answered ?? null;
-    if (own !== null && own.atMs > sinceMs) return own.report;
+    const own = this.evidenceStore.of(ref);
+    if (own?.answered != null && (own.reportAtMs ?? sinceMs) > sinceMs) return own.answered.report;
     const told = this.observerReports.reaching(ref, sinceMs).at(0)?.said;
     return told?.kind === 'answered' ? told.report : null;
   }
@@ -262,10 +277,7 @@ export class Context {
 
   /** Whether the rate limit allows another history note about a suspicion. If so, the note is counted. */
   mayNote(now: Instant): boolean {
-    if (now.monotonicMs - this.#notes.sinceMs >= 1_000) this.#notes = { sinceMs: now.monotonicMs, count: 0 };
-    if (this.#notes.count >= LIMITS.notesPerSecond) return false;
-    this.#notes.count += 1;
-    return true;
+    return this.#notes.take(now);
   }
 
   newRecordId(): string {
@@ -401,7 +413,7 @@ function isUnderWay({ sinceMs }: LetIn, evidence: ReplicaEvidence | null, nowMs:
   if (answered === null || answered.atMs - answered.answerMs < sinceMs)
     return nowMs - sinceMs < BEGINS_WITHIN_MS;
   const { follows, loading } = answered.report;
-  if (nowMs - answered.atMs > BEGINS_WITHIN_MS) return false;
+  if (nowMs - (evidence?.reportAtMs ?? 0) > BEGINS_WITHIN_MS) return false;
   if (loading || follows?.syncing === true) return true;
   return follows?.linkUp !== true && nowMs - sinceMs < BEGINS_WITHIN_MS;
 }

@@ -34,6 +34,9 @@ const timeoutMsOf = (action: ControlAction): number =>
     ? LONG_TIMEOUT_MS
     : CONTROL_TIMEOUT_MS;
 
+/** An action that is still in flight after this time probably waits for a silent server, and costs this node nothing. */
+const JUST_BEGUN_MS = 250;
+
 export const SERVER_IS_BUSY =
   'another action on this server is under way, or this leader lost its lease; try again';
 
@@ -126,10 +129,13 @@ export type ControlDispatcherPorts = {
 export function createControlDispatcher({ takeId, isWatchOnly, accountsOf }: ControlDispatcherPorts) {
   const outstanding = new Map<number, Outstanding>();
   const busy = new Map<string, number>();
+  /** When each action in flight was issued, oldest first, until `JUST_BEGUN_MS` have passed. */
+  const begun = new Map<number, number>();
   const paths = createPaths();
 
   const forget = (steerId: number, entry: Outstanding): void => {
     outstanding.delete(steerId);
+    begun.delete(steerId);
     if (busy.get(replicaKey(entry.ref)) === steerId) busy.delete(replicaKey(entry.ref));
   };
 
@@ -150,6 +156,15 @@ export function createControlDispatcher({ takeId, isWatchOnly, accountsOf }: Con
     isBusy: (ref: ReplicaRef): boolean => {
       const entry = outstanding.get(busy.get(replicaKey(ref)) ?? -1);
       return entry !== undefined && !givesWay(entry.action);
+    },
+
+    /** How many of the actions in flight keep this node busy. */
+    justBegun(nowMs: number): number {
+      for (const [steerId, issuedMs] of begun) {
+        if (nowMs - issuedMs < JUST_BEGUN_MS) break;
+        begun.delete(steerId);
+      }
+      return begun.size;
     },
 
     /** The node that the last action on this server went through; null for this one. */
@@ -177,6 +192,7 @@ export function createControlDispatcher({ takeId, isWatchOnly, accountsOf }: Con
       const { via, phaseKey } = at;
       outstanding.set(steerId, { ref: where.ref, action, issuedMs: at.nowMs, via, phaseKey, onOutcome });
       busy.set(replicaKey(where.ref), steerId);
+      begun.set(steerId, at.nowMs);
       const request: ControlRequest = {
         steerId,
         term: at.term,
@@ -221,6 +237,7 @@ export function createControlDispatcher({ takeId, isWatchOnly, accountsOf }: Con
       const abandoned = [...outstanding.values()];
       outstanding.clear();
       busy.clear();
+      begun.clear();
       paths.clear();
       for (const { onOutcome } of abandoned) onOutcome?.({ kind: 'failed', reason: 'superseded', detail });
     },

@@ -24,6 +24,13 @@ export type WatchTarget = ControlTarget & {
   readonly watchOnly: boolean;
 };
 
+/** How often a driver probes a group's servers from now on. A group starts under close watch. */
+export type GroupPace = {
+  readonly group: GroupKey;
+  /** Null for close watch. `master` is set only at the leader, which has to notice the master's silence. */
+  readonly steady: { readonly master: ReplicaId | null; readonly detectionMs: number } | null;
+};
+
 /** Who waits for an answer: a client of this node, or a client of another node that forwarded its request. */
 export type Requester =
   | { readonly kind: 'local'; readonly requestId: number }
@@ -76,6 +83,7 @@ export type CoordinatorEffect =
       readonly timeoutMs: number;
     }
   | { readonly kind: 'watch'; readonly targets: readonly WatchTarget[] }
+  | { readonly kind: 'pace'; readonly paces: readonly GroupPace[] }
   | { readonly kind: 'reply'; readonly requester: Requester; readonly reply: ClientReply }
   /**
    * The heartbeat of a self-registering broker. Every node records it. The leader (`requester` is set) answers with the

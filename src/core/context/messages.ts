@@ -188,6 +188,16 @@ const nodeReportSchema = z.object({
 });
 export type NodeReport = Message<typeof nodeReportSchema>;
 
+const sharedObservationSchema = z.object({
+  observation: observationSchema,
+  ageMs: millisecondsSchema,
+  /** The result holds: the sender probes rarely, and reports a change at once. */
+  holds: z.literal(true).optional(),
+  /** The server is a master that takes a steady flow of writes. */
+  isFlowing: z.literal(true).optional(),
+});
+export type SharedObservation = Message<typeof sharedObservationSchema>;
+
 export const coordinatorMessageSchema = z.discriminatedUnion('type', [
   /** The leader asks a node to probe this master now, and to send its verdict. */
   z.object({
@@ -197,14 +207,14 @@ export const coordinatorMessageSchema = z.discriminatedUnion('type', [
     incarnation: incarnationSchema,
   }),
   z.object({ type: z.literal('confirmReply'), ...confirmReplyShape, ref: replicaRefSchema }),
-  /** The sender's newest probe results, which every node keeps for each sender and server. */
+  /** The sender's new probe results, which every node keeps for each sender and server. */
   z.object({
     type: z.literal('evidence'),
     /** The sender's own state. Earlier releases do not send this field, and ignore it. */
     sender: nodeReportSchema.optional(),
-    observations: z
-      .array(z.object({ observation: observationSchema, ageMs: millisecondsSchema }))
-      .max(LIMITS.groups * LIMITS.replicasPerGroup),
+    observations: z.array(sharedObservationSchema).max(LIMITS.groups * LIMITS.replicasPerGroup),
+    /** Groups that the leader has under close watch, so that the receiver watches them closely too. */
+    closeWatch: z.array(groupKeySchema).max(LIMITS.groups).optional(),
   }),
   alertsMessageSchema,
   /** The leader cannot reach a server, and asks a node that can to perform a control action for it. */

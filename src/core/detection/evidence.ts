@@ -5,6 +5,9 @@
  *
  * Invariant: every time is a `monotonicMs` of the node that keeps the evidence, and an observation that arrives out of
  * order never replaces a newer one.
+ *
+ * A server may be probed less often than every `probeIntervalMs` (`core/context/close-watch.ts`). Such a result
+ * *holds*: it does not age until a later probe is overdue or fails. So a slow pace alone never makes a server silent.
  */
 import { z } from 'zod';
 import type { GroupKey, NodeName, ReplicaId } from '../primitives/identifiers.ts';
@@ -188,11 +191,14 @@ const probeOutcomeSchema = z.discriminatedUnion('kind', [
   z.object({ kind: z.literal('disconnected'), error: z.string(), ...withObstacle }),
   /** A new connection was refused. */
   z.object({ kind: z.literal('refused'), error: z.string(), ...withObstacle }),
-  /** The probe timed out. With `host`, this is the result of a check of the host, and the probe itself is still open. */
+  /**
+   * The probe timed out. With `host`, the probe itself is still open: it is `overdue`, or this is the result of the
+   * check of the host that follows.
+   */
   z.object({
     kind: z.literal('silent'),
     waitedMs: millisecondsSchema,
-    host: unchecked<HostState>().exactOptional(),
+    host: unchecked<HostState | 'overdue'>().exactOptional(),
     ...withObstacle,
   }),
 ]);
@@ -217,7 +223,20 @@ export const observationSchema = z.object({
   grantedVersion: unchecked<number | null>().optional(),
   outcome: probeOutcomeSchema,
 });
-export type Observation = Message<typeof observationSchema>;
+export type Observation = Message<typeof observationSchema> & {
+  /** Set for the periodic probes of a Redis server. It is not sent to other nodes. */
+  readonly pace?: ProbePace;
+};
+
+/** How often a driver probes a server at the moment. */
+export type ProbePace = {
+  /** The next probe is sent within this time. */
+  readonly intervalMs: number;
+  /** Whether the group is under close watch. With many such groups, even their interval is longer than configured. */
+  readonly isClose: boolean;
+  /** Whether the master takes a steady flow of writes. Only set if light probes sample its offset in between. */
+  readonly isFlowing?: boolean;
+};
 
 /** The maximum number of replicas in one evidence store. Observations of further ones are dropped. */
 const EVIDENCE_ENTRIES = LIMITS.groups * LIMITS.replicasPerGroup;
@@ -232,10 +251,18 @@ type Receipt = { readonly afterMs: number; readonly fromAddress: string };
 type Inability = { readonly cause: DiskFailure | 'script' | 'readOnly'; readonly sinceMs: number };
 
 /** The last sample of a server's offset, and how many samples in a row were higher than the one before. */
-type Flow = { readonly offset: bigint; readonly atMs: number; readonly rises: number };
+export type Flow = { readonly offset: bigint; readonly atMs: number; readonly rises: number };
 
 /** The minimum time between two samples of a server's offset. Answers in between are not sampled. */
 const FLOW_SAMPLE_MS = 75;
+
+/**
+ * A master counts as taking a steady flow of writes when so many samples in a row show a higher offset. Sparser writes
+ * may pause by chance.
+ */
+const FLOWING_RISES = 8;
+
+export const isFlowing = (flow: Flow | null): boolean => flow !== null && flow.rises >= FLOWING_RISES;
 
 export type ReplicaEvidence = {
   readonly newest: { readonly outcome: ProbeOutcome; readonly atMs: number };
@@ -245,8 +272,16 @@ export type ReplicaEvidence = {
     readonly atMs: number;
     readonly answerMs: number;
   } | null;
+  /** The pace of the newest periodic probe. Null for brokers that send heartbeats. */
+  readonly pace: ProbePace | null;
+  /** Whether the newest result holds. The three times that follow are then `Infinity`, if that result confirms them. */
+  readonly holds: boolean;
+  /** The time from which the age of the report in `answered` counts. */
+  readonly reportAtMs: number | null;
   /** Newest sign of life of any kind, an error answer included. Null: this observer never reached it. */
   readonly heardAtMs: number | null;
+  /** Slave: newest answer that showed its replication link up with no full resync under way. */
+  readonly linkedAtMs: number | null;
   /** Newest sign of life on the established connection. */
   readonly establishedHeardAtMs: number | null;
   /** Smoothed answer time; null before the first answer. */
@@ -259,8 +294,6 @@ export type ReplicaEvidence = {
   readonly silentAtMs: number | null;
   /** Slave only: the newest proof that it received data from its master. */
   readonly receipt: Receipt | null;
-  /** Slave: newest answer that showed its replication link up with no full resync under way. */
-  readonly linkedAtMs: number | null;
   /** The result of the host check since the last sign of life. */
   readonly host: HostState | null;
   /** When the server last resumed answering after it had been busy. */
@@ -268,6 +301,7 @@ export type ReplicaEvidence = {
   /** When the server last resumed answering after its host had been found gone. */
   readonly returnedAtMs: number | null;
   readonly unable: Inability | null;
+  /** Null if this observer samples the offset too rarely to tell. */
   readonly flow: Flow | null;
   /** The time of the first answer that showed the current offset. */
   readonly offsetSinceMs: number | null;
@@ -275,6 +309,9 @@ export type ReplicaEvidence = {
 
 const NOTHING_SEEN: Omit<ReplicaEvidence, 'newest'> = {
   answered: null,
+  pace: null,
+  holds: false,
+  reportAtMs: null,
   heardAtMs: null,
   establishedHeardAtMs: null,
   answerMs: null,
@@ -326,7 +363,7 @@ function newestReceipt(kept: Receipt | null, shown: Receipt | null): Receipt | n
   return shown.afterMs > kept.afterMs ? shown : kept;
 }
 
-function flowAfter(flow: Flow | null, { offset }: ServerReport, atMs: number): Flow {
+export function flowAfter(flow: Flow | null, offset: bigint, atMs: number): Flow {
   if (flow !== null && atMs - flow.atMs < FLOW_SAMPLE_MS) return flow;
   return { offset, atMs, rises: flow !== null && offset > flow.offset ? flow.rises + 1 : 0 };
 }
@@ -349,8 +386,8 @@ function inabilityAfter(kept: Inability | null, outcome: ProbeOutcome, atMs: num
 /** The shortest stall of a master that can make its slaves' links appear silent. */
 const STALL_MS = 1_000;
 
-const wasStalled = ({ host, unable, answered }: ReplicaEvidence, atMs: number): boolean =>
-  (host === 'there' || unable?.cause === 'script') && atMs - (answered?.atMs ?? 0) >= STALL_MS;
+const wasStalled = ({ host, unable, reportAtMs }: ReplicaEvidence, atMs: number): boolean =>
+  (host === 'there' || unable?.cause === 'script') && atMs - (reportAtMs ?? 0) >= STALL_MS;
 
 function absorbAnswer(
   evidence: ReplicaEvidence,
@@ -383,24 +420,73 @@ function absorbAnswer(
   return {
     ...heard,
     answered: { report, atMs, answerMs: outcome.answerMs },
+    reportAtMs: atMs,
     receipt: newestReceipt(restarted ? null : evidence.receipt, shown),
     linkedAtMs: linked ? atMs : restarted ? null : evidence.linkedAtMs,
     resumedAtMs: wasStalled(evidence, atMs) ? atMs : evidence.resumedAtMs,
-    flow: flowAfter(evidence.flow, report, atMs),
+    flow: flowAfter(evidence.flow, report.offset, atMs),
     offsetSinceMs: report.offset === evidence.answered?.report.offset ? evidence.offsetSinceMs : atMs,
   };
 }
 
-/** The evidence after one more observation, seen at `atMs`. Pure; exported for the rules' tests. */
+/** Sets each time that the newest result confirms. */
+function confirmedUntil(evidence: ReplicaEvidence, untilMs: number): ReplicaEvidence {
+  const { newest, reportAtMs, heardAtMs, linkedAtMs } = evidence;
+  const timeOf = (atMs: number | null) =>
+    atMs !== null && atMs >= newest.atMs ? Math.max(newest.atMs, untilMs) : atMs;
+  return {
+    ...evidence,
+    holds: untilMs === Infinity,
+    reportAtMs: timeOf(reportAtMs),
+    heardAtMs: timeOf(heardAtMs),
+    linkedAtMs: timeOf(linkedAtMs),
+  };
+}
+
+/** How long before its outcome a probe was sent. */
+const durationOf = (outcome: ProbeOutcome): number =>
+  outcome.kind === 'silent' ? outcome.waitedMs : 'answerMs' in outcome ? outcome.answerMs : 0;
+
+/** The flow of a master that is probed too rarely for `flowAfter`. Its driver may have sampled the offset in between. */
+function flowAtSlowPace({ flow }: ReplicaEvidence, { isFlowing }: ProbePace): Flow | null {
+  return flow === null || isFlowing === undefined ? null : { ...flow, rises: isFlowing ? FLOWING_RISES : 0 };
+}
+
+/**
+ * The evidence after one more observation, seen at `atMs`. A result that held until now counts as confirmed one
+ * `probeIntervalMs` before this probe was sent, just as if the server had been probed at that interval.
+ */
 export function absorb(
+  kept: ReplicaEvidence | null,
+  observation: Observation,
+  atMs: number,
+  probeIntervalMs = Infinity,
+): ReplicaEvidence {
+  const { outcome, pace } = observation;
+  const released = kept?.holds ? confirmedUntil(kept, atMs - durationOf(outcome) - probeIntervalMs) : kept;
+  const evidence = absorbOutcome(released, observation, atMs);
+  // An extra probe does not change when the next periodic one is due.
+  if (pace === undefined)
+    return kept?.holds && outcome.kind === 'answered'
+      ? confirmedUntil({ ...evidence, flow: kept.flow }, Infinity)
+      : evidence;
+  if (pace.intervalMs <= probeIntervalMs) return { ...evidence, pace };
+  const hasSample = outcome.kind === 'answered' || pace.isFlowing !== undefined;
+  const paced = { ...evidence, pace, flow: hasSample ? flowAtSlowPace(evidence, pace) : evidence.flow };
+  return 'host' in outcome ? paced : confirmedUntil(paced, Infinity);
+}
+
+function absorbOutcome(
   kept: ReplicaEvidence | null,
   observation: Observation,
   atMs: number,
 ): ReplicaEvidence {
   const outcome = observation.outcome;
-  // Keep `there` until the server answers again: a busy server's listen backlog fills up, and its host then appears gone.
-  if (kept !== null && outcome.kind === 'silent' && outcome.host !== undefined)
+  if (kept !== null && outcome.kind === 'silent' && outcome.host !== undefined) {
+    if (outcome.host === 'overdue') return kept;
+    // Keep `there` until the server answers again: a busy server's listen backlog fills up, and its host then appears gone.
     return kept.host === 'there' ? kept : { ...kept, host: outcome.host };
+  }
   const newest = kept === null || kept.newest.atMs <= atMs ? { outcome, atMs } : kept.newest;
   const evidence: ReplicaEvidence = { ...(kept ?? NOTHING_SEEN), newest };
   switch (outcome.kind) {
@@ -437,6 +523,12 @@ export const isHostGone = (evidence: ReplicaEvidence | null): boolean =>
 
 export class EvidenceStore {
   readonly #entries = new ReplicaMap<{ readonly ref: ReplicaRef; evidence: ReplicaEvidence }>();
+  readonly #probeIntervalMs: number;
+
+  /** Results of probes that are further apart than `probeIntervalMs` hold. */
+  constructor(probeIntervalMs = Infinity) {
+    this.#probeIntervalMs = probeIntervalMs;
+  }
 
   /**
    * Records one observation, made at `seenAt`. For an observation from another node, that is the current time minus its
@@ -444,12 +536,10 @@ export class EvidenceStore {
    */
   record(observation: Observation, seenAt: Instant): boolean {
     const entry = this.#entries.get(observation.ref.group, observation.ref.replica);
-    if (entry !== undefined) {
-      entry.evidence = absorb(entry.evidence, observation, seenAt.monotonicMs);
-      return true;
-    }
-    if (this.#entries.size >= EVIDENCE_ENTRIES) return false;
-    this.#entries.add({ ref: observation.ref, evidence: absorb(null, observation, seenAt.monotonicMs) });
+    if (entry === undefined && this.#entries.size >= EVIDENCE_ENTRIES) return false;
+    const evidence = absorb(entry?.evidence ?? null, observation, seenAt.monotonicMs, this.#probeIntervalMs);
+    if (entry === undefined) this.#entries.add({ ref: observation.ref, evidence });
+    else entry.evidence = evidence;
     return true;
   }
 

@@ -13,7 +13,20 @@ type Seen<Ref, Said> = {
   readonly said: Said;
   /** When the other node made the observation, by this node's monotonic clock. */
   readonly seenMs: number;
+  /** The observation holds (`evidence.ts`), so the other node would have reported a change. */
+  holds: boolean;
+  /** The server is a master that takes a steady flow of writes. */
+  readonly isFlowing: boolean;
 };
+
+type Told<Ref, Said> = Pick<Seen<Ref, Said>, 'ref' | 'said'> & {
+  readonly ageMs: number;
+  readonly holds?: boolean | undefined;
+  readonly isFlowing?: boolean | undefined;
+};
+
+/** Nodes exchange messages twice a second. A node that sends nothing for this long counts as silent. */
+export const PEER_SILENT_MS = 1_500;
 
 type ObserverRules<Ref, Said> = {
   readonly keyOf: (ref: Ref) => string;
@@ -26,37 +39,50 @@ type ObserverRules<Ref, Said> = {
 export class ObserverReports<Ref, Said> {
   readonly #rules: ObserverRules<Ref, Said>;
   readonly #seen = new Map<NodeName, Map<string, Seen<Ref, Said>>>();
+  /** When each node's last message arrived. */
+  readonly #toldMs = new Map<NodeName, number>();
 
   constructor(rules: ObserverRules<Ref, Said>) {
     this.#rules = rules;
   }
 
-  record(
-    node: NodeName,
-    told: Iterable<{ readonly ref: Ref; readonly said: Said; readonly ageMs: number }>,
-    { monotonicMs }: Instant,
-  ): void {
+  record(node: NodeName, told: Iterable<Told<Ref, Said>>, { monotonicMs }: Instant): void {
     const rows = this.#seen.get(node) ?? new Map<string, Seen<Ref, Said>>();
     this.#seen.set(node, rows);
-    for (const { ref, said, ageMs } of told) {
+    // Reports of changes may have been lost while the node was silent.
+    if (monotonicMs - (this.#toldMs.get(node) ?? monotonicMs) >= PEER_SILENT_MS)
+      for (const row of rows.values()) row.holds = false;
+    this.#toldMs.set(node, monotonicMs);
+    for (const { ref, said, ageMs, holds = false, isFlowing = false } of told) {
       const key = this.#rules.keyOf(ref);
       rows.delete(key);
-      rows.set(key, { node, ref, said, seenMs: monotonicMs - ageMs });
+      rows.set(key, { node, ref, said, seenMs: monotonicMs - ageMs, holds, isFlowing });
+      if (rows.size <= this.#rules.serversKept) continue;
       const [oldest] = rows.keys();
-      if (rows.size > this.#rules.serversKept && oldest !== undefined) rows.delete(oldest);
+      if (oldest !== undefined) rows.delete(oldest);
     }
+  }
+
+  /** The time from which a report's age counts. One that holds is as new as its node's last message. */
+  confirmedMs({ node, seenMs, holds }: Seen<Ref, Said>): number {
+    return holds ? (this.#toldMs.get(node) ?? seenMs) : seenMs;
   }
 
   /** Each node's latest report on this server. */
   of(ref: Ref): Seen<Ref, Said>[] {
     const key = this.#rules.keyOf(ref);
-    return [...this.#seen.values()].flatMap((rows) => rows.get(key) ?? []);
+    const reports: Seen<Ref, Said>[] = [];
+    for (const rows of this.#seen.values()) {
+      const row = rows.get(key);
+      if (row !== undefined) reports.push(row);
+    }
+    return reports;
   }
 
   /** The reports of the nodes that reached the server after `sinceMs`, newest first. */
   reaching(ref: Ref, sinceMs = Number.NEGATIVE_INFINITY): Seen<Ref, Said>[] {
     return this.of(ref)
-      .filter(({ said, seenMs }) => seenMs > sinceMs && this.#rules.reaches(said))
+      .filter((seen) => this.confirmedMs(seen) > sinceMs && this.#rules.reaches(seen.said))
       .sort((one, other) => other.seenMs - one.seenMs);
   }
 

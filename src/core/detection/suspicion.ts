@@ -5,7 +5,13 @@
 import type { Incarnation, ReplicaId } from '../primitives/identifiers.ts';
 import type { Instant } from '../primitives/instant.ts';
 import type { BusyTimeout } from '../state/groups/settings.ts';
-import { CONFIRMATION_PROBE_MS, isHostGone, type ReplicaEvidence, type ServerReport } from './evidence.ts';
+import {
+  CONFIRMATION_PROBE_MS,
+  isFlowing,
+  isHostGone,
+  type ReplicaEvidence,
+  type ServerReport,
+} from './evidence.ts';
 
 /*
  * Slaves as evidence for their master. A link that is `up` proves nothing, because it stays up until the replication
@@ -29,7 +35,7 @@ export const pingShowsMs = (probeIntervalMs: number): number =>
  * A replication link that delivers nothing for this long counts as silent. Even two late pings in a row leave a shorter
  * gap.
  */
-const SILENT_LINK_SECONDS = 3;
+export const SILENT_LINK_SECONDS = 3;
 
 /**
  * For how long a slave's link has certainly delivered nothing, although it is `up`. A network that drops packets leaves
@@ -128,7 +134,9 @@ export type ObserverInput = {
    * is judged by `detectionMs` alone.
    */
   readonly timeLimit?: BusyTimeout;
-  /** How often every replica is probed here. */
+  /** Whether another node saw a steady flow of writes at the master. It counts if this observer took no samples. */
+  readonly othersSawFlow?: boolean;
+  /** How often the group's servers are probed here. */
   readonly probeIntervalMs: number;
   readonly now: Instant;
   /** Since when this observer has been watching the group without a gap, in monotonic time. */
@@ -199,11 +207,6 @@ export function isBusy({ master, timeLimit, followers, masterAddress, now }: Evi
   return endedMs < master.heardAtMs || linksSince(followers, masterAddress, master.heardAtMs).up.length > 0;
 }
 
-/**
- * A master counts as taking a steady flow of writes when so many samples in a row show a higher offset. Sparser writes
- * may pause by chance.
- */
-const FLOWING_RISES = 8;
 /** Slaves have stopped receiving once their offsets are unchanged for this long, and over three probes. */
 const STOPPED_MS = 150;
 /** How long the last bytes from a lost host may still be in flight. */
@@ -223,7 +226,8 @@ export const lostByMs = ({ master, probeIntervalMs }: Evidenced): number =>
 export function isGone(input: Evidenced): boolean {
   const { master, followers, masterAddress } = input;
   if (input.timeLimit?.hurriesWhenGone !== true || !isHostGone(master)) return false;
-  if ((master?.flow?.rises ?? 0) < FLOWING_RISES) return false;
+  const flow = master?.flow ?? null;
+  if (!(flow === null ? input.othersSawFlow === true : isFlowing(flow))) return false;
   const lostMs = lostByMs(input);
   if (stillReceiving(followers, masterAddress, lostMs, lostMs, input) !== null) return false;
   const stallsMs = followers.flatMap(({ evidence }) => {
@@ -242,7 +246,7 @@ export function busyTimeoutEndsMs({ master, timeLimit }: Evidenced): number {
   if (timeLimit === undefined || master === null || master.unable === null) return Infinity;
   const { cause, sinceMs } = master.unable;
   // A script runs in silence for some seconds before the server begins to answer BUSY.
-  const beganMs = cause === 'script' ? (master.answered?.atMs ?? sinceMs) : sinceMs;
+  const beganMs = cause === 'script' ? (master.reportAtMs ?? sinceMs) : sinceMs;
   return Math.max(sinceMs, beganMs + timeLimit.unableMs);
 }
 

@@ -79,6 +79,7 @@ export function superviseActive(
   alertOnAbsentSlaves(context, group, run, now);
   abortFailedMove(context, group, run, now);
   alertOnLockedOut(context, group, now);
+  if (awaitsProbes(context, group, run, now)) context.closeWatch.doubt(group.key, now);
 
   // The rest decides from the committed state, so it waits while a command is about to change that state.
   if (context.awaitsProposal(run, now)) return;
@@ -99,6 +100,18 @@ export function superviseActive(
   repairLinks(context, group, run, now);
   driveSyncSet(context, group, run, now);
   driveReaders(context, group, run, now);
+}
+
+/**
+ * Whether a step waits for probes to show progress: a move, a change of the sync set, or the return of a slave that
+ * answers. A slave that stays silent needs no close watch, because its first answer begins one.
+ */
+function awaitsProbes(context: Context, group: BrokerGroup, run: GroupRun, now: Instant): boolean {
+  if (run.move !== null || context.awaitsProposal(run, now)) return true;
+  const set = activeSyncSet(group);
+  if (set?.leaving !== undefined || set?.members.some(({ caughtUp }) => !caughtUp) === true) return true;
+  for (const id of absencesOf(run).keys()) if (context.freshReport(group, id, now) !== null) return true;
+  return false;
 }
 
 /** Takes the next step towards the wanted sync set. Writers may be waiting, so all slaves are attached in one pass. */

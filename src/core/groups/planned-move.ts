@@ -91,10 +91,9 @@ export function planMove(
     eligibility: eligibilityNow(context, group, now),
     avoided: new Set(idcStates.keys()),
     reportOf: (replica) => {
-      const answered = context.evidenceStore.of({ group: group.key, replica })?.answered ?? null;
-      return answered !== null && now.monotonicMs - answered.atMs < group.detectionMs
-        ? answered.report
-        : null;
+      const evidence = context.evidenceStore.of({ group: group.key, replica });
+      const isRecent = now.monotonicMs - (evidence?.reportAtMs ?? -Infinity) < group.detectionMs;
+      return isRecent ? (evidence?.answered?.report ?? null) : null;
     },
   });
 }
@@ -149,7 +148,7 @@ function reasonToGiveUp(
   // The action that holds writes has its own timeout.
   if (move.isHoldOrdered && move.held === null) return null;
   const master = context.evidenceStore.of({ group: group.key, replica: masterIdOf(group) });
-  if (now.monotonicMs - Math.max(move.startedMs, master?.answered?.atMs ?? 0) > MASTER_SILENT_MS)
+  if (now.monotonicMs - Math.max(move.startedMs, master?.reportAtMs ?? 0) > MASTER_SILENT_MS)
     return {
       code: 'brokerUnreachable',
       why: `master ${group.master} has not answered for ${MASTER_SILENT_MS} ms`,

@@ -32,17 +32,19 @@ import { followsNow } from './move-readiness.ts';
 import { type ServerWatch, serverWatchesOf } from './server-watches.ts';
 import { usersChecked, usersRunOf, watchUsers } from './users-watch.ts';
 
-/** The interval between two checks of one server. */
+/** The interval between two checks of one server, in a tier of up to ten groups. */
 const LOOK_EVERY_MS = 10_000;
+/**
+ * A check costs as much as thirty probes, so its interval grows with the number of groups. A master's grows less,
+ * because only a check shows that it refuses writes at `maxmemory`.
+ */
+const LONGER_LOOKS_MS = { perGroup: 1_000, ofMaster: 60_000, ofSlave: 600_000 } as const;
 /** After failures to write a file, the retry interval doubles at most this many times. */
 const FILE_DOUBLINGS = 6;
 /** The pause between two slaves' file rewrites. By then, probes show whether the first follows its master again. */
 const NEXT_FILE_AFTER_MS = 500;
 /** The wait before the first check in a new epoch. By then the slaves have attached to the new master. */
 const FIRST_LOOK_AFTER_MS = 1_000;
-/** The most checks per second, over all groups. With many servers, each is checked less often. */
-const LOOKS_PER_SECOND = 50;
-const SERVERS_PER_GROUP = 3;
 
 type Check = Extract<ControlAction, { kind: 'check' }>;
 
@@ -60,11 +62,17 @@ function areWritersWaiting(context: Context, group: BrokerGroup, run: GroupRun, 
   });
 }
 
+function checkIntervalMs(context: Context, isMaster: boolean): number {
+  const { perGroup, ofMaster, ofSlave } = LONGER_LOOKS_MS;
+  return Math.max(
+    LOOK_EVERY_MS,
+    Math.min(perGroup * context.state().groups.size, isMaster ? ofMaster : ofSlave),
+  );
+}
+
 /** Checks the next server of the group that is due, if any. */
 export function watchServers(context: Context, group: BrokerGroup, run: GroupRun, now: Instant): void {
   if (group.kind !== 'redis' || run.granted === null) return;
-  const { groups } = context.state();
-  const everyMs = Math.max(LOOK_EVERY_MS, (groups.size * SERVERS_PER_GROUP * 1_000) / LOOKS_PER_SECOND);
   const members = activeSyncSet(group)?.members ?? [];
   const version = accountsVersionOf(context.state());
   const usersRevision = group.users?.revision ?? 0;
@@ -79,14 +87,18 @@ export function watchServers(context: Context, group: BrokerGroup, run: GroupRun
     // A check also installs accounts and users in memory, so a change of either makes all checks due.
     const isAsked = watch.askedAccounts === version && watch.askedUsersRevision === usersRevision;
     if (now.monotonicMs < watch.dueMs && isAsked && !renewsFile) continue;
+    // A new leader finds all checks due at once. One that a probe has asked for does not wait for them.
+    if (watch.dueMs !== 0 && !context.checks.hasRoom(now)) return;
     const check = withAlignment(group, id, checkOf(group, run, id, watch, now));
     if (!context.control(group, run, id, renewsFile ? { ...check, writeFile: true } : check, now)) continue;
+    context.checks.count();
     watch.askedAccounts = version;
     watch.askedUsersRevision = usersRevision;
     // A check that installs users is repeated soon, because it may fail, and with many groups the next regular one is
     // minutes away.
     const bringsUsers = progressOf(recordOf(group), id).revision < usersRevision;
-    watch.dueMs = now.monotonicMs + (bringsUsers ? LOOK_EVERY_MS : everyMs);
+    watch.dueMs =
+      now.monotonicMs + (bringsUsers ? LOOK_EVERY_MS : checkIntervalMs(context, id === group.master));
     return;
   }
 }

@@ -41,6 +41,7 @@ import type { BrokerGroup, MetadataState } from '../state/state.ts';
 import { AlertSharing } from './alert-sharing.ts';
 import { handleRequest } from './client-requests.ts';
 import { Discovery } from './discovery.ts';
+import { EvidenceSharing, SHARE_INTERVAL_MS } from './evidence-sharing.ts';
 import { createLeaderFeatures, type LeaderFeatures } from './leader-features.ts';
 import { type NodesView, NodeWatch } from './node-health.ts';
 import { type GroupFigures, type ServerHealth, ServerWatch } from './server-health.ts';
@@ -48,10 +49,6 @@ import { successorOfUnfitLeader } from './unfit-leader.ts';
 import {
   announceGroup,
   evidenceRows,
-  isDeclared,
-  SHARE_INTERVAL_MS,
-  shareLostHost,
-  shareWithOthers,
   successorAcrossCut,
   successorWithBrokerAccess,
   watchTargets,
@@ -64,8 +61,8 @@ const relayKey = ({ term, steerId }: Pick<ControlRequest, 'term' | 'steerId'>): 
   `${term}#${steerId}`;
 
 /**
- * The interval of the round-robin sweep over groups. A group is also supervised whenever there is new evidence about
- * it.
+ * The interval of the round-robin sweep over the groups under close watch. A group is also supervised whenever there is
+ * new evidence about it.
  */
 const SWEEP_INTERVAL_MS = 20;
 
@@ -79,9 +76,11 @@ export class Coordinator {
   readonly #alerts: AlertSharing;
   readonly #nodes: NodeWatch;
   readonly #servers: ServerWatch;
-  readonly #sweep = new GroupSweep();
+  readonly #sharing: EvidenceSharing;
+  readonly #sweep = new GroupSweep<GroupKey, { readonly group: GroupKey }>();
   #lastSweepMs = Number.NEGATIVE_INFINITY;
   #lastShareMs = Number.NEGATIVE_INFINITY;
+  #doubtedAllMs = Number.NEGATIVE_INFINITY;
   #watched = false;
   #now: Instant = { monotonicMs: 0, wallMs: 0 };
 
@@ -99,6 +98,7 @@ export class Coordinator {
     this.#alerts = new AlertSharing(this.#context);
     this.#nodes = new NodeWatch(this.#context, restartedMs);
     this.#servers = new ServerWatch(this.#context);
+    this.#sharing = new EvidenceSharing(this.#context, (now) => this.#nodes.nextReport(now));
     this.discovery = new Discovery(this.#context);
     this.#relay = new Relay(this.#context);
     this.#features = createLeaderFeatures(this.#context);
@@ -154,14 +154,29 @@ export class Coordinator {
     for (const feature of this.#features.all) feature.tick?.(now, isCurrent);
     if (now.monotonicMs - this.#lastSweepMs >= SWEEP_INTERVAL_MS) {
       this.#lastSweepMs = now.monotonicMs;
-      for (const group of this.#sweep.next(this.#context.state().groups)) this.#reconcile(group, now);
+      this.#sweepOn(now);
     }
+    this.#beginCloseWatch(now);
     if (now.monotonicMs - this.#lastShareMs >= SHARE_INTERVAL_MS) {
       this.#lastShareMs = now.monotonicMs;
-      shareWithOthers(this.#context, this.#nodes.nextReport(now), this.#alerts.nextMessage(now), now);
+      const paces = this.#context.closeWatch.endLapsed(now, this.#context.leadership.leading);
+      if (paces.length > 0) this.#context.emit({ kind: 'pace', paces });
+      this.#sharing.share(now);
+      const alerts = this.#alerts.nextMessage(now);
+      if (alerts !== null) this.#context.sendToOthers(alerts);
     }
     for (const feature of this.#features.all) feature.endTick?.(now);
     return this.#context.takeEffects();
+  }
+
+  /**
+   * This node does not hear a leader, so nobody would tell it of a doubt. It may have to name masters from its own
+   * probes, or to lead in a moment.
+   */
+  leaderSilent(now: Instant): void {
+    if (now.monotonicMs - this.#doubtedAllMs < SHARE_INTERVAL_MS) return;
+    this.#doubtedAllMs = now.monotonicMs;
+    this.#context.closeWatch.doubtAll(now);
   }
 
   leadership(next: Leadership, now: Instant): CoordinatorEffect[] {
@@ -186,6 +201,8 @@ export class Coordinator {
     for (const requester of context.moveRequesters.values())
       context.emit({ kind: 'reply', requester, reply });
     context.moveRequesters.clear();
+    // The pace of a steady group depends on whether this node leads.
+    if (before.leading || next.leading) context.closeWatch.doubtAll(now);
     if (next.leading) {
       context.log('info', 'leadership.taken', { term: next.term });
       context.alerts.inherit(now);
@@ -196,7 +213,7 @@ export class Coordinator {
           requester: null,
         });
       }
-      for (const group of context.state().groups.values()) this.#reconcile(group, now);
+      this.#sweepOn(now);
     }
     return context.takeEffects();
   }
@@ -211,6 +228,7 @@ export class Coordinator {
       const run = context.runs.get(key);
       if (run?.proposedType === command.type) run.proposedAtMs = null;
       const group = findGroup(context.state(), key);
+      if (command.type !== 'group.noteCheckpoint') context.closeWatch.doubt(key, now);
       if (removed !== null) for (const feature of this.#features.all) feature.groupRemoved?.(removed, now);
       if (result.ok && command.type === 'replica.note' && group !== null)
         forgetRemoved(context, group, command.replica);
@@ -225,6 +243,7 @@ export class Coordinator {
   /** The whole state was replaced by a snapshot. */
   restored(now: Instant): CoordinatorEffect[] {
     this.#context.runs.clear();
+    this.#context.closeWatch.doubtAll(now);
     for (const feature of this.#features.all) feature.restored?.();
     this.#watchAll(now);
     return this.#context.takeEffects();
@@ -248,8 +267,7 @@ export class Coordinator {
     const { outcome, ref } = observation;
     this.#servers.note(ref, outcome, now.monotonicMs);
     noticeLostGrants(context, group, observation);
-    context.evidenceStore.record(observation, now);
-    shareLostHost(context, group, observation, () => this.#nodes.nextReport(now));
+    this.#sharing.record(group, observation, now);
     if (outcome.kind === 'answered') {
       const run = context.runs.get(group.key);
       const { report } = outcome;
@@ -258,7 +276,9 @@ export class Coordinator {
         run?.reads.delete(ref.replica);
       if (run !== undefined) noteResync(run, ref.replica, report);
     }
-    this.#reconcile(group, now);
+    // The deadlines of a steady group are seconds away, so one pass for each probe of its master is enough.
+    if (context.closeWatch.has(group.key) || ref.replica === group.master) this.#reconcile(group, now);
+    this.#beginCloseWatch(now);
     return context.takeEffects();
   }
 
@@ -268,7 +288,7 @@ export class Coordinator {
       return [];
     }
     const group = findGroup(this.#context.state(), observation.ref.group);
-    if (group !== null) this.#context.evidenceStore.record(observation, now);
+    if (group !== null) this.#sharing.record(group, observation, now);
     this.#confirmations.probed(probeId, observation, now);
     if (group !== null) this.#reconcile(group, now);
     return this.#context.takeEffects();
@@ -313,24 +333,18 @@ export class Coordinator {
     switch (message.type) {
       case 'confirm': {
         const { term, confirmId, ref, incarnation } = message;
+        context.closeWatch.doubt(ref.group, now);
         this.#confirmations.asked(from, { term, confirmId, subject: { ref, incarnation } }, now);
         break;
       }
       case 'confirmReply':
         this.#confirmations.replied(from, message, now);
         break;
-      case 'evidence': {
-        const seen = message.observations.map(({ observation: { ref, outcome }, ageMs }) => ({
-          ref,
-          said: outcome,
-          ageMs,
-        }));
-        const declared = seen.filter(({ ref }) => isDeclared(context, ref));
-        context.observerReports.record(from, declared, now);
-        for (const { ref, said, ageMs } of declared) this.#servers.note(ref, said, now.monotonicMs - ageMs);
+      case 'evidence':
+        for (const { observation, ageMs } of this.#sharing.received(from, message, now))
+          this.#servers.noteTold(observation.ref, observation.outcome, now.monotonicMs - ageMs);
         this.#nodes.receive(from, message.sender, now);
         break;
-      }
       case 'alerts':
         this.#alerts.received(from, message, now);
         break;
@@ -343,6 +357,7 @@ export class Coordinator {
       default:
         unreachable(message);
     }
+    this.#beginCloseWatch(now);
     return context.takeEffects();
   }
 
@@ -354,6 +369,24 @@ export class Coordinator {
     const parts = { ...this.#features, context };
     handleRequest({ ...parts, reconcile, newest: () => this.#now }, requester, request, now);
     return context.takeEffects();
+  }
+
+  #sweepOn(now: Instant): void {
+    const context = this.#context;
+    if (!context.leads(now)) return;
+    for (const { group: key } of this.#sweep.next(context.closeWatch.groups())) {
+      const group = findGroup(context.state(), key);
+      if (group !== null) this.#reconcile(group, now);
+    }
+  }
+
+  /** Tells the driver, and as the leader the other nodes too, which groups have come under close watch. */
+  #beginCloseWatch(now: Instant): void {
+    const context = this.#context;
+    const begun = context.closeWatch.takeBegun();
+    if (begun.length === 0) return;
+    context.emit({ kind: 'pace', paces: begun.map((group) => ({ group, steady: null })) });
+    if (context.leadership.leading) this.#sharing.shareDoubts(begun, now);
   }
 
   #onControlDone(done: ControlDone, now: Instant): void {
@@ -390,6 +423,10 @@ export class Coordinator {
     const context = this.#context;
     if (!context.leads(now)) return;
     const run = this.#runOf(group, now);
+    // The probes of a steady group's master drive its rules, so a group without such probes stays in the sweep.
+    const isProbed =
+      group.master !== null && context.evidenceStore.of({ group: group.key, replica: group.master })?.pace;
+    if (group.phase.kind !== 'active' || !isProbed) context.closeWatch.doubt(group.key, now);
     watchObstacles(context, group, run, now);
     if (group.watchOnly) {
       superviseWatched(context, this.#confirmations, group, run, now);
@@ -444,6 +481,7 @@ export class Coordinator {
   #watchAll(now: Instant): void {
     this.#watched = true;
     this.#servers.forgetUndeclared();
+    this.#sharing.forgetUndeclared();
     this.#context.emit({ kind: 'watch', targets: watchTargets(this.#context, now) });
   }
 }

@@ -102,10 +102,11 @@ export class Discovery {
   #proofOf(group: BrokerGroup, now: Instant): EpochProof {
     if (group.kind !== 'redis') return { kind: 'none' };
     const { evidenceStore, options } = this.#context;
-    const sinceMs = now.monotonicMs - options.probeIntervalMs - REPORT_SLACK_MS;
     const reports = new Map<ReplicaId, ServerReport>();
     for (const { id } of group.replicas) {
-      const newest = evidenceStore.of({ group: group.key, replica: id })?.newest;
+      const { newest, pace } = evidenceStore.of({ group: group.key, replica: id }) ?? {};
+      const intervalMs = pace?.isClose === true ? pace.intervalMs : options.probeIntervalMs;
+      const sinceMs = now.monotonicMs - intervalMs - REPORT_SLACK_MS;
       if (newest?.outcome.kind === 'answered' && newest.atMs - newest.outcome.answerMs > sinceMs)
         reports.set(id, newest.outcome.report);
     }

@@ -4,8 +4,9 @@
  */
 
 import type { AlertFinding } from '../alerts/board.ts';
-import { type Context, PEER_SILENT_MS } from '../context/context.ts';
+import type { Context } from '../context/context.ts';
 import type { NodeReport } from '../context/messages.ts';
+import { PEER_SILENT_MS } from '../detection/observer-reports.ts';
 import type { NodeName, SiteName } from '../primitives/identifiers.ts';
 import type { Instant } from '../primitives/instant.ts';
 import { WITHOUT_MAJORITY } from '../primitives/without-majority.ts';

@@ -357,8 +357,12 @@ export class NodeLoop {
     this.#giveWay(now);
     this.#askHowCurrent(now);
     this.#letInAgain(now);
-    this.#coordinator.discovery.tick(this.isCurrent(now), now);
-    this.#perform(this.#coordinator.tick(now, this.isCurrent(now)));
+    const isCurrent = this.isCurrent(now);
+    const silentMs = this.#leaderWatch.heardAgoMs(now.monotonicMs) ?? Infinity;
+    if (!isCurrent || silentMs >= this.#options.raft.electionTimeoutMs / 2)
+      this.#coordinator.leaderSilent(now);
+    this.#coordinator.discovery.tick(isCurrent, now);
+    this.#perform(this.#coordinator.tick(now, isCurrent));
   }
 
   /** A client's request, at the leader. */

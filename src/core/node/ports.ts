@@ -4,7 +4,7 @@
  */
 
 import type { CoordinatorOptions } from '../context/context.ts';
-import type { CoordinatorEffect, WatchTarget } from '../context/effects.ts';
+import type { CoordinatorEffect, GroupPace, WatchTarget } from '../context/effects.ts';
 import type { CoordinatorMessage } from '../context/messages.ts';
 import type { ClientReply, ClientRequest, HeartbeatOrders } from '../context/requests.ts';
 import type { BrokerAnswer } from '../context/rocketmq-port.ts';
@@ -96,6 +96,8 @@ export type TailPort = {
 export type DriverPort = {
   /** The complete set of replicas of this kind to probe from now on; called again whenever it changes. */
   watch(targets: readonly WatchTarget[]): void;
+  /** Changes how often these groups are probed. A driver whose brokers send heartbeats has no such method. */
+  pace?(paces: readonly GroupPace[]): void;
   /** Called for every observation of an established or fresh probe. */
   onObservation(handler: (observation: Observation) => void): void;
   /** One probe on a new connection, answered within `timeoutMs`. */
@@ -136,7 +138,7 @@ export type NodeInput =
 /** The coordinator's effects that reach the ports unchanged. */
 type PassedOn = Extract<
   CoordinatorEffect,
-  { kind: 'steer' | 'probe' | 'askBroker' | 'watch' | 'publish' | 'log' }
+  { kind: 'steer' | 'probe' | 'askBroker' | 'watch' | 'pace' | 'publish' | 'log' }
 >;
 
 export type NodeEffect =

@@ -8,6 +8,7 @@ import type { BrokerRef } from '../context/messages.ts';
 import {
   isLockedOut,
   type ProbeOutcome,
+  type ReplicaEvidence,
   ReplicaMap,
   type ReplicaRef,
   type ServerReport,
@@ -32,8 +33,8 @@ import { DEFAULT_HEARTBEAT_MS, heartbeatIntervalMs } from '../rocketmq-sets/peri
 import { activeSyncSet, findGroup, findReplica } from '../state/queries.ts';
 import type { BrokerSet, Registration } from '../state/rocketmq/broker-set-state.ts';
 import type { BrokerGroup, Replica } from '../state/state.ts';
+import { SHARE_INTERVAL_MS, SHARED_AT_ONCE } from './evidence-sharing.ts';
 import { msAgo } from './node-health.ts';
-import { SHARE_INTERVAL_MS, SHARED_AT_ONCE } from './watching.ts';
 
 /** The states that a server can be shown in. `docs/guides/monitoring.md` says what each means. */
 export const SERVER_STATES = [
@@ -100,7 +101,13 @@ const UP: Condition = { state: 'up', detail: '' };
 const UNKNOWN: Condition = { state: 'unknown', detail: 'this node cannot tell' };
 const SILENT: Condition = { state: 'silent', detail: 'frozen, busy, cut off, or its host is gone' };
 
-type Sighting = { readonly node: NodeName; readonly said: ProbeOutcome; readonly seenMs: number };
+/** One node's newest probe result. Its age counts from `confirmedMs`, which is later than `seenMs` if it has held. */
+type Sighting = {
+  readonly node: NodeName;
+  readonly said: ProbeOutcome;
+  readonly seenMs: number;
+  readonly confirmedMs: number;
+};
 type LastReport = { readonly ref: ReplicaRef; report: ServerReport; seenMs: number; restartedMs: number };
 /** The current time, and how long this node has been receiving messages without being stalled. */
 type Moment = { readonly now: Instant; readonly listenedMs: number };
@@ -109,6 +116,13 @@ type BrokerEvidenceOf = (ref: BrokerRef) => readonly BrokerEvidenceRow[];
  * The inputs for judging brokers. `brokers` is the number of brokers whose contacts the nodes share with each other.
  */
 type BrokersSeen = Moment & { readonly evidenceOf: BrokerEvidenceOf; readonly brokers: number };
+
+const ownSighting = (node: NodeName, { newest, holds, heardAtMs }: ReplicaEvidence): Sighting => ({
+  node,
+  said: newest.outcome,
+  seenMs: newest.atMs,
+  confirmedMs: holds ? Infinity : Math.max(newest.atMs, heardAtMs ?? -Infinity),
+});
 
 const isAnswer = ({ said }: Sighting): boolean =>
   said.kind === 'answered' || said.kind === 'answeredError' || isLockedOut(said);
@@ -165,6 +179,14 @@ export class ServerWatch {
     }
   }
 
+  /**
+   * Takes another node's probe result, unless this node's own answer holds. A lag is only right if the offsets of the
+   * master and the slave were read at about the same time.
+   */
+  noteTold(ref: ReplicaRef, outcome: ProbeOutcome, seenMs: number): void {
+    if (this.#context.evidenceStore.of(ref)?.reportAtMs !== Infinity) this.note(ref, outcome, seenMs);
+  }
+
   forgetUndeclared(): void {
     const { groups, brokerSets } = this.#context.state();
     const sets = new Set([...brokerSets.values()].map(({ key }) => key));
@@ -196,8 +218,12 @@ export class ServerWatch {
         brokersNamed(context, name).map((broker) => brokerFigures(context, broker, seen)),
       reportOf: (group, replica) => {
         const last = this.#last.get(group, replica);
-        const limitMs = SILENT_AFTER_MS + sharingDelayMs(this.#last.size, SHARED_AT_ONCE);
-        return last !== undefined && nowMs - last.seenMs < limitMs ? last.report : null;
+        const limitMs = SILENT_AFTER_MS + sharingDelayMs(this.#last.size, SHARED_AT_ONCE.news);
+        if (last === undefined) return null;
+        const isRecent =
+          nowMs - Math.max(last.seenMs, context.evidenceStore.of(last.ref)?.reportAtMs ?? -Infinity) <
+            limitMs || context.observerReports.reaching(last.ref, nowMs - limitMs).length > 0;
+        return isRecent ? last.report : null;
       },
       reachedBy: (group, replica) => {
         const others = context.observerReports.reaching({ group, replica }).map(({ node }) => node);
@@ -211,8 +237,9 @@ export class ServerWatch {
   }
 
   #looksWell(group: BrokerGroup, replica: Replica, lagMs: number, nowMs: number): boolean {
-    const newest = this.#context.evidenceStore.of({ group: group.key, replica: replica.id })?.newest;
-    if (newest?.outcome.kind !== 'answered' || nowMs - newest.atMs >= this.#silentAfterMs(group))
+    const { newest, reportAtMs } =
+      this.#context.evidenceStore.of({ group: group.key, replica: replica.id }) ?? {};
+    if (newest?.outcome.kind !== 'answered' || nowMs - (reportAtMs ?? 0) >= this.#silentAfterMs(group))
       return false;
     const { report } = newest.outcome;
     if (conditionOfReport(group, replica, report) !== UP) return false;
@@ -244,7 +271,8 @@ export class ServerWatch {
     const last = this.#last.get(ref.group, ref.replica);
     const ahead = master === null || master === id ? undefined : this.#last.get(key, master);
     const { state, detail, answeredMs = -Infinity } = this.#condition(group, replica, moment);
-    const ownMs = this.#context.evidenceStore.of(ref)?.heardAtMs ?? -Infinity;
+    const own = this.#context.evidenceStore.of(ref);
+    const ownMs = Math.min(own?.heardAtMs ?? -Infinity, own?.newest.atMs ?? -Infinity);
     const isComparable = last !== undefined && ahead?.report.lineage === last.report.lineage;
     return {
       cluster: group.cluster,
@@ -274,16 +302,19 @@ export class ServerWatch {
     const limitMs = this.#silentAfterMs(group);
     const evidence = context.evidenceStore.of(ref);
     const ownMs = evidence?.heardAtMs ?? -Infinity;
-    const own =
-      evidence === null ? [] : [{ node: self, said: evidence.newest.outcome, seenMs: evidence.newest.atMs }];
+    const own = evidence === null ? [] : [ownSighting(self, evidence)];
     const isEnough = own[0]?.said.kind === 'answered' && now.monotonicMs - ownMs < limitMs;
     const told = isEnough
       ? []
-      : context.observerReports.of(ref).filter(({ node }) => context.hears(node, now));
+      : context.observerReports
+          .of(ref)
+          .filter(({ node }) => context.hears(node, now))
+          .map((seen) => ({ ...seen, confirmedMs: context.observerReports.confirmedMs(seen) }));
     // A delayed result from another node counts only if it is much newer than this node's own last answer.
-    const delayMs = sharingDelayMs(this.#last.size, SHARED_AT_ONCE);
+    const delayMs = sharingDelayMs(this.#last.size, SHARED_AT_ONCE.news);
     const current = [...own, ...told].filter(
-      ({ seenMs }) => now.monotonicMs - seenMs < limitMs + (seenMs - ownMs > limitMs ? delayMs : 0),
+      ({ confirmedMs }) =>
+        now.monotonicMs - confirmedMs < limitMs + (confirmedMs - ownMs > limitMs ? delayMs : 0),
     );
     const answer = current.find(({ said }) => said.kind === 'answered') ?? current.find(isAnswer);
     if (answer?.said.kind === 'answered') {
@@ -297,7 +328,10 @@ export class ServerWatch {
     if (refusal?.kind === 'refused') return { state: 'down', detail: refusal.error };
     // A single late answer does not make the server count as silent.
     const last = this.#last.get(ref.group, ref.replica);
-    if (last !== undefined && now.monotonicMs - last.seenMs < limitMs)
+    if (
+      last !== undefined &&
+      now.monotonicMs - Math.max(last.seenMs, evidence?.reportAtMs ?? -Infinity) < limitMs
+    )
       return conditionOfReport(group, replica, last.report);
     const unasked = current.map(({ said }) => said).filter(wasNotAsked);
     if (unasked[0] !== undefined && unasked.length === current.length)

@@ -21,7 +21,7 @@ function* managedServers(context: Context, sinceMs: number): Generator<ReplicaRe
 function isLockedOut(context: Context, sinceMs: number): boolean {
   let hasServers = false;
   for (const ref of managedServers(context, sinceMs)) {
-    if ((context.evidenceStore.of(ref)?.answered?.atMs ?? sinceMs) > sinceMs) return false;
+    if ((context.evidenceStore.of(ref)?.reportAtMs ?? sinceMs) > sinceMs) return false;
     hasServers = true;
   }
   return hasServers;

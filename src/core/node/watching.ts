@@ -1,19 +1,11 @@
 /**
- * A node's work around probing: which servers it probes, what it publishes to clients, operators and other nodes, and
+ * A node's work around probing: which servers it probes, what it publishes to clients and operators, and
  * which node a leader hands over to if it reaches no brokers or is cut off from an IDC.
  */
 
 import type { Context } from '../context/context.ts';
 import type { WatchTarget } from '../context/effects.ts';
-import type { AlertsMessage, CoordinatorMessage, NodeReport } from '../context/messages.ts';
-import {
-  type EvidenceRow,
-  isHostGone,
-  type Observation,
-  type ProbeOutcome,
-  type ReplicaEvidence,
-  type ReplicaRef,
-} from '../detection/evidence.ts';
+import type { EvidenceRow, ReplicaEvidence, ReplicaRef } from '../detection/evidence.ts';
 import { successorOutsideDrainedIdc } from '../groups/server-changes/stages.ts';
 import type { NodeName, SiteName } from '../primitives/identifiers.ts';
 import type { Instant } from '../primitives/instant.ts';
@@ -32,7 +24,10 @@ export function watchTargets(context: Context, now: Instant): WatchTarget[] {
   const { groups } = context.state();
   const targets: WatchTarget[] = [];
   for (const group of groups.values()) {
-    if (!context.watchingSinceMs.has(group.key)) context.watchingSinceMs.set(group.key, now.monotonicMs);
+    if (!context.watchingSinceMs.has(group.key)) {
+      context.watchingSinceMs.set(group.key, now.monotonicMs);
+      context.closeWatch.doubt(group.key, now);
+    }
     for (const { id, endpoints } of group.replicas) {
       targets.push({
         group: group.key,
@@ -69,11 +64,6 @@ export function announceGroup(context: Context, type: CommandType, group: Broker
   context.emit({ kind: 'publish', event: { type: 'routesChanged', index, group: group.key, epoch } });
 }
 
-/** The most probe results in one message to another node. Further ones follow in the next messages. */
-export const SHARED_AT_ONCE = 500;
-/** The interval at which a node sends its probe results to the other nodes. */
-export const SHARE_INTERVAL_MS = 500;
-
 function standingOf(
   evidence: Pick<ReplicaEvidence, 'heardAtMs'>,
   detectionMs: number,
@@ -102,7 +92,8 @@ export function evidenceRows(context: Context, now: Instant): EvidenceRow[] {
       ),
     });
   }
-  for (const { node, ref, said: outcome, seenMs } of context.observerReports.all()) {
+  for (const seen of context.observerReports.all()) {
+    const { node, ref, said: outcome, seenMs } = seen;
     const group = findGroup(context.state(), ref.group);
     if (group === null) continue;
     const answered = outcome.kind === 'answered' || outcome.kind === 'answeredError';
@@ -113,69 +104,13 @@ export function evidenceRows(context: Context, now: Instant): EvidenceRow[] {
       ageMs: now.monotonicMs - seenMs,
       answerMs: answered ? outcome.answerMs : null,
       standing: standingOf(
-        { heardAtMs: answered ? seenMs : Number.NEGATIVE_INFINITY },
+        { heardAtMs: answered ? context.observerReports.confirmedMs(seen) : Number.NEGATIVE_INFINITY },
         group.detectionMs,
         now,
       ),
     });
   }
   return rows;
-}
-
-type SharedObservations = Extract<CoordinatorMessage, { type: 'evidence' }>['observations'];
-
-const HOST_IS_GONE = { kind: 'silent', waitedMs: 0, host: 'gone' } as const;
-
-/**
- * The probe result to send to other nodes. It says so if the host is gone, even if the newest probe is an older answer:
- * the TCP check of a host ends before the probe that triggered it.
- */
-function sharedOutcome(evidence: ReplicaEvidence): ProbeOutcome {
-  const { outcome } = evidence.newest;
-  if (!isHostGone(evidence)) return outcome;
-  return outcome.kind === 'silent' ? { ...HOST_IS_GONE, ...outcome } : HOST_IS_GONE;
-}
-
-const sharedEvidence = (context: Context, now: Instant): SharedObservations =>
-  context.portions.next(context.evidenceStore.entries(), SHARED_AT_ONCE).map(({ ref, evidence }) => ({
-    observation: { ref, fresh: false, outcome: sharedOutcome(evidence) },
-    ageMs: now.monotonicMs - evidence.newest.atMs,
-  }));
-
-/** Tells the leader at once that a slave's host is gone, because writers may be waiting for that slave. */
-export function shareLostHost(
-  context: Context,
-  group: BrokerGroup,
-  observation: Observation,
-  report: () => NodeReport,
-): void {
-  const { ref, outcome } = observation;
-  const { leader, leading } = context.leadership;
-  if (outcome.kind !== 'silent' || outcome.host !== 'gone' || ref.replica === group.master) return;
-  if (leader === null || leading || !isHostGone(context.evidenceStore.of(ref))) return;
-  const observations = [{ observation, ageMs: 0 }];
-  context.emit({ kind: 'send', to: leader, message: { type: 'evidence', sender: report(), observations } });
-}
-
-/**
- * Sends this node's evidence, and the leader's alerts, to all other nodes. Followers share with each other too: a node
- * that has never reached a broker can then still say whether it hears the broker's site, which a verdict needs
- * (`core/detection`).
- */
-export function shareWithOthers(
-  context: Context,
-  sender: NodeReport,
-  alerts: AlertsMessage | null,
-  now: Instant,
-): void {
-  const messages: CoordinatorMessage[] = [
-    { type: 'evidence', sender, observations: sharedEvidence(context, now) },
-  ];
-  if (alerts !== null) messages.push(alerts);
-  for (const { node } of context.options.voters) {
-    if (node === context.options.self) continue;
-    for (const message of messages) context.emit({ kind: 'send', to: node, message });
-  }
 }
 
 /** A leader that has heard no broker for this long has no broker access. */

@@ -101,6 +101,10 @@ export const LIMITS = {
   groups: 10_000,
   /** Groups that a leader's periodic sweep checks in one turn, in addition to those with new evidence. */
   groupsPerSweep: 64,
+  /** Routine actions on servers that a leader has just begun and still awaits. Further ones wait for the next pass. */
+  actionsAtOnce: 32,
+  /** Periodic checks of servers that a leader begins in one second, over all groups. */
+  checksPerSecond: 50,
   /** Pending probes of a node that confirm a suspicion. A new request evicts the oldest. */
   confirmationProbes: 20_000,
   /** Servers that are reserved for a group between its preflight check and the commit of its declaration. */

@@ -1,6 +1,13 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { EvidenceStore } from '../../../src/core/detection/evidence.ts';
+import {
+  absorb,
+  EvidenceStore,
+  isFlowing,
+  type ProbeOutcome,
+  type ProbePace,
+  type ReplicaEvidence,
+} from '../../../src/core/detection/evidence.ts';
 import { incarnation, lineage } from '../../../src/core/primitives/identifiers.ts';
 import {
   A2,
@@ -136,4 +143,54 @@ test('the evidenceStore keeps replicas apart, lists them, and forgets', () => {
   evidenceStore.forget({ group: GROUP, replica: M });
   assert.equal(evidenceStore.of({ group: GROUP, replica: M }), null);
   assert.equal(evidenceStore.size, 1);
+});
+
+const STEADY: ProbePace = { intervalMs: 5_000, isClose: false };
+const OVERDUE: ProbeOutcome = { kind: 'silent', waitedMs: 50, host: 'overdue' };
+const paced = (
+  kept: ReplicaEvidence | null,
+  atMs: number,
+  outcome: ProbeOutcome,
+  pace = STEADY,
+): ReplicaEvidence => absorb(kept, { ...observation(outcome), pace }, atMs, 100);
+const timesOf = ({ heardAtMs, reportAtMs, linkedAtMs }: ReplicaEvidence) => [
+  heardAtMs,
+  reportAtMs,
+  linkedAtMs,
+];
+
+test('an answer at a slow pace does not age, until a probe is overdue or fails', () => {
+  const held = paced(null, 1_000, answered(slaveReport(5n)));
+  assert.deepEqual(timesOf(held), [Infinity, Infinity, Infinity]);
+  // As if the last answer had come one probe interval before the unanswered probe was sent.
+  assert.deepEqual(timesOf(paced(held, 6_050, OVERDUE)), [5_900, 5_900, 5_900]);
+  assert.deepEqual(timesOf(paced(held, 6_500, silent(500))), [5_900, 5_900, 5_900]);
+  assert.deepEqual(timesOf(paced(held, 3_000, disconnected)), [2_900, 2_900, 2_900]);
+  assert.deepEqual(timesOf(paced(held, 1_020, disconnected)), [1_000, 1_000, 1_000]);
+  assert.equal(paced(held, 6_050, OVERDUE).host, null);
+});
+
+test('an answer at the configured pace ages at once, and an extra probe does not change the pace', () => {
+  const held = paced(null, 1_000, answered(masterReport()));
+  assert.equal(
+    paced(held, 2_000, answered(masterReport()), { intervalMs: 100, isClose: true }).heardAtMs,
+    2_000,
+  );
+  assert.equal(absorb(held, observation(answered(masterReport()), true), 2_000, 100).heardAtMs, Infinity);
+  assert.equal(absorb(held, observation(refused, true), 2_000, 100).heardAtMs, 1_900);
+});
+
+test('a failure that holds confirms no earlier answer', () => {
+  const down = paced(paced(paced(null, 1_000, answered(masterReport())), 2_000, refused), 7_000, refused);
+  assert.deepEqual([down.holds, down.heardAtMs, down.reportAtMs], [true, 1_900, 1_900]);
+});
+
+test('rare samples prove no flow of writes, unless the driver has sampled in between', () => {
+  let evidence: ReplicaEvidence | null = null;
+  for (let nth = 1; nth <= 20; nth += 1)
+    evidence = paced(evidence, nth * 5_000, answered(masterReport({ offset: BigInt(nth * 1_000) })));
+  assert.equal(evidence?.flow, null);
+  const sampled = paced(evidence, 200_000, answered(masterReport()), { ...STEADY, isFlowing: true });
+  assert.equal(isFlowing(sampled.flow), true);
+  assert.equal(isFlowing(paced(sampled, 200_500, OVERDUE, { ...STEADY, isFlowing: false }).flow), false);
 });

@@ -325,6 +325,7 @@ export class LoopHarness {
         });
         return;
       }
+      case 'pace':
       case 'freeSnapshot':
       case 'log':
       case 'heartbeat':

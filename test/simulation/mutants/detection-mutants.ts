@@ -34,7 +34,7 @@ export const DETECTION_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'leave-a-master-that-cannot-save',
-    file: 'src/redis/prober.ts',
+    file: 'src/redis/probe.ts',
     find: "ping.detail.includes('MISCONF')",
     replace: 'false',
     scenario: 'master-that-cannot-save',

@@ -243,7 +243,7 @@ const prepared = (plan: Plan) => ({ plan, live: (onNote?: OnNote) => live(plan, 
 
 export const detection: Profile = {
   name: 'detection',
-  mustHappen: { acknowledged: 5 },
+  mustHappen: { acknowledged: 5, steady: 0.6 },
   prepare: (seed) => prepared(drawPlan(seed)),
   resume: (written) => prepared(planSchema.parse(written)),
 };

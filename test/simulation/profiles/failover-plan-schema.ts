@@ -140,5 +140,6 @@ export const failoverPlanSchema = z.strictObject({
   faultsMs: durationMs,
   movesWithinMs: durationMs.optional(),
   upgrade: z.union([z.literal('first'), durationMs]).optional(),
+  quietMs: durationMs.optional(),
   faults: z.array(strikeSchema),
 }) satisfies z.ZodType<FailoverPlan>;

@@ -35,11 +35,15 @@ export type FailoverPlan = {
   readonly movesWithinMs?: number | undefined;
   /** When the feature level is raised: before any group is adopted, so long after faults began, or never. */
   readonly upgrade?: 'first' | number | undefined;
+  /** How long an upgraded tier is left alone after the adoption, so that the first fault strikes a steady group. */
+  readonly quietMs?: number | undefined;
   readonly faults: readonly PlannedStrike[];
 };
 
 const ELECTION_TIMEOUT_MS = 300;
 const FAULTS_MS = 9_000;
+/** After the last change, the leader's close watch lasts 3 s and that of its followers 1.5 s more. */
+const QUIET_MS = [6_000, 8_000] as const;
 const MOST_STRIKES = 14;
 const PROMISES: readonly [WritePolicy, ...WritePolicy[]] = ['any-one', 'majority', 'cross-idc', 'all'];
 const SHORTAGES: readonly [OnShortage, ...OnShortage[]] = ['block', 'degrade'];
@@ -358,6 +362,8 @@ export function drawFailoverPlan(seed: number): FailoverPlan {
   const hands = new Dice(streamsOf(seed)('hands'));
   strikes.push(...drawOperatorActions(hands, FAULTS_MS - 2_500, hasPromise));
   strikes.push(...drawDrills(new Dice(streamsOf(seed)('drills')), FAULTS_MS - 4_000));
+  const isUpgraded = seed % 4 === 1 || seed % 8 === 2;
+  const quiet = new Dice(streamsOf(seed)('quiet'));
   return {
     seed,
     timing: {
@@ -403,6 +409,7 @@ export function drawFailoverPlan(seed: number): FailoverPlan {
     },
     faultsMs: FAULTS_MS,
     faults: strikes.sort((one, other) => one.atMs - other.atMs),
-    ...(seed % 4 === 0 ? {} : { upgrade: seed % 4 === 1 ? 'first' : whole(dice.between(1, FAULTS_MS)) }),
+    ...(seed % 4 === 0 ? {} : { upgrade: isUpgraded ? 'first' : whole(dice.between(1, FAULTS_MS)) }),
+    ...(quiet.chance(0.75) && { quietMs: whole(quiet.between(...QUIET_MS)) }),
   };
 }

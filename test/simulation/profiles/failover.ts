@@ -217,6 +217,7 @@ export class Life {
     const isDone = (): boolean => groups.every((group) => this.isWhole(group));
     if (!(await this.world.runUntil(isDone, TAKEN_ON_MS)))
       throw new Violation('a fit group is adopted', groups.map((group) => this.describe(group)).join('; '));
+    if (this.plan.upgrade === 'first') await this.world.run(this.plan.quietMs ?? 0);
   }
 
   #addTopic(): void {
@@ -481,6 +482,7 @@ export const failover: Profile = {
   name: 'failover',
   mustHappen: {
     acknowledged: 100,
+    steady: 0.25,
     fencing: 2.5,
     promoting: 2.2,
     killServer: 1.4,

@@ -374,6 +374,10 @@ export class SimulatedNode {
         for (const [kind, driver] of life.drivers)
           driver.watch(effect.targets.filter((target) => target.kind === kind));
         return;
+      case 'pace':
+        if (effect.paces.some(({ steady }) => steady?.master != null)) this.#world.count('steady');
+        for (const driver of life.drivers.values()) driver.pace?.(effect.paces);
+        return;
       case 'probe':
         this.#probe(life, effect);
         return;

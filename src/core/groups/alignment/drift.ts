@@ -184,10 +184,11 @@ function compareSettings(scope: Scope, slave: Replica, notes: ServerNotes): Serv
 
 /** The server's wall time now, extrapolated from its newest answer. Null if that answer is too old or was too slow. */
 function clockOf({ context, group, now }: Scope, replica: ReplicaId) {
-  const answered = context.evidenceStore.of({ group: group.key, replica })?.answered;
+  const { answered, reportAtMs } = context.evidenceStore.of({ group: group.key, replica }) ?? {};
   if (answered?.report.traits === undefined) return null;
   const ageMs = now.monotonicMs - answered.atMs;
-  const isExact = ageMs < group.detectionMs && answered.answerMs < CLOCK_NAMED_MS / 2;
+  const isExact =
+    now.monotonicMs - (reportAtMs ?? 0) < group.detectionMs && answered.answerMs < CLOCK_NAMED_MS / 2;
   return isExact ? { timeMs: answered.report.traits.clockMs + ageMs, readAtMs: answered.atMs } : null;
 }
 

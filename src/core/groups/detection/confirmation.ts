@@ -6,7 +6,14 @@
 import type { Context } from '../../context/context.ts';
 import type { Suspect } from '../../context/group-run.ts';
 import { Confirmations, type Round } from '../../detection/confirmation.ts';
-import { CONFIRMATION_PROBE_MS, type Observation, type ProbeResult } from '../../detection/evidence.ts';
+import {
+  CONFIRMATION_PROBE_MS,
+  type Observation,
+  type ProbeResult,
+  type ReplicaEvidence,
+  type ReplicaRef,
+} from '../../detection/evidence.ts';
+import { PEER_SILENT_MS } from '../../detection/observer-reports.ts';
 import { reportProbe } from '../../detection/probe-result.ts';
 import { isGone, lostByMs, type ObserverInput } from '../../detection/suspicion.ts';
 import type { Instant } from '../../primitives/instant.ts';
@@ -120,24 +127,39 @@ export function observerOf(
 ): ObserverInput {
   const master = findReplica(group, ref.replica);
   const reigns = group.kind === 'redis' && group.phase.kind === 'active' && group.master === ref.replica;
+  const evidence = context.evidenceStore.of(ref);
+  const followers = group.replicas
+    .filter((replica) => replica.id !== ref.replica)
+    .map(({ id }) => ({
+      replica: id,
+      evidence: context.evidenceStore.of({ group: group.key, replica: id }),
+    }));
+  const intervalsMs = followers.map((follower) => follower.evidence?.pace?.intervalMs ?? 0);
   return {
-    master: context.evidenceStore.of(ref),
+    master: evidence,
+    othersSawFlow: evidence?.host === 'gone' && othersSawFlow(context, ref, evidence),
     incarnation,
     masterAddress: followedAddress(context, group, master?.endpoints.replication ?? ''),
-    followers: group.replicas
-      .filter((replica) => replica.id !== ref.replica)
-      .map((replica) => ({
-        replica: replica.id,
-        evidence: context.evidenceStore.of({ group: group.key, replica: replica.id }),
-      })),
+    followers,
     detectionMs: group.detectionMs,
     ...(reigns && { timeLimit: busyTimeoutOf(group) }),
-    probeIntervalMs: context.options.probeIntervalMs,
+    probeIntervalMs: Math.max(context.options.probeIntervalMs, ...intervalsMs),
     now,
     watchingSinceMs: context.watchingSinceMs.get(group.key) ?? now.monotonicMs,
     stalledUntilMs: context.stalledUntilMs,
   };
 }
+
+/**
+ * Whether another node saw a steady flow of writes at the master until about the time when this node lost it. Only the
+ * leader samples the offset of a steady group's master, and it may have been lost together with the master.
+ */
+const othersSawFlow = ({ observerReports }: Context, ref: ReplicaRef, own: ReplicaEvidence): boolean =>
+  observerReports
+    .of(ref)
+    .some(
+      (seen) => seen.isFlowing && (own.heardAtMs ?? 0) - observerReports.confirmedMs(seen) < PEER_SILENT_MS,
+    );
 
 /**
  * The address from which the slaves replicate. In a watch-only group it may differ from the master's declared address.

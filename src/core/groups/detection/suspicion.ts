@@ -69,6 +69,9 @@ export function suspectMaster(
   const master = must(masterOf(group), 'an active group has a master');
   const server = { ref: { group: group.key, replica: master.id }, incarnation: masterIncarnation(group) };
   const suspicion = suspicionOf(context, group, run, observerOf(context, group, server, now));
+  // After a stall this node abstains on all groups at once, which is no reason to probe them more often.
+  if (suspicion.kind === 'abstain' ? suspicion.alert : suspicion.kind !== 'alive')
+    context.closeWatch.doubt(group.key, now);
   // A confirmed death is void as soon as any evidence shows the master alive.
   if (suspicion.kind !== 'suspect') {
     confirmations.close(run.round);

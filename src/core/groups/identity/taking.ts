@@ -2,10 +2,12 @@
  * Identifies and takes over the server at a replica's address. The leader's identity checks and `pollux server take`
  * share these steps.
  */
+
 import type { Context } from '../../context/context.ts';
 import type { Requester } from '../../context/effects.ts';
 import type { ClientReply, ClientRequest } from '../../context/requests.ts';
 import { isLockedOut, type ReplicaRef } from '../../detection/evidence.ts';
+import { PEER_SILENT_MS } from '../../detection/observer-reports.ts';
 import { commandFor } from '../../primitives/command-line.ts';
 import type { Incarnation, NodeName } from '../../primitives/identifiers.ts';
 import type { Instant } from '../../primitives/instant.ts';
@@ -29,9 +31,6 @@ export type Subject = {
 
 export const refOf = ({ group, replica }: Subject): ReplicaRef => ({ group: group.key, replica: replica.id });
 
-/** Another node's probe result is ignored once it is this old. Nodes share their results twice a second. */
-const PEER_REPORT_MS = 1_500;
-
 /** Another node that reaches the server but is refused at login. Null unless this node's own probes get no answer. */
 export function lockedOutPeer(subject: Subject): NodeName | null {
   const { context, now } = subject;
@@ -39,7 +38,7 @@ export function lockedOutPeer(subject: Subject): NodeName | null {
   if (context.evidenceStore.of(ref)?.newest.outcome.kind !== 'silent') return null;
   const recent = context.observerReports
     .of(ref)
-    .filter(({ seenMs }) => now.monotonicMs - seenMs < PEER_REPORT_MS);
+    .filter((seen) => now.monotonicMs - context.observerReports.confirmedMs(seen) < PEER_SILENT_MS);
   return recent.find(({ said }) => isLockedOut(said))?.node ?? null;
 }
 

@@ -87,7 +87,7 @@ export function reportBeforeStall(
 ): ServerReport | null {
   const evidence = context.evidenceStore.of({ group: group.key, replica });
   if (evidence?.newest.outcome.kind !== 'silent' || evidence.answered === null) return null;
-  return now.monotonicMs - evidence.answered.atMs < STALL_MS ? evidence.answered.report : null;
+  return now.monotonicMs - (evidence.reportAtMs ?? 0) < STALL_MS ? evidence.answered.report : null;
 }
 
 type Link = {

@@ -366,6 +366,7 @@ export class DrillDriver {
     progress.begunAttempt = move.attempts;
     abortedMoveOf(run).why = null;
     run.move = openMove({ to: plan.value.to.id, by: requesterOf(drill), requester: null }, now);
+    this.#context.closeWatch.doubt(group.key, now);
     progress.planned = run.move;
   }
 

@@ -1,0 +1,84 @@
+/**
+ * Decides how often this node probes each Redis group. A group in doubt is under *close watch*: every node probes each
+ * of its servers every `probeIntervalMs`, and the leader runs its rules after each probe. A group in which nothing has
+ * happened for a few seconds is *steady*, and costs little (`src/redis/probe-pace.ts`). No decision rests on a steady
+ * group's evidence alone, because whatever could lead to one ends that state first.
+ *
+ * Brokers that send heartbeats set their own pace, and their groups stay in this list so that the leader's sweep
+ * notices their silence.
+ */
+
+import type { GroupKey } from '../primitives/identifiers.ts';
+import type { Instant } from '../primitives/instant.ts';
+import { findGroup } from '../state/queries.ts';
+import type { MetadataState } from '../state/state.ts';
+import { GOVERNANCE_LEVEL } from '../state/state-parts.ts';
+import type { GroupPace } from './effects.ts';
+
+/** A group stays under close watch for this long after the last doubt. */
+const CLOSE_WATCH_MS = 3_000;
+
+type Watched = { readonly group: GroupKey; untilMs: number };
+
+export class CloseWatch {
+  readonly #state: () => MetadataState;
+  readonly #close = new Map<GroupKey, Watched>();
+  /** The groups that came under close watch since `takeBegun` was last called. */
+  #begun: GroupKey[] = [];
+
+  constructor(state: () => MetadataState) {
+    this.#state = state;
+  }
+
+  /** The groups under close watch. The map is live. */
+  groups(): ReadonlyMap<GroupKey, Watched> {
+    return this.#close;
+  }
+
+  has(group: GroupKey): boolean {
+    return this.#close.has(group);
+  }
+
+  /** Puts a group under close watch, or keeps it there. */
+  doubt(group: GroupKey, { monotonicMs }: Instant, forMs = CLOSE_WATCH_MS): void {
+    const untilMs = monotonicMs + forMs;
+    const watched = this.#close.get(group);
+    if (watched !== undefined) watched.untilMs = Math.max(watched.untilMs, untilMs);
+    else if (this.#state().groups.has(group)) {
+      this.#close.set(group, { group, untilMs });
+      this.#begun.push(group);
+    }
+  }
+
+  doubtAll(now: Instant): void {
+    for (const group of this.#state().groups.keys()) this.doubt(group, now);
+  }
+
+  takeBegun(): readonly GroupKey[] {
+    if (this.#begun.length === 0) return NONE;
+    const begun = this.#begun;
+    this.#begun = [];
+    return begun;
+  }
+
+  /** Ends the close watch of groups without a recent doubt, and returns their new paces. */
+  endLapsed({ monotonicMs }: Instant, leads: boolean): GroupPace[] {
+    const state = this.#state();
+    const paces: GroupPace[] = [];
+    for (const { group: key, untilMs } of this.#close.values()) {
+      if (monotonicMs < untilMs) continue;
+      const group = findGroup(state, key);
+      // Nodes of an earlier release expect a new probe result about each server twice a second.
+      if (group !== null && (group.kind !== 'redis' || state.featureLevel < GOVERNANCE_LEVEL)) continue;
+      this.#close.delete(key);
+      if (group === null) continue;
+      paces.push({
+        group: key,
+        steady: { master: leads ? group.master : null, detectionMs: group.detectionMs },
+      });
+    }
+    return paces;
+  }
+}
+
+const NONE: readonly GroupKey[] = [];

@@ -1,0 +1,148 @@
+/**
+ * The intervals between probes. The core says which groups are under close watch, and all others are steady. Every kind
+ * of probe has a budget per second, and its interval grows once there are too many servers for it. So neither the size
+ * of the tier nor the loss of a whole IDC can make probes fill the node's thread.
+ */
+import type { GroupPace } from '../core/context/effects.ts';
+import type { GroupKey } from '../core/primitives/identifiers.ts';
+import { RateLimit } from '../core/primitives/rate-limit.ts';
+
+/** Probes per second, over all groups. */
+const BUDGETS = {
+  /** Full probes of servers under close watch. The budget shrinks towards the least while the node is overloaded. */
+  close: { most: 2_000, least: 200 },
+  /** The leader's full and light probes of steady masters. */
+  masters: 1_000,
+  light: 4_000,
+  /** Full probes of the other steady servers. */
+  others: 40,
+  /** Groups whose slaves the leader pings because they owe an acknowledgement. */
+  slavePings: 200,
+} as const;
+/**
+ * A node counts as overloaded in a period in which most timers of its probes were late. It then halves the budget of
+ * close watch, and otherwise raises it by a step (additive increase, multiplicative decrease). Without this, an overload
+ * would keep itself alive: late answers and elections put all groups under close watch.
+ */
+const OVERLOAD = { lateMs: 20, periodMs: 250, step: 50 } as const;
+/** No budget makes the interval between full probes longer than `longest`, except that of the leader's masters. */
+const STEADY_MS = { shortest: 1_000, longest: 5_000 } as const;
+/** A steady master gets this many light probes within its group's detection time. */
+const LIGHT_PROBES_PER_DETECTION = 4;
+/** The most steady masters whose offset is sampled at every probe interval, which the fastest detection needs. */
+const QUICK_MASTERS = 100;
+/** The groups that are probed in one wake-up. Waking the thread costs more than a probe does. */
+const GROUPS_PER_BATCH = 40;
+/** Multiples of the golden ratio spread any number of batches evenly over an interval. */
+const BATCH_SPACING = 0.618_034;
+
+export type PacedGroup = {
+  readonly key: GroupKey;
+  /** The share of an interval after which the group's batch is probed. */
+  readonly phase: number;
+  steady: GroupPace['steady'];
+  servers: number;
+};
+
+const spreadMs = (count: number, perSecond: number): number => Math.ceil((count * 1_000) / perSecond);
+
+export class ProbePaces {
+  readonly #probeIntervalMs: number;
+  readonly #groups = new Map<GroupKey, PacedGroup>();
+  readonly #quick = new Set<PacedGroup>();
+  #groupsSeen = 0;
+  #servers = 0;
+  #closeServers = 0;
+  readonly slavePings = new RateLimit(BUDGETS.slavePings);
+  #closeBudget: number = BUDGETS.close.most;
+  #timers = { sinceMs: Number.NEGATIVE_INFINITY, late: 0, all: 0 };
+
+  constructor(probeIntervalMs: number) {
+    this.#probeIntervalMs = probeIntervalMs;
+  }
+
+  addServer(key: GroupKey): PacedGroup {
+    let group = this.#groups.get(key);
+    if (group === undefined) {
+      const phase = (Math.floor(this.#groupsSeen / GROUPS_PER_BATCH) * BATCH_SPACING) % 1;
+      this.#groupsSeen += 1;
+      group = { key, phase, steady: null, servers: 0 };
+      this.#groups.set(key, group);
+    }
+    this.#count(group, 1);
+    return group;
+  }
+
+  removeServer(group: PacedGroup): void {
+    this.#count(group, -1);
+    if (group.servers > 0) return;
+    this.#groups.delete(group.key);
+    this.#quick.delete(group);
+  }
+
+  set({ group: key, steady }: GroupPace): void {
+    const group = this.#groups.get(key);
+    if (group === undefined) return;
+    this.#closeServers += (Number(steady === null) - Number(group.steady === null)) * group.servers;
+    group.steady = steady;
+    this.#quick.delete(group);
+  }
+
+  closeMs(): number {
+    const budgetedMs = spreadMs(this.#closeServers, this.#closeBudget);
+    // Whole multiples keep the batches in step while the number of servers changes.
+    return (
+      this.#probeIntervalMs *
+      Math.max(1, Math.ceil(Math.min(STEADY_MS.longest, budgetedMs) / this.#probeIntervalMs))
+    );
+  }
+
+  noteTimer(dueMs: number, nowMs: number): void {
+    const timers = this.#timers;
+    timers.all += 1;
+    if (nowMs - dueMs > OVERLOAD.lateMs) timers.late += 1;
+    if (nowMs - timers.sinceMs < OVERLOAD.periodMs) return;
+    const { most, least } = BUDGETS.close;
+    const budget = 2 * timers.late > timers.all ? this.#closeBudget / 2 : this.#closeBudget + OVERLOAD.step;
+    this.#closeBudget = Math.min(most, Math.max(least, budget));
+    this.#timers = { sinceMs: nowMs, late: 0, all: 0 };
+  }
+
+  /** Whether so many groups are under close watch that they are probed less often than configured. */
+  isOverBudget(): boolean {
+    return this.closeMs() > this.#probeIntervalMs;
+  }
+
+  /** The interval between two full probes of a server. `isMaster` is true only at the leader. */
+  fullMs({ steady }: PacedGroup, isMaster: boolean): number {
+    if (steady === null) return this.closeMs();
+    const budgetedMs = isMaster
+      ? spreadMs(this.#groups.size, BUDGETS.masters)
+      : Math.min(STEADY_MS.longest, spreadMs(this.#servers, BUDGETS.others));
+    return Math.max(this.#probeIntervalMs, STEADY_MS.shortest, budgetedMs);
+  }
+
+  /** The interval between two light probes of a steady master. */
+  lightMs(group: PacedGroup, wantsQuickSamples: boolean): number {
+    if (!wantsQuickSamples) this.#quick.delete(group);
+    else if (this.#quick.size < QUICK_MASTERS) this.#quick.add(group);
+    if (this.#quick.has(group)) return this.#probeIntervalMs;
+    const wantedMs = Math.min(
+      STEADY_MS.shortest,
+      (group.steady?.detectionMs ?? 0) / LIGHT_PROBES_PER_DETECTION,
+    );
+    return Math.max(this.#probeIntervalMs, Math.round(wantedMs), spreadMs(this.#groups.size, BUDGETS.light));
+  }
+
+  #count(group: PacedGroup, servers: number): void {
+    group.servers += servers;
+    this.#servers += servers;
+    if (group.steady === null) this.#closeServers += servers;
+  }
+}
+
+/** The next time after `afterMs` at which the group's batch is due. It is at most `intervalMs` later. */
+export function nextBatchMs({ phase }: PacedGroup, intervalMs: number, afterMs: number): number {
+  const offsetMs = Math.round(phase * intervalMs);
+  return offsetMs + (Math.floor((afterMs - offsetMs) / intervalMs) + 1) * intervalMs;
+}
