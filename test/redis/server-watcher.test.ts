@@ -20,6 +20,8 @@ class Scene {
   bytesPerMs = 0;
   acknowledges = true;
   lagSeconds = 0;
+  /** By how much the timers of an overloaded process are late. */
+  lateMs = 0;
   readonly #groups: number;
 
   constructor(groups: number) {
@@ -29,7 +31,7 @@ class Scene {
       { steeringSecret: 'secret', tls: null, owner: null, probeIntervalMs: 100, probeTimeoutMs: 500 },
       {
         clock: { now: () => ({ monotonicMs: time.nowMs(), wallMs: time.nowMs() }) },
-        timers: time,
+        timers: { after: (delayMs, action) => time.after(delayMs + this.lateMs, action) },
         openConnection: async ({ address }) =>
           address === this.silent
             ? failure('silent', 'no connection')
@@ -148,4 +150,14 @@ test('more groups in doubt than the budget allows are probed less often, and not
   await scene.run(400);
   assert.equal(scene.seen.length, 800);
   assert.deepEqual(scene.seen[0]?.pace, { intervalMs: 400, isClose: true });
+});
+
+test('an overloaded node probes groups in doubt less often, and returns to the configured interval afterwards', async () => {
+  const scene = new Scene(20);
+  scene.lateMs = 50;
+  await scene.run(2_000);
+  assert.equal(scene.seen.at(-1)?.pace?.intervalMs, 200);
+  scene.lateMs = 0;
+  await scene.run(2_500);
+  assert.equal(scene.seen.at(-1)?.pace?.intervalMs, 100);
 });

@@ -126,46 +126,64 @@ export type ControlDispatcherPorts = {
   readonly accountsOf?: (ref: ReplicaRef) => ServerAccounts;
 };
 
-export function createControlDispatcher({ takeId, isWatchOnly, accountsOf }: ControlDispatcherPorts) {
-  const outstanding = new Map<number, Outstanding>();
-  const busy = new Map<string, number>();
-  /** When each action in flight was issued, oldest first, until `JUST_BEGUN_MS` have passed. */
-  const begun = new Map<number, number>();
-  const paths = createPaths();
+/** The actions in flight. A server has at most one. */
+class InFlight {
+  readonly byId = new Map<number, Outstanding>();
+  readonly #idByServer = new Map<string, number>();
+  /** When each action was issued, oldest first, until `JUST_BEGUN_MS` have passed. */
+  readonly #begun = new Map<number, number>();
 
-  const forget = (steerId: number, entry: Outstanding): void => {
-    outstanding.delete(steerId);
-    begun.delete(steerId);
-    if (busy.get(replicaKey(entry.ref)) === steerId) busy.delete(replicaKey(entry.ref));
-  };
+  idAt(ref: ReplicaRef): number {
+    return this.#idByServer.get(replicaKey(ref)) ?? -1;
+  }
+
+  add(steerId: number, entry: Outstanding): void {
+    this.byId.set(steerId, entry);
+    this.#idByServer.set(replicaKey(entry.ref), steerId);
+    this.#begun.set(steerId, entry.issuedMs);
+  }
+
+  forget(steerId: number, { ref }: Outstanding): void {
+    this.byId.delete(steerId);
+    this.#idByServer.delete(replicaKey(ref));
+    this.#begun.delete(steerId);
+  }
+
+  justBegun(nowMs: number): number {
+    for (const [steerId, issuedMs] of this.#begun) {
+      if (nowMs - issuedMs < JUST_BEGUN_MS) break;
+      this.#begun.delete(steerId);
+    }
+    return this.#begun.size;
+  }
+}
+
+export function createControlDispatcher({ takeId, isWatchOnly, accountsOf }: ControlDispatcherPorts) {
+  const inFlight = new InFlight();
+  const outstanding = inFlight.byId;
+  const paths = createPaths();
 
   /**
    * Returns whether the server is free for `action`. A background action in flight does not block an urgent one on the
    * same path: the driver keeps their order, and the background action's result is discarded.
    */
   const makeWay = (ref: ReplicaRef, action: ControlAction, via: NodeName | null): boolean => {
-    const steerId = busy.get(replicaKey(ref)) ?? -1;
+    const steerId = inFlight.idAt(ref);
     const entry = outstanding.get(steerId);
     if (entry !== undefined && givesWay(entry.action) && !givesWay(action) && entry.via === via)
-      forget(steerId, entry);
-    return !busy.has(replicaKey(ref));
+      inFlight.forget(steerId, entry);
+    return !outstanding.has(steerId);
   };
 
   return {
     /** Whether an action is in flight for the server. Background actions do not count. */
     isBusy: (ref: ReplicaRef): boolean => {
-      const entry = outstanding.get(busy.get(replicaKey(ref)) ?? -1);
+      const entry = outstanding.get(inFlight.idAt(ref));
       return entry !== undefined && !givesWay(entry.action);
     },
 
     /** How many of the actions in flight keep this node busy. */
-    justBegun(nowMs: number): number {
-      for (const [steerId, issuedMs] of begun) {
-        if (nowMs - issuedMs < JUST_BEGUN_MS) break;
-        begun.delete(steerId);
-      }
-      return begun.size;
-    },
+    justBegun: (nowMs: number): number => inFlight.justBegun(nowMs),
 
     /** The node that the last action on this server went through; null for this one. */
     lastVia: (ref: ReplicaRef): NodeName | null => paths.viaOf(replicaKey(ref)),
@@ -190,9 +208,7 @@ export function createControlDispatcher({ takeId, isWatchOnly, accountsOf }: Con
       if (!makeWay(where.ref, action, at.via)) return null;
       const steerId = takeId();
       const { via, phaseKey } = at;
-      outstanding.set(steerId, { ref: where.ref, action, issuedMs: at.nowMs, via, phaseKey, onOutcome });
-      busy.set(replicaKey(where.ref), steerId);
-      begun.set(steerId, at.nowMs);
+      inFlight.add(steerId, { ref: where.ref, action, issuedMs: at.nowMs, via, phaseKey, onOutcome });
       const request: ControlRequest = {
         steerId,
         term: at.term,
@@ -209,7 +225,7 @@ export function createControlDispatcher({ takeId, isWatchOnly, accountsOf }: Con
     take(result: ControlResult): ControlDone | null {
       const entry = outstanding.get(result.steerId);
       if (entry === undefined) return null;
-      forget(result.steerId, entry);
+      inFlight.forget(result.steerId, entry);
       if (entry.onOutcome !== null) {
         entry.onOutcome(result.outcome);
         return null;
@@ -222,7 +238,7 @@ export function createControlDispatcher({ takeId, isWatchOnly, accountsOf }: Con
       const expired: ControlDone[] = [];
       for (const [steerId, entry] of outstanding) {
         if (nowMs - entry.issuedMs < timeoutMsOf(entry.action)) continue;
-        forget(steerId, entry);
+        inFlight.forget(steerId, entry);
         const { ref, action, phaseKey } = entry;
         const detail = `no result within ${timeoutMsOf(action)} ms`;
         const outcome: ControlOutcome = { kind: 'failed', reason: 'unreachable', detail };
@@ -234,12 +250,11 @@ export function createControlDispatcher({ takeId, isWatchOnly, accountsOf }: Con
 
     /** Called when the term ends. Callbacks get a failure, and results that still arrive are ignored. */
     abandonAll(detail: string): void {
-      const abandoned = [...outstanding.values()];
-      outstanding.clear();
-      busy.clear();
-      begun.clear();
+      const abandoned = [...outstanding];
+      for (const [steerId, entry] of abandoned) inFlight.forget(steerId, entry);
       paths.clear();
-      for (const { onOutcome } of abandoned) onOutcome?.({ kind: 'failed', reason: 'superseded', detail });
+      for (const [, { onOutcome }] of abandoned)
+        onOutcome?.({ kind: 'failed', reason: 'superseded', detail });
     },
   };
 }

@@ -94,3 +94,13 @@ test('of a group that is only watched nothing is asked but a look before it is t
   assert.throws(() => dispatcher.issue(where(), RESUME, at(0)), /watch-only: resumeWrites/);
   assert.notEqual(dispatcher.issue(where(), { kind: 'inspect' }, at(0)), null);
 });
+
+test('an action keeps the node busy until its result arrives, or until it probably waits for a silent server', () => {
+  const { dispatcher, result } = newDispatcher();
+  dispatcher.issue(where(), RESUME, at(0));
+  dispatcher.issue(where(A2), RESUME, at(100));
+  assert.equal(dispatcher.justBegun(100), 2);
+  assert.equal(dispatcher.justBegun(300), 1);
+  dispatcher.take(result(2, A2));
+  assert.equal(dispatcher.justBegun(300), 0);
+});

@@ -91,3 +91,13 @@ describe('relay', () => {
     assert.equal(relay.accept(B, -1, order), true);
   });
 });
+
+test('a report that holds is as new as the last message of its node, unless messages may have been lost', () => {
+  const observerReports = newObserverReports();
+  observerReports.record(B, [{ ref: 'm', said: 'up', ageMs: 0, holds: true }], at(1_000));
+  observerReports.record(B, [], at(2_000));
+  assert.equal(observerReports.reaching('m', 1_900).length, 1);
+  assert.equal(observerReports.reaching('m', 2_100).length, 0);
+  observerReports.record(B, [], at(4_000));
+  assert.equal(observerReports.reaching('m', 3_900).length, 0);
+});

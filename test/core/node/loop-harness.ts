@@ -6,9 +6,10 @@
 import type { TierEvent, WatchTarget } from '../../../src/core/context/effects.ts';
 import type { ClientReply, ClientRequest } from '../../../src/core/context/requests.ts';
 import type { BrokerAnswer, BrokerAsk } from '../../../src/core/context/rocketmq-port.ts';
-import type { ProbeOutcome } from '../../../src/core/detection/evidence.ts';
+import type { ProbeOutcome, ProbePace } from '../../../src/core/detection/evidence.ts';
 import { NodeLoop } from '../../../src/core/node/node-loop.ts';
 import type { NodeEffect, NodeInput, NodeOptions, PeerMessage } from '../../../src/core/node/ports.ts';
+import type { GroupKey } from '../../../src/core/primitives/identifiers.ts';
 import { type NodeName, nodeName, siteName } from '../../../src/core/primitives/identifiers.ts';
 import type { Instant } from '../../../src/core/primitives/instant.ts';
 import { LIMITS } from '../../../src/core/primitives/limits.ts';
@@ -71,6 +72,8 @@ export class LoopHarness {
   readonly cut = new Set<string>();
   /** Called with everything that a node sends, at the moment at which it leaves. */
   onSend: (node: NodeName, message: PeerMessage) => void = () => undefined;
+  /** A test of probe paces says here what a driver would report, or that a round of probes leaves the group out. */
+  paceOf: (node: NodeName, group: GroupKey) => ProbePace | 'skipped' | null = () => null;
   /** Called with every effect, in order. */
   onEffect: (node: NodeName, effect: NodeEffect) => void = () => undefined;
   /** Actions whose results stay on the way until {@link releaseControlActions}; they are carried out at once all the same. */
@@ -230,8 +233,13 @@ export class LoopHarness {
   }
 
   #observe(node: NodeName, { group, replica, address }: WatchTarget): void {
-    const outcome = this.#probe(address, node);
-    this.input(node, { kind: 'observed', observation: { ref: { group, replica }, fresh: false, outcome } });
+    const pace = this.paceOf(node, group);
+    if (pace === 'skipped') return;
+    const observation = { ref: { group, replica }, fresh: false, outcome: this.#probe(address, node) };
+    this.input(node, {
+      kind: 'observed',
+      observation: pace === null ? observation : { ...observation, pace },
+    });
   }
 
   #probe(address: string, node: NodeName): ProbeOutcome {
