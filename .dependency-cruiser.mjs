@@ -21,6 +21,7 @@ const edge = core(
 );
 
 const connections = '^src/connections/';
+const turns = '^src/platform/turns';
 const dialing = '^src/dialing/';
 
 const mayImport = {
@@ -82,6 +83,7 @@ const mayImport = {
     '^src/reports/',
     '^src/backup/',
     connections,
+    turns,
     ...edge,
     ...core('adoption', 'governance', 'rocketmq-sets', 'sessions', 'what-if'),
     '^src/core/groups/site-moves/set-redirects',
@@ -89,7 +91,7 @@ const mayImport = {
     ...npm('fastify', 'zod'),
     node,
   ],
-  'src/sentinel': [connections, ...edge, ...core('adoption'), ...npm('zod'), node],
+  'src/sentinel': [connections, turns, ...edge, ...core('adoption'), ...npm('zod'), node],
   'src/redis': [
     dialing,
     ...edge,

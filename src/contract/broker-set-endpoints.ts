@@ -1,4 +1,5 @@
 /** The HTTP endpoints for RocketMQ broker sets, and for the routes of RocketMQ topics. */
+
 import { z } from 'zod';
 import { allocationPlanAnswerSchema, allocationPlanRequestSchema } from './allocation-plan.ts';
 import {
@@ -16,6 +17,7 @@ import {
   topicNearRequestSchema,
 } from './broker-sets.ts';
 import { bare, type EndpointShape, none, read, write } from './endpoint-shapes.ts';
+import { pageQuerySchema } from './pages.ts';
 import { brokerNameSchema, committedSchema, nameSchema } from './scalars.ts';
 
 const ofBrokerSet = { parameters: z.strictObject({ brokerSet: brokerNameSchema }), query: none } as const;
@@ -23,7 +25,8 @@ const ofBrokerSet = { parameters: z.strictObject({ brokerSet: brokerNameSchema }
 export const brokerSetEndpoints = {
   brokerSetList: {
     ...read,
-    ...bare,
+    parameters: none,
+    query: pageQuerySchema,
     path: '/v1/broker-sets',
     summary: 'RocketMQ broker sets of all clusters',
     answer: brokerSetListAnswerSchema,

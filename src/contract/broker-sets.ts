@@ -2,10 +2,12 @@
  * RocketMQ broker sets: what pollux stores about them as their Controller and NameServer, the heartbeats of their
  * brokers, and which clients are protected from loss. A brokerName is unique over all clusters, so it identifies a set.
  */
+
 import { z } from 'zod';
 import { alertSchema } from './alerts.ts';
 import { brokerSetRecordSchema } from './broker-set-history.ts';
 import { BROKER_SET_POLICIES, TOPIC_NEAR_RULES } from './choices.ts';
+import { nextPageSchema } from './pages.ts';
 import {
   countSchema,
   decimalSchema,
@@ -157,6 +159,7 @@ export const brokerSetDetailSchema = brokerSetSummarySchema.omit({ brokers: true
 export const brokerSetListAnswerSchema = z.object({
   brokerSets: z.array(brokerSetSummarySchema),
   stale: z.boolean(),
+  next: nextPageSchema,
 });
 
 export const topicNearRuleSchema = z.enum(TOPIC_NEAR_RULES);

@@ -1,7 +1,9 @@
 /** Declared consumer groups: their owner, how they retry, and which of their members are paused. */
+
 import { z } from 'zod';
 import { LIMITS } from '../core/primitives/limits.ts';
 import { bare, type EndpointShape, none, ofCluster, read, remove, write } from './endpoint-shapes.ts';
+import { clusterPageQuerySchema, nextPageSchema } from './pages.ts';
 import {
   brokerNameSchema,
   clusterQuerySchema,
@@ -160,10 +162,14 @@ export const consumerGroupEndpoints = {
   consumerGroupList: {
     ...read,
     parameters: none,
-    query: z.strictObject({ cluster: nameSchema.optional() }),
+    query: clusterPageQuerySchema,
     path: '/v1/consumer-groups',
     summary: 'Consumer groups of a cluster, or of all clusters',
-    answer: z.object({ consumerGroups: z.array(answerSchema), refusesUndeclared: z.boolean().optional() }),
+    answer: z.object({
+      consumerGroups: z.array(answerSchema),
+      refusesUndeclared: z.boolean().optional(),
+      next: nextPageSchema,
+    }),
   },
   consumerGroupAdd: {
     ...write,

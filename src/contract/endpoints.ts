@@ -37,6 +37,7 @@ import {
 } from './history.ts';
 import { inspectionEndpoints } from './inspection.ts';
 import { notificationEndpoints } from './notifications.ts';
+import { clusterPageQuerySchema } from './pages.ts';
 import { passwordEndpoints } from './passwords.ts';
 import { pulseEndpoints } from './pulse.ts';
 import { queueChangeEndpoints } from './queue-changes.ts';
@@ -268,7 +269,7 @@ const groupEndpoints = {
   groupList: {
     ...read,
     parameters: none,
-    query: z.strictObject({ cluster: nameSchema.optional() }),
+    query: clusterPageQuerySchema,
     path: '/v1/groups',
     summary: 'Broker groups of a cluster, or of all clusters',
     answer: groupListAnswerSchema,
@@ -373,7 +374,7 @@ const topicEndpoints = {
   topicList: {
     ...read,
     parameters: none,
-    query: z.strictObject({ cluster: nameSchema.optional() }),
+    query: clusterPageQuerySchema,
     path: '/v1/topics',
     summary: 'Topics of a cluster, or of all clusters',
     answer: topicListAnswerSchema,

@@ -1,9 +1,11 @@
 /** Broker groups: their declaration, the plan for adding one, and the details that `group show` prints. */
+
 import { z } from 'zod';
 import { GROUP_DEFAULTS, LIMITS } from '../core/primitives/limits.ts';
 import { alertSchema } from './alerts.ts';
 import { USERS_IN } from './choices.ts';
 import { evidenceSchema, reportedSchema } from './evidence.ts';
+import { nextPageSchema } from './pages.ts';
 import {
   addressSchema,
   brokerKindSchema,
@@ -309,7 +311,11 @@ export const groupDetailSchema = groupSummarySchema.extend({
   stale: z.boolean(),
 });
 
-export const groupListAnswerSchema = z.object({ groups: z.array(groupSummarySchema), stale: z.boolean() });
+export const groupListAnswerSchema = z.object({
+  groups: z.array(groupSummarySchema),
+  stale: z.boolean(),
+  next: nextPageSchema,
+});
 
 export type GroupSettings = z.infer<z.ZodObject<typeof settingsShape>>;
 export type ReplicaDeclaration = z.input<typeof replicaDeclarationSchema>;

@@ -1,7 +1,9 @@
 /** Topics: which groups carry them, with how many queues each. */
+
 import { z } from 'zod';
 import { LIMITS } from '../core/primitives/limits.ts';
 import { NEAR_RULES } from './choices.ts';
+import { nextPageSchema } from './pages.ts';
 import {
   countSchema,
   knownNameSchema,
@@ -81,7 +83,7 @@ export const topicAnswerSchema = z.object({
     .optional(),
 });
 
-export const topicListAnswerSchema = z.object({ topics: z.array(topicAnswerSchema) });
+export const topicListAnswerSchema = z.object({ topics: z.array(topicAnswerSchema), next: nextPageSchema });
 
 export type TopicDeclaration = z.input<typeof topicDeclarationSchema>;
 export type TopicAnswer = z.infer<typeof topicAnswerSchema>;

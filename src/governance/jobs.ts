@@ -89,7 +89,7 @@ async function changeQueues(
 
 async function readQueues(ports: JobPorts, job: Extract<Job, { kind: 'queues' }>): Promise<JobOutcome> {
   const { node, results, clock } = ports;
-  const task = await node.streamsTask(job.group, await node.topicsAt(job.group));
+  const task = await node.streamsTask(job.group, await node.topicsAt(job.group), false);
   if (!task.ok) return { finding: task, restMs: 0 };
   const before = results().lastFinding(job)?.value ?? null;
   const finding = await atMaster(ports, job.group, task.value, (session, time) =>
@@ -107,7 +107,7 @@ export async function runJob(ports: JobPorts, job: Job): Promise<JobOutcome> {
   const { node, results, clock, idcOfClient } = ports;
   switch (job.kind) {
     case 'streams': {
-      const task = await node.streamsTask(job.group, job.topics);
+      const task = await node.streamsTask(job.group, job.topics, true);
       if (!task.ok) return { finding: task, restMs: 0 };
       const finding = await atMaster(ports, job.group, task.value, (session, time) =>
         sampleStreams(session, time, task.value, clock),

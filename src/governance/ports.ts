@@ -48,6 +48,7 @@ export type StreamsTask = {
   readonly state: Pick<MetadataState, 'tierId' | 'featureLevel' | 'groups'>;
   readonly topics: readonly { readonly topic: Topic; readonly declaredGroups: readonly string[] }[];
   /** The owners of the cluster's declared consumer groups, by the group's name. */
+  /** It has all consumer groups of the cluster, so it is left empty unless `withOwners` asks for it. */
   readonly owners: ReadonlyMap<string, string>;
 };
 
@@ -81,7 +82,11 @@ export type NodeCalls = SamplingCalls &
     /** One job for each running change of a RocketMQ topic's queues; empty unless this node is the Raft leader. */
     queueChanges(): readonly QueueChangeOrder[];
     queueChangeTask(topic: string): Promise<Result<QueueChangeTask>>;
-    streamsTask(group: GroupKey, topics: readonly string[]): Promise<Result<StreamsTask>>;
+    streamsTask(
+      group: GroupKey,
+      topics: readonly string[],
+      withOwners: boolean,
+    ): Promise<Result<StreamsTask>>;
     alertContext(): AlertContext;
     /** Replaces all alerts that have one of these names. */
     setAlerts(names: readonly AlertName[], alerts: readonly AlertFinding[]): Promise<void>;

@@ -35,6 +35,9 @@ import type { PeerRelease } from '../core/state/tier/upgrade.ts';
 import type { ConsoleFiles } from './console-files.ts';
 import { refusalOfIssues } from './refusals.ts';
 
+/** The body of `/metrics`, with its content type. */
+export type MetricsPage = { readonly contentType: string; readonly bytes: Buffer };
+
 /** What the HTTP listener needs of the process around it. */
 export type HttpListenerPorts = {
   /** The version of this node, shown in `/v1/status` and `/openapi.json`. */
@@ -76,8 +79,7 @@ export type HttpListenerPorts = {
    */
   readonly provenRate?: (idc: SiteName) => number | null;
   readonly nodeAlerts: () => readonly Alert[];
-  /** Body of `/metrics`, with its content type. */
-  readonly metrics: () => Promise<{ readonly contentType: string; readonly text: string }>;
+  readonly metrics: () => Promise<MetricsPage>;
   /** Reads a file of an old master's unreplicated writes; null if this node does not have it. */
   readonly tails: (file: string) => Promise<Uint8Array | null>;
   /** Called when serving a request throws an unexpected error; the client gets internalError without the detail. */

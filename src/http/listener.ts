@@ -12,12 +12,14 @@ import { LIMITS } from '../core/primitives/limits.ts';
 import { accepted, type Refusal, refused } from '../core/primitives/refusal.ts';
 import { visibleJson } from '../core/primitives/visible-text.ts';
 import { SESSION_LIMITS } from '../core/sessions/limits.ts';
+import { inSlices, oneAtATime } from '../platform/turns.ts';
 import { Authorization } from './authorization.ts';
 import { consolePolicy, setBrowserHeaders } from './browsers.ts';
 import { HttpConnections, JSON_TYPE, listenOnRestOfLocalhost } from './connections.ts';
 import { registerConsole } from './console-files.ts';
 import {
   type HttpListenerPorts,
+  type MetricsPage,
   type NamedFile,
   type Outcome,
   parsePart,
@@ -26,10 +28,9 @@ import {
 } from './endpoint.ts';
 import { SERVED_ENDPOINTS } from './endpoint-table.ts';
 import { type EventStream, EventStreams } from './event-streams.ts';
-import { encodeAnswer, oneAtATime } from './large-answers.ts';
+import { encodeAnswer, sharedAnswer } from './large-answers.ts';
 import { PULSE_LIMITS } from './pulse/limits.ts';
 import { Pulse } from './pulse/pulse.ts';
-import { inSlices } from './pulse/turns.ts';
 import { REFUSAL_STATUS, refusalOfError } from './refusals.ts';
 import { parseQueryText, type ReadyRoute, RouteAnswers, RouteNews } from './routes.ts';
 
@@ -187,6 +188,10 @@ function registerPulse(server: FastifyInstance, pulse: Pulse): void {
 /** Endpoints without a token whose work grows with the state or the request. Each serves one request at a time. */
 const LARGE_ANSWERS: ReadonlySet<Endpoint> = new Set([
   ENDPOINTS.status,
+  ENDPOINTS.alertList,
+  ENDPOINTS.applicationList,
+  ENDPOINTS.topicNearList,
+  ENDPOINTS.brokerSetHistory,
   ENDPOINTS.groupList,
   ENDPOINTS.topicList,
   ENDPOINTS.consumerGroupList,
@@ -238,7 +243,7 @@ function registerEndpoint(
   inFlight: InFlight,
   authorization: Authorization,
 ): void {
-  const inTurn = LARGE_ANSWERS.has(endpoint) ? oneAtATime() : null;
+  const build = builderOf(endpoint, ports);
   server.route({
     method: endpoint.method,
     url: endpoint.path,
@@ -260,9 +265,7 @@ function registerEndpoint(
       const raw = { parameters: request.params, query: query.value, body: request.body, address };
       const answer = () =>
         authorization.run(endpoint, request.headers.authorization, (by) => run({ ...raw, by }, ports));
-      const outcome = await inFlight.run(() =>
-        inTurn === null ? answer() : inTurn(() => encodedAnswer(request.raw.socket, answer)),
-      );
+      const outcome = await inFlight.run(() => build(answer, request.raw.socket, query.value));
       if (!outcome.ok) return sendRefusal(reply, outcome.refusal);
       if (endpoint.answerKind === 'file') return sendFile(reply, outcome.value);
       return reply
@@ -275,13 +278,26 @@ function registerEndpoint(
 
 const CLIENT_LEFT = refused('timedOut', 'The client left before its turn.');
 
-async function encodedAnswer(
-  client: Socket,
-  answer: () => Promise<Outcome<unknown>>,
-): Promise<Outcome<unknown>> {
-  if (client.destroyed) return CLIENT_LEFT;
+type Answering = () => Promise<Outcome<unknown>>;
+
+async function encodedAnswer(answer: Answering): Promise<Outcome<Buffer>> {
   const outcome = await answer();
   return outcome.ok ? accepted(await inSlices(encodeAnswer(Object(outcome.value)))) : outcome;
+}
+
+/** Decides when the answers of an endpoint are built: at once, one at a time, or one for many callers. */
+function builderOf(
+  endpoint: Endpoint,
+  ports: HttpListenerPorts,
+): (answer: Answering, client: Socket, query: object) => Promise<Outcome<unknown>> {
+  if (!LARGE_ANSWERS.has(endpoint)) return (answer) => answer();
+  const inTurn = oneAtATime();
+  const share = sharedAnswer<Outcome<Buffer>>(ports, (outcome) => (outcome.ok ? outcome.value.length : 0));
+  // A request for the status with a query is refused, so it must not share an answer.
+  return (answer, client, query) =>
+    endpoint === ENDPOINTS.status && Object.keys(query).length === 0
+      ? share(() => encodedAnswer(answer))
+      : inTurn(async () => (client.destroyed ? CLIENT_LEFT : encodedAnswer(answer)));
 }
 
 const isNamedFile = (file: unknown): file is NamedFile =>
@@ -360,14 +376,12 @@ function registerOperationalPages(server: FastifyInstance, ports: HttpListenerPo
     return reply.code(ready ? 200 : 503).send({ ready, current, leader, joined });
   });
   const scrapes = new InFlight(LIMITS.requestsInFlight, 'scrapes');
-  const inTurn = oneAtATime();
-  server.get('/metrics', async (request, reply) => {
-    const page = await scrapes.run(() =>
-      inTurn(async () => (request.raw.socket.destroyed ? CLIENT_LEFT : accepted(await ports.metrics()))),
-    );
+  const share = sharedAnswer<MetricsPage>(ports, ({ bytes }) => bytes.length);
+  server.get('/metrics', async (_request, reply) => {
+    const page = await scrapes.run(async () => accepted(await share(ports.metrics)));
     if (!page.ok) return sendRefusal(reply, page.refusal);
-    const { contentType, text } = page.value;
-    return reply.header('content-type', contentType).send(text);
+    const { contentType, bytes } = page.value;
+    return reply.header('content-type', contentType).send(bytes);
   });
   server.get('/openapi.json', (_request, reply) => {
     openApi ??= Buffer.from(JSON.stringify(openApiDocument({ version, statusOf: REFUSAL_STATUS })));

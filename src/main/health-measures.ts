@@ -2,18 +2,22 @@
  * The metrics that the Prometheus alert rules use: health, alerts, and whether each group and broker set
  * takes writes.
  */
-import { setImmediate as nextTurn } from 'node:timers/promises';
+
 import { type Alert, isNamed, isTrouble, mostSevere } from '../core/alerts/board.ts';
 import { ALERT_CODES } from '../core/alerts/released.ts';
 import { ownerOfAlerts } from '../core/governance/alert-owners.ts';
 import type { NodeApi } from '../core/node/node-api.ts';
 import { SERVER_STATES, type ServerHealth } from '../core/node/server-health.ts';
-import { tierHealth } from '../core/node/tier-health.ts';
+import { judgeHealth } from '../core/node/tier-health.ts';
+import { healthOfServers } from '../core/node/views.ts';
 import { groupKey } from '../core/primitives/identifiers.ts';
 import { LIMITS } from '../core/primitives/limits.ts';
+import { type Steps, VALUE_WORK_BYTES } from '../core/primitives/steps.ts';
+import { pushTo } from '../core/routing/allocate.ts';
 import { acknowledgingCount } from '../core/state/queries.ts';
 import type { BrokerGroup } from '../core/state/state.ts';
 import type { NodeMetrics as Measures } from '../platform/metrics.ts';
+import { LARGE_STEP } from '../platform/turns.ts';
 
 const HEALTH_VALUES = { ok: 0, warning: 1, critical: 2 } as const;
 const WRITE_GAUGES = [
@@ -23,30 +27,30 @@ const WRITE_GAUGES = [
   'pollux_broker_set_blocked',
 ] as const;
 
-/** Sets the health metrics. Each stage visits all servers, so the function yields to the event loop between stages. */
-export async function setHealth(
+export function* setHealth(
   measures: Measures,
   nodeApi: NodeApi,
   nodeAlerts: readonly Alert[],
   wallMs: number,
-): Promise<void> {
-  const servers = nodeApi.serverHealth();
-  await nextTurn();
+): Steps<void> {
+  const servers = yield* healthOfServers(nodeApi);
   const alerts = [...nodeAlerts, ...nodeApi.alerts()];
-  for (const state of SERVER_STATES)
+  for (const state of SERVER_STATES) {
     measures.set('pollux_servers', { state }, servers.filter((server) => server.state === state).length);
-  measures.set('pollux_health', {}, HEALTH_VALUES[tierHealth(nodeApi, servers, nodeAlerts).level]);
-  setAlerts(measures, alerts, ownerOfAlerts(nodeApi.state(), wallMs));
+    yield LARGE_STEP;
+  }
+  const { level } = yield* judgeHealth(nodeApi, servers, nodeAlerts);
+  measures.set('pollux_health', {}, HEALTH_VALUES[level]);
+  yield* setAlerts(measures, alerts, ownerOfAlerts(nodeApi.state(), wallMs));
   setReleasedAlerts(measures, nodeApi, alerts);
-  await nextTurn();
-  setWrites(measures, nodeApi, servers, alerts);
+  yield* setWrites(measures, nodeApi, servers, alerts);
 }
 
-function setAlerts(
+function* setAlerts(
   measures: Measures,
   alerts: readonly Alert[],
   ownerOf: ReturnType<typeof ownerOfAlerts>,
-): void {
+): Steps<void> {
   measures.clear('pollux_alert');
   for (const { name, severity, subject } of mostSevere(alerts, LIMITS.alertsListed)) {
     const {
@@ -75,6 +79,7 @@ function setAlerts(
       silenced: found === null ? '' : String(found.silence !== null),
     };
     measures.set('pollux_alert', labels, 1);
+    yield VALUE_WORK_BYTES;
   }
 }
 
@@ -117,30 +122,32 @@ function isBlocked(group: BrokerGroup, servers: readonly ServerHealth[]): boolea
  * Sets the gauges that say whether each group and broker set takes writes. It uses the node's own probes as well as the
  * replicated state, because the state cannot change without a majority.
  */
-function setWrites(
+function* setWrites(
   measures: Measures,
   nodeApi: NodeApi,
   servers: readonly ServerHealth[],
   alerts: readonly Alert[],
-): void {
-  const { groups, brokerSets, namedSets } = nodeApi.state();
+): Steps<void> {
   const byGroup = new Map<string, ServerHealth[]>();
   for (const server of servers) {
-    const key = groupKey(server.cluster, server.group);
-    byGroup.set(key, [...(byGroup.get(key) ?? []), server]);
+    pushTo(byGroup, groupKey(server.cluster, server.group), server);
+    yield VALUE_WORK_BYTES;
   }
   const refusing = new Set(
     alerts.filter((alert) => isNamed(alert, 'shortage', 'masterFull')).map(({ subject }) => subject.group),
   );
   for (const name of WRITE_GAUGES) measures.clear(name);
-  for (const group of groups.values()) {
+  for (const group of [...nodeApi.state().groups.values()]) {
+    yield VALUE_WORK_BYTES;
     const [labels, own] = [{ group: group.key }, byGroup.get(group.key) ?? []];
     const isActive = group.phase.kind === 'active' && group.master !== null && !isMasterGone(own);
     measures.set('pollux_group_active', labels, Number(isActive));
     measures.set('pollux_group_blocked', labels, Number(refusing.has(group.key) || isBlocked(group, own)));
   }
+  const { brokerSets, namedSets } = nodeApi.state();
   const registering = [...namedSets.values()].filter(({ name }) => !brokerSets.has(name));
   for (const set of [...brokerSets.values(), ...registering]) {
+    yield VALUE_WORK_BYTES;
     const key = groupKey(set.cluster, set.name);
     const hasMaster = 'master' in set ? set.master !== null : set.addresses.has(0);
     measures.set(

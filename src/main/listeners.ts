@@ -157,7 +157,7 @@ function httpListenerOf(
     nodeAlerts: ports.alerts.list,
     peers: () => transport.peers(),
     answerTimes: () => transport.answerTimes(),
-    metrics: () => metrics.text(),
+    metrics: () => metrics.page(),
     tails: (file) => tails.read(file),
     seal: settings === null ? undefined : (purpose, text) => sealText(settings.steeringSecret, purpose, text),
     onBug: bugLog({ logger, clock }, 'a request met a bug'),

@@ -3,7 +3,6 @@
  * metrics never disagree with them. `platform/metrics.ts` defines the names.
  */
 
-import { setImmediate as nextTurn } from 'node:timers/promises';
 import type { TierEvent } from '../core/context/effects.ts';
 import type { BrokerAnswer } from '../core/context/rocketmq-port.ts';
 import type { ClientFigures } from '../core/context/session-requests.ts';
@@ -11,7 +10,9 @@ import type { Observation } from '../core/detection/evidence.ts';
 import type { GovernancePort } from '../core/governance/port.ts';
 import type { NodeApi } from '../core/node/node-api.ts';
 import type { ClockPort } from '../core/node/ports.ts';
+import { evidenceByGroup } from '../core/node/views.ts';
 import { LIMITS, STATE_SHARES } from '../core/primitives/limits.ts';
+import { type Steps, VALUE_WORK_BYTES } from '../core/primitives/steps.ts';
 import type { ShareBytes } from '../core/state/budget.ts';
 import { acknowledgingCount, isAutomaticStopped } from '../core/state/queries.ts';
 import { stopOfBrokerSet, wasNeverMastered } from '../core/state/rocketmq/broker-set-queries.ts';
@@ -24,10 +25,12 @@ import {
   suspicionOutcomeSchema,
 } from '../core/state/state.ts';
 import { isNote } from '../core/state/tier/history.ts';
+import type { MetricsPage } from '../http/endpoint.ts';
 import type { OutputFigures } from '../platform/line-output.ts';
 import type { NodeLogger } from '../platform/logger.ts';
 import { createMetrics, type NodeMetrics as Measures } from '../platform/metrics.ts';
 import type { AnswerTimes } from '../platform/peers/answer-times.ts';
+import { inSlices, LARGE_STEP } from '../platform/turns.ts';
 import { brokerMeasures } from './broker-measures.ts';
 import { flowMeasures } from './flow-measures.ts';
 import { setHealth } from './health-measures.ts';
@@ -56,12 +59,13 @@ function standingOf(set: BrokerSet): Standing {
  * Sets the gauges of RocketMQ's broker sets from the replicated state. The series of removed sets are
  * dropped.
  */
-export function setBrokerSets(measures: Measures, state: MetadataState): void {
+export function* setBrokerSets(measures: Measures, state: MetadataState): Steps<void> {
   const { brokerSets, namedSets, registrations, topicQueues } = state;
   for (const name of GAUGES) measures.clear(name);
   const counts: Record<Standing, number> = { mastered: 0, masterless: 0, neverMastered: 0, routesOnly: 0 };
   for (const name of namedSets.keys()) if (!brokerSets.has(name)) counts.routesOnly += 1;
-  for (const set of brokerSets.values()) {
+  for (const set of [...brokerSets.values()]) {
+    yield VALUE_WORK_BYTES;
     counts[standingOf(set)] += 1;
     const labels = { broker_set: set.key };
     measures.set('pollux_broker_set_master_epoch', labels, set.masterEpoch);
@@ -79,9 +83,13 @@ export function setBrokerSets(measures: Measures, state: MetadataState): void {
 }
 
 /** Exports how long ago each RocketMQ broker was last heard from, by this node and by the others. */
-function setBrokerEvidence(measures: Measures, nodeApi: Pick<NodeApi, 'state' | 'brokerEvidence'>): void {
+function* setBrokerEvidence(
+  measures: Measures,
+  nodeApi: Pick<NodeApi, 'state' | 'brokerEvidence'>,
+): Steps<void> {
   measures.clear('pollux_broker_evidence_age_seconds');
-  for (const { key, cluster, name, brokers } of nodeApi.state().brokerSets.values()) {
+  for (const { key, cluster, name, brokers } of [...nodeApi.state().brokerSets.values()]) {
+    yield VALUE_WORK_BYTES;
     const ids = new Map([...brokers.values()].map(({ id, address }) => [address, id]));
     const refs = [...ids.keys()].map((address) => ({ cluster, name, address }));
     for (const { ref, observer: vantage, ageMs } of nodeApi.brokerEvidence(refs)) {
@@ -240,7 +248,8 @@ type PeerFigures = {
 };
 
 export type NodeMetrics = {
-  text(): Promise<{ readonly contentType: string; readonly text: string }>;
+  /** A call must not overlap another, because each clears the gauges that the other is setting. */
+  page(): Promise<MetricsPage>;
   backedUp(wallMs: number): void;
   /** Records that one batch of Raft entries has reached the disk. */
   persisted(entries: number, tookMs: number): void;
@@ -294,9 +303,9 @@ export function nodeMetrics(sources: MetricSources): NodeMetrics {
   );
   const setFlows = flowMeasures(measures, sources);
   return {
-    text: async () => {
+    page: async () => {
       await Promise.all([setFlows(), setProbes(measures, sources)]);
-      await setLargeGauges(measures, sources, [brokers, answers]);
+      await inSlices(setLargeGauges(measures, sources, [brokers, answers]));
       setConsensus(measures, nodeApi);
       setPeers(measures, peers());
       setAnswerTimes(measures, sources.answerTimes?.().get(nodeApi.status().node));
@@ -304,7 +313,7 @@ export function nodeMetrics(sources: MetricSources): NodeMetrics {
       guards?.show(measures);
       if (logger !== undefined) setLogger(measures, logger.figures());
       if (stateBytes !== undefined) setBudget(measures, stateBytes());
-      return { contentType: measures.contentType, text: await measures.text() };
+      return { contentType: measures.contentType, bytes: await measures.page() };
     },
     persisted: (entries, tookMs) => {
       measures.add('pollux_log_entries_total', {}, entries);
@@ -322,26 +331,23 @@ export function nodeMetrics(sources: MetricSources): NodeMetrics {
   };
 }
 
-/** Sets the gauges whose cost grows with the state. This runs on Raft's thread, so it yields after each stage. */
-async function setLargeGauges(
+/** Sets the gauges whose cost grows with the state. This runs on Raft's thread, so it yields often. */
+function* setLargeGauges(
   measures: Measures,
   { nodeApi, clock, alerts }: MetricSources,
   ofServers: readonly { keepOnly(state: MetadataState): void }[],
-): Promise<void> {
-  const stages = [
-    ...ofServers.map((series) => () => series.keepOnly(nodeApi.state())),
-    () => setState(measures, nodeApi),
-    () => setGroups(measures, nodeApi.state(), clock.now().wallMs),
-    () => setBrokerSets(measures, nodeApi.state()),
-    () => setBrokerEvidence(measures, nodeApi),
-    () => setHealth(measures, nodeApi, alerts?.list() ?? [], clock.now().wallMs),
-    () => setEvidence(measures, nodeApi),
-    () => setTraffic(measures, nodeApi),
-  ];
-  for (const stage of stages) {
-    await stage();
-    await nextTurn();
+): Steps<void> {
+  for (const series of ofServers) {
+    series.keepOnly(nodeApi.state());
+    yield LARGE_STEP;
   }
+  setState(measures, nodeApi);
+  yield* setGroups(measures, nodeApi.state(), clock.now().wallMs);
+  yield* setBrokerSets(measures, nodeApi.state());
+  yield* setBrokerEvidence(measures, nodeApi);
+  yield* setHealth(measures, nodeApi, alerts?.list() ?? [], clock.now().wallMs);
+  yield* setEvidence(measures, nodeApi);
+  yield* setTraffic(measures, nodeApi);
 }
 
 function setClients(measures: Measures, figures: ClientFigures): void {
@@ -429,9 +435,10 @@ const GROUP_GAUGES = [
 ] as const;
 
 /** Sets the gauges of each group. The series of removed groups are dropped. */
-function setGroups(measures: Measures, state: MetadataState, wallMs: number): void {
+function* setGroups(measures: Measures, state: MetadataState, wallMs: number): Steps<void> {
   for (const name of GROUP_GAUGES) measures.clear(name);
-  for (const group of state.groups.values()) {
+  for (const group of [...state.groups.values()]) {
+    yield VALUE_WORK_BYTES;
     const { cooldown, cooldownMs } = group;
     const labels = { group: group.key };
     const set = group.syncSets.at(-1);
@@ -448,30 +455,27 @@ function setGroups(measures: Measures, state: MetadataState, wallMs: number): vo
   }
 }
 
-const EVIDENCE_ROWS_PER_TURN = 5_000;
-
-async function setEvidence(measures: Measures, nodeApi: NodeApi): Promise<void> {
-  const rows = nodeApi.evidence();
+function* setEvidence(measures: Measures, nodeApi: NodeApi): Steps<void> {
   const { node } = nodeApi.status();
-  const standings = rows.filter(({ observer }) => observer === node).map(({ standing }) => standing);
-  const none = { alive: 0, suspect: 0, unknown: 0 };
-  for (const [standing, count] of countsOf(none, standings))
-    measures.set('pollux_replicas', { standing }, count);
-
-  const syncing = rows.filter(
-    ({ observer, outcome }) =>
-      observer === node && outcome.kind === 'answered' && outcome.report.follows?.syncing === true,
-  );
-  measures.set('pollux_replicas_syncing', {}, syncing.length);
-
+  const evidenceOf = evidenceByGroup(nodeApi);
+  const standings = { alive: 0, suspect: 0, unknown: 0 };
+  let syncing = 0;
   measures.clear('pollux_replica_answer_seconds');
   measures.clear('pollux_replica_evidence_age_seconds');
-  for (const [at, { group, replica, observer: vantage, answerMs, ageMs }] of rows.entries()) {
-    if (at % EVIDENCE_ROWS_PER_TURN === 0) await nextTurn();
-    const labels = { group, replica, vantage };
-    measures.set('pollux_replica_evidence_age_seconds', labels, ageMs / 1_000);
-    if (answerMs !== null) measures.set('pollux_replica_answer_seconds', labels, answerMs / 1_000);
+  for (const group of [...nodeApi.state().groups.keys()]) {
+    yield VALUE_WORK_BYTES;
+    for (const { replica, observer: vantage, answerMs, ageMs, standing, outcome } of evidenceOf(group)) {
+      const labels = { group, replica, vantage };
+      measures.set('pollux_replica_evidence_age_seconds', labels, ageMs / 1_000);
+      if (answerMs !== null) measures.set('pollux_replica_answer_seconds', labels, answerMs / 1_000);
+      if (vantage !== node) continue;
+      standings[standing] += 1;
+      if (outcome.kind === 'answered' && outcome.report.follows?.syncing === true) syncing += 1;
+    }
   }
+  for (const [standing, count] of Object.entries(standings))
+    measures.set('pollux_replicas', { standing }, count);
+  measures.set('pollux_replicas_syncing', {}, syncing);
 }
 
 function setPeers(measures: Measures, peers: ReadonlyMap<string, PeerFigures>): void {

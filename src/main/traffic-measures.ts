@@ -1,7 +1,9 @@
 /** The metrics of traffic: what is written to groups and IDCs, how far slaves lag, and how fast the other nodes answer. */
-import { trafficOfIdcs } from '../core/detection/write-rates.ts';
+
+import { sumTraffic } from '../core/detection/write-rates.ts';
 import type { NodeApi } from '../core/node/node-api.ts';
 import type { GroupKey } from '../core/primitives/identifiers.ts';
+import { type Steps, VALUE_WORK_BYTES } from '../core/primitives/steps.ts';
 import type { NodeMetrics as Measures } from '../platform/metrics.ts';
 import type { AnswerTimes } from '../platform/peers/answer-times.ts';
 
@@ -19,24 +21,24 @@ const GAUGES = [
  * Sets the write rates and replication lags. One that this node cannot measure is omitted, because 0 would say that
  * nothing is written.
  */
-export function setTraffic(measures: Measures, nodeApi: Pick<NodeApi, 'state' | 'figures'>): void {
+export function* setTraffic(measures: Measures, nodeApi: Pick<NodeApi, 'state' | 'figures'>): Steps<void> {
   for (const name of GAUGES) measures.clear(name);
-  const state = nodeApi.state();
-  const figures = nodeApi.figures();
-  const rateOf = (key: GroupKey): number | null => figures.bytesPerSecond(key, RATE_OVER_MS);
-  for (const group of state.groups.values()) {
+  const rateOf = (key: GroupKey): number | null => nodeApi.figures().bytesPerSecond(key, RATE_OVER_MS);
+  for (const group of [...nodeApi.state().groups.values()]) {
+    yield VALUE_WORK_BYTES;
     const rate = rateOf(group.key);
     if (rate === null) continue;
     measures.set('pollux_group_written_bytes_per_second', { group: group.key }, rate);
-    for (const { health, lag } of figures.ofGroup(group))
+    for (const { health, lag } of nodeApi.figures().ofGroup(group))
       if (lag !== null)
         measures.set('pollux_replica_lag_seconds', { group: group.key, replica: health.id }, lag.ms / 1_000);
   }
-  for (const { key } of state.brokerSets.values()) {
+  for (const { key } of [...nodeApi.state().brokerSets.values()]) {
+    yield VALUE_WORK_BYTES;
     const rate = rateOf(key);
     if (rate !== null) measures.set('pollux_broker_set_written_bytes_per_second', { broker_set: key }, rate);
   }
-  for (const [idc, { masters, bytesPerSecond }] of trafficOfIdcs(state, rateOf)) {
+  for (const [idc, { masters, bytesPerSecond }] of yield* sumTraffic(nodeApi.state(), rateOf)) {
     measures.set('pollux_idc_masters', { idc }, masters);
     if (bytesPerSecond !== null) measures.set('pollux_idc_written_bytes_per_second', { idc }, bytesPerSecond);
   }

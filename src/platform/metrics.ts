@@ -5,17 +5,10 @@
  */
 
 import { monitorEventLoopDelay } from 'node:perf_hooks';
-import { setImmediate as nextTurn } from 'node:timers/promises';
-import { Counter, collectDefaultMetrics, Gauge, Histogram, Registry } from 'prom-client';
-import { visibleText } from '../core/primitives/visible-text.ts';
-
-type MetricShape = {
-  readonly kind: 'gauge' | 'counter' | 'histogram';
-  readonly help: string;
-  readonly labels: readonly string[];
-  /** The bucket bounds of a histogram; SECONDS_BUCKETS if omitted. */
-  readonly buckets?: readonly number[];
-};
+import { collectDefaultMetrics, Gauge, Registry } from 'prom-client';
+import type { Steps } from '../core/primitives/steps.ts';
+import { MetricSeries, type MetricShape } from './series.ts';
+import { inSlices, joinInSteps } from './turns.ts';
 
 export const METRICS = {
   pollux_node_leader: { kind: 'gauge', help: '1 on the node that leads, 0 elsewhere.', labels: [] },
@@ -474,13 +467,10 @@ type NameOf<Kind extends MetricShape['kind']> = {
 }[MetricName];
 type LabelsOf<Name extends MetricName> = Readonly<Record<Metrics[Name]['labels'][number], string | number>>;
 
-/** The default histogram buckets. They range from a synced write on a fast disk to one that delays elections. */
-const SECONDS_BUCKETS = [0.0002, 0.0005, 0.001, 0.002, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 1, 5];
-
 export type NodeMetrics = {
   readonly contentType: string;
   /** The page that Prometheus reads. */
-  text(): Promise<string>;
+  page(): Promise<Buffer>;
   set<Name extends NameOf<'gauge'>>(name: Name, labels: LabelsOf<Name>, value: number): void;
   /** Removes all values of a gauge, because their subjects may no longer exist. */
   clear(name: NameOf<'gauge'>): void;
@@ -494,24 +484,23 @@ export type NodeMetrics = {
   zero<Name extends NameOf<'histogram'>>(name: Name, labels: LabelsOf<Name>): void;
 };
 
-const LARGE_METRIC_CHARACTERS = 64 * 1024;
+const CHUNK_CHARACTERS = 32 * 1024;
 
-/** Labels hold users' text, such as an owner. The format knows no `\u` escape, so its backslash is doubled. */
-const withVisibleLabels = (text: string): string =>
-  text.replace(/[^\n -~]+/g, (run) => visibleText(run).replaceAll('\\', '\\\\'));
-
-/**
- * Like `registry.metrics()`, but yields to the event loop after each large metric, as a large tier's page has many
- * megabytes.
- */
-async function textOf(registry: Registry): Promise<string> {
-  const parts: string[] = [];
-  for (const { name } of registry.getMetricsAsArray()) {
-    const part = await registry.getSingleMetricAsString(name);
-    parts.push(withVisibleLabels(part));
-    if (part.length >= LARGE_METRIC_CHARACTERS) await nextTurn();
+/** A large tier's page has tens of megabytes, so it is encoded in steps. */
+function* encodePage(ofProcess: string, metrics: Iterable<MetricSeries>): Steps<Buffer> {
+  const chunks: Buffer[] = [];
+  let chunk = ofProcess;
+  for (const metric of metrics) {
+    chunk += '\n';
+    for (const text of metric.texts()) {
+      chunk += text;
+      if (chunk.length < CHUNK_CHARACTERS) continue;
+      chunks.push(Buffer.from(chunk));
+      chunk = '';
+      yield CHUNK_CHARACTERS;
+    }
   }
-  return `${parts.join('\n\n')}\n`;
+  return yield* joinInSteps([...chunks, Buffer.from(chunk)]);
 }
 
 /**
@@ -554,31 +543,18 @@ export function createMetrics(): NodeMetrics {
   const registry = new Registry();
   collectDefaultMetrics({ register: registry, eventLoopMonitoringPrecision: LAG_LOOK_INTERVAL_MS });
   correctLoopLag(registry);
-  const gauges = new Map<string, Gauge>();
-  const counters = new Map<string, Counter>();
-  const histograms = new Map<string, Histogram>();
-  for (const [name, shape] of Object.entries<MetricShape>(METRICS)) {
-    const options = { name, help: shape.help, labelNames: shape.labels, registers: [registry] };
-    if (shape.kind === 'gauge') gauges.set(name, new Gauge(options));
-    else if (shape.kind === 'counter') counters.set(name, new Counter(options));
-    else
-      histograms.set(name, new Histogram({ ...options, buckets: [...(shape.buckets ?? SECONDS_BUCKETS)] }));
-  }
+  const metrics = new Map(
+    Object.entries<MetricShape>(METRICS).map(([name, shape]) => [name, new MetricSeries(name, shape)]),
+  );
   return {
     contentType: registry.contentType,
-    text: () => textOf(registry),
-    set: (name, labels, value) => gauges.get(name)?.set(labels, value),
-    clear: (name) => gauges.get(name)?.reset(),
-    add: (name, labels, by) => counters.get(name)?.inc(labels, by),
-    setTotal: (name, labels, total) => {
-      counters.get(name)?.remove(labels);
-      counters.get(name)?.inc(labels, total);
-    },
-    forget: (name, labels) => {
-      counters.get(name)?.remove(labels);
-      histograms.get(name)?.remove(labels);
-    },
-    zero: (name, labels) => histograms.get(name)?.zero(labels),
-    observe: (name, labels, seconds) => histograms.get(name)?.observe(labels, seconds),
+    page: async () => inSlices(encodePage(await registry.metrics(), metrics.values())),
+    set: (name, labels, value) => metrics.get(name)?.set(labels, value),
+    clear: (name) => metrics.get(name)?.clear(),
+    add: (name, labels, by) => metrics.get(name)?.add(labels, by),
+    setTotal: (name, labels, total) => metrics.get(name)?.set(labels, total),
+    forget: (name, labels) => metrics.get(name)?.forget(labels),
+    zero: (name, labels) => metrics.get(name)?.add(labels, 0),
+    observe: (name, labels, seconds) => metrics.get(name)?.observe(labels, seconds),
   };
 }

@@ -211,7 +211,7 @@ export class Connection {
       .catch((cause: unknown) => this.#bug(cause, this.session.lastCommand))
       .then((done) => {
         this.#isBusy = false;
-        this.#write(this.#encoded(done));
+        this.#write(done.kind === 'encoded' ? done.bytes : this.#encoded(done));
         this.#serve();
       });
   }
@@ -235,9 +235,10 @@ export class Connection {
     return encodeReply(reply, this.session.protocol);
   }
 
-  #write(text: string): void {
+  #write(text: string | Buffer): void {
     this.#ports.listener.totals.bytesOut += text.length;
-    if (text !== '' && !this.#socket.destroyed && !this.#socket.write(text, 'latin1')) this.#isFull = true;
+    if (text.length > 0 && !this.#socket.destroyed && !this.#socket.write(text, 'latin1'))
+      this.#isFull = true;
   }
 
   /** Closes, pauses or resumes the socket. Reading resumes only when the earlier requests are served. */

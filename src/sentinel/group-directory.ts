@@ -5,6 +5,7 @@
 
 import { splitAddress } from '../core/primitives/address.ts';
 import { type ClusterName, clusterName, groupKey, groupName } from '../core/primitives/identifiers.ts';
+import { type Steps, sortedPositions, VALUE_WORK_BYTES } from '../core/primitives/steps.ts';
 import { masterNameOf } from '../core/state/groups/from-sentinels.ts';
 import { isAnnounced } from '../core/state/groups/server-notes.ts';
 import type { BrokerGroup, MetadataState, Replica } from '../core/state/state.ts';
@@ -47,11 +48,25 @@ export class GroupDirectory {
     return null;
   }
 
+  /** All groups of the user, in no particular order. */
+  *visible(state: MetadataState, user: SentinelUser): Generator<BrokerGroup> {
+    for (const group of state.groups.values())
+      if (this.serves(group) && sees(user, this.nameOf(group))) yield group;
+  }
+
   /** All groups of the user, sorted by name. */
-  list(state: MetadataState, user: SentinelUser): BrokerGroup[] {
-    return [...state.groups.values()]
-      .filter((group) => this.serves(group) && sees(user, this.nameOf(group)))
-      .sort((left, right) => (this.nameOf(left) < this.nameOf(right) ? -1 : 1));
+  *list(state: MetadataState, user: SentinelUser): Steps<BrokerGroup[]> {
+    const groups: BrokerGroup[] = [];
+    const names: string[] = [];
+    for (const group of [...state.groups.values()]) {
+      yield VALUE_WORK_BYTES;
+      const name = this.nameOf(group);
+      if (!this.serves(group) || !sees(user, name)) continue;
+      groups.push(group);
+      names.push(name);
+    }
+    const positions = yield* sortedPositions(names);
+    return [...positions].map((at) => groups[at]).filter((group) => group !== undefined);
   }
 }
 

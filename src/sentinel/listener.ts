@@ -7,6 +7,7 @@ import { createServer, type Server, type Socket } from 'node:net';
 import type { NodeApi } from '../core/node/node-api.ts';
 import { TokenBarrier } from '../core/node/token-barrier.ts';
 import { LIMITS } from '../core/primitives/limits.ts';
+import { sharedJobs } from '../platform/turns.ts';
 import type { ListenerView } from './commands/command.ts';
 import { Connection } from './connection.ts';
 import type { Publication } from './events/group-events.ts';
@@ -47,6 +48,7 @@ function viewOf(
     directory: new GroupDirectory(options.defaultCluster),
     sightings: new Sightings(nodeApi, clock, options.self),
     held: new HeldReplies(clock),
+    share: sharedJobs(),
     startedMs: clock.now().monotonicMs,
     totals: { connections: 0, rejected: 0, commands: 0, errors: 0, bytesIn: 0, bytesOut: 0 },
     pause: { untilMs: 0 },
@@ -82,7 +84,10 @@ export function createSentinelListener(
   const publish = (publications: readonly Publication[]): void =>
     publishTo(connections.values(), publications);
   const quorum = quorumOf(options.nodes);
-  const hasSubscribers = (): boolean => [...connections.values()].some((one) => one.subscriber() !== null);
+  const hasSubscribers = (): boolean => {
+    for (const connection of connections.values()) if (connection.subscriber() !== null) return true;
+    return false;
+  };
   const watch = new GroupWatch({ nodeApi, directory, sightings, quorum, hasSubscribers, publish, onBug });
   const staleWatch = new StaleWatch({
     nodeApi,

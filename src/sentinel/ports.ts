@@ -6,6 +6,7 @@ import type { SentinelPort } from '../core/adoption/sentinel-port.ts';
 import type { EvidenceRow, ServerReport } from '../core/detection/evidence.ts';
 import type { NodeApi } from '../core/node/node-api.ts';
 import type { ClockPort } from '../core/node/ports.ts';
+import { evidenceByGroup } from '../core/node/views.ts';
 import type { ClusterName, GroupKey, NodeName, ReplicaId, SiteName } from '../core/primitives/identifiers.ts';
 
 /** A node's Sentinel listener, as clients get to know it. */
@@ -79,8 +80,6 @@ export type Sighting = {
   readonly report: ServerReport | null;
 };
 
-type OfGroup = Map<ReplicaId, { readonly row: EvidenceRow; readonly isOwn: boolean }>;
-
 /**
  * The latest probe evidence for each server, by group. This node's own evidence is used if it has ever
  * reached the server. Otherwise, as at a witness without access to the brokers, the newest evidence of
@@ -90,7 +89,7 @@ export class Sightings {
   readonly #nodeApi: NodeApi;
   readonly #clock: ClockPort;
   readonly #self: NodeName;
-  #groups = new Map<GroupKey, OfGroup>();
+  #evidenceOf: (group: GroupKey) => readonly EvidenceRow[] = () => [];
   #readAtMs = Number.NEGATIVE_INFINITY;
 
   constructor(nodeApi: NodeApi, clock: ClockPort, self: NodeName) {
@@ -101,9 +100,12 @@ export class Sightings {
 
   of(group: GroupKey, replica: ReplicaId): Sighting | null {
     this.#refresh();
-    const found = this.#groups.get(group)?.get(replica);
+    const rows = this.#evidenceOf(group).filter((row) => row.replica === replica);
+    const found =
+      rows.find(({ observer, standing }) => observer === this.#self && standing !== 'unknown') ??
+      rows.sort((one, other) => one.ageMs - other.ageMs)[0];
     if (found === undefined) return null;
-    const { standing, ageMs, outcome } = found.row;
+    const { standing, ageMs, outcome } = found;
     const answers = outcome.kind === 'answered' || outcome.kind === 'answeredError';
     return { standing, ageMs, answers, report: outcome.kind === 'answered' ? outcome.report : null };
   }
@@ -112,15 +114,6 @@ export class Sightings {
     const nowMs = this.#clock.now().monotonicMs;
     if (nowMs - this.#readAtMs < SIGHTINGS_AGE_MS) return;
     this.#readAtMs = nowMs;
-    this.#groups = new Map();
-    for (const row of this.#nodeApi.evidence()) {
-      const group: OfGroup = this.#groups.get(row.group) ?? new Map();
-      this.#groups.set(row.group, group);
-      const isOwn = row.observer === this.#self && row.standing !== 'unknown';
-      const kept = group.get(row.replica);
-      if (kept === undefined || isOwn || (!kept.isOwn && row.ageMs < kept.row.ageMs)) {
-        group.set(row.replica, { row, isOwn });
-      }
-    }
+    this.#evidenceOf = evidenceByGroup(this.#nodeApi);
   }
 }

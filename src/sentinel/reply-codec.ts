@@ -1,5 +1,8 @@
 /** Encodes replies as RESP2 or RESP3 text, to be written as latin1. */
+
 import { unreachable } from '../core/primitives/assert.ts';
+import type { Steps } from '../core/primitives/steps.ts';
+import { joinInSteps } from '../platform/turns.ts';
 import type { Publication } from './events/group-events.ts';
 import { matchesGlob } from './glob.ts';
 import { bulk, type Protocol, printable, type Reply } from './reply.ts';
@@ -34,11 +37,22 @@ export function encodeReply(reply: Reply, protocol: Protocol): string {
     }
     case 'push':
       return `${protocol === 3 ? '>' : '*'}${reply.items.length}\r\n${encodeAll(reply.items, protocol)}`;
+    case 'encoded':
+      return reply.bytes.toString('latin1');
     case 'sequence':
       return encodeAll(reply.items, protocol);
     default:
       return unreachable(reply);
   }
+}
+
+/** One item of an {@link encodedArray}. */
+export const encodeItem = (reply: Reply, protocol: Protocol): Buffer =>
+  Buffer.from(encodeReply(reply, protocol), 'latin1');
+
+/** An array of many items. Encoding each item as it is made takes no long turn, and keeps no tree of replies. */
+export function* encodedArray(items: readonly Buffer[]): Steps<Reply> {
+  return { kind: 'encoded', bytes: yield* joinInSteps([Buffer.from(`*${items.length}\r\n`), ...items]) };
 }
 
 function encodeAll(replies: readonly Reply[], protocol: Protocol): string {

@@ -18,6 +18,8 @@ export type Reply =
   | { readonly kind: 'map'; readonly pairs: readonly (readonly [Reply, Reply])[] }
   /** A pub/sub message: an array in RESP2, and an out-of-band push in RESP3. */
   | { readonly kind: 'push'; readonly items: readonly Reply[] }
+  /** A large reply that is already encoded in the client's protocol. */
+  | { readonly kind: 'encoded'; readonly bytes: Buffer }
   /** Several replies to one command: SUBSCRIBE answers once for each channel. */
   | { readonly kind: 'sequence'; readonly items: readonly Reply[] };
 

@@ -6,10 +6,10 @@ import { MessageChannel, type Worker } from 'node:worker_threads';
 import type { BrokerPorts } from '../../src/governance/job-ports.ts';
 import { Governance } from '../../src/governance/node-side/governance.ts';
 import { serveNode } from '../../src/governance/worker.ts';
-import { inSlices } from '../../src/http/pulse/turns.ts';
 import { probeSettingsOf, probesSection } from '../../src/main/governance-settings/probes.ts';
 import { reportSection, reportSettingsOf } from '../../src/main/governance-settings/report.ts';
 import { webhookSettingsOf, webhooksSection } from '../../src/main/governance-settings/webhooks.ts';
+import { inSlices } from '../../src/platform/turns.ts';
 import type { FakeNode } from '../http/fake-node.ts';
 
 type Brokers = Pick<BrokerPorts, 'redis' | 'clock' | 'openConnection'>;

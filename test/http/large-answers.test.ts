@@ -7,8 +7,7 @@ import { groupName, topicName } from '../../src/core/primitives/identifiers.ts';
 import { LIMITS } from '../../src/core/primitives/limits.ts';
 import { finish } from '../../src/core/primitives/steps.ts';
 import { visibleJson } from '../../src/core/primitives/visible-text.ts';
-import { encodeAnswer, oneAtATime } from '../../src/http/large-answers.ts';
-import { nodeMetrics } from '../../src/main/metrics.ts';
+import { encodeAnswer } from '../../src/http/large-answers.ts';
 import { registration } from '../core/state/broker-set-fixture.ts';
 import { type FakeNode, fakeNode, must } from './fake-node.ts';
 import { closeListeners, openListener } from './listener-fixture.ts';
@@ -56,19 +55,6 @@ it('encodes the same bytes in steps as at once', () => {
     assert.equal(finish(encodeAnswer(answer)).toString(), visibleJson(answer));
 });
 
-it('runs one job at a time, also after one has failed', async () => {
-  const inTurn = oneAtATime();
-  const events: string[] = [];
-  const job = (name: string) => async (): Promise<void> => {
-    events.push(`${name} begins`);
-    await new Promise(setImmediate);
-    events.push(`${name} ends`);
-    if (name === 'a') throw new Error('a fails');
-  };
-  await Promise.all([assert.rejects(inTurn(job('a')), /a fails/), inTurn(job('b'))]);
-  assert.deepEqual(events, ['a begins', 'a ends', 'b begins', 'b ends']);
-});
-
 it('makes an allocation plan for the most consumers with long ids without holding the loop', async () => {
   const { ask } = await openListener(nodeWithBrokerSets(64));
   const request = planRequest(LIMITS.consumersPerAllocationPlan);
@@ -91,7 +77,7 @@ it('serves one scrape at a time', async () => {
     scrapes.most = Math.max(scrapes.most, scrapes.underWay);
     await fetch('/healthz');
     scrapes.underWay -= 1;
-    return { contentType: 'text/plain', text: '' };
+    return { contentType: 'text/plain', bytes: Buffer.alloc(0) };
   };
   const { fetch } = await openListener(fakeNode(), undefined, undefined, undefined, { metrics });
   const answers = await Promise.all(listOf(8, () => fetch('/metrics')));
@@ -109,21 +95,43 @@ it('lists many topics over many turns', async () => {
   assert.ok(share < 0.6, `one turn did ${share} of the work`);
 });
 
-it('lets the loop run between the walks through all servers that a status and a scrape make', async () => {
-  const node = fakeNode();
-  const clock = { now: () => ({ monotonicMs: 0, wallMs: 0 }) };
-  const metrics = nodeMetrics({ nodeApi: node, peers: () => new Map(), clock }).text;
-  const { fetch } = await openListener(node, undefined, undefined, undefined, { metrics });
-  let steps: string[] = [];
-  const walk = (): [] => {
-    steps.push('walk');
-    setImmediate(() => steps.push('turn'));
-    return [];
+it('keeps a large page of metrics briefly, but not beyond a change of the state', async () => {
+  const made = { pages: 0, bytes: 10 };
+  const metrics = async () => {
+    made.pages += 1;
+    return { contentType: 'text/plain', bytes: Buffer.alloc(made.bytes) };
   };
-  Object.assign(node, { serverHealth: walk, evidence: walk });
-  for (const path of ['/v1/status', '/metrics']) {
-    steps = [];
-    await fetch(path);
-    assert.deepEqual(steps, ['walk', 'turn', 'walk', 'turn'], path);
-  }
+  const expiries: (() => void)[] = [];
+  const after = (_delayMs: number, action: () => void) => {
+    expiries.push(action);
+    return () => undefined;
+  };
+  const { fetch, node } = await openListener(fakeNode(), undefined, undefined, undefined, {
+    metrics,
+    timers: { after },
+  });
+  const pagesAfterTwoScrapes = async (): Promise<number> => {
+    for (const _scrape of [1, 2]) await (await fetch('/metrics')).arrayBuffer();
+    return made.pages;
+  };
+  assert.equal(await pagesAfterTwoScrapes(), 2);
+  made.bytes = 1024 * 1024;
+  assert.equal(await pagesAfterTwoScrapes(), 3);
+  must(node.apply({ type: 'keyValue.set', key: 'a', value: 'b' }));
+  assert.equal(await pagesAfterTwoScrapes(), 4);
+  expiries.at(-1)?.();
+  assert.equal(await pagesAfterTwoScrapes(), 5);
+});
+
+it('lists groups in pages, and all of them for a caller that asks for no page', async () => {
+  const { ask, refusal } = await openListener();
+  const list = async (query: string) => {
+    const { groups, next } = await ask(ENDPOINTS.groupList, `/v1/groups${query}`);
+    return [groups.map(({ name }) => name), next];
+  };
+  assert.deepEqual(await list(''), [['orders-a', 'orders-b'], undefined]);
+  assert.deepEqual(await list('?limit=1'), [['orders-a'], 'default/orders-a']);
+  assert.deepEqual(await list('?limit=1&after=default/orders-a'), [['orders-b'], null]);
+  assert.deepEqual(await list('?limit=1&cluster=other'), [[], null]);
+  assert.equal((await refusal('invalidRequest', '/v1/groups?limit=0')).field, 'limit');
 });

@@ -78,7 +78,7 @@ export async function openListener(
     tails,
     nodeAlerts: () => node.nodeAlerts,
     peers: () => node.peers,
-    metrics: async () => ({ contentType: 'text/plain; version=0.0.4', text: 'pollux_up 1\n' }),
+    metrics: async () => ({ contentType: 'text/plain; version=0.0.4', bytes: Buffer.from('pollux_up 1\n') }),
     onBug: (error) => bugs.push(error),
     ...otherPorts,
   });

@@ -122,7 +122,7 @@ describe('route answers', () => {
       sentinels: new FakeSentinels(),
       idcOfAddress: () => null,
       tails: async () => null,
-      metrics: async () => ({ contentType: '', text: '' }),
+      metrics: async () => ({ contentType: '', bytes: Buffer.alloc(0) }),
       onBug: (error) => assert.fail(error),
     };
     const answers = new RouteAnswers(ports, new RouteNews(node), limit);

@@ -13,6 +13,7 @@ import {
 } from '../../src/core/primitives/identifiers.ts';
 import { LIMITS } from '../../src/core/primitives/limits.ts';
 import { accepted } from '../../src/core/primitives/refusal.ts';
+import { finish } from '../../src/core/primitives/steps.ts';
 import type { HistoryRecord } from '../../src/core/state/state.ts';
 import { readConfiguration } from '../../src/main/config.ts';
 import { Guards } from '../../src/main/guards.ts';
@@ -102,7 +103,7 @@ describe('node metrics', () => {
       governance: () => governance,
       stateBytes: () => LIMITS,
     });
-    const page = async (): Promise<readonly string[]> => (await metrics.text()).text.split('\n');
+    const page = async (): Promise<readonly string[]> => String((await metrics.page()).bytes).split('\n');
     return { node, metrics, page };
   }
 
@@ -413,8 +414,8 @@ describe('broker set measures', () => {
       () => wallMs,
     );
     const page = async (): Promise<readonly string[]> => {
-      setBrokerSets(measures, of.store);
-      return (await measures.text()).split('\n');
+      finish(setBrokerSets(measures, of.store));
+      return String(await measures.page()).split('\n');
     };
     const shows = async (...wanted: readonly string[]): Promise<void> => {
       const shown = await page();

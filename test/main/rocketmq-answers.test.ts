@@ -46,7 +46,7 @@ function scenery(brokers: number) {
     close: async () => undefined,
   };
   const measured = measuredRocketmq(port, (address, came) => answers.answered(address, came));
-  const page = async (): Promise<readonly string[]> => (await measures.text()).split('\n');
+  const page = async (): Promise<readonly string[]> => String(await measures.page()).split('\n');
   return { node, answers, measured, asked, page, answerWith: (one: BrokerAnswer) => (answer = one) };
 }
 

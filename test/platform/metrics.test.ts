@@ -15,7 +15,11 @@ describe('metrics', () => {
     const metrics = createMetrics();
     metrics.set('pollux_groups', { phase: '支付😀\u001b[31m\r\n\u202e' }, 1);
     const line = String.raw`pollux_groups{phase="支付😀\\u001b[31m\\r\n\\u202e"} 1`;
-    assert.ok((await metrics.text()).split('\n').includes(line));
+    assert.ok(
+      String(await metrics.page())
+        .split('\n')
+        .includes(line),
+    );
   });
 
   it('show on one page what was measured', async () => {
@@ -27,7 +31,7 @@ describe('metrics', () => {
     metrics.setTotal('pollux_peer_sent_messages_total', { peer: 'idc-b-1' }, 9);
     metrics.setTotal('pollux_peer_sent_messages_total', { peer: 'idc-b-1' }, 12);
     metrics.observe('pollux_log_persist_seconds', {}, 0.0004);
-    const text = await metrics.text();
+    const text = String(await metrics.page());
     assert.match(text, /^pollux_node_term 7$/m);
     assert.match(text, /^pollux_groups\{phase="active"\} 2$/m);
     assert.match(text, /^pollux_log_entries_total 7$/m);
@@ -41,12 +45,12 @@ describe('metrics', () => {
     const metrics = createMetrics();
     metrics.set('pollux_group_epoch', { group: 'main/orders-a' }, 4);
     metrics.clear('pollux_group_epoch');
-    assert.doesNotMatch(await metrics.text(), /orders-a/);
+    assert.doesNotMatch(String(await metrics.page()), /orders-a/);
   });
 
   it('are kept apart for each node of a process', async () => {
     const [one, other] = [createMetrics(), createMetrics()];
     one.set('pollux_node_term', {}, 7);
-    assert.match(await other.text(), /^pollux_node_term 0$/m);
+    assert.match(String(await other.page()), /^pollux_node_term 0$/m);
   });
 });

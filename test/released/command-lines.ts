@@ -15,6 +15,8 @@ export type RunCli = (argv: readonly string[], io: World) => Promise<number>;
 export type Asked = { readonly method: string; readonly path: string; readonly body: unknown };
 
 const WRONG_USAGE = 2;
+/** A released node refuses a request for a page of these. The command then has to ask what the release asked. */
+const LISTS_WITHOUT_PAGES = ['/v1/groups', '/v1/topics', '/v1/consumer-groups', '/v1/broker-sets'];
 
 /** The files that words in capitals stand for, made anew for each line. */
 function filesIn(directory: string, backup: string): ReadonlyMap<string, string> {
@@ -49,7 +51,12 @@ export async function askedBy(
   const keep = { write: (text: string) => (said += text) };
   const refuse: typeof fetch = async (input, init) => {
     const request = new Request(input, init);
-    const { pathname, search } = new URL(request.url);
+    const { pathname, search, searchParams } = new URL(request.url);
+    if (LISTS_WITHOUT_PAGES.includes(pathname) && searchParams.has('limit'))
+      return Response.json(
+        { error: { code: 'invalidRequest', message: 'unknown field limit' } },
+        { status: 400 },
+      );
     const text = await request.text();
     first ??= {
       method: request.method,

@@ -111,7 +111,7 @@ const LONG = {
     'unfit-servers',
     'watch-only',
   ),
-  limits: real('benchmarks', 'console-sizes', 'full-state', 'rocketmq-registrations'),
+  limits: real('benchmarks', 'console-sizes', 'full-state', 'longest-turn', 'rocketmq-registrations'),
   tools: [
     'test/bench/run.test.ts',
     'test/imports/import-rules.test.ts',

@@ -2,6 +2,7 @@
 
 import { TokenBarrier } from '../../src/core/node/token-barrier.ts';
 import { clusterName, nodeName } from '../../src/core/primitives/identifiers.ts';
+import { sharedJobs } from '../../src/platform/turns.ts';
 import type { ListenerView } from '../../src/sentinel/commands/command.ts';
 import { GroupDirectory } from '../../src/sentinel/group-directory.ts';
 import { HeldReplies } from '../../src/sentinel/held-replies.ts';
@@ -54,6 +55,7 @@ export function viewOf(node: FakeNode = fakeNode()): {
     tokenBarrier: new TokenBarrier(node),
     directory: new GroupDirectory(clusterName('default')),
     sightings: new Sightings(node, systemClock, self),
+    share: sharedJobs(),
     held: new HeldReplies(systemClock),
     startedMs: 0,
     totals: { connections: 0, rejected: 0, commands: 0, errors: 0, bytesIn: 0, bytesOut: 0 },

@@ -41,8 +41,8 @@ export async function openListener(
   t: TestContext,
   users: readonly SentinelUserSettings[] = [],
   sentinels: Pick<SentinelPort, 'slavesOf'> = new FakeSentinels(),
+  node: FakeNode = fakeNode(),
 ): Promise<OpenListener> {
-  const node = fakeNode();
   const bugs: Error[] = [];
   const ended: number[] = [];
   const peers = (['a', 'b', 'w'] as const).map((letter, at) => ({

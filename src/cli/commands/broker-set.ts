@@ -9,6 +9,7 @@ import { commandLine } from '../../core/primitives/command-line.ts';
 import { durationText } from '../../core/primitives/figure-text.ts';
 import { LIMITS } from '../../core/primitives/limits.ts';
 import { AdminClient } from '../../sdk/admin-client.ts';
+import { listBrokerSets } from '../lists.ts';
 import { readCount } from '../option-values.ts';
 import { done, failed, failureOutcome } from '../outcome.ts';
 import { type Register, subcommands } from '../register.ts';
@@ -167,7 +168,7 @@ const brokerSetList = (register: Register): Command =>
   register(
     new Command('list').description('list the broker sets of all clusters'),
     async ({ client, paint, progress }) => {
-      const answer = await progress.during('asking for the broker sets', client.call('brokerSetList', {}));
+      const answer = await progress.during('asking for the broker sets', listBrokerSets(client));
       if (!answer.ok) return failureOutcome(answer.failure);
       const { brokerSets, stale } = answer.value;
       if (brokerSets.length === 0) {

@@ -1,4 +1,5 @@
 /** `pollux consumer-group`: declares consumer groups, changes their settings, and adopts those that nobody declared. */
+
 import { Argument, Command, Option } from 'commander';
 import type { ConsumerGroupAnswer } from '../../contract/consumer-groups.ts';
 import { must } from '../../core/primitives/assert.ts';
@@ -7,6 +8,7 @@ import { counted } from '../../core/primitives/figure-text.ts';
 import { pauseScopeText } from '../../core/streams/pauses.ts';
 import { DEFAULT_RETRY_POLICY, type RetryPolicy } from '../../core/streams/session-messages.ts';
 import type { AdminFailure } from '../../sdk/admin-client.ts';
+import { listConsumerGroups, listGroups } from '../lists.ts';
 import { readCount, readDuration } from '../option-values.ts';
 import { done, EXIT, failed, failureOutcome, failureText, type Outcome } from '../outcome.ts';
 import { type CommandLine, type Invocation, type Register, subcommands } from '../register.ts';
@@ -286,7 +288,7 @@ const list = (register: Register): Command =>
       const { client, cluster, paint, progress } = invocation;
       const answer = await progress.during(
         'asking for the consumer groups',
-        client.call('consumerGroupList', { query: { cluster } }),
+        listConsumerGroups(client, cluster),
       );
       if (!answer.ok) return failureOutcome(answer.failure);
       const { consumerGroups, refusesUndeclared = false } = answer.value;
@@ -319,7 +321,7 @@ async function adoptAll(invocation: Invocation, { owner, label = [] }: OwnerOpti
   const { client, cluster, paint, progress } = invocation;
   const reached = await progress.during(
     'asking for the consumer groups',
-    client.call('consumerGroupList', { query: { cluster } }),
+    listConsumerGroups(client, cluster),
   );
   if (!reached.ok) return failureOutcome(reached.failure);
   const { undeclared, gaps } = await findUndeclared(invocation);
@@ -372,7 +374,7 @@ export async function objectionToRefusing(invocation: Invocation, isChecked = tr
   const before = await progress.during('asking for the policy', client.call('consumerGroupList', { query }));
   if (!before.ok) return failureOutcome(before.failure);
   if (!isChecked || before.value.refusesUndeclared !== false) return null;
-  const groups = await progress.during('asking for the clusters', client.call('groupList', {}));
+  const groups = await progress.during('asking for the clusters', listGroups(client));
   if (!groups.ok) return failureOutcome(groups.failure);
   for (const cluster of new Set(groups.value.groups.map((group) => group.cluster))) {
     const search = await findUndeclared({ ...invocation, cluster });

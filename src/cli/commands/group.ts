@@ -4,6 +4,7 @@ import { Command } from 'commander';
 import { must } from '../../core/primitives/assert.ts';
 import { commandLine } from '../../core/primitives/command-line.ts';
 import { SETTING_FLAGS, settingRows, settingsIn, withSettings } from '../group-settings.ts';
+import { listGroups } from '../lists.ts';
 import { readCount } from '../option-values.ts';
 import { done, failed, failureOutcome } from '../outcome.ts';
 import { type Register, subcommands } from '../register.ts';
@@ -19,10 +20,7 @@ const groupList = (register: Register): Command =>
   register(
     new Command('list').description('list the groups of the cluster'),
     async ({ client, cluster, paint, progress }) => {
-      const answer = await progress.during(
-        'asking for the groups',
-        client.call('groupList', { query: { cluster } }),
-      );
+      const answer = await progress.during('asking for the groups', listGroups(client, cluster));
       if (!answer.ok) return failureOutcome(answer.failure);
       const { groups, stale } = answer.value;
       if (groups.length === 0) {

@@ -2,6 +2,7 @@
  * `pollux group password`: changes the passwords of Redis ACL users, other than pollux's own, on all servers of a
  * group.
  */
+
 import { setTimeout as pause } from 'node:timers/promises';
 import { Command, Option } from 'commander';
 import type { UserPasswords } from '../../contract/passwords.ts';
@@ -12,6 +13,7 @@ import { counted, durationText } from '../../core/primitives/figure-text.ts';
 import { LIMITS } from '../../core/primitives/limits.ts';
 import type { AdminAnswer } from '../../sdk/admin-client.ts';
 import { usage } from '../connection.ts';
+import { listGroups } from '../lists.ts';
 import { readDuration, readSeconds } from '../option-values.ts';
 import { done, failed, failureOutcome, type Outcome } from '../outcome.ts';
 import { type PasswordSource, readPassword } from '../password-source.ts';
@@ -57,7 +59,7 @@ async function groupsOf(
 ): Promise<AdminAnswer<readonly string[]>> {
   const areNamed = positionals.length > 0;
   if (areNamed === (options.all === true)) throw usage('name groups, or give --all');
-  const answer = await client.call('groupList', { query: { cluster } });
+  const answer = await listGroups(client, cluster);
   if (!answer.ok) return answer;
   const { groups } = answer.value;
   const names = new Set(groups.map(({ name }) => name));

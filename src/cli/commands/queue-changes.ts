@@ -1,4 +1,5 @@
 /** `topic set --queues`, `topic move`, `topic abort` and `group drain`: each shows its plan, begins, and follows the change to its end. */
+
 import { setTimeout as pause } from 'node:timers/promises';
 import { Command } from 'commander';
 import type { QueueChangePlan, QueueChangeProgress } from '../../contract/queue-changes.ts';
@@ -7,6 +8,7 @@ import { commandLine } from '../../core/primitives/command-line.ts';
 import { counted } from '../../core/primitives/figure-text.ts';
 import { countsOn, groupsOf, isSameLayout, layoutText } from '../../core/primitives/queue-counts.ts';
 import type { AdminRequest } from '../../sdk/admin-client.ts';
+import { listTopics } from '../lists.ts';
 import { collect, readCount } from '../option-values.ts';
 import { done, EXIT, failed, failureOutcome, type Outcome } from '../outcome.ts';
 import type { Invocation, Register } from '../register.ts';
@@ -222,7 +224,7 @@ export const groupDrain = (register: Register): Command =>
         `asking for the topics of ${from}`,
         Promise.all([
           client.call('groupGet', { parameters: { group: from }, query: { cluster } }),
-          client.call('topicList', { query: { cluster } }),
+          listTopics(client, cluster),
         ]),
       );
       if (!group.ok)

@@ -13,8 +13,8 @@ import { drillLine, idcTable } from './site-moves.ts';
 
 /** The exit codes of a monitoring plugin, as Nagios and Icinga read them. */
 const CHECK_EXIT = { ok: 0, warning: 1, critical: 2, unknown: 3 } as const;
-/** Maximum rows printed per list. Entries with problems are sorted first, so they are not cut off. */
-const MOST_ROWS = 200;
+/** A longer list is replaced by its sums and its worst rows. */
+const ROWS = { allUpTo: 60, worst: 10 } as const;
 const RESTART_SHOWN_FOR_MS = 3_600_000;
 
 export const status: Complete = (command, register) =>
@@ -92,10 +92,78 @@ function serverTable(paint: Paint, servers: readonly ServerAnswer[]): string {
   return table(paint, ['SERVER', 'GROUP', 'SITE', 'ADDRESS', 'ROLE', ...HEALTH_HEADINGS], rows);
 }
 
-const moreLine = (count: number, where: string): string =>
-  count > MOST_ROWS ? `and ${count - MOST_ROWS} more: ${where}\n` : '';
+const moreLine = (count: number, where: string): string => (count > 0 ? `and ${count} more: ${where}\n` : '');
 
-const rankOf = (group: GroupSummary): number => (isServing(group) ? 2 - Number(group.degraded) : 0);
+/** Such as `998 active, 2 degraded`, in the order of first appearance. */
+function sumsOf(words: readonly string[]): string {
+  const counts = new Map<string, number>();
+  for (const word of words) counts.set(word, (counts.get(word) ?? 0) + 1);
+  return [...counts].map(([word, count]) => `${count} ${word}`).join(', ');
+}
+
+/** The conditions of groups, the worst first. */
+const CONDITIONS = ['without a master', 'degraded', 'watch-only', 'active'] as const;
+
+function rankOf(group: GroupSummary): 0 | 1 | 2 | 3 {
+  if (!isServing(group)) return 0;
+  if (group.degraded) return 1;
+  return group.watchOnly ? 2 : 3;
+}
+
+/** Only trouble moves a group up in the table. */
+const troubleOf = (group: GroupSummary): number => Math.max(0, 2 - rankOf(group));
+
+/** The sums of a long list, and under them the table of its worst rows. */
+function summary<Row>(
+  sums: string,
+  troubled: readonly Row[],
+  draw: (rows: readonly Row[]) => string,
+): string {
+  return troubled.length === 0 ? sums : `${sums}\n${draw(troubled.slice(0, ROWS.worst))}`;
+}
+
+function groupSection(paint: Paint, status: StatusAnswer): string {
+  const groups = status.groups.toSorted((one, other) => troubleOf(other) - troubleOf(one));
+  if (!isLarge(status))
+    return section(paint, 'BROKER GROUPS', groups.length === 0 ? '' : groupTable(paint, groups));
+  if (groups.length === 0) return '';
+  const sums = sumsOf(
+    groups
+      .map(rankOf)
+      .sort()
+      .map((rank) => CONDITIONS[rank]),
+  );
+  const troubled = groups.filter((group) => troubleOf(group) > 0);
+  const body = summary(oneLine(sums), troubled, (rows) => groupTable(paint, rows));
+  return section(paint, 'BROKER GROUPS', `${body}\n'pollux group list' lists all groups of a cluster`);
+}
+
+const isLarge = ({ groups, servers = [] }: StatusAnswer): boolean =>
+  Math.max(groups.length, servers.length) > ROWS.allUpTo;
+
+const conditionOf = ({ state, role }: ServerAnswer): string =>
+  state === 'up' && role === 'outside' ? 'outside of the sync set' : state;
+
+/** The node has sorted the servers, the worst first. So those that it left out are up if the last one is. */
+function serverSection(paint: Paint, status: StatusAnswer): string {
+  const { servers = [], leftOut: { servers: leftOut = 0 } = {} } = status;
+  if (servers.length === 0) return '';
+  if (!isLarge(status)) return section(paint, 'SERVERS', serverTable(paint, servers));
+  const troubled = servers.filter((server) => conditionOf(server) !== 'up');
+  const rest = servers.length - troubled.length + leftOut;
+  const sums = [
+    sumsOf(troubled.map(conditionOf)),
+    rest === 0 ? '' : `${rest} ${troubled.length < servers.length ? 'up' : 'not listed'}`,
+  ];
+  const body = summary(oneLine(sums.filter((sum) => sum !== '').join(', ')), troubled, (rows) =>
+    serverTable(paint, rows),
+  );
+  const show = status.groups.length === 0 ? 'pollux broker-set show SET' : 'pollux group show GROUP';
+  return section(paint, 'SERVERS', `${body}\n'${show}' shows the servers of one`);
+}
+
+const shownOf = <Row>(rows: readonly Row[], status: StatusAnswer): readonly Row[] =>
+  isLarge(status) || rows.length > ROWS.allUpTo ? rows.slice(0, ROWS.worst) : rows;
 
 function statusText(paint: Paint, status: StatusAnswer, node: string): string {
   const { node: self, counts } = status;
@@ -123,20 +191,18 @@ function statusText(paint: Paint, status: StatusAnswer, node: string): string {
     ],
     ...rocketmqFacts(paint, status.rocketmqAccess),
   ]);
-  const { servers = [], leftOut = { servers: 0, alerts: 0 } } = status;
-  const groups = status.groups.toSorted((one, other) => rankOf(one) - rankOf(other));
+  const [stops, alerts] = [shownOf(status.stops, status), shownOf(status.alerts, status)];
   return [
     `${head}\n`,
     section(paint, 'NODES', status.nodes.length === 0 ? '' : nodeTable(paint, status)),
     section(paint, 'IDCS', status.idcs.length === 0 ? '' : idcTable(paint, status.idcs)),
     drillSection(paint, status),
-    section(paint, 'BROKER GROUPS', groups.length === 0 ? '' : groupTable(paint, groups.slice(0, MOST_ROWS))),
-    moreLine(groups.length, 'pollux group list'),
-    section(paint, 'SERVERS', servers.length === 0 ? '' : serverTable(paint, servers.slice(0, MOST_ROWS))),
-    moreLine(servers.length + leftOut.servers, 'pollux group show GROUP, or --json'),
-    section(paint, 'AUTOMATIC ACTION', status.stops.length === 0 ? '' : stopTable(paint, status.stops)),
-    alertSection(paint, status.alerts.slice(0, MOST_ROWS)),
-    moreLine(status.alerts.length + leftOut.alerts, 'pollux alerts'),
+    groupSection(paint, status),
+    serverSection(paint, status),
+    section(paint, 'AUTOMATIC ACTION', stops.length === 0 ? '' : stopTable(paint, stops)),
+    moreLine(status.stops.length - stops.length, 'pollux status --json'),
+    alertSection(paint, alerts),
+    moreLine(status.alerts.length - alerts.length + (status.leftOut?.alerts ?? 0), 'pollux alerts'),
   ].join('');
 }
 

@@ -7,6 +7,7 @@ import { must } from '../../core/primitives/assert.ts';
 import { commandFor, commandLine } from '../../core/primitives/command-line.ts';
 import { LIMITS } from '../../core/primitives/limits.ts';
 import { sizeText } from '../../core/primitives/size-text.ts';
+import { listTopics } from '../lists.ts';
 import { collect, type Pair, readDuration, readPair, readSize, readTopicQueues } from '../option-values.ts';
 import { done, failed, failureOutcome, type Outcome } from '../outcome.ts';
 import { type Invocation, type Register, subcommands } from '../register.ts';
@@ -263,10 +264,7 @@ const topicList = (register: Register): Command =>
   register(
     new Command('list').description('list the topics of the cluster'),
     async ({ client, cluster, paint, progress }) => {
-      const answer = await progress.during(
-        'asking for the topics',
-        client.call('topicList', { query: { cluster } }),
-      );
+      const answer = await progress.during('asking for the topics', listTopics(client, cluster));
       if (!answer.ok) return failureOutcome(answer.failure);
       const { topics } = answer.value;
       const ofRocketmq = await progress.during(

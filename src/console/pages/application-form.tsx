@@ -19,7 +19,7 @@ import { PAGE_LIMITS } from '../limits.ts';
 import { queryValue } from '../navigation.ts';
 import { Card, Command, Loaded, PageHead, Select, State, TextField } from '../parts/basics.tsx';
 import { myOwner } from '../preferences.ts';
-import { useAnswer } from '../tier/hooks.ts';
+import { useAnswer, useDeclaredTopics } from '../tier/hooks.ts';
 import { capitalized, spaced } from '../words.ts';
 
 const CLASS_WORDS: Readonly<Record<ServiceClass, string>> = {
@@ -175,7 +175,7 @@ function Form({ first, frame, cluster: firstCluster }: FormProps) {
   const [draft, setDraft] = useState(first);
   const [cluster, setCluster] = useState(firstCluster);
   const unowned = useAnswer('unownedList', { query: { cluster } }, { everySeconds: 30 }).value;
-  const topics = useAnswer('topicList', {}, { everySeconds: 60 }).value?.topics ?? [];
+  const topics = useDeclaredTopics({ everySeconds: 60 }).value?.topics ?? [];
   const clusters = new Set([cluster, ...[...frame.groups, ...topics].map((one) => one.cluster)]);
   const groups = frame.groups
     .filter((one) => one.cluster === cluster)

@@ -23,7 +23,7 @@ import { Owner } from '../parts/flow-table.tsx';
 import { RocketmqConsumers } from '../parts/rocketmq-consumers.tsx';
 import { TopicTraffic } from '../parts/topic-traffic.tsx';
 import { rocketmqTopicLink, topicLink, topicLinkOf } from '../places.ts';
-import { useAnswer } from '../tier/hooks.ts';
+import { useAnswer, useDeclaredTopics } from '../tier/hooks.ts';
 import { bytesText, numberText, perSecondText, shareText, UNKNOWN } from '../words.ts';
 
 type Share = { readonly group: string; readonly queues: number };
@@ -51,7 +51,7 @@ function Strip({ shares }: { readonly shares: readonly Share[] }) {
 /** The declared topics of Streams and the registered ones of RocketMQ, each with its rate if it has a sample. */
 function useTopics(frame: PulseFrame, wanted: string) {
   const filters = chosenFilters();
-  const declared = useAnswer('topicList', {}, { everySeconds: 30 });
+  const declared = useDeclaredTopics({ everySeconds: 30 });
   const call = frame.sums.byKind.rocketmq > 0 ? { query: { search: wanted } } : null;
   const registered = useAnswer('rocketmqTopicList', call, { everySeconds: 30, keepsLast: true }).value;
   const query = { ...filters, limit: String(PAGE_LIMITS.ratedTopics) };

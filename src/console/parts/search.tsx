@@ -6,7 +6,7 @@ import { groupKeyOf, troublesText } from '../groups.ts';
 import { PAGE_LIMITS } from '../limits.ts';
 import { closeDialog, SECTIONS } from '../navigation.ts';
 import { applicationLink, groupLink, linkTo, rocketmqTopicLink, topicLink } from '../places.ts';
-import { useAnswer } from '../tier/hooks.ts';
+import { useAnswer, useDeclaredTopics } from '../tier/hooks.ts';
 import { Dialog, Facts } from './basics.tsx';
 
 type Found = { readonly name: string; readonly note: string; readonly href: string };
@@ -21,7 +21,7 @@ function useFound(search: string): readonly Found[] | null {
   const call = search === '' ? null : { query: { search, limit: String(limit) } };
   const groups = useAnswer('pulseGroups', call, seldom);
   const registered = useAnswer('rocketmqTopicList', call, seldom);
-  const topics = useAnswer('topicList', {}, seldom);
+  const topics = useDeclaredTopics(seldom);
   const applications = useAnswer('applicationList', {}, seldom);
   const matches = (text: string): boolean => text.toLowerCase().includes(search.toLowerCase());
   if (

@@ -2,6 +2,7 @@
  * Requests to a node, typed by the definition of the HTTP interface. Only its types are imported, because its schemas
  * would bring zod into the page. The compiler checks each method and path below against that definition.
  */
+
 import type {
   AnswerOf,
   BodyInputOf,
@@ -11,6 +12,7 @@ import type {
   QueryInputOf,
 } from '../../contract/endpoints.ts';
 import type { ErrorAnswer } from '../../contract/errors.ts';
+import { readPages } from '../../core/primitives/pages.ts';
 import { visibleLines } from '../../core/primitives/visible-text.ts';
 import { PAGE_LIMITS } from '../limits.ts';
 
@@ -128,3 +130,11 @@ export async function request<Name extends CallName>(
     return { ok: false, failure: { code: 'unanswered', message: `The node at ${origin} did not answer.` } };
   }
 }
+
+/** All declared topics, read page by page. */
+export const requestTopics = (origin: string): Promise<Outcome<AnswerOf<'topicList'>>> =>
+  readPages(
+    'topics',
+    (query) => request(origin, 'topicList', { query }),
+    (outcome) => !outcome.ok && outcome.failure.code === 'invalidRequest',
+  );

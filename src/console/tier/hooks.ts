@@ -4,7 +4,7 @@ import { useEffect } from 'preact/hooks';
 import type { AnswerOf } from '../../contract/endpoints.ts';
 import type { PulseGroup } from '../../contract/pulse.ts';
 import { groupKeyOf } from '../groups.ts';
-import { type Call, type CallName, type Failure, request } from './client.ts';
+import { type Call, type CallName, type Failure, type Outcome, request, requestTopics } from './client.ts';
 import { frame, origin } from './store.ts';
 import { stream } from './stream.ts';
 
@@ -24,15 +24,26 @@ const PENDING = { value: null, failure: null } as const;
  * Sends a request and keeps its answer current. It refreshes only when a streamed status update arrives, so a hidden
  * tab sends few requests. A `call` of null sends nothing.
  */
-export function useAnswer<Name extends CallName>(
+export const useAnswer = <Name extends CallName>(
   name: Name,
   call: Call<Name> | null,
-  { everySeconds, keepsLast = false }: Refresh = {},
-): Answer<AnswerOf<Name>> {
-  const question = JSON.stringify([name, call]);
-  const held = useSignal<Answer<AnswerOf<Name>> & { readonly question: string }>({ ...PENDING, question });
+  refresh: Refresh = {},
+): Answer<AnswerOf<Name>> =>
+  useOutcome(JSON.stringify([name, call]), call && ((from) => request(from, name, call)), refresh);
+
+/** Like {@link useAnswer}, for all pages of the list of topics. */
+export const useDeclaredTopics = (refresh: Refresh): Answer<AnswerOf<'topicList'>> =>
+  useOutcome('topicList', requestTopics, refresh);
+
+/** `question` identifies what `ask` asks for. */
+function useOutcome<Value>(
+  question: string,
+  ask: ((origin: string) => Promise<Outcome<Value>>) | null,
+  { everySeconds, keepsLast = false }: Refresh,
+): Answer<Value> {
+  const held = useSignal<Answer<Value> & { readonly question: string }>({ ...PENDING, question });
   useEffect(() => {
-    if (call === null) return undefined;
+    if (ask === null) return undefined;
     let state: 'idle' | 'asking' | 'ended' = 'idle';
     let answeredAt: string | null = null;
     const hasEnded = (): boolean => state === 'ended';
@@ -44,7 +55,7 @@ export function useAnswer<Name extends CallName>(
       const moment = `${now?.node} ${beat}`;
       if (state !== 'idle' || moment === answeredAt) return;
       state = 'asking';
-      const outcome = await request(origin.peek(), name, call);
+      const outcome = await ask(origin.peek());
       if (hasEnded()) return;
       state = 'idle';
       answeredAt = outcome.ok ? moment : null;
@@ -58,7 +69,7 @@ export function useAnswer<Name extends CallName>(
       unsubscribe();
     };
   }, [question]);
-  return call !== null && (keepsLast || held.value.question === question) ? held.value : PENDING;
+  return ask !== null && (keepsLast || held.value.question === question) ? held.value : PENDING;
 }
 
 /**

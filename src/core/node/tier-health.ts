@@ -5,7 +5,7 @@
 
 import { type Alert, isCritical, isTrouble } from '../alerts/board.ts';
 import { releasedGroup } from '../alerts/released.ts';
-import { finish, type Steps, VALUE_WORK_BYTES } from '../primitives/steps.ts';
+import { type Steps, VALUE_WORK_BYTES } from '../primitives/steps.ts';
 import { activeSyncSet } from '../state/queries.ts';
 import type { BrokerGroup, MetadataState } from '../state/state.ts';
 import type { NodeApi } from './node-api.ts';
@@ -108,9 +108,3 @@ export function* judgeHealth(
   const reasons = [...critical, ...others].map(([what, all]) => reasonOf(what, all));
   return { level: critical.size > 0 ? 'critical' : others.size > 0 ? 'warning' : 'ok', reasons };
 }
-
-export const tierHealth = (
-  nodeApi: HealthApi,
-  servers: readonly ServerHealth[],
-  nodeAlerts: readonly Alert[],
-): TierHealth => finish(judgeHealth(nodeApi, servers, nodeAlerts));

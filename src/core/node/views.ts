@@ -1,7 +1,8 @@
-/** Converts a node's measurements of a group into the views that `core/what-if` takes. */
+/** Reads a node's measurements group by group: the health of servers, and the views that `core/what-if` takes. */
 
-import { type GroupName, groupKey, replicaId } from '../primitives/identifiers.ts';
-import type { Steps } from '../primitives/steps.ts';
+import type { EvidenceRow } from '../detection/evidence.ts';
+import { type GroupKey, type GroupName, groupKey, replicaId } from '../primitives/identifiers.ts';
+import { type Steps, VALUE_WORK_BYTES } from '../primitives/steps.ts';
 import { periodsOfRows } from '../rocketmq-sets/evidence.ts';
 import type { BrokerGroup, MetadataState } from '../state/state.ts';
 import type { ServerView, View } from '../what-if/present.ts';
@@ -94,4 +95,40 @@ export function* viewsOf(nodeApi: Pick<NodeApi, 'state' | 'figures'>): Steps<Vie
     yield 1;
   }
   return views;
+}
+
+/** Returns the function that finds the probe results of one group. */
+export function evidenceByGroup(
+  nodeApi: Pick<NodeApi, 'evidence'>,
+): (group: GroupKey) => readonly EvidenceRow[] {
+  const byGroup = new Map<GroupKey, EvidenceRow[]>();
+  for (const row of nodeApi.evidence()) {
+    const rows = byGroup.get(row.group);
+    if (rows === undefined) byGroup.set(row.group, [row]);
+    else rows.push(row);
+  }
+  return (group) => byGroup.get(group) ?? [];
+}
+
+/** The rows of `NodeApi.serverHealth`, with a pause after each group and broker set. */
+export function* healthOfServers(
+  nodeApi: Pick<NodeApi, 'state' | 'figures' | 'serverHealth'>,
+): Steps<readonly ServerHealth[]> {
+  const rows: ServerHealth[] = [];
+  for (const key of [...nodeApi.state().groups.keys()]) {
+    const group = nodeApi.state().groups.get(key);
+    if (group !== undefined) for (const { health } of nodeApi.figures().ofGroup(group)) rows.push(health);
+    yield VALUE_WORK_BYTES;
+  }
+  const { brokerSets, namedSets, registrations } = nodeApi.state();
+  const unlisted = new Set(registrations.keys());
+  for (const name of new Set([...brokerSets.keys(), ...namedSets.keys()])) {
+    for (const { health } of nodeApi.figures().ofBrokerSet(name)) {
+      rows.push(health);
+      unlisted.delete(health.address);
+    }
+    yield VALUE_WORK_BYTES;
+  }
+  // A registered broker that has no id in its set is known only to the walk through all servers.
+  return unlisted.size === 0 ? rows : nodeApi.serverHealth();
 }

@@ -40,7 +40,9 @@ export class Inspection implements Feature {
   }
 
   async tick(isLeader: boolean): Promise<void> {
-    const isPlanDue = this.#nowMs() - this.#plannedMs >= INSPECTION_LIMITS.planEveryMs;
+    const { planEveryMs, planMsPerGroup } = INSPECTION_LIMITS;
+    const isPlanDue =
+      this.#nowMs() - this.#plannedMs >= Math.max(planEveryMs, planMsPerGroup * this.#groups.size);
     if (isPlanDue) await this.#plan();
     this.#recordRounds();
     if (isLeader) this.#orderRounds();

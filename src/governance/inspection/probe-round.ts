@@ -1,10 +1,12 @@
 /** One round of probe messages from this node's IDC. */
+
 import pLimit from 'p-limit';
 import { INSPECTION_LIMITS } from '../../core/governance/inspection/limits.ts';
 import { type Probe, targetKey } from '../../core/governance/inspection/probes.ts';
 import type { Job } from '../../core/governance/samples.ts';
 import type { GroupKey } from '../../core/primitives/identifiers.ts';
 import { accepted, type Result, refused } from '../../core/primitives/refusal.ts';
+import type { BrokerGroup, MetadataState } from '../../core/state/state.ts';
 import { MasterSession } from '../../redis/streams/master-session.ts';
 import { connectorOf, type JobPorts } from '../job-ports.ts';
 import type { ProbeTask } from '../node-side/inspection.ts';
@@ -15,9 +17,19 @@ import { probeStreams } from './streams-probe.ts';
 
 type Target = Parameters<typeof targetKey>[0] & { run(attempt: Attempt): Promise<Result<unknown>> };
 
+type ProbedState = ProbeTask['state'] & Pick<MetadataState, 'groups'>;
+
+async function stateOf({ node }: JobPorts, { state, groups: keys }: ProbeTask): Promise<ProbedState> {
+  const groups = new Map<GroupKey, BrokerGroup>();
+  for (let at = 0; at < keys.length; at += INSPECTION_LIMITS.groupsPerCopy)
+    for (const group of await node.probedGroups(keys.slice(at, at + INSPECTION_LIMITS.groupsPerCopy)))
+      groups.set(group.key, group);
+  return { ...state, groups };
+}
+
 async function atGroup(
   { redis, self, clock, openConnection }: JobPorts,
-  state: ProbeTask['state'],
+  state: ProbedState,
   key: GroupKey,
   attempt: Attempt,
 ): Promise<Result<unknown>> {
@@ -29,7 +41,7 @@ async function atGroup(
   return session.ok ? probeStreams(session.value, attempt).finally(() => session.value.close()) : session;
 }
 
-const targetsOf = (ports: JobPorts, { state, sets }: ProbeTask): Target[] => [
+const targetsOf = (ports: JobPorts, state: ProbedState, { sets }: ProbeTask): Target[] => [
   ...[...state.groups.values()].map(
     ({ key, cluster, name }): Target => ({
       ...{ kind: 'streams', cluster, group: name },
@@ -81,8 +93,7 @@ export async function runProbes(
       : await node.probeTask(settings.probesAllSets);
   if (!task.ok) return { finding: task, restMs: 0 };
   const { wallMs } = clock.now();
-  const probes = await pLimit(INSPECTION_LIMITS.probesAtOnce).map(targetsOf(ports, task.value), (target) =>
-    probe(ports, target),
-  );
+  const targets = targetsOf(ports, await stateOf(ports, task.value), task.value);
+  const probes = await pLimit(INSPECTION_LIMITS.probesAtOnce).map(targets, (target) => probe(ports, target));
   return { finding: accepted({ kind: 'probes', wallMs, probes }), restMs: 0 };
 }

@@ -97,9 +97,9 @@ export class Governance implements GovernancePort {
         const current = await this.#current(GOVERNANCE_LEVEL);
         return current.ok ? queueChangeTaskOf(nodeApi.state(), topic) : current;
       },
-      streamsTask: async (group, topics) => {
+      streamsTask: async (group, topics, withOwners) => {
         const current = await this.#current(CONSUMERS_LEVEL);
-        return current.ok ? accepted(this.#streamsTask(group, topics)) : current;
+        return current.ok ? accepted(this.#streamsTask(group, topics, withOwners)) : current;
       },
       alertContext: () => this.#alertContext(),
       setAlerts: async (names, alerts) =>
@@ -261,11 +261,13 @@ export class Governance implements GovernancePort {
     });
   }
 
-  #streamsTask(key: GroupKey, names: readonly string[]): StreamsTask {
+  #streamsTask(key: GroupKey, names: readonly string[], withOwners: boolean): StreamsTask {
     const { tierId, featureLevel, groups, consumerGroups } = this.#ports.nodeApi.state();
     const group = groups.get(key);
     const wanted = new Set(names);
-    const declared = [...consumerGroups.values()].filter(({ cluster }) => cluster === group?.cluster);
+    const declared = withOwners
+      ? [...consumerGroups.values()].filter(({ cluster }) => cluster === group?.cluster)
+      : [];
     return {
       state: {
         tierId,

@@ -3,7 +3,7 @@ import { isNamed } from '../../core/alerts/board.ts';
 import type { AlertName } from '../../core/alerts/catalogue.ts';
 import type { InspectedGroup } from '../../core/governance/inspection/probes.ts';
 import type { ServerFigures } from '../../core/node/server-health.ts';
-import { groupKey, type NodeName } from '../../core/primitives/identifiers.ts';
+import { type GroupKey, groupKey, type NodeName } from '../../core/primitives/identifiers.ts';
 import { accepted, type Result } from '../../core/primitives/refusal.ts';
 import { type Steps, VALUE_WORK_BYTES } from '../../core/primitives/steps.ts';
 import { masterOfCurrentEpoch, standsIn } from '../../core/routing/route.ts';
@@ -29,8 +29,9 @@ export type InspectionPlan = {
 };
 
 export type ProbeTask = {
-  /** `groups` has only the groups that may be written to. */
-  readonly state: Pick<MetadataState, 'tierId' | 'featureLevel' | 'groups'>;
+  readonly state: Pick<MetadataState, 'tierId' | 'featureLevel'>;
+  /** The groups that may be written to. */
+  readonly groups: readonly GroupKey[];
   readonly sets: readonly {
     readonly cluster: string;
     readonly group: string;
@@ -42,6 +43,8 @@ export type InspectionCalls = {
   inspectionPlan(probesAllSets: boolean): Promise<InspectionPlan>;
   /** Read after a Raft read barrier, so that a node that lags writes to no former master. */
   probeTask(probesAllSets: boolean): Promise<Result<ProbeTask>>;
+  /** The worker fetches the groups of a task in portions, because copying them all would hold the node's thread. */
+  probedGroups(keys: readonly GroupKey[]): readonly BrokerGroup[];
 };
 
 /** A group without topics is a cache, and is left out. */
@@ -126,6 +129,7 @@ function* planOf(side: NodeSide, probesAllSets: boolean): Steps<InspectionPlan> 
 
 export const inspectionCalls = (side: NodeSide): InspectionCalls => ({
   inspectionPlan: (probesAllSets) => side.inSlices(planOf(side, probesAllSets)),
+  probedGroups: (keys) => keys.flatMap((key) => side.nodeApi.state().groups.get(key) ?? []).filter(mayProbe),
   async probeTask(probesAllSets) {
     const probed = await side.inSlices(probedSets(side, probesAllSets));
     const current = await side.current(GOVERNANCE_LEVEL);
@@ -133,7 +137,8 @@ export const inspectionCalls = (side: NodeSide): InspectionCalls => ({
     const { tierId, featureLevel, namedSets } = side.nodeApi.state();
     const groups = groupsWithTopics(side).filter(mayProbe);
     return accepted({
-      state: { tierId, featureLevel, groups: new Map(groups.map((group) => [group.key, group])) },
+      state: { tierId, featureLevel },
+      groups: groups.map(({ key }) => key),
       sets: [...namedSets.values()]
         .filter(({ name }) => probed.has(name))
         .map(({ cluster, name, addresses }) => ({

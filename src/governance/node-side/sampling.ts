@@ -1,14 +1,16 @@
 /** The parts of the state that the worker needs for the sampling of masters. */
+
 import { groupsWithUndeclaredStreams } from '../../core/governance/backlogs.ts';
 import type { Declaration } from '../../core/governance/consumer-groups.ts';
 import type { Job, SessionMember } from '../../core/governance/samples.ts';
 import type { ClusterName, GroupKey, GroupName, NodeName } from '../../core/primitives/identifiers.ts';
 import { accepted, type Result, refused } from '../../core/primitives/refusal.ts';
+import { type Steps, VALUE_WORK_BYTES } from '../../core/primitives/steps.ts';
 import { standsIn } from '../../core/routing/route.ts';
 import { isManagedRedis } from '../../core/state/queries.ts';
 import { idcOfSet } from '../../core/state/rocketmq/broker-set-queries.ts';
 import { GOVERNANCE_LEVEL } from '../../core/state/state-parts.ts';
-import { queueCountOn, sum } from '../../redis/streams/catalog.ts';
+import { queueCountOn } from '../../redis/streams/catalog.ts';
 import type { NodeSide } from './ports.ts';
 
 /** A master that carries topics, the job that samples it, and the nodes that may run that job. */
@@ -28,7 +30,9 @@ export type SamplingPlan = {
 };
 
 export type SamplingCalls = {
-  samplingPlan(): SamplingPlan;
+  samplingPlan(): Promise<SamplingPlan>;
+  /** A text that changes when the plan may have changed. The plan is large, so the worker asks for this first. */
+  samplingRevision(): string;
   topicsAt(group: GroupKey): readonly string[];
   /** Refuses unless the leader's list is complete. `sessions` also counts producers. */
   sessionMembers(
@@ -41,26 +45,37 @@ export type SamplingCalls = {
   };
 };
 
-function samplingPlan({ nodeApi, catalog, nodesFor }: NodeSide): SamplingPlan {
+function* samplingPlan({ nodeApi, catalog, nodesFor }: NodeSide): Steps<SamplingPlan> {
   const state = nodeApi.state();
   // Below this level, workers cannot share their results.
   if (state.featureLevel < GOVERNANCE_LEVEL) return { masters: [], queues: 0, paused: [] };
   const masters: SampledMaster[] = [];
   let queues = 0;
+  const nodesOf = new Map([null, ...state.sites.keys()].map((idc) => [idc, nodesFor(idc)]));
   for (const [key, topics] of catalog.topicsByGroup()) {
     const group = state.groups.get(key);
     if (group === undefined || !isManagedRedis(state, key)) continue;
     const job = { kind: 'queues', group: key } as const;
-    masters.push({ cluster: group.cluster, group: group.name, job, nodes: nodesFor(standsIn(group)) });
-    queues += sum(topics.map((one) => queueCountOn(one, key) * Math.max(1, catalog.declaredFor(one).length)));
+    masters.push({
+      cluster: group.cluster,
+      group: group.name,
+      job,
+      nodes: nodesOf.get(standsIn(group)) ?? [],
+    });
+    for (const topic of topics) {
+      queues += queueCountOn(topic, key) * Math.max(1, catalog.declaredFor(topic).length);
+      yield VALUE_WORK_BYTES;
+    }
   }
-  for (const { cluster, name: set } of state.namedSets.values())
+  for (const { cluster, name: set } of [...state.namedSets.values()]) {
+    yield VALUE_WORK_BYTES;
     masters.push({
       cluster,
       group: set,
       job: { kind: 'rocketmq', set },
       nodes: nodesFor(idcOfSet(state, set)),
     });
+  }
   return {
     masters,
     queues,
@@ -69,7 +84,11 @@ function samplingPlan({ nodeApi, catalog, nodesFor }: NodeSide): SamplingPlan {
 }
 
 export const samplingCalls = (side: NodeSide): SamplingCalls => ({
-  samplingPlan: () => samplingPlan(side),
+  samplingPlan: () => side.inSlices(samplingPlan(side)),
+  samplingRevision() {
+    const { appliedIndex, sites } = side.nodeApi.state();
+    return JSON.stringify([appliedIndex, [null, ...sites.keys()].map((idc) => side.nodesFor(idc))]);
+  },
   topicsAt: (group) => (side.catalog.topicsByGroup().get(group) ?? []).map(({ name }) => name),
   async sessionMembers(cluster) {
     const reply = await side.nodeApi.submit({ type: 'clientList', cluster, consumerGroup: null });

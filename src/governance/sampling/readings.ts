@@ -39,6 +39,7 @@ export class Readings implements Feature {
   readonly views: InventoryViews = { inventory: ({ cluster }) => takeInventory(this.#ports, cluster) };
   readonly #ports: Omit<FeaturePorts, 'applications'>;
   #plan: SamplingPlan | null = null;
+  #revision: string | null = null;
   #periodMs: number = STREAMS.periodMs;
   /** When each master was read for the last reading that was taken, by its job's key. */
   #takenMs = new Map<string, number>();
@@ -50,8 +51,12 @@ export class Readings implements Feature {
   /** `Schedule` starts the samples of RocketMQ masters. */
   async tick(isLeader: boolean): Promise<void> {
     const { node, results, brokers } = this.#ports;
-    this.#plan = await node.samplingPlan();
-    this.#periodMs = periodOf(this.#plan);
+    const revision = await node.samplingRevision();
+    if (this.#plan === null || revision !== this.#revision) {
+      this.#plan = await node.samplingPlan();
+      this.#revision = revision;
+      this.#periodMs = periodOf(this.#plan);
+    }
     if (!isLeader) return;
     const masters = this.#plan.masters.filter(({ job }) => job.kind === 'queues');
     for (const cluster of new Set(masters.map((master) => master.cluster)))

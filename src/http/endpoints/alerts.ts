@@ -1,4 +1,5 @@
 /** Lists the active alerts: this node's own alerts about nodes, and the leader's alerts. */
+
 import type { AlertAnswer } from '../../contract/alerts.ts';
 import { ENDPOINTS } from '../../contract/endpoints.ts';
 import { type Alert, mostSevere } from '../../core/alerts/board.ts';
@@ -8,6 +9,8 @@ import { ownerOfAlerts } from '../../core/governance/alert-owners.ts';
 import { parseGroupKey } from '../../core/primitives/identifiers.ts';
 import { LIMITS } from '../../core/primitives/limits.ts';
 import { accepted } from '../../core/primitives/refusal.ts';
+import type { Steps } from '../../core/primitives/steps.ts';
+import { inSlices, mapInSteps } from '../../platform/turns.ts';
 import { type HttpListenerPorts, keyParts, serve } from '../endpoint.ts';
 
 /** The two names in an application's key `cluster/name`. */
@@ -36,15 +39,12 @@ export function alertAnswer(alert: Alert): AlertAnswer {
   };
 }
 
-export function listedAlerts(
+export function* listedAlerts(
   all: readonly Alert[],
   { nodeApi, clock }: Pick<HttpListenerPorts, 'nodeApi' | 'clock'>,
-): {
-  readonly alerts: AlertAnswer[];
-  readonly leftOut: number;
-} {
+): Steps<{ readonly alerts: AlertAnswer[]; readonly leftOut: number }> {
   const ownerOf = ownerOfAlerts(nodeApi.state(), clock.now().wallMs);
-  const alerts = mostSevere(all, LIMITS.alertsListed).map((alert): AlertAnswer => {
+  const alerts = yield* mapInSteps(mostSevere(all, LIMITS.alertsListed), (alert): AlertAnswer => {
     const found = ownerOf(alert);
     if (found === null) return alertAnswer(alert);
     const { name: application, owner, class: serviceClass } = found.application;
@@ -59,9 +59,9 @@ export function listedAlerts(
   return { alerts, leftOut: all.length - alerts.length };
 }
 
-export const alertList = serve(ENDPOINTS.alertList, ({ ports: { nodeApi, nodeAlerts, clock } }) =>
+export const alertList = serve(ENDPOINTS.alertList, async ({ ports: { nodeApi, nodeAlerts, clock } }) =>
   accepted({
-    ...listedAlerts([...nodeAlerts(), ...nodeApi.alerts()], { nodeApi, clock }),
+    ...(await inSlices(listedAlerts([...nodeAlerts(), ...nodeApi.alerts()], { nodeApi, clock }))),
     stale: !nodeApi.isCurrent(),
   }),
 );

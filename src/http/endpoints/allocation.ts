@@ -33,6 +33,7 @@ import type { MetadataState } from '../../core/state/state.ts';
 import { CONSUMERS_LEVEL } from '../../core/state/state-parts.ts';
 import { isWhollyPaused, termsOf } from '../../core/state/tier/consumer-groups.ts';
 import { markOf } from '../../core/streams/client-ids.ts';
+import { inSlices } from '../../platform/turns.ts';
 import {
   type HttpListenerPorts,
   requireIdc,
@@ -41,7 +42,6 @@ import {
   serveBody,
   unexpectedReply,
 } from '../endpoint.ts';
-import { inSlices } from '../pulse/turns.ts';
 import { rebalancesWithoutLeader } from './sessions.ts';
 
 type Wanted = {

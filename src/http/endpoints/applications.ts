@@ -9,6 +9,7 @@ import { accepted, type Result } from '../../core/primitives/refusal.ts';
 import type { Application, Bounds } from '../../core/state/applications/application.ts';
 import { requireApplication } from '../../core/state/applications/commands.ts';
 import { findConsumerGroup } from '../../core/state/queries.ts';
+import { inSlices } from '../../platform/turns.ts';
 import { applySteps } from '../applications/apply.ts';
 import {
   consumerGroupDeclaration,
@@ -20,7 +21,6 @@ import { isChange, planApplication } from '../applications/plan.ts';
 import type { Step } from '../applications/steps.ts';
 import { unownedOf } from '../applications/unowned.ts';
 import { type HttpListenerPorts, propose, readBarrier, serve, serveBody } from '../endpoint.ts';
-import { inSlices } from '../pulse/turns.ts';
 import { brokerSetsOf } from './rocketmq-groups.ts';
 import { checkAllRead } from './rocketmq-topics.ts';
 import { inCluster } from './topics.ts';

@@ -6,6 +6,7 @@ import { ENDPOINTS } from '../../contract/endpoints.ts';
 import type { Alert } from '../../core/alerts/board.ts';
 import type { BrokerRef } from '../../core/context/messages.ts';
 import { clusterName, type GroupName, groupKey, groupName } from '../../core/primitives/identifiers.ts';
+import { pageOf } from '../../core/primitives/pages.ts';
 import { accepted, type Result, refused } from '../../core/primitives/refusal.ts';
 import { type BrokerEvidenceRow, periodsOfRows } from '../../core/rocketmq-sets/evidence.ts';
 import { detectionTimeMs } from '../../core/rocketmq-sets/periods.ts';
@@ -22,6 +23,7 @@ import {
   type Registration,
 } from '../../core/state/rocketmq/broker-set-state.ts';
 import type { MetadataState } from '../../core/state/state.ts';
+import { inSlices, mapInSteps } from '../../platform/turns.ts';
 import { propose, serve, serveBody, unexpectedReply, withFieldNamed } from '../endpoint.ts';
 import { alertAnswer } from './alerts.ts';
 import type { ProtectionLine } from './groups.ts';
@@ -290,10 +292,11 @@ function requireControlled(state: MetadataState, text: string): Result<BrokerSet
     : accepted(controlled);
 }
 
-export const brokerSetList = serve(ENDPOINTS.brokerSetList, ({ ports: { nodeApi } }) => {
-  const state = nodeApi.state();
-  const brokerSets = knownSets(state).map((set) => brokerSetSummaryView(state, set));
-  return accepted({ brokerSets, stale: !nodeApi.isCurrent() });
+export const brokerSetList = serve(ENDPOINTS.brokerSetList, async ({ query, ports: { nodeApi } }) => {
+  const sets = new Map(knownSets(nodeApi.state()).map((set) => [set.name, set]));
+  const { items, ...next } = await inSlices(pageOf(sets, query));
+  const brokerSets = await inSlices(mapInSteps(items, (set) => brokerSetSummaryView(nodeApi.state(), set)));
+  return accepted({ brokerSets, stale: !nodeApi.isCurrent(), ...next });
 });
 
 export const brokerSetGet = serve(ENDPOINTS.brokerSetGet, ({ parameters, ports: { nodeApi } }) => {

@@ -9,6 +9,7 @@ import {
   type TopicName,
   topicName,
 } from '../../core/primitives/identifiers.ts';
+import { pageOf } from '../../core/primitives/pages.ts';
 import { accepted, type Result } from '../../core/primitives/refusal.ts';
 import { checkMayCreate } from '../../core/state/applications/ownership.ts';
 import type { ConsumerGroup, MetadataState } from '../../core/state/state.ts';
@@ -19,6 +20,7 @@ import {
   retryPolicyOf,
 } from '../../core/state/tier/consumer-groups.ts';
 import type { PauseScope } from '../../core/streams/pauses.ts';
+import { inSlices, mapInSteps } from '../../platform/turns.ts';
 import {
   type HttpListenerPorts,
   propose,
@@ -59,15 +61,21 @@ function consumerGroupView(
   };
 }
 
-const consumerGroupList = serve(ENDPOINTS.consumerGroupList, ({ query, ports: { nodeApi } }) => {
+const consumerGroupList = serve(ENDPOINTS.consumerGroupList, async ({ query, ports: { nodeApi } }) => {
+  const page = pageOf(nodeApi.state().consumerGroups, query, inCluster(query.cluster));
+  const { items, ...next } = await inSlices(page);
+  const setsOf = new Map<string, string[]>();
+  const viewOf = (group: ConsumerGroup): ConsumerGroupAnswer => {
+    const sets = setsOf.get(group.cluster) ?? brokerSetsOf(nodeApi.state(), group.cluster);
+    setsOf.set(group.cluster, sets);
+    return consumerGroupView(nodeApi.state(), group, sets);
+  };
+  const consumerGroups = await inSlices(mapInSteps(items, viewOf));
   const state = nodeApi.state();
-  const groups = [...state.consumerGroups.values()].filter(inCluster(query.cluster));
-  const setsOf = new Map(
-    [...new Set(groups.map(({ cluster }) => cluster))].map((one) => [one, brokerSetsOf(state, one)]),
-  );
   return accepted({
-    consumerGroups: groups.map((group) => consumerGroupView(state, group, setsOf.get(group.cluster))),
+    consumerGroups,
     ...(hasSettings(state) && { refusesUndeclared: state.refusesUndeclared }),
+    ...next,
   });
 });
 

@@ -21,6 +21,7 @@ import type {
   ReplyValue,
 } from '../../core/context/requests.ts';
 import type { EvidenceRow, ProbeOutcome, ServerReport } from '../../core/detection/evidence.ts';
+import { evidenceByGroup } from '../../core/node/views.ts';
 import { unreachable } from '../../core/primitives/assert.ts';
 import {
   clusterName,
@@ -29,6 +30,7 @@ import {
   replicaId,
   siteName,
 } from '../../core/primitives/identifiers.ts';
+import { pageOf } from '../../core/primitives/pages.ts';
 import { accepted, type Result, refused } from '../../core/primitives/refusal.ts';
 import type { Inspection } from '../../core/promotion/control.ts';
 import { publishedWaitCount, timeFenceOf } from '../../core/promotion/write-rule.ts';
@@ -39,6 +41,7 @@ import { checkUsersIn } from '../../core/state/groups/releases.ts';
 import { changeOf, checkBusyTimeout, settingsOf } from '../../core/state/groups/settings.ts';
 import { activeSyncSet, isAutomaticStopped, masterOf } from '../../core/state/queries.ts';
 import type { BrokerGroup, GroupPhase, MetadataState, Replica } from '../../core/state/state.ts';
+import { inSlices, mapInSteps } from '../../platform/turns.ts';
 import {
   keyOf,
   propose,
@@ -50,6 +53,7 @@ import {
 } from '../endpoint.ts';
 import { alertAnswer } from './alerts.ts';
 import { serverChangesView } from './progress-views.ts';
+import { inCluster } from './topics.ts';
 
 /** Which clients of a group are protected against loss, and by what. Operators need to know that before an incident. */
 export type ProtectionLine = { readonly client: string; readonly protection: string };
@@ -167,7 +171,7 @@ function groupDetailView(
     readonly wallMs: number;
   },
 ): GroupDetail {
-  const evidence = seen.evidence.filter((row) => row.group === group.key);
+  const { evidence } = seen;
   return {
     ...groupSummaryView(state, group),
     replicas: group.replicas.map((replica) => replicaView(group, replica, evidence)),
@@ -273,15 +277,10 @@ export const planView = (plan: GroupPlan): GroupPlanAnswer => ({
   survives: [...plan.survives],
 });
 
-export const groupList = serve(ENDPOINTS.groupList, ({ query, ports: { nodeApi } }) => {
-  const state = nodeApi.state();
-  const groups = [...state.groups.values()].filter(
-    (group) => query.cluster === undefined || group.cluster === query.cluster,
-  );
-  return accepted({
-    groups: groups.map((group) => groupSummaryView(state, group)),
-    stale: !nodeApi.isCurrent(),
-  });
+export const groupList = serve(ENDPOINTS.groupList, async ({ query, ports: { nodeApi } }) => {
+  const { items, ...next } = await inSlices(pageOf(nodeApi.state().groups, query, inCluster(query.cluster)));
+  const groups = await inSlices(mapInSteps(items, (group) => groupSummaryView(nodeApi.state(), group)));
+  return accepted({ groups, stale: !nodeApi.isCurrent(), ...next });
 });
 
 export const groupGet = serve(ENDPOINTS.groupGet, ({ parameters, query, ports: { nodeApi, clock } }) => {
@@ -289,7 +288,7 @@ export const groupGet = serve(ENDPOINTS.groupGet, ({ parameters, query, ports: {
   const group = requireGroup(state, keyOf(query, parameters.group));
   if (!group.ok) return group;
   const seen = {
-    evidence: nodeApi.evidence(),
+    evidence: evidenceByGroup(nodeApi)(group.value.key),
     alerts: nodeApi.alerts(),
     stale: !nodeApi.isCurrent(),
     wallMs: clock.now().wallMs,

@@ -4,9 +4,10 @@ import type { IdcAnswer } from '../../contract/drills.ts';
 import type { GroupDetail, ServerChange } from '../../contract/groups.ts';
 import type { Alert } from '../../core/alerts/board.ts';
 import { type EvidenceRow, replicaKey, type ServerReport } from '../../core/detection/evidence.ts';
+import { evidenceByGroup } from '../../core/node/views.ts';
 import { commandFor } from '../../core/primitives/command-line.ts';
 import { type GroupKey, type NodeName, type ReplicaId, siteName } from '../../core/primitives/identifiers.ts';
-import { finish, type Steps, VALUE_WORK_BYTES } from '../../core/primitives/steps.ts';
+import { type Steps, VALUE_WORK_BYTES } from '../../core/primitives/steps.ts';
 import { lastingNeed, needOfReplica, needsOfIdc, passingNeed } from '../../core/promotion/draining.ts';
 import { pendingOf } from '../../core/state/groups/server-changes.ts';
 import type { BrokerGroup, PendingServer, Replica } from '../../core/state/state.ts';
@@ -119,5 +120,8 @@ export function* findNeeds(
   return { ...idc, state: needs.length === 0 ? 'drained' : 'draining', neededBy: needs };
 }
 
-export const withNeeds = (ports: HttpListenerPorts, idc: IdcAnswer): IdcAnswer =>
-  idc.state === 'drained' ? finish(findNeeds(ports, idc, reportsIn(ports.nodeApi.evidence()))) : idc;
+export function* withNeeds(ports: HttpListenerPorts, idc: IdcAnswer): Steps<IdcAnswer> {
+  if (idc.state !== 'drained') return idc;
+  const evidenceOf = evidenceByGroup(ports.nodeApi);
+  return yield* findNeeds(ports, idc, (group, replica) => reportsIn(evidenceOf(group))(group, replica));
+}

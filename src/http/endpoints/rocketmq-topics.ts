@@ -18,6 +18,7 @@ import {
   ruleOfTopic,
 } from '../../core/state/rocketmq/topic-queries.ts';
 import type { MetadataState } from '../../core/state/state.ts';
+import { inSlices } from '../../platform/turns.ts';
 import {
   type HttpListenerPorts,
   proposeForSets,
@@ -26,7 +27,6 @@ import {
   serve,
   serveBody,
 } from '../endpoint.ts';
-import { inSlices } from '../pulse/turns.ts';
 import { idcOfClient } from '../routes.ts';
 
 const rocketmqTopicList = serve(ENDPOINTS.rocketmqTopicList, ({ query: { search, limit }, ports }) => {

@@ -20,6 +20,7 @@ import type { RotationTerms } from '../../core/state/rotations/report-state.ts';
 import { checkRotationBegin, checkTerms } from '../../core/state/rotations/rotations.ts';
 import { movableSet, standingOf } from '../../core/state/site-moves/drill-queries.ts';
 import type { MetadataState } from '../../core/state/state.ts';
+import { inSlices } from '../../platform/turns.ts';
 import {
   type HttpListenerPorts,
   keyParts,
@@ -29,7 +30,6 @@ import {
   serveBody,
   unexpectedReply,
 } from '../endpoint.ts';
-import { inSlices } from '../pulse/turns.ts';
 import { reportExport } from './report-exports.ts';
 import { reportOf, reportSummaryView, termsView } from './report-views.ts';
 import { scheduleHandlers, termsOf } from './schedules.ts';

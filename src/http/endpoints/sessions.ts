@@ -10,6 +10,7 @@ import { SESSION_LIMITS } from '../../core/sessions/limits.ts';
 import { planStreams } from '../../core/sessions/plan.ts';
 import { assignmentWithoutLeader } from '../../core/sessions/roster.ts';
 import { CONSUMERS_LEVEL } from '../../core/state/state-parts.ts';
+import { inSlices } from '../../platform/turns.ts';
 import {
   type HttpListenerPorts,
   requireIdc,
@@ -18,7 +19,6 @@ import {
   serveBody,
   unexpectedReply,
 } from '../endpoint.ts';
-import { inSlices } from '../pulse/turns.ts';
 import { idcOfClient } from '../routes.ts';
 
 /**

@@ -22,6 +22,7 @@ import {
   TIER_RULE,
 } from '../../core/state/site-moves/drill-state.ts';
 import type { MetadataState } from '../../core/state/state.ts';
+import { inSlices } from '../../platform/turns.ts';
 import {
   type HttpListenerPorts,
   keyOf,
@@ -32,7 +33,6 @@ import {
   unexpectedReply,
   withFieldNamed,
 } from '../endpoint.ts';
-import { inSlices } from '../pulse/turns.ts';
 
 export function drillSummaryView(drill: Drill): DrillSummary;
 export function drillSummaryView(drill: Drill | null): DrillSummary | null;

@@ -1,19 +1,23 @@
 /** Endpoints for the status of this node, of the other pollux nodes, and of all groups and servers. */
 
-import { setImmediate as nextTurn } from 'node:timers/promises';
 import type { IdcAnswer } from '../../contract/drills.ts';
 import { ENDPOINTS } from '../../contract/endpoints.ts';
 import type { NodeAnswer, RecoveryAnswer, ServerAnswer, StatusAnswer } from '../../contract/status.ts';
 import type { EvidenceRow } from '../../core/detection/evidence.ts';
+import type { NodeApi } from '../../core/node/node-api.ts';
 import type { NodeHealth } from '../../core/node/node-health.ts';
 import type { ServerHealth } from '../../core/node/server-health.ts';
-import { isServerWell, tierHealth } from '../../core/node/tier-health.ts';
+import { isServerWell, judgeHealth } from '../../core/node/tier-health.ts';
+import { evidenceByGroup, healthOfServers } from '../../core/node/views.ts';
 import type { NodeName } from '../../core/primitives/identifiers.ts';
 import { accepted } from '../../core/primitives/refusal.ts';
+import { type Steps, VALUE_WORK_BYTES } from '../../core/primitives/steps.ts';
+import { pushTo } from '../../core/routing/allocate.ts';
 import { activeSyncSet, masterOf } from '../../core/state/queries.ts';
 import { runningRotation } from '../../core/state/rotations/report-queries.ts';
 import { stateOfIdc } from '../../core/state/site-moves/drill-queries.ts';
-import type { BrokerGroup, MetadataState } from '../../core/state/state.ts';
+import type { BrokerGroup } from '../../core/state/state.ts';
+import { inSlices, LARGE_STEP, mapInSteps } from '../../platform/turns.ts';
 import { type HttpListenerPorts, serve } from '../endpoint.ts';
 import { listedAlerts } from './alerts.ts';
 import { brokerSetCounts } from './broker-sets.ts';
@@ -42,20 +46,24 @@ const isResyncing = ({ outcome }: EvidenceRow): boolean =>
  * Counts the groups that are still recovering (from the replicated state) and the servers in a full resync (from this
  * node's own probes).
  */
-function recoveryView(
-  state: MetadataState,
-  self: NodeName,
-  evidence: readonly EvidenceRow[],
-): RecoveryAnswer {
-  const groups = [...state.groups.values()];
+function* recoveryView(nodeApi: NodeApi): Steps<RecoveryAnswer> {
+  const { node: self } = nodeApi.status();
+  const groups = [...nodeApi.state().groups.values()];
+  const evidenceOf = evidenceByGroup(nodeApi);
+  let resyncing = 0;
+  for (const { key } of groups) {
+    resyncing += evidenceOf(key).filter((row) => row.observer === self && isResyncing(row)).length;
+    yield VALUE_WORK_BYTES;
+  }
   const withMaster = groups.filter(({ phase, master }) => phase.kind === 'active' && master !== null);
+  yield LARGE_STEP;
   return {
     fencing: count(groups, ({ phase }) => phase.kind === 'fencing'),
     promoting: count(groups, ({ phase }) => phase.kind === 'promoting'),
     withoutMaster: groups.length - withMaster.length,
     degraded: count(withMaster, (group) => activeSyncSet(group)?.degraded === true),
     replicasOutside: withMaster.reduce((total, group) => total + outsideOf(group), 0),
-    resyncing: evidence.filter((row) => row.observer === self && isResyncing(row)).length,
+    resyncing,
   };
 }
 
@@ -87,15 +95,21 @@ export function nodesOf({ nodeApi, httpUrls, version, peers }: HttpListenerPorts
   }));
 }
 
-function idcsOf(state: MetadataState): IdcAnswer[] {
+function* idcsOf(ports: HttpListenerPorts): Steps<IdcAnswer[]> {
+  const { nodeApi } = ports;
   const masters = new Map<string, number>();
-  for (const group of state.groups.values()) {
+  for (const group of [...nodeApi.state().groups.values()]) {
     const site = masterOf(group)?.site;
     if (site !== undefined) masters.set(site, (masters.get(site) ?? 0) + 1);
+    yield VALUE_WORK_BYTES;
   }
-  return [...state.sites.values()]
-    .filter(({ kind }) => kind === 'idc')
-    .map(({ name }) => ({ name, state: stateOfIdc(state, name), masters: masters.get(name) ?? 0 }));
+  const idcs: IdcAnswer[] = [];
+  for (const { name, kind } of [...nodeApi.state().sites.values()]) {
+    if (kind !== 'idc') continue;
+    const idc = { name, state: stateOfIdc(nodeApi.state(), name), masters: masters.get(name) ?? 0 };
+    idcs.push(yield* withNeeds(ports, idc));
+  }
+  return idcs;
 }
 
 const serverView = (server: ServerHealth): ServerAnswer => ({
@@ -109,23 +123,25 @@ function rankOf(server: ServerHealth): number {
   return server.restartedMsAgo ?? Number.MAX_SAFE_INTEGER;
 }
 
-/**
- * Builds the health, servers and alerts of the status. It yields to the event loop between its stages, because each of
- * them iterates over all servers.
- */
-async function healthView({
+function* healthView({
   nodeApi,
   nodeAlerts,
   clock,
-}: HttpListenerPorts): Promise<Pick<StatusAnswer, 'health' | 'servers' | 'alerts' | 'leftOut'>> {
-  const rows = nodeApi.serverHealth();
-  await nextTurn();
-  const servers = rows.toSorted((one, other) => rankOf(one) - rankOf(other));
+}: HttpListenerPorts): Steps<Pick<StatusAnswer, 'health' | 'servers' | 'alerts' | 'leftOut'>> {
+  const rows = yield* healthOfServers(nodeApi);
+  // Most servers share a rank, so sorting the ranks costs far less than sorting the servers.
+  const byRank = new Map<number, ServerHealth[]>();
+  for (const row of rows) {
+    pushTo(byRank, rankOf(row), row);
+    yield VALUE_WORK_BYTES;
+  }
+  const servers = [...byRank].sort(([one], [other]) => one - other).flatMap(([, ofRank]) => ofRank);
+  yield LARGE_STEP;
   const ofNodes = nodeAlerts();
-  const { alerts, leftOut } = listedAlerts([...ofNodes, ...nodeApi.alerts()], { nodeApi, clock });
+  const { alerts, leftOut } = yield* listedAlerts([...ofNodes, ...nodeApi.alerts()], { nodeApi, clock });
   return {
-    health: tierHealth(nodeApi, servers, ofNodes),
-    servers: servers.slice(0, MOST_SERVERS).map(serverView),
+    health: yield* judgeHealth(nodeApi, servers, ofNodes),
+    servers: yield* mapInSteps(servers.slice(0, MOST_SERVERS), serverView),
     alerts,
     leftOut: {
       servers: Math.max(0, servers.length - MOST_SERVERS),
@@ -138,23 +154,25 @@ export const nodes = serve(ENDPOINTS.nodes, ({ ports }) =>
   accepted({ nodes: nodesOf(ports), leader: ports.nodeApi.status().leader }),
 );
 
-export const status = serve(ENDPOINTS.status, async ({ ports }) => {
+function* statusView(ports: HttpListenerPorts): Steps<StatusAnswer> {
   const { nodeApi, version } = ports;
-  const health = await healthView(ports);
-  await nextTurn();
-  const recovery = recoveryView(nodeApi.state(), nodeApi.status().node, nodeApi.evidence());
-  await nextTurn();
+  const health = yield* healthView(ports);
+  const recovery = yield* recoveryView(nodeApi);
+  const idcs = yield* idcsOf(ports);
+  const groups = yield* mapInSteps([...nodeApi.state().groups.values()], (group) =>
+    groupSummaryView(nodeApi.state(), group),
+  );
   const state = nodeApi.state();
-  return accepted({
+  return {
     tierId: state.tierId,
     node: { ...nodeApi.status(), version },
     stale: !nodeApi.isCurrent(),
     nodes: nodesOf(ports),
     sites: [...state.sites.values()],
-    idcs: idcsOf(state).map((idc) => withNeeds(ports, idc)),
+    idcs,
     drill: drillSummaryView(state.drills.at(-1) ?? null),
     rotation: runningRotation(state) && newestRotationView(state),
-    groups: [...state.groups.values()].map((group) => groupSummaryView(state, group)),
+    groups,
     counts: {
       groups: state.groups.size,
       topics: state.topics.size,
@@ -165,5 +183,9 @@ export const status = serve(ENDPOINTS.status, async ({ ports }) => {
     rocketmqAccess: ports.rocketmqAccess,
     ...health,
     stops: state.stops.map(stopView),
-  });
-});
+  };
+}
+
+export const status = serve(ENDPOINTS.status, async ({ ports }) =>
+  accepted(await inSlices(statusView(ports))),
+);

@@ -3,15 +3,15 @@
 import { ENDPOINTS } from '../../contract/endpoints.ts';
 import type { TopicAnswer } from '../../contract/topics.ts';
 import { clusterName, topicName } from '../../core/primitives/identifiers.ts';
+import { pageOf } from '../../core/primitives/pages.ts';
 import { accepted } from '../../core/primitives/refusal.ts';
-import { type Steps, VALUE_WORK_BYTES } from '../../core/primitives/steps.ts';
 import { checkMayCreate } from '../../core/state/applications/ownership.ts';
 import type { MetadataState, Topic } from '../../core/state/state.ts';
 import { CONSUMERS_LEVEL } from '../../core/state/state-parts.ts';
 import { declaredQueuesOf } from '../../core/state/tier/topic-changes.ts';
 import { retentionOf } from '../../core/state/tier/topics.ts';
+import { inSlices, mapInSteps } from '../../platform/turns.ts';
 import { keyOf, keyParts, propose, requireTopic, serve, serveBody, withFieldNamed } from '../endpoint.ts';
-import { inSlices } from '../pulse/turns.ts';
 
 export const queuesView = (queues: Topic['queues']): TopicAnswer['queues'] =>
   queues.map((one) => ({ ...one, group: keyParts(one.group).group }));
@@ -31,19 +31,10 @@ export const inCluster =
   (one: { readonly cluster: string }): boolean =>
     cluster === undefined || one.cluster === cluster;
 
-function* topicViews(state: MetadataState, topics: readonly Topic[]): Steps<TopicAnswer[]> {
-  const views: TopicAnswer[] = [];
-  for (const topic of topics) {
-    views.push(topicView(state, topic));
-    yield VALUE_WORK_BYTES;
-  }
-  return views;
-}
-
 export const topicList = serve(ENDPOINTS.topicList, async ({ query, ports: { nodeApi } }) => {
-  const state = nodeApi.state();
-  const topics = [...state.topics.values()].filter(inCluster(query.cluster));
-  return accepted({ topics: await inSlices(topicViews(state, topics)) });
+  const { items, ...next } = await inSlices(pageOf(nodeApi.state().topics, query, inCluster(query.cluster)));
+  const topics = await inSlices(mapInSteps(items, (topic) => topicView(nodeApi.state(), topic)));
+  return accepted({ topics, ...next });
 });
 
 export const topicGet = serve(ENDPOINTS.topicGet, ({ parameters, query, ports: { nodeApi } }) => {

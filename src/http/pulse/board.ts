@@ -23,6 +23,7 @@ import {
 import { type Steps, sortedPositions, VALUE_WORK_BYTES } from '../../core/primitives/steps.ts';
 import type { MetadataState } from '../../core/state/state.ts';
 import { type Present, presentOf } from '../../core/what-if/present.ts';
+import { LARGE_STEP } from '../../platform/turns.ts';
 import { type HttpListenerPorts, keyParts } from '../endpoint.ts';
 import { FailureCosts } from './costs.ts';
 import { PULSE_LIMITS } from './limits.ts';
@@ -38,7 +39,6 @@ import {
   serversOf,
   troublesOf,
 } from './rows.ts';
-import { LARGE_STEP } from './turns.ts';
 
 type Cost = keyof PulseFrame['sums']['byNextFailure'];
 

@@ -11,6 +11,7 @@ import type { SiteName } from '../../core/primitives/identifiers.ts';
 import type { Steps } from '../../core/primitives/steps.ts';
 import { stateOfIdc } from '../../core/state/site-moves/drill-queries.ts';
 import type { AutomaticStop } from '../../core/state/state.ts';
+import { LARGE_STEP } from '../../platform/turns.ts';
 import type { HttpListenerPorts } from '../endpoint.ts';
 import { alertAnswer } from '../endpoints/alerts.ts';
 import { findNeeds } from '../endpoints/progress-views.ts';
@@ -19,7 +20,6 @@ import { drillSummaryView } from '../endpoints/site-moves.ts';
 import { nodesOf } from '../endpoints/status.ts';
 import { stopView } from '../endpoints/stops.ts';
 import type { GroupBoard } from './board.ts';
-import { LARGE_STEP } from './turns.ts';
 
 export type SharedFrame = Omit<PulseFrame, 'asked'>;
 

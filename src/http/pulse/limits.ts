@@ -10,11 +10,6 @@ export const PULSE_LIMITS = {
   /** The maximum number of searches that are running or waiting. */
   searchesAtOnce: 16,
   /**
-   * The length of a time slice for the console's work: the fraction `shareOfTurn` of the event loop's last turn, within
-   * these bounds.
-   */
-  sliceMs: { shortest: 2, longest: 20, shareOfTurn: 0.5 },
-  /**
    * The maximum number of unchanged groups whose health is evaluated again each second. With more groups, each is
    * evaluated less often.
    */

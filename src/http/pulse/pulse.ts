@@ -9,6 +9,7 @@ import type { SiteName } from '../../core/primitives/identifiers.ts';
 import type { Result } from '../../core/primitives/refusal.ts';
 import type { Steps } from '../../core/primitives/steps.ts';
 import { visibleJson } from '../../core/primitives/visible-text.ts';
+import { LARGE_STEP } from '../../platform/turns.ts';
 import type { HttpListenerPorts } from '../endpoint.ts';
 import { StreamReaders } from '../event-streams.ts';
 import { GroupBoard } from './board.ts';
@@ -16,7 +17,7 @@ import { makeFrame } from './frame.ts';
 import { PULSE_LIMITS } from './limits.ts';
 import { RecordChanges } from './records.ts';
 import { TrafficLog } from './traffic.ts';
-import { LARGE_STEP, Turns } from './turns.ts';
+import { Turns } from './turns.ts';
 
 type Reader = { readonly asked: readonly string[]; sent: EncodedFrame | null };
 

@@ -1,10 +1,12 @@
 /**
  * Which Streams exist and which consumer groups read them, according to the replicated state and the servers.
  */
+
 import { z } from 'zod';
 import type { QueueSeen } from '../../core/context/session-requests.ts';
 import type { GroupKey } from '../../core/primitives/identifiers.ts';
 import { accepted, type Result } from '../../core/primitives/refusal.ts';
+import { pushTo } from '../../core/routing/allocate.ts';
 import { isManagedRedis, topicKey } from '../../core/state/queries.ts';
 import type { MetadataState, Topic } from '../../core/state/state.ts';
 import { streamKey } from '../../core/streams/keys.ts';
@@ -24,9 +26,19 @@ export function queueCountOn(topic: Topic, key: GroupKey): number {
 export const ownerOf = (state: MetadataState, { cluster }: Topic, consumerGroup: string): string | null =>
   state.consumerGroups.get(`${cluster}/${consumerGroup}`)?.owner ?? null;
 
+/** What lies between the common beginning and the common end of two lists, in the first and in the second. */
+function differenceOf<Value>(before: readonly Value[], after: readonly Value[]): [Value[], Value[]] {
+  const shorter = Math.min(before.length, after.length);
+  let [head, tail] = [0, 0];
+  while (head < shorter && before[head] === after[head]) head += 1;
+  while (head + tail < shorter && before[before.length - 1 - tail] === after[after.length - 1 - tail])
+    tail += 1;
+  return [before.slice(head, before.length - tail), after.slice(head, after.length - tail)];
+}
+
 /**
- * A cached index over a map of the state. The state replaces a value when it changes, so comparing identities
- * avoids most rebuilds.
+ * A cached index over a map of the state. The state replaces a value when it changes, so comparing identities finds
+ * the changes, and only their keys are indexed again. An index that was returned is never modified.
  */
 function indexOf<Value, Key>(
   state: () => MetadataState,
@@ -35,19 +47,24 @@ function indexOf<Value, Key>(
 ): () => ReadonlyMap<Key, readonly Value[]> {
   let appliedIndex = -1;
   let indexed: readonly Value[] = [];
-  let index = new Map<Key, Value[]>();
+  let index = new Map<Key, readonly Value[]>();
   return () => {
     if (state().appliedIndex === appliedIndex) return index;
     appliedIndex = state().appliedIndex;
     const values = [...mapOf(state()).values()];
-    if (values.length === indexed.length && values.every((value, at) => value === indexed[at])) return index;
+    const [before, after] = differenceOf(indexed, values);
     indexed = values;
-    index = new Map();
-    for (const value of values)
-      for (const key of keysOf(value)) {
-        if (!index.has(key)) index.set(key, []);
-        index.get(key)?.push(value);
-      }
+    if (before.length + after.length === 0) return index;
+    const [gone, added] = [new Set(before), new Map<Key, Value[]>()];
+    for (const value of after)
+      if (!gone.delete(value)) for (const key of keysOf(value)) pushTo(added, key, value);
+    index = new Map(index);
+    for (const key of new Set([...[...gone].flatMap(keysOf), ...added.keys()])) {
+      const kept = (index.get(key) ?? []).filter((value) => !gone.has(value));
+      const all = [...kept, ...(added.get(key) ?? [])];
+      if (all.length === 0) index.delete(key);
+      else index.set(key, all);
+    }
     return index;
   };
 }

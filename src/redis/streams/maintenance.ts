@@ -28,7 +28,8 @@ export function startStreamMaintenance(
   // and half by topic count, so a master with many topics starves no other.
   const shareOf = (key: GroupKey): number =>
     (1 / carrierCount + Math.min(1, topicsOn(key) / topicsOnAll)) / 2;
-  const keepOnly = (keys: readonly GroupKey[]): void => {
+  /** Returns whether all of these masters are now maintained. */
+  const keepOnly = (keys: readonly GroupKey[]): boolean => {
     topicsOnAll = Math.max(1, sum(keys.map(topicsOn)));
     carrierCount = Math.max(1, keys.filter((key) => topicsOn(key) > 0).length);
     const wanted = new Set(keys);
@@ -38,15 +39,20 @@ export function startStreamMaintenance(
         masters.delete(key);
       }
     const added = keys.flatMap((key) => (masters.has(key) ? [] : (nodeApi.state().groups.get(key) ?? [])));
-    // Masters without topics are started a few at a time, which also spreads out their later visits.
+    // Masters are started some at a time, which also spreads out their later visits.
     const idle = added.filter(({ key }) => topicsOn(key) === 0).slice(0, STREAM_LIMITS.idleMastersPerRound);
-    for (const group of [...added.filter(({ key }) => topicsOn(key) > 0), ...idle])
+    const busy = added.filter(({ key }) => topicsOn(key) > 0).slice(0, STREAM_LIMITS.mastersPerRound);
+    for (const group of [...busy, ...idle])
       masters.set(
         group.key,
         new MasterMaintenance(group, { ...ports, settings, timing, catalog, masters, shareOf, carriers }),
       );
+    return masters.size === keys.length;
   };
   let lastTerm = 0;
+  let lastIndex = 0;
+  /** The term, role and applied index for which `masters` is complete. */
+  let settledFor: string | null = null;
   let changes: QueueChangeDriver | null = null;
   const follow = (): void => {
     const { role, term } = nodeApi.status();
@@ -56,11 +62,17 @@ export function startStreamMaintenance(
     lastTerm = term;
     // Nodes of an older release would mistake `pollux-streams` for one of the operator's users.
     const isInCharge = role === 'leader' && nodeApi.state().featureLevel >= CONSUMERS_LEVEL;
-    const { groups, featureLevel } = nodeApi.state();
-    const keys = isInCharge
-      ? [...(featureLevel >= GOVERNANCE_LEVEL ? groups : catalog.topicsByGroup()).keys()]
-      : [];
-    keepOnly(keys.filter((key) => isManagedRedis(nodeApi.state(), key)));
+    const { groups, featureLevel, appliedIndex } = nodeApi.state();
+    const now = `${term} ${role} ${appliedIndex}`;
+    const { monotonicMs } = ports.clock.now();
+    for (const master of masters.values()) master.wake(appliedIndex !== lastIndex, monotonicMs);
+    lastIndex = appliedIndex;
+    if (now !== settledFor) {
+      const keys = isInCharge
+        ? [...(featureLevel >= GOVERNANCE_LEVEL ? groups : catalog.topicsByGroup()).keys()]
+        : [];
+      settledFor = keepOnly(keys.filter((key) => isManagedRedis(nodeApi.state(), key))) ? now : null;
+    }
     if (isInCharge) changes ??= new QueueChangeDriver({ ...ports, settings, timing, catalog });
     else {
       changes?.close();

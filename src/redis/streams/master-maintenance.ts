@@ -75,6 +75,8 @@ const NEW_RUN: Readonly<TopicRun> = {
 
 type Place = Pick<RetentionTask, 'session' | 'topic' | 'time' | 'elapsedMs'>;
 
+type Loop = 'round' | 'delivery';
+
 export class MasterMaintenance {
   readonly #key: GroupKey;
   readonly #shared: Shared;
@@ -90,7 +92,7 @@ export class MasterMaintenance {
   readonly #unused = new WeakSet<Topic>();
   /** Topics for the next round, the longest waiting first. */
   readonly #busy = new Set<Topic>();
-  readonly #stopTimers = new Map<unknown, () => void>();
+  readonly #stopTimers = new Map<Loop, () => void>();
   #sweep = { position: 0, beganMs: -Infinity };
   #session: MasterSession | null = null;
   #isEmpty = false;
@@ -104,6 +106,8 @@ export class MasterMaintenance {
   #idleUntilMs = -Infinity;
   #hasAlerts = false;
   #isClosed = false;
+  /** The loops that have nothing to do. They set no timer, so a thousand idle masters cause no wake-ups. */
+  readonly #parked = new Set<Loop>();
 
   constructor(group: BrokerGroup, shared: Shared) {
     this.#key = group.key;
@@ -112,8 +116,15 @@ export class MasterMaintenance {
     const ports = { ...shared, nowMs: () => this.#nowMs() };
     this.#scan = new UndeclaredScan(group, ports);
     this.#vanishWatch = new VanishWatch(ports);
-    this.#repeat(() => this.#round(), 0);
-    this.#repeat(() => this.#deliverDelayed(), shared.timing.delayedMs);
+    this.#repeat('round', 0);
+    this.#repeat('delivery', shared.timing.delayedMs);
+  }
+
+  /** Restarts the parked loops that have something to do again. It is called once a round. */
+  wake(hasStateChanged: boolean, nowMs: number): void {
+    const mayBeDue = hasStateChanged || nowMs >= this.#idleUntilMs;
+    if (mayBeDue && this.#parked.has('round') && !this.#isIdle()) this.#repeat('round', 0);
+    if (this.#parked.has('delivery') && this.#session?.isOpen() === true) this.#repeat('delivery', 0);
   }
 
   close(): void {
@@ -124,11 +135,19 @@ export class MasterMaintenance {
       void this.#shared.nodeApi.submit({ type: 'streamAlerts', group: this.#key, alerts: [] });
   }
 
-  /** Runs `step` repeatedly. `step` returns the pause before its next run. */
-  #repeat(step: () => Promise<number>, delayMs: number): void {
+  /** Runs a loop's step repeatedly. The step returns the pause before its next run, or null to be parked. */
+  #repeat(loop: Loop, delayMs: number): void {
     if (this.#isClosed) return;
-    const run = (): void => void step().then((pauseMs) => this.#repeat(step, pauseMs * this.#stretch()));
-    this.#stopTimers.set(step, this.#shared.timers.after(delayMs, run));
+    this.#parked.delete(loop);
+    const run = async (): Promise<void> => {
+      const pauseMs = await (loop === 'round' ? this.#round() : this.#deliverDelayed());
+      if (pauseMs === null) this.#parked.add(loop);
+      else this.#repeat(loop, pauseMs * this.#stretch());
+    };
+    this.#stopTimers.set(
+      loop,
+      this.#shared.timers.after(delayMs, () => void run()),
+    );
   }
 
   #stretch(): number {
@@ -151,12 +170,16 @@ export class MasterMaintenance {
     return findTopic(this.#shared.nodeApi.state(), topic.cluster, topic.name) === topic;
   }
 
-  async #round(): Promise<number> {
+  #isIdle(): boolean {
+    if (this.#scan.followDeclarations() && this.#failure === null) this.#idleUntilMs = -Infinity;
+    return this.#topics().length === 0 && this.#nowMs() < this.#idleUntilMs;
+  }
+
+  async #round(): Promise<number | null> {
     for (const topic of this.#runs.keys()) if (!this.#isInForce(topic)) this.#runs.delete(topic);
     for (const topic of this.#busy) if (!this.#isInForce(topic)) this.#busy.delete(topic);
     const { roundMs, sweepMs } = this.#shared.timing;
-    if (this.#scan.followDeclarations() && this.#failure === null) this.#idleUntilMs = -Infinity;
-    if (this.#topics().length === 0 && this.#nowMs() < this.#idleUntilMs) return roundMs;
+    if (this.#isIdle()) return null;
     const maintained = await this.#maintainMaster();
     this.#failure = maintained.ok ? null : maintained.refusal;
     if (!maintained.ok) this.#memory = null;
@@ -393,10 +416,11 @@ export class MasterMaintenance {
     );
   }
 
-  async #deliverDelayed(): Promise<number> {
+  async #deliverDelayed(): Promise<number | null> {
     const session = this.#session;
     const { roundMs, delayedMs } = this.#shared.timing;
-    if (session === null || !session.hasKeys || !session.isOpen()) return roundMs;
+    if (session === null || !session.isOpen()) return null;
+    if (!session.hasKeys) return roundMs;
     const moved = await moveDueMessages(session, () =>
       this.#areAllNodesUpgraded() ? this.#shared.clock.now().wallMs : null,
     );

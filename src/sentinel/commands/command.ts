@@ -27,6 +27,8 @@ export type ListenerView = {
   readonly directory: GroupDirectory;
   readonly sightings: Sightings;
   readonly held: HeldReplies;
+  /** Builds the replies about all groups one at a time; see `sharedJobs`. */
+  readonly share: (key: string, build: () => Promise<Reply>) => Promise<Reply>;
   readonly startedMs: number;
   /** Counters since the listener started, shown by INFO. */
   readonly totals: {

@@ -5,9 +5,10 @@
 
 import { SLAVES_AWAITED_MS } from '../../core/node/discovery.ts';
 import type { GroupKey } from '../../core/primitives/identifiers.ts';
+import { finish, type Steps, VALUE_WORK_BYTES } from '../../core/primitives/steps.ts';
 import type { BrokerGroup, GroupPhase } from '../../core/state/state.ts';
+import { inSlices } from '../../platform/turns.ts';
 import type { Reply } from '../reply.ts';
-import { sees } from '../users.ts';
 import { type Call, type Command, type ListenerView, NOT_CURRENT, namedGroup, sendAway } from './command.ts';
 
 /**
@@ -29,20 +30,47 @@ function shown({ nodeApi }: ListenerView, group: BrokerGroup): BrokerGroup | nul
 }
 
 /**
- * The user's groups, without those for which this node cannot vouch for a master. A client that misses its group in
- * a list asks another node.
+ * Converts the user's groups, without those for which this node cannot vouch for a master. A client that misses its
+ * group in a list asks another node.
  */
-export const shownGroups = ({ listener, user }: Call): BrokerGroup[] =>
-  listener.directory.list(listener.nodeApi.state(), user).flatMap((group) => shown(listener, group) ?? []);
+export function* mapShownGroups<Value>(
+  { listener, user }: Call,
+  convert: (group: BrokerGroup) => Value,
+): Steps<Value[]> {
+  const { directory, nodeApi } = listener;
+  const values: Value[] = [];
+  for (const { key } of yield* directory.list(nodeApi.state(), user)) {
+    yield VALUE_WORK_BYTES;
+    // The master may have changed since the list was made.
+    const current = nodeApi.state().groups.get(key);
+    const group = current !== undefined && directory.serves(current) ? shown(listener, current) : null;
+    if (group !== null) values.push(convert(group));
+  }
+  return values;
+}
 
 function provesAnyMaster({ listener, user }: Call): boolean {
-  const { directory, nodeApi } = listener;
-  for (const group of nodeApi.state().groups.values()) {
-    if (directory.serves(group) && sees(user, directory.nameOf(group)) && shown(listener, group) !== null)
-      return true;
-  }
+  for (const group of listener.directory.visible(listener.nodeApi.state(), user))
+    if (shown(listener, group) !== null) return true;
   return false;
 }
+
+/** With up to this many groups, a reply about all of them takes about a millisecond, and is made at once. */
+const GROUPS_AT_ONCE = 50;
+
+/**
+ * Wraps a command whose work grows with the number of groups. With many groups it runs in time slices, and clients
+ * that wait for the same reply share it. `isShared` is false if the reply depends on the client's connection.
+ */
+export const aboutAllGroups =
+  (steps: (call: Call) => Steps<Reply>, { isShared } = { isShared: true }): Command['run'] =>
+  (call) => {
+    const { listener, session, user, words } = call;
+    if (listener.nodeApi.state().groups.size <= GROUPS_AT_ONCE) return finish(steps(call));
+    const { lastCommand, protocol, id } = session;
+    const key = JSON.stringify([lastCommand, words, protocol, user.groups, user.idc, isShared || id]);
+    return listener.share(key, () => inSlices(steps(call)));
+  };
 
 /**
  * Wraps a command that names no group. It is refused if this node's state may be stale and its probes prove the

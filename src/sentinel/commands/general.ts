@@ -1,13 +1,15 @@
 /** Commands that any Redis server has: INFO, PING, ECHO, QUIT, SELECT, ROLE and RESET. */
+
 import { machine, release, type } from 'node:os';
 import { splitAddress } from '../../core/primitives/address.ts';
+import type { Steps } from '../../core/primitives/steps.ts';
 import { addressOf, slavesOf } from '../group-directory.ts';
 import { nodeId } from '../ports.ts';
 import { isMasterDown, lastMaster } from '../records.ts';
-import { array, bulk, bulks, OK, simple } from '../reply.ts';
+import { array, bulk, bulks, OK, type Reply, simple } from '../reply.ts';
 import { subscriptionsOf } from '../users.ts';
 import { type Call, type Command, MANY, SERVER_VERSION } from './command.ts';
-import { shownGroups, whileOfUse } from './discovery.ts';
+import { aboutAllGroups, mapShownGroups, whileOfUse } from './discovery.ts';
 
 type Lines = readonly (readonly [string, string | number])[];
 
@@ -66,51 +68,50 @@ const SECTIONS: Readonly<Record<string, (call: Call) => Lines>> = {
       ['used_cpu_user', (user / 1e6).toFixed(6)],
     ];
   },
-  sentinel: (call) => sentinelLines(call),
 };
 
-function sentinelLines(call: Call): Lines {
+function* sentinelLines(call: Call): Steps<Lines> {
   const { listener, user } = call;
-  const groups = shownGroups(call);
+  const masters = yield* mapShownGroups(call, (group) => {
+    const master = lastMaster(group);
+    const sighting = listener.sightings.of(group.key, master.id);
+    const status =
+      group.phase.kind !== 'active' ? 'odown' : isMasterDown({ group, sighting }) ? 'sdown' : 'ok';
+    const { host, port } = addressOf(master);
+    const name = listener.directory.nameOf(group);
+    return `name=${name},status=${status},address=${host}:${port},slaves=${slavesOf(group, user).length},sentinels=${listener.options.peers.length}`;
+  });
   return [
-    ['sentinel_masters', groups.length],
+    ['sentinel_masters', masters.length],
     ['sentinel_tilt', 0],
     ['sentinel_tilt_since_seconds', -1],
     ['sentinel_running_scripts', 0],
     ['sentinel_scripts_queue_length', 0],
     ['sentinel_simulate_failure_flags', 0],
-    ...groups.map((group, position) => {
-      const master = lastMaster(group);
-      const sighting = listener.sightings.of(group.key, master.id);
-      const status =
-        group.phase.kind !== 'active' ? 'odown' : isMasterDown({ group, sighting }) ? 'sdown' : 'ok';
-      const { host, port } = addressOf(master);
-      const name = listener.directory.nameOf(group);
-      return [
-        `master${position}`,
-        `name=${name},status=${status},address=${host}:${port},slaves=${slavesOf(group, user).length},sentinels=${listener.options.peers.length}`,
-      ] as const;
-    }),
+    ...masters.map((line, position) => [`master${position}`, line] as const),
   ];
+}
+
+function sectionText(name: string, lines: Lines): string {
+  const head = name === 'cpu' ? 'CPU' : `${name.charAt(0).toUpperCase()}${name.slice(1)}`;
+  return `# ${head}\r\n${lines.map(([key, value]) => `${key}:${value}\r\n`).join('')}`;
+}
+
+function* infoText(call: Call): Steps<Reply> {
+  const wanted = call.words.map((word) => word.toLowerCase());
+  const all = wanted.length === 0 || wanted.some((word) => ['all', 'default', 'everything'].includes(word));
+  const parts = Object.entries(SECTIONS)
+    .filter(([name]) => all || wanted.includes(name))
+    .map(([name, lines]) => sectionText(name, lines(call)));
+  if (all || wanted.includes('sentinel')) parts.push(sectionText('sentinel', yield* sentinelLines(call)));
+  return bulk(parts.join('\r\n'));
 }
 
 /** INFO has the sections and names that tools for Sentinels read. */
 export const info: Command = {
   name: 'info',
   words: [0, MANY],
-  run: whileOfUse((call) => {
-    const wanted = call.words.map((word) => word.toLowerCase());
-    const all = wanted.length === 0 || wanted.some((word) => ['all', 'default', 'everything'].includes(word));
-    const parts = Object.entries(SECTIONS)
-      .filter(([name]) => all || wanted.includes(name))
-      .map(([name, lines]) => {
-        const head = name === 'cpu' ? 'CPU' : `${name.charAt(0).toUpperCase()}${name.slice(1)}`;
-        return `# ${head}\r\n${lines(call)
-          .map(([key, value]) => `${key}:${value}\r\n`)
-          .join('')}`;
-      });
-    return bulk(parts.join('\r\n'));
-  }),
+  run: whileOfUse(aboutAllGroups(infoText, { isShared: false })),
 };
 
 /** In a RESP2 subscription PING is answered as a message, because no other reply may come in between. */
@@ -145,15 +146,13 @@ export const quit: Command = {
 /** A Sentinel has no databases, but clients that were made for servers send SELECT. */
 export const select: Command = { name: 'select', words: [1, 1], run: () => OK };
 
+function* roleAndMasters(call: Call): Steps<Reply> {
+  const names = yield* mapShownGroups(call, (group) => call.listener.directory.nameOf(group));
+  return array([bulk('sentinel'), bulks(names)]);
+}
+
 /** ROLE names a Sentinel and the masters that it knows. */
-export const role: Command = {
-  name: 'role',
-  words: [0, 0],
-  run: whileOfUse((call) => {
-    const names = shownGroups(call).map((group) => call.listener.directory.nameOf(group));
-    return array([bulk('sentinel'), bulks(names)]);
-  }),
-};
+export const role: Command = { name: 'role', words: [0, 0], run: whileOfUse(aboutAllGroups(roleAndMasters)) };
 
 /** RESET returns a connection to its initial state. */
 export const reset: Command = {

@@ -309,7 +309,7 @@ export const resetMasters: Command = {
   name: 'sentinel|reset',
   words: [1, 1],
   run: whileCurrent(({ listener, user, words: [pattern = ''] }) => {
-    const groups = listener.directory.list(listener.nodeApi.state(), user);
+    const groups = [...listener.directory.visible(listener.nodeApi.state(), user)];
     return integer(groups.filter((group) => matchesGlob(pattern, listener.directory.nameOf(group))).length);
   }),
 };

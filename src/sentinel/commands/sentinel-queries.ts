@@ -1,5 +1,6 @@
 /** The read-only subcommands of SENTINEL. */
 
+import { type Steps, VALUE_WORK_BYTES } from '../../core/primitives/steps.ts';
 import { isMasterHidden } from '../../core/state/queries.ts';
 import type { BrokerGroup } from '../../core/state/state.ts';
 import { addressOf, slavesOf } from '../group-directory.ts';
@@ -17,8 +18,16 @@ import {
   record,
   simple,
 } from '../reply.ts';
+import { encodedArray, encodeItem } from '../reply-codec.ts';
 import { type Call, type Command, MANY, NO_SUCH_MASTER, namedGroup, refusedBy } from './command.ts';
-import { aboutGroup, afterSwitch, awaitsSlaves, shownGroups, whileOfUse } from './discovery.ts';
+import {
+  aboutAllGroups,
+  aboutGroup,
+  afterSwitch,
+  awaitsSlaves,
+  mapShownGroups,
+  whileOfUse,
+} from './discovery.ts';
 
 const recordOf = ({ listener, user }: Call, group: BrokerGroup): Reply =>
   record(
@@ -44,17 +53,21 @@ export const master: Command = {
  * single group, because otherwise the clients of all other groups would wait too.
  */
 function onlyGroup({ listener, user }: Call): BrokerGroup | null {
-  const [only = null, another] = listener.directory.list(listener.nodeApi.state(), user);
+  const [only = null, another] = listener.directory.visible(listener.nodeApi.state(), user);
   return another === undefined ? only : null;
+}
+
+function* masterRecords(call: Call): Steps<Reply> {
+  const { protocol } = call.session;
+  return yield* encodedArray(
+    yield* mapShownGroups(call, (group) => encodeItem(recordOf(call, group), protocol)),
+  );
 }
 
 export const masters: Command = {
   name: 'sentinel|masters',
   words: [0, 0],
-  run: afterSwitch(
-    onlyGroup,
-    whileOfUse((call) => array(shownGroups(call).map((group) => recordOf(call, group)))),
-  ),
+  run: afterSwitch(onlyGroup, whileOfUse(aboutAllGroups(masterRecords))),
 };
 
 /**
@@ -137,33 +150,43 @@ export const checkQuorum: Command = {
   }),
 };
 
+function* masterDownAt({ listener, user, words: [host, port, requestEpoch = ''] }: Call): Steps<Reply> {
+  if (!/^-?\d{1,18}$/.test(requestEpoch)) return error('ERR value is not an integer or out of range');
+  const answer = (isDown: boolean): Reply => array([integer(isDown ? 1 : 0), bulk('*'), integer(0)]);
+  for (const group of yield* listener.directory.list(listener.nodeApi.state(), user)) {
+    yield VALUE_WORK_BYTES;
+    const master = lastMaster(group);
+    const address = addressOf(master);
+    if (address.host === host && address.port === port)
+      return answer(isMasterDown({ group, sighting: listener.sightings.of(group.key, master.id) }));
+  }
+  return answer(false);
+}
+
 /** SENTINEL IS-MASTER-DOWN-BY-ADDR says whether this node considers the master down. It never grants a vote. */
 export const isMasterDownByAddress: Command = {
   name: 'sentinel|is-master-down-by-addr',
   words: [4, 4],
-  run: whileOfUse(({ listener, user, words: [host, port, requestEpoch = ''] }) => {
-    if (!/^-?\d{1,18}$/.test(requestEpoch)) return error('ERR value is not an integer or out of range');
-    const group = listener.directory.list(listener.nodeApi.state(), user).find((candidate) => {
-      const address = addressOf(lastMaster(candidate));
-      return address.host === host && address.port === port;
-    });
-    const isDown =
-      group !== undefined &&
-      isMasterDown({ group, sighting: listener.sightings.of(group.key, lastMaster(group).id) });
-    return array([integer(isDown ? 1 : 0), bulk('*'), integer(0)]);
-  }),
+  run: whileOfUse(aboutAllGroups(masterDownAt)),
 };
+
+function* cachedInfos({ listener, user, words, session: { protocol } }: Call): Steps<Reply> {
+  const wanted = new Set(words);
+  const noInfo = encodeItem(array([array([integer(0), NULL_BULK])]), protocol);
+  const items: Buffer[] = [];
+  for (const group of yield* listener.directory.list(listener.nodeApi.state(), user)) {
+    yield VALUE_WORK_BYTES;
+    const name = listener.directory.nameOf(group);
+    if (wanted.size === 0 || wanted.has(name)) items.push(encodeItem(bulk(name), protocol), noInfo);
+  }
+  return yield* encodedArray(items);
+}
 
 /** SENTINEL INFO-CACHE lists each master without its INFO text, because a node keeps only the parsed fields. */
 export const infoCache: Command = {
   name: 'sentinel|info-cache',
   words: [0, MANY],
-  run: whileOfUse(({ listener, user, words }) => {
-    const groups = listener.directory.list(listener.nodeApi.state(), user);
-    const names = groups.map((group) => listener.directory.nameOf(group));
-    const shown = names.filter((name) => words.length === 0 || words.includes(name));
-    return array(shown.flatMap((name): Reply[] => [bulk(name), array([array([integer(0), NULL_BULK])])]));
-  }),
+  run: whileOfUse(aboutAllGroups(cachedInfos)),
 };
 
 export const myId: Command = {

@@ -14,6 +14,8 @@ import type { Publication } from './group-events.ts';
 import { eventsOf, isOver, masterText, slaveText } from './group-events.ts';
 
 export const LOOK_INTERVAL_MS = 250;
+/** With more groups than this, `+sdown` and `-sdown` come later. A change of master never waits for its turn. */
+const GROUPS_PER_LOOK = 250;
 /** Interval for rechecking a switch whose events are held back. */
 const HELD_LOOK_INTERVAL_MS = 5;
 
@@ -37,6 +39,10 @@ export class GroupWatch {
   readonly #failovers = new Map<GroupKey, ReplicaId>();
   /** Groups whose switch is not published yet, because the new master takes no writes. */
   readonly #held = new Map<GroupKey, NodeJS.Timeout>();
+  /** The applied index at which all groups were last compared with `#known`. */
+  #comparedIndex = -1;
+  /** The groups whose servers have not been checked in this round. */
+  #unchecked: GroupKey[] = [];
   #timer: NodeJS.Timeout | null = null;
   #unsubscribe: (() => void) | null = null;
 
@@ -60,16 +66,30 @@ export class GroupWatch {
     if (this.#timer !== null) clearInterval(this.#timer);
   }
 
-  /** Publishes the changes of every group, and which servers went down or came up. */
+  /** Publishes the changes that no event has announced, and which servers went down or came up. */
   look(): void {
-    const state = this.#ports.nodeApi.state();
-    for (const key of this.#known.keys()) if (!state.groups.has(key)) this.#follow(key);
-    for (const group of this.#served()) {
-      if (this.#known.get(group.key) !== group) this.#follow(group.key);
-      if (!this.#ports.hasSubscribers() || this.#held.has(group.key)) continue;
-      const told = [...this.#standings(group), ...this.#end(group)];
-      if (told.length > 0) this.#ports.publish(told);
+    const { nodeApi, hasSubscribers, publish } = this.#ports;
+    const { groups, appliedIndex } = nodeApi.state();
+    if (appliedIndex !== this.#comparedIndex) {
+      for (const key of this.#known.keys()) if (!groups.has(key)) this.#follow(key);
+      for (const group of this.#served()) if (this.#known.get(group.key) !== group) this.#follow(group.key);
+      this.#comparedIndex = appliedIndex;
     }
+    for (const key of [...this.#held.keys()]) this.#follow(key);
+    if (!hasSubscribers()) return;
+    for (const key of this.#due()) {
+      const group = this.#known.get(key);
+      if (group === undefined || this.#held.has(key)) continue;
+      const told = [...this.#standings(group), ...this.#end(group)];
+      if (told.length > 0) publish(told);
+    }
+  }
+
+  /** The groups whose servers are checked now: the next ones in turn, and those in a failover. */
+  #due(): ReadonlySet<GroupKey> {
+    if (this.#unchecked.length === 0) this.#unchecked = [...this.#known.keys()];
+    const failingOver = [...this.#failovers.keys()].slice(0, GROUPS_PER_LOOK);
+    return new Set([...this.#unchecked.splice(0, GROUPS_PER_LOOK), ...failingOver]);
   }
 
   #guarded(act: () => void): void {

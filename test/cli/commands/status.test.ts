@@ -206,17 +206,41 @@ test('a frozen node is not waited for, and a stale answer is the last resort', {
   assert.match(said.stdout, /^current: +yes$/m);
 });
 
-test('the page of 10,000 groups is bounded, and shows the one without a master', async () => {
-  const groups = [...Array(9_999).fill(summary), { ...summary, name: 'last', master: null }];
-  const large = {
-    ...status,
-    groups,
-    servers: Array(3_000).fill(server),
-    leftOut: { servers: 27_000, alerts: 0 },
-  };
+const manyGroups = (troubled: NonNullable<StatusAnswer['servers']>): StatusAnswer => ({
+  ...status,
+  groups: Array(10_000).fill(summary),
+  servers: [...troubled, ...Array(3_000 - troubled.length).fill(server)],
+  leftOut: { servers: 27_000, alerts: 0 },
+});
+
+test('many healthy groups are shown as sums, with the commands for the rest', async () => {
+  const { stdout } = await runAgainst(() => json(manyGroups([])), ['status']);
+  const sums = lines(
+    'BROKER GROUPS',
+    '10000 active',
+    "'pollux group list' lists all groups of a cluster",
+    '',
+    'SERVERS',
+    '30000 up',
+    "'pollux group show GROUP' shows the servers of one",
+  );
+  assert.ok(stdout.includes(sums), stdout);
+});
+
+test('of many groups, servers and alerts only the worst get a row', async () => {
+  const down = { ...server, state: 'down' };
+  const large = manyGroups([...Array(25).fill(down), { ...server, role: 'outside' }]);
+  large.groups.splice(-2, 2, { ...summary, degraded: true }, { ...summary, name: 'last', master: null });
+  large.alerts = Array(30).fill(status.alerts[0]);
   const { stdout } = await runAgainst(() => json(large), ['status']);
-  assert.match(stdout, /^default\/last .*^and 9800 more.*^and 29800 more/ms);
-  assert.ok(stdout.split('\n').length < 500);
+  assert.match(
+    stdout,
+    /^1 without a master, 1 degraded, 9998 active\nGROUP .*\ndefault\/last .*\n.*degraded.*\n'/m,
+  );
+  assert.match(stdout, /^25 down, 1 outside of the sync set, 29974 up\nSERVER .*\n(.* down .*\n){10}'/m);
+  assert.match(stdout, /^and 20 more: pollux alerts$/m);
+  const allDown = await runAgainst(() => json(manyGroups(Array(3_000).fill(down))), ['status']);
+  assert.match(allDown.stdout, /^3000 down, 27000 not listed$/m);
 });
 
 test('a rotation under way stands in place of the newest drill, with the commands that act on it', async () => {

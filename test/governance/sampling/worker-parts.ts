@@ -6,7 +6,7 @@ import type { BrokerPorts, RemoteNode } from '../../../src/governance/job-ports.
 import { runJob } from '../../../src/governance/jobs.ts';
 import { samplingCalls } from '../../../src/governance/node-side/sampling.ts';
 import { SharedResults } from '../../../src/governance/shared-results.ts';
-import { inSlices } from '../../../src/http/pulse/turns.ts';
+import { inSlices } from '../../../src/platform/turns.ts';
 import { catalogOf } from '../../../src/redis/streams/catalog.ts';
 import type { FakeNode } from '../../http/fake-node.ts';
 

@@ -95,11 +95,12 @@ test('`pollux topic clients` and the metrics show what clients report', async ()
   );
 
   const nodeApi = Object.assign(world.node, { clientFigures: () => world.registry.figures() });
-  const { text } = await nodeMetrics({
+  const { bytes } = await nodeMetrics({
     nodeApi,
     peers: () => new Map(),
     clock: { now: () => world.now },
-  }).text();
+  }).page();
+  const text = String(bytes);
   for (const line of [
     'pollux_clients{role="sessionless"} 1',
     'pollux_client_messages_total{role="producer",outcome="succeeded"} 100',

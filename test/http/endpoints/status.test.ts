@@ -166,7 +166,7 @@ describe('GET /v1/status and /v1/nodes', () => {
 
   it('bounds its lists, and keeps the worst of 30,000 servers and alerts', async () => {
     const { ask, node } = await openListener();
-    const place = { cluster: clusterName('default'), group: groupName('g'), site: null, address: '' };
+    const place = { cluster: clusterName('default'), group: groupName('orders-a'), site: null, address: '' };
     const seen = { detail: '', heardMsAgo: null, lagBytes: null, version: null, restartedMsAgo: null };
     node.serverRows = Array.from({ length: 30_000 }, (_, at) => ({
       ...place,
@@ -187,9 +187,9 @@ describe('GET /v1/status and /v1/nodes', () => {
     assert.deepEqual(health, {
       level: 'critical',
       reasons: [
-        'master down: g29999',
+        'master down: g29999 of orders-a',
         'unprovable: default/g',
-        'slave down: g0, g1, g2 and 29996 more',
+        'slave down: g0 of orders-a, g1 of orders-a, g2 of orders-a and 29996 more',
         'serverAltered: default/g',
       ],
     });

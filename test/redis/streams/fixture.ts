@@ -41,6 +41,7 @@ export function changeGroup(
   const group = node.store.groups.get(keyOf(name));
   assert.ok(group);
   node.store.groups.set(group.key, { ...group, ...change(group) });
+  node.store.appliedIndex += 1;
 }
 
 async function masterFor(t: TestContext, node: FakeNode, name: string, options: RedisServerOptions) {

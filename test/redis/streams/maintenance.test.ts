@@ -280,6 +280,7 @@ describe('the maintenance', () => {
     await eventually('some rounds', () => status.mock.callCount() > 10);
     assert.deepEqual(sent, []);
     node.store.featureLevel += 1;
+    node.store.appliedIndex += 1;
     await rounds(1);
   });
 

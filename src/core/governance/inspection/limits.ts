@@ -18,4 +18,8 @@ export const INSPECTION_LIMITS = {
   failingMs: 45_000,
   /** How often the worker asks its node for the broker groups, and records their rates. */
   planEveryMs: 2_000,
+  /** A plan looks at every server, so with many groups the interval is this much for each. */
+  planMsPerGroup: 2,
+  /** How many groups one message copies from the node's thread to the worker. */
+  groupsPerCopy: 100,
 } as const;

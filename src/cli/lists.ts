@@ -1,0 +1,29 @@
+/** Reads the lists that grow with the tier, page by page. */
+import type { AnswerOf } from '../contract/endpoints.ts';
+import { readPages } from '../core/primitives/pages.ts';
+import type { AdminAnswer, AdminClient } from '../sdk/admin-client.ts';
+
+type Client = Pick<AdminClient, 'call'>;
+
+const isInvalid = (answer: AdminAnswer<unknown>): boolean =>
+  !answer.ok && answer.failure.kind === 'refused' && answer.failure.refusal.code === 'invalidRequest';
+
+/** Without `cluster`, the groups of all clusters. */
+export const listGroups = (client: Client, cluster?: string): Promise<AdminAnswer<AnswerOf<'groupList'>>> =>
+  readPages('groups', (page) => client.call('groupList', { query: { cluster, ...page } }), isInvalid);
+
+export const listTopics = (client: Client, cluster: string): Promise<AdminAnswer<AnswerOf<'topicList'>>> =>
+  readPages('topics', (page) => client.call('topicList', { query: { cluster, ...page } }), isInvalid);
+
+export const listConsumerGroups = (
+  client: Client,
+  cluster: string,
+): Promise<AdminAnswer<AnswerOf<'consumerGroupList'>>> =>
+  readPages(
+    'consumerGroups',
+    (page) => client.call('consumerGroupList', { query: { cluster, ...page } }),
+    isInvalid,
+  );
+
+export const listBrokerSets = (client: Client): Promise<AdminAnswer<AnswerOf<'brokerSetList'>>> =>
+  readPages('brokerSets', (query) => client.call('brokerSetList', { query }), isInvalid);
