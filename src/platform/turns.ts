@@ -9,7 +9,7 @@ import { advance, type Steps, VALUE_WORK_BYTES } from '../core/primitives/steps.
  * The length of a time slice: the fraction `shareOfTurn` of the event loop's last turn, within these bounds. If slices
  * stayed short on a busy node, it would answer nothing just when operators need it.
  */
-const SLICE_MS = { shortest: 2, longest: 8, shareOfTurn: 0.5 } as const;
+const SLICE_MS = { shortest: 2, longest: 5, shareOfTurn: 0.5 } as const;
 
 /**
  * The amount of work after which a time slice checks whether its time is up. A step yields this value to force that

@@ -111,9 +111,9 @@ export class Sightings {
   }
 
   #refresh(): void {
-    const nowMs = this.#clock.now().monotonicMs;
-    if (nowMs - this.#readAtMs < SIGHTINGS_AGE_MS) return;
-    this.#readAtMs = nowMs;
+    if (this.#clock.now().monotonicMs - this.#readAtMs < SIGHTINGS_AGE_MS) return;
     this.#evidenceOf = evidenceByGroup(this.#nodeApi);
+    // The age counts from the end of the read. Otherwise a slow read would be repeated for every server.
+    this.#readAtMs = this.#clock.now().monotonicMs;
   }
 }

@@ -37,6 +37,7 @@ export function* pageOf<Item>(
     found.sort(byKey).splice(limit);
     bound = keyAt(found.at(-1) ?? 0);
   }
+  yield KEYS_PER_STEP * VALUE_WORK_BYTES;
   const hasMore = bound !== null || found.length > limit;
   if (!isWhole) found.sort(byKey).splice(limit);
   const items = found.map((at) => values[at]).filter((item) => item !== undefined);
