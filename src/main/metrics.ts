@@ -10,7 +10,6 @@ import type { Observation } from '../core/detection/evidence.ts';
 import type { GovernancePort } from '../core/governance/port.ts';
 import type { NodeApi } from '../core/node/node-api.ts';
 import type { ClockPort } from '../core/node/ports.ts';
-import { evidenceByGroup } from '../core/node/views.ts';
 import { LIMITS, STATE_SHARES } from '../core/primitives/limits.ts';
 import { type Steps, VALUE_WORK_BYTES } from '../core/primitives/steps.ts';
 import type { ShareBytes } from '../core/state/budget.ts';
@@ -457,14 +456,15 @@ function* setGroups(measures: Measures, state: MetadataState, wallMs: number): S
 
 function* setEvidence(measures: Measures, nodeApi: NodeApi): Steps<void> {
   const { node } = nodeApi.status();
-  const evidenceOf = evidenceByGroup(nodeApi);
   const standings = { alive: 0, suspect: 0, unknown: 0 };
   let syncing = 0;
   measures.clear('pollux_replica_answer_seconds');
   measures.clear('pollux_replica_evidence_age_seconds');
   for (const group of [...nodeApi.state().groups.keys()]) {
     yield VALUE_WORK_BYTES;
-    for (const { replica, observer: vantage, answerMs, ageMs, standing, outcome } of evidenceOf(group)) {
+    for (const { replica, observer: vantage, answerMs, ageMs, standing, outcome } of nodeApi.evidence(
+      group,
+    )) {
       const labels = { group, replica, vantage };
       measures.set('pollux_replica_evidence_age_seconds', labels, ageMs / 1_000);
       if (answerMs !== null) measures.set('pollux_replica_answer_seconds', labels, answerMs / 1_000);

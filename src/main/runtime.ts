@@ -197,7 +197,7 @@ export class Runtime {
       masterStanding: (group) => this.#loop.masterStanding(group, now()),
       isCurrent: () => this.#loop.isCurrent(now()),
       status: () => this.#loop.status(now()),
-      evidence: () => this.#loop.evidence(now()),
+      evidence: (group) => this.#loop.evidence(group, now()),
       brokerEvidence: (refs) => this.#loop.brokerEvidence(refs, now()),
       nodeHealth: () => this.#loop.nodeHealth(now()),
       serverHealth: () => this.#loop.serverHealth(now()),

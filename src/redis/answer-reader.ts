@@ -61,9 +61,14 @@ export class AnswerReader {
     }
   }
 
+  /** An empty view would keep its whole chunk in memory, on each of thousands of connections. */
+  #skip(bytes: number): void {
+    this.#unread = bytes === this.#unread.length ? NOTHING : this.#unread.subarray(bytes);
+  }
+
   #readText(text: { readonly bytes: Buffer; filled: number }): Reading | null {
     const copied = this.#unread.copy(text.bytes, text.filled);
-    this.#unread = this.#unread.subarray(copied);
+    this.#skip(copied);
     text.filled += copied;
     if (text.filled < text.bytes.length) return UNFINISHED;
     this.#text = null;
@@ -80,7 +85,7 @@ export class AnswerReader {
       return broken(`a line of its answer is longer than ${REDIS_LIMITS.answerLineBytes} bytes`);
     if (end < 0) return UNFINISHED;
     const line = this.#unread.toString('utf8', 1, end);
-    this.#unread = this.#unread.subarray(end + LINE_END_BYTES);
+    this.#skip(end + LINE_END_BYTES);
     this.#used.bytes += end + LINE_END_BYTES;
     if (this.#used.bytes > limit.bytes) return tooLong(limit);
     if (type === '+') return this.#add(line);

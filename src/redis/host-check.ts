@@ -20,10 +20,15 @@ const LATE_TIMER_MS = 10;
 const ATTEMPTS_AT_MS = [0, 60, 120] as const;
 const CHECK_MS = 200;
 /**
- * For a distant server, `OVERDUE_MS` and `CHECK_MS` each grow by twice its last answer time, up to this
+ * For a distant or busy server, `OVERDUE_MS` and `CHECK_MS` each grow by twice its recent answer time, up to this
  * limit.
  */
 const LONGEST_ALLOWANCE_MS = 150;
+/**
+ * The recent answer time is a peak that shrinks by this factor with each answer. A server that is often slow would
+ * otherwise get a check, and so a new connection, for every other probe.
+ */
+const PEAK_DECAY = 0.8;
 /**
  * The most concurrent host checks, which bounds the sockets when a whole IDC falls silent. Further hosts are
  * checked with their next probe.
@@ -32,7 +37,7 @@ const CHECKS_AT_ONCE = 64;
 
 type Probe = {
   readonly address: string;
-  readonly lastAnswerMs: number;
+  readonly recentAnswerMs: number;
   /** The established connection that carries the probe, if there is one. */
   readonly connection: Connection | null;
 };
@@ -64,31 +69,34 @@ export class HostChecks {
   watch(address: string, found: (host: HostState | 'overdue', waitedMs: number) => void): HostWatch {
     // Null while checks would be wasted: the server has never answered, or not since a check found its host
     // unreachable.
-    let lastAnswerMs: number | null = null;
+    let recentAnswerMs: number | null = null;
     let cancel: (() => void) | null = null;
     const overdue = (waitedMs: number): void => found('overdue', waitedMs);
+    const noteAnswer = (answerMs: number): void => {
+      recentAnswerMs = Math.min(LONGEST_ALLOWANCE_MS, Math.max(answerMs, PEAK_DECAY * (recentAnswerMs ?? 0)));
+    };
     const stop = (): void => {
       cancel?.();
       cancel = null;
     };
     const checked = (host: HostState | null): void => {
       cancel = null;
-      if (host === 'gone') lastAnswerMs = null;
+      if (host === 'gone') recentAnswerMs = null;
       if (host !== null) found(host, 0);
     };
     return {
       stop,
       probing: (connection) => {
-        if (lastAnswerMs !== null)
-          cancel ??= this.#whenOverdue({ address, lastAnswerMs, connection }, overdue, checked);
+        if (recentAnswerMs !== null)
+          cancel ??= this.#whenOverdue({ address, recentAnswerMs, connection }, overdue, checked);
       },
       answered: (answerMs) => {
         stop();
-        lastAnswerMs = answerMs;
+        noteAnswer(answerMs);
       },
       probed: (outcome) => {
         if (outcome.kind !== 'silent') stop();
-        if ('answerMs' in outcome) lastAnswerMs = outcome.answerMs;
+        if ('answerMs' in outcome) noteAnswer(outcome.answerMs);
       },
     };
   }
@@ -103,7 +111,7 @@ export class HostChecks {
     found: (host: HostState | null) => void,
   ): () => void {
     const { clock, timers } = this.#ports;
-    const allowanceMs = Math.min(LONGEST_ALLOWANCE_MS, Math.round(2 * probe.lastAnswerMs));
+    const allowanceMs = Math.min(LONGEST_ALLOWANCE_MS, Math.round(2 * probe.recentAnswerMs));
     const askedMs = clock.now().monotonicMs;
     const waitedMs = (): number => clock.now().monotonicMs - askedMs;
     const check = (): void => {

@@ -31,13 +31,19 @@ export function integerField(fields: InfoFields, name: string): bigint | null {
   return text !== undefined && /^-?\d+$/.test(text) ? BigInt(text) : null;
 }
 
+/**
+ * A copy of a part of the answer. V8 makes a substring point into its whole, so every report would otherwise keep
+ * kilobytes alive until the next probe, and each garbage collection would have to move them.
+ */
+export const detached = (text: string): string => ` ${text}`.slice(1);
+
 const isSet = (fields: InfoFields, name: string): boolean => fields.get(name) === '1';
 
 function follows(fields: InfoFields): ServerReport['follows'] {
   const host = fields.get('master_host') ?? '';
   const address = host.includes(':') ? `[${host}]` : host;
   return {
-    address: `${address}:${fields.get('master_port') ?? ''}`,
+    address: detached(`${address}:${fields.get('master_port') ?? ''}`),
     linkUp: fields.get('master_link_status') === 'up',
     syncing: isSet(fields, 'master_sync_in_progress'),
     lastReceivedSecondsAgo: Number(integerField(fields, 'master_last_io_seconds_ago') ?? -1n),
@@ -143,11 +149,11 @@ export function serverReport(fields: InfoFields): ServerReport | null {
   const secondId = fields.get('master_replid2');
   const firstUnshared = integerField(fields, 'second_repl_offset') ?? 0n;
   const report: ServerReport = {
-    incarnation: incarnation(runId),
+    incarnation: incarnation(detached(runId)),
     role,
     loading: isSet(fields, 'loading') || isSet(fields, 'async_loading'),
-    lineage: lineage(replicationId),
-    secondLineage: hasSecondLineage(secondId) ? lineage(secondId) : null,
+    lineage: lineage(detached(replicationId)),
+    secondLineage: hasSecondLineage(secondId) ? lineage(detached(secondId)) : null,
     secondOffset: firstUnshared > 0n ? firstUnshared - 1n : 0n,
     offset,
     follows: role === 'slave' ? follows(fields) : null,

@@ -3,7 +3,8 @@
  * shows whether writes flow and whether the slaves acknowledge them. The answer is only compared with the last one. It
  * becomes no observation, so it costs the node's loop nothing.
  */
-import { type Flow, flowAfter, isFlowing } from '../core/detection/evidence.ts';
+import { type Flow, isFlowing, type ProbePace } from '../core/detection/evidence.ts';
+import { flowAfter } from '../core/detection/evidence-store.ts';
 
 export const LIGHT_PROBE: readonly string[] = ['INFO', 'replication'];
 
@@ -64,8 +65,8 @@ export class OffsetSamples {
     return (this.#flow?.rises ?? 0) >= RISES_BEFORE_QUICK_SAMPLES;
   }
 
-  isFlowing(): boolean {
-    return isFlowing(this.#flow);
+  newest(): Pick<ProbePace, 'isFlowing' | 'sampledOffset'> {
+    return { isFlowing: isFlowing(this.#flow), sampledOffset: this.#offset ?? 0n };
   }
 
   /** Whether the master has taken writes since this was last asked. */

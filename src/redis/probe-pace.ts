@@ -10,22 +10,22 @@ import { RateLimit } from '../core/primitives/rate-limit.ts';
 /** Probes per second, over all groups. */
 const BUDGETS = {
   /** Full probes of servers under close watch. The budget shrinks towards the least while the node is overloaded. */
-  close: { most: 2_000, least: 200 },
+  close: { most: 1_200, least: 200 },
   /** The leader's full and light probes of steady masters. */
-  masters: 1_000,
-  light: 4_000,
+  masters: 250,
+  light: 2_000,
   /** Full probes of the other steady servers. */
   others: 40,
   /** Groups whose slaves the leader pings because they owe an acknowledgement. */
   slavePings: 200,
 } as const;
 /**
- * A node counts as overloaded in a period in which most timers of its probes were late. It then halves the budget of
+ * A period counts as overloaded if a third of its probes were sent or answered late. The node then halves the budget of
  * close watch, and otherwise raises it by a step (additive increase, multiplicative decrease). Without this, an overload
- * would keep itself alive: late answers and elections put all groups under close watch.
+ * of the node or of the servers' hosts would keep itself alive, because late answers put groups under close watch.
  */
-const OVERLOAD = { lateMs: 20, periodMs: 250, step: 50 } as const;
-/** No budget makes the interval between full probes longer than `longest`, except that of the leader's masters. */
+const OVERLOAD = { lateMs: 40, periodMs: 250, step: 50 } as const;
+/** No budget makes the interval between full probes longer than `longest`. */
 const STEADY_MS = { shortest: 1_000, longest: 5_000 } as const;
 /** A steady master gets this many light probes within its group's detection time. */
 const LIGHT_PROBES_PER_DETECTION = 4;
@@ -55,7 +55,7 @@ export class ProbePaces {
   #closeServers = 0;
   readonly slavePings = new RateLimit(BUDGETS.slavePings);
   #closeBudget: number = BUDGETS.close.most;
-  #timers = { sinceMs: Number.NEGATIVE_INFINITY, late: 0, all: 0 };
+  #period = { sinceMs: Number.NEGATIVE_INFINITY, late: 0, all: 0 };
 
   constructor(probeIntervalMs: number) {
     this.#probeIntervalMs = probeIntervalMs;
@@ -97,15 +97,16 @@ export class ProbePaces {
     );
   }
 
-  noteTimer(dueMs: number, nowMs: number): void {
-    const timers = this.#timers;
-    timers.all += 1;
-    if (nowMs - dueMs > OVERLOAD.lateMs) timers.late += 1;
-    if (nowMs - timers.sinceMs < OVERLOAD.periodMs) return;
+  /** `delayMs` is how much later than it could have been an answer has arrived. */
+  noteAnswer(delayMs: number, nowMs: number): void {
+    const period = this.#period;
+    period.all += 1;
+    if (delayMs > OVERLOAD.lateMs) period.late += 1;
+    if (nowMs - period.sinceMs < OVERLOAD.periodMs) return;
     const { most, least } = BUDGETS.close;
-    const budget = 2 * timers.late > timers.all ? this.#closeBudget / 2 : this.#closeBudget + OVERLOAD.step;
+    const budget = 3 * period.late > period.all ? this.#closeBudget / 2 : this.#closeBudget + OVERLOAD.step;
     this.#closeBudget = Math.min(most, Math.max(least, budget));
-    this.#timers = { sinceMs: nowMs, late: 0, all: 0 };
+    this.#period = { sinceMs: nowMs, late: 0, all: 0 };
   }
 
   /** Whether so many groups are under close watch that they are probed less often than configured. */
@@ -118,8 +119,8 @@ export class ProbePaces {
     if (steady === null) return this.closeMs();
     const budgetedMs = isMaster
       ? spreadMs(this.#groups.size, BUDGETS.masters)
-      : Math.min(STEADY_MS.longest, spreadMs(this.#servers, BUDGETS.others));
-    return Math.max(this.#probeIntervalMs, STEADY_MS.shortest, budgetedMs);
+      : spreadMs(this.#servers, BUDGETS.others);
+    return Math.max(this.#probeIntervalMs, STEADY_MS.shortest, Math.min(STEADY_MS.longest, budgetedMs));
   }
 
   /** The interval between two light probes of a steady master. */

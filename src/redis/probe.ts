@@ -8,7 +8,7 @@ import { type AccountsVersion, OWN_ACCOUNTS, SHARED_ACCOUNTS } from '../core/sta
 import { derivePassword, KEEPER_USER, PROBE_USER } from './access-rules.ts';
 import type { Connection, ConnectionSettings, Credentials, OpenConnection } from './connections.ts';
 import { ownerLogin } from './control-connection.ts';
-import { failedFile, parseInfo, REPORT_COMMAND, serverReport } from './info-report.ts';
+import { detached, failedFile, parseInfo, REPORT_COMMAND, serverReport } from './info-report.ts';
 import { type CallFailure, isAuthenticationError } from './outcome.ts';
 import { nameProbe } from './tier-mark.ts';
 
@@ -49,7 +49,8 @@ export async function ask(connection: Connection, timeoutMs: number, clock: Cloc
   const report = serverReport(fields);
   if (report === null)
     return { outcome: { kind: 'answeredError', answerMs, error: 'INFO is not that of a master or a slave' } };
-  const configFile = fields.get('config_file');
+  const path = fields.get('config_file');
+  const configFile = path && detached(path);
   const diskFailure = failedFile(fields);
   if (diskFailure === null) return { outcome: { kind: 'answered', answerMs, report }, configFile };
   // Redis answers PING with MISCONF exactly when a disk error makes it refuse writes.

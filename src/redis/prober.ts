@@ -4,6 +4,7 @@ import type { GroupPace, WatchTarget } from '../core/context/effects.ts';
 import { type Observation, type ReplicaRef, replicaKey } from '../core/detection/evidence.ts';
 import type { GroupKey } from '../core/primitives/identifiers.ts';
 import type { ControlTarget } from '../core/promotion/control.ts';
+import { DialQueue } from './dial-queue.ts';
 import { HostChecks } from './host-check.ts';
 import { probeOnNewConnection } from './probe.ts';
 import { ProbePaces } from './probe-pace.ts';
@@ -21,6 +22,7 @@ export class Prober {
       ports,
       paces: new ProbePaces(settings.probeIntervalMs),
       hosts: new HostChecks(ports),
+      dials: new DialQueue(ports),
       observe: (observation) => this.#handler(observation),
       othersOf: (watcher) => this.#ofGroup(watcher.target.group).filter((other) => other !== watcher),
     };

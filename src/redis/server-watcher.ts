@@ -4,13 +4,14 @@
  *
  * Invariants: every full probe yields exactly one observation: answered, answered with an error, refused, or silent.
  * An overdue probe of any kind may first yield observations of that fact and of the server's host (`host-check.ts`).
- * The next full probe is sent within the interval that the last observation has named.
+ * After an answer, the next full probe is due within the interval that its observation has named.
  */
 
 import type { WatchTarget } from '../core/context/effects.ts';
 import type { Observation, ProbeOutcome, ProbePace, ReplicaRef } from '../core/detection/evidence.ts';
 import type { TimerPort } from '../core/node/ports.ts';
 import type { Command, Connection } from './connections.ts';
+import type { DialQueue } from './dial-queue.ts';
 import type { HostChecks, HostWatch } from './host-check.ts';
 import { LIGHT_PROBE, OffsetSamples } from './light-probe.ts';
 import {
@@ -43,6 +44,7 @@ export type Watchers = {
   readonly ports: WatcherPorts;
   readonly paces: ProbePaces;
   readonly hosts: HostChecks;
+  readonly dials: DialQueue;
   observe(observation: Observation): void;
   /** The watchers of the other servers of a group. */
   othersOf(watcher: ServerWatcher): readonly ServerWatcher[];
@@ -68,6 +70,9 @@ export class ServerWatcher {
   readonly #host: HostWatch;
   readonly #samples = new OffsetSamples();
   #connection: Connection | null = null;
+  /** Whether the last attempt to connect succeeded. The next one then does not wait in the dial queue. */
+  #wasConnected = false;
+  readonly #dial = (): void => void this.#send(null);
   #hasLostMaster = false;
   /** Whether the last result was one of a slow pace. The core does not let it age, unless it hears of an overdue probe. */
   #resultHolds = false;
@@ -77,6 +82,9 @@ export class ServerWatcher {
   #stopTimer: (() => void) | null = null;
   /** The interval between full probes when the timer was last set. */
   #intervalMs = 0;
+  #timerDelayMs = 0;
+  /** The shortest answer time on this connection, which is the distance to the server. */
+  #distanceMs = Infinity;
   #fullDueMs = 0;
   #slavePingDueMs = 0;
 
@@ -90,12 +98,13 @@ export class ServerWatcher {
     });
   }
 
-  /** Begins to probe, at first or under a new close watch. Too many servers for the budget begin in batches. */
+  /** Begins to probe, at first or under a new close watch. Too many servers for the budget wait for their batch. */
   begin(): void {
-    if (this.#stopTimer !== null && !this.#isSlow()) return;
+    const isFirst = this.#stopTimer === null;
+    if (!isFirst && !this.#isSlow()) return;
     this.#stopTimer?.();
     this.#schedule(this.#nowMs());
-    if (!this.#all.paces.isOverBudget()) this.#askAtOnce();
+    if (isFirst || !this.#all.paces.isOverBudget()) this.#askAtOnce();
   }
 
   /** Probes ahead of schedule, unless the last answer already showed that the server has lost its master. */
@@ -112,6 +121,7 @@ export class ServerWatcher {
     this.#isStopped = true;
     this.#stopTimer?.();
     this.#host.stop();
+    this.#all.dials.remove(this.#dial);
     this.#connection?.close();
     this.#all.paces.removeServer(this.#group);
   }
@@ -144,29 +154,35 @@ export class ServerWatcher {
   }
 
   #onTimer(dueMs: number): void {
-    this.#all.paces.noteTimer(dueMs, this.#nowMs());
+    this.#timerDelayMs = this.#nowMs() - dueMs;
     const wasSlow = this.#isSlow();
     const nextMs = this.#schedule(dueMs);
     if (wasSlow && this.#getsLightProbes() && nextMs <= this.#fullDueMs) {
-      void this.#ask(LIGHT_PROBE);
+      this.#ask(LIGHT_PROBE);
       return;
     }
     this.#fullDueMs = nextMs + this.#intervalMs - 1;
-    void this.#ask(null);
+    this.#ask(null);
     // The slaves' offsets are the floor of a failover, so they are read as often as the master's while it takes writes.
     if (this.#getsLightProbes() && this.#samples.takeNewWrites())
-      for (const slave of this.#all.othersOf(this)) void slave.#ask(null);
+      for (const slave of this.#all.othersOf(this)) slave.#ask(null);
   }
 
   #askAtOnce(): void {
     this.#asksAgainAtOnce = this.#isAsking;
-    void this.#ask(null);
+    this.#ask(null);
   }
 
   /** Sends a light probe, or a full one if `light` is null. */
-  async #ask(light: Command | null): Promise<void> {
+  #ask(light: Command | null): void {
+    if (this.#isAsking || this.#isStopped) return;
+    if (this.#connection !== null) void this.#send(light);
+    else if (this.#wasConnected) this.#dial();
+    else if (light === null) this.#all.dials.add(this.#dial);
+  }
+
+  async #send(light: Command | null): Promise<void> {
     const connection = this.#connection;
-    if (this.#isAsking || this.#isStopped || (light !== null && connection === null)) return;
     this.#isAsking = true;
     this.#host.probing(connection);
     if (connection === null) await this.#probeFresh();
@@ -174,7 +190,7 @@ export class ServerWatcher {
     this.#isAsking = false;
     if (!this.#asksAgainAtOnce) return;
     this.#asksAgainAtOnce = false;
-    void this.#ask(null);
+    this.#ask(null);
   }
 
   async #probeLightly(connection: Connection, command: Command): Promise<void> {
@@ -200,7 +216,7 @@ export class ServerWatcher {
   #pingSlaves(nowMs: number): void {
     if (nowMs < this.#slavePingDueMs || !this.#all.paces.slavePings.take({ monotonicMs: nowMs })) return;
     this.#slavePingDueMs = nowMs + SLAVE_PING_MS;
-    for (const slave of this.#all.othersOf(this)) void slave.#ask(PING);
+    for (const slave of this.#all.othersOf(this)) slave.#ask(PING);
   }
 
   #quickMs(): number {
@@ -230,6 +246,8 @@ export class ServerWatcher {
       return;
     }
     this.#connection = connection;
+    this.#wasConnected = connection !== null;
+    this.#distanceMs = Infinity;
     this.configFile = probed.configFile ?? this.configFile;
     if (connection !== null) ports.onReconnected?.(this.target.address);
     this.#seen(true, probed.outcome);
@@ -251,6 +269,10 @@ export class ServerWatcher {
     const report = outcome.kind === 'answered' ? outcome.report : null;
     this.#hasLostMaster = report?.follows?.linkUp === false;
     if (report?.role === 'master') this.#samples.note(report.offset, this.#nowMs(), this.#quickMs());
+    if (outcome.kind === 'answered' && !fresh) {
+      this.#distanceMs = Math.min(this.#distanceMs, outcome.answerMs);
+      this.#all.paces.noteAnswer(this.#timerDelayMs + outcome.answerMs - this.#distanceMs, this.#nowMs());
+    }
     this.#host.probed(outcome);
     this.#observe(fresh, outcome);
   }
@@ -259,7 +281,7 @@ export class ServerWatcher {
     const pace: ProbePace = {
       intervalMs: this.#intervalMs,
       isClose: this.#group.steady === null,
-      ...(this.#getsLightProbes() && { isFlowing: this.#samples.isFlowing() }),
+      ...(this.#getsLightProbes() && this.#samples.newest()),
     };
     this.#resultHolds = this.#isSlow() && !('host' in outcome);
     this.#all.observe({ ref: this.#ref, fresh, outcome, pace });

@@ -46,7 +46,7 @@ function viewOf(
     users: new UserRegistry(options.users),
     tokenBarrier: new TokenBarrier(nodeApi),
     directory: new GroupDirectory(options.defaultCluster),
-    sightings: new Sightings(nodeApi, clock, options.self),
+    sightings: new Sightings(nodeApi, options.self),
     held: new HeldReplies(clock),
     share: sharedJobs(),
     startedMs: clock.now().monotonicMs,

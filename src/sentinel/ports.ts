@@ -6,7 +6,6 @@ import type { SentinelPort } from '../core/adoption/sentinel-port.ts';
 import type { EvidenceRow, ServerReport } from '../core/detection/evidence.ts';
 import type { NodeApi } from '../core/node/node-api.ts';
 import type { ClockPort } from '../core/node/ports.ts';
-import { evidenceByGroup } from '../core/node/views.ts';
 import type { ClusterName, GroupKey, NodeName, ReplicaId, SiteName } from '../core/primitives/identifiers.ts';
 
 /** A node's Sentinel listener, as clients get to know it. */
@@ -69,9 +68,6 @@ export type SentinelUserSettings = {
 export const nodeId = (tierId: string, node: string): string =>
   createHash('sha256').update(`${tierId}/${node}`).digest('hex').slice(0, 40);
 
-/** How long the probe results are cached, because a client may ask for many records at once. */
-export const SIGHTINGS_AGE_MS = 100;
-
 export type Sighting = {
   readonly standing: EvidenceRow['standing'];
   /** Time since the newest outcome of any kind. */
@@ -87,20 +83,15 @@ export type Sighting = {
  */
 export class Sightings {
   readonly #nodeApi: NodeApi;
-  readonly #clock: ClockPort;
   readonly #self: NodeName;
-  #evidenceOf: (group: GroupKey) => readonly EvidenceRow[] = () => [];
-  #readAtMs = Number.NEGATIVE_INFINITY;
 
-  constructor(nodeApi: NodeApi, clock: ClockPort, self: NodeName) {
+  constructor(nodeApi: NodeApi, self: NodeName) {
     this.#nodeApi = nodeApi;
-    this.#clock = clock;
     this.#self = self;
   }
 
   of(group: GroupKey, replica: ReplicaId): Sighting | null {
-    this.#refresh();
-    const rows = this.#evidenceOf(group).filter((row) => row.replica === replica);
+    const rows = this.#nodeApi.evidence(group).filter((row) => row.replica === replica);
     const found =
       rows.find(({ observer, standing }) => observer === this.#self && standing !== 'unknown') ??
       rows.sort((one, other) => one.ageMs - other.ageMs)[0];
@@ -108,12 +99,5 @@ export class Sightings {
     const { standing, ageMs, outcome } = found;
     const answers = outcome.kind === 'answered' || outcome.kind === 'answeredError';
     return { standing, ageMs, answers, report: outcome.kind === 'answered' ? outcome.report : null };
-  }
-
-  #refresh(): void {
-    if (this.#clock.now().monotonicMs - this.#readAtMs < SIGHTINGS_AGE_MS) return;
-    this.#evidenceOf = evidenceByGroup(this.#nodeApi);
-    // The age counts from the end of the read. Otherwise a slow read would be repeated for every server.
-    this.#readAtMs = this.#clock.now().monotonicMs;
   }
 }

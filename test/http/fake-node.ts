@@ -69,7 +69,7 @@ export class FakeNode implements NodeApi {
   masterStanding = (group: GroupKey): MasterStanding =>
     this.standings.get(group) ?? { kind: this.current ? 'committed' : 'unproven' };
   isCurrent = () => this.current;
-  evidence = () => this.evidenceRows;
+  evidence = (key: GroupKey) => this.evidenceRows.filter(({ group }) => group === key);
   brokerEvidence = (refs: readonly BrokerRef[]) =>
     this.brokerEvidenceRows.filter(({ ref }) => refs.some(({ address }) => address === ref.address));
   nodeHealth = () => ({

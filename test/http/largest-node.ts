@@ -92,7 +92,7 @@ export function largestNode(groups: number = LIMITS.groups): FakeNode {
   }
   const ofLoop: Partial<NodeApi> = {
     state: () => loop.state(),
-    evidence: () => loop.evidence(NOW),
+    evidence: (group) => loop.evidence(group, NOW),
     serverHealth: () => loop.serverHealth(NOW),
     figures: () => loop.figures(NOW),
   };

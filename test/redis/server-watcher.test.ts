@@ -143,12 +143,13 @@ test('slaves are pinged while they owe an acknowledgement, and read at once when
   assert.deepEqual([scene.count('m full'), scene.count('s full')], [1, 1]);
 });
 
-test('more groups in doubt than the budget allows are probed less often, and not all in one moment', async () => {
-  const scene = new Scene(400);
-  await scene.run(5);
-  assert.equal(scene.seen.length, 0);
+test('a start dials 200 servers a second, and more groups in doubt than the budget allows are probed less often', async () => {
+  const scene = new Scene(240);
+  await scene.run(950);
+  assert.equal(scene.seen.filter(({ fresh }) => fresh).length, 200);
+  await scene.run(2_000);
   await scene.run(400);
-  assert.equal(scene.seen.length, 800);
+  assert.equal(scene.seen.length, 480);
   assert.deepEqual(scene.seen[0]?.pace, { intervalMs: 400, isClose: true });
 });
 

@@ -54,7 +54,7 @@ export function viewOf(node: FakeNode = fakeNode()): {
     users,
     tokenBarrier: new TokenBarrier(node),
     directory: new GroupDirectory(clusterName('default')),
-    sightings: new Sightings(node, systemClock, self),
+    sightings: new Sightings(node, self),
     share: sharedJobs(),
     held: new HeldReplies(systemClock),
     startedMs: 0,

@@ -15,8 +15,11 @@ import type { MetadataState } from '../state/state.ts';
 import { GOVERNANCE_LEVEL } from '../state/state-parts.ts';
 import type { GroupPace } from './effects.ts';
 
-/** A group stays under close watch for this long after the last doubt. */
-const CLOSE_WATCH_MS = 3_000;
+/**
+ * How long a group stays under close watch after each kind of doubt. A probe that is `slow` ends within its timeout, and
+ * a doubt that the leader has `told` is repeated twice a second while it lasts.
+ */
+const CLOSE_WATCH_MS = { changed: 3_000, slow: 600, told: 1_100 } as const;
 
 type Watched = { readonly group: GroupKey; untilMs: number };
 
@@ -40,8 +43,8 @@ export class CloseWatch {
   }
 
   /** Puts a group under close watch, or keeps it there. */
-  doubt(group: GroupKey, { monotonicMs }: Instant, forMs = CLOSE_WATCH_MS): void {
-    const untilMs = monotonicMs + forMs;
+  doubt(group: GroupKey, { monotonicMs }: Instant, kind: keyof typeof CLOSE_WATCH_MS = 'changed'): void {
+    const untilMs = monotonicMs + CLOSE_WATCH_MS[kind];
     const watched = this.#close.get(group);
     if (watched !== undefined) watched.untilMs = Math.max(watched.untilMs, untilMs);
     else if (this.#state().groups.has(group)) {

@@ -6,13 +6,13 @@
 import { AlertBoard, type AlertChange } from '../alerts/board.ts';
 import { releasedName } from '../alerts/released.ts';
 import {
-  EvidenceStore,
   type ProbeOutcome,
   type ReplicaEvidence,
   type ReplicaRef,
   replicaKey,
   type ServerReport,
 } from '../detection/evidence.ts';
+import { EvidenceStore } from '../detection/evidence-store.ts';
 import { ObserverReports, PEER_SILENT_MS } from '../detection/observer-reports.ts';
 import { WriteRates } from '../detection/write-rates.ts';
 import type {
@@ -100,7 +100,7 @@ export class Context {
   handedOverMs = Number.NEGATIVE_INFINITY;
   /** When this leader last checked whether it should transfer its leadership. */
   lookedForSuccessorMs = Number.NEGATIVE_INFINITY;
-  /** Since when this node has been probing each group without interruption. */
+  /** Since when this node has been probing each group without interruption. After a start, that may be in the future. */
   readonly watchingSinceMs = new Map<GroupKey, number>();
   readonly #notes = new RateLimit(LIMITS.notesPerSecond);
   /** Limits the periodic checks of servers. The window is short, so that they do not all fall into one turn of the loop. */

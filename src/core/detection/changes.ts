@@ -33,13 +33,17 @@ export function isSameOutcome(one: ProbeOutcome, other: ProbeOutcome, isPinged: 
   return one.kind === other.kind;
 }
 
-/** Whether the observation that led from `before` to `after` has shown a change. An overdue probe is one. */
-export function hasChanged(
+/**
+ * What the observation that led from `before` to `after` has shown. `slow`: a probe is overdue, or was until now, and
+ * nothing worse is known. That is common on a busy host, so it justifies only a short close watch.
+ */
+export function changeOf(
   before: ReplicaEvidence | null,
   after: ReplicaEvidence,
   isPinged: boolean,
-): boolean {
-  if (before === null || before.host !== after.host) return true;
-  if (before.newest === after.newest) return before.heardAtMs !== after.heardAtMs;
-  return !isSameOutcome(before.newest.outcome, after.newest.outcome, isPinged);
+): 'none' | 'slow' | 'changed' {
+  if (before === null || !isSameOutcome(before.newest.outcome, after.newest.outcome, isPinged))
+    return 'changed';
+  if (before.host !== after.host) return before.host === 'gone' || after.host === 'gone' ? 'changed' : 'slow';
+  return before.newest === after.newest && before.heardAtMs !== after.heardAtMs ? 'slow' : 'none';
 }

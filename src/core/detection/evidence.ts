@@ -2,17 +2,9 @@
  * Probe results, and the evidence that one observer has collected from them about each replica. The observer is this
  * node, or another node that sent its observations. The newest result of each kind is kept. Nothing is judged here, and
  * evidence is never replicated.
- *
- * Invariant: every time is a `monotonicMs` of the node that keeps the evidence, and an observation that arrives out of
- * order never replaces a newer one.
- *
- * A server may be probed less often than every `probeIntervalMs` (`core/context/close-watch.ts`). Such a result
- * *holds*: it does not age until a later probe is overdue or fails. So a slow pace alone never makes a server silent.
  */
 import { z } from 'zod';
 import type { GroupKey, NodeName, ReplicaId } from '../primitives/identifiers.ts';
-import type { Instant } from '../primitives/instant.ts';
-import { LIMITS } from '../primitives/limits.ts';
 import {
   countSchema,
   groupKeySchema,
@@ -236,31 +228,24 @@ export type ProbePace = {
   readonly isClose: boolean;
   /** Whether the master takes a steady flow of writes. Only set if light probes sample its offset in between. */
   readonly isFlowing?: boolean;
+  /** The master's offset in the newest of these samples. */
+  readonly sampledOffset?: bigint;
 };
 
-/** The maximum number of replicas in one evidence store. Observations of further ones are dropped. */
-const EVIDENCE_ENTRIES = LIMITS.groups * LIMITS.replicasPerGroup;
-
-/** The weight of the newest answer in the smoothed answer time, as in TCP's smoothed round-trip time. */
-const SMOOTHING = 1 / 8;
-
 /** Proof that a slave received bytes of its master's stream later than `afterMs`. */
-type Receipt = { readonly afterMs: number; readonly fromAddress: string };
+export type Receipt = { readonly afterMs: number; readonly fromAddress: string };
 
 /** Why a server that answers cannot take writes. `readOnly`: it is a slave without a link. */
-type Inability = { readonly cause: DiskFailure | 'script' | 'readOnly'; readonly sinceMs: number };
+export type Inability = { readonly cause: DiskFailure | 'script' | 'readOnly'; readonly sinceMs: number };
 
 /** The last sample of a server's offset, and how many samples in a row were higher than the one before. */
 export type Flow = { readonly offset: bigint; readonly atMs: number; readonly rises: number };
-
-/** The minimum time between two samples of a server's offset. Answers in between are not sampled. */
-const FLOW_SAMPLE_MS = 75;
 
 /**
  * A master counts as taking a steady flow of writes when so many samples in a row show a higher offset. Sparser writes
  * may pause by chance.
  */
-const FLOWING_RISES = 8;
+export const FLOWING_RISES = 8;
 
 export const isFlowing = (flow: Flow | null): boolean => flow !== null && flow.rises >= FLOWING_RISES;
 
@@ -274,6 +259,8 @@ export type ReplicaEvidence = {
   } | null;
   /** The pace of the newest periodic probe. Null for brokers that send heartbeats. */
   readonly pace: ProbePace | null;
+  /** The newest offset that light probes have seen since the report in `answered`. */
+  readonly sampledOffset: bigint | null;
   /** Whether the newest result holds. The three times that follow are then `Infinity`, if that result confirms them. */
   readonly holds: boolean;
   /** The time from which the age of the report in `answered` counts. */
@@ -307,260 +294,9 @@ export type ReplicaEvidence = {
   readonly offsetSinceMs: number | null;
 };
 
-const NOTHING_SEEN: Omit<ReplicaEvidence, 'newest'> = {
-  answered: null,
-  pace: null,
-  holds: false,
-  reportAtMs: null,
-  heardAtMs: null,
-  establishedHeardAtMs: null,
-  answerMs: null,
-  link: 'none',
-  disconnectedAtMs: null,
-  refusedAtMs: null,
-  silentAtMs: null,
-  receipt: null,
-  linkedAtMs: null,
-  host: null,
-  resumedAtMs: null,
-  returnedAtMs: null,
-  unable: null,
-  flow: null,
-  offsetSinceMs: null,
-};
-
-const later = (one: number | null, other: number): number => (one === null ? other : Math.max(one, other));
-
-/**
- * The latest time after which, by this answer, the slave must still have received data from its master. The bound is
- * pessimistic: it assumes that the answer describes the moment when the probe was sent, and that
- * `lastReceivedSecondsAgo` was rounded down by a full second. An offset higher than in the previous answer proves a
- * receipt after that previous probe was sent.
- */
-function receiptShown(
-  previous: ReplicaEvidence['answered'],
-  report: ServerReport,
-  atMs: number,
-  answerMs: number,
-): Receipt | null {
-  const follows = report.follows;
-  if (follows === null || !follows.linkUp || follows.lastReceivedSecondsAgo < 0) return null;
-  let afterMs = atMs - answerMs - (follows.lastReceivedSecondsAgo + 1) * 1_000;
-  const before = previous?.report;
-  const sameStream =
-    before !== undefined &&
-    before.incarnation === report.incarnation &&
-    before.lineage === report.lineage &&
-    before.follows?.address === follows.address;
-  if (previous !== null && sameStream && report.offset > previous.report.offset) {
-    afterMs = Math.max(afterMs, previous.atMs - previous.answerMs);
-  }
-  return { afterMs, fromAddress: follows.address };
-}
-
-function newestReceipt(kept: Receipt | null, shown: Receipt | null): Receipt | null {
-  if (shown === null || kept === null || kept.fromAddress !== shown.fromAddress) return shown ?? kept;
-  return shown.afterMs > kept.afterMs ? shown : kept;
-}
-
-export function flowAfter(flow: Flow | null, offset: bigint, atMs: number): Flow {
-  if (flow !== null && atMs - flow.atMs < FLOW_SAMPLE_MS) return flow;
-  return { offset, atMs, rises: flow !== null && offset > flow.offset ? flow.rises + 1 : 0 };
-}
-
-/** Why the server cannot take writes, according to this answer; null if nothing shows that. */
-function inabilityIn(outcome: ProbeOutcome): Inability['cause'] | null {
-  if (outcome.kind === 'answeredError') return /\bBUSY /.test(outcome.error) ? 'script' : null;
-  if (outcome.kind !== 'answered') return null;
-  const { follows, diskFailure = null } = outcome.report;
-  if (follows === null) return diskFailure;
-  return follows.linkUp ? null : 'readOnly';
-}
-
-function inabilityAfter(kept: Inability | null, outcome: ProbeOutcome, atMs: number): Inability | null {
-  const cause = inabilityIn(outcome);
-  if (cause === null) return null;
-  return cause === kept?.cause ? kept : { cause, sinceMs: atMs };
-}
-
-/** The shortest stall of a master that can make its slaves' links appear silent. */
-const STALL_MS = 1_000;
-
-const wasStalled = ({ host, unable, reportAtMs }: ReplicaEvidence, atMs: number): boolean =>
-  (host === 'there' || unable?.cause === 'script') && atMs - (reportAtMs ?? 0) >= STALL_MS;
-
-function absorbAnswer(
-  evidence: ReplicaEvidence,
-  observation: Observation,
-  outcome: Extract<ProbeOutcome, { kind: 'answered' | 'answeredError' }>,
-  atMs: number,
-): ReplicaEvidence {
-  const smoothed =
-    evidence.answerMs === null
-      ? outcome.answerMs
-      : evidence.answerMs + (outcome.answerMs - evidence.answerMs) * SMOOTHING;
-  const heard: ReplicaEvidence = {
-    ...evidence,
-    heardAtMs: later(evidence.heardAtMs, atMs),
-    establishedHeardAtMs: observation.fresh
-      ? evidence.establishedHeardAtMs
-      : later(evidence.establishedHeardAtMs, atMs),
-    answerMs: smoothed,
-    host: null,
-    returnedAtMs: evidence.host === 'gone' ? atMs : evidence.returnedAtMs,
-    unable: inabilityAfter(evidence.unable, outcome, atMs),
-    link: observation.fresh || (evidence.disconnectedAtMs ?? -Infinity) > atMs ? evidence.link : 'up',
-  };
-  if (outcome.kind === 'answeredError') return heard;
-  if (evidence.answered !== null && evidence.answered.atMs > atMs) return heard;
-  const report = outcome.report;
-  const restarted = evidence.answered !== null && evidence.answered.report.incarnation !== report.incarnation;
-  const shown = receiptShown(evidence.answered, report, atMs, outcome.answerMs);
-  const linked = report.follows?.linkUp === true && !report.follows.syncing && !report.loading;
-  return {
-    ...heard,
-    answered: { report, atMs, answerMs: outcome.answerMs },
-    reportAtMs: atMs,
-    receipt: newestReceipt(restarted ? null : evidence.receipt, shown),
-    linkedAtMs: linked ? atMs : restarted ? null : evidence.linkedAtMs,
-    resumedAtMs: wasStalled(evidence, atMs) ? atMs : evidence.resumedAtMs,
-    flow: flowAfter(evidence.flow, report.offset, atMs),
-    offsetSinceMs: report.offset === evidence.answered?.report.offset ? evidence.offsetSinceMs : atMs,
-  };
-}
-
-/** Sets each time that the newest result confirms. */
-function confirmedUntil(evidence: ReplicaEvidence, untilMs: number): ReplicaEvidence {
-  const { newest, reportAtMs, heardAtMs, linkedAtMs } = evidence;
-  const timeOf = (atMs: number | null) =>
-    atMs !== null && atMs >= newest.atMs ? Math.max(newest.atMs, untilMs) : atMs;
-  return {
-    ...evidence,
-    holds: untilMs === Infinity,
-    reportAtMs: timeOf(reportAtMs),
-    heardAtMs: timeOf(heardAtMs),
-    linkedAtMs: timeOf(linkedAtMs),
-  };
-}
-
-/** How long before its outcome a probe was sent. */
-const durationOf = (outcome: ProbeOutcome): number =>
-  outcome.kind === 'silent' ? outcome.waitedMs : 'answerMs' in outcome ? outcome.answerMs : 0;
-
-/** The flow of a master that is probed too rarely for `flowAfter`. Its driver may have sampled the offset in between. */
-function flowAtSlowPace({ flow }: ReplicaEvidence, { isFlowing }: ProbePace): Flow | null {
-  return flow === null || isFlowing === undefined ? null : { ...flow, rises: isFlowing ? FLOWING_RISES : 0 };
-}
-
-/**
- * The evidence after one more observation, seen at `atMs`. A result that held until now counts as confirmed one
- * `probeIntervalMs` before this probe was sent, just as if the server had been probed at that interval.
- */
-export function absorb(
-  kept: ReplicaEvidence | null,
-  observation: Observation,
-  atMs: number,
-  probeIntervalMs = Infinity,
-): ReplicaEvidence {
-  const { outcome, pace } = observation;
-  const released = kept?.holds ? confirmedUntil(kept, atMs - durationOf(outcome) - probeIntervalMs) : kept;
-  const evidence = absorbOutcome(released, observation, atMs);
-  // An extra probe does not change when the next periodic one is due.
-  if (pace === undefined)
-    return kept?.holds && outcome.kind === 'answered'
-      ? confirmedUntil({ ...evidence, flow: kept.flow }, Infinity)
-      : evidence;
-  if (pace.intervalMs <= probeIntervalMs) return { ...evidence, pace };
-  const hasSample = outcome.kind === 'answered' || pace.isFlowing !== undefined;
-  const paced = { ...evidence, pace, flow: hasSample ? flowAtSlowPace(evidence, pace) : evidence.flow };
-  return 'host' in outcome ? paced : confirmedUntil(paced, Infinity);
-}
-
-function absorbOutcome(
-  kept: ReplicaEvidence | null,
-  observation: Observation,
-  atMs: number,
-): ReplicaEvidence {
-  const outcome = observation.outcome;
-  if (kept !== null && outcome.kind === 'silent' && outcome.host !== undefined) {
-    if (outcome.host === 'overdue') return kept;
-    // Keep `there` until the server answers again: a busy server's listen backlog fills up, and its host then appears gone.
-    return kept.host === 'there' ? kept : { ...kept, host: outcome.host };
-  }
-  const newest = kept === null || kept.newest.atMs <= atMs ? { outcome, atMs } : kept.newest;
-  const evidence: ReplicaEvidence = { ...(kept ?? NOTHING_SEEN), newest };
-  switch (outcome.kind) {
-    case 'answered':
-    case 'answeredError':
-      return absorbAnswer(evidence, observation, outcome, atMs);
-    case 'disconnected': {
-      // Losing a connection that was opened for one probe says nothing about the established probe connection.
-      if (observation.fresh || (evidence.establishedHeardAtMs ?? -Infinity) > atMs) return evidence;
-      // A failed reconnection does not move the moment at which the connection died.
-      if (evidence.link === 'down') return evidence;
-      return { ...evidence, link: 'down', disconnectedAtMs: atMs };
-    }
-    case 'refused': {
-      const refused = { ...evidence, refusedAtMs: later(evidence.refusedAtMs, atMs) };
-      // If the driver had to reopen its established connection, the previous one is lost.
-      if (
-        observation.fresh ||
-        evidence.link !== 'up' ||
-        (evidence.establishedHeardAtMs ?? -Infinity) > atMs
-      ) {
-        return refused;
-      }
-      return { ...refused, link: 'down', disconnectedAtMs: atMs };
-    }
-    case 'silent':
-      return { ...evidence, silentAtMs: later(evidence.silentAtMs, atMs) };
-  }
-}
-
 /** Whether the host of a master or slave is gone, as seen from here: it has answered nothing, not even with a refusal. */
 export const isHostGone = (evidence: ReplicaEvidence | null): boolean =>
   evidence?.host === 'gone' && evidence.newest.outcome.kind !== 'refused';
-
-export class EvidenceStore {
-  readonly #entries = new ReplicaMap<{ readonly ref: ReplicaRef; evidence: ReplicaEvidence }>();
-  readonly #probeIntervalMs: number;
-
-  /** Results of probes that are further apart than `probeIntervalMs` hold. */
-  constructor(probeIntervalMs = Infinity) {
-    this.#probeIntervalMs = probeIntervalMs;
-  }
-
-  /**
-   * Records one observation, made at `seenAt`. For an observation from another node, that is the current time minus its
-   * age. Returns false if the store is full and the replica is not in it yet.
-   */
-  record(observation: Observation, seenAt: Instant): boolean {
-    const entry = this.#entries.get(observation.ref.group, observation.ref.replica);
-    if (entry === undefined && this.#entries.size >= EVIDENCE_ENTRIES) return false;
-    const evidence = absorb(entry?.evidence ?? null, observation, seenAt.monotonicMs, this.#probeIntervalMs);
-    if (entry === undefined) this.#entries.add({ ref: observation.ref, evidence });
-    else entry.evidence = evidence;
-    return true;
-  }
-
-  of(ref: ReplicaRef): ReplicaEvidence | null {
-    return this.#entries.get(ref.group, ref.replica)?.evidence ?? null;
-  }
-
-  /** Discards the evidence about a replica that is no longer declared, or whose address has changed. */
-  forget(ref: ReplicaRef): void {
-    this.#entries.delete(ref);
-  }
-
-  /** The evidence about every replica, in the order in which the replicas were first seen. */
-  *entries(): IterableIterator<{ readonly ref: ReplicaRef; readonly evidence: ReplicaEvidence }> {
-    yield* this.#entries.values();
-  }
-
-  get size(): number {
-    return this.#entries.size;
-  }
-}
 
 /** The timeout of the fresh probe that a node makes when the leader asks it for a confirmation. */
 export const CONFIRMATION_PROBE_MS = 300;

@@ -35,10 +35,10 @@ import { usersChecked, usersRunOf, watchUsers } from './users-watch.ts';
 /** The interval between two checks of one server, in a tier of up to ten groups. */
 const LOOK_EVERY_MS = 10_000;
 /**
- * A check costs as much as thirty probes, so its interval grows with the number of groups. A master's grows less,
+ * A check costs as much as dozens of probes, so its interval grows with the number of groups. A master's grows less,
  * because only a check shows that it refuses writes at `maxmemory`.
  */
-const LONGER_LOOKS_MS = { perGroup: 1_000, ofMaster: 60_000, ofSlave: 600_000 } as const;
+const LONGER_LOOKS_MS = { perGroup: 1_000, ofMaster: 120_000, ofSlave: 600_000 } as const;
 /** After failures to write a file, the retry interval doubles at most this many times. */
 const FILE_DOUBLINGS = 6;
 /** The pause between two slaves' file rewrites. By then, probes show whether the first follows its master again. */

@@ -65,6 +65,7 @@ const relayKey = ({ term, steerId }: Pick<ControlRequest, 'term' | 'steerId'>): 
  * new evidence about it.
  */
 const SWEEP_INTERVAL_MS = 20;
+const SWEPT_AT_ONCE = 24;
 
 export class Coordinator {
   readonly discovery: Discovery;
@@ -124,8 +125,8 @@ export class Coordinator {
     return this.#alerts.shown(this.#now);
   }
 
-  evidenceRows(now: Instant): readonly EvidenceRow[] {
-    return evidenceRows(this.#context, now);
+  evidenceRows(group: GroupKey, now: Instant): readonly EvidenceRow[] {
+    return evidenceRows(this.#context, group, now);
   }
 
   brokerEvidence(refs: readonly BrokerRef[], now: Instant): ReturnType<BrokerSets['evidenceRows']> {
@@ -374,7 +375,7 @@ export class Coordinator {
   #sweepOn(now: Instant): void {
     const context = this.#context;
     if (!context.leads(now)) return;
-    for (const { group: key } of this.#sweep.next(context.closeWatch.groups())) {
+    for (const { group: key } of this.#sweep.next(context.closeWatch.groups(), SWEPT_AT_ONCE)) {
       const group = findGroup(context.state(), key);
       if (group !== null) this.#reconcile(group, now);
     }
@@ -427,6 +428,7 @@ export class Coordinator {
     const isProbed =
       group.master !== null && context.evidenceStore.of({ group: group.key, replica: group.master })?.pace;
     if (group.phase.kind !== 'active' || !isProbed) context.closeWatch.doubt(group.key, now);
+    if (now.monotonicMs < (context.watchingSinceMs.get(group.key) ?? 0)) return;
     watchObstacles(context, group, run, now);
     if (group.watchOnly) {
       superviseWatched(context, this.#confirmations, group, run, now);

@@ -8,7 +8,7 @@
 
 import type { Context } from '../context/context.ts';
 import type { CoordinatorMessage, NodeReport, SharedObservation } from '../context/messages.ts';
-import { hasChanged, isSameOutcome } from '../detection/changes.ts';
+import { changeOf, isSameOutcome } from '../detection/changes.ts';
 import {
   isFlowing,
   isHostGone,
@@ -30,10 +30,10 @@ export const SHARE_INTERVAL_MS = 500;
 /** The most new and repeated results in one message. Further ones follow in the next messages. */
 export const SHARED_AT_ONCE = { news: 500, repeats: 100 } as const;
 /**
- * How often a result that holds is repeated, for a node that has restarted or lost a message. A node that does not reach
- * the server gets it more often, because it has no other source of the offsets.
+ * How often a result that holds is repeated, in case a message was lost. A node that does not reach the server gets it
+ * more often, because it has no other source of the offsets.
  */
-const REPEAT_MS = { usual: 10_000, unreached: 900 } as const;
+const REPEAT_MS = { usual: 30_000, unreached: 900 } as const;
 
 type EvidenceMessage = Extract<CoordinatorMessage, { type: 'evidence' }>;
 type Shared = { readonly ref: ReplicaRef; sentMs: number };
@@ -64,6 +64,7 @@ export class EvidenceSharing {
   /** The servers whose results wait to be sent, oldest first. Each set has a server at most once. */
   readonly #news = new Set<Shared>();
   readonly #repeats = new Set<Shared>();
+  readonly #receivedMs = new Map<NodeName, number>();
 
   constructor(context: Context, report: (now: Instant) => NodeReport) {
     this.#context = context;
@@ -78,11 +79,14 @@ export class EvidenceSharing {
     evidenceStore.record(observation, now);
     const after = evidenceStore.of(ref);
     if (after === null) return;
-    const isChange = hasChanged(before, after, !group.watchOnly);
-    if (isChange) closeWatch.doubt(group.key, now);
+    const change = changeOf(before, after, !group.watchOnly);
+    if (change !== 'none') closeWatch.doubt(group.key, now, change);
     const shared = this.#sharedOf(ref);
     const isRepeat =
-      !isChange && before?.holds === true && after.holds && isFlowing(before.flow) === isFlowing(after.flow);
+      change === 'none' &&
+      before?.holds === true &&
+      after.holds &&
+      isFlowing(before.flow) === isFlowing(after.flow);
     if (!isRepeat) this.#news.add(shared);
     else if (this.#isDueAgain(shared, after, now)) this.#repeats.add(shared);
     if (ref.replica !== group.master) this.#tellOfLostHost(observation, now);
@@ -91,6 +95,8 @@ export class EvidenceSharing {
   /** Records another node's message, and returns its results about declared servers. */
   received(from: NodeName, message: EvidenceMessage, now: Instant): readonly SharedObservation[] {
     const context = this.#context;
+    if (this.#hasMissedMessages(from, message.sender, now))
+      for (const shared of this.#shared.values()) this.#repeats.add(shared);
     const declared = message.observations.filter(({ observation }) => isDeclared(context, observation.ref));
     if (context.leadership.leading)
       for (const { observation } of declared) this.#compare(from, observation, now);
@@ -101,7 +107,7 @@ export class EvidenceSharing {
     }));
     context.observerReports.record(from, told, now);
     if (from === context.leadership.leader)
-      for (const group of message.closeWatch ?? []) context.closeWatch.doubt(group, now, PEER_SILENT_MS);
+      for (const group of message.closeWatch ?? []) context.closeWatch.doubt(group, now, 'told');
     return declared;
   }
 
@@ -128,6 +134,13 @@ export class EvidenceSharing {
   forgetUndeclared(): void {
     for (const { ref } of this.#shared.values())
       if (!isDeclared(this.#context, ref)) this.#shared.delete(ref);
+  }
+
+  /** Whether the node was silent or has restarted since its last message. It then needs all results again. */
+  #hasMissedMessages(node: NodeName, report: NodeReport | undefined, { monotonicMs }: Instant): boolean {
+    const silentMs = monotonicMs - (this.#receivedMs.get(node) ?? Number.NEGATIVE_INFINITY);
+    this.#receivedMs.set(node, monotonicMs);
+    return silentMs >= Math.min(PEER_SILENT_MS, report?.restartedMsAgo ?? Infinity);
   }
 
   #sharedOf(ref: ReplicaRef): Shared {

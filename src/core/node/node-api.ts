@@ -55,8 +55,8 @@ export type NodeApi = {
   /** Whether clients may be told a master of this group, and which. */
   masterStanding(group: GroupKey): MasterStanding;
   status(): NodeStatus;
-  /** The newest probe result for each replica and probing node: this node's own, and those that others have shared. */
-  evidence(): readonly EvidenceRow[];
+  /** The newest probe result for each of a group's replicas and each probing node: this node's own, and those that others have shared. */
+  evidence(group: GroupKey): readonly EvidenceRow[];
   /** Each node's last contact with these RocketMQ brokers. */
   brokerEvidence(refs: readonly BrokerRef[]): readonly BrokerEvidenceRow[];
   /** Which nodes are up, as this node sees it. It works without a leader. */

@@ -249,8 +249,8 @@ export class NodeLoop {
     return nodeStatus(this.#options, this.#raft.status(), this.#leaderWatch.heardAgoMs(now.monotonicMs));
   }
 
-  evidence(now: Instant): ReturnType<Coordinator['evidenceRows']> {
-    return this.#coordinator.evidenceRows(now);
+  evidence(group: GroupKey, now: Instant): ReturnType<Coordinator['evidenceRows']> {
+    return this.#coordinator.evidenceRows(group, now);
   }
 
   brokerEvidence(refs: readonly BrokerRef[], now: Instant): ReturnType<Coordinator['brokerEvidence']> {

@@ -1,7 +1,6 @@
 /** Reads a node's measurements group by group: the health of servers, and the views that `core/what-if` takes. */
 
-import type { EvidenceRow } from '../detection/evidence.ts';
-import { type GroupKey, type GroupName, groupKey, replicaId } from '../primitives/identifiers.ts';
+import { type GroupName, groupKey, replicaId } from '../primitives/identifiers.ts';
 import { type Steps, VALUE_WORK_BYTES } from '../primitives/steps.ts';
 import { periodsOfRows } from '../rocketmq-sets/evidence.ts';
 import type { BrokerGroup, MetadataState } from '../state/state.ts';
@@ -95,19 +94,6 @@ export function* viewsOf(nodeApi: Pick<NodeApi, 'state' | 'figures'>): Steps<Vie
     yield 1;
   }
   return views;
-}
-
-/** Returns the function that finds the probe results of one group. */
-export function evidenceByGroup(
-  nodeApi: Pick<NodeApi, 'evidence'>,
-): (group: GroupKey) => readonly EvidenceRow[] {
-  const byGroup = new Map<GroupKey, EvidenceRow[]>();
-  for (const row of nodeApi.evidence()) {
-    const rows = byGroup.get(row.group);
-    if (rows === undefined) byGroup.set(row.group, [row]);
-    else rows.push(row);
-  }
-  return (group) => byGroup.get(group) ?? [];
 }
 
 /** The rows of `NodeApi.serverHealth`, with a pause after each group and broker set. */

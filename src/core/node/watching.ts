@@ -7,8 +7,9 @@ import type { Context } from '../context/context.ts';
 import type { WatchTarget } from '../context/effects.ts';
 import type { EvidenceRow, ReplicaEvidence, ReplicaRef } from '../detection/evidence.ts';
 import { successorOutsideDrainedIdc } from '../groups/server-changes/stages.ts';
-import type { NodeName, SiteName } from '../primitives/identifiers.ts';
+import type { GroupKey, NodeName, SiteName } from '../primitives/identifiers.ts';
 import type { Instant } from '../primitives/instant.ts';
+import { LIMITS } from '../primitives/limits.ts';
 import { announcedBy, type CommandType } from '../state/command.ts';
 import { accountsOf } from '../state/groups/accounts.ts';
 import { busyTimeoutOf } from '../state/groups/settings.ts';
@@ -23,9 +24,13 @@ export const isDeclared = (context: Context, { group, replica }: ReplicaRef): bo
 export function watchTargets(context: Context, now: Instant): WatchTarget[] {
   const { groups } = context.state();
   const targets: WatchTarget[] = [];
+  let newServers = 0;
   for (const group of groups.values()) {
     if (!context.watchingSinceMs.has(group.key)) {
-      context.watchingSinceMs.set(group.key, now.monotonicMs);
+      // The driver dials new servers in this order, at a limited rate.
+      if (group.kind === 'redis') newServers += group.replicas.length;
+      const waitMs = 1_000 * Math.floor(newServers / LIMITS.dialsPerSecond);
+      context.watchingSinceMs.set(group.key, now.monotonicMs + waitMs);
       context.closeWatch.doubt(group.key, now);
     }
     for (const { id, endpoints } of group.replicas) {
@@ -73,12 +78,15 @@ function standingOf(
   return now.monotonicMs - evidence.heardAtMs < detectionMs ? 'alive' : 'suspect';
 }
 
-/** The probe results as a table for operators: this node's own first, then the others'. Removed groups are left out. */
-export function evidenceRows(context: Context, now: Instant): EvidenceRow[] {
+/** A group's probe results as a table for operators: this node's own first, then the others'. */
+export function evidenceRows(context: Context, key: GroupKey, now: Instant): EvidenceRow[] {
+  const group = findGroup(context.state(), key);
+  if (group === null) return [];
+  const refs = group.replicas.map(({ id }) => ({ group: key, replica: id }));
   const rows: EvidenceRow[] = [];
-  for (const { ref, evidence } of context.evidenceStore.entries()) {
-    const group = findGroup(context.state(), ref.group);
-    if (group === null) continue;
+  for (const ref of refs) {
+    const evidence = context.evidenceStore.of(ref);
+    if (evidence === null) continue;
     rows.push({
       observer: context.options.self,
       ...ref,
@@ -92,10 +100,8 @@ export function evidenceRows(context: Context, now: Instant): EvidenceRow[] {
       ),
     });
   }
-  for (const seen of context.observerReports.all()) {
+  for (const seen of refs.flatMap((ref) => context.observerReports.of(ref))) {
     const { node, ref, said: outcome, seenMs } = seen;
-    const group = findGroup(context.state(), ref.group);
-    if (group === null) continue;
     const answered = outcome.kind === 'answered' || outcome.kind === 'answeredError';
     rows.push({
       observer: node,

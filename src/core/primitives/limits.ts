@@ -103,8 +103,10 @@ export const LIMITS = {
   groupsPerSweep: 64,
   /** Routine actions on servers that a leader has just begun and still awaits. Further ones wait for the next pass. */
   actionsAtOnce: 32,
+  /** Servers without a probe connection that a node dials in one second. A connection that was just lost does not wait. */
+  dialsPerSecond: 200,
   /** Periodic checks of servers that a leader begins in one second, over all groups. */
-  checksPerSecond: 50,
+  checksPerSecond: 15,
   /** Pending probes of a node that confirm a suspicion. A new request evicts the oldest. */
   confirmationProbes: 20_000,
   /** Servers that are reserved for a group between its preflight check and the commit of its declaration. */

@@ -21,7 +21,6 @@ import type {
   ReplyValue,
 } from '../../core/context/requests.ts';
 import type { EvidenceRow, ProbeOutcome, ServerReport } from '../../core/detection/evidence.ts';
-import { evidenceByGroup } from '../../core/node/views.ts';
 import { unreachable } from '../../core/primitives/assert.ts';
 import {
   clusterName,
@@ -288,7 +287,7 @@ export const groupGet = serve(ENDPOINTS.groupGet, ({ parameters, query, ports: {
   const group = requireGroup(state, keyOf(query, parameters.group));
   if (!group.ok) return group;
   const seen = {
-    evidence: evidenceByGroup(nodeApi)(group.value.key),
+    evidence: nodeApi.evidence(group.value.key),
     alerts: nodeApi.alerts(),
     stale: !nodeApi.isCurrent(),
     wallMs: clock.now().wallMs,

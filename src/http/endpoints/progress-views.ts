@@ -4,7 +4,6 @@ import type { IdcAnswer } from '../../contract/drills.ts';
 import type { GroupDetail, ServerChange } from '../../contract/groups.ts';
 import type { Alert } from '../../core/alerts/board.ts';
 import { type EvidenceRow, replicaKey, type ServerReport } from '../../core/detection/evidence.ts';
-import { evidenceByGroup } from '../../core/node/views.ts';
 import { commandFor } from '../../core/primitives/command-line.ts';
 import { type GroupKey, type NodeName, type ReplicaId, siteName } from '../../core/primitives/identifiers.ts';
 import { type Steps, VALUE_WORK_BYTES } from '../../core/primitives/steps.ts';
@@ -122,6 +121,7 @@ export function* findNeeds(
 
 export function* withNeeds(ports: HttpListenerPorts, idc: IdcAnswer): Steps<IdcAnswer> {
   if (idc.state !== 'drained') return idc;
-  const evidenceOf = evidenceByGroup(ports.nodeApi);
-  return yield* findNeeds(ports, idc, (group, replica) => reportsIn(evidenceOf(group))(group, replica));
+  return yield* findNeeds(ports, idc, (group, replica) =>
+    reportsIn(ports.nodeApi.evidence(group))(group, replica),
+  );
 }

@@ -8,7 +8,7 @@ import type { NodeApi } from '../../core/node/node-api.ts';
 import type { NodeHealth } from '../../core/node/node-health.ts';
 import type { ServerHealth } from '../../core/node/server-health.ts';
 import { isServerWell, judgeHealth } from '../../core/node/tier-health.ts';
-import { evidenceByGroup, healthOfServers } from '../../core/node/views.ts';
+import { healthOfServers } from '../../core/node/views.ts';
 import type { NodeName } from '../../core/primitives/identifiers.ts';
 import { accepted } from '../../core/primitives/refusal.ts';
 import { type Steps, VALUE_WORK_BYTES } from '../../core/primitives/steps.ts';
@@ -49,10 +49,9 @@ const isResyncing = ({ outcome }: EvidenceRow): boolean =>
 function* recoveryView(nodeApi: NodeApi): Steps<RecoveryAnswer> {
   const { node: self } = nodeApi.status();
   const groups = [...nodeApi.state().groups.values()];
-  const evidenceOf = evidenceByGroup(nodeApi);
   let resyncing = 0;
   for (const { key } of groups) {
-    resyncing += evidenceOf(key).filter((row) => row.observer === self && isResyncing(row)).length;
+    resyncing += nodeApi.evidence(key).filter((row) => row.observer === self && isResyncing(row)).length;
     yield VALUE_WORK_BYTES;
   }
   const withMaster = groups.filter(({ phase, master }) => phase.kind === 'active' && master !== null);

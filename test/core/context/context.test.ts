@@ -2,12 +2,8 @@ import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { createPreflightClaims, Resyncs } from '../../../src/core/context/context.ts';
 import { newGroupRun } from '../../../src/core/context/group-run.ts';
-import {
-  absorb,
-  type ReplicaEvidence,
-  type ReplicaRef,
-  type ServerReport,
-} from '../../../src/core/detection/evidence.ts';
+import type { ReplicaEvidence, ReplicaRef, ServerReport } from '../../../src/core/detection/evidence.ts';
+import { absorb } from '../../../src/core/detection/evidence-store.ts';
 import {
   type GroupKey,
   incarnation,

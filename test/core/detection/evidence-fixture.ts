@@ -1,7 +1,12 @@
 /** Observations for the liveness tests: m is the master, a2 and b1 follow it; times are monotonic milliseconds. */
 
-import type { Observation, ProbeOutcome, ServerReport } from '../../../src/core/detection/evidence.ts';
-import { absorb, type ReplicaEvidence } from '../../../src/core/detection/evidence.ts';
+import type {
+  Observation,
+  ProbeOutcome,
+  ReplicaEvidence,
+  ServerReport,
+} from '../../../src/core/detection/evidence.ts';
+import { absorb } from '../../../src/core/detection/evidence-store.ts';
 import {
   clusterName,
   groupKey,

@@ -61,8 +61,8 @@ test('a steady group keeps its slaves, is shown as up, and is hardly mentioned b
     NODES.map((node) => steady.get(node)?.master),
     NODES.map((node) => (node === group.leader ? M : null)),
   );
-  // Each of three nodes repeats three results to two others every 10 s. Close watch would send 720.
-  assert.ok(sent.observations <= 36, `${sent.observations} results were sent`);
+  // Each of three nodes repeats three results to two others every 30 s. Close watch would send 720.
+  assert.ok(sent.observations <= 18, `${sent.observations} results were sent`);
 });
 
 test('an overdue probe at the leader puts the group under close watch at every node, until it is steady again', () => {
@@ -103,4 +103,15 @@ test('no group is steady while nodes of an earlier release may take part', () =>
   const { tier, steady } = pacedGroup(FEATURE_LEVEL - 1);
   tier.run(20_000);
   assert.equal(steady.size, 0);
+});
+
+test('a node that restarts gets the results that hold at the other nodes without waiting for their repetition', () => {
+  const { group, tier, untilSteady } = pacedGroup();
+  untilSteady();
+  tier.run(1_000);
+  const [follower = assert.fail()] = group.others;
+  tier.crash(follower);
+  tier.start(follower);
+  tier.run(1_500);
+  assert.deepEqual(tier.loop(follower).figures(tier.now).reachedBy(KEY, M), NODES);
 });

@@ -4,7 +4,7 @@ import type { EvidenceRow } from '../../../src/core/detection/evidence.ts';
 import { clusterName, nodeName, type ReplicaId } from '../../../src/core/primitives/identifiers.ts';
 import { GroupWatch } from '../../../src/sentinel/events/group-watch.ts';
 import { GroupDirectory } from '../../../src/sentinel/group-directory.ts';
-import { SIGHTINGS_AGE_MS, Sightings } from '../../../src/sentinel/ports.ts';
+import { Sightings } from '../../../src/sentinel/ports.ts';
 import { keyOf } from '../../http/fake-node.ts';
 import { first, groupWith, NAME, second, third } from './group-life.ts';
 
@@ -15,13 +15,11 @@ const slave = (port: number, master: number): string =>
 function watched(t: { after(act: () => void): void }) {
   const life = groupWith();
   const { node } = life;
-  let nowMs = 0;
   let told: string[] = [];
-  const clock = { now: () => ({ monotonicMs: nowMs, wallMs: 0 }) };
   const watch = new GroupWatch({
     nodeApi: node,
     directory: new GroupDirectory(clusterName('default')),
-    sightings: new Sightings(node, clock, nodeName('node-a')),
+    sightings: new Sightings(node, nodeName('node-a')),
     quorum: 2,
     hasSubscribers: () => true,
     publish: (publications) => told.push(...publications.map((one) => `${one.channel} ${one.payload}`)),
@@ -33,7 +31,6 @@ function watched(t: { after(act: () => void): void }) {
   t.after(() => watch.stop());
   /** What is told at the next look, once these servers and no others are down. */
   const looks = (...down: readonly ReplicaId[]): readonly string[] => {
-    nowMs += SIGHTINGS_AGE_MS;
     node.evidenceRows = [first, second, third].map(
       (replica): EvidenceRow => ({
         observer: nodeName('node-a'),

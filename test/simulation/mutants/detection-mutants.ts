@@ -6,8 +6,8 @@ const SUSPICION = 'src/core/detection/suspicion.ts';
 export const DETECTION_MUTANTS: readonly Mutant[] = [
   {
     name: 'take-a-full-backlog-for-a-lost-host',
-    file: 'src/core/detection/evidence.ts',
-    find: "kept.host === 'there' ? kept : ",
+    file: 'src/core/detection/evidence-store.ts',
+    find: " && draft.host !== 'there'",
     replace: '',
     scenario: 'busy-master-with-a-full-backlog',
   },

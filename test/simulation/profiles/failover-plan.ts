@@ -42,7 +42,7 @@ export type FailoverPlan = {
 
 const ELECTION_TIMEOUT_MS = 300;
 const FAULTS_MS = 9_000;
-/** After the last change, the leader's close watch lasts 3 s and that of its followers 1.5 s more. */
+/** After the last change, the leader's close watch lasts 3 s and that of its followers about a second more. */
 const QUIET_MS = [6_000, 8_000] as const;
 const MOST_STRIKES = 14;
 const PROMISES: readonly [WritePolicy, ...WritePolicy[]] = ['any-one', 'majority', 'cross-idc', 'all'];

@@ -44,13 +44,15 @@ export function worstCaseBytes(
 ): bigint | null {
   if (bestOffset === null) return null;
   const epochRecord = group.reigns.at(-1);
-  const seen =
-    epochRecord === undefined
-      ? undefined
-      : context.evidenceStore.of({ group: group.key, replica: epochRecord.master })?.answered?.report;
+  const evidence = epochRecord && context.evidenceStore.of({ group: group.key, replica: epochRecord.master });
+  const seen = evidence?.answered?.report;
   const isCurrentMaster =
     seen?.incarnation === epochRecord?.incarnation && seen?.lineage === epochRecord?.lineage;
-  const known = [group.floor, run.floor, seen !== undefined && isCurrentMaster ? seen.offset : 0n];
+  const known = [
+    group.floor,
+    run.floor,
+    seen !== undefined && isCurrentMaster ? (evidence?.sampledOffset ?? seen.offset) : 0n,
+  ];
   const furthest = known.reduce((one, other) => (one > other ? one : other));
   return furthest > bestOffset ? furthest - bestOffset : 0n;
 }

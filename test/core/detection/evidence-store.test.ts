@@ -1,13 +1,12 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import {
-  absorb,
-  EvidenceStore,
   isFlowing,
   type ProbeOutcome,
   type ProbePace,
   type ReplicaEvidence,
 } from '../../../src/core/detection/evidence.ts';
+import { absorb, EvidenceStore } from '../../../src/core/detection/evidence-store.ts';
 import { incarnation, lineage } from '../../../src/core/primitives/identifiers.ts';
 import {
   A2,
