@@ -47,8 +47,7 @@ export type WatchedSet = SetPlace & { readonly master: string; readonly topics: 
 export type StreamsTask = {
   readonly state: Pick<MetadataState, 'tierId' | 'featureLevel' | 'groups'>;
   readonly topics: readonly { readonly topic: Topic; readonly declaredGroups: readonly string[] }[];
-  /** The owners of the cluster's declared consumer groups, by the group's name. */
-  /** It has all consumer groups of the cluster, so it is left empty unless `withOwners` asks for it. */
+  /** The owners of all declared consumer groups of the cluster, by the group's name. Empty without `withOwners`. */
   readonly owners: ReadonlyMap<string, string>;
 };
 

@@ -20,7 +20,7 @@ export const DETECTION_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'hurry-without-a-flow-of-writes',
-    file: SUSPICION,
+    file: 'src/core/detection/evidence.ts',
     find: 'const FLOWING_RISES = 8;',
     replace: 'const FLOWING_RISES = 0;',
     scenario: 'nodes-shut-out-under-sparse-writes',
@@ -50,5 +50,23 @@ export const DETECTION_MUTANTS: readonly Mutant[] = [
     file: 'src/core/groups/detection/dead-slave.ts',
     find: ' || (master.returnedAtMs ?? 0) > heardMs',
     replace: '',
+  },
+  {
+    name: 'let-an-answer-hold-while-a-probe-is-overdue',
+    file: 'src/redis/server-watcher.ts',
+    find: ' || this.#resultHolds) this.#observe',
+    replace: ') this.#observe',
+  },
+  {
+    name: 'keep-a-doubt-from-the-followers',
+    file: 'src/core/node/evidence-sharing.ts',
+    find: 'message.closeWatch ?? []',
+    replace: '[]',
+  },
+  {
+    name: 'overlook-a-slave-that-owes-an-acknowledgement',
+    file: 'src/redis/server-watcher.ts',
+    find: "news === 'unacknowledged'",
+    replace: 'false',
   },
 ].map((mutant) => ({ ...mutant, profile: 'detection' as const }));
