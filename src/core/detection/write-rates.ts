@@ -4,7 +4,7 @@
  */
 import type { GroupKey, SiteName } from '../primitives/identifiers.ts';
 import { LIMITS } from '../primitives/limits.ts';
-import { finish, type Steps, VALUE_WORK_BYTES } from '../primitives/steps.ts';
+import { type Steps, VALUE_WORK_BYTES } from '../primitives/steps.ts';
 import { masterOf } from '../state/queries.ts';
 import { masterBrokerOf } from '../state/rocketmq/broker-set-queries.ts';
 import type { MetadataState } from '../state/state.ts';
@@ -141,9 +141,6 @@ export type IdcTraffic = {
 type RateOf = (group: GroupKey) => number | null;
 
 /** The total write rate of the masters in each IDC. */
-export const trafficOfIdcs = (state: MetadataState, rateOf: RateOf): ReadonlyMap<SiteName, IdcTraffic> =>
-  finish(sumTraffic(state, rateOf));
-
 export function* sumTraffic(state: MetadataState, rateOf: RateOf): Steps<ReadonlyMap<SiteName, IdcTraffic>> {
   const sums = new Map<SiteName, { masters: number; unmeasuredMasters: number; bytes: number }>();
   for (const { name, kind } of state.sites.values())

@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { trafficOfIdcs, WriteRates } from '../../../src/core/detection/write-rates.ts';
+import { sumTraffic, WriteRates } from '../../../src/core/detection/write-rates.ts';
 import { nodeName, siteName } from '../../../src/core/primitives/identifiers.ts';
+import { finish } from '../../../src/core/primitives/steps.ts';
 import { addActiveGroup, fakeNode, keyOf } from '../../http/fake-node.ts';
 import { adoptedGroup } from '../groups/adopted-group.ts';
 import { B1, M } from '../groups/fake-servers.ts';
@@ -59,7 +60,7 @@ describe('write rates', () => {
   it('are summed by the IDC of the master, which is unknown only where none is measured', () => {
     const node = fakeNode();
     addActiveGroup(node, 'orders-c', ['idc-a', 'idc-a', 'idc-b'], 7_301);
-    const traffic = trafficOfIdcs(node.store, (group) => (group === GROUP ? 70 : null));
+    const traffic = finish(sumTraffic(node.store, (group) => (group === GROUP ? 70 : null)));
     assert.deepEqual(traffic.get(siteName('idc-a')), {
       masters: 2,
       unmeasuredMasters: 1,
