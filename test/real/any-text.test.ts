@@ -76,7 +76,7 @@ const NOT_SHOWN: readonly RegExp[] = [
   // What is searched for, and names that have to be known already.
   /\.query\.search$|^pulseGroups\.query\.idc$|^whatIf\.query\.|^scheduleSet\.body\.timeZone$/,
   // The name of a topic that has to be known already, and where a page begins.
-  /^backlogList\.query\.(topic|after)$/,
+  /^backlogList\.query\.topic$|\.query\.after$/,
   /^consumerGroup(Rewind|Skip)\.body\.topics\.0$/,
   /^flowGet\.query\.topic$|^silenceAdd\.body\.topic$/,
   // Filters.
