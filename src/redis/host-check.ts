@@ -8,6 +8,8 @@ import type { ClockPort, TimerPort } from '../core/node/ports.ts';
 import type { Connection, OpenConnection } from './connections.ts';
 
 const OVERDUE_MS = 50;
+/** The same for the first probe of a close watch. Another node may have waited `OVERDUE_MS` for this server already. */
+const OVERDUE_IN_DOUBT_MS = 10;
 /**
  * If the timer of `OVERDUE_MS` is this late, this process was busy, and the answer may be waiting in its socket. The
  * probe then gets this much more time.
@@ -38,6 +40,7 @@ const CHECKS_AT_ONCE = 64;
 type Probe = {
   readonly address: string;
   readonly recentAnswerMs: number;
+  readonly isInDoubt: boolean;
   /** The established connection that carries the probe, if there is one. */
   readonly connection: Connection | null;
 };
@@ -50,7 +53,7 @@ type Ports = {
 
 /** The prober reports the start and the outcome of each probe of one server here. */
 export type HostWatch = {
-  probing(connection: Connection | null): void;
+  probing(connection: Connection | null, isInDoubt?: boolean): void;
   probed(outcome: ProbeOutcome): void;
   /** The same for a light probe that was answered. */
   answered(answerMs: number): void;
@@ -86,9 +89,9 @@ export class HostChecks {
     };
     return {
       stop,
-      probing: (connection) => {
+      probing: (connection, isInDoubt = false) => {
         if (recentAnswerMs !== null)
-          cancel ??= this.#whenOverdue({ address, recentAnswerMs, connection }, overdue, checked);
+          cancel ??= this.#whenOverdue({ address, recentAnswerMs, connection, isInDoubt }, overdue, checked);
       },
       answered: (answerMs) => {
         stop();
@@ -112,6 +115,7 @@ export class HostChecks {
   ): () => void {
     const { clock, timers } = this.#ports;
     const allowanceMs = Math.min(LONGEST_ALLOWANCE_MS, Math.round(2 * probe.recentAnswerMs));
+    const overdueMs = (probe.isInDoubt ? OVERDUE_IN_DOUBT_MS : OVERDUE_MS) + allowanceMs;
     const askedMs = clock.now().monotonicMs;
     const waitedMs = (): number => clock.now().monotonicMs - askedMs;
     const check = (): void => {
@@ -119,8 +123,8 @@ export class HostChecks {
       else cancel = this.#check(probe, CHECK_MS + allowanceMs, found);
       overdue(waitedMs());
     };
-    let cancel = timers.after(OVERDUE_MS + allowanceMs, () => {
-      if (waitedMs() < OVERDUE_MS + allowanceMs + LATE_TIMER_MS) check();
+    let cancel = timers.after(overdueMs, () => {
+      if (waitedMs() < overdueMs + LATE_TIMER_MS) check();
       else cancel = timers.after(LATE_TIMER_MS, check);
     });
     return () => cancel();

@@ -184,7 +184,7 @@ export class ServerWatcher {
   async #send(light: Command | null): Promise<void> {
     const connection = this.#connection;
     this.#isAsking = true;
-    this.#host.probing(connection);
+    this.#host.probing(connection, this.#resultHolds && !this.#isSlow());
     if (connection === null) await this.#probeFresh();
     else await (light === null ? this.#probeEstablished(connection) : this.#probeLightly(connection, light));
     this.#isAsking = false;
