@@ -156,6 +156,7 @@ const SECTIONS: Readonly<Record<string, Partial<Record<Limit, string>>>> = {
 };
 
 const STATE = `The limits on this page are fixed. They are not settings, because all nodes must agree on them.
+They bound what a tier accepts. It can [watch far fewer Redis groups](../concepts/watching.md#how-many-groups-a-tier-carries) than it can store.
 
 ## The replicated state
 

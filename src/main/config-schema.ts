@@ -190,7 +190,7 @@ const redis = z.strictObject({
     .min(10)
     .max(10_000)
     .default(100)
-    .describe('The interval at which this node probes each server.'),
+    .describe('The interval at which this node probes each server of a group under close watch.'),
 });
 
 const brokerTls = z
