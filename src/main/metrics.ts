@@ -91,8 +91,8 @@ function* setBrokerEvidence(
     yield VALUE_WORK_BYTES;
     const ids = new Map([...brokers.values()].map(({ id, address }) => [address, id]));
     const refs = [...ids.keys()].map((address) => ({ cluster, name, address }));
-    for (const { ref, observer: vantage, ageMs } of nodeApi.brokerEvidence(refs)) {
-      const labels = { broker_set: key, broker: ids.get(ref.address) ?? 0, vantage };
+    for (const { ref, observer, ageMs } of nodeApi.brokerEvidence(refs)) {
+      const labels = { broker_set: key, broker: ids.get(ref.address) ?? 0, vantage: observer };
       measures.set('pollux_broker_evidence_age_seconds', labels, ageMs / 1_000);
     }
   }
@@ -462,13 +462,13 @@ function* setEvidence(measures: Measures, nodeApi: NodeApi): Steps<void> {
   measures.clear('pollux_replica_evidence_age_seconds');
   for (const group of [...nodeApi.state().groups.keys()]) {
     yield VALUE_WORK_BYTES;
-    for (const { replica, observer: vantage, answerMs, ageMs, standing, outcome } of nodeApi.evidence(
+    for (const { replica, observer, answerMs, ageMs, standing, outcome } of nodeApi.evidence(
       group,
     )) {
-      const labels = { group, replica, vantage };
+      const labels = { group, replica, vantage: observer };
       measures.set('pollux_replica_evidence_age_seconds', labels, ageMs / 1_000);
       if (answerMs !== null) measures.set('pollux_replica_answer_seconds', labels, answerMs / 1_000);
-      if (vantage !== node) continue;
+      if (observer !== node) continue;
       standings[standing] += 1;
       if (outcome.kind === 'answered' && outcome.report.follows?.syncing === true) syncing += 1;
     }

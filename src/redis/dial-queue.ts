@@ -1,5 +1,5 @@
 /**
- * Spaces the probes that need a new connection. One costs as much as ten probes on an open connection. After a start, or
+ * Spaces the probes that need a new connection. These cost far more than probes on an open connection. After a start, or
  * while an IDC is down, thousands are due at once, and would hold the node's thread until its peers give it up.
  */
 import type { ClockPort, TimerPort } from '../core/node/ports.ts';

@@ -1,7 +1,6 @@
 /**
  * The intervals between probes. The core says which groups are under close watch, and all others are steady. Every kind
- * of probe has a budget per second, and its interval grows once there are too many servers for it. So neither the size
- * of the tier nor the loss of a whole IDC can make probes fill the node's thread.
+ * of probe has a budget per second, and its interval grows once there are too many servers for it.
  */
 import type { GroupPace } from '../core/context/effects.ts';
 import type { GroupKey } from '../core/primitives/identifiers.ts';
@@ -97,7 +96,7 @@ export class ProbePaces {
     );
   }
 
-  /** `delayMs` is how much later than it could have been an answer has arrived. */
+  /** `delayMs` is the lateness of the probe's timer, plus the answer time beyond this connection's shortest. */
   noteAnswer(delayMs: number, nowMs: number): void {
     const period = this.#period;
     period.all += 1;

@@ -16,8 +16,8 @@ import { GOVERNANCE_LEVEL } from '../state/state-parts.ts';
 import type { GroupPace } from './effects.ts';
 
 /**
- * How long a group stays under close watch after each kind of doubt. A probe that is `slow` ends within its timeout, and
- * a doubt that the leader has `told` is repeated twice a second while it lasts.
+ * How long a group stays under close watch, by the cause. `slow`: a probe is overdue, and its answer or timeout follows
+ * within this time. `told`: the leader has asked for the close watch, and repeats that twice a second while it lasts.
  */
 const CLOSE_WATCH_MS = { changed: 3_000, slow: 600, told: 1_100 } as const;
 

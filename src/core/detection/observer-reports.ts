@@ -50,7 +50,7 @@ export class ObserverReports<Ref, Said> {
     const rows = this.#seen.get(node) ?? new Map<string, Seen<Ref, Said>>();
     this.#seen.set(node, rows);
     // Reports of changes may have been lost while the node was silent.
-    if (monotonicMs - (this.#toldMs.get(node) ?? monotonicMs) >= PEER_SILENT_MS)
+    if (this.silentForMs(node, monotonicMs) >= PEER_SILENT_MS)
       for (const row of rows.values()) row.holds = false;
     this.#toldMs.set(node, monotonicMs);
     for (const { ref, said, ageMs, holds = false, isFlowing = false } of told) {
@@ -61,6 +61,11 @@ export class ObserverReports<Ref, Said> {
       const [oldest] = rows.keys();
       if (oldest !== undefined) rows.delete(oldest);
     }
+  }
+
+  /** The time since the node's last message. Infinity before its first. */
+  silentForMs(node: NodeName, nowMs: number): number {
+    return nowMs - (this.#toldMs.get(node) ?? Number.NEGATIVE_INFINITY);
   }
 
   /** The time from which a report's age counts. One that holds is as new as its node's last message. */

@@ -32,13 +32,14 @@ import { followsNow } from './move-readiness.ts';
 import { type ServerWatch, serverWatchesOf } from './server-watches.ts';
 import { usersChecked, usersRunOf, watchUsers } from './users-watch.ts';
 
-/** The interval between two checks of one server, in a tier of up to ten groups. */
+/** The shortest interval between two checks of one server. */
 const LOOK_EVERY_MS = 10_000;
 /**
- * A check costs as much as dozens of probes, so its interval grows with the number of groups. A master's grows less,
- * because only a check shows that it refuses writes at `maxmemory`.
+ * A check takes dozens of round trips, so its interval grows with the number of groups. A master's grows ten times more
+ * slowly, because only a check shows that it refuses writes at `maxmemory`.
  */
-const LONGER_LOOKS_MS = { perGroup: 1_000, ofMaster: 120_000, ofSlave: 600_000 } as const;
+const LOOK_MS_PER_GROUP = { ofMaster: 100, ofSlave: 1_000 } as const;
+const LONGEST_LOOK_INTERVAL_MS = 600_000;
 /** After failures to write a file, the retry interval doubles at most this many times. */
 const FILE_DOUBLINGS = 6;
 /** The pause between two slaves' file rewrites. By then, probes show whether the first follows its master again. */
@@ -63,11 +64,8 @@ function areWritersWaiting(context: Context, group: BrokerGroup, run: GroupRun, 
 }
 
 function checkIntervalMs(context: Context, isMaster: boolean): number {
-  const { perGroup, ofMaster, ofSlave } = LONGER_LOOKS_MS;
-  return Math.max(
-    LOOK_EVERY_MS,
-    Math.min(perGroup * context.state().groups.size, isMaster ? ofMaster : ofSlave),
-  );
+  const grownMs = LOOK_MS_PER_GROUP[isMaster ? 'ofMaster' : 'ofSlave'] * context.state().groups.size;
+  return Math.max(LOOK_EVERY_MS, Math.min(LONGEST_LOOK_INTERVAL_MS, grownMs));
 }
 
 /** Checks the next server of the group that is due, if any. */

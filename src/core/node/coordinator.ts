@@ -65,6 +65,7 @@ const relayKey = ({ term, steerId }: Pick<ControlRequest, 'term' | 'steerId'>): 
  * new evidence about it.
  */
 const SWEEP_INTERVAL_MS = 20;
+/** With hundreds of groups in doubt, a larger turn of the sweep would take time from their failovers. */
 const SWEPT_AT_ONCE = 24;
 
 export class Coordinator {

@@ -64,7 +64,6 @@ export class EvidenceSharing {
   /** The servers whose results wait to be sent, oldest first. Each set has a server at most once. */
   readonly #news = new Set<Shared>();
   readonly #repeats = new Set<Shared>();
-  readonly #receivedMs = new Map<NodeName, number>();
 
   constructor(context: Context, report: (now: Instant) => NodeReport) {
     this.#context = context;
@@ -95,7 +94,9 @@ export class EvidenceSharing {
   /** Records another node's message, and returns its results about declared servers. */
   received(from: NodeName, message: EvidenceMessage, now: Instant): readonly SharedObservation[] {
     const context = this.#context;
-    if (this.#hasMissedMessages(from, message.sender, now))
+    const silentMs = context.observerReports.silentForMs(from, now.monotonicMs);
+    // A node that was silent, or has restarted since its last message, needs all results again.
+    if (silentMs >= Math.min(PEER_SILENT_MS, message.sender?.restartedMsAgo ?? Infinity))
       for (const shared of this.#shared.values()) this.#repeats.add(shared);
     const declared = message.observations.filter(({ observation }) => isDeclared(context, observation.ref));
     if (context.leadership.leading)
@@ -134,13 +135,6 @@ export class EvidenceSharing {
   forgetUndeclared(): void {
     for (const { ref } of this.#shared.values())
       if (!isDeclared(this.#context, ref)) this.#shared.delete(ref);
-  }
-
-  /** Whether the node was silent or has restarted since its last message. It then needs all results again. */
-  #hasMissedMessages(node: NodeName, report: NodeReport | undefined, { monotonicMs }: Instant): boolean {
-    const silentMs = monotonicMs - (this.#receivedMs.get(node) ?? Number.NEGATIVE_INFINITY);
-    this.#receivedMs.set(node, monotonicMs);
-    return silentMs >= Math.min(PEER_SILENT_MS, report?.restartedMsAgo ?? Infinity);
   }
 
   #sharedOf(ref: ReplicaRef): Shared {

@@ -9,7 +9,7 @@ import type { SiteName } from '../../core/primitives/identifiers.ts';
 import type { Result } from '../../core/primitives/refusal.ts';
 import type { Steps } from '../../core/primitives/steps.ts';
 import { visibleJson } from '../../core/primitives/visible-text.ts';
-import { LARGE_STEP } from '../../platform/turns.ts';
+import { inSlices, LARGE_STEP } from '../../platform/turns.ts';
 import type { HttpListenerPorts } from '../endpoint.ts';
 import { StreamReaders } from '../event-streams.ts';
 import { GroupBoard } from './board.ts';
@@ -17,7 +17,32 @@ import { makeFrame } from './frame.ts';
 import { PULSE_LIMITS } from './limits.ts';
 import { RecordChanges } from './records.ts';
 import { TrafficLog } from './traffic.ts';
-import { Turns } from './turns.ts';
+
+type Job = () => Promise<void>;
+
+/**
+ * Runs the console's jobs one at a time. Its queues need no limit, because callers add at most one periodic frame, one
+ * first frame for new readers, and the admitted searches.
+ */
+class JobQueue {
+  readonly #waiting: Record<'frame' | 'search', Job[]> = { frame: [], search: [] };
+  #isRunning = false;
+
+  /** Frames run before searches, because the console treats a missing frame as a dead node. */
+  run<Result>(kind: 'frame' | 'search', steps: Steps<Result>): Promise<Result> {
+    return new Promise((resolve, reject) => {
+      this.#waiting[kind].push(() => inSlices(steps).then(resolve, reject));
+      if (!this.#isRunning) void this.#work();
+    });
+  }
+
+  async #work(): Promise<void> {
+    this.#isRunning = true;
+    const next = (): Job | undefined => this.#waiting.frame.shift() ?? this.#waiting.search.shift();
+    for (let job = next(); job !== undefined; job = next()) await job();
+    this.#isRunning = false;
+  }
+}
 
 type Reader = { readonly asked: readonly string[]; sent: EncodedFrame | null };
 
@@ -39,7 +64,7 @@ export class Pulse {
   readonly #readers: StreamReaders<Reader>;
   readonly #board: GroupBoard;
   readonly #traffic = new TrafficLog();
-  readonly #turns = new Turns();
+  readonly #jobs = new JobQueue();
   #frame: EncodedFrame | null = null;
   #isGreeting = false;
   #stopBeats: (() => void) | null = null;
@@ -95,13 +120,13 @@ export class Pulse {
   }
 
   search(query: PulseGroupsQuery): Promise<PulseGroupsAnswer> {
-    return this.#turns.run('search', this.#board.search(query));
+    return this.#jobs.run('search', this.#board.search(query));
   }
 
   /** After a bug, the readers are disconnected, so that no console keeps showing old figures as if all were well. */
   async #run(steps: Steps<void>): Promise<void> {
     try {
-      await this.#turns.run('frame', steps);
+      await this.#jobs.run('frame', steps);
     } catch (error) {
       this.#ports.onBug(error instanceof Error ? error : new Error(String(error)), {
         method: 'GET',
