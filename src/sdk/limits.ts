@@ -77,6 +77,12 @@ export const SDK_LIMITS = {
   newsAgainMs: 100,
   /** The number of nodes that are long-polled at the same time, because one of them may be silent. */
   nodesAskedForNews: 3,
+  /**
+   * The most topics that a client long-polls, and the most routes that it fetches at once. When an IDC is lost, a client
+   * with hundreds of topics would otherwise flood the nodes just while they fail its masters over.
+   */
+  topicsPolledAtOnce: 32,
+  routesFetchedAtOnce: 8,
   /** Time that a broker has to answer beyond the time that it was asked to block. */
   answerGraceMs: 1_000,
   /** The lowest transfer rate that the timeout for a batch of writes allows for. */

@@ -4,6 +4,7 @@
  * also mean that it lags. Invariant: the route of a topic never goes back to an older revision.
  */
 import { readFileSync } from 'node:fs';
+import pLimit from 'p-limit';
 import { type AllocationAnswer, allocationAnswerSchema } from '../contract/allocation.ts';
 import { type RouteAnswer, routeAnswerSchema } from '../contract/routes.ts';
 import { nameSchema, type Revision } from '../contract/scalars.ts';
@@ -138,6 +139,7 @@ export class RouteClient {
   readonly #allocationRevisions = new RevisionKeeper();
   readonly #routes = new Map<string, RouteAnswer>();
   readonly #underWay = new Map<string, Promise<Result<RouteAnswer>>>();
+  readonly #inTurn = pLimit(SDK_LIMITS.routesFetchedAtOnce);
   readonly #newsUnderWay = new Map<string, Promise<RouteAnswer | null>>();
 
   constructor(options: RouteClientOptions) {
@@ -184,7 +186,7 @@ export class RouteClient {
   refresh(topic: string): Promise<Result<RouteAnswer>> {
     const underWay = this.#underWay.get(topic);
     if (underWay !== undefined) return underWay;
-    const question = this.#askForRoute(topic).finally(() => this.#underWay.delete(topic));
+    const question = this.#inTurn(() => this.#askForRoute(topic)).finally(() => this.#underWay.delete(topic));
     this.#underWay.set(topic, question);
     return question;
   }
@@ -192,11 +194,13 @@ export class RouteClient {
   /**
    * Long-polls for a route that is newer than the known one, and caches it. Resolves to null if none arrives in time.
    * Several nodes are polled at once, because one may be silent. A node that answers without a change is polled again
-   * while `isWanted` returns true. Overlapping calls share one poll.
+   * while `isWanted` returns true. Overlapping calls share one poll. With too many topics being polled, it resolves to
+   * null at once.
    */
   news(topic: string, isWanted: () => boolean): Promise<RouteAnswer | null> {
     const underWay = this.#newsUnderWay.get(topic);
     if (underWay !== undefined) return underWay;
+    if (this.#newsUnderWay.size >= SDK_LIMITS.topicsPolledAtOnce) return Promise.resolve(null);
     const question = this.#askForNews(topic, isWanted).finally(() => this.#newsUnderWay.delete(topic));
     this.#newsUnderWay.set(topic, question);
     return question;

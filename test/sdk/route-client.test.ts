@@ -4,8 +4,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, afterEach, describe, test } from 'node:test';
 import type { RouteAnswer } from '../../src/contract/routes.ts';
+import { SDK_LIMITS } from '../../src/sdk/limits.ts';
 import { ownIdc, RouteClient } from '../../src/sdk/route-client.ts';
-import { WAIT_LIMIT_MS } from '../support/eventually.ts';
+import { eventually, WAIT_LIMIT_MS } from '../support/eventually.ts';
 import {
   allocationTo,
   type FakeAnswer,
@@ -41,6 +42,17 @@ describe('route client', () => {
     const result = await asking.refresh('orders');
     return result.ok ? result.value.revision.index : result.refusal.code;
   }
+
+  test('a client with many topics long-polls only some of them at once', async () => {
+    const lone = await node(route(5));
+    const asking = client([lone]);
+    const topics = Array.from({ length: 2 * SDK_LIMITS.topicsPolledAtOnce }, (_, nth) => `orders-${nth}`);
+    assert.ok((await Promise.all(topics.map((topic) => asking.refresh(topic)))).every(({ ok }) => ok));
+    const polls = (): number => lone.requests.filter(({ url }) => url.searchParams.has('after')).length;
+    await Promise.all(topics.map((topic) => asking.news(topic, () => false)));
+    assert.ok(polls() <= SDK_LIMITS.topicsPolledAtOnce);
+    await eventually('the polls arrive', async () => polls() === SDK_LIMITS.topicsPolledAtOnce);
+  });
 
   test('a node of a lost tier does not take a client of the restored one back', async () => {
     const restored = await node(
