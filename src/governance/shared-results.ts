@@ -52,6 +52,10 @@ type Ports = {
 class SingleFlight<Value> {
   readonly #running = new Map<string, Promise<Value>>();
 
+  has(key: string): boolean {
+    return this.#running.has(key);
+  }
+
   async run(key: string, isForced: boolean, work: () => Promise<Value>): Promise<Value> {
     if (isForced) await this.#running.get(key);
     const running = this.#running.get(key) ?? work().finally(() => this.#running.delete(key));
@@ -119,6 +123,11 @@ export class SharedResults {
     return found === null
       ? refused('timedOut', `No node has read ${subjectOf(job)} yet. Try again shortly.`)
       : accepted(found);
+  }
+
+  /** Whether `refresh` would start a new run of the job now. */
+  mayRefresh(job: Job): boolean {
+    return !this.#refreshes.has(jobKey(job)) && !this.#isResting(this.#entries.get(jobKey(job))?.newest);
   }
 
   /** Has the job run again, unless the minimum interval since its last run (`restMs`) is not over yet. */

@@ -1,5 +1,6 @@
 /** The entry of the governance worker's thread: it makes the worker's ports from the node's configuration. */
 
+import { constants, getPriority, setPriority } from 'node:os';
 import { parentPort, workerData } from 'node:worker_threads';
 import { addressFilterOf } from '../connections/address-ranges.ts';
 import { splitAddress } from '../core/primitives/address.ts';
@@ -18,6 +19,17 @@ import { webhookSettingsOf } from './governance-settings/webhooks.ts';
 import type { SecretReader } from './operator-token.ts';
 import { clusterAccessOf } from './rocketmq-access.ts';
 import { addressTableOf, clientPollMsOf, redisSettingsOf } from './settings.ts';
+
+/** Where cores are scarce, the node's thread gets three times the share of this one. */
+const NICENESS = 5;
+// Only on Linux does a priority belong to the thread, and not to the whole process.
+if (process.platform === 'linux') {
+  try {
+    setPriority(Math.min(constants.priority.PRIORITY_LOW, getPriority() + NICENESS));
+  } catch {
+    // A sandbox may forbid the call. The worker then keeps the node's priority.
+  }
+}
 
 const { configuration: settings, secrets }: WorkerSetup = workerData;
 const configuration: Configuration = { ...settings, placeOf: (path) => path.join('.') };

@@ -21,7 +21,7 @@ export class Inspection implements Feature {
       if (this.#groups.size === 0) await this.#plan();
       const judging = this.#judging();
       const groups = [...this.#groups.values()].map(({ group, record }) => record.health(group, judging));
-      return { probeEveryMs: this.#ports.brokers.probes.everyMs, ...inspectionOf(groups, query) };
+      return { probeEveryMs: this.#everyMs(), ...inspectionOf(groups, query) };
     },
   };
   readonly #ports: FeaturePorts;
@@ -71,8 +71,8 @@ export class Inspection implements Feature {
   }
 
   #orderRounds(): void {
-    const { results, brokers } = this.#ports;
-    const { everyMs } = brokers.probes;
+    const { results } = this.#ports;
+    const everyMs = this.#everyMs();
     if (everyMs === null || ![...this.#groups.values()].some(({ group }) => group.isProbed)) return;
     for (const { idc, nodes } of this.#idcs) {
       const job = jobOf(idc);
@@ -114,15 +114,23 @@ export class Inspection implements Feature {
       await node.setAlerts(['probeFails'], alerts.slice(0, GOVERNANCE_LIMITS.alertsPerName));
   }
 
+  /** The period of the probe rounds. Null if probes are switched off. */
+  #everyMs(): number | null {
+    const { everyMs } = this.#ports.brokers.probes;
+    return everyMs === null
+      ? null
+      : Math.max(everyMs, INSPECTION_LIMITS.periodMsPerGroup * this.#groups.size);
+  }
+
   #judging(): Judging {
-    const { everyMs, slowMs } = this.#ports.brokers.probes;
+    const { slowMs } = this.#ports.brokers.probes;
     const problemOf = (idc: string): string | null => {
       const finding = this.#ports.results.outcomeOf(jobOf(idc))?.finding;
       return finding?.ok === false ? finding.refusal.message : null;
     };
     return {
       ...{ nowMs: this.#nowMs(), slowMs },
-      freshMs: INSPECTION_LIMITS.freshPeriods * (everyMs ?? 0) + INSPECTION_LIMITS.lateMs,
+      freshMs: INSPECTION_LIMITS.freshPeriods * (this.#everyMs() ?? 0) + INSPECTION_LIMITS.lateMs,
       idcs: new Map(this.#idcs.map(({ idc }) => [idc, problemOf(idc)])),
     };
   }

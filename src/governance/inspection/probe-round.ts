@@ -1,12 +1,12 @@
 /** One round of probe messages from this node's IDC. */
 
+import { setTimeout as sleep } from 'node:timers/promises';
 import pLimit from 'p-limit';
 import { INSPECTION_LIMITS } from '../../core/governance/inspection/limits.ts';
 import { type Probe, targetKey } from '../../core/governance/inspection/probes.ts';
 import type { Job } from '../../core/governance/samples.ts';
 import type { GroupKey } from '../../core/primitives/identifiers.ts';
 import { accepted, type Result, refused } from '../../core/primitives/refusal.ts';
-import type { BrokerGroup, MetadataState } from '../../core/state/state.ts';
 import { MasterSession } from '../../redis/streams/master-session.ts';
 import { connectorOf, type JobPorts } from '../job-ports.ts';
 import type { ProbeTask } from '../node-side/inspection.ts';
@@ -17,38 +17,31 @@ import { probeStreams } from './streams-probe.ts';
 
 type Target = Parameters<typeof targetKey>[0] & { run(attempt: Attempt): Promise<Result<unknown>> };
 
-type ProbedState = ProbeTask['state'] & Pick<MetadataState, 'groups'>;
-
-async function stateOf({ node }: JobPorts, { state, groups: keys }: ProbeTask): Promise<ProbedState> {
-  const groups = new Map<GroupKey, BrokerGroup>();
-  for (let at = 0; at < keys.length; at += INSPECTION_LIMITS.groupsPerCopy)
-    for (const group of await node.probedGroups(keys.slice(at, at + INSPECTION_LIMITS.groupsPerCopy)))
-      groups.set(group.key, group);
-  return { ...state, groups };
-}
-
 async function atGroup(
-  { redis, self, clock, openConnection }: JobPorts,
-  state: ProbedState,
+  { redis, self, clock, openConnection, node }: JobPorts,
+  task: ProbeTask,
   key: GroupKey,
   attempt: Attempt,
 ): Promise<Result<unknown>> {
   if (redis === null)
     return refused('brokerUnreachable', `${self} has no \`redis\` section in its configuration.`);
-  // The state was current when the round began. A probe that is over sends nothing more.
+  // A large round takes seconds, so the group is read only now.
+  const group = await node.probedGroup(key);
+  const state = { ...task.state, groups: new Map(group === null ? [] : [[key, group]]) };
+  // The node was current when the round began. A probe that is over sends nothing more.
   const nodeApi = { state: () => state, status: () => ({ node: self }), isCurrent: () => !attempt.isOver };
   const session = await MasterSession.open(redis, { nodeApi, clock, openConnection }, key);
   return session.ok ? probeStreams(session.value, attempt).finally(() => session.value.close()) : session;
 }
 
-const targetsOf = (ports: JobPorts, state: ProbedState, { sets }: ProbeTask): Target[] => [
-  ...[...state.groups.values()].map(
+const targetsOf = (ports: JobPorts, task: ProbeTask): Target[] => [
+  ...task.groups.map(
     ({ key, cluster, name }): Target => ({
       ...{ kind: 'streams', cluster, group: name },
-      run: (attempt) => atGroup(ports, state, key, attempt),
+      run: (attempt) => atGroup(ports, task, key, attempt),
     }),
   ),
-  ...sets.map(
+  ...task.sets.map(
     ({ cluster, group, masterAddress }): Target => ({
       ...{ kind: 'rocketmq', cluster, group },
       run: async (attempt) =>
@@ -93,7 +86,12 @@ export async function runProbes(
       : await node.probeTask(settings.probesAllSets);
   if (!task.ok) return { finding: task, restMs: 0 };
   const { wallMs } = clock.now();
-  const targets = targetsOf(ports, await stateOf(ports, task.value), task.value);
-  const probes = await pLimit(INSPECTION_LIMITS.probesAtOnce).map(targets, (target) => probe(ports, target));
+  const targets = targetsOf(ports, task.value);
+  const { probesAtOnce, spacingMs, spreadMs } = INSPECTION_LIMITS;
+  const apartMs = Math.min(spacingMs, spreadMs / targets.length);
+  const inTurn = pLimit(probesAtOnce);
+  const probes = await Promise.all(
+    targets.map((target, nth) => sleep(nth * apartMs).then(() => inTurn(() => probe(ports, target)))),
+  );
   return { finding: accepted({ kind: 'probes', wallMs, probes }), restMs: 0 };
 }

@@ -31,7 +31,7 @@ export type InspectionPlan = {
 export type ProbeTask = {
   readonly state: Pick<MetadataState, 'tierId' | 'featureLevel'>;
   /** The groups that may be written to. */
-  readonly groups: readonly GroupKey[];
+  readonly groups: readonly Pick<BrokerGroup, 'key' | 'cluster' | 'name'>[];
   readonly sets: readonly {
     readonly cluster: string;
     readonly group: string;
@@ -43,8 +43,8 @@ export type InspectionCalls = {
   inspectionPlan(probesAllSets: boolean): Promise<InspectionPlan>;
   /** Read after a Raft read barrier, so that a node that lags writes to no former master. */
   probeTask(probesAllSets: boolean): Promise<Result<ProbeTask>>;
-  /** The worker fetches the groups of a task in portions, because copying them all would hold the node's thread. */
-  probedGroups(keys: readonly GroupKey[]): readonly BrokerGroup[];
+  /** Null if the group may no longer be written to. */
+  probedGroup(key: GroupKey): BrokerGroup | null;
 };
 
 /** A group without topics is a cache, and is left out. */
@@ -129,7 +129,10 @@ function* planOf(side: NodeSide, probesAllSets: boolean): Steps<InspectionPlan> 
 
 export const inspectionCalls = (side: NodeSide): InspectionCalls => ({
   inspectionPlan: (probesAllSets) => side.inSlices(planOf(side, probesAllSets)),
-  probedGroups: (keys) => keys.flatMap((key) => side.nodeApi.state().groups.get(key) ?? []).filter(mayProbe),
+  probedGroup(key) {
+    const group = side.nodeApi.state().groups.get(key);
+    return group !== undefined && mayProbe(group) ? group : null;
+  },
   async probeTask(probesAllSets) {
     const probed = await side.inSlices(probedSets(side, probesAllSets));
     const current = await side.current(GOVERNANCE_LEVEL);
@@ -138,7 +141,7 @@ export const inspectionCalls = (side: NodeSide): InspectionCalls => ({
     const groups = groupsWithTopics(side).filter(mayProbe);
     return accepted({
       state: { tierId, featureLevel },
-      groups: groups.map(({ key }) => key),
+      groups: groups.map(({ key, cluster, name }) => ({ key, cluster, name })),
       sets: [...namedSets.values()]
         .filter(({ name }) => probed.has(name))
         .map(({ cluster, name, addresses }) => ({

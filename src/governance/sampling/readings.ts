@@ -16,6 +16,12 @@ const { streams: STREAMS, outdatedMs, shortestRestMs } = GOVERNANCE_LIMITS;
 /** Ticks are about a second apart, so a job is started half a tick early to keep its period on average. */
 const EARLY_MS = 500;
 
+/** A quarter above the average rate, so that late samples catch up. */
+const MASTERS_PER_TICK = 1.25 * STREAMS.mastersPerSecond;
+
+/** Every commit may change the plan, and making it costs the node's thread. So a plan is kept this long for each master. */
+const PLAN_MS_PER_MASTER = 10;
+
 function periodOf({ masters, queues }: SamplingPlan): number {
   const count = masters.filter(({ job }) => job.kind === 'queues').length;
   return Math.max(
@@ -40,6 +46,7 @@ export class Readings implements Feature {
   readonly #ports: Omit<FeaturePorts, 'applications'>;
   #plan: SamplingPlan | null = null;
   #revision: string | null = null;
+  #planKeptUntilMs = 0;
   #periodMs: number = STREAMS.periodMs;
   /** When each master was read for the last reading that was taken, by its job's key. */
   #takenMs = new Map<string, number>();
@@ -52,9 +59,11 @@ export class Readings implements Feature {
   async tick(isLeader: boolean): Promise<void> {
     const { node, results, brokers } = this.#ports;
     const revision = await node.samplingRevision();
-    if (this.#plan === null || revision !== this.#revision) {
+    const nowMs = brokers.clock.now().monotonicMs;
+    if (this.#plan === null || (revision !== this.#revision && nowMs >= this.#planKeptUntilMs)) {
       this.#plan = await node.samplingPlan();
       this.#revision = revision;
+      this.#planKeptUntilMs = nowMs + PLAN_MS_PER_MASTER * this.#plan.masters.length;
       this.#periodMs = periodOf(this.#plan);
     }
     if (!isLeader) return;
@@ -64,7 +73,12 @@ export class Readings implements Feature {
         { job: { kind: 'members', cluster }, nodes: [brokers.self] },
         STREAMS.periodMs - EARLY_MS,
       );
-    for (const master of masters) results.keepFresh(master, this.#periodMs - EARLY_MS);
+    // Starting only the most overdue samples in each tick spreads those of many masters over the period.
+    const due = masters
+      .map((master) => ({ master, ageMs: results.outcomeOf(master.job)?.ageMs ?? Number.MAX_SAFE_INTEGER }))
+      .filter(({ master, ageMs }) => ageMs >= this.#periodMs - EARLY_MS && results.mayRefresh(master.job))
+      .sort((one, other) => other.ageMs - one.ageMs);
+    for (const { master } of due.slice(0, MASTERS_PER_TICK)) void results.refresh(master);
   }
 
   /** Returns the readings that have arrived since the last call, at most one for each master. */

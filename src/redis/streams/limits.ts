@@ -40,7 +40,9 @@ export const STREAM_LIMITS = {
   /** How many queues the leader maintains per round, over all masters: this many with traffic, and as many without. */
   queuesPerRound: 2_000,
   /** If more masters than this have topics, the interval between rounds grows in proportion. */
-  mastersPerRound: 200,
+  mastersPerRound: 50,
+  /** The same for the polls of delayed messages, which cost one command each. */
+  pollsPerRound: 200,
   topicsAtOnce: 64,
   /** How many queue changes the leader works on at once; the others take turns. */
   changesAtOnce: 16,

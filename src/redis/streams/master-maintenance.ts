@@ -142,7 +142,7 @@ export class MasterMaintenance {
     const run = async (): Promise<void> => {
       const pauseMs = await (loop === 'round' ? this.#round() : this.#deliverDelayed());
       if (pauseMs === null) this.#parked.add(loop);
-      else this.#repeat(loop, pauseMs * this.#stretch());
+      else this.#repeat(loop, pauseMs * this.#stretch(loop));
     };
     this.#stopTimers.set(
       loop,
@@ -150,8 +150,9 @@ export class MasterMaintenance {
     );
   }
 
-  #stretch(): number {
-    return Math.max(1, this.#shared.carriers() / STREAM_LIMITS.mastersPerRound);
+  #stretch(loop: Loop): number {
+    const { mastersPerRound, pollsPerRound } = STREAM_LIMITS;
+    return Math.max(1, this.#shared.carriers() / (loop === 'round' ? mastersPerRound : pollsPerRound));
   }
 
   #nowMs(): number {
@@ -263,7 +264,7 @@ export class MasterMaintenance {
    */
   #dueTopics(): readonly Topic[] {
     const { shareOf, timing } = this.#shared;
-    const budget = STREAM_LIMITS.queuesPerRound * this.#stretch() * shareOf(this.#key);
+    const budget = STREAM_LIMITS.queuesPerRound * this.#stretch('round') * shareOf(this.#key);
     const withinBudget = (topics: Iterable<Topic>): Topic[] => {
       const taken: Topic[] = [];
       let queues = 0;

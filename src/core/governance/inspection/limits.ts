@@ -7,6 +7,11 @@ export const INSPECTION_LIMITS = {
   /** The pause between two looks for a probe message in a RocketMQ queue. */
   pollMs: 2,
   probesAtOnce: 64,
+  /** Each probe needs a connection of its own. So the pause between two rounds is at least this much for each group. */
+  periodMsPerGroup: 50,
+  /** The probes of a round start this far apart, as long as the last one starts within `spreadMs`. */
+  spacingMs: 15,
+  spreadMs: 15_000,
   /** A round is out of date after this many periods, plus `lateMs`. */
   freshPeriods: 3,
   lateMs: 10_000,
@@ -19,7 +24,5 @@ export const INSPECTION_LIMITS = {
   /** How often the worker asks its node for the broker groups, and records their rates. */
   planEveryMs: 2_000,
   /** A plan looks at every server, so with many groups the interval is this much for each. */
-  planMsPerGroup: 2,
-  /** How many groups one message copies from the node's thread to the worker. */
-  groupsPerCopy: 100,
+  planMsPerGroup: 10,
 } as const;
