@@ -78,7 +78,7 @@ export class AnswerReader {
 
   #readLine(limit: AnswerLimit): Reading | null {
     if (!this.hasUnread()) return UNFINISHED;
-    const type = this.#unread.toString('latin1', 0, 1);
+    const type = String.fromCharCode(this.#unread[0] ?? 0);
     if (!'+-:$*'.includes(type)) return NOT_REDIS;
     const end = this.#unread.indexOf(LINE_END);
     if ((end < 0 ? this.#unread.length : end) > REDIS_LIMITS.answerLineBytes)
@@ -100,9 +100,15 @@ export class AnswerReader {
     return type === '$' ? this.#beginText(number, limit) : this.#beginList(number, limit);
   }
 
-  #beginText(length: number, limit: AnswerLimit): Broken | null {
+  #beginText(length: number, limit: AnswerLimit): Reading | null {
     this.#used.bytes += length + LINE_END_BYTES;
     if (this.#used.bytes > limit.bytes) return tooLong(limit);
+    // Most strings arrive whole, and need no copy.
+    if (this.#unread[length + LINE_END_BYTES - 1] === LINE_FEED) {
+      const text = this.#unread.toString(this.#encoding, 0, length);
+      this.#skip(length + LINE_END_BYTES);
+      return this.#add(text);
+    }
     this.#text = { bytes: Buffer.allocUnsafe(length + LINE_END_BYTES), filled: 0 };
     return null;
   }

@@ -86,7 +86,8 @@ const LONG_ANSWERS: ReadonlyMap<string, AnswerLimit> = new Map<string, AnswerLim
   ['CLIENT LIST', REDIS_LIMITS.clientsAnswer],
 ]);
 
-const limitOf = (command: Command): AnswerLimit => LONG_ANSWERS.get(command.join(' ')) ?? REDIS_LIMITS.answer;
+const limitOf = (command: Command): AnswerLimit =>
+  (command.length === 2 ? LONG_ANSWERS.get(command.join(' ')) : undefined) ?? REDIS_LIMITS.answer;
 
 /** A command's name and subcommand, for error messages. Arguments may hold passwords, so no message contains them. */
 const nameOf = (command: Command): string => {
@@ -94,13 +95,14 @@ const nameOf = (command: Command): string => {
   return /^(ACL|CLIENT|CONFIG|PUBSUB|SENTINEL)$/.test(name) ? `${name} ${subcommand ?? ''}` : name;
 };
 
-/**
- * Resolves with null if the promise takes longer than `timeoutMs`. After a stall of this process timers run before
- * sockets are read, so an answer that has already arrived counts as in time.
- */
+/** After a stall of this process, timers run before sockets are read. An answer that has already arrived counts as in time. */
+const timeoutAfterReads = (timeoutMs: number, timeOut: () => void): NodeJS.Timeout =>
+  setTimeout(() => setImmediate(timeOut), timeoutMs);
+
+/** Resolves with null if the promise takes longer than `timeoutMs`. */
 function within<Value>(promise: Promise<Value>, timeoutMs: number): Promise<Value | null> {
   return new Promise((resolve) => {
-    const timer = setTimeout(() => setImmediate(() => resolve(null)), timeoutMs);
+    const timer = timeoutAfterReads(timeoutMs, () => resolve(null));
     promise.then((value) => {
       clearTimeout(timer);
       resolve(value);
@@ -122,9 +124,12 @@ function connectFailure(error: Error | null, timeoutMs: number): CallFailure {
 type Batch = {
   readonly commands: readonly Command[];
   readonly answers: WholeAnswer[];
-  /** Receives the answers, or the reason why the connection ended before they arrived. */
-  settle(result: readonly WholeAnswer[] | string): void;
+  readonly timeout: NodeJS.Timeout;
+  settle(result: Answer<readonly WholeAnswer[]>): void;
 };
+
+const disconnected = (commands: readonly Command[], why: string): CallFailure =>
+  failure('disconnected', `${nameOf(commands.at(-1) ?? [])}: ${why}`);
 
 /** Pairs the commands on one socket with their answers. */
 class Exchange {
@@ -132,6 +137,7 @@ class Exchange {
   readonly #reader: AnswerReader;
   readonly #limitOf: typeof limitOf;
   readonly #batches: Batch[] = [];
+  #unsent = '';
   #ended: { readonly why: string; readonly isLost: boolean } | null = null;
   #onLost: ((error: string) => void) | null = null;
 
@@ -154,21 +160,33 @@ class Exchange {
   }
 
   close(): void {
+    this.#flush();
     this.#end('closed by this node', false);
   }
 
-  async send(commands: readonly Command[], timeoutMs: number): Promise<Answer<readonly WholeAnswer[]>> {
-    const sent = new Promise<readonly WholeAnswer[] | string>((settle) => {
-      if (this.#ended !== null) return settle(this.#ended.why);
-      this.#batches.push({ commands, answers: [], settle });
-      this.#socket.write(commands.map(encodeCommand).join(''));
+  send(commands: readonly Command[], timeoutMs: number): Promise<Answer<readonly WholeAnswer[]>> {
+    return new Promise((settle) => {
+      if (this.#ended !== null) return settle(disconnected(commands, this.#ended.why));
+      const timeOut = (): void => {
+        if (!this.#batches.includes(batch)) return;
+        settle(failure('silent', `no answer within ${timeoutMs} ms`));
+        this.close();
+      };
+      const batch: Batch = { commands, answers: [], settle, timeout: timeoutAfterReads(timeoutMs, timeOut) };
+      this.#write(commands.map(encodeCommand).join(''), this.#batches.push(batch) > 1);
     });
-    const result = await within(sent, timeoutMs);
-    if (typeof result === 'string')
-      return failure('disconnected', `${nameOf(commands.at(-1) ?? [])}: ${result}`);
-    if (result !== null) return { ok: true, value: result };
-    this.close();
-    return failure('silent', `no answer within ${timeoutMs} ms`);
+  }
+
+  /** An action pipelines dozens of commands. Those after the first share one system call. */
+  #write(text: string, isPipelined: boolean): void {
+    if (isPipelined && this.#unsent === '') process.nextTick(() => this.#flush());
+    this.#unsent += text;
+    if (!isPipelined) this.#flush();
+  }
+
+  #flush(): void {
+    if (this.#unsent !== '' && this.#ended === null) this.#socket.write(this.#unsent);
+    this.#unsent = '';
   }
 
   #read(chunk: Buffer): void {
@@ -180,7 +198,10 @@ class Exchange {
       const reading = this.#reader.next(isQueued ? ONE_LINE : this.#limitOf(commands.at(-1) ?? []));
       if (reading.kind === 'broken') this.#end(reading.why, true);
       if (reading.kind !== 'whole') return;
-      if (answers.push(reading) === commands.length) this.#batches.shift()?.settle(answers);
+      if (answers.push(reading) < commands.length) continue;
+      this.#batches.shift();
+      clearTimeout(batch.timeout);
+      batch.settle({ ok: true, value: answers });
     }
     if (this.#reader.hasUnread()) this.#end('the server sent an answer that was not requested', true);
   }
@@ -189,7 +210,10 @@ class Exchange {
     if (this.#ended !== null) return;
     this.#ended = { why, isLost };
     this.#socket.destroy();
-    for (const batch of this.#batches.splice(0)) batch.settle(why);
+    for (const { commands, timeout, settle } of this.#batches.splice(0)) {
+      clearTimeout(timeout);
+      settle(disconnected(commands, why));
+    }
     if (isLost) this.#onLost?.(why);
   }
 }

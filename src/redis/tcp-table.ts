@@ -2,14 +2,34 @@
 import { readFile } from 'node:fs/promises';
 import type { Socket } from 'node:net';
 
-/** Concurrent callers share one read of the kernel's table. */
-const readings = new Map<string, Promise<string>>();
+/**
+ * Matches both ports, the state "established", the unacknowledged bytes, seven other columns, and the retransmission
+ * timeout.
+ */
+const ROW = /:(\w{4}) \w+:(\w{4}) 01 (\w+):\w+(?: +\S+){7} (\d+)/g;
 
-function readTable(path: string): Promise<string> {
+/** For each pair of a local and a remote port, whether all its connections have delivered every byte. */
+type Table = ReadonlyMap<string, boolean>;
+
+function parseTable(text: string): Table {
+  const table = new Map<string, boolean>();
+  for (const [, local, remote, bytes, timeout] of text.matchAll(ROW)) {
+    const ports = `${local} ${remote}`;
+    // A real kernel never has a timeout of 0. A sandbox that fills the table with zeros proves nothing.
+    table.set(ports, table.get(ports) !== false && bytes === '00000000' && timeout !== '0');
+  }
+  return table;
+}
+
+/** Concurrent callers share one reading of the kernel's table, which has a megabyte with a thousand groups. */
+const readings = new Map<string, Promise<Table>>();
+
+function readTable(path: string): Promise<Table> {
   const reading =
     readings.get(path) ??
     readFile(path, 'latin1')
       .catch(() => '')
+      .then(parseTable)
       .finally(() => readings.delete(path));
   readings.set(path, reading);
   return reading;
@@ -24,10 +44,5 @@ const hexPort = (port: number): string => port.toString(16).toUpperCase().padSta
 export async function isDelivered({ localPort, remotePort, remoteFamily }: Socket): Promise<boolean> {
   if (localPort === undefined || remotePort === undefined) return false;
   const table = await readTable(`/proc/self/net/${remoteFamily === 'IPv6' ? 'tcp6' : 'tcp'}`);
-  // The pattern matches both ports, the state "established", the unacknowledged bytes, seven other columns, and the
-  // retransmission timeout.
-  const row = `:${hexPort(localPort)} \\w+:${hexPort(remotePort)} 01 (\\w+):\\w+(?: +\\S+){7} (\\d+)`;
-  const rows = [...table.matchAll(new RegExp(row, 'g'))];
-  // A real kernel never has a timeout of 0. A sandbox that fills the table with zeros proves nothing.
-  return rows.length > 0 && rows.every(([, bytes, timeout]) => bytes === '00000000' && timeout !== '0');
+  return table.get(`${hexPort(localPort)} ${hexPort(remotePort)}`) === true;
 }
