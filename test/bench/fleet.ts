@@ -6,16 +6,16 @@ import { setTimeout as pause } from 'node:timers/promises';
 import type { Benchmark, Outcome, Progress, Selection, Size } from './benchmark.ts';
 import { type IdcLoss, loseIdcUnderPollux, loseIdcUnderSentinel, type Traffic } from './fleet/idc-loss.ts';
 import { declareTopics, startManaged } from './fleet/managed.ts';
+import { SLOWED } from './fleet/sentinels.ts';
 import { withSitedFarm } from './fleet/sited.ts';
 import { countDisturbances, killMasters, restartHiddenSlaves, type Stage } from './fleet/tier-trials.ts';
 import { median } from './samples.ts';
-import { DOWN_AFTER_MS } from './writing/sentinel-system.ts';
 
 const GOAL_TIMES_ONE = 2;
 /** In the order in which they run. `idc` is last, because its groups do not become whole again. */
 const PARTS = ['quiet', 'kill', 'relay', 'idc'] as const;
 const SIZES = {
-  full: { groups: 1_000, seconds: 600, rounds: 5, calmMs: 10_000, pauseMs: 500, limitMs: 300_000 },
+  full: { groups: 1_000, seconds: 600, rounds: 5, calmMs: 10_000, pauseMs: 2_000, limitMs: 300_000 },
   tiny: { groups: 4, seconds: 2, rounds: 1, calmMs: 1_000, pauseMs: 100, limitMs: 60_000 },
 } as const satisfies Record<Size, unknown>;
 
@@ -124,7 +124,7 @@ function idcResult(
     figure: pollux.lastGroupMs,
     peer,
     unit: 'ms',
-    comparedWith: `three Redis Sentinels, down-after ${DOWN_AFTER_MS} ms${bound}`,
+    comparedWith: `three Redis Sentinels, down-after ${SLOWED.downAfterMs} ms${bound}`,
     met:
       pollux.mastersInIdc === groups &&
       pollux.stalledGroups === 0 &&

@@ -14,10 +14,16 @@ import { type Group, withClient } from './servers.ts';
 
 const RUN_ID_BYTES = 20;
 
+/**
+ * At their default pace, three Sentinels and a thousand model groups fill two cores with pings and hello messages, and
+ * never see all servers up. So several Sentinels get these slower periods. One alone keeps its defaults.
+ */
+export const SLOWED = { downAfterMs: 5_000, pingMs: 2_500, helloMs: 30_000 } as const;
+
 type Place = { readonly machine: Machine; readonly port: number; readonly runId: string };
 
 const groupLines = ({ name, first, servers }: Group, others: readonly Place[]): string[] => [
-  ...monitorLines(name, first.address),
+  ...monitorLines(name, first.address, others.length > 0 ? SLOWED.downAfterMs : undefined),
   ...servers.slice(1).map(({ address }) => `sentinel known-replica ${name} ${address.replace(':', ' ')}`),
   ...others.map(
     ({ machine, port, runId }) => `sentinel known-sentinel ${name} ${machine.address} ${port} ${runId}`,
@@ -51,6 +57,15 @@ export async function startSentinels(
       ];
       const sentinel = await startRedis({ sentinel: true, config, machine: place.machine, port: place.port });
       await withClient(sentinel.address, async (client) => {
+        if (others.length > 0)
+          await client.call(
+            'SENTINEL',
+            'DEBUG',
+            'ping-period',
+            SLOWED.pingMs,
+            'publish-period',
+            SLOWED.helloMs,
+          );
         // A slow start with many groups puts a Sentinel into TILT mode, in which it does not act for 30 s.
         await eventually('a Sentinel is out of TILT mode', async () =>
           (await client.info('sentinel')).includes('sentinel_tilt:0'),
