@@ -75,6 +75,7 @@ const SECTIONS: Readonly<Record<string, Partial<Record<Limit, string>>>> = {
     passwordsPerUser: 'passwords of one user',
     longestKeepOldMs: 'time for which a former password stays valid',
     serverSettingsAtOnce: 'Redis settings changed in one request',
+    failoversAtOnce: 'concurrent automatic failovers; further ones wait',
     resyncsAtOnce: 'concurrent full resyncs of returning servers, in the whole tier',
     longestDetectionMs: 'detection time',
     longestBusyTimeoutMs: 'busy timeout',

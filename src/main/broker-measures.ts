@@ -25,6 +25,7 @@ export const measuredDrivers = (
 function measured(driver: DriverPort, observed: (observation: Observation) => void): DriverPort {
   return {
     watch: (targets) => driver.watch(targets),
+    watchMore: (targets) => driver.watchMore?.(targets),
     pace: (paces) => driver.pace?.(paces),
     onObservation: (handler) =>
       driver.onObservation((observation) => {

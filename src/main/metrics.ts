@@ -213,8 +213,8 @@ function moveMeasures(
       if (event.type !== 'groupPhase') return;
       const leads = nodeApi.status().role === 'leader';
       const { history } = nodeApi.state();
-      const kept = new Set(history.map(({ id }) => id));
-      counted = new Set([...counted].filter((id) => kept.has(id)));
+      if (counted.size >= 2 * LIMITS.historyRecords)
+        counted = new Set(history.map(({ id }) => id).filter((id) => counted.has(id)));
       for (const record of history) {
         if (record.group !== event.group || record.outcome === 'running' || isNote(record)) continue;
         if (counted.has(record.id) || (record.steps.at(-1)?.wallMs ?? 0) < startedWallMs) continue;
@@ -462,9 +462,7 @@ function* setEvidence(measures: Measures, nodeApi: NodeApi): Steps<void> {
   measures.clear('pollux_replica_evidence_age_seconds');
   for (const group of [...nodeApi.state().groups.keys()]) {
     yield VALUE_WORK_BYTES;
-    for (const { replica, observer, answerMs, ageMs, standing, outcome } of nodeApi.evidence(
-      group,
-    )) {
+    for (const { replica, observer, answerMs, ageMs, standing, outcome } of nodeApi.evidence(group)) {
       const labels = { group, replica, vantage: observer };
       measures.set('pollux_replica_evidence_age_seconds', labels, ageMs / 1_000);
       if (answerMs !== null) measures.set('pollux_replica_answer_seconds', labels, answerMs / 1_000);

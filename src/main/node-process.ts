@@ -21,6 +21,7 @@ import { seededRandom } from '../core/primitives/seeded-random.ts';
 import type { RestoredLog } from '../core/raft/types.ts';
 import type { BrokerKind, MetadataState } from '../core/state/state.ts';
 import { HttpBrokers } from '../http/brokers/http-brokers.ts';
+import { BackgroundTimers } from '../platform/background-timers.ts';
 import { startStallWatch, systemClock, systemTimers } from '../platform/clock.ts';
 import { openDiskLog } from '../platform/disk-log/disk-log.ts';
 import { openTailArchive } from '../platform/disk-log/tail-archive.ts';
@@ -252,13 +253,22 @@ function scheduleBackups(
   return [new BackupSchedule({ ...backups, directory: resolve(directory, backups.directory) }, ports)];
 }
 
+/** Probes at a slow pace and the maintenance of Streams share one queue, as they share the thread. */
+const backgroundTimers = new BackgroundTimers(systemTimers);
+
 /** Starts the background maintenance of Redis Streams. Returns an empty list on a node without Redis settings. */
 function keepStreams(
   configuration: Configuration,
   { runtime, clock, logger, secret }: Parameters<typeof openListeners>[1],
 ): readonly ReturnType<typeof startStreamMaintenance>[] {
   const settings = redisSettingsOf(configuration, secret);
-  const ports = { nodeApi: runtime.nodeApi(), clock, logger, timers: systemTimers, openConnection };
+  const ports = {
+    nodeApi: runtime.nodeApi(),
+    clock,
+    logger,
+    timers: backgroundTimers,
+    openConnection,
+  };
   return settings === null ? [] : [startStreamMaintenance(settings, ports)];
 }
 
@@ -277,7 +287,7 @@ function openBrokers(
   const heartbeats = new HttpBrokers(ports);
   const drivers = new Map<BrokerKind, DriverPort>([['http', heartbeats]]);
   const redis = redisSettingsOf(configuration, secret, parts.logger);
-  if (redis !== null) drivers.set('redis', createRedisDriver(redis, ports));
+  if (redis !== null) drivers.set('redis', createRedisDriver(redis, { ...ports, backgroundTimers }));
   const access = brokerAccessOf(configuration, secret, parts.logger);
   const rocketmq = new BrokerClient({
     ...ports,

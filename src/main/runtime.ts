@@ -27,6 +27,7 @@ import { freeSoon } from '../platform/garbage-collection.ts';
 
 /** The interval of the loop's `tick` input. */
 const TICK_INTERVAL_MS = 10;
+const LATE_TICK_MS = 50;
 
 export type HeartbeatReceiver = {
   /** Records the broker's heartbeat as this node's evidence. */
@@ -81,6 +82,7 @@ export class Runtime {
   readonly #appliedListeners = new Set<() => void>();
   #nextRequestId = 1;
   #ticker: NodeJS.Timeout | null = null;
+  #tickedMs = 0;
   #stage: Stage = 'still';
   #onFounded: ((members: MetadataState['members']) => void) | null = null;
 
@@ -97,7 +99,7 @@ export class Runtime {
     for (const driver of this.#ports.drivers.values()) {
       driver.onObservation((observation) => this.input({ kind: 'observed', observation }));
     }
-    this.#ticker = setInterval(() => this.input({ kind: 'tick' }), TICK_INTERVAL_MS);
+    this.#ticker = setInterval(() => this.#tick(), TICK_INTERVAL_MS);
     // Apply the log before the first tick. With only the snapshot, probes could send passwords that were
     // revoked since.
     this.input({ kind: 'settle' });
@@ -133,6 +135,17 @@ export class Runtime {
   stop(): void {
     this.#stage = 'stopped';
     this.#end('This node is stopping; ');
+  }
+
+  /**
+   * Node runs timers before it reads sockets. A late tick therefore waits for the reads, or Raft would take its peers for
+   * silent while their messages are waiting in this process.
+   */
+  #tick(): void {
+    const isLate = performance.now() - this.#tickedMs > LATE_TICK_MS;
+    this.#tickedMs = performance.now();
+    if (isLate) setImmediate(() => this.input({ kind: 'tick' }));
+    else this.input({ kind: 'tick' });
   }
 
   #hearPeers(): void {
@@ -274,6 +287,9 @@ export class Runtime {
       case 'watch':
         for (const [kind, driver] of drivers)
           driver.watch(effect.targets.filter((target) => target.kind === kind));
+        return;
+      case 'watchMore':
+        drivers.get('redis')?.watchMore?.(effect.targets);
         return;
       case 'pace':
         for (const driver of drivers.values()) driver.pace?.(effect.paces);

@@ -6,9 +6,11 @@ import { getHeapStatistics } from 'node:v8';
 import { Worker } from 'node:worker_threads';
 import { setEngineFlag } from './engine-flags.ts';
 
-const GROWING_PERCENT = { readsMuch: 250, holdsMuch: 20 } as const;
+const GROWING_PERCENT = { readsMuch: 250, holdsSome: 60, holdsMuch: 20 } as const;
 /** Above this size of heap and buffers together, the heap may grow only by `GROWING_PERCENT.holdsMuch`. */
 const HOLDS_MUCH_BYTES = 192 * 1024 * 1024;
+/** The same for `holdsSome`. The probe results of some hundred groups take this much, and soon become garbage. */
+const HOLDS_SOME_BYTES = 80 * 1024 * 1024;
 const WORTH_A_THREAD_BYTES = 32 * 1024 * 1024;
 const LOOK_INTERVAL_MS = 500;
 /** The value of `--heap-growing-percent` that leaves the choice to V8. */
@@ -19,7 +21,8 @@ let growingPercent: number = ENGINE_DEFAULT;
 
 function tune(): void {
   const { used_heap_size, external_memory } = getHeapStatistics();
-  const ofSmallHeap = readsMuch ? GROWING_PERCENT.readsMuch : ENGINE_DEFAULT;
+  const usual = used_heap_size > HOLDS_SOME_BYTES ? GROWING_PERCENT.holdsSome : ENGINE_DEFAULT;
+  const ofSmallHeap = readsMuch ? GROWING_PERCENT.readsMuch : usual;
   const wanted =
     used_heap_size + external_memory > HOLDS_MUCH_BYTES ? GROWING_PERCENT.holdsMuch : ofSmallHeap;
   if (wanted === growingPercent) return;

@@ -62,11 +62,10 @@ export class MetricSeries {
   observe(labels: Labels, value: number): void {
     const key = this.#textOf(labels);
     this.#add(key, value);
-    const before = this.#counts.get(key);
-    this.#counts.set(
-      key,
-      this.#bounds.map((bound, at) => (before?.[at] ?? 0) + Number(value <= bound)),
-    );
+    const counts = this.#counts.get(key) ?? this.#bounds.map(() => 0);
+    this.#counts.set(key, counts);
+    for (let at = counts.length - 1; value <= (this.#bounds[at] ?? -Infinity); at -= 1)
+      counts[at] = (counts[at] ?? 0) + 1;
   }
 
   forget(labels: Labels): void {

@@ -41,6 +41,8 @@ type Probe = {
   readonly address: string;
   readonly recentAnswerMs: number;
   readonly isInDoubt: boolean;
+  /** Further time before the probe counts as overdue. */
+  readonly graceMs: number;
   /** The established connection that carries the probe, if there is one. */
   readonly connection: Connection | null;
 };
@@ -53,7 +55,7 @@ type Ports = {
 
 /** The prober reports the start and the outcome of each probe of one server here. */
 export type HostWatch = {
-  probing(connection: Connection | null, isInDoubt?: boolean): void;
+  probing(connection: Connection | null, isInDoubt?: boolean, graceMs?: number): void;
   probed(outcome: ProbeOutcome): void;
   /** The same for a light probe that was answered. */
   answered(answerMs: number): void;
@@ -89,9 +91,13 @@ export class HostChecks {
     };
     return {
       stop,
-      probing: (connection, isInDoubt = false) => {
+      probing: (connection, isInDoubt = false, graceMs = 0) => {
         if (recentAnswerMs !== null)
-          cancel ??= this.#whenOverdue({ address, recentAnswerMs, connection, isInDoubt }, overdue, checked);
+          cancel ??= this.#whenOverdue(
+            { address, recentAnswerMs, connection, isInDoubt, graceMs },
+            overdue,
+            checked,
+          );
       },
       answered: (answerMs) => {
         stop();
@@ -115,7 +121,8 @@ export class HostChecks {
   ): () => void {
     const { clock, timers } = this.#ports;
     const allowanceMs = Math.min(LONGEST_ALLOWANCE_MS, Math.round(2 * probe.recentAnswerMs));
-    const overdueMs = (probe.isInDoubt ? OVERDUE_IN_DOUBT_MS : OVERDUE_MS) + allowanceMs;
+    const overdueMs =
+      (probe.isInDoubt ? OVERDUE_IN_DOUBT_MS : OVERDUE_MS) + Math.max(allowanceMs, probe.graceMs);
     const askedMs = clock.now().monotonicMs;
     const waitedMs = (): number => clock.now().monotonicMs - askedMs;
     const check = (): void => {

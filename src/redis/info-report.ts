@@ -14,7 +14,8 @@ export type InfoFields = ReadonlyMap<string, string>;
 
 /** The sections that a report needs, in one command. */
 export const REPORT_SECTIONS = ['server', 'replication', 'persistence', 'keyspace'] as const;
-export const REPORT_COMMAND: readonly string[] = ['INFO', ...REPORT_SECTIONS];
+/** A probe also reads the error counters, because nothing else shows that a master refuses writes at `maxmemory`. */
+export const REPORT_COMMAND: readonly string[] = ['INFO', ...REPORT_SECTIONS, 'errorstats'];
 
 export function parseInfo(text: string): InfoFields {
   const fields = new Map<string, string>();
@@ -25,6 +26,39 @@ export function parseInfo(text: string): InfoFields {
   }
   return fields;
 }
+
+/** Patterns for the names of all fields that a probe reads. */
+const PROBED_FIELDS = [
+  ...['(?:redis|valkey)_version', 'run_id', 'server_time_usec', 'config_file', '(?:async_)?loading'],
+  'rdb_(?:saves|last_save_time|changes_since_last_save|last_bgsave_status)',
+  'aof_(?:enabled|current_size|buffer_length|base_size|rewrite_in_progress|rewrite_scheduled|last_write_status)',
+  ...['role', 'master_\\w+', 'slave_(?:repl_offset|priority)', 'replica_announced', 'connected_slaves'],
+  ...[
+    'min_slaves_good_slaves',
+    'second_repl_offset',
+    'repl_backlog_(?:active|histlen)',
+    'errorstat_OOM',
+    'db\\d+',
+  ],
+];
+const PROBED_LINE = new RegExp(`\\n(${PROBED_FIELDS.join('|')}):([^\\r\\n]*)`, 'g');
+
+/** Like `parseInfo`, for only the third of the fields that a probe reads. Parsing is the largest cost of a probe. */
+export function parseProbedInfo(text: string): InfoFields {
+  const fields = new Map<string, string>();
+  const lines = text.startsWith('#') ? text : `\n${text}`;
+  PROBED_LINE.lastIndex = 0;
+  for (let count = 0; count < REDIS_LIMITS.infoLines; count += 1) {
+    const match = PROBED_LINE.exec(lines);
+    if (match === null) break;
+    if (match[0].length <= REDIS_LIMITS.infoLineCharacters) fields.set(match[1] ?? '', match[2] ?? '');
+  }
+  return fields;
+}
+
+/** A counter of the sections `commandstats` and `errorstats`, which leave out those that are 0. */
+export const counterField = (fields: InfoFields, name: string): number =>
+  Number(/^(?:calls|count)=(\d{1,15})/.exec(fields.get(name) ?? '')?.[1] ?? 0);
 
 export function integerField(fields: InfoFields, name: string): bigint | null {
   const text = fields.get(name);
@@ -76,17 +110,26 @@ export const hasBacklog = (fields: InfoFields): boolean => isSet(fields, 'repl_b
  * True if the report fits the limits of peer messages and of the log. The answer may come from a program that
  * is not Redis, and a value outside those limits would break the connections between the nodes.
  */
-const isSound = ({ incarnation, lineage, secondLineage, follows, ...numbers }: ServerReport): boolean =>
-  [incarnation, lineage, secondLineage ?? '', follows?.address ?? ''].every(
-    (word) => word.length <= LIMITS.opaqueCharacters,
-  ) &&
-  [numbers.offset, numbers.secondOffset].every((offset) => offset >= 0n && offset <= LARGEST_OFFSET) &&
-  [numbers.connectedSlaves, follows?.lastReceivedSecondsAgo ?? 0].every(Number.isSafeInteger) &&
-  numbers.connectedSlaves >= 0;
+function isSound(report: ServerReport): boolean {
+  const { incarnation, lineage, secondLineage, follows, offset, secondOffset, connectedSlaves } = report;
+  return (
+    [incarnation, lineage, secondLineage ?? '', follows?.address ?? ''].every(
+      (word) => word.length <= LIMITS.opaqueCharacters,
+    ) &&
+    [offset, secondOffset].every((bytes) => bytes >= 0n && bytes <= LARGEST_OFFSET) &&
+    [connectedSlaves, follows?.lastReceivedSecondsAgo ?? 0].every(Number.isSafeInteger) &&
+    connectedSlaves >= 0
+  );
+}
 
 function goodSlaves(fields: InfoFields): Pick<ServerReport, 'goodSlaves'> {
   const count = Number(fields.get('min_slaves_good_slaves'));
   return Number.isSafeInteger(count) && count >= 0 ? { goodSlaves: count } : {};
+}
+
+function refusedWrites(fields: InfoFields): Pick<ServerReport, 'outOfMemoryErrors'> {
+  const outOfMemoryErrors = counterField(fields, 'errorstat_OOM');
+  return outOfMemoryErrors === 0 ? {} : { outOfMemoryErrors };
 }
 
 /** Redis counts in signed 64 bits. */
@@ -158,11 +201,13 @@ export function serverReport(fields: InfoFields): ServerReport | null {
     offset,
     follows: role === 'slave' ? follows(fields) : null,
     connectedSlaves: Number(integerField(fields, 'connected_slaves') ?? 0n),
-    ...(role === 'master' ? goodSlaves(fields) : {}),
     epoch: null,
-    ...traitsOf(fields),
   };
-  return isSound(report) ? { ...report, ...holdings(fields, report), ...disk(fields) } : null;
+  if (!isSound(report)) return null;
+  const ofRole =
+    role === 'master' ? { ...goodSlaves(fields), ...refusedWrites(fields) } : holdings(fields, report);
+  // Spreading the report would copy it on a slow path of V8, for each of hundreds of probes a second.
+  return Object.assign(report, ofRole, traitsOf(fields), disk(fields));
 }
 
 /**

@@ -40,7 +40,7 @@ export const REDIS_LIMITS = {
    * After this idle time, a control connection logs in as the probe user again. Its socket stays open as a spare
    * connection. The time is longer than the interval between periodic checks, so a failover finds the leader logged in.
    */
-  handIdleMs: 900_000,
+  handIdleMs: 3_600_000,
   /**
    * Interval between pings on the spare (standing) connection to a server. They keep the server's `timeout` and
    * firewalls from closing it. With many servers the interval grows, up to the longest.

@@ -4,6 +4,7 @@
  */
 import type { GroupPace } from '../core/context/effects.ts';
 import type { GroupKey } from '../core/primitives/identifiers.ts';
+import { LIMITS } from '../core/primitives/limits.ts';
 import { RateLimit } from '../core/primitives/rate-limit.ts';
 
 /** Probes per second, over all groups. */
@@ -11,10 +12,10 @@ const BUDGETS = {
   /** Full probes of servers under close watch. The budget shrinks towards the least while the node is overloaded. */
   close: { most: 1_200, least: 200 },
   /** The leader's full and light probes of steady masters. */
-  masters: 250,
-  light: 2_000,
+  masters: 100,
+  light: 1_000,
   /** Full probes of the other steady servers. */
-  others: 40,
+  others: 24,
   /** Groups whose slaves the leader pings because they owe an acknowledgement. */
   slavePings: 200,
 } as const;
@@ -25,13 +26,22 @@ const BUDGETS = {
  */
 const OVERLOAD = { lateMs: 40, periodMs: 250, step: 50 } as const;
 /** No budget makes the interval between full probes longer than `longest`. */
-const STEADY_MS = { shortest: 1_000, longest: 5_000 } as const;
+const STEADY_MS = { shortest: 1_000, longest: 10_000 } as const;
+const LONGEST_CLOSE_MS = 5_000;
+/**
+ * With many groups, some answer is late all the time, and each would begin a close watch. So each group beyond
+ * `groupsOfSmallTier` gives the probes of a slow pace a millisecond more before they count as overdue, up to this limit.
+ */
+const LONGEST_GRACE_MS = 250;
 /** A steady master gets this many light probes within its group's detection time. */
 const LIGHT_PROBES_PER_DETECTION = 4;
 /** The most steady masters whose offset is sampled at every probe interval, which the fastest detection needs. */
 const QUICK_MASTERS = 100;
-/** The groups that are probed in one wake-up. Waking the thread costs more than a probe does. */
-const GROUPS_PER_BATCH = 40;
+/**
+ * The groups that are probed in one wake-up, because waking the thread costs more than a probe does. With many groups the
+ * thread is awake anyway, and a failover should not wait behind a large batch.
+ */
+const GROUPS_PER_BATCH = { first: 40, further: 10 } as const;
 /** Multiples of the golden ratio spread any number of batches evenly over an interval. */
 const BATCH_SPACING = 0.618_034;
 
@@ -63,7 +73,11 @@ export class ProbePaces {
   addServer(key: GroupKey): PacedGroup {
     let group = this.#groups.get(key);
     if (group === undefined) {
-      const phase = (Math.floor(this.#groupsSeen / GROUPS_PER_BATCH) * BATCH_SPACING) % 1;
+      const batch = Math.max(
+        0,
+        1 + Math.floor((this.#groupsSeen - GROUPS_PER_BATCH.first) / GROUPS_PER_BATCH.further),
+      );
+      const phase = (batch * BATCH_SPACING) % 1;
       this.#groupsSeen += 1;
       group = { key, phase, steady: null, servers: 0 };
       this.#groups.set(key, group);
@@ -92,7 +106,7 @@ export class ProbePaces {
     // Whole multiples keep the batches in step while the number of servers changes.
     return (
       this.#probeIntervalMs *
-      Math.max(1, Math.ceil(Math.min(STEADY_MS.longest, budgetedMs) / this.#probeIntervalMs))
+      Math.max(1, Math.ceil(Math.min(LONGEST_CLOSE_MS, budgetedMs) / this.#probeIntervalMs))
     );
   }
 
@@ -132,6 +146,16 @@ export class ProbePaces {
       (group.steady?.detectionMs ?? 0) / LIGHT_PROBES_PER_DETECTION,
     );
     return Math.max(this.#probeIntervalMs, Math.round(wantedMs), spreadMs(this.#groups.size, BUDGETS.light));
+  }
+
+  isLarge(): boolean {
+    return this.#groups.size > LIMITS.groupsOfSmallTier;
+  }
+
+  /** The masters that are sampled at every probe interval get no grace, because their loss is judged the soonest. */
+  graceMs(group: PacedGroup): number {
+    if (this.#quick.has(group)) return 0;
+    return Math.min(LONGEST_GRACE_MS, Math.max(0, this.#groups.size - LIMITS.groupsOfSmallTier));
   }
 
   #count(group: PacedGroup, servers: number): void {

@@ -8,7 +8,7 @@ import { type AccountsVersion, OWN_ACCOUNTS, SHARED_ACCOUNTS } from '../core/sta
 import { derivePassword, KEEPER_USER, PROBE_USER } from './access-rules.ts';
 import type { Connection, ConnectionSettings, Credentials, OpenConnection } from './connections.ts';
 import { ownerLogin } from './control-connection.ts';
-import { detached, failedFile, parseInfo, REPORT_COMMAND, serverReport } from './info-report.ts';
+import { detached, failedFile, parseProbedInfo, REPORT_COMMAND, serverReport } from './info-report.ts';
 import { type CallFailure, isAuthenticationError } from './outcome.ts';
 import { nameProbe } from './tier-mark.ts';
 
@@ -45,7 +45,7 @@ export async function ask(connection: Connection, timeoutMs: number, clock: Cloc
   const answer = await connection.call(REPORT_COMMAND, timeoutMs);
   const answerMs = clock.now().monotonicMs - askedMs;
   if (!answer.ok) return { outcome: outcomeOf(answer, answerMs) };
-  const fields = parseInfo(String(answer.value));
+  const fields = parseProbedInfo(String(answer.value));
   const report = serverReport(fields);
   if (report === null)
     return { outcome: { kind: 'answeredError', answerMs, error: 'INFO is not that of a master or a slave' } };
@@ -73,7 +73,8 @@ function movingToProbeUser(connection: Connection, { username, password }: Login
   return {
     ...connection,
     call: (command, timeoutMs) => {
-      if (login === 'due' && unanswered === 0) {
+      if (login === 'done') return connection.call(command, timeoutMs);
+      if (unanswered === 0) {
         // The probe has the shorter timeout, so a silent server shows as a probe timeout, not as a closed
         // connection.
         void connection.call(['AUTH', username, password], 2 * timeoutMs).then(({ ok }) => {

@@ -33,16 +33,22 @@ export class Prober {
   }
 
   watch(targets: readonly WatchTarget[]): void {
-    const wanted = new Map(targets.map((target) => [replicaKey(target), target]));
-    for (const [key, watcher] of this.#watchers) {
-      const target = wanted.get(key);
+    const wanted = new Set(targets.map(replicaKey));
+    for (const [key, watcher] of this.#watchers) if (!wanted.has(key)) this.#forget(key, watcher);
+    this.watchMore(targets);
+  }
+
+  watchMore(targets: readonly WatchTarget[]): void {
+    for (const target of targets) {
+      const watcher = this.#watchers.get(replicaKey(target));
+      if (watcher === undefined) continue;
       const { address, watchOnly } = watcher.target;
-      if (target?.address === address && target.watchOnly === watchOnly) watcher.target = target;
-      else this.#forget(key, watcher);
+      if (target.address === address && target.watchOnly === watchOnly) watcher.target = target;
+      else this.#forget(replicaKey(target), watcher);
     }
-    const added = [...wanted]
-      .filter(([key]) => !this.#watchers.has(key))
-      .map(([key, target]) => this.#add(key, target));
+    const added = targets
+      .filter((target) => !this.#watchers.has(replicaKey(target)))
+      .map((target) => this.#add(replicaKey(target), target));
     // Only now is it known whether the new servers exceed the budget.
     for (const watcher of added) watcher.begin();
   }
@@ -50,12 +56,15 @@ export class Prober {
   pace(paces: readonly GroupPace[]): void {
     for (const pace of paces) this.#all.paces.set(pace);
     for (const { group, steady } of paces)
-      if (steady === null) for (const watcher of this.#ofGroup(group)) watcher.begin();
+      for (const watcher of this.#ofGroup(group)) {
+        if (steady === null) watcher.begin();
+        else if (steady.master === watcher.target.replica) watcher.beginLightProbes();
+      }
   }
 
   /** Call this when an action has changed a server. */
-  changed(ref: ReplicaRef): void {
-    this.#watchers.get(replicaKey(ref))?.changed();
+  changed(ref: ReplicaRef, isAttached: boolean): void {
+    this.#watchers.get(replicaKey(ref))?.changed(isAttached);
   }
 
   async probeFresh(target: ControlTarget, timeoutMs: number): Promise<Observation> {

@@ -4,7 +4,7 @@
  */
 
 import type { ConnectionOptions } from 'node:tls';
-import type { ClockPort, DriverPort, TailPort, TimerPort } from '../core/node/ports.ts';
+import type { BackgroundTimerPort, ClockPort, DriverPort, TailPort, TimerPort } from '../core/node/ports.ts';
 import { unreachable } from '../core/primitives/assert.ts';
 import type { ReplicaId } from '../core/primitives/identifiers.ts';
 import {
@@ -71,6 +71,8 @@ export type DriverLogger = {
 export type RedisDriverPorts = {
   readonly clock: ClockPort;
   readonly timers: TimerPort;
+  /** The timers of probes at a slow pace. The default is `timers`. */
+  readonly backgroundTimers?: BackgroundTimerPort;
   readonly logger: DriverLogger;
   /** Opens connections to servers. The default uses real sockets; the simulator passes its own. */
   readonly openConnection?: OpenConnection;
@@ -317,7 +319,7 @@ export function createRedisDriver(options: RedisDriverOptions, ports: RedisDrive
       probeIntervalMs: options.probeIntervalMs ?? DEFAULTS.probeIntervalMs,
       probeTimeoutMs: options.probeTimeoutMs ?? DEFAULTS.probeTimeoutMs,
     },
-    { clock, timers, openConnection: access.openForProbe, onReconnected: sessions.test },
+    { ...ports, openConnection: access.openForProbe, onReconnected: sessions.test },
   );
 
   const run = async (request: ControlRequest): Promise<ControlOutcome> => {
@@ -347,7 +349,8 @@ export function createRedisDriver(options: RedisDriverOptions, ports: RedisDrive
     const outcome = await (target.isVisit ? performAsVisitor : performWithIdentity)(context, action, prober);
     const tookMs = clock.now().monotonicMs - startedMs;
     logOutcome(ports.logger, request, outcome, tookMs);
-    if (outcome.kind === 'done' && action.kind !== 'upkeep') prober.changed(request.target);
+    if (outcome.kind === 'done' && action.kind !== 'upkeep')
+      prober.changed(request.target, action.kind === 'attach');
     return outcome;
   };
 
@@ -358,6 +361,10 @@ export function createRedisDriver(options: RedisDriverOptions, ports: RedisDrive
       const servers = targets.filter((target) => target.kind === 'redis');
       access.watch(servers);
       prober.watch(servers);
+    },
+    watchMore: (targets) => {
+      access.watchMore(targets);
+      prober.watchMore(targets);
     },
     pace: (paces) => prober.pace(paces),
     onObservation: (handler) => prober.onObservation((observation) => handler(access.observed(observation))),

@@ -73,17 +73,22 @@ export class ServerAccess {
     const former = this.#byReplica;
     this.#byReplica = new Map();
     this.#byAddress = new Map();
-    for (const target of targets) {
-      const known = former.get(replicaKey(target));
-      const server: Server =
-        known?.target.address === target.address
-          ? Object.assign(known, { target })
-          : { target, incarnation: null, standing: null, failed: null, dialDueMs: 0 };
-      this.#byReplica.set(replicaKey(target), server);
-      this.#byAddress.set(target.address, server);
-    }
+    for (const target of targets) this.#add(target, former.get(replicaKey(target)));
     for (const server of former.values())
       if (this.#byAddress.get(server.target.address) !== server) giveUpPlace(server);
+  }
+
+  watchMore(targets: readonly WatchTarget[]): void {
+    for (const target of targets) this.#add(target, this.#byReplica.get(replicaKey(target)));
+  }
+
+  #add(target: WatchTarget, known: Server | undefined): void {
+    const server: Server =
+      known?.target.address === target.address
+        ? Object.assign(known, { target })
+        : { target, incarnation: null, standing: null, failed: null, dialDueMs: 0 };
+    this.#byReplica.set(replicaKey(target), server);
+    this.#byAddress.set(target.address, server);
   }
 
   /** Opens a new connection, and records the reason if the attempt fails. */

@@ -9,7 +9,7 @@
 
 import type { WatchTarget } from '../core/context/effects.ts';
 import type { Observation, ProbeOutcome, ProbePace, ReplicaRef } from '../core/detection/evidence.ts';
-import type { TimerPort } from '../core/node/ports.ts';
+import type { BackgroundTimerPort, TimerPort } from '../core/node/ports.ts';
 import type { Command, Connection } from './connections.ts';
 import type { DialQueue } from './dial-queue.ts';
 import type { HostChecks, HostWatch } from './host-check.ts';
@@ -31,6 +31,7 @@ export type WatcherSettings = ProbeSettings & {
 
 export type WatcherPorts = ProbePorts & {
   readonly timers: TimerPort;
+  readonly backgroundTimers?: BackgroundTimerPort;
   /**
    * Called when a probe has reconnected. The cause, a firewall for example, may also have broken this node's
    * other connections to the server.
@@ -107,14 +108,35 @@ export class ServerWatcher {
     if (isFirst || !this.#all.paces.isOverBudget()) this.#askAtOnce();
   }
 
+  /** The server is a steady group's master from now on. Its first light probe must not wait for a timer of a slower pace. */
+  beginLightProbes(): void {
+    if (!this.#isSlow()) return;
+    this.#stopTimer?.();
+    this.#schedule(this.#nowMs());
+    this.#fullDueMs = nextBatchMs(this.#group, this.#intervalMs, this.#nowMs());
+  }
+
   /** Probes ahead of schedule, unless the last answer already showed that the server has lost its master. */
   look(): void {
     if (!this.#hasLostMaster) this.#askAtOnce();
   }
 
   /** An action has changed the server. The rules expect a probe to show that within `probeIntervalMs`. */
-  changed(): void {
-    if (this.#isSlow()) this.#askAtOnce();
+  changed(isAttached: boolean): void {
+    if (!this.#isSlow()) return;
+    if (isAttached) this.#awaitLink(this.#all.settings.probeIntervalMs);
+    else this.#askAtOnce();
+  }
+
+  /** Probes with exponential backoff until the slave's link is up, or the periodic probes come sooner. */
+  #awaitLink(pauseMs: number): void {
+    this.#askAtOnce();
+    if (pauseMs >= this.#intervalMs) return;
+    this.#all.ports.timers.after(pauseMs, () => {
+      if (this.#hasLostMaster) this.#awaitLink(2 * pauseMs);
+      // Sentinel clients are told of a new master once its own report shows its slaves.
+      else for (const other of this.#all.othersOf(this)) if (other.#connection !== null) other.#ask(null);
+    });
   }
 
   stop(): void {
@@ -149,7 +171,9 @@ export class ServerWatcher {
     const dueMs = this.#isSlow()
       ? nextBatchMs(this.#group, stepMs, Math.max(nowMs, afterMs))
       : nowMs + stepMs;
-    this.#stopTimer = ports.timers.after(Math.round(dueMs - nowMs), () => this.#onTimer(dueMs));
+    // Only a result that holds does not age while the next probe is late.
+    const timers = (this.#isSlow() && this.#resultHolds && ports.backgroundTimers) || ports.timers;
+    this.#stopTimer = timers.after(Math.round(dueMs - nowMs), () => this.#onTimer(dueMs));
     return dueMs;
   }
 
@@ -184,7 +208,8 @@ export class ServerWatcher {
   async #send(light: Command | null): Promise<void> {
     const connection = this.#connection;
     this.#isAsking = true;
-    this.#host.probing(connection, this.#resultHolds && !this.#isSlow());
+    const graceMs = this.#isSlow() ? this.#all.paces.graceMs(this.#group) : 0;
+    this.#host.probing(connection, this.#resultHolds && !this.#isSlow(), graceMs);
     if (connection === null) await this.#probeFresh();
     else await (light === null ? this.#probeEstablished(connection) : this.#probeLightly(connection, light));
     this.#isAsking = false;
@@ -257,6 +282,7 @@ export class ServerWatcher {
   #lost(connection: Connection, error: string): void {
     if (this.#isStopped || this.#connection !== connection) return;
     this.#connection = null;
+    if (this.#all.paces.isLarge()) this.#all.ports.backgroundTimers?.suspend();
     this.#observe(false, { kind: 'disconnected', error });
     this.#askAtOnce();
     for (const delayMs of LOOKS_AFTER_MS)

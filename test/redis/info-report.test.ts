@@ -2,7 +2,15 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
 import { LIMITS } from '../../src/core/primitives/limits.ts';
-import { countKeys, hasBacklog, majorVersion, parseInfo, serverReport } from '../../src/redis/info-report.ts';
+import {
+  countKeys,
+  failedFile,
+  hasBacklog,
+  majorVersion,
+  parseInfo,
+  parseProbedInfo,
+  serverReport,
+} from '../../src/redis/info-report.ts';
 
 const ZEROS = '0'.repeat(40);
 const MASTER = {
@@ -134,4 +142,25 @@ test('keys are counted over all databases, versions read by their first number',
   assert.equal(majorVersion(parseInfo('redis_version:')), 0);
   assert.equal(hasBacklog(parseInfo('repl_backlog_active:1')), true);
   assert.equal(hasBacklog(parseInfo('')), false);
+});
+
+test('a probe parses every field that a report reads', () => {
+  const read = new Set<string>();
+  class Recording extends Map<string, string> {
+    override get(name: string): string | undefined {
+      read.add(name);
+      return super.get(name);
+    }
+  }
+  for (const server of [MASTER, { ...SLAVE, master_link_status: 'down' }]) {
+    const fields = new Recording(Object.entries({ ...server, aof_enabled: '1', server_time_usec: '1' }));
+    assert.ok(serverReport(fields) !== null && failedFile(fields) === null);
+  }
+  const names = [...read, 'config_file', 'db12'];
+  const text = textOf(Object.fromEntries([...names, 'gcc_version'].map((name) => [name, '1'])));
+  assert.deepEqual([...parseProbedInfo(text).keys()], names);
+});
+
+test('a master reports the commands that it has refused at maxmemory', () => {
+  assert.equal(reportFrom({ ...MASTER, errorstat_OOM: 'count=17' })?.outOfMemoryErrors, 17);
 });

@@ -20,6 +20,7 @@ class Scene {
   bytesPerMs = 0;
   acknowledges = true;
   lagSeconds = 0;
+  link: 'up' | 'down' = 'up';
   /** By how much the timers of an overloaded process are late. */
   lateMs = 0;
   readonly #groups: number;
@@ -72,7 +73,10 @@ class Scene {
   #info(address: string): string {
     const offset = Math.round(this.time.nowMs() * this.bytesPerMs);
     const slave = `slave0:ip=s,port=1,state=online,offset=${this.acknowledges ? offset : 0},lag=${this.lagSeconds}`;
-    const role = address === MASTER ? ['role:master', slave] : ['role:slave', `slave_repl_offset:${offset}`];
+    const role =
+      address === MASTER
+        ? ['role:master', slave]
+        : ['role:slave', `slave_repl_offset:${offset}`, `master_link_status:${this.link}`];
     return ['# Replication', 'run_id:r', 'master_replid:l', ...role, `master_repl_offset:${offset}`, ''].join(
       '\r\n',
     );
@@ -161,4 +165,30 @@ test('an overloaded node probes groups in doubt less often, and returns to the c
   scene.lateMs = 0;
   await scene.run(2_500);
   assert.equal(scene.seen.at(-1)?.pace?.intervalMs, 100);
+});
+
+test('a new leader of a large tier sends light probes at once, and gives them time before they are overdue', async () => {
+  const scene = await new Scene(200).steady(false);
+  await scene.run(11_000);
+  scene.prober.pace([{ group: keyOf(0), steady: { master: MASTER, detectionMs: 1_000 } }]);
+  await scene.run(1_000);
+  assert.ok(scene.count('m INFO replication') >= 3);
+  scene.silent = MASTER;
+  await scene.run(400);
+  const { outcome } =
+    scene.seen.find(({ ref }) => ref.group === keyOf(0)) ?? assert.fail('nothing is overdue');
+  assert.deepEqual(outcome, { kind: 'silent', waitedMs: 150, host: 'overdue' });
+});
+
+test('at a slow pace, a slave that was attached is probed until its link is up, and then its master', async () => {
+  const scene = await new Scene(200).steady(false);
+  await scene.run(10_000);
+  const probed = (): string[] => scene.seen.flatMap(({ ref }) => (ref.group === keyOf(0) ? ref.replica : []));
+  scene.link = 'down';
+  scene.prober.changed({ group: keyOf(0), replica: SLAVE }, true);
+  await scene.run(150);
+  assert.deepEqual(probed(), [SLAVE, SLAVE]);
+  scene.link = 'up';
+  await scene.run(3_000);
+  assert.deepEqual(probed(), [SLAVE, MASTER]);
 });

@@ -7,8 +7,7 @@ import {
   ALERTS,
   type AlertEntry,
   type AlertName,
-  entryOf,
-  RECHECK_MS,
+  recheckMsOf,
   SEVERITIES,
   type Severity,
 } from './catalogue.ts';
@@ -95,7 +94,11 @@ export class AlertBoard {
   /** Clears the named alerts at once, even those taken over from the previous leader. The alert `except` is kept. */
   clear(names: AlertName | readonly AlertName[], subject: AlertSubject, except?: AlertName): void {
     for (const { alert } of this.#slotsOf(subject)?.values() ?? [])
-      if (alert.name !== except && isNamed(alert, ...[names].flat())) this.#remove(alert);
+      if (
+        alert.name !== except &&
+        (typeof names === 'string' ? alert.name === names : isNamed(alert, ...names))
+      )
+        this.#remove(alert);
   }
 
   /**
@@ -138,9 +141,9 @@ export class AlertBoard {
   }
 
   /** Called when this node becomes the leader: starts the recheck time of every mirrored alert. */
-  inherit({ monotonicMs }: Instant): void {
+  inherit({ monotonicMs }: Instant, groups = 0): void {
     for (const slot of this.#slots())
-      slot.inheritedUntilMs = monotonicMs + (entryOf(slot.alert.name)?.recheckMs ?? RECHECK_MS);
+      slot.inheritedUntilMs = monotonicMs + recheckMsOf(slot.alert.name, groups);
   }
 
   expireInherited({ monotonicMs }: Instant): void {

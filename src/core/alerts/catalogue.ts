@@ -3,6 +3,7 @@
  * derived from this table. A name never changes its meaning, because operators route and silence alerts by
  * name.
  */
+import { LIMITS } from '../primitives/limits.ts';
 import { OWNER_ALERTS } from './owner-alerts.ts';
 import type { AlertCode } from './released.ts';
 import type { SubjectKind } from './subject.ts';
@@ -32,7 +33,7 @@ export type AlertEntry = {
 
 /** A new leader clears an alert of the previous leader, unless it raises the alert itself within this time. */
 export const RECHECK_MS = 15_000;
-/** The time that a new leader needs to read the settings of all servers, even in a large installation. */
+/** The time that a new leader needs to read the settings of all servers of a small tier. */
 const SERVER_CHECK_MS = 60_000;
 /** The time for one scan of a master's Streams, plus the 30 s that a failure must last before it is reported. */
 const STREAMS_CHECK_MS = 60_000;
@@ -829,3 +830,12 @@ export type AlertName = keyof typeof ALERTS;
 export const isAlertName = (name: string): name is AlertName => Object.hasOwn(ALERTS, name);
 
 export const entryOf = (name: string): AlertEntry | null => (isAlertName(name) ? ALERTS[name] : null);
+
+/**
+ * For how long a new leader keeps an alert of its predecessor. The leader of a large tier visits each group less often, so
+ * the times of the alerts that those visits raise grow in proportion.
+ */
+export function recheckMsOf(name: string, groups: number): number {
+  const recheckMs = entryOf(name)?.recheckMs ?? RECHECK_MS;
+  return recheckMs > SERVER_CHECK_MS ? recheckMs : recheckMs * Math.max(1, groups / LIMITS.groupsOfSmallTier);
+}

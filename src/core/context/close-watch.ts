@@ -10,8 +10,9 @@
 
 import type { GroupKey } from '../primitives/identifiers.ts';
 import type { Instant } from '../primitives/instant.ts';
+import { LIMITS } from '../primitives/limits.ts';
 import { findGroup } from '../state/queries.ts';
-import type { MetadataState } from '../state/state.ts';
+import type { BrokerGroup, MetadataState } from '../state/state.ts';
 import { GOVERNANCE_LEVEL } from '../state/state-parts.ts';
 import type { GroupPace } from './effects.ts';
 
@@ -20,6 +21,17 @@ import type { GroupPace } from './effects.ts';
  * within this time. `told`: the leader has asked for the close watch, and repeats that twice a second while it lasts.
  */
 const CLOSE_WATCH_MS = { changed: 3_000, slow: 600, told: 1_100 } as const;
+
+/**
+ * A node of a large tier watches all groups closely only after it has heard no leader for this long. During a mere
+ * election the probes would be too far apart to help, and their load could cause the next election.
+ */
+const LEADERLESS_MS = 3_000;
+
+const steadyPace = ({ key, master, detectionMs }: BrokerGroup, leads: boolean): GroupPace => ({
+  group: key,
+  steady: { master: leads ? master : null, detectionMs },
+});
 
 type Watched = { readonly group: GroupKey; untilMs: number };
 
@@ -57,6 +69,24 @@ export class CloseWatch {
     for (const group of this.#state().groups.keys()) this.doubt(group, now);
   }
 
+  /** This node has heard no leader for `silentMs`. */
+  leaderSilent(silentMs: number, now: Instant): void {
+    if (this.#state().groups.size <= LIMITS.groupsOfSmallTier || silentMs >= LEADERLESS_MS)
+      this.doubtAll(now);
+  }
+
+  /** This node has gained or lost leadership. Returns the new paces of the groups that stay steady. */
+  leadershipChanged(leads: boolean, now: Instant): GroupPace[] {
+    const { groups } = this.#state();
+    const paces: GroupPace[] = [];
+    for (const group of groups.values()) {
+      const isSteady = group.phase.kind === 'active' && !this.has(group.key);
+      if (isSteady && groups.size > LIMITS.groupsOfSmallTier) paces.push(steadyPace(group, leads));
+      else this.doubt(group.key, now);
+    }
+    return paces;
+  }
+
   takeBegun(): readonly GroupKey[] {
     if (this.#begun.length === 0) return NONE;
     const begun = this.#begun;
@@ -74,11 +104,7 @@ export class CloseWatch {
       // Nodes of an earlier release expect a new probe result about each server twice a second.
       if (group !== null && (group.kind !== 'redis' || state.featureLevel < GOVERNANCE_LEVEL)) continue;
       this.#close.delete(key);
-      if (group === null) continue;
-      paces.push({
-        group: key,
-        steady: { master: leads ? group.master : null, detectionMs: group.detectionMs },
-      });
+      if (group !== null) paces.push(steadyPace(group, leads));
     }
     return paces;
   }

@@ -5,13 +5,7 @@
 
 import { AlertBoard, type AlertChange } from '../alerts/board.ts';
 import { releasedName } from '../alerts/released.ts';
-import {
-  type ProbeOutcome,
-  type ReplicaEvidence,
-  type ReplicaRef,
-  replicaKey,
-  type ServerReport,
-} from '../detection/evidence.ts';
+import { type ProbeOutcome, type ReplicaRef, replicaKey, type ServerReport } from '../detection/evidence.ts';
 import { EvidenceStore } from '../detection/evidence-store.ts';
 import { ObserverReports, PEER_SILENT_MS } from '../detection/observer-reports.ts';
 import { WriteRates } from '../detection/write-rates.ts';
@@ -28,11 +22,11 @@ import { LIMITS } from '../primitives/limits.ts';
 import { RateLimit } from '../primitives/rate-limit.ts';
 import { refused } from '../primitives/refusal.ts';
 import type { ControlAction } from '../promotion/control.ts';
-import { ranksOf } from '../state/applications/priority.ts';
 import type { Command } from '../state/command.ts';
 import { accountsOf } from '../state/groups/accounts.ts';
 import { findGroup, findReplica } from '../state/queries.ts';
 import type { BrokerGroup, MetadataState, OperatorToken, Site, TierMember } from '../state/state.ts';
+import { FailoverSlots, Resyncs } from './admission.ts';
 import { CloseWatch } from './close-watch.ts';
 import { type ControlDispatcher, createControlDispatcher } from './control-dispatcher.ts';
 import type { CoordinatorEffect, LogLevel, Requester } from './effects.ts';
@@ -74,6 +68,12 @@ const PROPOSAL_TIMEOUT_MS = 2_000;
  */
 const CONTROL_RETRY_MS = { first: 200, longest: 3_200 } as const;
 
+/**
+ * An action waits for the next pass while the leader has just begun so many others. `urgent`: writers are waiting for
+ * it. `routine`: it normally changes nothing, like a periodic check, or a new leader's first grant in a steady group.
+ */
+const ACTIONS_AT_ONCE = { urgent: 4 * LIMITS.failoversAtOnce, usual: 16, routine: 10 } as const;
+
 export class Context {
   readonly options: CoordinatorOptions;
   readonly state: () => MetadataState;
@@ -90,6 +90,7 @@ export class Context {
   readonly alerts = new AlertBoard((change) => this.#alertChanged(change));
   readonly claims = createPreflightClaims();
   readonly resyncs = new Resyncs();
+  readonly failovers = new FailoverSlots();
   readonly runs = new Map<GroupKey, GroupRun>();
   /** The requesters who wait for the fence of their move to be committed, by the id of its history record. */
   readonly moveRequesters = new Map<string, Requester>();
@@ -102,6 +103,8 @@ export class Context {
   lookedForSuccessorMs = Number.NEGATIVE_INFINITY;
   /** Since when this node has been probing each group without interruption. After a start, that may be in the future. */
   readonly watchingSinceMs = new Map<GroupKey, number>();
+  /** When this node last got its first probe result about some server. */
+  firstProbedMs = Number.NEGATIVE_INFINITY;
   readonly #notes = new RateLimit(LIMITS.notesPerSecond);
   /** Limits the periodic checks of servers. The window is short, so that they do not all fall into one turn of the loop. */
   readonly checks = new RateLimit(LIMITS.checksPerSecond / 5, 200);
@@ -178,16 +181,17 @@ export class Context {
   /**
    * Issues one action on one server of a group, through a node that can reach it. Returns false if nothing was issued:
    * the lease has expired, another action on that server is in flight, the server is in its retry backoff, or too many
-   * actions have just begun. A change of the master gets twice the room, so it does not queue behind routine work.
+   * actions have just begun.
    */
   control(group: BrokerGroup, run: GroupRun, id: ReplicaId, action: ControlAction, now: Instant): boolean {
     const replica = findReplica(group, id);
     if (replica === null || !this.leads(now)) return false;
     if ((run.retryAtMs.get(id) ?? 0) > now.monotonicMs) return false;
-    const isUrgent = group.phase.kind !== 'active' || run.move !== null;
-    if (this.dispatcher.justBegun(now.monotonicMs) >= LIMITS.actionsAtOnce * (isUrgent ? 2 : 1)) {
+    const urgency = this.#urgencyOf(group, run, action);
+    if (urgency === 'routine' && this.failovers.isCongested(now.monotonicMs)) return false;
+    if (this.dispatcher.justBegun(now.monotonicMs) >= ACTIONS_AT_ONCE[urgency]) {
       // The sweep visits only groups under close watch.
-      if (action.kind !== 'check') this.closeWatch.doubt(group.key, now);
+      if (urgency !== 'routine') this.closeWatch.doubt(group.key, now);
       return false;
     }
     const ref = { group: group.key, replica: id };
@@ -203,9 +207,16 @@ export class Context {
     );
     if (effect === null) return false;
     this.emit(effect);
-    // Probes have to show what the action has changed. A periodic check normally changes nothing.
-    if (action.kind !== 'check' || action.writeFile) this.closeWatch.doubt(group.key, now);
+    // Probes have to show what the action has changed.
+    if (urgency !== 'routine') this.closeWatch.doubt(group.key, now);
     return true;
+  }
+
+  #urgencyOf(group: BrokerGroup, run: GroupRun, action: ControlAction): keyof typeof ACTIONS_AT_ONCE {
+    if (group.phase.kind !== 'active' || run.move !== null || action.kind === 'attach') return 'urgent';
+    if (action.kind === 'check') return action.writeFile ? 'usual' : 'routine';
+    const isFirstGrant = action.kind === 'grant' && run.granted === null;
+    return isFirstGrant && !this.closeWatch.has(group.key) ? 'routine' : 'usual';
   }
 
   retryLater(run: GroupRun, id: ReplicaId, now: Instant): void {
@@ -338,82 +349,4 @@ export function createPreflightClaims() {
     },
     clear: (): void => claims.clear(),
   };
-}
-
-/**
- * A server that was told to replicate loses its resync slot unless it starts within this time, and also if it is silent
- * for this long. A running resync has no time limit.
- */
-const BEGINS_WITHIN_MS = 5_000;
-/** A server that was refused a resync slot counts as waiting for this long. It asks again with each probe. */
-const WAITS_FOR_MS = 2_000;
-const RANKS_KEPT_MS = 5_000;
-
-type LetIn = { readonly ref: ReplicaRef; readonly sinceMs: number };
-
-/**
- * Limits how many returning servers catch up at the same time. Each may need a full resync, and hundreds at once would
- * saturate the network and the masters' memory without finishing any sooner. Members that only switch to a new master
- * are not counted: they continue with a partial resync, and writers are waiting for them.
- *
- * Invariant: at most `limit` servers are admitted and not yet in sync. A server that never starts its resync, or stops
- * answering, loses its slot.
- */
-export class Resyncs {
-  readonly #limit: number;
-  readonly #letIn = new Map<string, LetIn>();
-  /** When a server of each rank was last refused a slot. */
-  readonly #refusedMs = new Map<number, number>();
-  #ranks: { readonly atMs: number; readonly rankOf: (group: string) => number } | null = null;
-
-  constructor(limit: number = LIMITS.resyncsAtOnce) {
-    this.#limit = limit;
-  }
-
-  /** The rank of a group (`ranksOf`). It is cached, because waiting servers and drills ask many times a second. */
-  rankOf(state: MetadataState, group: string, nowMs: number): number {
-    if (this.#ranks === null || nowMs - this.#ranks.atMs >= RANKS_KEPT_MS)
-      this.#ranks = { atMs: nowMs, rankOf: ranksOf(state) };
-    return this.#ranks.rankOf(group);
-  }
-
-  /**
-   * Whether the server may start or continue catching up now. If so, it occupies a slot. A free slot is left for a
-   * waiting server of a lower `rank`, whose group carries topics of a higher class.
-   */
-  admits(
-    ref: ReplicaRef,
-    evidenceOf: (ref: ReplicaRef) => ReplicaEvidence | null,
-    nowMs: number,
-    rank = 0,
-  ): boolean {
-    const key = replicaKey(ref);
-    for (const [other, entry] of this.#letIn)
-      if (!isUnderWay(entry, evidenceOf(entry.ref), nowMs)) this.#letIn.delete(other);
-    if (this.#letIn.has(key)) return true;
-    const isOutranked = [...this.#refusedMs].some(
-      ([other, atMs]) => other < rank && nowMs - atMs < WAITS_FOR_MS,
-    );
-    if (isOutranked || this.#letIn.size >= this.#limit) {
-      this.#refusedMs.set(rank, nowMs);
-      return false;
-    }
-    this.#letIn.set(key, { ref, sinceMs: nowMs });
-    return true;
-  }
-
-  clear(): void {
-    this.#letIn.clear();
-    this.#refusedMs.clear();
-  }
-}
-
-function isUnderWay({ sinceMs }: LetIn, evidence: ReplicaEvidence | null, nowMs: number): boolean {
-  const answered = evidence?.answered ?? null;
-  if (answered === null || answered.atMs - answered.answerMs < sinceMs)
-    return nowMs - sinceMs < BEGINS_WITHIN_MS;
-  const { follows, loading } = answered.report;
-  if (nowMs - (evidence?.reportAtMs ?? 0) > BEGINS_WITHIN_MS) return false;
-  if (loading || follows?.syncing === true) return true;
-  return follows?.linkUp !== true && nowMs - sinceMs < BEGINS_WITHIN_MS;
 }

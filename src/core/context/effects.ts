@@ -83,6 +83,8 @@ export type CoordinatorEffect =
       readonly timeoutMs: number;
     }
   | { readonly kind: 'watch'; readonly targets: readonly WatchTarget[] }
+  /** Adds or updates these Redis servers, and leaves all others as they are. */
+  | { readonly kind: 'watchMore'; readonly targets: readonly WatchTarget[] }
   | { readonly kind: 'pace'; readonly paces: readonly GroupPace[] }
   | { readonly kind: 'reply'; readonly requester: Requester; readonly reply: ClientReply }
   /**

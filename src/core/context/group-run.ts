@@ -57,6 +57,8 @@ export type GroupRun = {
   nextRoundMs: number;
   /** Consecutive confirmation rounds that did not find the master dead. */
   emptyRounds: number;
+  /** Whether a round has already ended for the present suspicion. */
+  wasJudged: boolean;
   /** A confirmed death of the master, kept until a lossless promotion can be proven. */
   confirmed:
     | (ConfirmedDeath & {
@@ -105,6 +107,7 @@ export const newGroupRun = (nowMs: number): GroupRun => ({
   round: null,
   nextRoundMs: 0,
   emptyRounds: 0,
+  wasJudged: false,
   confirmed: null,
   reads: new Map(),
   wasSyncing: new Map(),
@@ -135,6 +138,7 @@ export function enterPhase(run: GroupRun, group: BrokerGroup, nowMs: number): vo
   run.round = null;
   run.confirmed = null;
   run.emptyRounds = 0;
+  run.wasJudged = false;
   run.retryAtMs.clear();
   run.failures.clear();
   run.attached.clear();

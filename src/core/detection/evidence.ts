@@ -130,6 +130,8 @@ export const serverReportSchema = z.object({
    * none.
    */
   goodSlaves: countSchema.optional(),
+  /** Master only: how many commands it has refused at `maxmemory`, if any. Only probes fill this field in. */
+  outOfMemoryErrors: countSchema.optional(),
   /** The server's version, clock and priority. Redis only. Nodes of 793f217 send none. */
   traits: serverTraitsSchema.optional(),
   /** The epoch that the server itself claims, for kinds of broker that know one (HTTP). Null for Redis. */

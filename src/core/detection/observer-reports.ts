@@ -98,10 +98,12 @@ export class ObserverReports<Ref, Said> {
     return reaching.sort((one, other) => other.seenMs - one.seenMs).at(0) ?? null;
   }
 
-  /** Whether any node's latest report on any server shows it as reached. */
-  reachAny(): boolean {
-    for (const rows of this.#seen.values())
+  /** Whether the latest report on any server shows it as reached, by that node or by any. */
+  reachAny(node?: NodeName): boolean {
+    for (const [observer, rows] of this.#seen) {
+      if (observer !== (node ?? observer)) continue;
       for (const { said } of rows.values()) if (this.#rules.reaches(said)) return true;
+    }
     return false;
   }
 

@@ -42,7 +42,7 @@ import { attachToEndedMaster } from './promoting.ts';
 import { driveRetainedServers } from './retained.ts';
 import { drivePendingServers } from './server-changes/pending-servers.ts';
 import { alertOnDrainedServers, proposeNextStage } from './server-changes/stages.ts';
-import { alertOnLockedOut, fileAttempted, serverChecked, watchServers } from './settings-watch.ts';
+import { alertOnLockedOut, checkFailed, serverChecked, watchServers } from './settings-watch.ts';
 
 /** After a replica is told to follow a new upstream, probes show the change within this time. */
 const ATTACH_SHOWS_MS = 500;
@@ -212,11 +212,14 @@ function awayForMs(
   const mayReconnect = silence !== null && report !== null && hasMaintenance(context, group);
   if (mayReconnect && now.monotonicMs - silence.noticedMs < RECONNECT_GRACE_MS) return 1;
   const watchingMs = context.watchingSinceMs.get(group.key) ?? now.monotonicMs;
-  const seenLinkedMs = context.evidenceStore.of({ group: group.key, replica: id })?.linkedAtMs ?? 0;
+  const evidence = context.evidenceStore.of({ group: group.key, replica: id });
+  const seenLinkedMs = evidence?.linkedAtMs ?? 0;
+  // At a slow pace, the link may have come up since the last answer.
+  const untilMs = evidence?.reportAtMs === Infinity ? evidence.newest.atMs : now.monotonicMs;
   // A link that reports `up` but delivers nothing counts as lost since its last byte.
   const linkedMs = silence?.sinceMs ?? seenLinkedMs;
   // At least 1, because 0 means that the replica is linked now.
-  return Math.max(1, now.monotonicMs - Math.max(linkedMs, run.phaseSinceMs, watchingMs));
+  return Math.max(1, untilMs - Math.max(linkedMs, run.phaseSinceMs, watchingMs));
 }
 
 function missingText(group: BrokerGroup, run: GroupRun, now: Instant): string {
@@ -456,7 +459,7 @@ export function onActiveControlDone(
   if (action.kind === 'check') {
     // Periodic checks have their own schedule, so a failed one starts no retry backoff and raises no alert here.
     if (outcome.kind === 'checked') serverChecked(context, group, run, replica, action, outcome.check, now);
-    else fileAttempted(run, replica, action, false, now);
+    else checkFailed(run, replica, action, now);
     return;
   }
   if (outcome.kind === 'failed') {

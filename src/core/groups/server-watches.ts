@@ -14,6 +14,8 @@ export type ServerWatch = {
   isFileSuspect: boolean;
   /** The server's count of OOM errors at the last check. Null before the first check. */
   outOfMemoryErrors: number | null;
+  /** From this time on, a probe that shows further OOM errors makes the next check due. */
+  recheckMs: number;
   /**
    * The version of pollux's accounts that the last check was to install, and the version that a check has confirmed.
    */

@@ -16,6 +16,7 @@ import { commandFor } from '../primitives/command-line.ts';
 import { counted } from '../primitives/figure-text.ts';
 import type { Incarnation, ReplicaId } from '../primitives/identifiers.ts';
 import type { Instant } from '../primitives/instant.ts';
+import { LIMITS } from '../primitives/limits.ts';
 import type { ControlAction, Finding, ServerCheck } from '../promotion/control.ts';
 import {
   type AccountsVersion,
@@ -34,12 +35,14 @@ import { usersChecked, usersRunOf, watchUsers } from './users-watch.ts';
 
 /** The shortest interval between two checks of one server. */
 const LOOK_EVERY_MS = 10_000;
+/** A check costs as much as dozens of probes. So beyond `fromGroups`, each further group lengthens the interval. */
+const LONGER_LOOKS = { fromGroups: 10, msPerGroup: 4_000 } as const;
+const LONGEST_LOOK_INTERVAL_MS = 1_800_000;
 /**
- * A check takes dozens of round trips, so its interval grows with the number of groups. A master's grows ten times more
- * slowly, because only a check shows that it refuses writes at `maxmemory`.
+ * In a large tier, a check that installs nothing counts several times towards `checksPerSecond`. A new leader's first
+ * checks would otherwise take much of its thread for minutes.
  */
-const LOOK_MS_PER_GROUP = { ofMaster: 100, ofSlave: 1_000 } as const;
-const LONGEST_LOOK_INTERVAL_MS = 600_000;
+const PLAIN_CHECK_WEIGHT = 3;
 /** After failures to write a file, the retry interval doubles at most this many times. */
 const FILE_DOUBLINGS = 6;
 /** The pause between two slaves' file rewrites. By then, probes show whether the first follows its master again. */
@@ -63,9 +66,15 @@ function areWritersWaiting(context: Context, group: BrokerGroup, run: GroupRun, 
   });
 }
 
-function checkIntervalMs(context: Context, isMaster: boolean): number {
-  const grownMs = LOOK_MS_PER_GROUP[isMaster ? 'ofMaster' : 'ofSlave'] * context.state().groups.size;
-  return Math.max(LOOK_EVERY_MS, Math.min(LONGEST_LOOK_INTERVAL_MS, grownMs));
+function checkIntervalMs(context: Context): number {
+  const furtherGroups = Math.max(0, context.state().groups.size - LONGER_LOOKS.fromGroups);
+  return Math.min(LONGEST_LOOK_INTERVAL_MS, LOOK_EVERY_MS + LONGER_LOOKS.msPerGroup * furtherGroups);
+}
+
+/** A master that refuses writes at `maxmemory` is checked at the shortest interval, however large the tier is. */
+function checkSoonIfFull(context: Context, group: BrokerGroup, watch: ServerWatch, now: Instant): void {
+  const errors = group.master && context.freshReport(group, group.master, now)?.outOfMemoryErrors;
+  if (errors && errors !== watch.outOfMemoryErrors && now.monotonicMs >= watch.recheckMs) watch.dueMs = 0;
 }
 
 /** Checks the next server of the group that is due, if any. */
@@ -81,6 +90,7 @@ export function watchServers(context: Context, group: BrokerGroup, run: GroupRun
     const incarnation = id === null ? null : context.seenIncarnation(group.key, id);
     if (id === null || incarnation === null) continue;
     const watch = watchOf(run, id, incarnation, version);
+    if (id === group.master) checkSoonIfFull(context, group, watch, now);
     const renewsFile = id === outdated;
     // A check also installs accounts and users in memory, so a change of either makes all checks due.
     const isAsked = watch.askedAccounts === version && watch.askedUsersRevision === usersRevision;
@@ -89,14 +99,15 @@ export function watchServers(context: Context, group: BrokerGroup, run: GroupRun
     if (watch.dueMs !== 0 && !context.checks.hasRoom(now)) return;
     const check = withAlignment(group, id, checkOf(group, run, id, watch, now));
     if (!context.control(group, run, id, renewsFile ? { ...check, writeFile: true } : check, now)) continue;
-    context.checks.count();
+    const isPlain = isAsked && !renewsFile && context.state().groups.size > LIMITS.groupsOfSmallTier;
+    context.checks.count(isPlain ? PLAIN_CHECK_WEIGHT : 1);
     watch.askedAccounts = version;
     watch.askedUsersRevision = usersRevision;
     // A check that installs users is repeated soon, because it may fail, and with many groups the next regular one is
     // minutes away.
     const bringsUsers = progressOf(recordOf(group), id).revision < usersRevision;
-    watch.dueMs =
-      now.monotonicMs + (bringsUsers ? LOOK_EVERY_MS : checkIntervalMs(context, id === group.master));
+    watch.recheckMs = now.monotonicMs + LOOK_EVERY_MS;
+    watch.dueMs = bringsUsers ? watch.recheckMs : now.monotonicMs + checkIntervalMs(context);
     return;
   }
 }
@@ -154,13 +165,17 @@ function watchOf(
 ): ServerWatch {
   const known = serverWatchesOf(run).get(id);
   if (known?.incarnation === incarnation) return known;
-  const dueMs = Math.max(known?.dueMs ?? 0, run.phaseSinceMs + FIRST_LOOK_AFTER_MS);
+  const dueMs = Math.max(
+    Math.min(known?.dueMs ?? 0, known?.recheckMs ?? 0),
+    run.phaseSinceMs + FIRST_LOOK_AFTER_MS,
+  );
   const fresh: ServerWatch = {
     dueMs,
     incarnation,
     first: null,
     isFileSuspect: false,
     outOfMemoryErrors: null,
+    recheckMs: dueMs,
     askedAccounts: version,
     confirmedAccounts: null,
     askedUsersRevision: 0,
@@ -191,7 +206,7 @@ function checkOf(group: BrokerGroup, run: GroupRun, id: ReplicaId, watch: Server
  * Records an attempt to write a slave's file. Even a failed attempt detaches the slave from its master and drops its
  * grants, so failures back off exponentially.
  */
-export function fileAttempted(
+function fileAttempted(
   run: GroupRun,
   replica: ReplicaId,
   { expectedIncarnation, writeFile }: Check,
@@ -206,6 +221,13 @@ export function fileAttempted(
   watch.fileDueMs = now.monotonicMs + waitMs;
   for (const one of serverWatchesOf(run).values())
     one.fileDueMs = Math.max(one.fileDueMs, now.monotonicMs + NEXT_FILE_AFTER_MS);
+}
+
+/** Repeats a failed check at the shortest interval, because with many groups the next regular one is minutes away. */
+export function checkFailed(run: GroupRun, replica: ReplicaId, action: Check, now: Instant): void {
+  fileAttempted(run, replica, action, false, now);
+  const watch = serverWatchesOf(run).get(replica);
+  if (watch !== undefined) watch.dueMs = Math.min(watch.dueMs, watch.recheckMs);
 }
 
 /** Handles the result of a check. It is ignored if the server has restarted since. */
@@ -245,15 +267,16 @@ export function serverChecked(
   ];
   show(context, group, run, now);
   const errors = check.outOfMemoryErrors ?? 0;
-  if (replica === group.master)
-    noteOutOfMemory(context, group, replica, errors - (watch.outOfMemoryErrors ?? errors), now);
+  const refused = errors - (watch.outOfMemoryErrors ?? errors);
+  if (replica === group.master) noteOutOfMemory(context, group, replica, refused, now);
+  // Only the next check can clear these alerts.
+  if (refused > 0 || watch.findings.length > 0) watch.dueMs = Math.min(watch.dueMs, watch.recheckMs);
   watch.outOfMemoryErrors = errors;
-  const record = recordOfFailover(context, group);
   for (const finding of watch.findings) {
     if (!finding.mended) continue;
     const line = { step: 'putRight', detail: lineOf(group, replica, finding), measuredLossBytes: null };
     // Each distinct line is added once, so a setting that keeps being changed back cannot fill the record.
-    addStep(context, record, line, now, 'line');
+    addStep(context, recordOfFailover(context, group), line, now, 'line');
   }
 }
 
@@ -305,9 +328,7 @@ function show(context: Context, group: BrokerGroup, run: GroupRun, now: Instant)
   );
 }
 
-/**
- * Alerts if the master has refused writes at `maxmemory`. Only its count of OOM errors shows that, and no probe does.
- */
+/** Alerts if the master has refused writes at `maxmemory` since the last check. */
 function noteOutOfMemory(
   context: Context,
   group: BrokerGroup,

@@ -7,7 +7,7 @@
 import type { Alert } from '../alerts/board.ts';
 import { Context, type CoordinatorOptions, type Leadership } from '../context/context.ts';
 import type { ControlDone } from '../context/control-dispatcher.ts';
-import type { CoordinatorEffect, Requester } from '../context/effects.ts';
+import type { CoordinatorEffect, GroupPace, Requester } from '../context/effects.ts';
 import { enterPhase, type GroupRun, noteResync } from '../context/group-run.ts';
 import { type BrokerRef, type CoordinatorMessage, isBrokerSetMessage } from '../context/messages.ts';
 import type { ClientRequest } from '../context/requests.ts';
@@ -48,9 +48,12 @@ import { type GroupFigures, type ServerHealth, ServerWatch } from './server-heal
 import { successorOfUnfitLeader } from './unfit-leader.ts';
 import {
   announceGroup,
+  awaitsFirstProbes,
   evidenceRows,
+  noteFirstProbe,
   successorAcrossCut,
   successorWithBrokerAccess,
+  targetsOf,
   watchTargets,
 } from './watching.ts';
 
@@ -68,6 +71,9 @@ const SWEEP_INTERVAL_MS = 20;
 /** With hundreds of groups in doubt, a larger turn of the sweep would take time from their failovers. */
 const SWEPT_AT_ONCE = 24;
 
+/** Commands that remove no server. They come once for each group of a fleet, so they renew only that group's targets. */
+const KEEPS_SERVERS: readonly CommandType[] = ['group.add', 'group.promote', 'group.noteAccounts'];
+
 export class Coordinator {
   readonly discovery: Discovery;
   readonly sessions: SessionRegistry;
@@ -83,7 +89,10 @@ export class Coordinator {
   #lastSweepMs = Number.NEGATIVE_INFINITY;
   #lastShareMs = Number.NEGATIVE_INFINITY;
   #doubtedAllMs = Number.NEGATIVE_INFINITY;
+  #leaderHeardMs = Number.NEGATIVE_INFINITY;
   #watched = false;
+  /** The Redis groups whose servers or logins the driver has yet to learn. */
+  readonly #toRenew = new Set<GroupKey>();
   #now: Instant = { monotonicMs: 0, wallMs: 0 };
 
   constructor(options: CoordinatorOptions, state: () => MetadataState, restartedMs: number | null = null) {
@@ -152,6 +161,7 @@ export class Coordinator {
     this.#now = now;
     this.#nodes.tick(now);
     if (!this.#watched) this.#watchAll(now);
+    else if (this.#toRenew.size > 0) this.#renewTargets(now);
     for (const done of this.#context.dispatcher.expire(now.monotonicMs)) this.#onControlDone(done, now);
     for (const feature of this.#features.all) feature.tick?.(now, isCurrent);
     if (now.monotonicMs - this.#lastSweepMs >= SWEEP_INTERVAL_MS) {
@@ -161,8 +171,7 @@ export class Coordinator {
     this.#beginCloseWatch(now);
     if (now.monotonicMs - this.#lastShareMs >= SHARE_INTERVAL_MS) {
       this.#lastShareMs = now.monotonicMs;
-      const paces = this.#context.closeWatch.endLapsed(now, this.#context.leadership.leading);
-      if (paces.length > 0) this.#context.emit({ kind: 'pace', paces });
+      this.#setPaces(this.#context.closeWatch.endLapsed(now, this.#context.leadership.leading));
       this.#sharing.share(now);
       const alerts = this.#alerts.nextMessage(now);
       if (alerts !== null) this.#context.sendToOthers(alerts);
@@ -172,13 +181,14 @@ export class Coordinator {
   }
 
   /**
-   * This node does not hear a leader, so nobody would tell it of a doubt. It may have to name masters from its own
+   * While this node does not hear a leader, nobody would tell it of a doubt. It may have to name masters from its own
    * probes, or to lead in a moment.
    */
-  leaderSilent(now: Instant): void {
-    if (now.monotonicMs - this.#doubtedAllMs < SHARE_INTERVAL_MS) return;
+  noteLeader(isHeard: boolean, now: Instant): void {
+    if (isHeard) this.#leaderHeardMs = now.monotonicMs;
+    if (isHeard || now.monotonicMs - this.#doubtedAllMs < SHARE_INTERVAL_MS) return;
     this.#doubtedAllMs = now.monotonicMs;
-    this.#context.closeWatch.doubtAll(now);
+    this.#context.closeWatch.leaderSilent(now.monotonicMs - this.#leaderHeardMs, now);
   }
 
   leadership(next: Leadership, now: Instant): CoordinatorEffect[] {
@@ -196,6 +206,7 @@ export class Coordinator {
     context.runs.clear();
     context.claims.clear();
     context.resyncs.clear();
+    context.failovers.clear();
     const reply = refused(
       'notLeader',
       'Leadership moved while the request was under way. To see whether the master was moved, run: pollux history list',
@@ -204,10 +215,11 @@ export class Coordinator {
       context.emit({ kind: 'reply', requester, reply });
     context.moveRequesters.clear();
     // The pace of a steady group depends on whether this node leads.
-    if (before.leading || next.leading) context.closeWatch.doubtAll(now);
+    if (before.leading || next.leading)
+      this.#setPaces(context.closeWatch.leadershipChanged(next.leading, now));
     if (next.leading) {
       context.log('info', 'leadership.taken', { term: next.term });
-      context.alerts.inherit(now);
+      context.alerts.inherit(now, context.state().groups.size);
       if (context.state().tierId === null) {
         context.emit({
           kind: 'propose',
@@ -267,6 +279,7 @@ export class Coordinator {
     const group = findGroup(context.state(), observation.ref.group);
     if (group === null) return [];
     const { outcome, ref } = observation;
+    if (context.evidenceStore.of(ref) === null) noteFirstProbe(context, group, now);
     this.#servers.note(ref, outcome, now.monotonicMs);
     noticeLostGrants(context, group, observation);
     this.#sharing.record(group, observation, now);
@@ -280,7 +293,8 @@ export class Coordinator {
     }
     // The deadlines of a steady group are seconds away, so one pass for each probe of its master is enough.
     if (context.closeWatch.has(group.key) || ref.replica === group.master) this.#reconcile(group, now);
-    this.#beginCloseWatch(now);
+    // When many groups come into doubt together, the next tick tells the other nodes of them in one message.
+    if (context.closeWatch.groups().size <= SWEPT_AT_ONCE) this.#beginCloseWatch(now);
     return context.takeEffects();
   }
 
@@ -387,8 +401,12 @@ export class Coordinator {
     const context = this.#context;
     const begun = context.closeWatch.takeBegun();
     if (begun.length === 0) return;
-    context.emit({ kind: 'pace', paces: begun.map((group) => ({ group, steady: null })) });
+    this.#setPaces(begun.map((group) => ({ group, steady: null })));
     if (context.leadership.leading) this.#sharing.shareDoubts(begun, now);
+  }
+
+  #setPaces(paces: readonly GroupPace[]): void {
+    if (paces.length > 0) this.#context.emit({ kind: 'pace', paces });
   }
 
   #onControlDone(done: ControlDone, now: Instant): void {
@@ -429,7 +447,7 @@ export class Coordinator {
     const isProbed =
       group.master !== null && context.evidenceStore.of({ group: group.key, replica: group.master })?.pace;
     if (group.phase.kind !== 'active' || !isProbed) context.closeWatch.doubt(group.key, now);
-    if (now.monotonicMs < (context.watchingSinceMs.get(group.key) ?? 0)) return;
+    if (awaitsFirstProbes(context, group, now)) return;
     watchObstacles(context, group, run, now);
     if (group.watchOnly) {
       superviseWatched(context, this.#confirmations, group, run, now);
@@ -477,11 +495,21 @@ export class Coordinator {
   #announce(type: CommandType, key: GroupKey, group: BrokerGroup | null, index: number): void {
     if (type === 'group.remove') this.#context.forgetGroup(key);
     // The logins that probes use change during an adoption and with a server's accounts, so renew the probe targets.
-    if (group === null || group.master === null || type === 'group.noteAccounts') this.#watched = false;
+    if (group === null || group.master === null || type === 'group.noteAccounts') {
+      if (group?.kind === 'redis' && KEEPS_SERVERS.includes(type)) this.#toRenew.add(key);
+      else this.#watched = false;
+    }
     if (group !== null) announceGroup(this.#context, type, group, index);
   }
 
+  #renewTargets(now: Instant): void {
+    const groups = [...this.#toRenew].flatMap((key) => findGroup(this.#context.state(), key) ?? []);
+    this.#toRenew.clear();
+    this.#context.emit({ kind: 'watchMore', targets: targetsOf(this.#context, groups, now) });
+  }
+
   #watchAll(now: Instant): void {
+    this.#toRenew.clear();
     this.#watched = true;
     this.#servers.forgetUndeclared();
     this.#sharing.forgetUndeclared();

@@ -33,7 +33,7 @@ export const SHARED_AT_ONCE = { news: 500, repeats: 100 } as const;
  * How often a result that holds is repeated, in case a message was lost. A node that does not reach the server gets it
  * more often, because it has no other source of the offsets.
  */
-const REPEAT_MS = { usual: 30_000, unreached: 900 } as const;
+const REPEAT_MS = { usual: 60_000, unreached: 900 } as const;
 
 type EvidenceMessage = Extract<CoordinatorMessage, { type: 'evidence' }>;
 type Shared = { readonly ref: ReplicaRef; sentMs: number };

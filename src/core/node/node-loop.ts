@@ -359,8 +359,7 @@ export class NodeLoop {
     this.#letInAgain(now);
     const isCurrent = this.isCurrent(now);
     const silentMs = this.#leaderWatch.heardAgoMs(now.monotonicMs) ?? Infinity;
-    if (!isCurrent || silentMs >= this.#options.raft.electionTimeoutMs / 2)
-      this.#coordinator.leaderSilent(now);
+    this.#coordinator.noteLeader(isCurrent && silentMs < this.#options.raft.electionTimeoutMs / 2, now);
     this.#coordinator.discovery.tick(isCurrent, now);
     this.#perform(this.#coordinator.tick(now, isCurrent));
   }

@@ -90,12 +90,20 @@ export type TailPort = {
   keep(note: TailNote, bytes: Uint8Array): Promise<Pick<KeptTail, 'node' | 'file' | 'sha256'>>;
 };
 
+/** Timers of periodic work, which may run late on a busy node. */
+export type BackgroundTimerPort = TimerPort & {
+  /** Holds all their actions back for a moment, because a failover may be about to need the thread. */
+  suspend(): void;
+};
+
 /**
  * The driver for one kind of broker. Drivers decide nothing: they probe, and perform the actions that they are given.
  */
 export type DriverPort = {
   /** The complete set of replicas of this kind to probe from now on; called again whenever it changes. */
   watch(targets: readonly WatchTarget[]): void;
+  /** Redis only: adds or updates these replicas, at a cost that does not depend on the number of the others. */
+  watchMore?(targets: readonly WatchTarget[]): void;
   /** Changes how often these groups are probed. A driver whose brokers send heartbeats has no such method. */
   pace?(paces: readonly GroupPace[]): void;
   /** Called for every observation of an established or fresh probe. */
@@ -138,7 +146,7 @@ export type NodeInput =
 /** The coordinator's effects that reach the ports unchanged. */
 type PassedOn = Extract<
   CoordinatorEffect,
-  { kind: 'steer' | 'probe' | 'askBroker' | 'watch' | 'pace' | 'publish' | 'log' }
+  { kind: 'steer' | 'probe' | 'askBroker' | 'watch' | 'watchMore' | 'pace' | 'publish' | 'log' }
 >;
 
 export type NodeEffect =

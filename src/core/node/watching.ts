@@ -20,12 +20,11 @@ import type { NodesView } from './node-health.ts';
 export const isDeclared = (context: Context, { group, replica }: ReplicaRef): boolean =>
   findGroup(context.state(), group)?.replicas.some(({ id }) => id === replica) === true;
 
-/** The servers to probe: every replica of every group. Also drops the probe results of removed replicas. */
-export function watchTargets(context: Context, now: Instant): WatchTarget[] {
-  const { groups } = context.state();
+/** The servers of these groups, as a driver needs them. A group that is new to this node comes under close watch. */
+export function targetsOf(context: Context, groups: Iterable<BrokerGroup>, now: Instant): WatchTarget[] {
   const targets: WatchTarget[] = [];
   let newServers = 0;
-  for (const group of groups.values()) {
+  for (const group of groups) {
     if (!context.watchingSinceMs.has(group.key)) {
       // The driver dials new servers in this order, at a limited rate.
       if (group.kind === 'redis') newServers += group.replicas.length;
@@ -46,12 +45,43 @@ export function watchTargets(context: Context, now: Instant): WatchTarget[] {
       });
     }
   }
+  return targets;
+}
+
+/** The servers to probe: every replica of every group. Also drops the probe results of removed replicas. */
+export function watchTargets(context: Context, now: Instant): WatchTarget[] {
+  const { groups } = context.state();
+  const targets = targetsOf(context, groups.values(), now);
   for (const key of [...context.watchingSinceMs.keys()])
     if (!groups.has(key)) context.watchingSinceMs.delete(key);
   for (const { ref } of [...context.evidenceStore.entries()])
     if (!isDeclared(context, ref)) context.evidenceStore.forget(ref);
   context.observerReports.keepOnly((ref) => isDeclared(context, ref));
   return targets;
+}
+
+/** The driver is still dialling servers for the first time, if it has reported on a new one within this time. */
+const STILL_DIALLING_MS = 2_000;
+
+const isUnprobed = ({ evidenceStore }: Context, { kind, key, replicas }: BrokerGroup): boolean =>
+  kind === 'redis' && replicas.every(({ id }) => evidenceStore.of({ group: key, replica: id }) === null);
+
+/** Whether the group's servers are still in the driver's dial queue, so that their silence means nothing. */
+export const awaitsFirstProbes = (context: Context, group: BrokerGroup, { monotonicMs }: Instant): boolean =>
+  monotonicMs < (context.watchingSinceMs.get(group.key) ?? 0) ||
+  (monotonicMs - context.firstProbedMs < STILL_DIALLING_MS &&
+    group.phase.kind === 'active' &&
+    isUnprobed(context, group));
+
+/**
+ * Call this before a server's first probe result is recorded. A busy node dials more slowly than `targetsOf` has
+ * estimated, and the watch of the group then begins only now.
+ */
+export function noteFirstProbe(context: Context, group: BrokerGroup, { monotonicMs }: Instant): void {
+  context.firstProbedMs = monotonicMs;
+  const lateMs = monotonicMs - (context.watchingSinceMs.get(group.key) ?? monotonicMs);
+  if (lateMs >= group.detectionMs && isUnprobed(context, group))
+    context.watchingSinceMs.set(group.key, monotonicMs);
 }
 
 /** Publishes a group's change to this node's subscribers. Every node does so, as each applies the same command. */
@@ -182,13 +212,12 @@ export function successorAcrossCut(
   const isIdc = (site: SiteName): boolean => context.state().sites.get(site)?.kind === 'idc';
   if (!nodes.some(({ node, site }) => unheard.includes(node) && isIdc(site))) return null;
   // A successor without broker access would hand leadership back.
-  const withAccess = context.observerReports.all().filter(({ said }) => said.kind === 'answered');
   const successor = nodes.find(
     ({ node, state }) =>
       state === 'up' &&
       node !== self &&
       context.hears(node, now) &&
-      (withAccess.some((seen) => seen.node === node) || brokers.nodeThatHears(now) === node),
+      (context.observerReports.reachAny(node) || brokers.nodeThatHears(now) === node),
   )?.node;
   if (successor === undefined) return null;
   context.handedOverMs = now.monotonicMs;

@@ -101,8 +101,10 @@ export const LIMITS = {
   groups: 10_000,
   /** Groups that a leader's periodic sweep checks in one turn, in addition to those with new evidence. */
   groupsPerSweep: 64,
-  /** Routine actions on servers that a leader has just begun and still awaits. Further ones wait for the next pass. */
-  actionsAtOnce: 32,
+  /** With more groups than this, watching is a large part of a node's work, and yields to elections and failovers. */
+  groupsOfSmallTier: 100,
+  /** Automatic failovers of groups that a leader runs at once. Further suspected masters wait for their confirmation. */
+  failoversAtOnce: 32,
   /** Servers without a probe connection that a node dials in one second. A connection that was just lost does not wait. */
   dialsPerSecond: 200,
   /** Periodic checks of servers that a leader begins in one second, over all groups. */

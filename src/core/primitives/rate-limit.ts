@@ -17,8 +17,8 @@ export class RateLimit {
     return this.#count < this.#limit;
   }
 
-  count(): void {
-    this.#count += 1;
+  count(uses = 1): void {
+    this.#count += uses;
   }
 
   /** Whether there is room. If so, one use is counted. */

@@ -25,6 +25,7 @@ import {
 } from '../access-rules.ts';
 import type { Command } from '../connections.ts';
 import { accountCommands, type ControlConnection } from '../control-connection.ts';
+import { counterField } from '../info-report.ts';
 import { FENCED_SETTINGS, MANAGED_SETTINGS, setCommand, timeFenceSettings } from '../managed-settings.ts';
 import { failed, type Step, type Stop, stop, taken } from '../outcome.ts';
 import { keptCommands, mayRun, readSettings } from '../prepare.ts';
@@ -48,8 +49,7 @@ async function readCounters(
 ): Promise<Step<Pick<ServerCheck, 'fileWrites' | 'outOfMemoryErrors'>>> {
   const fields = await session.info(['commandstats', 'errorstats']);
   if (!fields.ok) return fields;
-  const counter = (name: string): number =>
-    Number(/^(?:calls|count)=(\d{1,15})/.exec(fields.value.get(name) ?? '')?.[1] ?? 0);
+  const counter = (name: string): number => counterField(fields.value, name);
   const fileWrites = WRITES_FILE.reduce((sum, name) => sum + counter(name), 0);
   return taken({ fileWrites, outOfMemoryErrors: counter('errorstat_OOM') });
 }

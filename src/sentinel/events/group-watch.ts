@@ -16,7 +16,7 @@ import { eventsOf, isOver, masterText, slaveText } from './group-events.ts';
 export const LOOK_INTERVAL_MS = 250;
 /** With more groups than this, `+sdown` and `-sdown` come later. A change of master never waits for its turn. */
 const GROUPS_PER_LOOK = 250;
-/** Interval for rechecking a switch whose events are held back. */
+/** Interval for rechecking a switch whose events are held back. It grows by a millisecond for each other such switch. */
 const HELD_LOOK_INTERVAL_MS = 5;
 
 export type GroupWatchPorts = {
@@ -113,7 +113,7 @@ export class GroupWatch {
     else
       this.#held.set(
         key,
-        setTimeout(() => this.#guarded(() => this.#follow(key)), HELD_LOOK_INTERVAL_MS),
+        setTimeout(() => this.#guarded(() => this.#follow(key)), HELD_LOOK_INTERVAL_MS + this.#held.size),
       );
   }
 

@@ -58,3 +58,13 @@ test('an inherited alert outlasts a rule that has found nothing yet, but not one
     ['shortage 0', 'outOfService 0'],
   );
 });
+
+test('the new leader of a large tier has more time to find an inherited alert again', () => {
+  const { board } = recordingBoard();
+  board.raise('degraded', GROUP, '', at(0));
+  board.inherit(at(0), 1_000);
+  board.expireInherited(at(10 * RECHECK_MS - 1));
+  assert.equal(board.list().length, 1);
+  board.expireInherited(at(10 * RECHECK_MS));
+  assert.equal(board.list().length, 0);
+});

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import { createPreflightClaims, Resyncs } from '../../../src/core/context/context.ts';
+import { Resyncs } from '../../../src/core/context/admission.ts';
+import { createPreflightClaims } from '../../../src/core/context/context.ts';
 import { newGroupRun } from '../../../src/core/context/group-run.ts';
 import type { ReplicaEvidence, ReplicaRef, ServerReport } from '../../../src/core/detection/evidence.ts';
 import { absorb } from '../../../src/core/detection/evidence-store.ts';

@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { LIMITS } from '../../../src/core/primitives/limits.ts';
 import type { ControlAction, ControlOutcome, ServerCheck } from '../../../src/core/promotion/control.ts';
 import { adoptedGroup, type GroupTier } from './adopted-group.ts';
-import { A2, B1, M } from './fake-servers.ts';
+import { A2, B1, type FakeServer, M } from './fake-servers.ts';
 
 type Check = Extract<ControlAction, { kind: 'check' }>;
 
@@ -60,6 +60,19 @@ test('a master is named as full while its count of OOM errors grows', () => {
   tier.until(() => tier.alerts.length > 0, 'the alert', 12_000);
   assert.match(tier.alert('deviation'), /has reached maxmemory, and has refused 3 writes/);
   errors.growth = 0;
+  tier.until(() => tier.alerts.length === 0, 'its end', 12_000);
+});
+
+test('in a tier whose checks are minutes apart, a probe shows that a master is full', (t) => {
+  let outOfMemoryErrors = 0;
+  const { tier, looks } = watched(() => ({ outOfMemoryErrors }));
+  const report = tier.servers.report.bind(tier.servers);
+  t.mock.method(tier.servers, 'report', (server: FakeServer) => ({ ...report(server), outOfMemoryErrors }));
+  Object.defineProperty(tier.tier.loop(tier.leader).state().groups, 'size', { value: 100 });
+  tier.tier.run(40_000);
+  assert.equal(looks.filter(({ replica }) => replica === M).length, 1);
+  outOfMemoryErrors = 3;
+  tier.until(() => tier.alerts.length > 0, 'the alert', 1_000);
   tier.until(() => tier.alerts.length === 0, 'its end', 12_000);
 });
 

@@ -61,7 +61,7 @@ test('a steady group keeps its slaves, is shown as up, and is hardly mentioned b
     NODES.map((node) => steady.get(node)?.master),
     NODES.map((node) => (node === group.leader ? M : null)),
   );
-  // Each of three nodes repeats three results to two others every 30 s. Close watch would send 720.
+  // Each of three nodes repeats three results to two others once a minute. Close watch would send 720.
   assert.ok(sent.observations <= 18, `${sent.observations} results were sent`);
 });
 

@@ -287,6 +287,12 @@ export class LoopHarness {
       case 'reply':
         this.#replies.set(`${node}#${effect.requestId}`, effect.reply);
         return;
+      case 'watchMore': {
+        const renewed = new Set(effect.targets.map(({ group }) => group));
+        const others = (this.#watched.get(node) ?? []).filter(({ group }) => !renewed.has(group));
+        this.#watched.set(node, [...others, ...effect.targets]);
+        return;
+      }
       case 'watch':
         this.#watched.set(node, effect.targets);
         return;

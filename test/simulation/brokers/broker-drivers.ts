@@ -46,6 +46,7 @@ function withTurns(driver: DriverPort, turns: Turns): DriverPort {
     };
   return {
     watch: wanting((targets) => driver.watch(targets)),
+    watchMore: wanting((targets) => driver.watchMore?.(targets)),
     pace: wanting((paces) => driver.pace?.(paces)),
     onObservation: (handler) => driver.onObservation(handler),
     probeFresh: wanting((target, timeoutMs) => driver.probeFresh(target, timeoutMs)),

@@ -370,6 +370,9 @@ export class SimulatedNode {
       case 'log':
         this.#world.note(`${this.name} logs ${effect.event}`);
         return;
+      case 'watchMore':
+        life.drivers.get('redis')?.watchMore?.(effect.targets);
+        return;
       case 'watch':
         for (const [kind, driver] of life.drivers)
           driver.watch(effect.targets.filter((target) => target.kind === kind));

@@ -15,7 +15,7 @@ import {
 } from '../../detection/evidence.ts';
 import { PEER_SILENT_MS } from '../../detection/observer-reports.ts';
 import { reportProbe } from '../../detection/probe-result.ts';
-import { isGone, lostByMs, type ObserverInput } from '../../detection/suspicion.ts';
+import { isGone, lostByMs, type ObserverInput, silentLinkForMs } from '../../detection/suspicion.ts';
 import type { Instant } from '../../primitives/instant.ts';
 import { LIMITS } from '../../primitives/limits.ts';
 import { busyTimeoutOf } from '../../state/groups/settings.ts';
@@ -134,7 +134,7 @@ export function observerOf(
       replica: id,
       evidence: context.evidenceStore.of({ group: group.key, replica: id }),
     }));
-  const intervalsMs = followers.map((follower) => follower.evidence?.pace?.intervalMs ?? 0);
+  const intervalsMs = followers.map((follower) => awaitedIntervalMs(follower.evidence));
   return {
     master: evidence,
     othersSawFlow: evidence?.host === 'gone' && othersSawFlow(context, ref, evidence),
@@ -148,6 +148,16 @@ export function observerOf(
     watchingSinceMs: context.watchingSinceMs.get(group.key) ?? now.monotonicMs,
     stalledUntilMs: context.stalledUntilMs,
   };
+}
+
+/**
+ * The interval of a slave's probes, if they may still prove that its master is alive. A slave that reports a silent link
+ * has given its answer, and one that does not answer will give none, so a slow pace is no reason to wait for them.
+ */
+function awaitedIntervalMs(evidence: ReplicaEvidence | null): number {
+  const outcome = evidence?.newest.outcome;
+  const isAwaited = outcome?.kind === 'answered' && silentLinkForMs(outcome.report) === 0;
+  return isAwaited ? (evidence?.pace?.intervalMs ?? 0) : 0;
 }
 
 /**

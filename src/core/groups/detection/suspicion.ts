@@ -75,12 +75,14 @@ export function suspectMaster(
   // A confirmed death is void as soon as any evidence shows the master alive.
   if (suspicion.kind !== 'suspect') {
     confirmations.close(run.round);
+    context.failovers.release(group.key);
     run.round = null;
     run.confirmed = null;
     run.emptyRounds = 0;
   }
   switch (suspicion.kind) {
     case 'alive':
+      run.wasJudged = false;
       context.alerts.clear(MASTER_IN_DOUBT, aboutGroup(group.key));
       endUndecided(context, group, run, now);
       noteAnswersAgain(context, group, run, now);
@@ -96,12 +98,17 @@ export function suspectMaster(
     case 'suspect':
       if (run.confirmed !== null) predictPromotion(context, group, run, master, run.confirmed, now);
       else if (run.round !== null) applyVerdict(context, confirmations, group, run, master, now);
-      else if (now.monotonicMs >= run.nextRoundMs)
+      else if (now.monotonicMs >= run.nextRoundMs && getsSlot(context, group, run, now))
         confirmDeath(context, confirmations, run, server, master.site, suspicion.detail, now);
       return true;
     default:
       return unreachable(suspicion);
   }
+}
+
+function getsSlot(context: Context, { key }: BrokerGroup, run: GroupRun, { monotonicMs }: Instant): boolean {
+  const rankOf = (): number => context.resyncs.rankOf(context.state(), key, monotonicMs);
+  return context.failovers.admits(key, run.wasJudged, rankOf, monotonicMs);
 }
 
 /** For each ground of suspicion: whether the master may still be running, because it answers or did a moment ago. */
@@ -177,10 +184,12 @@ function applyVerdict(
   const conclusion = confirmations.conclude(must(run.round, 'a round is open'), now);
   if (conclusion === null) return;
   run.round = null;
+  run.wasJudged = true;
   const level = conclusion.verdict === 'dead' ? 'warn' : 'info';
   const judged = { group: group.key, replica: master.id, ...loggedAs(conclusion) };
   context.log(level, 'master.judged', judged);
   if (conclusion.verdict !== 'dead') {
+    context.failovers.release(group.key);
     run.emptyRounds += 1;
     const longest = Math.min(NEXT_ROUND_MS.longest, group.detectionMs / 2);
     run.nextRoundMs = now.monotonicMs + pauseMs({ ...NEXT_ROUND_MS, longest }, run.emptyRounds);
@@ -220,6 +229,7 @@ function leaveAlone(
   now: Instant,
 ): void {
   const confirmed = must(run.confirmed, 'a death is confirmed');
+  context.failovers.release(group.key);
   context.alerts.clear(LEFT_ALONE, aboutGroup(group.key), outcome);
   // These alerts assume a live master.
   context.alerts.clear(['held', 'degraded', 'shortage', 'masterFull'], aboutGroup(group.key));
