@@ -124,7 +124,7 @@ const mayImport = {
     dialing,
     ...core('primitives', 'streams'),
     '^src/contract/',
-    ...npm('ioredis', 'node', 'uuid', '@standard-schema'),
+    ...npm('ioredis', 'node', 'p-limit', 'uuid', '@standard-schema'),
     node,
   ],
   'src/cli': [
