@@ -35,9 +35,15 @@ import { usersChecked, usersRunOf, watchUsers } from './users-watch.ts';
 
 /** The shortest interval between two checks of one server. */
 const LOOK_EVERY_MS = 10_000;
-/** A check costs as much as dozens of probes. So beyond `fromGroups`, each further group lengthens the interval. */
-const LONGER_LOOKS = { fromGroups: 10, msPerGroup: 4_000 } as const;
-const LONGEST_LOOK_INTERVAL_MS = 1_800_000;
+/**
+ * A check costs as much as dozens of probes. So beyond this many groups, each further one lengthens the interval. A master's
+ * grows more slowly, because a failover carries over the settings and users of its last check.
+ */
+const LONGER_LOOKS_FROM_GROUPS = 10;
+const LONGER_LOOKS = {
+  ofMaster: { msPerGroup: 1_000, longestMs: 600_000 },
+  ofSlave: { msPerGroup: 6_000, longestMs: 1_800_000 },
+} as const;
 /**
  * In a large tier, a check that installs nothing counts several times towards `checksPerSecond`. A new leader's first
  * checks would otherwise take much of its thread for minutes.
@@ -66,9 +72,10 @@ function areWritersWaiting(context: Context, group: BrokerGroup, run: GroupRun, 
   });
 }
 
-function checkIntervalMs(context: Context): number {
-  const furtherGroups = Math.max(0, context.state().groups.size - LONGER_LOOKS.fromGroups);
-  return Math.min(LONGEST_LOOK_INTERVAL_MS, LOOK_EVERY_MS + LONGER_LOOKS.msPerGroup * furtherGroups);
+function checkIntervalMs(context: Context, isMaster: boolean): number {
+  const { msPerGroup, longestMs } = LONGER_LOOKS[isMaster ? 'ofMaster' : 'ofSlave'];
+  const furtherGroups = Math.max(0, context.state().groups.size - LONGER_LOOKS_FROM_GROUPS);
+  return Math.min(longestMs, LOOK_EVERY_MS + msPerGroup * furtherGroups);
 }
 
 /** A master that refuses writes at `maxmemory` is checked at the shortest interval, however large the tier is. */
@@ -107,7 +114,9 @@ export function watchServers(context: Context, group: BrokerGroup, run: GroupRun
     // minutes away.
     const bringsUsers = progressOf(recordOf(group), id).revision < usersRevision;
     watch.recheckMs = now.monotonicMs + LOOK_EVERY_MS;
-    watch.dueMs = bringsUsers ? watch.recheckMs : now.monotonicMs + checkIntervalMs(context);
+    watch.dueMs = bringsUsers
+      ? watch.recheckMs
+      : now.monotonicMs + checkIntervalMs(context, id === group.master);
     return;
   }
 }
