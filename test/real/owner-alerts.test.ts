@@ -53,9 +53,11 @@ test('an owner hears of an alert once, and of its end from the next leader', asy
   redis.disconnect();
 
   await labelled(true);
-  assert.match(
-    await operate(ground, 'alerts --application billing'),
-    /default\/billing backlogTooLarge .* silenced\)/,
+  // A follower may answer, and it gets the leader's alerts twice a second.
+  await eventually('the alert is listed', async () =>
+    /default\/billing backlogTooLarge .* silenced\)/.test(
+      await operate(ground, 'alerts --application billing'),
+    ),
   );
   assert.match(await operate(ground, 'alerts --owner others'), /^no alerts of the owner others/);
   assert.match(await operate(ground, 'silence list'), /default\/billing +backlogTooLarge .* migration/);
