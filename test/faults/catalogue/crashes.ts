@@ -20,7 +20,7 @@ type Step = {
 
 const event = (name: string): RegExp => new RegExp(`"event":"${name}"`);
 const controlled = (action: string, replica: string): RegExp =>
-  new RegExp(`"replica":"${replica}".*"action":"${action}".*"msg":"steered"`);
+  new RegExp(`"replica":"${replica}".*"action":"${action}".*"msg":"control action done"`);
 
 const STEPS: readonly Step[] = [
   { name: 'suspect', lines: () => [event('master.suspected')] },
