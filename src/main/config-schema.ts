@@ -322,7 +322,11 @@ export const configurationSchema = z
       "The directory for the node's Raft log and votes. A node that has lost it starts only with `--rejoin`.",
     ),
     sites: z.array(site).min(1).max(LIMITS.tierMembers).describe('The IDCs and the witness site.'),
-    nodes: z.array(member).min(1).max(LIMITS.tierMembers).describe('All nodes of the tier; an odd number.'),
+    nodes: z
+      .array(member)
+      .min(1)
+      .max(LIMITS.voters, { error: `a tier has at most ${LIMITS.voters} nodes` })
+      .describe('All nodes of the tier; an odd number.'),
     peerSecret: secret.describe('Authenticates the nodes to each other. It must be the same on all nodes.'),
     listen: listen.prefault({}).describe('The local addresses on which this node listens.'),
     consensus: consensus.prefault({}).describe('The timing of Raft, and the compaction of its log.'),

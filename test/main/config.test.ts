@@ -84,6 +84,11 @@ const REFUSED: readonly [string, object, RegExp][] = [
   ['a node that is not listed', { node: 'pollux-x' }, /node: is none of the nodes pollux-a, pollux-b/],
   ['an even number of nodes', { nodes: sound.nodes.slice(0, 2) }, /nodes: an odd number is needed/],
   [
+    'more nodes than Raft takes',
+    { nodes: [...sound.nodes, ...[4, 5, 6, 7].map((nth) => node(`n${nth}`, nth, 'witness'))] },
+    /nodes: a tier has at most 5 nodes/,
+  ],
+  [
     'two nodes of one name',
     { nodes: [...sound.nodes.slice(0, 2), { ...node('c', 3, 'witness'), name: 'pollux-b' }] },
     /nodes\.2\.name: is used twice/,

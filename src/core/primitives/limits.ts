@@ -330,7 +330,10 @@ export const LIMITS = {
   keyValueKeyCharacters: 255,
   keyValueCharacters: 8_192,
   sites: 16,
+  /** Nodes in a bootstrap command, and sites in a configuration. */
   tierMembers: 9,
+  /** Nodes that vote in Raft. */
+  voters: 5,
   /** Groups that one topic is spread over. */
   groupsPerTopic: 1_024,
   /** Epoch records kept for a group, including the current one. */

@@ -21,7 +21,6 @@ import type {
   SnapshotMeta,
 } from './types.ts';
 
-const LARGEST_GROUP = 5;
 const NOTHING: SnapshotMeta = { index: 0, term: 0 };
 
 export class NodeState {
@@ -145,7 +144,7 @@ function assertOptions({
   heartbeatIntervalMs,
   clockDriftRatio,
 }: RaftOptions): void {
-  assert(voters.length % 2 === 1 && voters.length <= LARGEST_GROUP, 'there are 1, 3 or 5 voters');
+  assert(voters.length % 2 === 1 && voters.length <= LIMITS.voters, 'there are 1, 3 or 5 voters');
   assert(new Set(voters).size === voters.length, 'every voter is named once');
   assert(voters.includes(self), 'a node is one of its voters');
   assert(
