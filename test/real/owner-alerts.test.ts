@@ -2,8 +2,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Redis } from 'ioredis';
+import { OWNER_ALERTS } from '../../src/core/alerts/owner-alerts.ts';
 import { streamKey } from '../../src/core/streams/keys.ts';
-import { eventually } from '../support/eventually.ts';
+import { ANSWER_TIMEOUT_MS, eventually } from '../support/eventually.ts';
 import { operate, prepareGround, taken } from '../support/ground.ts';
 import { isSigned, startReceiver } from '../support/webhook-receiver.ts';
 
@@ -76,8 +77,11 @@ test('an owner hears of an alert once, and of its end from the next leader', asy
   await (await tier.leader()).kill();
   await labelled(false);
   await apply(null);
-  await eventually('the webhook hears of the end', () =>
-    receiver.heard().includes('alert.cleared backlogTooLarge'),
+  // If the alert ends before the new leader's worker has started, the worker first waits for it to come back.
+  await eventually(
+    'the webhook hears of the end',
+    () => receiver.heard().includes('alert.cleared backlogTooLarge'),
+    OWNER_ALERTS.backlogTooLarge.recheckMs + ANSWER_TIMEOUT_MS,
   );
   // The leader may have died between the call and its record. The repeated call then has the same id.
   const told = new Map(receiver.calls.map(({ id, type }) => [id, type]));
