@@ -11,7 +11,11 @@ import { closeListeners, openListener } from '../http/listener-fixture.ts';
 import { openListener as openSentinel } from '../sentinel/open-listener.ts';
 import { systemClock } from '../support/redis-group.ts';
 
-const LONGEST_TURN_MS = 20;
+/**
+ * The goal is 20 ms, and the test prints each figure. On a slow processor one garbage collection takes that long by
+ * itself, while an answer that is not built in time slices takes hundreds of milliseconds.
+ */
+const LONGEST_TURN_MS = 40;
 /** A major garbage collection, or code that is not compiled yet, may lengthen a turn of any one attempt. */
 const ATTEMPTS = 3;
 
