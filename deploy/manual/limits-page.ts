@@ -2,6 +2,7 @@
 import { FLOW_LIMITS } from '../../src/core/governance/flows/limits.ts';
 import { APPLICATION_LIMITS } from '../../src/core/primitives/applications.ts';
 import { LIMITS, STATE_SHARES, type StateShare } from '../../src/core/primitives/limits.ts';
+import { SESSION_LIMITS } from '../../src/core/sessions/limits.ts';
 import { NOTIFICATION_LIMITS } from '../../src/core/state/applications/notifications.ts';
 import { code, numberText, pageTitle, table } from './markdown.ts';
 
@@ -12,6 +13,7 @@ const VALUES = {
   ownerAlerts: FLOW_LIMITS.alerts.all,
   ownerAlertsPerApplication: FLOW_LIMITS.alerts.perApplication,
   flowHistories: FLOW_LIMITS.history.flows,
+  clientsWithSessions: SESSION_LIMITS.clients,
 };
 
 type Limit = keyof typeof VALUES;
@@ -53,13 +55,13 @@ const SHARE_CONTENTS: Readonly<Record<StateShare, string>> = {
 
 const SECTIONS: Readonly<Record<string, Partial<Record<Limit, string>>>> = {
   'The tier': {
-    tierMembers: 'nodes, and sites',
+    voters: 'nodes',
+    tierMembers: 'sites',
     clusters: 'clusters',
     operatorTokens: 'operator tokens',
     keyValues: 'key-values set over HTTP',
-    keyValueKeyCharacters: 'characters in the key of one',
-    keyValueCharacters: 'characters in its value',
-    nameCharacters: 'characters in a name',
+    keyValueCharacters: 'characters in the value of one',
+    nameCharacters: 'characters in a name, or in the key of a key-value',
     textCharacters: 'characters in a reason or an owner',
     labelsPerObject: 'labels on one object',
     labelCharacters: "characters in a label's value",
@@ -90,6 +92,7 @@ const SECTIONS: Readonly<Record<string, Partial<Record<Limit, string>>>> = {
     groupsPerTopic: 'broker groups that one topic is spread over',
     consumerGroups: 'consumer groups',
     membersPerConsumerGroup: 'members of a consumer group',
+    clientsWithSessions: 'producers and consumers of the SDK that report to the tier',
     topicsPerConsumerGroup: 'topics that a consumer group reads',
     pausesPerConsumerGroup: 'pauses of a consumer group',
     handlersPerMember: 'concurrent handlers of one member',
@@ -156,8 +159,27 @@ const SECTIONS: Readonly<Record<string, Partial<Record<Limit, string>>>> = {
   },
 };
 
+/** Where a tier accepts more than a test or a benchmark has tried with running servers and clients: the size tried. */
+const TRIED: Readonly<Partial<Record<Limit, number>>> = {
+  groups: 1_000,
+  sentinelsPerMaster: 3,
+  topics: 10_000,
+  groupsPerTopic: LIMITS.groupsPerNamedDrill,
+  consumerGroups: 1_000,
+  membersPerConsumerGroup: 1_000,
+  clientsWithSessions: 1_000,
+  brokersPerSet: LIMITS.registrations / LIMITS.brokerSets,
+  staticQueuesPerTopic: 8,
+  rocketmqQueueChanges: 1,
+  httpConnections: 12_000,
+  sentinelConnections: 12_000,
+  rocketmqConnections: 12_000,
+};
+
 const STATE = `The limits on this page are fixed. They are not settings, because all nodes must agree on them.
-They bound what a tier accepts. It can [watch far fewer Redis groups](../concepts/watching.md#how-many-groups-a-tier-carries) than it can store.
+Where a row has two figures, plan with the first: it is the largest size that was tried with servers and clients. The tier refuses
+only above the second. [Watching](../concepts/watching.md#how-many-groups-a-tier-carries) gives the machines that a tier needs, and
+how to split a larger platform.
 
 ## The replicated state
 
@@ -189,7 +211,10 @@ remove. To be warned earlier, alert on:
 `;
 
 function section([heading, limits]: readonly [string, Partial<Record<Limit, string>>]): string[] {
-  const rows = Object.entries(limits).map(([limit, what]) => [what, shown(limit as Limit)]);
+  const rows = Object.entries(limits).map(([name, what]) => {
+    const [limit, tried] = [shown(name as Limit), TRIED[name as Limit]];
+    return [what, tried === undefined ? limit : `${numberText(tried)} (accepts ${limit})`];
+  });
   return [`## ${heading}\n`, table(['what', 'at most'], rows)];
 }
 

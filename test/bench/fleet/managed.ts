@@ -76,7 +76,7 @@ function declare(admin: AdminClient, { name, first, servers }: Group): Promise<v
 export async function startManaged(
   groups: readonly Group[],
   progress: Progress,
-  options: Pick<TierOptions, 'machineFor'> = {},
+  options: Pick<TierOptions, 'machineFor' | 'timing'> = {},
 ): Promise<Managed> {
   const tier = await startTier({ timing: 'default', ...options });
   progress(
