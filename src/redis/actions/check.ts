@@ -9,6 +9,7 @@
 
 import { LIMITS } from '../../core/primitives/limits.ts';
 import type { ControlAction, ControlOutcome, Finding, ServerCheck } from '../../core/promotion/control.ts';
+import type { ServerProfile } from '../../core/promotion/server-profile.ts';
 import {
   type AccessEntry,
   closeOtherAccounts,
@@ -25,7 +26,7 @@ import {
 } from '../access-rules.ts';
 import type { Command } from '../connections.ts';
 import { accountCommands, type ControlConnection } from '../control-connection.ts';
-import { counterField } from '../info-report.ts';
+import { counterField, integerField } from '../info-report.ts';
 import { FENCED_SETTINGS, MANAGED_SETTINGS, setCommand, timeFenceSettings } from '../managed-settings.ts';
 import { failed, type Step, type Stop, stop, taken } from '../outcome.ts';
 import { keptCommands, mayRun, readSettings } from '../prepare.ts';
@@ -262,6 +263,23 @@ async function repair(
   return findings;
 }
 
+/**
+ * A slave may have evicted keys between the reading of its profile and the repair of `replica-ignore-maxmemory`. No
+ * later check could tell, because the setting is right again by then.
+ */
+async function withLateEvictions(
+  session: ControlConnection,
+  { master }: Check,
+  profile: ServerProfile,
+  findings: readonly Finding[],
+): Promise<Step<ServerProfile>> {
+  if (master !== null || !findings.some(({ what }) => what === 'replica-ignore-maxmemory'))
+    return taken(profile);
+  const fields = await session.info(['stats']);
+  if (!fields.ok) return fields;
+  return taken({ ...profile, hasEvictedAlone: (integerField(fields.value, 'evicted_keys') ?? 0n) > 0n });
+}
+
 export async function check(context: ActionContext, action: Check): Promise<ControlOutcome> {
   const opened = await context.session();
   if (!opened.ok) return failed(opened);
@@ -289,10 +307,12 @@ export async function check(context: ActionContext, action: Check): Promise<Cont
   const deviations = await lookAround(context, session, action, entries);
   if (!deviations.ok) return failed(deviations);
   const findings = [...renewed.value.findings, ...(await repair(session, deviations.value))];
+  const latest = await withLateEvictions(session, action, profile.value, findings);
+  if (!latest.ok) return failed(latest);
   const before = await readCounters(session);
   if (!before.ok) return failed(before);
   const found = {
-    profile: profile.value,
+    profile: latest.value,
     usersRevision: renewed.value.revision ?? undefined,
     findings,
     administrators: administrators.value,

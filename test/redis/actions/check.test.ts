@@ -9,6 +9,7 @@ import { type OpenConnection, openConnection } from '../../../src/redis/connecti
 import {
   control,
   createTestDriver,
+  eventually,
   type ManagedGroup,
   managedGroup,
   reportOf,
@@ -80,6 +81,36 @@ test('settings that were changed by hand are named with what they should be, and
   for (const target of [group.masterTarget, slaveTarget])
     assert.deepEqual((await look(group, target)).findings, []);
   assert.deepEqual(await session.config('GET', 'repl-backlog-ttl'), ['repl-backlog-ttl', '0']);
+});
+
+test('a slave that evicts keys in the middle of a check is reported, although the check repairs it', async (t) => {
+  const group = await managedGroup(t, { slaves: 1, config });
+  const [slave, target] = [group.slaves[0], group.slaveTargets[0]];
+  assert.ok(slave && target);
+  const [atMaster, atSlave] = [group.master.client(OPERATOR), slave.client(OPERATOR)];
+  await atMaster.set('key', 'value');
+  await atMaster.wait(1, 0);
+  const evicting: OpenConnection = async (settings) => {
+    const opened = await openConnection(settings);
+    if (!opened.ok) return opened;
+    const call: typeof opened.value.call = async (command, timeoutMs) => {
+      // The check sends this after it has read the profile, and before it compares the settings.
+      if (command.join(' ') === 'ACL DRYRUN operator CONFIG REWRITE') {
+        const limit = ['maxmemory', '1', 'maxmemory-policy', 'allkeys-lru'];
+        await atSlave.call('CONFIG', 'SET', 'replica-ignore-maxmemory', 'no', ...limit);
+        await eventually(
+          () => atSlave.dbsize(),
+          (keys) => keys === 0,
+        );
+        await atSlave.config('SET', 'maxmemory', '0');
+      }
+      return opened.value.call(command, timeoutMs);
+    };
+    return { ...opened, value: { ...opened.value, call } };
+  };
+  const found = await look({ ...group, driver: createTestDriver(t, {}, undefined, evicting) }, target);
+  assert.deepEqual(whatOf(found), ['replica-ignore-maxmemory true']);
+  assert.equal(found.profile?.hasEvictedAlone, true);
 });
 
 test('rights that came back, users that were let in and replicas that attached by hand are taken away', async (t) => {
