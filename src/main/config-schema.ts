@@ -322,11 +322,7 @@ export const configurationSchema = z
       "The directory for the node's Raft log and votes. A node that has lost it starts only with `--rejoin`.",
     ),
     sites: z.array(site).min(1).max(LIMITS.tierMembers).describe('The IDCs and the witness site.'),
-    nodes: z
-      .array(member)
-      .min(1)
-      .max(LIMITS.voters, { error: `a tier has at most ${LIMITS.voters} nodes` })
-      .describe('All nodes of the tier; an odd number.'),
+    nodes: z.array(member).min(1).max(LIMITS.tierMembers).describe('All nodes of the tier: 1, 3 or 5.'),
     peerSecret: secret.describe('Authenticates the nodes to each other. It must be the same on all nodes.'),
     listen: listen.prefault({}).describe('The local addresses on which this node listens.'),
     consensus: consensus.prefault({}).describe('The timing of Raft, and the compaction of its log.'),
@@ -441,6 +437,7 @@ export const configurationSchema = z
     if (!value.nodes.some((one) => one.name === value.node)) {
       complain(['node'], `is none of the nodes ${value.nodes.map((one) => one.name).join(', ')}`);
     }
+    if (value.nodes.length > LIMITS.voters) complain(['nodes'], `a tier has at most ${LIMITS.voters} nodes`);
     if (value.nodes.length % 2 === 0)
       complain(['nodes'], 'an odd number is needed: an even one survives no more failures');
     if (value.consensus.heartbeatIntervalMs * 3 > value.consensus.electionTimeoutMs) {

@@ -330,7 +330,7 @@ export const LIMITS = {
   keyValueKeyCharacters: 255,
   keyValueCharacters: 8_192,
   sites: 16,
-  /** Nodes in a bootstrap command, and sites in a configuration. */
+  /** Entries in a list of nodes or sites. */
   tierMembers: 9,
   /** Nodes that vote in Raft. */
   voters: 5,
