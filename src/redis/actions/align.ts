@@ -32,6 +32,8 @@ const BUILT_IN_MODULES = ['lua', 'vectorset'];
 const countField = (fields: InfoFields, name: string): number =>
   Number(BigInt.asIntN(64, integerField(fields, name) ?? 0n));
 
+export const hasEvicted = (stats: InfoFields): boolean => countField(stats, 'evicted_keys') > 0;
+
 const dataBytesOf = (fields: InfoFields): number =>
   countField(fields, 'used_memory') -
   countField(fields, 'mem_not_counted_for_evict') -
@@ -89,7 +91,7 @@ export async function readProfile(
     ...(renamedWrites && { renamedWrites }),
     dataBytes: dataBytesOf(fields),
     highestDatabase: Number(databases.at(-1) ?? 0),
-    hasEvictedAlone: evictsAlone && countField(fields, 'evicted_keys') > 0,
+    hasEvictedAlone: evictsAlone && hasEvicted(fields),
     failedCommands: countField(fields, 'unexpected_error_replies'),
   });
 }

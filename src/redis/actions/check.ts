@@ -26,13 +26,13 @@ import {
 } from '../access-rules.ts';
 import type { Command } from '../connections.ts';
 import { accountCommands, type ControlConnection } from '../control-connection.ts';
-import { counterField, integerField } from '../info-report.ts';
+import { counterField } from '../info-report.ts';
 import { FENCED_SETTINGS, MANAGED_SETTINGS, setCommand, timeFenceSettings } from '../managed-settings.ts';
 import { failed, type Step, type Stop, stop, taken } from '../outcome.ts';
 import { keptCommands, mayRun, readSettings } from '../prepare.ts';
 import { writeServerFile } from '../server-file.ts';
 import { renewUsers } from '../users/renewal.ts';
-import { lookAtProfile } from './align.ts';
+import { hasEvicted, lookAtProfile } from './align.ts';
 import { type ActionContext, expectIncarnation, grantChange, killUnknownClients } from './context.ts';
 import { watchedBySentinel } from './inspect.ts';
 import { closeRoomLeftOpen } from './room.ts';
@@ -277,7 +277,7 @@ async function withLateEvictions(
     return taken(profile);
   const fields = await session.info(['stats']);
   if (!fields.ok) return fields;
-  return taken({ ...profile, hasEvictedAlone: (integerField(fields.value, 'evicted_keys') ?? 0n) > 0n });
+  return taken({ ...profile, hasEvictedAlone: hasEvicted(fields.value) });
 }
 
 export async function check(context: ActionContext, action: Check): Promise<ControlOutcome> {
