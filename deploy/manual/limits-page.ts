@@ -159,7 +159,7 @@ const SECTIONS: Readonly<Record<string, Partial<Record<Limit, string>>>> = {
   },
 };
 
-/** Where a tier accepts more than a test or a benchmark has tried with running servers and clients: the size tried. */
+/** Where a tier accepts more than a test or a benchmark uses: the size that it uses. */
 const TRIED: Readonly<Partial<Record<Limit, number>>> = {
   groups: 1_000,
   sentinelsPerMaster: 3,
@@ -177,8 +177,9 @@ const TRIED: Readonly<Partial<Record<Limit, number>>> = {
 };
 
 const STATE = `The limits on this page are fixed. They are not settings, because all nodes must agree on them.
-Where a row has two figures, plan with the first: it is the largest size that was tried with servers and clients. The tier refuses
-only above the second. [Watching](../concepts/watching.md#how-many-groups-a-tier-carries) gives the machines that a tier needs, and
+Where a row has two figures, plan with the first: tests and benchmarks go that far, some of them with model servers or stand-in
+clients. The tier refuses only above the second. A single figure is enforced, but not every one has a test at that size.
+[Watching](../concepts/watching.md#how-many-groups-a-tier-carries) gives the machines that a tier needs, and
 how to split a larger platform.
 
 ## The replicated state
