@@ -203,7 +203,12 @@ function compareClock(scope: Scope, { id }: Replica, noted: ServerNotes['clock']
   const readings = [...earlier, { atMs, aheadMs }].slice(-CLOCK_READINGS);
   clockReadings.set(id, readings);
   const isNear = (oneMs: number, otherMs: number): boolean => Math.abs(oneMs - otherMs) < CLOCK_NAMED_MS / 2;
-  if (readings.filter((reading) => isNear(reading.aheadMs, aheadMs)).length < CLOCK_READINGS) return noted;
+  if (readings.filter((reading) => isNear(reading.aheadMs, aheadMs)).length < CLOCK_READINGS) {
+    // The probes of a steady slave are seconds apart, and a failover must not come before the confirming readings.
+    if (Math.abs(aheadMs - (noted?.aheadMs ?? 0)) >= CLOCK_NAMED_MS)
+      scope.context.closeWatch.doubt(scope.group.key, scope.now);
+    return noted;
+  }
   const aheadOfNodeMs = Math.round(own.timeMs - scope.now.wallMs);
   if (noted !== undefined && isNear(noted.aheadMs, aheadMs) && isNear(noted.aheadOfNodeMs, aheadOfNodeMs))
     return noted;
