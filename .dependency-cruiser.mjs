@@ -75,6 +75,7 @@ const mayImport = {
   'src/yaml': [...core('primitives'), ...npm('yaml', 'zod')],
   'src/backup': [
     ...core('primitives', 'state', 'node'),
+    '^src/core/raft/types',
     '^src/platform/disk-log/durable-names',
     ...npm('zod'),
     node,

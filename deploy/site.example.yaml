@@ -4,7 +4,7 @@
 # Which of `nodes` this process is.
 node: pollux-a
 
-# The node's Raft log and votes. A node that has lost this directory starts only with --rejoin.
+# The node's Raft log and votes. A node that has lost this directory needs `pollux member replace`.
 dataDirectory: /var/lib/pollux
 
 # Two IDCs host brokers and clients; the witness only votes.
@@ -13,7 +13,7 @@ sites:
   - { name: idc-b, kind: idc }
   - { name: witness, kind: witness }
 
-# An odd number of nodes. Names and sites are fixed when the tier is founded; addresses can change later.
+# The nodes that found the tier: 1, 3 or 5. `pollux member` changes them later.
 # Each address is the one that others connect to: `peer` for nodes, `http` for operators and the SDK, `sentinel` for
 # Sentinel clients, and `rocketmq` for RocketMQ brokers and clients.
 nodes:

@@ -268,7 +268,14 @@ const SECTIONS: Readonly<Record<string, readonly Entry[]>> = {
       ],
     },
   ],
-  'pollux itself:': [TIER],
+  'pollux itself:': [
+    {
+      name: 'member',
+      description: 'list, add, remove or replace the pollux nodes; recover from the loss of their majority',
+      load: async () => (await import('./commands/member.ts')).member,
+    },
+    TIER,
+  ],
 };
 
 /** Former commands whose subcommands or options differ from today's, so that `formerly` cannot express them. */

@@ -11,6 +11,7 @@ export type Invocation = {
   readonly connection: AdminClientOptions;
   readonly cluster: string;
   readonly environment: CliIo['env'];
+  readonly recoverNode?: CliIo['recoverNode'];
   readonly paint: Paint;
   readonly progress: Progress;
   readonly interruption: Pick<Interruption, 'say' | 'during'>;

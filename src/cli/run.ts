@@ -138,6 +138,7 @@ const registerOn =
         connection,
         cluster: options.cluster,
         environment: io.env,
+        recoverNode: io.recoverNode,
         paint: paintFor(io.isTTY && options.json !== true && (io.env['NO_COLOR'] ?? '') === ''),
         progress: progressOn(io),
       };

@@ -3,9 +3,11 @@
  * the command's own colours and line breaks take effect. Wrap free text in `oneLine` before putting it into a
  * sentence.
  */
+
 import Table from 'cli-table3';
 import picocolors from 'picocolors';
 import { visibleLines, visibleText } from '../core/primitives/visible-text.ts';
+import type { RecoverNode } from './local-node.ts';
 
 /** All I/O of the command. `src/main` passes the process's, and tests pass their own. */
 export type CliIo = {
@@ -17,6 +19,7 @@ export type CliIo = {
   readonly fetch: typeof fetch;
   /** The version of this program. */
   readonly version: string;
+  readonly recoverNode?: RecoverNode;
   /** Calls `lastWords` when the process is told to end, as by Ctrl-C, and ends it afterwards. */
   readonly onInterrupt?: (lastWords: () => void) => void;
 };

@@ -36,6 +36,7 @@ import {
   historyRecordSchema,
 } from './history.ts';
 import { inspectionEndpoints } from './inspection.ts';
+import { memberEndpoints } from './members.ts';
 import { notificationEndpoints } from './notifications.ts';
 import { clusterPageQuerySchema } from './pages.ts';
 import { passwordEndpoints } from './passwords.ts';
@@ -472,6 +473,7 @@ export const ENDPOINTS = {
   ...backupEndpoints,
   ...releaseEndpoints,
   ...upgradeEndpoints,
+  ...memberEndpoints,
 };
 
 export type EndpointName = keyof typeof ENDPOINTS;

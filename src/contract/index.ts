@@ -26,6 +26,7 @@ export type { TierEventAnswer } from './events.ts';
 export type { GroupDeclarationRequest, GroupDetail, GroupPlanAnswer, GroupSummary } from './groups.ts';
 export type { HeartbeatAnswer } from './heartbeat.ts';
 export type { HistoryRecordAnswer } from './history.ts';
+export type { MemberAnswer, MemberChangeAnswer } from './members.ts';
 export type { PulseEvent, PulseFrame, PulseGroup } from './pulse.ts';
 export type { RotationPlanAnswer, RotationRequest } from './rotations.ts';
 export type { RouteAnswer, RouteGroup } from './routes.ts';

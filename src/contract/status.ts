@@ -56,6 +56,8 @@ export const nodeSchema = z.object({
   /** True for the node that sends this answer. */
   self: z.boolean(),
   leader: z.boolean(),
+  /** True for a node that was added or replaced, and does not vote yet. */
+  learner: z.boolean().optional(),
   /** The node's health. Answers from earlier releases omit it. */
   health: z.object({ ...healthShape, lagEntries: countSchema.nullable() }).optional(),
 });

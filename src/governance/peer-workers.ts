@@ -41,12 +41,12 @@ export class PeerWorkers implements Peers {
 
   constructor(ports: Ports) {
     this.#ports = ports;
-    for (const node of ports.others) this.#calls.set(node, this.#connect(node));
+    for (const node of ports.others) this.#callsTo(node);
   }
 
   async run(node: NodeName, job: Job, isForced: boolean): Promise<SharedOutcome | null> {
     try {
-      return outcomeSchema.parse(await this.#calls.get(node)?.run(job, isForced));
+      return outcomeSchema.parse(await this.#callsTo(node).run(job, isForced));
     } catch (error) {
       this.#ports.onProblem(node, error);
       return null;
@@ -60,10 +60,18 @@ export class PeerWorkers implements Peers {
   receive(from: NodeName, bytes: Uint8Array): void {
     try {
       const text = gunzipSync(bytes, { maxOutputLength: GOVERNANCE_LIMITS.sharedBytes.plain }).toString();
+      this.#callsTo(from);
       this.#receivers.get(from)?.(JSON.parse(text));
     } catch (error) {
       this.#ports.onProblem(from, error);
     }
+  }
+
+  /** A node that was added after this worker's start is connected when it first calls or is called. */
+  #callsTo(node: NodeName): BirpcReturn<PeerCalls, PeerCalls> {
+    const calls = this.#calls.get(node) ?? this.#connect(node);
+    this.#calls.set(node, calls);
+    return calls;
   }
 
   #connect(node: NodeName): BirpcReturn<PeerCalls, PeerCalls> {

@@ -66,14 +66,18 @@ function sendFile({ headers }: FastifyRequest, reply: FastifyReply, file: Consol
     : reply.send(file.plain);
 }
 
-export function registerConsole(server: FastifyInstance, files: ConsoleFiles | null, policy: string): void {
+export function registerConsole(
+  server: FastifyInstance,
+  files: ConsoleFiles | null,
+  policy: () => string,
+): void {
   server.get('/', (request, reply) => {
     reply.headers({ vary: 'Accept, Accept-Encoding, Origin', 'cache-control': 'no-cache' });
     const isBrowser = names(request.headers.accept, 'text/html');
     if (!isBrowser || files === null)
       return reply.type('text/plain; charset=utf-8').send(isBrowser ? `${LINE}${NO_CONSOLE}` : LINE);
     // A 304 answer carries these headers too, so a cached page gets the new policy after a node's address has changed.
-    reply.headers({ 'content-security-policy': policy, 'referrer-policy': 'no-referrer' });
+    reply.headers({ 'content-security-policy': policy(), 'referrer-policy': 'no-referrer' });
     return sendFile(request, reply, files.page);
   });
   for (const [name, file] of files?.assets ?? []) {

@@ -41,6 +41,7 @@ import { heartbeat } from './endpoints/heartbeat.ts';
 import { changeList, historyGet, historyList, tailGet } from './endpoints/history.ts';
 import { inspectionHandlers } from './endpoints/inspection.ts';
 import { keyValueGet, keyValueList, keyValueRemove, keyValueSet } from './endpoints/key-values.ts';
+import { memberAdd, memberList, memberRemove, memberReplace, memberUpdate } from './endpoints/members.ts';
 import { notificationHandlers } from './endpoints/notifications.ts';
 import { passwordChange, passwordFinish, passwordList } from './endpoints/passwords.ts';
 import { queueChangeHandlers } from './endpoints/queue-changes.ts';
@@ -158,4 +159,9 @@ export const SERVED_ENDPOINTS: Readonly<
   releaseForget,
   upgrade,
   upgradeFinish,
+  memberList,
+  memberAdd,
+  memberRemove,
+  memberReplace,
+  memberUpdate,
 };

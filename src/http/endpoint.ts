@@ -30,7 +30,7 @@ import { accepted, type Refusal, type Result, refused } from '../core/primitives
 import type { Command } from '../core/state/command.ts';
 import type { SealedPassword } from '../core/state/groups/user-record.ts';
 import { findGroup, findTopic } from '../core/state/queries.ts';
-import type { BrokerGroup, MetadataState, Topic } from '../core/state/state.ts';
+import type { BrokerGroup, MetadataState, TierMember, Topic } from '../core/state/state.ts';
 import type { PeerRelease } from '../core/state/tier/upgrade.ts';
 import type { ConsoleFiles } from './console-files.ts';
 import { refusalOfIssues } from './refusals.ts';
@@ -44,8 +44,8 @@ export type HttpListenerPorts = {
   readonly version: string;
   readonly nodeApi: NodeApi;
   readonly nodeFindings?: () => readonly NodeFinding[];
-  /** The HTTP URL of each node, from this node's configuration file. */
-  readonly httpUrls: ReadonlyMap<NodeName, string>;
+  /** The tier's nodes. Addresses that the replicated state lacks come from this node's configuration file. */
+  readonly nodes: () => readonly TierMember[];
   /** The web console. Without it the listener serves no console, and allows no other origin. */
   readonly console?: {
     /** The console's static files; null if the console was not built. */

@@ -59,7 +59,9 @@ export function createHttpListener(given: HttpListenerPorts): HttpListener {
   registerPulse(server, pulse);
   registerEndpoints(server, ports, pulse);
   registerOperationalPages(server, ports);
-  registerConsole(server, ports.console?.files ?? null, consolePolicy(ports.httpUrls.values()));
+  registerConsole(server, ports.console?.files ?? null, () =>
+    consolePolicy(ports.nodes().map(({ httpUrl }) => httpUrl)),
+  );
   let others: readonly Server[] = [];
   return {
     async listen({ host, port }) {
@@ -367,11 +369,12 @@ function registerOperationalPages(server: FastifyInstance, ports: HttpListenerPo
   let openApi: Buffer | undefined;
   registerHealthPage(server, '/healthz', (reply) => reply.send({ status: 'ok' }));
   // A node is ready when its state is current, it knows a leader, and its data directory is recorded in the replicated
-  // state. Without that record, the other nodes would not notice that the node has lost its disk.
+  // state. Without that record, the other nodes would not notice that the node has lost its disk. A learner is not ready.
   registerHealthPage(server, '/readyz', (reply) => {
     const current = ports.nodeApi.isCurrent();
     const { leader, node } = ports.nodeApi.status();
-    const joined = ports.nodeApi.state().joined.has(node);
+    const state = ports.nodeApi.state();
+    const joined = state.joined.has(node) && state.members.get(node)?.isLearner !== true;
     const ready = current && leader !== null && joined;
     return reply.code(ready ? 200 : 503).send({ ready, current, leader, joined });
   });

@@ -50,6 +50,7 @@ export const REFUSAL_STATUS: Readonly<Record<RefusalCode, number>> = {
   upgradeUnfinished: 409,
   memberOutdated: 409,
   memberUnreachable: 409,
+  majorityAtRisk: 409,
   unknownConsumerGroup: 404,
   unknownApplication: 404,
   unknownSilence: 404,

@@ -75,8 +75,8 @@ const site = z.strictObject({
 });
 
 const member = z.strictObject({
-  name: name.describe('The name of the node. It is fixed when the tier is founded.'),
-  site: name.describe('One of `sites`. It is fixed when the tier is founded.'),
+  name: name.describe('The name of the node.'),
+  site: name.describe('One of `sites`. A node cannot move to another site.'),
   peer: address.describe('The address at which the other nodes reach this node.'),
   http: z
     .url({ protocol: /^https?$/, error: 'has to be a URL, such as http://10.1.0.5:7400' })
@@ -317,12 +317,24 @@ const backups = z.strictObject({
 
 export const configurationSchema = z
   .strictObject({
-    node: name.describe('Which of `nodes` this process is.'),
+    node: name.describe(
+      `Which of \`nodes\` this process is. \`\${HOSTNAME}\` takes the name from that environment variable.`,
+    ),
+    join: flag(
+      false,
+      'The node joins a running tier after `pollux member add` or `replace`, and never founds one. `nodes` then needs only this node and one other.',
+    ),
     dataDirectory: path.describe(
-      "The directory for the node's Raft log and votes. A node that has lost it starts only with `--rejoin`.",
+      "The directory for the node's Raft log and votes. A node that has lost it needs `pollux member replace`.",
     ),
     sites: z.array(site).min(1).max(LIMITS.tierMembers).describe('The IDCs and the witness site.'),
-    nodes: z.array(member).min(1).max(LIMITS.tierMembers).describe('All nodes of the tier: 1, 3 or 5.'),
+    nodes: z
+      .array(member)
+      .min(1)
+      .max(LIMITS.tierMembers)
+      .describe(
+        'The nodes that found the tier: 1, 3 or 5. After the first `pollux member` change they only say how to find it.',
+      ),
     peerSecret: secret.describe('Authenticates the nodes to each other. It must be the same on all nodes.'),
     listen: listen.prefault({}).describe('The local addresses on which this node listens.'),
     consensus: consensus.prefault({}).describe('The timing of Raft, and the compaction of its log.'),
@@ -438,8 +450,11 @@ export const configurationSchema = z
       complain(['node'], `is none of the nodes ${value.nodes.map((one) => one.name).join(', ')}`);
     }
     if (value.nodes.length > LIMITS.voters) complain(['nodes'], `a tier has at most ${LIMITS.voters} nodes`);
-    if (value.nodes.length % 2 === 0)
-      complain(['nodes'], 'an odd number is needed: an even one survives no more failures');
+    if (value.nodes.length % 2 === 0 && value.join !== true)
+      complain(
+        ['nodes'],
+        'an odd number is needed: an even one survives no more failures. A node that joins a running tier has `join: true`',
+      );
     if (value.consensus.heartbeatIntervalMs * 3 > value.consensus.electionTimeoutMs) {
       complain(['consensus', 'heartbeatIntervalMs'], 'must be at most a third of electionTimeoutMs');
     }

@@ -18,6 +18,17 @@ export class ConfigurationError extends Error {
   override readonly name = 'ConfigurationError';
 }
 
+/** Resolves `node: ${VARIABLE}`, with which all pods of a StatefulSet share one file. */
+function withNodeName(content: unknown, placeOf: Configuration['placeOf']): unknown {
+  if (typeof content !== 'object' || content === null || !('node' in content)) return content;
+  const variable = /^\$\{(\w+)\}$/.exec(String(content.node))?.[1];
+  if (variable === undefined) return content;
+  const node = process.env[variable];
+  if (!node)
+    throw new ConfigurationError(`${placeOf(['node'])}: the environment variable ${variable} is not set`);
+  return { ...content, node };
+}
+
 /** Reads and validates; relative paths in the file are relative to the file. Throws ConfigurationError. */
 export function readConfiguration(path: string): Configuration {
   let text: string;
@@ -35,7 +46,7 @@ export function readConfiguration(path: string): Configuration {
   };
   if (content === null)
     throw new ConfigurationError(`${path} is empty; deploy/site.example.yaml shows a configuration`);
-  const parsed = checkSettings(configurationSchema, content);
+  const parsed = checkSettings(configurationSchema, withNodeName(content, placeOf));
   if (parsed.ok) return { ...parsed.value, directory: dirname(resolve(path)), placeOf };
   const lines = parsed.mistakes.map((mistake) => `${placeOf(mistake.path)}: ${mistake.message}`);
   throw new ConfigurationError([`${path} is not a valid configuration:`, ...lines].join('\n  '));

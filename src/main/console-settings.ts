@@ -1,6 +1,8 @@
 /** What the HTTP listener needs for the console: its files, and the origins under which people open it. */
+
 import { createRequire } from 'node:module';
 import { dirname, join } from 'node:path';
+import type { TierMember } from '../core/state/state.ts';
 import { resolver } from '../dialing/resolver.ts';
 import { originsOfNode } from '../http/browsers.ts';
 import { type ConsoleFiles, readConsoleFiles } from '../http/console-files.ts';
@@ -25,20 +27,25 @@ function installedConsole(logger: Pick<Logger, 'warn'>): ConsoleFiles | null {
  * addresses that its `peer` host resolved to when this node dialled it.
  */
 export function isOwnOrigin(
-  { nodes, console: section }: Pick<Configuration, 'nodes' | 'console'>,
+  nodes: readonly TierMember[],
+  { console: section }: Pick<Configuration, 'console'>,
   origin: string,
 ): boolean {
-  const ofNodes = nodes.flatMap(({ http, peer }) => {
-    const { host } = hostAndPort(peer);
-    return originsOfNode({ httpUrl: http, otherHosts: [host, ...resolver.knownAddresses(host)] });
+  const ofNodes = nodes.flatMap(({ httpUrl, addresses }) => {
+    const hosts = addresses === undefined ? [] : [hostAndPort(addresses.peer).host];
+    return originsOfNode({
+      httpUrl,
+      otherHosts: hosts.flatMap((host) => [host, ...resolver.knownAddresses(host)]),
+    });
   });
   return ofNodes.includes(origin) || (section?.origins ?? []).some((url) => new URL(url).origin === origin);
 }
 
 export const consoleSettingsOf = (
   configuration: Configuration,
+  nodes: HttpListenerPorts['nodes'],
   logger: Pick<Logger, 'warn'>,
 ): NonNullable<HttpListenerPorts['console']> => ({
   files: installedConsole(logger),
-  isOwnOrigin: (origin) => isOwnOrigin(configuration, origin),
+  isOwnOrigin: (origin) => isOwnOrigin(nodes(), configuration, origin),
 });

@@ -19,6 +19,9 @@
  *    of one of that majority, which has taken the term of the command, or holds the command, and refuses. A candidate
  *    that got that vote before is in a term that the command is past.
  *
+ * Both arguments need majorities that overlap, and a removed node may still believe in former voters. So the node also
+ * records the command's index and term, and supports no log without it (`RaftOptions.admission`).
+ *
  * Limits:
  *
  *  - Nodes whose files list different nodes at the founding may found two tiers, which refuse each other.
@@ -80,7 +83,7 @@ export function awaitAdmission(ports: FirstStartPorts): {
     if (judgement !== said) logger.info({ event: 'firstStart', judgement }, MEANINGS[judgement]);
     said = judgement;
     if (judgement === 'found') end({ kind: 'founds' });
-    else if (judgement === 'askToJoin' && hasTakenPart) end({ kind: 'admitted' });
+    else if (judgement === 'askToJoin' && hasTakenPart) end({ kind: 'admitted', at: { index: 0, term: 0 } });
     else if (ask !== null) for (const peer of peers.keys()) transport.send(peer, ask);
   };
   const timer = setInterval(look, LOOK_INTERVAL_MS);
@@ -97,7 +100,7 @@ export function awaitAdmission(ports: FirstStartPorts): {
 }
 
 const MEANINGS: Readonly<Record<FirstStart, string>> = {
-  wait: 'this node knows of no tier yet, and waits for a majority of the nodes',
+  wait: 'this node knows of no tier yet, and waits for the other nodes',
   found: 'a majority of the nodes is connected and none belongs to a tier, so they are founding a new one',
   askToJoin: 'a tier exists: this node wants to join it',
 };

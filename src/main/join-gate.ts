@@ -6,8 +6,9 @@
  */
 
 import type { PeerMessage } from '../core/node/ports.ts';
+import { commandLine } from '../core/primitives/command-line.ts';
 import type { NodeName } from '../core/primitives/identifiers.ts';
-import type { RestoredLog } from '../core/raft/types.ts';
+import type { RestoredLog, SnapshotMeta } from '../core/raft/types.ts';
 import type { Command } from '../core/state/command.ts';
 
 export const LOOK_INTERVAL_MS = 20;
@@ -24,6 +25,8 @@ export type JoiningNode = {
   readonly directoryId: string;
   /** Set by `serve --rejoin`: the operator confirms that this node's former data directory is gone for good. */
   readonly isReplacement?: boolean | undefined;
+  /** Set by `join: true` in the configuration: the node waits for a running tier, and never founds one. */
+  readonly onlyJoins?: boolean | undefined;
 };
 
 /**
@@ -46,17 +49,17 @@ export const isMajority = (peers: ReadonlyMap<NodeName, PeerSeen>): boolean => {
 
 /**
  * Decides whether a node with an empty log waits, founds a new tier (Raft group), or asks to join one. `peers` are all
- * other configured nodes, and `majorityForMs` is how long a majority has been connected. A node started with `--rejoin`
- * (`isReplacement`) never founds a tier, because it knows that one exists.
+ * other configured nodes, and `majorityForMs` is how long a majority has been connected. A node that knows that
+ * a tier exists never founds one.
  */
 export function judgeFirstStart(
   peers: ReadonlyMap<NodeName, PeerSeen>,
   majorityForMs: number | null,
-  isReplacement = false,
+  knowsOfTier = false,
 ): FirstStart {
   const seen = [...peers.values()];
   if (seen.some(({ tierId }) => tierId !== null)) return 'askToJoin';
-  if (majorityForMs === null || isReplacement) return 'wait';
+  if (majorityForMs === null || knowsOfTier) return 'wait';
   const areAllHere = seen.every(({ connected }) => connected);
   return areAllHere || majorityForMs >= FOUNDING_TIMEOUT_MS ? 'found' : 'wait';
 }
@@ -65,10 +68,14 @@ export const lostDiskMessage = (node: NodeName, dataDirectory: string): string =
   `${node} has taken part in this tier before, with a data directory other than ${dataDirectory}: its disk was ` +
   'lost, or dataDirectory names another place. It does not start, because it no longer knows what it voted for and ' +
   'acknowledged, and could undo what the tier promised. What to do: mount or name the directory that it had (not an ' +
-  'older copy of it). If it is gone for good, start this node once with `pollux serve --rejoin` while the others ' +
-  'run, and never use the former directory again. The other nodes go on without it.';
+  'older copy of it). If it is gone for good, run ' +
+  `\`${commandLine('member replace', [node])}\` and start this node again, or start it once with \`pollux serve --rejoin\` while ` +
+  'the others run. Never use the former directory again. The other nodes go on without it.';
 
-export type Verdict = { readonly kind: 'admitted' } | { readonly kind: 'refused'; readonly message: string };
+/** `at` is the entry that admitted the node. */
+export type Verdict =
+  | { readonly kind: 'admitted'; readonly at: SnapshotMeta }
+  | { readonly kind: 'refused'; readonly message: string };
 
 /**
  * The gate's decision, and the request to join if one is due. `ask` is sent to every peer, because the leader is not
@@ -93,7 +100,8 @@ export class JoinGate {
   look(peers: ReadonlyMap<NodeName, PeerSeen>, nowMs: number): Look {
     this.#majoritySinceMs = isMajority(peers) ? (this.#majoritySinceMs ?? nowMs) : null;
     const majorityForMs = this.#majoritySinceMs === null ? null : nowMs - this.#majoritySinceMs;
-    const judgement = judgeFirstStart(peers, majorityForMs, this.#joining.isReplacement);
+    const { isReplacement = false, onlyJoins = false } = this.#joining;
+    const judgement = judgeFirstStart(peers, majorityForMs, isReplacement || onlyJoins);
     if (judgement !== 'askToJoin' || nowMs - this.#askedMs < ASK_INTERVAL_MS) return { judgement, ask: null };
     this.#askedMs = nowMs;
     const request = { type: 'propose', command: joinCommand(this.#joining) } as const;
@@ -104,7 +112,12 @@ export class JoinGate {
   heard(message: PeerMessage): Verdict | null {
     if (message.kind !== 'forwardReply' || message.forwardId !== this.#forwardId) return null;
     const { reply } = message;
-    if (reply.ok) return { kind: 'admitted' };
+    if (reply.ok) {
+      const { value } = reply;
+      return value.kind === 'committed'
+        ? { kind: 'admitted', at: { index: value.index, term: value.term ?? 0 } }
+        : null;
+    }
     switch (reply.refusal.code) {
       case 'duplicateName':
         return { kind: 'refused', message: lostDiskMessage(this.#joining.node, this.#dataDirectory) };

@@ -19,11 +19,7 @@ import { createSentinelClient } from '../redis/sentinel-client.ts';
 import { createStreamsPort } from '../redis/streams/requests.ts';
 import { sealPassword } from '../redis/users/server-users.ts';
 import { createRocketmqListener, type RocketmqListener } from '../rocketmq/listener/listener.ts';
-import {
-  type RocketmqListenerOptions,
-  type RocketmqPeer,
-  turnedAwayText,
-} from '../rocketmq/listener/ports.ts';
+import { type RocketmqListenerOptions, turnedAwayText } from '../rocketmq/listener/ports.ts';
 import { createSentinelListener, type SentinelListener } from '../sentinel/listener.ts';
 import type { Configuration } from './config.ts';
 import { listenFailureText } from './config-check.ts';
@@ -31,6 +27,7 @@ import { hostAndPort } from './config-schema.ts';
 import { consoleSettingsOf } from './console-settings.ts';
 import { type Guards, REPEATED_WARNING_MS } from './guards.ts';
 import type { NodeMetrics } from './metrics.ts';
+import { addressedNodes } from './node-addresses.ts';
 import type { NodeAlerts } from './node-alerts.ts';
 import type { SecretReader } from './operator-token.ts';
 import { listenerTlsOf } from './rocketmq-access.ts';
@@ -47,22 +44,17 @@ import { polluxVersion } from './version.ts';
 /** The RocketMQ listener's options out of a node's configuration; null where this node has no such listener. */
 type RocketmqSettings = Pick<
   RocketmqListenerOptions,
-  'self' | 'advertised' | 'peers' | 'tls' | 'orderMessageEnable' | 'deleteTopicWithBrokerRegistration'
+  'self' | 'tls' | 'orderMessageEnable' | 'deleteTopicWithBrokerRegistration'
 > & {
   readonly listen: { readonly host: string; readonly port: number };
 };
 
 function rocketmqSettingsOf(configuration: Configuration, logger: Logger): RocketmqSettings | null {
-  const { listen, node, nodes } = configuration;
+  const { listen, node } = configuration;
   if (listen.rocketmq === undefined) return null;
-  const peers = nodes.flatMap(({ name, rocketmq }): RocketmqPeer[] =>
-    rocketmq === undefined ? [] : [{ node: nodeName(name), address: rocketmq }],
-  );
   return {
     listen: hostAndPort(listen.rocketmq),
     self: nodeName(node),
-    advertised: nodes.find(({ name }) => name === node)?.rocketmq ?? null,
-    peers,
     orderMessageEnable: configuration.rocketmq?.orderMessageEnable === true,
     deleteTopicWithBrokerRegistration: configuration.rocketmq?.deleteTopicWithBrokerRegistration === true,
     tls: listenerTlsOf(configuration, logger),
@@ -88,8 +80,6 @@ type ListenersPorts = {
   readonly secret: SecretReader;
   readonly tails: TailArchive;
   readonly governance: Governance;
-  /** The number of voting nodes. The quorum reported to Sentinel clients is derived from it. */
-  readonly voters: number;
 };
 
 /** Builds the listeners, without binding their ports. Throws ConfigurationError for a secret that cannot be read. */
@@ -99,18 +89,21 @@ export function openListeners(configuration: Configuration, ports: ListenersPort
     sentinels: createSentinelClient(sentinelClientSettingsOf(configuration, ports.secret), ports),
     idcOfAddress: (address) => idcOfAddress(addresses, address),
   };
-  const httpUrls = new Map(configuration.nodes.map(({ name, http: url }) => [nodeName(name), url]));
+  const nodeApi = ports.runtime.nodeApi();
+  const nodes: Nodes = () => addressedNodes(configuration, nodeApi.state());
   const http = httpListenerOf(
     ports,
     undeclared,
-    { httpUrls, console: consoleSettingsOf(configuration, ports.logger) },
+    { nodes, console: consoleSettingsOf(configuration, nodes, ports.logger) },
     redisSettingsOf(configuration, ports.secret),
   );
   const settings = sentinelSettingsOf(configuration, ports.secret);
-  const sentinel = settings === null ? null : sentinelListenerOf(settings, ports, undeclared);
+  const sentinel = settings === null ? null : sentinelListenerOf(settings, nodes, ports, undeclared);
   const rocketmqSettings = rocketmqSettingsOf(configuration, ports.logger);
   const rocketmq =
-    rocketmqSettings === null ? null : rocketmqListenerOf(rocketmqSettings, ports, undeclared.idcOfAddress);
+    rocketmqSettings === null
+      ? null
+      : rocketmqListenerOf(rocketmqSettings, nodes, ports, undeclared.idcOfAddress);
   const { listen } = configuration;
   return {
     all: [ports.alerts, ports.governance, http, sentinel, rocketmq].filter((listener) => listener !== null),
@@ -130,13 +123,15 @@ export function openListeners(configuration: Configuration, ports: ListenersPort
   };
 }
 
+type Nodes = HttpListenerPorts['nodes'];
+
 /** What the HTTP and Sentinel listeners need in order to adopt servers that nobody has declared. */
 type Undeclared = Pick<HttpListenerPorts, 'sentinels' | 'idcOfAddress'>;
 
 function httpListenerOf(
   ports: ListenersPorts,
   undeclared: Undeclared,
-  places: Pick<HttpListenerPorts, 'httpUrls' | 'console'>,
+  places: Pick<HttpListenerPorts, 'nodes' | 'console'>,
   settings: RedisDriverOptions | null,
 ): HttpListener {
   const { runtime, clock, logger, metrics, tails, transport, guards } = ports;
@@ -166,13 +161,24 @@ function httpListenerOf(
 
 function sentinelListenerOf(
   settings: SentinelSettings,
-  { runtime, clock, logger, transport, voters, guards }: ListenersPorts,
+  nodes: Nodes,
+  { runtime, clock, logger, transport, guards }: ListenersPorts,
   undeclared: Undeclared,
 ): SentinelListener {
   const isConnected = (node: NodeName): boolean => transport.peers().get(node)?.connected ?? false;
   const logBug = bugLog({ logger, clock }, 'a command at the Sentinel listener met a bug');
   return createSentinelListener(
-    { ...settings, nodes: voters, isConnected, version: VERSION },
+    {
+      ...{ ...settings, isConnected, version: VERSION },
+      get nodes() {
+        return nodes().filter(({ isLearner }) => !isLearner).length;
+      },
+      get peers() {
+        return nodes().flatMap(({ name, site, addresses }) =>
+          addresses?.sentinel === undefined ? [] : { node: name, site, ...hostAndPort(addresses.sentinel) },
+        );
+      },
+    },
     {
       nodeApi: runtime.nodeApi(),
       clock,
@@ -190,13 +196,24 @@ function sentinelListenerOf(
 
 function rocketmqListenerOf(
   settings: RocketmqSettings,
+  nodes: Nodes,
   { runtime, clock, logger, guards }: ListenersPorts,
   idcOfAddress: Undeclared['idcOfAddress'],
 ): RocketmqListener {
   const mayLog = createLogThrottle(REPEATED_WARNING_MS);
   const logBug = bugLog({ logger, clock }, 'a request at the RocketMQ listener met a bug');
   return createRocketmqListener(
-    { ...settings, version: VERSION },
+    {
+      ...{ ...settings, version: VERSION },
+      get peers() {
+        return nodes().flatMap(({ name, addresses }) =>
+          addresses?.rocketmq === undefined ? [] : { node: name, address: addresses.rocketmq },
+        );
+      },
+      get advertised() {
+        return this.peers.find(({ node }) => node === settings.self)?.address ?? null;
+      },
+    },
     {
       nodeApi: runtime.nodeApi(),
       clock,

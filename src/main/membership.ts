@@ -1,13 +1,16 @@
 /**
- * Decides which nodes vote. Once the tier (the Raft group) has been bootstrapped, or founded, the members in the
- * replicated state vote, and the configuration file only gives their addresses. Before that, the nodes in the file
- * vote. This module is pure: `taking-part.ts` starts the loop with its result.
+ * Compares a node's configuration file with the members in its data directory. Once the tier (the Raft group) has been
+ * founded, the members in the log vote, whatever the file says. Once they have been changed, the state also has their
+ * addresses, and the file only says how to find the tier. This module is pure.
  */
+
+import { membersIn } from '../core/node/member-changes.ts';
 import type { NodeName, SiteName } from '../core/primitives/identifiers.ts';
 import { finish } from '../core/primitives/steps.ts';
-import type { RestoredLog } from '../core/raft/types.ts';
-import { decodeCommand } from '../core/state/command-codec.ts';
+import type { RestoredLog, SnapshotMeta } from '../core/raft/types.ts';
 import { readSnapshot } from '../core/state/snapshot.ts';
+import type { TierMember } from '../core/state/state.ts';
+import { wereChanged } from '../core/state/tier/members.ts';
 
 /** A node of a tier, and the site where it stands. */
 export type Voter = { readonly node: NodeName; readonly site: SiteName };
@@ -27,9 +30,9 @@ export type MembershipDifference =
     };
 
 export type Membership = {
-  /** Where the voters come from: the configuration `file`, until the data directory holds the bootstrap command. */
+  /** Where the voters come from: the configuration `file`, until the node has been admitted or holds a list of members. */
   readonly decidedBy: 'tier' | 'file';
-  /** The voting nodes, this one included. */
+  /** The voters until the log names some. An admitted node has none, because a wrong file could make it a second leader. */
   readonly voters: readonly Voter[];
   readonly differences: readonly MembershipDifference[];
 };
@@ -48,24 +51,37 @@ export type MembershipResult =
   | { readonly ok: false; readonly refusal: MembershipRefusal };
 
 /**
- * Returns the voters with which a node starts. `restored` is the content of its data directory. One command
- * founds the tier and names all its nodes, so a directory holds either all names or none. That command counts
- * even if it is not known to be committed, because this node may have acknowledged it.
+ * Returns the voters with which a node starts. `restored` is the content of its data directory, and `admission` the
+ * entry that admitted it, if it is no founder. The newest list of members counts even if it is not known to be committed,
+ * because this node may have acknowledged it.
  */
-export function membershipOf(restored: RestoredLog, configured: ConfiguredNodes): MembershipResult {
-  const { self, nodes } = configured;
+export function membershipOf(
+  restored: RestoredLog,
+  configured: ConfiguredNodes,
+  admission?: SnapshotMeta,
+): MembershipResult {
+  const lastIndex = restored.entries.at(-1)?.index ?? restored.snapshot?.index ?? 0;
   const members = membersHeldBy(restored);
-  if (members === null) {
-    const others = othersHeardBy(restored, configured);
-    if (others !== null) return { ok: false, refusal: { code: 'tierOfOtherNodes', members: others } };
-    return { ok: true, value: { decidedBy: 'file', voters: nodes, differences: [] } };
-  }
-  const sites = new Map(members.map(({ node, site }) => [node, site]));
-  const unknownPeers = nodes.filter(({ node }) => !sites.has(node));
-  if (unknownPeers.length * 2 > nodes.length || !sites.has(self))
-    return { ok: false, refusal: { code: 'tierOfOtherNodes', members: [...sites.keys()] } };
-  const value = { decidedBy: 'tier', voters: members, differences: differencesOf(members, nodes) } as const;
-  return { ok: true, value };
+  // A node that has not caught up with its admission knows only earlier members.
+  if (admission !== undefined && (members === null || lastIndex < admission.index))
+    return { ok: true, value: { decidedBy: 'tier', voters: [], differences: [] } };
+  if (members !== null) return compareWithFile(members, configured);
+  const others = othersHeardBy(restored, configured);
+  if (others !== null) return { ok: false, refusal: { code: 'tierOfOtherNodes', members: others } };
+  return { ok: true, value: { decidedBy: 'file', voters: configured.nodes, differences: [] } };
+}
+
+export function compareWithFile(
+  members: readonly TierMember[],
+  { self, nodes }: ConfiguredNodes,
+): MembershipResult {
+  const voters = members.flatMap(({ name, site, isLearner }) => (isLearner ? [] : { node: name, site }));
+  if (wereChanged(members)) return { ok: true, value: { decidedBy: 'tier', voters, differences: [] } };
+  const names = members.map(({ name }) => name);
+  const unknownPeers = nodes.filter(({ node }) => !names.includes(node));
+  if (unknownPeers.length * 2 > nodes.length || !names.includes(self))
+    return { ok: false, refusal: { code: 'tierOfOtherNodes', members: names } };
+  return { ok: true, value: { decidedBy: 'tier', voters, differences: differencesOf(voters, nodes) } };
 }
 
 function differencesOf(members: readonly Voter[], nodes: readonly Voter[]): MembershipDifference[] {
@@ -80,19 +96,15 @@ function differencesOf(members: readonly Voter[], nodes: readonly Voter[]): Memb
   return [...ofMembers, ...unknownPeers.map(({ node }) => ({ kind: 'noMember', node }) as const)];
 }
 
-/** The members in the data directory's snapshot, or else in the log's first `tier.bootstrap`. Null without either. */
-function membersHeldBy({ snapshot, entries }: RestoredLog): readonly Voter[] | null {
-  if (snapshot !== null) {
-    // Only two fields are read here. The node's loop later restores the whole snapshot, and checks it.
-    const { tierId, members } = finish(readSnapshot(snapshot.data, ['tierId', 'members']));
-    if (tierId !== null) return [...members.values()].map(({ name, site }) => ({ node: name, site }));
-  }
-  for (const { kind, data, index } of entries) {
-    const command = kind === 'command' ? decodeCommand(data, index) : null;
-    if (command?.type === 'tier.bootstrap')
-      return command.members.map(({ name, site }) => ({ node: name, site }));
-  }
-  return null;
+/** The newest members in the data directory's log or snapshot. Null if it names none. */
+function membersHeldBy({ snapshot, entries }: RestoredLog): readonly TierMember[] | null {
+  // Only one field is read here. The node's loop later restores the whole snapshot, and checks it.
+  const inSnapshot =
+    snapshot === null ? [] : [...finish(readSnapshot(snapshot.data, ['members'])).members.values()];
+  let members: readonly TierMember[] | null = inSnapshot.length === 0 ? null : inSnapshot;
+  for (const entry of entries)
+    if (entry.kind === 'command') members = membersIn(entry, members === null) ?? members;
+  return members;
 }
 
 /**
@@ -115,12 +127,12 @@ export function differenceMessage(difference: MembershipDifference): string {
     case 'noAddress':
       return (
         `nodes: the file does not name ${node}, but ${node} is a node of this tier. It still counts as a voter, but this node ` +
-        `cannot reach it. What to do: put ${node} back into \`nodes\`, and restart this node.`
+        `reaches it only once it has connected by itself. What to do: put ${node} back into \`nodes\`, and restart this node.`
       );
     case 'noMember':
       return (
         `nodes: the file names ${node}, but ${node} is no node of this tier, and does not vote. What to do: take ${node} ` +
-        'out of `nodes`, or correct its name. The nodes of a tier that runs cannot be exchanged.'
+        'out of `nodes`, or correct its name. `pollux member add` adds a node to a running tier.'
       );
     case 'otherSite':
       return (

@@ -3,19 +3,17 @@
  * here decides anything.
  */
 
-import { randomBytes, randomInt, randomUUID } from 'node:crypto';
+import { randomInt, randomUUID } from 'node:crypto';
 import { mkdirSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { BackupSchedule } from '../backup/schedule.ts';
 import type { AlertChange } from '../core/alerts/board.ts';
-import type { CoordinatorOptions } from '../core/context/context.ts';
 import type { RocketmqPort } from '../core/context/rocketmq-port.ts';
 import type { GovernancePort } from '../core/governance/port.ts';
 import { NodeLoop } from '../core/node/node-loop.ts';
-import type { ClockPort, DriverPort, LogPort, NodeOptions } from '../core/node/ports.ts';
-import { must } from '../core/primitives/assert.ts';
+import type { ClockPort, DriverPort, LogPort } from '../core/node/ports.ts';
 import { messageOf } from '../core/primitives/error-message.ts';
-import { nodeName, siteName } from '../core/primitives/identifiers.ts';
+import { nodeName } from '../core/primitives/identifiers.ts';
 import { assertLimits } from '../core/primitives/limits.ts';
 import { seededRandom } from '../core/primitives/seeded-random.ts';
 import type { RestoredLog } from '../core/raft/types.ts';
@@ -23,11 +21,11 @@ import type { BrokerKind, MetadataState } from '../core/state/state.ts';
 import { HttpBrokers } from '../http/brokers/http-brokers.ts';
 import { BackgroundTimers } from '../platform/background-timers.ts';
 import { startStallWatch, systemClock, systemTimers } from '../platform/clock.ts';
-import { openDiskLog } from '../platform/disk-log/disk-log.ts';
+import { type DiskLog, openDiskLog } from '../platform/disk-log/disk-log.ts';
 import { openTailArchive } from '../platform/disk-log/tail-archive.ts';
 import { keepLargeHeapTight } from '../platform/garbage-collection.ts';
 import { createLogger, type Logger, type NodeLogger } from '../platform/logger.ts';
-import { type TcpTransport, type TcpTransportOptions, tcpTransport } from '../platform/peers/transport.ts';
+import { type TcpTransport, tcpTransport } from '../platform/peers/transport.ts';
 import { openConnection } from '../redis/connections.ts';
 import { createRedisDriver } from '../redis/redis-driver.ts';
 import { startStreamMaintenance } from '../redis/streams/maintenance.ts';
@@ -38,28 +36,20 @@ import { hostAndPort } from './config-schema.ts';
 import { openGovernance, withCopyWait } from './governance.ts';
 import { Guards } from './guards.ts';
 import { listening, openListeners } from './listeners.ts';
-import {
-  type ConfiguredNodes,
-  differenceMessage,
-  type Membership,
-  membershipOf,
-  otherNodesMessage,
-  type Voter,
-} from './membership.ts';
+import { configuredNodes, loopOptions, type OwnFounding, ownEntryOf } from './loop-options.ts';
+import { type Membership, membershipOf, otherNodesMessage } from './membership.ts';
 import { type NodeMetrics, nodeMetrics } from './metrics.ts';
 import { watchNodeAlerts } from './node-alerts.ts';
-import { type SecretReader, secretOf, type TokenCandidate, tokenCandidate } from './operator-token.ts';
+import { type SecretReader, secretOf, tokenCandidate } from './operator-token.ts';
 import { accessFindings, brokerAccessOf } from './rocketmq-access.ts';
 import { askBrokersInTurn, measuredRocketmq } from './rocketmq-answers.ts';
 import { Runtime, type RuntimePorts } from './runtime.ts';
-import { clientPollMsOf, redisSettingsOf } from './settings.ts';
+import { redisSettingsOf } from './settings.ts';
 import { sharedSettingsOf } from './shared-settings.ts';
-import { type TakingPartPorts, takePart } from './taking-part.ts';
+import { retiredMessage, type TakingPart, type TakingPartPorts, takePart } from './taking-part.ts';
 import { tieToTier } from './tier-ties.ts';
 import { polluxVersion } from './version.ts';
 
-/** How long a client's request waits before it is told that its outcome is unknown. */
-const REQUEST_TIMEOUT_MS = 10_000;
 /** How often a stopping leader checks whether another node has taken over. */
 const HAND_OVER_POLL_MS = 20;
 const HAND_OVER_TIMEOUT_MS = 1_500;
@@ -74,6 +64,8 @@ export type ProcessPorts = {
   readonly print: (line: string) => void;
   /** Called when the process has to end. The reason was logged; `message` is for people. */
   readonly onFatal: (message: string) => void;
+  /** Like `onFatal`, for a node that was removed from its tier. Starting it again would not help. */
+  readonly onRetired: (message: string) => void;
   /** Set by `serve --rejoin`: this node's former data directory is gone for good. See first-start.ts. */
   readonly isReplacement?: boolean;
   /** Set by `serve --auto-declare`: pollux then allows consumer groups that nobody has declared. */
@@ -92,6 +84,7 @@ export type ProcessPorts = {
  * error whose message says what to do; everything that was opened by then is closed again, so that the process ends.
  */
 export async function startNode(configuration: Configuration, ports: ProcessPorts): Promise<RunningNode> {
+  assertLimits();
   const opened: Closable[] = [];
   try {
     return await openNode(configuration, ports, opened);
@@ -112,6 +105,17 @@ const loggedFatal =
     logger.error({ err: error }, `this node has to end: ${message}`);
     onFatal(message);
   };
+
+/** Every peer tells a removed node so, but the node reports it only once. */
+function retiredOnce(logger: Logger, message: string, { onRetired }: ProcessPorts): () => void {
+  let isTold = false;
+  return () => {
+    if (isTold) return;
+    isTold = true;
+    logger.error({ event: 'member.retired' }, message);
+    onRetired(message);
+  };
+}
 
 /**
  * The clock for drivers and listeners. It gives the machine's time until the loop exists, and afterwards the wall time
@@ -135,18 +139,16 @@ async function openNode(
   ports: ProcessPorts,
   opened: Closable[],
 ): Promise<RunningNode> {
-  assertLimits();
   const self = nodeName(configuration.node);
   const dataDirectory = dataDirectoryOf(configuration);
   const logger = openLog(configuration, ports);
   const secret: SecretReader = (source, what) => secretOf(configuration, source, what);
   const clock = nodeClock();
   const candidate = tokenCandidate(configuredToken(configuration, secret), clock.now().wallMs);
-  const peerSecret = secret(configuration.peerSecret, 'peerSecret');
   const tails = openTailArchive({ dataDirectory, node: self }, () => clock.now().wallMs);
   const state = (): MetadataState => runtime.nodeApi().state();
   const guards = new Guards(configuration, { clock, logger, state });
-  const shared = { clock, logger, tails, guards };
+  const shared = { clock, logger, tails, guards, secret };
   const { drivers, heartbeats, rocketmq } = openBrokers(configuration, secret, shared, state);
   opened.push(...drivers.values(), rocketmq);
   const asking = measuredRocketmq(rocketmq, (address, answer) => metrics.brokerAnswered(address, answer));
@@ -154,17 +156,18 @@ async function openNode(
   opened.push(log);
   const restored = await log.load();
   keepLargeHeapTight();
-  const configured = configuredNodes(configuration);
-  const membership = membershipAtStart(restored, configured, dataDirectory);
+  const membership = membershipAtStart(restored, log, configuration);
+  const { admission, directoryId } = log.identity();
   const ownTierId = randomUUID();
-  const makeLoop = loopMaker(configuration, { candidate, ownTierId }, { ...shared, secret });
-  // Until the log is replayed, only the data directory knows the tier's id.
-  const tierId = (): string | null => runtime.nodeApi().state().tierId ?? log.identity().tierId;
-  const tierLevel = (): number => runtime.nodeApi().state().featureLevel;
-  const transport = transportOf(configuration, peerSecret, { tierId, tierLevel }, shared);
+  const makeLoop = loopMaker(configuration, restored, { candidate, ownTierId }, shared);
+  const onRetired = retiredOnce(logger, retiredMessage(self, dataDirectory), ports);
+  let taking: TakingPart | null = null;
+  const admittedAtStart = membership.decidedBy === 'tier' ? (admission?.index ?? 0) : null;
+  const admittedIndex = (): number | null => taking?.admittedIndex() ?? admittedAtStart;
+  const transport = transportOf(configuration, { state, log, admittedIndex, onRetired }, shared);
   opened.push(transport);
   const fatal = loggedFatal(logger, ports);
-  const runtime = new Runtime(makeLoop(restored, membership), {
+  const runtime = new Runtime(makeLoop({ voters: membership.voters, admission }), {
     clock: clock.machine,
     log: measured(log, (entries, tookMs) => metrics.persisted(entries, tookMs)),
     transport,
@@ -178,33 +181,33 @@ async function openNode(
   const nodeApi = runtime.nodeApi();
   const findings = () => [...runtime.nodeFindings(), ...accessFindings(self, rocketmq, state())];
   const { alerts, metrics } = watchNode(transport, runtime, findings, shared, () => governance);
-  const governance = openGovernance(configuration, { ...shared, nodeApi, transport, secret });
-  const voters = membership.voters.length;
-  const parts = { ...shared, runtime, metrics, alerts, transport, secret, governance, voters };
+  const governance = openGovernance(configuration, { ...shared, nodeApi, transport });
+  const parts = { ...shared, runtime, metrics, alerts, transport, governance };
   const listeners = openListeners(configuration, parts);
   opened.push({ close: async () => runtime.stop() }, ...listeners.all);
-  const identity = { node: self, directoryId: log.identity().directoryId, dataDirectory, logger };
+  const identity = { node: self, directoryId, dataDirectory, logger, nodeApi };
   await listening('listen.peer', configuration.listen.peer, () => transport.start());
   const httpUrl = await listeners.listen();
   const { isReplacement, isTerminal, mayFound, print } = ports;
-  const taking = takePart(restored, membership, {
-    ...{ ...identity, isReplacement, mayFound, transport, runtime, configured, makeLoop, onFatal: fatal },
-    load: () => log.load(),
+  taking = takePart(restored, membership, {
+    ...{ ...identity, isReplacement, mayFound, transport, runtime, admission, onRetired, onFatal: fatal },
+    onlyJoins: configuration.join,
+    configured: configuredNodes(configuration),
+    recordAdmission: (at) => log.recordAdmission(at),
+    makeLoop: (at) => makeLoop({ voters: [], admission: at }),
   });
-  print(`${self} at ${siteOf(configuration)} listens on ${httpUrl}`);
+  print(`${self} at ${ownEntryOf(configuration).site} listens on ${httpUrl}`);
   guards.announce(print);
   const measuring = measureAlong(runtime, metrics, asking);
   const chores = [...scheduleBackups(configuration, parts), ...keepStreams(configuration, parts)];
-  const bindTier = (tierId: string): Promise<void> => taking.settled().then(() => log.bindTier(tierId));
   const founding = { ownTierId, autoDeclare: ports.autoDeclare, peers: () => transport.peers() };
-  const ties = { ...identity, ...founding, nodeApi, bindTier, candidate, print, isTerminal };
-  const untie = tieToTier({ ...ties, onFatal: fatal });
+  const ties = { ...identity, ...founding, candidate, print, isTerminal };
+  const untie = tieToTier({ ...ties, bindTier: (tierId) => log.bindTier(tierId), onFatal: fatal });
   return {
     httpUrl,
     stop: async (gracefully) => {
       taking.cancel();
       untie();
-      await taking.settled();
       if (gracefully) await handOver(runtime);
       measuring.stop();
       await closeAll(runtime, [...listeners.all, ...drivers.values(), rocketmq, transport, log, ...chores]);
@@ -314,18 +317,28 @@ function measureAlong(runtime: Runtime, metrics: NodeMetrics, rocketmq: Rocketmq
   };
 }
 
+type TransportSources = {
+  readonly state: () => MetadataState;
+  readonly log: DiskLog;
+  readonly admittedIndex: () => number | null;
+  readonly onRetired: () => void;
+};
+
 function transportOf(
   configuration: Configuration,
-  secret: string,
-  tier: Pick<TcpTransportOptions, 'tierId' | 'tierLevel'>,
-  { logger, guards }: { readonly logger: Logger; readonly guards: Guards },
+  { state, log, admittedIndex, onRetired }: TransportSources,
+  { logger, guards, secret }: Pick<Parameters<typeof openListeners>[1], 'logger' | 'guards' | 'secret'>,
 ): TcpTransport {
+  const address = ownEntryOf(configuration).peer;
   return tcpTransport({
     node: nodeName(configuration.node),
     listen: hostAndPort(configuration.listen.peer),
     peers: new Map(configuration.nodes.map(({ name, peer }) => [nodeName(name), hostAndPort(peer)])),
-    secret,
-    ...tier,
+    secret: secret(configuration.peerSecret, 'peerSecret'),
+    // Until the log is replayed, only the data directory knows the tier's id.
+    tierId: () => state().tierId ?? log.identity().tierId,
+    tierLevel: () => state().featureLevel,
+    membership: { known: state, own: () => ({ admittedIndex: admittedIndex(), address }), onRetired },
     release: polluxVersion(),
     guard: guards.ofPeers(),
     logger,
@@ -384,105 +397,29 @@ function loggerOf(configuration: Configuration): NodeLogger {
   }
 }
 
-function configuredNodes({ node, nodes }: Configuration): ConfiguredNodes {
-  return {
-    self: nodeName(node),
-    nodes: nodes.map(({ name, site }) => ({ node: nodeName(name), site: siteName(site) })),
-  };
-}
-
 /**
  * The voters to start with. Throws an error with instructions for the operator if the data directory belongs to a Raft
  * group of other nodes.
  */
-function membershipAtStart(
-  restored: RestoredLog,
-  configured: ConfiguredNodes,
-  dataDirectory: string,
-): Membership {
-  const found = membershipOf(restored, configured);
-  if (!found.ok) throw new Error(otherNodesMessage(found.refusal, configured, dataDirectory));
+function membershipAtStart(restored: RestoredLog, log: DiskLog, configuration: Configuration): Membership {
+  const configured = configuredNodes(configuration);
+  const found = membershipOf(restored, configured, log.identity().admission);
+  if (!found.ok)
+    throw new Error(otherNodesMessage(found.refusal, configured, dataDirectoryOf(configuration)));
   return found.value;
 }
 
-/** The tier id and first operator token that this process proposes if it founds the tier. */
-type OwnFounding = { readonly ownTierId: string; readonly candidate: TokenCandidate };
-
-/**
- * Returns a function that builds the loop from the restored log, and warns where the file differs from the
- * tier's members.
- */
+/** Returns a function that builds the loop from the restored log. */
 function loopMaker(
   configuration: Configuration,
+  restored: RestoredLog,
   founding: OwnFounding,
-  {
-    clock,
-    logger,
-    secret,
-  }: { readonly clock: ClockPort; readonly logger: Logger; readonly secret: SecretReader },
-): TakingPartPorts['makeLoop'] {
+  { clock, secret }: { readonly clock: ClockPort; readonly secret: SecretReader },
+): (start: Parameters<typeof loopOptions>[1]) => NodeLoop {
   const sharedSettings = sharedSettingsOf(configuration, secret);
-  return (restored, { voters, differences }) => {
-    for (const difference of differences)
-      logger.warn({ event: 'membershipDiffers', ...difference }, differenceMessage(difference));
-    const options = { ...loopOptions(configuration, voters, founding), sharedSettings };
+  return (start) => {
+    const options = { ...loopOptions(configuration, start, founding), sharedSettings };
     return new NodeLoop(options, restored, seededRandom(randomInt(2 ** 32)), clock.now());
-  };
-}
-
-function loopOptions(
-  configuration: Configuration,
-  voters: readonly Voter[],
-  founding: OwnFounding,
-): NodeOptions {
-  const { electionTimeoutMs, heartbeatIntervalMs, clockDriftRatio, entriesBeforeSnapshot } =
-    configuration.consensus;
-  return {
-    raft: {
-      self: nodeName(configuration.node),
-      voters: voters.map(({ node }) => node),
-      electionTimeoutMs,
-      heartbeatIntervalMs,
-      clockDriftRatio,
-    },
-    coordinator: coordinatorOptions(configuration, voters, founding),
-    requestTimeoutMs: REQUEST_TIMEOUT_MS,
-    entriesBeforeSnapshot,
-  };
-}
-
-function siteOf(configuration: Configuration): string {
-  const own = configuration.nodes.find(({ name }) => name === configuration.node);
-  if (own === undefined) throw new ConfigurationError('node: is none of the nodes');
-  return own.site;
-}
-
-function coordinatorOptions(
-  configuration: Configuration,
-  voters: readonly Voter[],
-  founding: OwnFounding,
-): CoordinatorOptions {
-  const self = nodeName(configuration.node);
-  return {
-    self,
-    site: must(
-      voters.find(({ node }) => node === self),
-      'a node is one of its voters',
-    ).site,
-    voters,
-    bootstrap: {
-      tierId: founding.ownTierId,
-      sites: configuration.sites.map(({ name, kind }) => ({ name: siteName(name), kind })),
-      members: configuration.nodes.map(({ name, site, http }) => ({
-        name: nodeName(name),
-        site: siteName(site),
-        httpUrl: http,
-      })),
-      token: founding.candidate.record,
-    },
-    idPrefix: randomBytes(4).toString('hex'),
-    probeIntervalMs: configuration.redis?.probeIntervalMs ?? 100,
-    clientPollMs: clientPollMsOf(configuration),
   };
 }
 

@@ -56,6 +56,7 @@ process.exitCode = await runCli(
     fetch: fetchThrough(resolver),
     version: polluxVersion(),
     onInterrupt,
+    recoverNode: async (order) => (await import('./recover.ts')).recoverNode(order),
   },
   [serve],
 );

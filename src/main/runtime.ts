@@ -22,7 +22,7 @@ import { unreachable } from '../core/primitives/assert.ts';
 import type { Instant } from '../core/primitives/instant.ts';
 import { type Result, refused } from '../core/primitives/refusal.ts';
 import type { ShareBytes } from '../core/state/budget.ts';
-import type { BrokerKind, MetadataState } from '../core/state/state.ts';
+import type { BrokerKind } from '../core/state/state.ts';
 import { freeSoon } from '../platform/garbage-collection.ts';
 
 /** The interval of the loop's `tick` input. */
@@ -53,26 +53,8 @@ export type RuntimePorts = {
 /** The public side of the loop. */
 export type RunnableLoop = Pick<NodeLoop, keyof NodeLoop>;
 
-/**
- * `still`: the node neither votes nor acknowledges entries, and refuses requests. `follows`: it votes and acknowledges,
- * but never stands for election, and refuses requests. A node that has just joined stays in `follows` until it knows
- * the Raft group's members.
- */
-type Stage = 'still' | 'follows' | 'runs' | 'stopped';
-
-/**
- * The inputs accepted in the stage `follows`. Ticks and leadership transfers are dropped, so the node never
- * starts an election.
- */
-function isForFollower(input: NodeInput): boolean {
-  if (input.kind === 'persisted' || input.kind === 'settle') return true;
-  if (input.kind === 'snapshotSlice' || input.kind === 'snapshotStaged') return true;
-  return (
-    input.kind === 'peer' && input.message.kind === 'raft' && input.message.message.type !== 'timeoutNow'
-  );
-}
-
-const OUTCOME_UNKNOWN = 'ask another one what became of the request.';
+/** `still`: the node neither votes nor acknowledges entries, and refuses requests. */
+type Stage = 'still' | 'runs' | 'stopped';
 
 export class Runtime {
   #loop: RunnableLoop;
@@ -84,18 +66,18 @@ export class Runtime {
   #ticker: NodeJS.Timeout | null = null;
   #tickedMs = 0;
   #stage: Stage = 'still';
-  #onFounded: ((members: MetadataState['members']) => void) | null = null;
 
   constructor(loop: RunnableLoop, ports: RuntimePorts) {
     this.#loop = loop;
     this.#ports = ports;
   }
 
-  /** Lets the node take part fully. Until this call it is in the stage {@link Stage still}. */
-  start(): void {
+  /** Lets the node take part. A node that has just been admitted brings a new loop, which knows of that admission. */
+  start(loop: RunnableLoop = this.#loop): void {
     if (this.#stage === 'stopped') return;
     this.#stage = 'runs';
-    this.#hearPeers();
+    this.#loop = loop;
+    this.#ports.transport.onMessage((from, message) => this.input({ kind: 'peer', from, message }));
     for (const driver of this.#ports.drivers.values()) {
       driver.onObservation((observation) => this.input({ kind: 'observed', observation }));
     }
@@ -105,36 +87,12 @@ export class Runtime {
     this.input({ kind: 'settle' });
   }
 
-  follow(): void {
-    if (this.#stage === 'stopped') return;
-    this.#stage = 'follows';
-    this.#hearPeers();
-  }
-
-  /**
-   * Registers `tell`, which is called once with the members: during the input that applies the Raft group's bootstrap
-   * command, or during the next input if that command is applied already.
-   */
-  onFounded(tell: (members: MetadataState['members']) => void): void {
-    this.#onFounded = tell;
-  }
-
-  /** Ends the loop as a process exit would. A write in progress still reaches the disk. */
-  pause(): void {
-    if (this.#stage === 'stopped') return;
-    this.#stage = 'still';
-    this.#end('This node is restarting its consensus loop; ');
-  }
-
-  /** Goes on with a loop that was made from the disk after {@link pause}. */
-  resume(loop: RunnableLoop): void {
-    this.#loop = loop;
-    this.start();
-  }
-
   stop(): void {
     this.#stage = 'stopped';
-    this.#end('This node is stopping; ');
+    if (this.#ticker !== null) clearInterval(this.#ticker);
+    const unknown = refused('timedOut', 'This node is stopping; ask another one what became of the request.');
+    for (const resolve of this.#replies.values()) resolve(unknown);
+    this.#replies.clear();
   }
 
   /**
@@ -148,19 +106,9 @@ export class Runtime {
     else this.input({ kind: 'tick' });
   }
 
-  #hearPeers(): void {
-    this.#ports.transport.onMessage((from, message) => this.input({ kind: 'peer', from, message }));
-  }
-
-  #end(why: string): void {
-    if (this.#ticker !== null) clearInterval(this.#ticker);
-    for (const resolve of this.#replies.values()) resolve(refused('timedOut', `${why}${OUTCOME_UNKNOWN}`));
-    this.#replies.clear();
-  }
-
   /** Runs one input to completion. Inputs never nest: effects are performed after the step has returned. */
   input(input: NodeInput): void {
-    if (this.#stage !== 'runs' && !(this.#stage === 'follows' && isForFollower(input))) return;
+    if (this.#stage !== 'runs') return;
     try {
       const { appliedIndex } = this.#loop.state();
       for (const effect of this.#loop.step(input, this.#ports.clock.now())) this.#perform(effect);
@@ -168,16 +116,7 @@ export class Runtime {
         for (const listener of this.#appliedListeners) listener();
     } catch (error) {
       this.#fail(error);
-      return;
     }
-    if (this.#onFounded !== null) this.#tellFounded(this.#onFounded);
-  }
-
-  #tellFounded(tell: (members: MetadataState['members']) => void): void {
-    const { tierId, members } = this.#loop.state();
-    if (tierId === null) return;
-    this.#onFounded = null;
-    tell(members);
   }
 
   /** The current time, with the wall time that the nodes share instead of this machine's. */
@@ -312,13 +251,8 @@ export class Runtime {
   }
 
   #afterWrite(write: Promise<void>, done: NodeInput): void {
-    const loop = this.#loop;
     write.then(
-      () => {
-        // If the loop was rebuilt meanwhile, the new one has read this batch from the disk and expects no
-        // confirmation.
-        if (loop === this.#loop) this.input(done);
-      },
+      () => this.input(done),
       (error: unknown) => this.#fail(error),
     );
   }

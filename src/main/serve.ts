@@ -29,7 +29,7 @@ export async function checkedConfiguration(
   const { node, nodes, dataDirectory, listen } = configuration;
   const warnings = checkConfiguration(configuration, isNewNode(configuration, options));
   // Only a single node is certain to bootstrap a new Raft group. With several nodes, that depends on the peers.
-  if (nodes.length === 1 && rejoin !== true && isFirstStart(configuration)) {
+  if (nodes.length === 1 && rejoin !== true && configuration.join !== true && isFirstStart(configuration)) {
     const refusal = foundingRefusal(weakSecretsOf(configuration), keepSteeringSecret === true);
     if (refusal !== null) throw new ConfigurationError(refusal);
   }
@@ -89,6 +89,7 @@ export async function serveNode(options: ServeOptions): Promise<number> {
         return refusal === null;
       },
       onFatal: (message) => fail(message, EXIT_FATAL),
+      onRetired: (message) => fail(message, EXIT_CONFIGURATION),
       isReplacement: rejoin === true,
       autoDeclare: options.autoDeclare === true,
     });

@@ -13,7 +13,7 @@ import { type CertificateSet, type RenewalLog, withRenewedCertificates } from '.
 import type { RedisDriverOptions } from '../redis/redis-driver.ts';
 import type { SentinelClientOptions } from '../redis/sentinel-client.ts';
 import { subscriberTimeoutMs } from '../sentinel/events/stale-watch.ts';
-import type { SentinelListenerOptions, SentinelPeer, SentinelUserSettings } from '../sentinel/ports.ts';
+import type { SentinelListenerOptions, SentinelUserSettings } from '../sentinel/ports.ts';
 import { type Configuration, ConfigurationError } from './config.ts';
 import { type CertificateFiles, type ClientTlsSection, hostAndPort, STOCK_POLL_MS } from './config-schema.ts';
 import type { SecretReader } from './operator-token.ts';
@@ -116,7 +116,7 @@ export function clientTlsOf(
 /** The Sentinel listener's options out of a node's configuration; null where this node has no such listener. */
 export type SentinelSettings = Pick<
   SentinelListenerOptions,
-  'self' | 'peers' | 'defaultCluster' | 'users' | 'subscriberTimeoutMs'
+  'self' | 'defaultCluster' | 'users' | 'subscriberTimeoutMs'
 > & {
   readonly listen: { readonly host: string; readonly port: number };
 };
@@ -126,11 +126,8 @@ export function sentinelSettingsOf(
   configuration: Configuration,
   secret: SecretReader,
 ): SentinelSettings | null {
-  const { listen, nodes, node, sentinel, consensus } = configuration;
+  const { listen, node, sentinel, consensus } = configuration;
   if (listen.sentinel === undefined) return null;
-  const peers = nodes.flatMap(({ name, site, sentinel: address }): SentinelPeer[] =>
-    address === undefined ? [] : [{ node: nodeName(name), site: siteName(site), ...hostAndPort(address) }],
-  );
   const users = (sentinel?.users ?? []).map(
     ({ name, password, groups, idc }, position): SentinelUserSettings => ({
       name,
@@ -142,7 +139,6 @@ export function sentinelSettingsOf(
   return {
     listen: hostAndPort(listen.sentinel),
     self: nodeName(node),
-    peers,
     defaultCluster: clusterName(DEFAULT_CLUSTER),
     users,
     subscriberTimeoutMs: subscriberTimeoutMs(consensus.electionTimeoutMs),

@@ -83,7 +83,7 @@ export function createSentinelListener(
   );
   const publish = (publications: readonly Publication[]): void =>
     publishTo(connections.values(), publications);
-  const quorum = quorumOf(options.nodes);
+  const quorum = (): number => quorumOf(options.nodes);
   const hasSubscribers = (): boolean => {
     for (const connection of connections.values()) if (connection.subscriber() !== null) return true;
     return false;

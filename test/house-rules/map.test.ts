@@ -120,7 +120,7 @@ async function failOver(): Promise<unknown> {
       rocketmqAccess: null,
       governance: IDLE_GOVERNANCE,
       sealPassword: null,
-      httpUrls: new Map(),
+      nodes: () => [],
       sentinels: new FakeSentinels(),
       idcOfAddress: () => null,
       version: '0.0.0',

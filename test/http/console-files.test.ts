@@ -3,10 +3,11 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, describe, it } from 'node:test';
-import { nodeName } from '../../src/core/primitives/identifiers.ts';
+import { nodeName, siteName } from '../../src/core/primitives/identifiers.ts';
 import { consolePolicy } from '../../src/http/browsers.ts';
 import { type ConsoleFiles, readConsoleFiles } from '../../src/http/console-files.ts';
 import { isOwnOrigin } from '../../src/main/console-settings.ts';
+import { addressedNodes } from '../../src/main/node-addresses.ts';
 import { closeListeners, openListener } from './listener-fixture.ts';
 
 afterEach(closeListeners);
@@ -32,7 +33,7 @@ function builtConsole(): ConsoleFiles | null {
 
 const open = (files = builtConsole()) =>
   openListener(undefined, undefined, undefined, undefined, {
-    httpUrls: new Map([[nodeName('node-b'), `${OTHER_NODE}/`]]),
+    nodes: () => [{ name: nodeName('node-b'), site: siteName('idc-b'), httpUrl: `${OTHER_NODE}/` }],
     console: { files, isOwnOrigin: (origin) => origin === OTHER_NODE },
   });
 
@@ -156,7 +157,9 @@ describe('pages of other origins', () => {
       'https://10.3.0.5',
     ];
     assert.deepEqual(
-      [...own, ...foreign].filter((origin) => isOwnOrigin(configuration, origin)),
+      [...own, ...foreign].filter((origin) =>
+        isOwnOrigin(addressedNodes(configuration, { members: new Map() }), configuration, origin),
+      ),
       own,
     );
   });

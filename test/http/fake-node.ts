@@ -83,6 +83,8 @@ export class FakeNode implements NodeApi {
         lagEntries: 0,
         restartedMsAgo: null,
         unheard: [],
+        isLearner: false,
+        slowDiskMs: null,
       } as const,
     ],
     leaderlessMs: 0,

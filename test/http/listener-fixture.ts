@@ -72,7 +72,11 @@ export async function openListener(
     rocketmqAccess: null,
     governance: IDLE_GOVERNANCE,
     sealPassword: null,
-    httpUrls: HTTP_URLS,
+    nodes: () =>
+      [...node.state().members.values()].map((one) => ({
+        ...one,
+        httpUrl: HTTP_URLS.get(one.name) ?? one.httpUrl,
+      })),
     sentinels,
     idcOfAddress,
     tails,

@@ -118,7 +118,7 @@ describe('route answers', () => {
       rocketmqAccess: null,
       governance: IDLE_GOVERNANCE,
       sealPassword: null,
-      httpUrls: new Map(),
+      nodes: () => [],
       sentinels: new FakeSentinels(),
       idcOfAddress: () => null,
       tails: async () => null,

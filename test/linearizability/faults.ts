@@ -2,6 +2,7 @@
  * What is done to the nodes while clients work. A fault lasts until the others take changes again, and then for a time
  * that the seed decides; it is repaired, and the next one waits until every node is current.
  */
+import { rmSync } from 'node:fs';
 import type { SeededRandom } from '../../src/core/primitives/seeded-random.ts';
 import { eventually } from '../support/eventually.ts';
 import type { Sites } from '../support/sites.ts';
@@ -62,6 +63,18 @@ export class Scene {
   /** Without any client at work, who begin again right after. */
   quietly(act: () => Promise<void>): Promise<void> {
     return this.#clients.quietly(act);
+  }
+
+  /** Replaces the node by one with an empty disk. The other two are the whole configuration in between. */
+  async replace(node: TierNode, askedAt: TierNode): Promise<void> {
+    await eventually(`${node.name} is replaced`, async () => {
+      const { status } = await this.#tier.call('POST', `/v1/members/${node.name}/replace`, {}, askedAt);
+      return status < 300;
+    });
+    await eventually(`${node.name} exits`, () => !node.isRunning());
+    await this.goesOn();
+    rmSync(node.dataDirectory, { recursive: true });
+    await node.start();
   }
 
   async isWhole(): Promise<void> {
@@ -191,6 +204,8 @@ export const FAULTS: readonly Fault[] = [
       await leader.start();
     },
   },
+  { name: 'leader replaced', run: (scene, { leader, followers: [one] }) => scene.replace(leader, one) },
+  { name: 'follower replaced', run: (scene, { leader, followers: [one] }) => scene.replace(one, leader) },
   {
     name: 'packets lost',
     run: (scene, { leader, followers: [one, other] }) =>

@@ -67,7 +67,7 @@ test('a new node of a tier asks all peers, and takes part once the tier has note
   joining.answer(refused('noLeader', 'not here'));
   joining.answer(refused('duplicateName', 'an answer to somebody else'), 1);
   joining.answer(accepted({ kind: 'committed', index: 7 }));
-  assert.deepEqual(await joining.admission, { kind: 'admitted' });
+  assert.deepEqual(await joining.admission, { kind: 'admitted', at: { index: 7, term: 0 } });
 });
 
 test('a replacement says that it is one', async () => {
@@ -99,7 +99,7 @@ test('a node that the tier does not list is told whom it lists', async () => {
 
 test('a node that still holds what it promised joins without being let in', async () => {
   const joining = joiningNode(peersOf(member, absent), { hasTakenPart: true });
-  assert.deepEqual(await joining.admission, { kind: 'admitted' });
+  assert.deepEqual(await joining.admission, { kind: 'admitted', at: { index: 0, term: 0 } });
   assert.deepEqual(joining.sent, []);
 });
 

@@ -71,5 +71,8 @@ test('a tier is asked again only after a while, with the same id, and only the a
   const reply = accepted({ kind: 'committed', index: 7 } as const);
   assert.equal(gate.heard({ kind: 'forwardReply', forwardId: 4, reply }), null);
   assert.equal(gate.heard({ kind: 'forwardReply', forwardId: 5, reply: refused('noLeader', '') }), null);
-  assert.deepEqual(gate.heard({ kind: 'forwardReply', forwardId: 5, reply }), { kind: 'admitted' });
+  assert.deepEqual(gate.heard({ kind: 'forwardReply', forwardId: 5, reply }), {
+    kind: 'admitted',
+    at: { index: 7, term: 0 },
+  });
 });

@@ -157,63 +157,15 @@ test('listeners hear of each input that has applied something, until they leave'
   assert.deepEqual(heard, [1, 2]);
 });
 
-test('a node that only follows takes what its leader sends, and neither the time, nor requests, nor the lead', async () => {
-  const { runtime, inputs, fromPeer } = scenery(() => [], neverDone);
-  runtime.follow();
-  fromPeer();
-  runtime.input({ kind: 'tick' });
-  const reply = await runtime.nodeApi().submit(READ);
-  assert.ok(!reply.ok && reply.refusal.code === 'noLeader');
-  assert.deepEqual(inputs, []);
-  const message = { kind: 'raft', message: { type: 'preVote', term: 2, lastIndex: 0, lastTerm: 0 } } as const;
-  runtime.input({ kind: 'peer', from: PEER, message });
-  assert.deepEqual(
-    inputs.map(({ kind }) => kind),
-    ['peer'],
-  );
-});
-
-test('a loop that was made anew hears nothing of the batch of the former one', async () => {
-  const disk = { done: (): void => undefined };
-  const { runtime, loop, inputs } = scenery(onRequest(PERSIST), () => {
-    return new Promise((done) => {
-      disk.done = done;
-    });
-  });
-  runtime.start();
-  const reply = runtime.nodeApi().submit(READ);
-  runtime.pause();
-  const answered = await reply;
-  assert.ok(!answered.ok && answered.refusal.code === 'timedOut', 'whoever waits is told');
+test('a node that was admitted starts with the loop that knows of it', () => {
+  const { runtime, loop, inputs } = scenery(() => [], neverDone);
   const later: NodeInput[] = [];
   const step = (input: NodeInput): [] => {
-    if (input.kind !== 'tick') later.push(input);
+    later.push(input);
     return [];
   };
-  runtime.resume({ ...loop, step });
-  disk.done();
-  await new Promise(setImmediate);
-  runtime.input({ kind: 'handOver' });
-  assert.deepEqual(
-    [inputs, later].map((all) => all.map(({ kind }) => kind)),
-    [
-      ['settle', 'request'],
-      ['settle', 'handOver'],
-    ],
-  );
-});
-
-test('that the tier is founded is told once, after the step that shows it', () => {
-  const { runtime, loop } = scenery(() => [], neverDone);
-  const told: string[] = [];
-  runtime.onFounded(() => told.push('founded'));
-  runtime.start();
-  runtime.input({ kind: 'handOver' });
-  assert.deepEqual(told, []);
-  loop.state = () => ({ ...createMetadata(), tierId: 'tier-1' });
-  runtime.input({ kind: 'handOver' });
-  runtime.input({ kind: 'handOver' });
-  assert.deepEqual(told, ['founded']);
+  runtime.start({ ...loop, step });
+  assert.deepEqual([inputs, later], [[], [{ kind: 'settle' }]]);
 });
 
 test('a batch that is on disk is reported with its number', async () => {

@@ -4,11 +4,13 @@ import type { PeerMessage } from '../../src/core/node/ports.ts';
 import { type NodeName, nodeName, siteName } from '../../src/core/primitives/identifiers.ts';
 import { accepted } from '../../src/core/primitives/refusal.ts';
 import type { RestoredLog } from '../../src/core/raft/types.ts';
+import { createMetadata } from '../../src/core/state/apply.ts';
 import type { Command } from '../../src/core/state/command.ts';
 import { encodeCommand } from '../../src/core/state/command-codec.ts';
+import type { TierMember } from '../../src/core/state/state.ts';
 import type { PeerSeen } from '../../src/main/join-gate.ts';
-import { type Membership, membershipOf, type Voter } from '../../src/main/membership.ts';
-import type { RunnableLoop, Runtime } from '../../src/main/runtime.ts';
+import { membershipOf, type Voter } from '../../src/main/membership.ts';
+import type { RunnableLoop } from '../../src/main/runtime.ts';
 import { takePart } from '../../src/main/taking-part.ts';
 import { recordingLogger } from '../platform/recording-logger.ts';
 
@@ -41,19 +43,17 @@ function foundedWith(members: readonly Voter[]): RestoredLog {
 function nodeWith(nodes: readonly Voter[], held: RestoredLog, peer: PeerSeen) {
   const happened: string[] = [];
   const fatal: string[] = [];
-  let tellFounded: Parameters<Runtime['onFounded']>[0] = () => assert.fail('nobody waits for the founding');
+  const listeners = new Set<() => void>();
+  const state = createMetadata();
+  const logger = recordingLogger();
   let fromPeer: (from: NodeName, message: PeerMessage) => void = () => undefined;
   let forwardId = 0;
-  const disk = { held };
   const configured = { self: W.node, nodes };
   const membership = membershipOf(held, configured);
   assert.ok(membership.ok);
-  const note = (what: string) => (): void => void happened.push(what);
   const taking = takePart(held, membership.value, {
-    node: W.node,
-    directoryId: 'directory-1',
-    dataDirectory: '/data',
-    logger: recordingLogger(),
+    ...{ node: W.node, directoryId: 'directory-1', dataDirectory: '/data', logger, configured },
+    admission: undefined,
     transport: {
       peers: () => new Map(nodes.filter((one) => one !== W).map(({ node }) => [node, peer])),
       send: (_to, message) => {
@@ -62,38 +62,39 @@ function nodeWith(nodes: readonly Voter[], held: RestoredLog, peer: PeerSeen) {
       onMessage: (handler) => {
         fromPeer = handler;
       },
+      reconnect: () => happened.push('reconnects'),
+      followMembers: () => undefined,
     },
-    runtime: {
-      start: note('starts'),
-      follow: note('follows'),
-      pause: note('pauses'),
-      resume: note('goes on'),
-      onFounded: (tell) => {
-        tellFounded = tell;
+    runtime: { start: (loop) => happened.push(loop === undefined ? 'starts' : 'starts with the new loop') },
+    nodeApi: {
+      state: () => state,
+      onApplied: (listener) => {
+        listeners.add(listener);
+        return () => listeners.delete(listener);
       },
     },
-    configured,
     mayFound: () => true,
-    load: async () => disk.held,
-    makeLoop: (_restored: RestoredLog, { voters }: Membership) => {
-      happened.push(`a loop with ${voters.map(({ node }) => node).join(' ')}`);
-      return {} as RunnableLoop;
-    },
+    recordAdmission: async ({ index, term }) => void happened.push(`records entry ${index} of term ${term}`),
+    makeLoop: () => ({}) as RunnableLoop,
     onFatal: (message) => fatal.push(message),
+    onRetired: () => happened.push('is retired'),
   });
   return {
     ...{ taking, happened, fatal },
     letIn: async () => {
-      fromPeer(A.node, { kind: 'forwardReply', forwardId, reply: accepted({ kind: 'committed', index: 3 }) });
+      const reply = accepted({ kind: 'committed', index: 3, term: 2 } as const);
+      fromPeer(A.node, { kind: 'forwardReply', forwardId, reply });
       await new Promise(setImmediate);
     },
-    /** The loop has applied the founding of a tier of these nodes. */
-    founded: async (members: readonly Voter[]) => {
-      disk.held = foundedWith(members);
-      tellFounded(
-        new Map(members.map(({ node, site }) => [node, { name: node, site, httpUrl: 'http://127.0.0.1:1' }])),
+    applied: (appliedIndex: number, members: readonly Voter[], ofW: Partial<TierMember> = {}) => {
+      state.appliedIndex = appliedIndex;
+      state.members = new Map(
+        members.map(({ node, site }) => [
+          node,
+          { name: node, site, httpUrl: '', ...(node === W.node && ofW) },
+        ]),
       );
-      await taking.settled();
+      for (const listener of listeners) listener();
     },
   };
 }
@@ -101,54 +102,47 @@ function nodeWith(nodes: readonly Voter[], held: RestoredLog, peer: PeerSeen) {
 const FRESH: PeerSeen = { connected: true, tierId: null };
 const MEMBER: PeerSeen = { connected: true, tierId: 'tier-1' };
 
-test('a node that holds the names of its tier starts with them at once', async () => {
-  const { happened, founded } = nodeWith(TIER, foundedWith(TIER), MEMBER);
-  await founded(TIER);
+test('a node that holds the names of its tier starts at once', () => {
+  const { happened, taking } = nodeWith(TIER, foundedWith(TIER), MEMBER);
+  assert.deepEqual([happened, taking.admittedIndex()], [['starts'], 0]);
+});
+
+test('founders start with the loop of their files', async () => {
+  const { happened } = nodeWith(TIER, EMPTY, FRESH);
+  await new Promise(setImmediate);
   assert.deepEqual(happened, ['starts']);
 });
 
-test('founders start with the names of their files, and stay with them if the tier took these', async () => {
-  const { happened, founded } = nodeWith(TIER, EMPTY, FRESH);
-  await new Promise(setImmediate);
-  await founded(TIER);
-  assert.deepEqual(happened, ['starts']);
-});
-
-test('a founder whose tier took the names of another file starts anew with those', async () => {
-  const { happened, founded } = nodeWith([A, W, X], EMPTY, FRESH);
-  await new Promise(setImmediate);
-  await founded(TIER);
-  assert.deepEqual(happened, ['starts', 'pauses', 'a loop with node-a node-b node-w', 'goes on']);
-});
-
-test('a node that joins follows until it knows the names of the tier', async () => {
-  const { happened, founded, letIn } = nodeWith([...TIER, X, Y], EMPTY, MEMBER);
+test('a node that joins records its admission before it takes part', async () => {
+  const { happened, letIn, taking } = nodeWith(TIER, EMPTY, MEMBER);
+  assert.equal(taking.admittedIndex(), null);
   await letIn();
-  assert.deepEqual(happened, ['follows']);
-  await founded(TIER);
-  assert.deepEqual(happened, ['follows', 'pauses', 'a loop with node-a node-b node-w', 'goes on']);
+  assert.deepEqual(happened, ['records entry 3 of term 2', 'starts with the new loop', 'reconnects']);
+  assert.equal(taking.admittedIndex(), 3);
 });
 
-test('a node that joins with the right file keeps its loop', async () => {
-  const { happened, founded, letIn } = nodeWith(TIER, EMPTY, MEMBER);
+test('a node that learns to be in the tier of other nodes ends, but not while it replays earlier members', async () => {
+  const { fatal, applied, letIn } = nodeWith([A, X, W], EMPTY, MEMBER);
   await letIn();
-  await founded(TIER);
-  assert.deepEqual(happened, ['follows', 'starts']);
-});
-
-test('a node that learns to be in the tier of other nodes ends', async () => {
-  const { happened, fatal, founded, letIn } = nodeWith([A, X, W], EMPTY, MEMBER);
-  await letIn();
-  await founded([B, Y, W]);
-  assert.deepEqual(happened, ['follows', 'pauses']);
+  applied(2, [B]);
+  assert.deepEqual(fatal, []);
+  applied(3, [B, Y, W]);
   assert.match(fatal[0] ?? '', /tierOfOtherNodes/);
 });
 
-test('a node that stops meanwhile does not go on', async () => {
-  const { taking, happened, founded, letIn } = nodeWith([...TIER, X, Y], EMPTY, MEMBER);
+test('a node that applies its own replacement is retired', async () => {
+  const { happened, applied, letIn } = nodeWith(TIER, EMPTY, MEMBER);
   await letIn();
-  const learned = founded(TIER);
+  applied(3, TIER, { sinceIndex: 2 });
+  assert.ok(!happened.includes('is retired'));
+  applied(9, TIER, { sinceIndex: 9 });
+  assert.equal(happened.at(-1), 'is retired');
+});
+
+test('a node that stops while it records its admission does not start', async () => {
+  const { taking, happened, letIn } = nodeWith(TIER, EMPTY, MEMBER);
+  const admitted = letIn();
   taking.cancel();
-  await learned;
-  assert.deepEqual(happened, ['follows', 'pauses']);
+  await admitted;
+  assert.deepEqual(happened, ['records entry 3 of term 2']);
 });

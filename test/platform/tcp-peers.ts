@@ -40,12 +40,13 @@ export function tcpNetwork() {
       ...options,
     });
     opened.push(transport);
+    const startUnlisted = transport.start.bind(transport);
     const start = async (): Promise<void> => {
-      await transport.start();
+      await startUnlisted();
       const address = transport.address();
       if (address !== null && options.peers === undefined) peers.set(node, address);
     };
-    return { ...transport, start, startUnlisted: transport.start, logger };
+    return Object.assign(transport, { start, startUnlisted, logger });
   };
   const dispose = async (): Promise<void> => {
     for (const cleanup of cleanups.splice(0)) cleanup();

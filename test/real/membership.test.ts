@@ -14,7 +14,6 @@ import { startTier, type Tier, type TierNode } from '../support/tier.ts';
 type Member = { name: string; site: string; peer: string; http: string };
 type StatusBody = {
   tierId: string | null;
-  stale: boolean;
   node: { role: string };
   nodes: { name: string; httpUrl: string }[];
 };
@@ -93,7 +92,7 @@ function writer(node: TierNode) {
   };
 }
 
-test('a node whose file names only itself does not lead beside the others, and follows once the file is right', async (context) => {
+test('a node whose file names only itself follows the others, and does not lead beside them', async (context) => {
   const leader = await tier.leader();
   const [lone, other] = tier.nodes.filter((node) => node !== leader);
   assert.ok(lone && other);
@@ -104,19 +103,15 @@ test('a node whose file names only itself does not lead beside the others, and f
   const putBack = changeNodes(context, lone, onlyItself(lone));
   const logged = logSince(lone);
   await lone.start();
-  // It has stood for election by now, which a node that is really alone wins in the same moment.
-  const { node, stale, nodes } = await eventually('it misses its leader', async () => {
-    const status = await statusOf(lone);
-    return status.node.role !== 'follower' && status;
-  });
-  assert.equal(node.role, 'preCandidate');
-  assert.equal(stale, true);
+  // The others announce their addresses when they connect, so it follows their leader.
+  await isReady(lone);
+  const { node, nodes } = await statusOf(lone);
+  assert.equal(node.role, 'follower');
   assert.deepEqual(
     nodes.map(({ name, httpUrl }) => [name, httpUrl]),
     tier.nodes.map(({ name, httpUrl }) => [name, httpUrl]),
   );
-  assert.equal(await put('beside-the-others', lone), 503);
-  assert.equal((await tier.call('GET', '/readyz', undefined, lone)).status, 503);
+  assert.equal(await put('with-the-others', lone), 200);
   for (const { name } of [leader, other])
     await eventually('the difference is logged', () =>
       logged().includes(`does not name ${name}, but ${name} is a node of this tier`),
@@ -137,7 +132,7 @@ test('a node whose file names only itself does not lead beside the others, and f
     const kept = new Set((body as { keyValues: { key: string }[] }).keyValues.map(({ key }) => key));
     return acknowledged.every((key) => kept.has(key));
   });
-  assert.equal((await tier.call('GET', '/v1/key-values/beside-the-others', undefined, lone)).status, 404);
+  assert.equal((await tier.call('GET', '/v1/key-values/with-the-others', undefined, lone)).status, 200);
   await leader.start();
   await isReady(leader);
 });

@@ -89,6 +89,7 @@ const LONG = {
     'http-brokers',
     'identity',
     'links',
+    'members',
     'membership',
     'outputs',
     'owner-alerts',

@@ -67,9 +67,15 @@ function healthCells(paint: Paint, health: ServerAnswer | NodeAnswer['health'], 
 }
 
 function nodeTable(paint: Paint, { nodes, node }: StatusAnswer): string {
-  const rows = nodes.map(({ name, site, siteKind, httpUrl, leader, health }) => {
+  const rows = nodes.map(({ name, site, siteKind, httpUrl, leader, learner, health }) => {
     const follows = node.leader !== null && (health?.state ?? 'up') === 'up';
-    const role = leader ? paint.good('leader') : follows ? 'follower' : '';
+    const role = leader
+      ? paint.good('leader')
+      : learner
+        ? paint.warning('learner')
+        : follows
+          ? 'follower'
+          : '';
     const lag = health?.lagEntries == null ? '' : counted(health.lagEntries, 'entry', 'entries');
     return [name, site, siteKind, httpUrl, role, ...healthCells(paint, health, lag)];
   });

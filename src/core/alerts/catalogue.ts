@@ -789,6 +789,19 @@ export const ALERTS = {
     remedy: 'Start it, or repair its network. Stop no other node meanwhile.',
     page: 'guides/failures.md',
   },
+  nodeJoining: {
+    severity: 'warning',
+    subjects: ['node'],
+    meaning: 'The node was added or replaced, and does not vote yet',
+    remedy: 'Start it, and let it catch up. Stop no other node meanwhile.',
+    page: 'guides/members.md',
+  },
+  nodeDiskSlow: {
+    severity: 'warning',
+    subjects: ['node'],
+    meaning: "Most of the node's last writes to its disk took 200 ms or longer",
+    remedy: 'Check the disk, and what else writes to it. The node does not lead while another one can.',
+  },
   nodeLinkCut: {
     severity: 'warning',
     subjects: ['node'],

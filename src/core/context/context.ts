@@ -5,6 +5,7 @@
 
 import { AlertBoard, type AlertChange } from '../alerts/board.ts';
 import { releasedName } from '../alerts/released.ts';
+import type { Voter } from '../detection/confirmation.ts';
 import { type ProbeOutcome, type ReplicaRef, replicaKey, type ServerReport } from '../detection/evidence.ts';
 import { EvidenceStore } from '../detection/evidence-store.ts';
 import { ObserverReports, PEER_SILENT_MS } from '../detection/observer-reports.ts';
@@ -36,8 +37,8 @@ import type { CoordinatorMessage } from './messages.ts';
 export type CoordinatorOptions = {
   readonly self: NodeName;
   readonly site: SiteName;
-  /** All voters with their sites, self included. */
-  readonly voters: readonly { readonly node: NodeName; readonly site: SiteName }[];
+  /** All voters with their sites. Once the tier is founded, they and `site` follow the replicated state. */
+  readonly voters: readonly Voter[];
   /** The content of the tier's first command. This node proposes it if it becomes the leader of an empty tier. */
   readonly bootstrap: {
     readonly tierId: string;
@@ -75,7 +76,9 @@ const CONTROL_RETRY_MS = { first: 200, longest: 3_200 } as const;
 const ACTIONS_AT_ONCE = { urgent: 4 * LIMITS.failoversAtOnce, usual: 16, routine: 10 } as const;
 
 export class Context {
-  readonly options: CoordinatorOptions;
+  options: CoordinatorOptions;
+  /** The nodes that are catching up. They receive everything that voters do, but count for no quorum. */
+  learners: readonly Voter[] = [];
   readonly state: () => MetadataState;
   readonly evidenceStore: EvidenceStore;
   readonly closeWatch: CloseWatch;
@@ -97,6 +100,7 @@ export class Context {
   leadership: Leadership;
   /** When this process last recovered from a stall or a clock jump. It must not suspect any server soon afterwards. */
   stalledUntilMs: number | null = null;
+  leadingSinceMs = Number.NEGATIVE_INFINITY;
   /** When this leader last tried to transfer its leadership. */
   handedOverMs = Number.NEGATIVE_INFINITY;
   /** When this leader last checked whether it should transfer its leadership. */
@@ -126,6 +130,20 @@ export class Context {
     this.leadership = leadership;
   }
 
+  /** Takes the voters and learners from the applied state, if the tier is founded. */
+  adoptMembers(): void {
+    const { members } = this.state();
+    if (members.size === 0) return;
+    const nodes = (areLearners: boolean): Voter[] =>
+      [...members.values()].flatMap(({ name, site, isLearner = false }) =>
+        isLearner === areLearners ? { node: name, site } : [],
+      );
+    const { site } = members.get(this.options.self) ?? this.options;
+    this.options = { ...this.options, site, voters: nodes(false) };
+    this.learners = nodes(true);
+    for (const node of this.peerHeardMs.keys()) if (!members.has(node)) this.peerHeardMs.delete(node);
+  }
+
   takeId(): number {
     const id = this.#nextId;
     this.#nextId += 1;
@@ -142,7 +160,7 @@ export class Context {
   }
 
   sendToOthers(message: CoordinatorMessage): void {
-    for (const { node } of this.options.voters)
+    for (const { node } of [...this.options.voters, ...this.learners])
       if (node !== this.options.self) this.emit({ kind: 'send', to: node, message });
   }
 

@@ -184,6 +184,8 @@ export const isBrokerSetMessage = (message: { readonly type: string }): message 
 const nodeReportSchema = z.object({
   appliedIndex: countSchema,
   restartedMsAgo: millisecondsSchema.nullable(),
+  /** How long a write to the sender's disk takes. It is left out unless the disk is slow. */
+  slowDiskMs: millisecondsSchema.optional(),
   heard: z.array(z.object({ node: nodeNameSchema, ageMs: millisecondsSchema })),
 });
 export type NodeReport = Message<typeof nodeReportSchema>;

@@ -28,6 +28,7 @@ import {
   siteNameSchema,
   textSchema,
 } from '../state/state-parts.ts';
+import { type MemberPlan, memberRequestShape } from '../state/tier/member-plan.ts';
 import { type MaintenanceRequest, SESSION_REQUEST_SCHEMAS, type SessionReply } from './session-requests.ts';
 
 const brokerSetShape = { cluster: clusterNameSchema, name: groupNameSchema };
@@ -295,6 +296,13 @@ export const forwardedRequestSchema = z.discriminatedUnion('type', [
     planOnly: z.boolean(),
     by: z.string(),
   }),
+  /** Adds, removes, replaces or updates a pollux node. The reply is `memberPlan` with `planOnly`, and else `committed`. */
+  z.object({
+    type: z.literal('changeMembers'),
+    ...memberRequestShape,
+    planOnly: z.boolean(),
+    by: textSchema,
+  }),
   z.object({ type: z.literal('removeGroup'), group: groupKeySchema, by: z.string() }),
   /** Asks whether a promotion could be proven lossless if the master died now. */
   z.object({ type: z.literal('assess'), group: groupKeySchema }),
@@ -306,7 +314,9 @@ export const forwardedRequestSchema = z.discriminatedUnion('type', [
 export type ClientRequest = Message<typeof forwardedRequestSchema> | MaintenanceRequest;
 
 export type ReplyValue =
-  | { readonly kind: 'committed'; readonly index: number }
+  /** Only the reply to `member.join` has the entry's `term`. A leader of an older release leaves it out. */
+  | { readonly kind: 'committed'; readonly index: number; readonly term?: number }
+  | { readonly kind: 'memberPlan'; readonly plan: MemberPlan }
   | { readonly kind: 'current'; readonly index: number }
   /** The node that was asked has applied the outcome. `changed` is false if the request had nothing to change. */
   | { readonly kind: 'applied'; readonly index: number; readonly changed: boolean }

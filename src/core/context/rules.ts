@@ -35,6 +35,10 @@ export function proposeForClient(context: Context, requester: Requester, command
   const checks = [
     () => checkCommand(command),
     () =>
+      command.type === 'member.change'
+        ? refused('invalidRequest', 'Members change only through `pollux member`.')
+        : accepted(null),
+    () =>
       command.type === 'group.set' && command.detectionMs !== null
         ? checkDetection(context, command.detectionMs)
         : accepted(null),

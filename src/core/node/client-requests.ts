@@ -22,6 +22,9 @@ import type { RotationTerms } from '../state/rotations/report-state.ts';
 import type { BrokerGroup } from '../state/state.ts';
 import type { LeaderFeatures } from './leader-features.ts';
 
+/** The node's loop handles changes of members itself, because they concern Raft. */
+export type CoordinatorRequest = Exclude<ClientRequest, { type: 'changeMembers' }>;
+
 export type RequestParts = LeaderFeatures & {
   readonly context: Context;
   readonly reconcile: (group: BrokerGroup) => void;
@@ -32,7 +35,7 @@ export type RequestParts = LeaderFeatures & {
 export function handleRequest(
   parts: RequestParts,
   requester: Requester,
-  request: ClientRequest,
+  request: CoordinatorRequest,
   now: Instant,
 ): void {
   const { context, drills, brokerSets, reconcile, newest } = parts;

@@ -10,7 +10,6 @@ import type { ControlDone } from '../context/control-dispatcher.ts';
 import type { CoordinatorEffect, GroupPace, Requester } from '../context/effects.ts';
 import { enterPhase, type GroupRun, noteResync } from '../context/group-run.ts';
 import { type BrokerRef, type CoordinatorMessage, isBrokerSetMessage } from '../context/messages.ts';
-import type { ClientRequest } from '../context/requests.ts';
 import type { BrokerAnswer } from '../context/rocketmq-port.ts';
 import { GroupSweep } from '../context/rules.ts';
 import type { EvidenceRow, Observation } from '../detection/evidence.ts';
@@ -39,11 +38,14 @@ import { type Command, type CommandType, groupOf } from '../state/command.ts';
 import { findGroup, isLostToOtherTier } from '../state/queries.ts';
 import type { BrokerGroup, MetadataState } from '../state/state.ts';
 import { AlertSharing } from './alert-sharing.ts';
-import { handleRequest } from './client-requests.ts';
+import { type CoordinatorRequest, handleRequest } from './client-requests.ts';
 import { Discovery } from './discovery.ts';
+import { DiskPace } from './disk-pace.ts';
 import { EvidenceSharing, SHARE_INTERVAL_MS } from './evidence-sharing.ts';
 import { createLeaderFeatures, type LeaderFeatures } from './leader-features.ts';
+import type { NodeComparison } from './node-comparison.ts';
 import { type NodesView, NodeWatch } from './node-health.ts';
+import { preferredSuccessor } from './preferred-leader.ts';
 import { type GroupFigures, type ServerHealth, ServerWatch } from './server-health.ts';
 import { successorOfUnfitLeader } from './unfit-leader.ts';
 import {
@@ -76,6 +78,7 @@ const KEEPS_SERVERS: readonly CommandType[] = ['group.add', 'group.promote', 'gr
 
 export class Coordinator {
   readonly discovery: Discovery;
+  readonly disk = new DiskPace();
   readonly sessions: SessionRegistry;
   readonly #context: Context;
   readonly #confirmations: ServerConfirmations;
@@ -102,12 +105,13 @@ export class Coordinator {
       leading: false,
       leaseUntilMs: 0,
     });
+    this.#context.adoptMembers();
     this.#confirmations = new ServerConfirmations(this.#context, ({ subject }, now) => {
       const group = findGroup(state(), subject.ref.group);
       if (group !== null) this.#reconcile(group, now);
     });
     this.#alerts = new AlertSharing(this.#context);
-    this.#nodes = new NodeWatch(this.#context, restartedMs);
+    this.#nodes = new NodeWatch(this.#context, restartedMs, this.disk);
     this.#servers = new ServerWatch(this.#context);
     this.#sharing = new EvidenceSharing(this.#context, (now) => this.#nodes.nextReport(now));
     this.discovery = new Discovery(this.#context);
@@ -121,14 +125,23 @@ export class Coordinator {
   }
 
   /** The node that leadership should be transferred to, or null. A successor is returned once, not on every call. */
-  successor(now: Instant, outvotedBy: () => readonly NodeName[]): NodeName | null {
+  successor(now: Instant, comparison: Pick<NodeComparison, 'outvotedBy'>): NodeName | null {
     const context = this.#context;
-    const successor = successorWithBrokerAccess(context, this.#features.brokerSets, now);
+    const { brokerSets } = this.#features;
+    const successor = successorWithBrokerAccess(context, brokerSets, now);
     if (successor !== null || context.lookedForSuccessorMs !== now.monotonicMs) return successor;
+    const view = this.#nodes.view(now);
+    const outvotedBy = (node: NodeName) => comparison.outvotedBy(node, now.monotonicMs);
     return (
-      successorOfUnfitLeader(context, outvotedBy(), now) ??
-      successorAcrossCut(context, this.#nodes.view(now), this.#features.brokerSets, now)
+      successorOfUnfitLeader(context, outvotedBy(view.self), now) ??
+      successorAcrossCut(context, view, brokerSets, now) ??
+      preferredSuccessor({ context, view, brokers: brokerSets, outvotedBy }, now)
     );
+  }
+
+  /** This node's name and site. */
+  place(): Pick<CoordinatorOptions, 'self' | 'site'> {
+    return this.#context.options;
   }
 
   alerts(): readonly Alert[] {
@@ -218,6 +231,7 @@ export class Coordinator {
     if (before.leading || next.leading)
       this.#setPaces(context.closeWatch.leadershipChanged(next.leading, now));
     if (next.leading) {
+      context.leadingSinceMs = now.monotonicMs;
       context.log('info', 'leadership.taken', { term: next.term });
       context.alerts.inherit(now, context.state().groups.size);
       if (context.state().tierId === null) {
@@ -237,6 +251,7 @@ export class Coordinator {
     const context = this.#context;
     this.#answerMove(command, result);
     if (command.type === 'tier.raiseLevel' || command.type === 'replica.note') this.#watched = false;
+    if (command.type === 'tier.bootstrap' || command.type === 'member.change') context.adoptMembers();
     const key = groupOf(command);
     if (key !== null) {
       const run = context.runs.get(key);
@@ -256,6 +271,7 @@ export class Coordinator {
 
   /** The whole state was replaced by a snapshot. */
   restored(now: Instant): CoordinatorEffect[] {
+    this.#context.adoptMembers();
     this.#context.runs.clear();
     this.#context.closeWatch.doubtAll(now);
     for (const feature of this.#features.all) feature.restored?.();
@@ -378,7 +394,7 @@ export class Coordinator {
   }
 
   /** A client's request, at the leader. */
-  request(requester: Requester, request: ClientRequest, now: Instant): CoordinatorEffect[] {
+  request(requester: Requester, request: CoordinatorRequest, now: Instant): CoordinatorEffect[] {
     const context = this.#context;
     this.#now = now;
     const reconcile = (group: BrokerGroup): void => this.#reconcile(group, now);

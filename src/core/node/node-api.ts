@@ -22,7 +22,6 @@ import type { MetadataState } from '../state/state.ts';
 import type { Timing } from '../what-if/present.ts';
 import type { MasterStanding } from './discovery.ts';
 import type { NodesView } from './node-health.ts';
-import type { NodeOptions } from './ports.ts';
 import type { GroupFigures, ServerHealth } from './server-health.ts';
 
 export type NodeStatus = {
@@ -78,13 +77,13 @@ export type NodeApi = {
 
 /** The node's status for listeners: Raft's status, and how long ago the leader was last heard. */
 export function nodeStatus(
-  { raft, coordinator }: NodeOptions,
+  { self, site }: { readonly self: NodeName; readonly site: SiteName },
   { role, term, leader, commitIndex, appliedIndex, lastIndex, snapshotIndex }: RaftStatus,
   leaderHeardMsAgo: number | null,
 ): NodeStatus {
   return {
-    node: raft.self,
-    site: coordinator.site,
+    node: self,
+    site,
     role,
     term: asTerm(term),
     leader,

@@ -2,8 +2,11 @@
  * Compares the nodes' settings and clocks. Both are piggybacked on regular messages, in fields that older releases
  * ignore. Every node compares by itself, so a difference is reported even without a leader.
  */
+
 import type { NodeName } from '../primitives/identifiers.ts';
 import type { Instant } from '../primitives/instant.ts';
+import type { MetadataState } from '../state/state.ts';
+import { wereChanged } from '../state/tier/members.ts';
 import type { NodeFinding } from './node-health.ts';
 import type { NodeEffect, NodeOptions, PeerMessage, SharedSettings } from './ports.ts';
 import { PEER_WORD_MS, TierClock } from './tier-clock.ts';
@@ -68,15 +71,30 @@ const clockMessage = (node: NodeName, aheadMs: number): string =>
 export class NodeComparison {
   readonly clock: TierClock;
   readonly #self: NodeName;
-  readonly #voters: readonly NodeName[];
-  readonly #own: SharedSettings;
+  /** The voters and learners. */
+  #nodes: readonly NodeName[];
+  #members: MetadataState['members'] | null = null;
+  #own: SharedSettings;
   readonly #peers = new Map<NodeName, { readonly settings: SharedSettings; readonly atMs: number }>();
 
   constructor({ raft: { self, voters }, sharedSettings = {} }: NodeOptions) {
     this.clock = new TierClock(self, voters.length);
     this.#self = self;
-    this.#voters = voters;
+    this.#nodes = voters;
     this.#own = sharedSettings;
+  }
+
+  /** Follows the members of the applied state. It costs nothing unless they have changed. */
+  adoptMembers(state: Pick<MetadataState, 'members'>): void {
+    if (state.members === this.#members || state.members.size === 0) return;
+    this.#members = state.members;
+    this.#nodes = [...state.members.keys()];
+    this.clock.setNodeCount(this.#nodes.length);
+    for (const node of this.#peers.keys()) if (!state.members.has(node)) this.#peers.delete(node);
+    if (!wereChanged(state.members.values())) return;
+    // From now on these settings only say how to find the tier, and a new node's file differs from the older ones.
+    const { nodes: _nodes, sites: _sites, ...compared } = this.#own;
+    this.#own = compared;
   }
 
   /** Adds this node's clock and settings to an outgoing message of a kind that carries them. */
@@ -90,7 +108,7 @@ export class NodeComparison {
   }
 
   heard(from: NodeName, { clock, settings }: PeerMessage, machine: Instant): void {
-    if (clock === undefined || !this.#voters.includes(from)) return;
+    if (clock === undefined || !this.#nodes.includes(from)) return;
     this.clock.heard(from, clock, machine);
     if (settings !== undefined) this.#peers.set(from, { settings, atMs: machine.monotonicMs });
   }
@@ -101,7 +119,7 @@ export class NodeComparison {
   findings(machine: Instant): readonly NodeFinding[] {
     const differences = this.#differences(machine.monotonicMs);
     const clocks = this.clock.aheadMs(machine);
-    return this.#voters.flatMap((node): NodeFinding[] => {
+    return this.#nodes.flatMap((node): NodeFinding[] => {
       const ofNode = differences.filter((difference) => difference.node === node);
       const found = [...new Set(ofNode.map(causeOf))].map((cause) => {
         const texts = ofNode.filter((difference) => causeOf(difference) === cause).map(differenceText);
@@ -113,15 +131,15 @@ export class NodeComparison {
     });
   }
 
-  /** If this node's Redis settings differ from the majority's, returns the nodes of that majority. */
-  outvotedBy(nowMs: number): readonly NodeName[] {
+  /** If the Redis settings of `suspect` differ from the majority's, returns the nodes of that majority. */
+  outvotedBy(suspect: NodeName, nowMs: number): readonly NodeName[] {
     const differences = this.#differences(nowMs).filter(({ setting }) => setting.startsWith('redis.'));
-    const others = differences.find(({ node }) => node === this.#self)?.others ?? [];
+    const others = differences.find(({ node }) => node === suspect)?.others ?? [];
     return others.map(({ node }) => node).filter((other) => differences.every(({ node }) => node !== other));
   }
 
   #differences(nowMs: number): readonly Difference[] {
-    const nodes = this.#voters.map((node) => {
+    const nodes = this.#nodes.map((node) => {
       const peer = this.#peers.get(node);
       const said = peer !== undefined && nowMs - peer.atMs < PEER_WORD_MS ? peer.settings : {};
       return { node, settings: new Map(Object.entries(node === this.#self ? this.#own : said)) };

@@ -7,9 +7,12 @@ import type { AlertFinding } from '../alerts/board.ts';
 import type { Context } from '../context/context.ts';
 import type { NodeReport } from '../context/messages.ts';
 import { PEER_SILENT_MS } from '../detection/observer-reports.ts';
+import { commandLine } from '../primitives/command-line.ts';
 import type { NodeName, SiteName } from '../primitives/identifiers.ts';
 import type { Instant } from '../primitives/instant.ts';
 import { WITHOUT_MAJORITY } from '../primitives/without-majority.ts';
+import { majorityOf } from '../raft/quorum.ts';
+import type { DiskPace } from './disk-pace.ts';
 
 export type NodeHealth = {
   readonly node: NodeName;
@@ -26,6 +29,10 @@ export type NodeHealth = {
   readonly restartedMsAgo: number | null;
   /** The nodes that are up, but from which the node in this row receives nothing. */
   readonly unheard: readonly NodeName[];
+  /** The node was added or replaced, and counts for no majority until it has caught up. */
+  readonly isLearner: boolean;
+  /** How long a write to its disk takes. Null unless the disk is slow. */
+  readonly slowDiskMs: number | null;
 };
 
 export type NodesView = {
@@ -61,7 +68,8 @@ export const msAgo = (atMs: number, now: Instant): number | null =>
 export class NodeWatch {
   readonly #context: Context;
   readonly #restartedMs: number;
-  /** The newest report of each other node. This map and the next have at most one entry for each voter. */
+  readonly #disk: DiskPace;
+  /** The newest report of each other node. This map and the next have at most one entry for each node. */
   readonly #received = new Map<NodeName, Received>();
   readonly #upSinceMs = new Map<NodeName, number>();
   #tickedMs = -Infinity;
@@ -69,8 +77,9 @@ export class NodeWatch {
   #leaderKnownMs = -Infinity;
 
   /** `restartedMs`: when this process began; null at a node's first start. */
-  constructor(context: Context, restartedMs: number | null) {
+  constructor(context: Context, restartedMs: number | null, disk: DiskPace) {
     this.#context = context;
+    this.#disk = disk;
     this.#restartedMs = restartedMs ?? -Infinity;
   }
 
@@ -93,7 +102,11 @@ export class NodeWatch {
 
   /** Updates which nodes are up, and returns the report for the other nodes. */
   nextReport(now: Instant): NodeReport {
-    for (const { node } of this.#context.options.voters) {
+    const { voters } = this.#context.options;
+    for (const known of [this.#upSinceMs, this.#received])
+      for (const node of known.keys())
+        if (!this.#nodes().some((one) => one.node === node)) known.delete(node);
+    for (const { node } of voters) {
       if (!this.#isUp(node, now)) this.#upSinceMs.delete(node);
       else if (!this.#upSinceMs.has(node)) this.#upSinceMs.set(node, now.monotonicMs);
     }
@@ -116,7 +129,7 @@ export class NodeWatch {
     fresh.set(self, { report: this.#ownReport(now), atMs: now.monotonicMs, entriesAhead: 0 });
     const mostAhead = Math.max(...[...fresh.values()].map(({ entriesAhead }) => entriesAhead));
     const notUp = this.listenedMs(now) < PEER_SILENT_MS ? 'unknown' : 'silent';
-    const nodes = voters.map(({ node, site }): NodeHealth => {
+    const nodes = this.#nodes().map(({ node, site }): NodeHealth => {
       const told = fresh.get(node);
       const unheard = told === undefined ? [] : this.#unheardBy(node, told.report, now);
       const up = unheard.length > 0 ? 'partlyCut' : 'up';
@@ -129,14 +142,22 @@ export class NodeWatch {
         restartedMsAgo:
           told === undefined ? null : msAgo(told.atMs - (told.report.restartedMsAgo ?? Infinity), now),
         unheard,
+        isLearner: !voters.some((voter) => voter.node === node),
+        slowDiskMs: told?.report.slowDiskMs ?? null,
       };
     });
     const leaderlessMs = Math.min(this.listenedMs(now), now.monotonicMs - this.#leaderKnownMs);
     return { self, nodes, leaderlessMs, stalledMs: msAgo(this.#tickedMs, now) ?? 0 };
   }
 
+  #nodes(): Context['learners'] {
+    return [...this.#context.options.voters, ...this.#context.learners];
+  }
+
   #ownReport(now: Instant): NodeReport {
+    const slowDiskMs = this.#disk.slowMs(now.monotonicMs);
     return {
+      ...(slowDiskMs !== null && { slowDiskMs }),
       appliedIndex: this.#context.state().appliedIndex,
       restartedMsAgo: msAgo(this.#restartedMs, now),
       heard: [...this.#context.peerHeardMs].map(([node, atMs]) => ({ node, ageMs: msAgo(atMs, now) ?? 0 })),
@@ -179,7 +200,9 @@ function ownFinding({ self: node, nodes, leaderlessMs, stalledMs }: NodesView, s
     return [{ node, name: 'nodeStalled', message }];
   }
   if (spare < 0) {
-    const silent = nodes.filter(({ state }) => state === 'silent').map((one) => one.node);
+    const silent = nodes
+      .filter(({ state, isLearner }) => state === 'silent' && !isLearner)
+      .map((one) => one.node);
     const message = `Node ${node} hears no majority. Ask ${silent.join(' or ')}: if they run, only this node is cut off. Otherwise start them with their data directories. ${WITHOUT_MAJORITY}`;
     return [{ node, name: 'noMajority', message }];
   }
@@ -191,10 +214,23 @@ function ownFinding({ self: node, nodes, leaderlessMs, stalledMs }: NodesView, s
 /** The problems of all nodes that need an operator. `problemOf` says why this node has no connection to another one. */
 export function nodeFindings(view: NodesView, problemOf: (node: NodeName) => string | null): NodeFinding[] {
   const { nodes } = view;
-  const left = nodes.filter(({ state }) => state !== 'silent').length;
-  const spare = left - (Math.floor(nodes.length / 2) + 1);
+  const voters = nodes.filter(({ isLearner }) => !isLearner);
+  const spare = voters.filter(({ state }) => state !== 'silent').length - majorityOf(voters.length);
   const stake = spare === 0 ? ' The remaining nodes are the last majority: stop no other node.' : '';
-  const others = nodes.flatMap(({ node, site, state, unheard }): NodeFinding[] => {
+  const others = nodes.flatMap(({ node, site, state, unheard, isLearner, slowDiskMs }): NodeFinding[] => {
+    if (isLearner) {
+      const next =
+        state === 'silent'
+          ? `Start it with an empty data directory and \`join: true\`, or run \`${commandLine('member remove', [node])}\``
+          : 'It is catching up, and then votes by itself';
+      return [
+        { node, name: 'nodeJoining', message: `Node ${node} (${site}) does not vote yet.${stake} ${next}` },
+      ];
+    }
+    if (state === 'up' && slowDiskMs !== null) {
+      const message = `The disk of node ${node} (${site}) takes ${slowDiskMs} ms for a write. Failovers are slow whenever it leads, or is needed for the majority. Check the disk, and what else writes to it`;
+      return [{ node, name: 'nodeDiskSlow', message }];
+    }
     if (state === 'silent') {
       const message = `Node ${node} (${site}) is silent.${stake} ${silenceAdvice(problemOf(node))}`;
       return [{ node, name: 'nodeSilent', message }];
@@ -203,5 +239,6 @@ export function nodeFindings(view: NodesView, problemOf: (node: NodeName) => str
     const message = `Node ${node} (${site}) does not hear ${unheard.join(' and ')}. These nodes all run: restart none. Check the network to the peer port of ${node}`;
     return [{ node, name: 'nodeLinkCut', message }];
   });
-  return [...ownFinding(view, spare), ...others];
+  // A joining node knows no voters until it has replayed the start of the log.
+  return [...(voters.length > 0 ? ownFinding(view, spare) : []), ...others];
 }

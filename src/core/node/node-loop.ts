@@ -30,6 +30,7 @@ import { AppliedState } from './applied-state.ts';
 import { Coordinator } from './coordinator.ts';
 import type { MasterStanding } from './discovery.ts';
 import { Currency, LeaderWatch, mayDecide } from './leader-watch.ts';
+import { configurationIn, configurationOfState, MemberChanges } from './member-changes.ts';
 import { type NodeFigures, type NodeStatus, nodeStatus } from './node-api.ts';
 import { NodeComparison } from './node-comparison.ts';
 import type { NodeFinding } from './node-health.ts';
@@ -98,6 +99,11 @@ export class Inbox {
   }
 }
 
+const asksToJoin = (message: PeerMessage): boolean =>
+  message.kind === 'forward' &&
+  message.request.type === 'propose' &&
+  message.request.command.type === 'member.join';
+
 const OLDER_COPY =
   'The node came back with an older copy of its data directory than the one with which it acknowledged entries. ' +
   'It is readmitted, and the leader sends it the missing entries. Never run a node on a restored copy of its directory.';
@@ -113,7 +119,8 @@ export class NodeLoop {
   readonly #checkLevel = (command: Command) => checkLevel(command, this.state().featureLevel);
   readonly #proposals = new Proposals(this.#checkLevel);
   readonly #clients: RequestRouter;
-  #persistOut: { readonly id: number; readonly sinceMs: number } | null = null;
+  readonly #members: MemberChanges;
+  #persistOut: { readonly id: number; readonly sinceMs: number; readonly hasSnapshot: boolean } | null = null;
   #isSettleAsked = false;
   readonly #snapshots: Snapshots;
   /** The requesters of the heartbeats that this node's driver has yet to answer, by id. */
@@ -132,20 +139,24 @@ export class NodeLoop {
     this.#options = options;
     // Ids start at a random value, so that a late answer to an earlier process of this node matches none of them.
     this.#nextId = random.integer(1, 2 ** 40);
-    this.#raft = createRaftCore(options.raft, restored, random, now.monotonicMs, this.#nextId);
+    this.#applied = new AppliedState(restored.snapshot);
+    const configuration = configurationOfState(this.state()) ?? { isProvisional: true };
+    const raftOptions = { ...options.raft, ...configuration, configurationIn };
+    this.#raft = createRaftCore(raftOptions, restored, random, now.monotonicMs, this.#nextId);
     this.#comparison = new NodeComparison(options);
+    this.#comparison.adoptMembers(this.state());
     this.#inbox = new Inbox(options.inboxInputs);
     this.#currency = new Currency(options.raft.electionTimeoutMs);
     this.#pending = createPendingRequests(options.requestTimeoutMs);
-    this.#applied = new AppliedState(restored.snapshot);
     this.#snapshots = new Snapshots(options, this.#raft, this.#applied, this.#out);
     const restartedMs = restored.hardState.term > 0 ? now.monotonicMs : null;
     this.#coordinator = new Coordinator(options.coordinator, () => this.#applied.state(), restartedMs);
+    const { self, electionTimeoutMs } = options.raft;
+    const parts = { raft: this.#raft, pending: this.#pending, out: this.#out };
+    this.#members = new MemberChanges({ ...parts, self, electionTimeoutMs, state: () => this.state() });
     this.#clients = new RequestRouter({
-      raft: this.#raft,
-      pending: this.#pending,
+      ...parts,
       applied: this.#applied,
-      out: this.#out,
       takeId: () => this.#takeId(),
       checkLevel: this.#checkLevel,
       unappended: () => this.#proposals.count,
@@ -246,7 +257,8 @@ export class NodeLoop {
   }
 
   status(now: Instant): NodeStatus {
-    return nodeStatus(this.#options, this.#raft.status(), this.#leaderWatch.heardAgoMs(now.monotonicMs));
+    const heardMsAgo = this.#leaderWatch.heardAgoMs(now.monotonicMs);
+    return nodeStatus(this.#coordinator.place(), this.#raft.status(), heardMsAgo);
   }
 
   evidence(group: GroupKey, now: Instant): ReturnType<Coordinator['evidenceRows']> {
@@ -291,12 +303,7 @@ export class NodeLoop {
         this.#fromPeer(input.from, input.message, now);
         return;
       case 'persisted':
-        assert(
-          input.persistId === this.#persistOut?.id,
-          'what is reported as persisted is the batch that is out',
-        );
-        this.#persistOut = null;
-        this.#finishBatch(now);
+        this.#persisted(input.persistId, now);
         return;
       case 'snapshotSlice':
         this.#snapshots.slice();
@@ -337,7 +344,7 @@ export class NodeLoop {
         this.#coordinator.stalled(input.stalledMs, now);
         return;
       case 'handOver':
-        this.#raft.transferLeadership(null, now.monotonicMs);
+        this.#handOver(now);
         return;
       case 'settle':
         this.#isSettleAsked = false;
@@ -345,6 +352,14 @@ export class NodeLoop {
       default:
         unreachable(input);
     }
+  }
+
+  #persisted(persistId: number, now: Instant): void {
+    const batch = this.#persistOut;
+    assert(batch?.id === persistId, 'what is reported as persisted is the batch that is out');
+    if (!batch.hasSnapshot) this.#coordinator.disk.written(now.monotonicMs - batch.sinceMs, now.monotonicMs);
+    this.#persistOut = null;
+    this.#finishBatch(now);
   }
 
   #tick(now: Instant): void {
@@ -355,6 +370,7 @@ export class NodeLoop {
     this.#clients.tick(now);
     this.#noticeLeadership(now);
     this.#giveWay(now);
+    this.#members.tick(now);
     this.#askHowCurrent(now);
     this.#letInAgain(now);
     const isCurrent = this.isCurrent(now);
@@ -366,6 +382,10 @@ export class NodeLoop {
 
   /** A client's request, at the leader. */
   #decide(requester: Requester, request: ClientRequest, now: Instant): void {
+    if (request.type === 'changeMembers') {
+      this.#members.request(requester, request, now);
+      return;
+    }
     const index = this.#raft.status().lastIndex + this.#proposals.count + 1;
     const fits =
       request.type === 'propose'
@@ -376,7 +396,8 @@ export class NodeLoop {
   }
 
   #fromPeer(from: NodeName, message: PeerMessage, now: Instant): void {
-    this.#coordinator.peerHeard(from, now);
+    // A node that asks to be admitted does not take part yet, so it must not count as up.
+    if (!asksToJoin(message)) this.#coordinator.peerHeard(from, now);
     switch (message.kind) {
       case 'raft': {
         const raftMessage = message.message;
@@ -449,7 +470,8 @@ export class NodeLoop {
     this.#out.raft(ready.messagesNow);
     if (ready.persist === null) this.#finishBatch(now);
     else {
-      this.#persistOut = { id: this.#takeId(), sinceMs: now.monotonicMs };
+      const hasSnapshot = ready.persist.snapshot !== null;
+      this.#persistOut = { id: this.#takeId(), sinceMs: now.monotonicMs, hasSnapshot };
       this.#snapshots.persist({ kind: 'persist', persistId: this.#persistOut.id, batch: ready.persist });
     }
   }
@@ -480,6 +502,8 @@ export class NodeLoop {
     this.#out.raft(done.messages);
     if (done.snapshotToRestore !== null) {
       this.#snapshots.restore();
+      this.#raft.restoreConfiguration(configurationOfState(this.state()));
+      this.#comparison.adoptMembers(this.state());
       this.#perform(this.#coordinator.restored(now));
     }
     this.#noticeLeadership(now);
@@ -500,7 +524,8 @@ export class NodeLoop {
     const at = { index: entry.index, term: entry.term };
     const applied = this.#applied.apply(entry);
     this.#snapshots.entryApplied(entry.data.byteLength);
-    this.#clients.committed(at, applied?.result ?? accepted(null));
+    this.#clients.committed(at, applied?.result ?? accepted(null), applied?.command.type === 'member.join');
+    this.#comparison.adoptMembers(this.state());
     if (applied !== null) {
       if (applied.command.type === 'member.join') this.#raft.forget(applied.command.node);
       this.#perform(this.#coordinator.applied(applied, entry.index, now));
@@ -509,8 +534,17 @@ export class NodeLoop {
 
   /** A leader that cannot do its work transfers leadership to a node that can. */
   #giveWay(now: Instant): void {
-    const successor = this.#coordinator.successor(now, () => this.#comparison.outvotedBy(now.monotonicMs));
+    const successor = this.#coordinator.successor(now, this.#comparison);
     if (successor !== null) this.#raft.transferLeadership(successor, now.monotonicMs);
+    else if (this.#members.takeHandOver()) this.#handOver(now);
+  }
+
+  /** Transfers leadership to a node of an IDC if one keeps up, and else to any voter that does. */
+  #handOver(now: Instant): void {
+    const { members, sites } = this.state();
+    const inIdcs = [...members.values()].filter(({ site }) => sites.get(site)?.kind === 'idc');
+    for (const to of [...inIdcs.map(({ name }) => name), null])
+      if (this.#raft.transferLeadership(to, now.monotonicMs)) return;
   }
 
   #askHowCurrent(now: Instant): void {

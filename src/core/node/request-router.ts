@@ -133,11 +133,17 @@ export class RequestRouter {
     if (requester !== null) this.#parts.out.answer(requester, refused('noLeader', why));
   }
 
-  committed(at: { readonly index: number; readonly term: number }, result: Result<null>): void {
+  /** `withTerm`: the requester is a joining node, which needs the entry's term too (see `RaftOptions.admission`). */
+  committed(
+    at: { readonly index: number; readonly term: number },
+    result: Result<null>,
+    withTerm = false,
+  ): void {
     const waiting = this.#parts.pending.committed(at.index, at.term);
     if (waiting === null) return;
     const why = 'Another leader overwrote the command in the log; nothing was changed.';
-    const answer = result.ok ? accepted({ kind: 'committed', index: at.index } as const) : result;
+    const committed = { kind: 'committed', index: at.index, ...(withTerm && { term: at.term }) } as const;
+    const answer = result.ok ? accepted(committed) : result;
     this.#parts.out.answer(waiting.requester, waiting.own ? answer : refused('notLeader', why));
   }
 
@@ -207,6 +213,7 @@ export class RequestRouter {
     const untilApplied =
       request.type === 'alignGroup' ||
       request.type === 'brokerSet' ||
+      request.type === 'changeMembers' ||
       (request.type === 'propose' && request.untilApplied === true);
     pending.waitForForward(forwardId, requester, untilApplied, now.monotonicMs);
     out.push({ kind: 'send', to: leader, message: { kind: 'forward', forwardId, request } });

@@ -6,8 +6,10 @@
  * when a majority of the clocks is ahead of it or behind it. With all nodes present it is their median. Leases and
  * timeouts never depend on it.
  */
+
 import type { NodeName } from '../primitives/identifiers.ts';
 import type { Instant } from '../primitives/instant.ts';
+import { majorityOf } from '../raft/quorum.ts';
 
 /** If this machine's clock is within this distance of the agreed time, the node uses its own clock uncorrected. */
 const NEAR_MS = 1_000;
@@ -34,7 +36,7 @@ type Reading = { readonly atMs: number; readonly wallOriginMs: number; readonly 
 /** Computes the agreed time. Each `machine` parameter is the time by this machine's own, uncorrected clocks. */
 export class TierClock {
   readonly #self: NodeName;
-  readonly #majority: number;
+  #majority = 1;
   /** For each peer, the monotonic time in its last note minus this node's monotonic time when that note arrived. */
   readonly #echoes = new Map<NodeName, number>();
   readonly #readings = new Map<NodeName, Reading>();
@@ -46,7 +48,11 @@ export class TierClock {
 
   constructor(self: NodeName, voters: number) {
     this.#self = self;
-    this.#majority = Math.floor(voters / 2) + 1;
+    this.setNodeCount(voters);
+  }
+
+  setNodeCount(nodes: number): void {
+    this.#majority = majorityOf(nodes);
   }
 
   timeAt(machine: Instant): Instant {

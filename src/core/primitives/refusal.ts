@@ -67,6 +67,8 @@ export const REFUSAL_MEANINGS = {
   memberOutdated: 'A node of the tier runs an older release; `pollux tier upgrade` shows which.',
   memberUnreachable:
     'A node of the tier is not connected to the node that was asked; `pollux tier upgrade` shows which.',
+  majorityAtRisk:
+    'The change of members would cost the tier its majority, or put the majority into one site.',
   noWritableGroup: 'No broker group of the topic can take writes at the moment.',
   unknownConsumerGroup:
     'No consumer group of that name is declared; `pollux consumer-group add` declares one.',

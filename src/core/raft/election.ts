@@ -4,7 +4,8 @@
  *
  * A voter grants one vote per term, and only to a candidate whose log is at least as up to date as its own (paper
  * §5.4.1). It grants none while it has a live leader (thesis §4.2.3), unless that leader is transferring its leadership
- * (thesis §3.10).
+ * (thesis §3.10). A node answers without consulting its configuration, which may lack the candidate or its own
+ * promotion (thesis §4.1).
  */
 import type { NodeName } from '../primitives/identifiers.ts';
 import type { NodeState } from './node-state.ts';
@@ -34,12 +35,13 @@ export class Election {
     return false;
   }
 
-  /** Starts a pre-vote. Returns true if this node's own vote is already a majority. */
+  /** Gives up on the leader, and starts a pre-vote if it may. Returns true if its own vote is already a majority. */
   startPreVote(): boolean {
     const state = this.#state;
-    state.role = 'preCandidate';
+    state.role = state.mayCampaign ? 'preCandidate' : 'follower';
     state.leader = null;
     state.resetElectionTimer();
+    if (!state.mayCampaign) return false;
     this.#granted = new Set([state.options.self]);
     this.#isTransfer = false;
     if (this.#isWon) return true;
@@ -64,7 +66,7 @@ export class Election {
     const granted =
       !state.standsByLeader &&
       message.term > state.term &&
-      state.log.isCoveredBy(message.lastIndex, message.lastTerm);
+      state.isUpToDate(message.lastIndex, message.lastTerm);
     // A refusal carries this node's own term, so that a candidate that has fallen behind can retry with a higher one.
     const term = granted ? message.term : state.term;
     state.outbox.sendNow(from, { type: 'preVoteReply', term, granted });
@@ -89,7 +91,7 @@ export class Election {
     const granted =
       message.term === state.term &&
       (state.votedFor === null || state.votedFor === from) &&
-      state.log.isCoveredBy(message.lastIndex, message.lastTerm);
+      state.isUpToDate(message.lastIndex, message.lastTerm);
     if (granted) {
       state.votedFor = from;
       state.resetElectionTimer();
@@ -116,15 +118,16 @@ export class Election {
   }
 
   get #isWon(): boolean {
-    return this.#granted.size >= this.#state.majority;
+    const { voters, majority } = this.#state;
+    return voters.filter((voter) => this.#granted.has(voter)).length >= majority;
   }
 
   #askAgain(): void {
     const state = this.#state;
     this.#retryMs = state.nowMs + state.options.heartbeatIntervalMs * (1 + state.random.next());
     const { lastIndex, lastTerm } = state.log;
-    for (const peer of state.peers) {
-      if (this.#granted.has(peer)) continue;
+    for (const peer of state.voters) {
+      if (peer === state.options.self || this.#granted.has(peer)) continue;
       if (state.role === 'preCandidate')
         state.outbox.sendNow(peer, { type: 'preVote', term: state.term + 1, lastIndex, lastTerm });
       else

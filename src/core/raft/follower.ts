@@ -86,15 +86,16 @@ export class Follower {
 
   /** Skips entries that the log already has, truncates it at the first conflict, and appends the rest (paper §5.3). */
   #take(entries: readonly RaftEntry[]): void {
-    const { log, durability, commitIndex } = this.#state;
+    const { log, durability, configurations, commitIndex } = this.#state;
     for (const entry of entries) {
       if (entry.index <= log.lastIndex) {
         if (log.termAt(entry.index) === entry.term) continue;
         assert(entry.index > commitIndex, `committed entry ${entry.index} would be replaced`);
         log.truncateFrom(entry.index);
         durability.cutFrom(entry.index);
+        configurations.truncatedFrom(entry.index);
       }
-      log.append(entry);
+      this.#state.append(entry);
     }
   }
 

@@ -2,7 +2,9 @@
  * The leader's role for one term: proposals, commits, reads, the lease and leadership transfer. It ends when the node
  * sees a higher term, or loses contact with a majority for an election timeout (check-quorum, thesis §6.2).
  */
+import { assert, must } from '../primitives/assert.ts';
 import type { NodeName } from '../primitives/identifiers.ts';
+import { isSingleChange } from './configurations.ts';
 import type { NodeState } from './node-state.ts';
 import type { Progress } from './progress.ts';
 import { ReadQueue } from './read-queue.ts';
@@ -50,8 +52,13 @@ export class Leadership {
   }
 
   sends(snapshot: RaftSnapshot): boolean {
-    return this.#state.peers.some(
-      (peer) => this.#replication.progressOf(peer)?.transfer?.snapshot === snapshot,
+    return [...this.#replication.followers.values()].some(({ transfer }) => transfer?.snapshot === snapshot);
+  }
+
+  /** The voters and learners that answer this leader, and whose logs are known to match its own. */
+  get following(): readonly NodeName[] {
+    return [...this.#replication.followers].flatMap(([peer, progress]) =>
+      this.#isFollowing(progress) ? peer : [],
     );
   }
 
@@ -89,19 +96,37 @@ export class Leadership {
    * uncommitted.
    */
   propose(commands: readonly Uint8Array[]): readonly number[] | null {
-    const { log, term, limits } = this.#state;
+    const { log, term, limits, configurations } = this.#state;
     if (this.#transfer !== null || this.#uncommittedBytes >= limits.uncommittedBytes) return null;
     const indexes: number[] = [];
+    const before = configurations.latest;
     for (const data of commands) {
       const index = log.lastIndex + 1;
-      log.append({ index, term, kind: 'command', data });
+      this.#state.append({ index, term, kind: 'command', data });
       indexes.push(index);
       this.#uncommittedBytes += data.byteLength;
     }
+    if (configurations.latest !== before) this.#replication.reconfigure();
     this.#isSendDue = true;
     // If a heartbeat is due soon, these appends replace it.
     this.#beatIfDueWithin(this.#state.options.heartbeatIntervalMs / 2);
     return indexes;
+  }
+
+  /**
+   * Appends a command that changes the configuration, and returns its index. Returns null while the previous change is
+   * not committed (thesis §4.1). It also returns null until an entry of this term is committed: an uncommitted change of
+   * an earlier leader could otherwise come back, and its majority need not overlap with this one (Ongaro's correction
+   * on raft-dev, July 2015).
+   */
+  reconfigure(data: Uint8Array): number | null {
+    const { configurations, commitIndex, options, log, term } = this.#state;
+    if (!this.hasCommittedInTerm || configurations.latest.index > commitIndex) return null;
+    const entry = { index: log.lastIndex + 1, term, kind: 'command', data } as const;
+    const next = must(configurations.in(entry), 'the command holds a configuration');
+    assert(isSingleChange(configurations.latest, next), 'a change adds or removes at most one voter');
+    assert(next.voters.includes(options.self), 'a leader transfers its leadership before it is removed');
+    return this.propose([data])?.[0] ?? null;
   }
 
   /**
@@ -146,7 +171,9 @@ export class Leadership {
     const firstNew = Math.max(state.commitIndex + 1, this.#firstIndex);
     for (let position = firstNew; position <= index; position += 1)
       this.#uncommittedBytes -= state.log.entryAt(position).data.byteLength;
+    const awaitedCommit = state.configurations.latest.index > state.commitIndex;
     state.learnCommit(index);
+    if (awaitedCommit) this.#replication.reconfigure();
     this.#isSendDue = true;
   }
 
@@ -209,7 +236,7 @@ export class Leadership {
 
   #isFit(peer: NodeName): boolean {
     const progress = this.#replication.progressOf(peer);
-    return progress !== undefined && this.#isFollowing(progress);
+    return progress !== undefined && this.#isFollowing(progress) && this.#state.voters.includes(peer);
   }
 
   #isFollowing(progress: Progress): boolean {
@@ -219,7 +246,7 @@ export class Leadership {
   #fittest(): NodeName | null {
     let fittest: NodeName | null = null;
     let furthest = -1;
-    for (const peer of this.#state.peers) {
+    for (const peer of this.#state.voters) {
       const progress = this.#replication.progressOf(peer);
       if (progress === undefined || !this.#isFollowing(progress) || progress.matchIndex <= furthest) continue;
       fittest = peer;

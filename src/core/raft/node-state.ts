@@ -6,6 +6,7 @@ import { assert } from '../primitives/assert.ts';
 import type { NodeName } from '../primitives/identifiers.ts';
 import { LIMITS } from '../primitives/limits.ts';
 import type { SeededRandom } from '../primitives/seeded-random.ts';
+import { Configurations } from './configurations.ts';
 import { Durability } from './durability.ts';
 import { Outbox } from './outbox.ts';
 import { majorityOf } from './quorum.ts';
@@ -13,6 +14,7 @@ import { RaftLog } from './raft-log.ts';
 import { Rounds } from './rounds.ts';
 import type {
   HardState,
+  RaftEntry,
   RaftLimits,
   RaftOptions,
   RaftRole,
@@ -22,13 +24,13 @@ import type {
 } from './types.ts';
 
 const NOTHING: SnapshotMeta = { index: 0, term: 0 };
+const WHOLE_TIMEOUT = { from: 0, to: 1 } as const;
 
 export class NodeState {
   readonly options: RaftOptions;
   readonly limits: RaftLimits;
   readonly random: SeededRandom;
-  readonly peers: readonly NodeName[];
-  readonly majority: number;
+  readonly configurations: Configurations;
   readonly log: RaftLog;
   readonly durability: Durability;
   readonly outbox = new Outbox();
@@ -66,10 +68,10 @@ export class NodeState {
     this.limits = { ...LIMITS, ...options.limits };
     this.rounds = new Rounds(this.limits.roundsRemembered, roundsBefore);
     this.random = random;
-    this.peers = options.voters.filter((voter) => voter !== options.self);
-    this.majority = majorityOf(options.voters.length);
-    const { hardState, snapshot } = restored;
-    this.log = restoredLog(restored);
+    this.configurations = new Configurations(options);
+    const { hardState, snapshot, entries } = restored;
+    this.log = new RaftLog(snapshot ?? NOTHING);
+    for (const entry of entries) if (entry.index > this.log.baseIndex) this.append(entry);
     this.durability = new Durability(this.log, hardState);
     this.nowMs = nowMs;
     this.term = hardState.term;
@@ -79,13 +81,44 @@ export class NodeState {
     this.#heardLeaderMs = hardState.term > 0 && !this.isAlone ? nowMs : Number.NEGATIVE_INFINITY;
     assert(this.commitIndex <= this.log.lastIndex, 'committed entries are on the disk that says so');
     assert(this.log.lastTerm <= this.term, 'no entry is of a later term than its node');
+    const admittedIn = options.admission?.term ?? 0;
+    if (admittedIn > this.term) this.enterTerm(admittedIn);
     // No other node can hold a lease, so a single voter need not wait.
     if (this.isAlone) this.electionDeadlineMs = nowMs;
     else this.resetElectionTimer();
   }
 
+  get voters(): readonly NodeName[] {
+    return this.configurations.latest.voters;
+  }
+
+  get majority(): number {
+    return majorityOf(this.voters.length);
+  }
+
+  /** Whether this node is the only voter. */
   get isAlone(): boolean {
-    return this.peers.length === 0;
+    return this.voters.length === 1 && this.voters[0] === this.options.self;
+  }
+
+  /** While a snapshot is replacing the log, the configuration in that snapshot is not known yet. */
+  get mayCampaign(): boolean {
+    const { lastIndex, lastTerm } = this.log;
+    return (
+      this.voters.includes(this.options.self) &&
+      !this.durability.isReplacingLog &&
+      this.#coversAdmission(lastIndex, lastTerm)
+    );
+  }
+
+  /** The election restriction (paper §5.4.1), for a candidate whose log ends with this entry. */
+  isUpToDate(lastIndex: number, lastTerm: number): boolean {
+    return this.log.isCoveredBy(lastIndex, lastTerm) && this.#coversAdmission(lastIndex, lastTerm);
+  }
+
+  append(entry: RaftEntry): void {
+    this.log.append(entry);
+    this.configurations.appended(entry);
   }
 
   /** The highest index that is both committed and on this node's own disk (invariant 3 in `types.ts`). */
@@ -112,8 +145,8 @@ export class NodeState {
   }
 
   resetElectionTimer(): void {
-    const { electionTimeoutMs } = this.options;
-    this.electionDeadlineMs = this.nowMs + electionTimeoutMs * (1 + this.random.next());
+    const { electionTimeoutMs, electionDelay: { from, to } = WHOLE_TIMEOUT } = this.options;
+    this.electionDeadlineMs = this.nowMs + electionTimeoutMs * (1 + from + (to - from) * this.random.next());
   }
 
   /** Enters a higher term, in which this node has not voted yet. */
@@ -127,26 +160,21 @@ export class NodeState {
   learnCommit(index: number): void {
     if (index > this.commitIndex) this.commitIndex = index;
   }
-}
 
-function restoredLog({ snapshot, entries }: RestoredLog): RaftLog {
-  const log = new RaftLog(snapshot ?? NOTHING);
-  for (const entry of entries) {
-    if (entry.index > log.baseIndex) log.append(entry);
+  #coversAdmission(lastIndex: number, lastTerm: number): boolean {
+    const { index, term } = this.options.admission ?? NOTHING;
+    return lastTerm > term || (lastTerm === term && lastIndex >= index);
   }
-  return log;
 }
 
 function assertOptions({
-  self,
   voters,
   electionTimeoutMs,
   heartbeatIntervalMs,
   clockDriftRatio,
 }: RaftOptions): void {
-  assert(voters.length % 2 === 1 && voters.length <= LIMITS.voters, 'there are 1, 3 or 5 voters');
+  assert(voters.length <= LIMITS.voters, `there are at most ${LIMITS.voters} voters`);
   assert(new Set(voters).size === voters.length, 'every voter is named once');
-  assert(voters.includes(self), 'a node is one of its voters');
   assert(
     heartbeatIntervalMs > 0 && heartbeatIntervalMs * 2 <= electionTimeoutMs,
     'two heartbeats fit into an election timeout',

@@ -17,6 +17,7 @@ import { RELEASED_BYTES } from './replication.ts';
 import type {
   Acknowledged,
   Ahead,
+  Configuration,
   RaftEntry,
   RaftMessage,
   RaftOptions,
@@ -39,7 +40,7 @@ export type RaftCore = {
    * term.
    */
   raiseTerm(term: number, nowMs: number): void;
-  /** Handles a peer's message. Messages from this node itself, or from a node that is not a voter, are ignored. */
+  /** Handles a peer's message. The sender need not be in this node's configuration, which may be outdated. */
   step(from: NodeName, message: RaftMessage, nowMs: number): void;
   /**
    * Appends commands on the leader, and returns the index of each. Returns null and appends nothing on a follower,
@@ -49,6 +50,15 @@ export type RaftCore = {
     commands: readonly Uint8Array[],
     nowMs: number,
   ): { readonly term: number; readonly indexes: readonly number[] } | null;
+  /**
+   * Appends a command that changes the configuration, and returns its index. Returns null where `propose` would, and
+   * while the previous change is not committed. Only the first configuration may go through `propose`.
+   */
+  reconfigure(command: Uint8Array, nowMs: number): number | null;
+  /** Must follow each `Acknowledged.snapshotToRestore`, with the configuration in that snapshot, if it has one. */
+  restoreConfiguration(configuration: Configuration | null): void;
+  /** On a leader, the voters and learners that answer it and whose logs match its own. */
+  following(): readonly NodeName[];
   /**
    * Requests a linearizable read (thesis §6.4), whose answer appears in `Acknowledged`. Returns false on a follower,
    * before the leader has committed an entry in its term, or at the limit `readsWaiting`. A `readId` may be reused only
@@ -169,7 +179,7 @@ class Consensus implements RaftCore {
   step(from: NodeName, message: RaftMessage, nowMs: number): void {
     if (this.mayStepAhead(message)) this.#advanceTime(nowMs);
     else this.#takeInput(nowMs);
-    if (!this.#state.peers.includes(from)) return;
+    if (from === this.#state.options.self) return;
     switch (message.type) {
       case 'preVote':
         this.#election.answerPreVote(from, message);
@@ -199,6 +209,7 @@ class Consensus implements RaftCore {
         if (message.term === this.#state.term) this.#leadership?.onReply(from, message);
         return;
       case 'timeoutNow':
+        if (!this.#state.mayCampaign) return;
         if (message.term === this.#state.term && this.#state.leader === from) this.#election.campaign(true);
         return;
       default:
@@ -213,6 +224,19 @@ class Consensus implements RaftCore {
     this.#advanceTime(nowMs);
     const indexes = this.#leadership?.propose(commands) ?? null;
     return indexes === null ? null : { term: this.#state.term, indexes };
+  }
+
+  reconfigure(command: Uint8Array, nowMs: number): number | null {
+    this.#advanceTime(nowMs);
+    return this.#leadership?.reconfigure(command) ?? null;
+  }
+
+  restoreConfiguration(configuration: Configuration | null): void {
+    this.#state.configurations.restored(configuration);
+  }
+
+  following(): readonly NodeName[] {
+    return this.#leadership?.following ?? [];
   }
 
   requestRead(readId: number, nowMs: number): boolean {
@@ -250,6 +274,7 @@ class Consensus implements RaftCore {
     const snapshot: RaftSnapshot = { index, term, data };
     state.snapshot = snapshot;
     state.durability.ownSnapshot(snapshot);
+    state.configurations.compacted(index);
     const entries = state.limits.entriesKeptBehindSnapshot;
     const bytes = state.limits.bytesKeptBehindSnapshot;
     state.log.dropThrough(state.log.lastToSpare(index, { entries, bytes }));
@@ -333,7 +358,7 @@ class Consensus implements RaftCore {
   }
 
   status(): RaftStatus {
-    const { role, term, leader, durableCommitIndex, log, snapshot } = this.#state;
+    const { role, term, leader, durableCommitIndex, log, snapshot, configurations } = this.#state;
     return {
       role,
       term,
@@ -345,6 +370,7 @@ class Consensus implements RaftCore {
       leaseUntilMs: this.#leadership?.leaseUntilMs ?? 0,
       hasCommittedInTerm: this.#leadership?.hasCommittedInTerm ?? false,
       matchIndex: this.#leadership?.matchIndex ?? NOBODY,
+      configuration: configurations.latest,
     };
   }
 

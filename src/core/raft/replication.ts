@@ -35,10 +35,34 @@ export class Replication {
   constructor(state: NodeState) {
     this.#state = state;
     this.#roundsBefore = state.rounds.current;
-    for (const peer of state.peers) {
-      this.#progress.set(peer, new Progress(state.log.lastIndex + 1, state.nowMs, state.limits));
+    this.reconfigure();
+  }
+
+  /**
+   * Begins to replicate to the nodes that the newest configuration adds, and stops for those that it removes. Learners
+   * wait until it is committed. Otherwise a demoted voter could be the only one to hold its demotion: it would no longer
+   * campaign, and its longer log would make it refuse the others, who still need its vote.
+   */
+  reconfigure(): void {
+    const { configurations, options, log, nowMs, limits, commitIndex } = this.#state;
+    const { voters, learners, index } = configurations.latest;
+    const peers = [...voters, ...(index <= commitIndex ? learners : [])].filter(
+      (node) => node !== options.self,
+    );
+    for (const peer of this.#progress.keys()) {
+      if (peers.includes(peer)) continue;
+      for (const known of [this.#progress, this.#matchIndex, this.#regressed]) known.delete(peer);
+    }
+    for (const peer of peers) {
+      if (this.#progress.has(peer)) continue;
+      this.#progress.set(peer, new Progress(log.lastIndex + 1, nowMs, limits));
       this.#matchIndex.set(peer, 0);
     }
+  }
+
+  /** The voters and learners to which this leader replicates, with their progress. */
+  get followers(): ReadonlyMap<NodeName, Progress> {
+    return this.#progress;
   }
 
   /** The highest index that each follower is known to hold. The map is a live view, not a copy. */
@@ -116,18 +140,12 @@ export class Replication {
 
   /** Highest index that a majority holds on disk. */
   matchedByMajority(): number {
-    this.#scratch.length = 0;
-    this.#scratch.push(this.#state.durability.persistedIndex);
-    for (const progress of this.#progress.values()) this.#scratch.push(progress.matchIndex);
-    return reachedByMajority(this.#scratch);
+    return this.#reachedByVoters(this.#state.durability.persistedIndex, ({ matchIndex }) => matchIndex);
   }
 
   /** Newest round that a majority, this node included, has answered; 0 when none. */
   answeredByMajority(): number {
-    this.#scratch.length = 0;
-    this.#scratch.push(this.currentRound);
-    for (const progress of this.#progress.values()) this.#scratch.push(progress.answeredRound);
-    return reachedByMajority(this.#scratch);
+    return this.#reachedByVoters(this.currentRound, ({ answeredRound }) => answeredRound);
   }
 
   begunMs(round: number): number | null {
@@ -136,11 +154,7 @@ export class Replication {
 
   /** Whether a majority, including this node, has replied within the election timeout (check-quorum, thesis §6.2). */
   isHeardByMajority(): boolean {
-    let heard = 1;
-    for (const progress of this.#progress.values()) {
-      if (this.isHeard(progress)) heard += 1;
-    }
-    return heard >= this.#state.majority;
+    return this.#reachedByVoters(1, (progress) => Number(this.isHeard(progress))) === 1;
   }
 
   isHeard(progress: Progress): boolean {
@@ -154,6 +168,16 @@ export class Replication {
       if (transfer !== null && transfer.chunkRound > 0 && this.#isChunkDue(progress, transfer)) return true;
     }
     return false;
+  }
+
+  /** The greatest value that a majority of the voters has reached. A leader is always one of its own voters. */
+  #reachedByVoters(own: number, reachedBy: (progress: Progress) => number): number {
+    const { voters } = this.#state;
+    this.#scratch.length = 0;
+    this.#scratch.push(own);
+    for (const [peer, progress] of this.#progress)
+      if (voters.includes(peer)) this.#scratch.push(reachedBy(progress));
+    return reachedByMajority(this.#scratch);
   }
 
   #heard(from: NodeName, round: number): Progress | undefined {

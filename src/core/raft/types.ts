@@ -154,6 +154,8 @@ export type RaftStatus = {
   /** True once an entry of the leader's own term is committed: from then on its state is current. */
   readonly hasCommittedInTerm: boolean;
   readonly matchIndex: ReadonlyMap<NodeName, number>;
+  /** The configuration in force, which may not be committed yet. `index` is 0 if it precedes the log. */
+  readonly configuration: Configuration & { readonly index: number };
 };
 
 /** The limits of `primitives/limits.ts` that apply to Raft. */
@@ -173,12 +175,28 @@ export type RaftLimits = {
   readonly bytesKeptBehindSnapshot: number;
 };
 
+/** A learner receives the log, but counts for no majority and never campaigns (thesis §4.2.1). */
+export type Configuration = { readonly voters: readonly NodeName[]; readonly learners: readonly NodeName[] };
+
 export type RaftOptions = {
   readonly self: NodeName;
-  /** All voters, self included; 1, 3 or 5 of them. */
+  /** The voters before the first entry of the restored log. A node that is not among them only follows. */
   readonly voters: readonly NodeName[];
-  /** A follower starts a pre-vote after this long without its leader, randomised up to twice as long. */
+  readonly learners?: readonly NodeName[];
+  /** True if `voters` only serve to elect the leader that writes the first configuration into the log. */
+  readonly isProvisional?: boolean;
+  /** Reads the configuration that a command brings into force, if any. `isFirst`: the log has named none before. */
+  readonly configurationIn?: (entry: RaftEntry, isFirst: boolean) => Configuration | null;
+  /**
+   * The committed entry that admitted this node with an empty log. The node treats it as the least that it holds: it
+   * follows no earlier term, votes only for a log that covers the entry, and does not campaign before its own log does.
+   * Otherwise it could form a majority of an outdated configuration with a node that has been removed.
+   */
+  readonly admission?: SnapshotMeta | undefined;
+  /** A follower starts a pre-vote after this long without its leader, plus a random part of `electionDelay`. */
   readonly electionTimeoutMs: number;
+  /** The range of that random part, as fractions of the timeout. By default it is 0 to 1. */
+  readonly electionDelay?: { readonly from: number; readonly to: number };
   readonly heartbeatIntervalMs: number;
   /**
    * The fraction of `electionTimeoutMs` by which two clocks may drift apart over one timeout. The lease is shortened by

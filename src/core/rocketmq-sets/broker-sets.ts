@@ -274,6 +274,12 @@ export class BrokerSets {
     return newest !== null && now.monotonicMs - newest.seenMs < NO_ACCESS_MS ? newest.node : null;
   }
 
+  /** Whether a broker has contacted that other node recently. */
+  isHeardBy(node: NodeName, now: Instant): boolean {
+    const isRecent = (seenMs: number): boolean => now.monotonicMs - seenMs < NO_ACCESS_MS;
+    return this.#sets.observerReports.all().some((seen) => seen.node === node && isRecent(seen.seenMs));
+  }
+
   #cleaned(name: GroupName): void {
     const sets = this.#sets;
     const run = sets.runs.get(name);
@@ -294,10 +300,7 @@ export class BrokerSets {
     const withHeartbeats = this.#context.state().featureLevel >= BROKER_SETS_LEVEL;
     const brokers = portion.map((evidence) => seenOf(evidence, now, withHeartbeats));
     if (brokers.length === 0) return;
-    const { self, voters } = this.#context.options;
-    for (const { node } of voters)
-      if (node !== self)
-        this.#context.emit({ kind: 'send', to: node, message: { type: 'brokersSeen', brokers } });
+    this.#context.sendToOthers({ type: 'brokersSeen', brokers });
   }
 
   #lookAtBroker({ name, address }: BrokerRef, now: Instant): void {

@@ -12,6 +12,13 @@ import { frameJson, taggedJson, unframeJson } from './tagged-json.ts';
 
 /** The first byte of every encoded command. A format that older nodes cannot read needs a new value. */
 const COMMAND_FORMAT = 1;
+/** The first byte of `member.change`. Raft has to recognise that command in every append, without decoding the others. */
+const MEMBER_CHANGE_FORMAT = 2;
+
+export const isMemberChange = (encoded: Uint8Array): boolean => encoded[0] === MEMBER_CHANGE_FORMAT;
+
+const framed = (command: Command): Uint8Array =>
+  frameJson(command.type === 'member.change' ? MEMBER_CHANGE_FORMAT : COMMAND_FORMAT, taggedJson(command));
 
 const describe = (issue: z.core.$ZodIssue): string => `${issue.path.join('.')}: ${issue.message}`;
 
@@ -33,7 +40,7 @@ export function checkCommand(command: Command): Result<null> {
     const code = issue?.code === 'too_big' ? 'limitReached' : 'invalidRequest';
     return refused(code, `${field}: ${issue?.message ?? 'not a command'}.`, { field });
   }
-  const encoded = frameJson(COMMAND_FORMAT, taggedJson(command));
+  const encoded = framed(command);
   if (encoded.length > LIMITS.commandBytes) {
     return refused(
       'limitReached',
@@ -55,7 +62,7 @@ export function encodeCommand(command: Command): Uint8Array {
       `${type} is not fit for the log: ${parsed.error.issues.map(describe).join('; ')}`,
     );
   }
-  const encoded = frameJson(COMMAND_FORMAT, taggedJson(command));
+  const encoded = framed(command);
   if (encoded.length > LIMITS.commandBytes) {
     throw new InvariantError(`${type} takes ${encoded.length} bytes, more than ${LIMITS.commandBytes}`);
   }
@@ -65,7 +72,8 @@ export function encodeCommand(command: Command): Uint8Array {
 /** Throws InvariantError, naming the log index where it is given: a node that cannot read its log must stop. */
 export function decodeCommand(encoded: Uint8Array, index: number | null = null): Command {
   const what = index === null ? 'the command' : `the command at log index ${index}`;
-  const parsed = commandSchema.safeParse(unframeJson(COMMAND_FORMAT, encoded, what));
+  const format = isMemberChange(encoded) ? MEMBER_CHANGE_FORMAT : COMMAND_FORMAT;
+  const parsed = commandSchema.safeParse(unframeJson(format, encoded, what));
   if (parsed.success) return parsed.data;
   throw new InvariantError(
     `${what} is not one of this release, and may be of a newer one: ${parsed.error.issues.map(describe).join('; ')}`,

@@ -31,6 +31,7 @@ import type { MutableMetadata } from './state.ts';
 import type { Replicated } from './state-parts.ts';
 import { CONSUMER_GROUP_COMMANDS } from './tier/consumer-groups.ts';
 import { HISTORY_COMMANDS } from './tier/history-commands.ts';
+import { MEMBER_COMMANDS } from './tier/members.ts';
 import { RESTORE_COMMANDS } from './tier/restore.ts';
 import { STOP_COMMANDS } from './tier/stops.ts';
 import { TIER_COMMANDS } from './tier/tier.ts';
@@ -41,6 +42,7 @@ import { UPGRADE_COMMANDS } from './tier/upgrade.ts';
 
 const [first, ...others] = [
   ...TIER_COMMANDS,
+  ...MEMBER_COMMANDS,
   ...TOKEN_COMMANDS,
   ...DECLARATION_COMMANDS,
   ...RELEASE_COMMANDS,

@@ -73,10 +73,29 @@ import {
 export const siteSchema = z.strictObject({ name: siteNameSchema, kind: z.enum(['idc', 'witness']) });
 export type Site = Replicated<typeof siteSchema>;
 
-export const tierMemberSchema = z.strictObject({
+/** Where a node's listeners other than HTTP are reached. */
+export const memberAddressesSchema = z.strictObject({
+  peer: addressSchema,
+  sentinel: addressSchema.optional(),
+  rocketmq: addressSchema.optional(),
+});
+
+export const foundingMemberSchema = z.strictObject({
   name: nodeNameSchema,
   site: siteNameSchema,
   httpUrl: z.string().max(LIMITS.opaqueCharacters),
+});
+
+export const tierMemberSchema = foundingMemberSchema.extend({
+  /** Recorded by the first change of members. Until then each node takes addresses from its configuration file. */
+  addresses: memberAddressesSchema.optional(),
+  /** The node is catching up, and does not vote yet. */
+  isLearner: z.literal(true).optional(),
+  /**
+   * The log index at which the node was added, or its machine replaced. A process admitted earlier is a former one.
+   * Founders get 0 at the first change of members.
+   */
+  sinceIndex: countSchema.optional(),
 });
 export type TierMember = Replicated<typeof tierMemberSchema>;
 
@@ -526,6 +545,7 @@ const historyChangeSchema = z.strictObject({
     'applicationSet',
     'applicationRemoved',
     'applicationPolicySet',
+    'membersChanged',
   ]),
   by: textSchema,
   detail: detailSchema,

@@ -26,10 +26,16 @@ export type Present = Timing &
     readonly wallMs: number;
   };
 
-type NodesSeen = { readonly nodes: readonly (Omit<NodeView, 'isUp'> & { readonly state: string })[] };
+type NodesSeen = {
+  readonly nodes: readonly (Omit<NodeView, 'isUp'> & {
+    readonly state: string;
+    readonly isLearner?: boolean;
+  })[];
+};
 
 /**
  * Builds the starting point of a forecast. A node whose state is still unknown counts as up, as it does in the status.
+ * A learner is left out, because it counts for no majority.
  */
 export const presentOf = (
   state: Pick<MetadataState, 'stops' | 'sites' | 'idcStates' | 'brokerSetHistory'>,
@@ -44,7 +50,9 @@ export const presentOf = (
   sites: state.sites,
   brokerSetHistory: state.brokerSetHistory,
   avoided: new Set(state.idcStates.keys()),
-  nodes: nodes.map(({ node, site, state, unheard }) => ({ node, site, isUp: state !== 'silent', unheard })),
+  nodes: nodes.flatMap(({ node, site, state, unheard, isLearner }) =>
+    isLearner ? [] : { node, site, isUp: state !== 'silent', unheard },
+  ),
   leader,
   wallMs,
 });

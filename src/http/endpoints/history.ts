@@ -88,7 +88,7 @@ async function firstCommands(bytes: Uint8Array, limit: number): Promise<ParsedTa
  * has a file can show the commands in it.
  */
 export const tailGet = serve(ENDPOINTS.tailGet, async ({ parameters, query, ports }) => {
-  const { nodeApi, tails, httpUrls } = ports;
+  const { nodeApi, tails, nodes } = ports;
   const state = nodeApi.state();
   const key = keyOf(query, parameters.group);
   const kept = state.history
@@ -117,7 +117,7 @@ export const tailGet = serve(ENDPOINTS.tailGet, async ({ parameters, query, port
     epoch,
     here: bytes !== null,
     gone: bytes === null && tail.node === nodeApi.status().node,
-    keeperUrl: httpUrls.get(tail.node) ?? state.members.get(tail.node)?.httpUrl ?? null,
+    keeperUrl: nodes().find(({ name }) => name === tail.node)?.httpUrl ?? null,
     commands: (parsed?.commands ?? []).map((command) => [...command]),
     commandsLeft: parsed?.commandsLeft ?? 0,
   };

@@ -68,26 +68,27 @@ function* recoveryView(nodeApi: NodeApi): Steps<RecoveryAnswer> {
 
 function nodeHealthView(health: NodeHealth | undefined, version: string | null): NodeAnswer['health'] {
   if (health === undefined) return undefined;
-  const { state, heardMsAgo, restartedMsAgo, lagEntries, unheard } = health;
-  const detail = unheard.length === 0 ? '' : `does not hear ${unheard.join(', ')}`;
+  const { state, heardMsAgo, restartedMsAgo, lagEntries, unheard, slowDiskMs } = health;
+  const detail = [
+    ...(unheard.length === 0 ? [] : [`does not hear ${unheard.join(', ')}`]),
+    ...(slowDiskMs === null ? [] : [`a write to its disk takes ${slowDiskMs} ms`]),
+  ].join('; ');
   return { state, detail, heardMsAgo, restartedMsAgo, lagEntries, version };
 }
 
-/**
- * Lists all pollux nodes. Their URLs come from this node's configuration, or else are those recorded when the Raft
- * group was first formed.
- */
-export function nodesOf({ nodeApi, httpUrls, version, peers }: HttpListenerPorts): NodeAnswer[] {
+/** Lists all pollux nodes; none before the tier is founded. */
+export function nodesOf({ nodeApi, nodes, version, peers }: HttpListenerPorts): NodeAnswer[] {
   const { node, leader } = nodeApi.status();
   const state = nodeApi.state();
   const health = new Map(nodeApi.nodeHealth().nodes.map((one) => [one.node, one]));
   const versionOf = (name: NodeName): string | null =>
     name === node ? version : (peers().get(name)?.release ?? null);
-  return [...state.members.values()].map((member) => ({
+  return (state.members.size === 0 ? [] : nodes()).map((member) => ({
     name: member.name,
     site: member.site,
     siteKind: state.sites.get(member.site)?.kind ?? 'witness',
-    httpUrl: httpUrls.get(member.name) ?? member.httpUrl,
+    httpUrl: member.httpUrl,
+    ...(member.isLearner && { learner: true }),
     self: member.name === node,
     leader: member.name === leader,
     health: nodeHealthView(health.get(member.name), versionOf(member.name)),

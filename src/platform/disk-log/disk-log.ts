@@ -29,7 +29,13 @@ import type { LogPort } from '../../core/node/ports.ts';
 import { assert, must } from '../../core/primitives/assert.ts';
 import type { NodeName } from '../../core/primitives/identifiers.ts';
 import { LIMITS } from '../../core/primitives/limits.ts';
-import type { PersistBatch, RaftEntry, RestoredLog } from '../../core/raft/types.ts';
+import type {
+  PersistBatch,
+  RaftEntry,
+  RaftSnapshot,
+  RestoredLog,
+  SnapshotMeta,
+} from '../../core/raft/types.ts';
 import { nameKeeper, syncDirectory } from './durable-names.ts';
 import { advanceExtent, emptyExtent, type LogExtent, lastTerm } from './log-extent.ts';
 import { DamagedLogError, LogInUseError, readBack, UnusableDiskError } from './reader.ts';
@@ -205,6 +211,10 @@ export type DiskLog = LogPort & {
    * Durably records the id of the tier (the Raft group). A directory of another tier is refused with DamagedLogError.
    */
   bindTier(tierId: string): Promise<void>;
+  /** Durably records the entry that admitted this node. The node takes part only afterwards. */
+  recordAdmission(admission: SnapshotMeta): Promise<void>;
+  /** Replaces the whole log by the first snapshot of another tier, of which this node is the founder, in one write. */
+  refound(tierId: string, snapshot: RaftSnapshot): Promise<void>;
 };
 
 const databasePath = (directory: string): string => join(directory, 'log');
@@ -465,11 +475,24 @@ class LevelLog implements DiskLog {
     return found.restored;
   }
 
-  async persist(batch: PersistBatch): Promise<void> {
+  persist(batch: PersistBatch): Promise<void> {
+    return this.#persist(batch, null);
+  }
+
+  refound(tierId: string, snapshot: RaftSnapshot): Promise<void> {
+    const { index, term } = snapshot;
+    const hardState = { term, votedFor: null, commitIndex: index };
+    this.#identity = { ...this.#identity, tierId, admission: undefined };
+    const batch = { hardState, snapshot, truncateFrom: null, entries: [], compactBelow: index + 1 };
+    return this.#persist(batch, encodeIdentity(this.#identity));
+  }
+
+  async #persist(batch: PersistBatch, identity: KeyValue | null): Promise<void> {
     const extent = this.#writableExtent();
     const blocks = this.#blocks;
     const { cutFrom, previousTerm, appended } = advanceExtent(extent, batch);
     const records = this.#database.batch();
+    if (identity !== null) records.put(identity.key, identity.value);
     const gone = cutFrom === null ? [] : blocks.cutFrom(cutFrom);
     for (const first of [...gone, ...blocks.dropBelow(extent.oldestStored)]) records.del(blockKey(first));
     const ahead = batch.snapshot === null ? [] : this.#chunks.replace(records, batch.snapshot);
@@ -494,9 +517,11 @@ class LevelLog implements DiskLog {
         advice: 'Nothing was changed. Give each tier directories of its own.',
       });
     }
-    this.#identity = { ...this.#identity, tierId };
-    const { key, value } = encodeIdentity(this.#identity);
-    await this.#commit(this.#database.batch().put(key, value), []);
+    await this.#setIdentity({ ...this.#identity, tierId });
+  }
+
+  recordAdmission(admission: SnapshotMeta): Promise<void> {
+    return this.#setIdentity({ ...this.#identity, admission });
   }
 
   async close(): Promise<void> {
@@ -507,6 +532,12 @@ class LevelLog implements DiskLog {
     await this.#writes.settled().catch(() => undefined);
     await this.#database.close();
     this.#marker?.close();
+  }
+
+  #setIdentity(identity: LogIdentity): Promise<void> {
+    this.#identity = identity;
+    const { key, value } = encodeIdentity(identity);
+    return this.#commit(this.#database.batch().put(key, value), []);
   }
 
   #writableExtent(): LogExtent {

@@ -43,6 +43,8 @@ export type LogIdentity = {
   readonly node: string;
   /** A random id that is generated with the data directory, so a node that lost its disk has a new one. */
   readonly directoryId: string;
+  /** The log entry that admitted this directory to a running tier. A founder has none. */
+  readonly admission?: SnapshotMeta | undefined;
 };
 
 /** Everything that says what the log must contain. `sequence` counts the batches of this directory. */
@@ -66,6 +68,7 @@ const identitySchema = z.object({
   tierId: z.string().nullable(),
   node: z.string(),
   directoryId: z.string().min(1),
+  admission: z.object({ index: z.int().min(0), term: z.int().min(0) }).optional(),
 });
 
 function writeNumber(into: Buffer, value: number, at: number): void {

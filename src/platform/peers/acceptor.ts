@@ -48,6 +48,9 @@ type PeerAcceptorOptions = {
   readonly secret: string;
   readonly hello: () => Hello;
   readonly isPeer: (node: NodeName) => boolean;
+  /** Why this node must not talk to the process that has sent this hello, if there is a reason. */
+  readonly objection: (theirs: Hello) => PeerRefusal | null;
+  readonly onAdmitted: (theirs: Hello) => void;
   /** True for an IP address at which this node dials a peer. */
   readonly isPeerHost: (host: string) => boolean;
   readonly guard: PeerGuard | undefined;
@@ -109,6 +112,13 @@ export class PeerAcceptor {
     };
     const timer = setTimeout(timeLimit, this.#options.timing.handshakeMs);
     this.#incoming.add(incoming);
+  }
+
+  /** Ends the node's connection, so that its next handshake is judged anew. */
+  disconnect(node: NodeName, why: string): void {
+    this.#ready.get(node)?.connection.destroy(why);
+    this.#ready.delete(node);
+    this.#provenHosts.delete(node);
   }
 
   async close(): Promise<void> {
@@ -183,14 +193,14 @@ export class PeerAcceptor {
 
   /** Admits or refuses a node that has proven the secret. */
   #admit(incoming: Incoming, own: Hello, theirs: Hello): void {
-    const { isPeer, nowMs, timing, logger } = this.#options;
+    const { nowMs, timing, logger } = this.#options;
     const { connection, socket } = incoming;
     const { node, instance } = theirs;
     const former = this.#ready.get(node);
     const isHeard = former !== undefined && nowMs() - former.heardMs < timing.silenceMs;
     let objection = objectionTo(own, theirs);
     if (objection === null && theirs.to !== own.node) objection = 'otherNode';
-    if (objection === null && !isPeer(node)) objection = 'unknownNode';
+    objection ??= this.#options.objection(theirs);
     if (objection === null && isHeard && former.instance !== instance) objection = 'duplicateName';
     if (objection !== null) {
       this.#refuse(incoming, theirs, objection);
@@ -205,6 +215,7 @@ export class PeerAcceptor {
     this.#provenHosts.set(node, hostOf(socket));
     this.#endWhenSilent(socket, accepted);
     logger.info({ peer: node, remote: connection.remote() }, `${node} is connected`);
+    this.#options.onAdmitted(theirs);
   }
 
   #refuse({ connection }: Incoming, theirs: Hello, code: PeerRefusal): void {

@@ -15,7 +15,7 @@ import { createHmac, timingSafeEqual } from 'node:crypto';
 import { z } from 'zod';
 import type { NodeName } from '../../core/primitives/identifiers.ts';
 import { LIMITS } from '../../core/primitives/limits.ts';
-import { countSchema, nodeNameSchema } from '../../core/state/state-parts.ts';
+import { addressSchema, countSchema, nodeNameSchema } from '../../core/state/state-parts.ts';
 
 const NONCE_BYTES = 32;
 const PROOF_BYTES = 32;
@@ -32,6 +32,10 @@ export type Hello = {
   readonly featureLevel: number;
   /** The feature level that the tier uses, as far as the node knows. */
   readonly tierLevel: number;
+  /** The log index that admitted the sender: 0 for a founder, and null while it has not taken part. */
+  readonly admittedIndex: number | null;
+  /** The sender's own peer address, for a receiver whose list of members is outdated. Older releases send none. */
+  readonly address: string | null;
   /** Identifies one run of the process, to tell a reconnection from another node with the same name. */
   readonly instance: string;
   readonly nonce: string;
@@ -45,6 +49,8 @@ const helloSchema = z.object({
   release: z.string().max(LIMITS.nameCharacters).nullable().default(null),
   featureLevel: countSchema.default(0),
   tierLevel: countSchema.default(0),
+  admittedIndex: countSchema.nullable().default(null),
+  address: addressSchema.nullable().catch(null),
   instance: z.string().min(1).max(LIMITS.nameCharacters),
   nonce: z.string().length(NONCE_BYTES * 2),
 }) satisfies z.ZodType<Hello>;
@@ -56,7 +62,12 @@ export const PEER_REFUSALS = {
   featureLevel:
     'the tier has finished its upgrade, and one of the two nodes runs an older release; run the newer one there',
   otherTier: 'the two nodes belong to different tiers; check addresses and data directories',
-  unknownNode: 'the node is not a member that the other knows; check the names in both configurations',
+  unknownNode:
+    'the node is not a member that the other knows; check the names in both configurations, or run `pollux member add`',
+  retired:
+    'the node was removed from the tier, or replaced by another machine; stop it, and delete its data directory',
+  otherAddress:
+    'the tier expects the new node at another peer address; compare its entry in `nodes` with `pollux member list`',
   otherNode: 'the address belongs to a node of another name; check the peer addresses',
   duplicateName: 'two nodes call themselves by one name; give one of them another name',
 } as const;

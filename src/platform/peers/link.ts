@@ -20,6 +20,7 @@ import {
   isProof,
   objectionTo,
   PEER_REFUSALS,
+  type PeerRefusal,
   proofOf,
   readHello,
   readRefusal,
@@ -88,8 +89,12 @@ export function createPeerQueue(limitBytes: number = LIMITS.peerQueueBytes): Pee
 
 type PeerLinkOptions = {
   readonly peer: NodeName;
-  /** Returns the peer's address, or null if it is not known at the moment. Called at every dial. */
-  readonly address: () => PeerAddress | null;
+  /** The addresses at which the peer may be, the most likely first. Called at every dial. */
+  readonly addresses: () => readonly PeerAddress[];
+  /** Why this node must not talk to the process that has sent this hello, if there is a reason. */
+  readonly objection: (theirs: Hello) => PeerRefusal | null;
+  /** Called when the peer, having proven the secret, says that this node was removed or replaced. */
+  readonly onRetired: () => void;
   readonly secret: string;
   /** A fresh hello, with a nonce of its own. */
   readonly hello: () => Hello;
@@ -135,6 +140,8 @@ export class PeerLink {
   #unansweredPings = 0;
   #pings = new PingTimes();
   #failures = 0;
+  /** Which of the peer's addresses is dialled. A dial that fails moves on to the next one. */
+  #attempt = 0;
   #flushIsDue = false;
   #lateFlush: NodeJS.Immediate | undefined;
   #isClosed = false;
@@ -173,8 +180,20 @@ export class PeerLink {
 
   /** True for an IP address at which the peer is dialled. */
   isAt(host: string): boolean {
-    const declared = this.#options.address()?.host ?? '';
-    return declared === host || resolver.knownAddresses(declared).includes(host);
+    return this.#options
+      .addresses()
+      .some((declared) => declared.host === host || resolver.knownAddresses(declared.host).includes(host));
+  }
+
+  /** Ends the connection, if there is one, and dials the peer's first address without the backoff. */
+  redial(why: string): void {
+    this.#failures = 0;
+    this.#attempt = this.#stage.kind === 'idle' || this.#stage.kind === 'ready' ? 0 : -1;
+    if (this.#connection !== null) this.#connection.destroy(why);
+    else if (!this.#isClosed) {
+      clearTimeout(this.#timer);
+      this.#dial();
+    }
   }
 
   status(): PeerLinkStatus {
@@ -218,9 +237,10 @@ export class PeerLink {
   }
 
   #dial(): void {
-    const { address, hello, timing } = this.#options;
-    const target = address();
-    if (target === null) {
+    const { hello, timing } = this.#options;
+    const addresses = this.#options.addresses();
+    const target = addresses[this.#attempt % addresses.length];
+    if (target === undefined) {
       this.#ended('its address is not known');
       return;
     }
@@ -245,12 +265,15 @@ export class PeerLink {
     this.#pings = new PingTimes();
     this.#droppedMessages += this.#queue.clear();
     const wasReady = this.#stage.kind === 'ready';
+    if (!wasReady) this.#attempt += 1;
     this.#stage = IDLE;
     this.#connection = null;
     if (this.#isClosed) return;
-    // Log only when the reason changes, not at every attempt.
-    if (wasReady || this.#problem !== why) logger.warn({ peer, why }, `no connection to ${peer}: ${why}`);
-    this.#problem = why;
+    // Report the problem of the first address, and log it only when it changes, not at every attempt.
+    if (wasReady || (this.#attempt - 1) % Math.max(1, this.#options.addresses().length) === 0) {
+      if (wasReady || this.#problem !== why) logger.warn({ peer, why }, `no connection to ${peer}: ${why}`);
+      this.#problem = why;
+    }
     const backoffMs = Math.min(timing.backoffLongestMs, timing.backoffShortestMs * 2 ** this.#failures);
     this.#failures = Math.min(this.#failures + 1, MOST_FAILURES);
     this.#timer = setTimeout(() => this.#dial(), backoffMs * (0.5 + random() / 2));
@@ -292,7 +315,8 @@ export class PeerLink {
     const hellos = { dialler: stage.hello, acceptor: stage.theirHello };
     const objection = !isProof(payload, proofOf(secret, 'acceptor', hellos))
       ? 'wrongSecret'
-      : (objectionTo(hello(), stage.theirs) ?? (stage.theirs.node === peer ? null : 'otherNode'));
+      : (objectionTo(hello(), stage.theirs) ??
+        (stage.theirs.node === peer ? this.#options.objection(stage.theirs) : 'otherNode'));
     if (objection !== null) {
       this.#failures = MOST_FAILURES;
       connection.refuse(objection, toldCode(objection, stage.theirs));
@@ -305,6 +329,7 @@ export class PeerLink {
   #refusedBy(payload: Buffer): string {
     const code = readRefusal(payload);
     this.#failures = MOST_FAILURES;
+    if (code === 'retired' && this.#stage.kind === 'awaitingWelcome') this.#options.onRetired();
     if (code === null) return 'it refused for a reason that is not known here';
     const who = code === 'duplicateName' ? `two nodes call themselves ${this.#options.hello().node}; ` : '';
     return `${who}it refused: ${PEER_REFUSALS[code]} (${code})`;

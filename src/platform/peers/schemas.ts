@@ -43,6 +43,7 @@ const replySchema = z.discriminatedUnion('ok', [
         'current',
         'applied',
         'plan',
+        'memberPlan',
         'alignmentPlan',
         'replicaPlan',
         'moveStarted',

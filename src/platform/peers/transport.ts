@@ -3,6 +3,7 @@
  * nodes has two connections, and they need not agree on who dials. Invalid bytes close a connection, and never end the
  * process.
  */
+
 import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
 import { createServer } from 'node:net';
@@ -18,6 +19,7 @@ import { PEER_TIMING, type PeerAddress, type PeerTiming } from './connection.ts'
 import { FRAME, fitsIntoFrame, frameOf } from './frames.ts';
 import type { Hello } from './handshake.ts';
 import { PeerLink, type PeerLinkStatus } from './link.ts';
+import { type KnownMembers, Roster } from './roster.ts';
 
 /**
  * An append without entries only announces a commit, or is a heartbeat. It can wait until clients have their answers,
@@ -31,8 +33,16 @@ const BULK_QUEUED_BYTES = 256 * 1024;
 export type TcpTransportOptions = {
   readonly node: NodeName;
   readonly listen: PeerAddress;
-  /** The set of peers is read once, and their addresses at every dial. An entry for this node itself is ignored. */
+  /** The nodes in the configuration file. An entry for this node itself is ignored. */
   readonly peers: ReadonlyMap<NodeName, PeerAddress>;
+  /** Without this, the peers are those of the file. */
+  readonly membership?: {
+    readonly known: () => KnownMembers;
+    /** What this node says of itself in a handshake. */
+    readonly own: () => Pick<Hello, 'admittedIndex' | 'address'>;
+    /** Called when a peer says that this node was removed or replaced. */
+    readonly onRetired: (saidBy: NodeName) => void;
+  };
   /** The peer secret, which is the same on all nodes. It should have at least 16 random bytes. */
   readonly secret: string;
   /** Returns the id of this node's Raft group; null until the node has applied the group's first command. */
@@ -57,6 +67,10 @@ export type TcpTransport = TransportPort & {
   /** The address on which the transport listens; null before `start` has resolved. */
   address(): PeerAddress | null;
   peers(): ReadonlyMap<NodeName, PeerLinkStatus>;
+  /** Opens and closes links if the replicated members have changed. */
+  followMembers(): void;
+  /** Repeats all handshakes, because what this node says of itself has changed. */
+  reconnect(): void;
   /** Round-trip times by the node that measured them: this one, and each peer as of its last pong. */
   answerTimes(): ReadonlyMap<NodeName, AnswerTimes>;
 };
@@ -102,93 +116,167 @@ function dispatch(
   return null;
 }
 
+const UNCHANGING: NonNullable<TcpTransportOptions['membership']> = {
+  known: () => ({ members: new Map(), appliedIndex: 0 }),
+  own: () => ({ admittedIndex: null, address: null }),
+  onRetired: () => undefined,
+};
+
 /** `start` rejects with the system's error if the port cannot be listened on. */
-export function tcpTransport(options: TcpTransportOptions): TcpTransport {
-  const { node, secret, logger } = options;
-  const timing = { ...PEER_TIMING, ...options.timing };
-  const instance = randomBytes(16).toString('hex');
-  const links = new Map<NodeName, PeerLink>();
-  const handlers: Handlers = { message: () => undefined, bulk: () => undefined };
+export const tcpTransport = (options: TcpTransportOptions): TcpTransport => new Transport(options);
 
-  const helloTo = (to: string): Hello => ({
-    protocolVersion: PROTOCOL_VERSION,
-    node,
-    to,
-    tierId: options.tierId(),
-    release: options.release,
-    featureLevel: FEATURE_LEVEL,
-    tierLevel: options.tierLevel(),
-    instance,
-    nonce: randomBytes(32).toString('hex'),
-  });
+class Transport implements TcpTransport {
+  readonly #options: TcpTransportOptions;
+  readonly #membership: typeof UNCHANGING;
+  readonly #timing: PeerTiming;
+  readonly #instance = randomBytes(16).toString('hex');
+  readonly #links = new Map<NodeName, PeerLink>();
+  readonly #handlers: Handlers = { message: () => undefined, bulk: () => undefined };
+  readonly #roster: Roster;
+  readonly #acceptor: PeerAcceptor;
+  readonly #server = createServer({ noDelay: true }, (socket) => this.#acceptor.accept(socket));
+  /** The members that the links were last adjusted to. */
+  #members: KnownMembers['members'];
 
-  const acceptor = new PeerAcceptor({
-    secret,
-    timing,
-    logger,
-    hello: () => helloTo(''),
-    isPeer: (name) => links.has(name),
-    isPeerHost: (host) => [...links.values()].some((link) => link.isAt(host)),
-    guard: options.guard,
-    answerTimes: () => ownAnswerTimes(links),
-    nowMs: () => performance.now(),
-    onMessage: (from, payload) => dispatch(handlers, from, payload, logger),
-  });
-  const server = createServer({ noDelay: true }, (socket) => acceptor.accept(socket));
-
-  for (const peer of options.peers.keys()) {
-    if (peer === node) continue;
-    const address = (): PeerAddress | null => options.peers.get(peer) ?? null;
-    const link = { peer, address, secret, hello: () => helloTo(peer), timing, logger, random: Math.random };
-    links.set(peer, new PeerLink(link));
+  constructor(options: TcpTransportOptions) {
+    const { node, secret, logger, guard } = options;
+    this.#options = options;
+    this.#membership = options.membership ?? UNCHANGING;
+    this.#timing = { ...PEER_TIMING, ...options.timing };
+    this.#roster = new Roster(node, options.peers, this.#membership.known);
+    this.#members = new Map();
+    this.#acceptor = new PeerAcceptor({
+      ...{ secret, logger, guard, timing: this.#timing },
+      hello: () => this.#helloTo(''),
+      isPeer: (name) => this.#links.has(name),
+      objection: (theirs) => this.#roster.objectionTo(theirs),
+      onAdmitted: (theirs) => {
+        this.#roster.heard(theirs);
+        this.#adjustLinks();
+      },
+      isPeerHost: (host) => [...this.#links.values()].some((link) => link.isAt(host)),
+      answerTimes: () => ownAnswerTimes(this.#links),
+      nowMs: () => performance.now(),
+      onMessage: (from, payload) => dispatch(this.#handlers, from, payload, logger),
+    });
   }
 
-  return {
-    send: (to, message) => {
-      const link = links.get(to);
-      if (link === undefined) return;
-      const frame = frameOf(encodePeerMessage(message));
-      if (!fitsIntoFrame(frame)) {
-        logger.error(
-          { peer: to, kind: message.kind, bytes: frame.bytes },
-          'a message too large for a frame was dropped',
-        );
-        return;
-      }
-      link.send(frame, isNews(message));
-    },
-    onMessage: (next) => {
-      handlers.message = next;
-    },
-    sendBulk: (to, bytes) => {
-      const link = links.get(to);
-      if (link !== undefined && link.status().queuedBytes <= BULK_QUEUED_BYTES)
-        link.send(frameOf([Buffer.from([FRAME.bulk]), bytes]), true);
-    },
-    onBulk: (next) => {
-      handlers.bulk = next;
-    },
-    start: async () => {
-      server.listen({ host: options.listen.host, port: options.listen.port });
-      await once(server, 'listening');
-      server.on('error', (error) =>
-        logger.error({ err: error }, 'the peer port could not accept a connection'),
-      );
-      for (const link of links.values()) link.start();
-    },
-    address: () => {
-      const bound = server.address();
-      return bound === null || typeof bound === 'string' ? null : { host: bound.address, port: bound.port };
-    },
-    peers: () => new Map([...links].map(([name, link]) => [name, link.status()])),
-    answerTimes: () => allAnswerTimes(node, links),
-    close: async () => {
-      handlers.message = () => undefined;
-      handlers.bulk = () => undefined;
-      const stopped = server.listening ? once(server, 'close') : Promise.resolve();
-      server.close();
-      await Promise.all([acceptor.close(), ...[...links.values()].map((link) => link.close())]);
-      await stopped;
-    },
-  };
+  send(to: NodeName, message: PeerMessage): void {
+    const link = this.#links.get(to);
+    if (link === undefined) return;
+    const frame = frameOf(encodePeerMessage(message));
+    if (fitsIntoFrame(frame)) link.send(frame, isNews(message));
+    else {
+      const fields = { peer: to, kind: message.kind, bytes: frame.bytes };
+      this.#options.logger.error(fields, 'a message too large for a frame was dropped');
+    }
+  }
+
+  onMessage(handler: Handlers['message']): void {
+    this.#handlers.message = handler;
+  }
+
+  sendBulk(to: NodeName, bytes: Uint8Array): void {
+    const link = this.#links.get(to);
+    if (link !== undefined && link.status().queuedBytes <= BULK_QUEUED_BYTES)
+      link.send(frameOf([Buffer.from([FRAME.bulk]), bytes]), true);
+  }
+
+  onBulk(handler: Handlers['bulk']): void {
+    this.#handlers.bulk = handler;
+  }
+
+  async start(): Promise<void> {
+    const { listen, logger } = this.#options;
+    this.#server.listen({ host: listen.host, port: listen.port });
+    await once(this.#server, 'listening');
+    this.#server.on('error', (error) =>
+      logger.error({ err: error }, 'the peer port could not accept a connection'),
+    );
+    this.#members = this.#membership.known().members;
+    this.#adjustLinks();
+  }
+
+  address(): PeerAddress | null {
+    const bound = this.#server.address();
+    return bound === null || typeof bound === 'string' ? null : { host: bound.address, port: bound.port };
+  }
+
+  peers(): ReadonlyMap<NodeName, PeerLinkStatus> {
+    return new Map([...this.#links].map(([name, link]) => [name, link.status()]));
+  }
+
+  answerTimes(): ReadonlyMap<NodeName, AnswerTimes> {
+    return allAnswerTimes(this.#options.node, this.#links);
+  }
+
+  followMembers(): void {
+    const before = this.#members;
+    const { members } = this.#membership.known();
+    if (members === before) return;
+    this.#members = members;
+    for (const [name, link] of this.#links) {
+      const [former, present] = [before.get(name), members.get(name)];
+      // The process at the other end may be the one that was replaced.
+      if ((former?.sinceIndex ?? 0) !== (present?.sinceIndex ?? 0))
+        this.#reconnect(name, 'the members have changed');
+      else if (former?.addresses?.peer !== present?.addresses?.peer && !link.status().connected)
+        link.redial('its address has changed');
+    }
+    this.#adjustLinks();
+  }
+
+  reconnect(): void {
+    for (const name of this.#links.keys()) this.#reconnect(name, 'this node was admitted');
+  }
+
+  async close(): Promise<void> {
+    this.#handlers.message = () => undefined;
+    this.#handlers.bulk = () => undefined;
+    const stopped = this.#server.listening ? once(this.#server, 'close') : Promise.resolve();
+    this.#server.close();
+    await Promise.all([this.#acceptor.close(), ...[...this.#links.values()].map((link) => link.close())]);
+    await stopped;
+  }
+
+  #reconnect(peer: NodeName, why: string): void {
+    this.#acceptor.disconnect(peer, why);
+    this.#links.get(peer)?.redial(why);
+  }
+
+  #adjustLinks(): void {
+    if (!this.#server.listening) return;
+    const { secret, logger } = this.#options;
+    const peers = this.#roster.peers();
+    for (const [peer, link] of this.#links) {
+      if (peers.has(peer)) continue;
+      this.#links.delete(peer);
+      this.#acceptor.disconnect(peer, 'it is no node of this tier');
+      void link.close();
+    }
+    for (const peer of peers) {
+      if (this.#links.has(peer)) continue;
+      const link = new PeerLink({
+        ...{ peer, secret, logger, timing: this.#timing, random: Math.random },
+        addresses: () => this.#roster.addressesOf(peer),
+        hello: () => this.#helloTo(peer),
+        objection: (theirs) => (this.#roster.objectionTo(theirs) === 'retired' ? 'retired' : null),
+        onRetired: () => this.#membership.onRetired(peer),
+      });
+      this.#links.set(peer, link);
+      link.start();
+    }
+  }
+
+  #helloTo(to: string): Hello {
+    const { node, release, tierId, tierLevel } = this.#options;
+    return {
+      ...{ protocolVersion: PROTOCOL_VERSION, node, to, release, featureLevel: FEATURE_LEVEL },
+      tierId: tierId(),
+      tierLevel: tierLevel(),
+      ...this.#membership.own(),
+      instance: this.#instance,
+      nonce: randomBytes(32).toString('hex'),
+    };
+  }
 }

@@ -23,7 +23,7 @@ export type GroupWatchPorts = {
   readonly nodeApi: NodeApi;
   readonly directory: GroupDirectory;
   readonly sightings: Sightings;
-  readonly quorum: number;
+  readonly quorum: () => number;
   readonly hasSubscribers: () => boolean;
   readonly publish: (publications: readonly Publication[]) => void;
   /** Called if building an event throws. The node keeps running. */
@@ -132,7 +132,7 @@ export class GroupWatch {
       name: this.#ports.directory.nameOf(named),
       before,
       after,
-      quorum: this.#ports.quorum,
+      quorum: this.#ports.quorum(),
       isToldDown: this.#toldDown.has(oldKey),
     });
     for (const { channel } of told) {

@@ -17,6 +17,7 @@ const status: RaftStatus = {
   snapshotIndex: 0,
   leaseUntilMs: 0,
   hasCommittedInTerm: false,
+  configuration: { voters: [B], learners: [], index: 0 },
 };
 
 const append = (commitIndex: number, term = 3): RaftMessage => ({

@@ -8,10 +8,13 @@ import { decodePeerMessage, encodePeerMessage } from '../../../src/platform/peer
 import { keyOf } from '../../http/fake-node.ts';
 import { cluster, DECLARE_BILLING, pollOf, reportOf, World } from '../sessions/fixture.ts';
 import { encodeSnapshot } from '../state/encoded-state.ts';
-import { foundedTier } from './loop-harness.ts';
+import { foundedTier, PLACES } from './loop-harness.ts';
 
 function tierWithTopic(): ReturnType<typeof foundedTier> {
   const { store } = new World().node;
+  store.members = new Map(
+    PLACES.map(({ node: name, site }) => [name, { name, site, httpUrl: 'http://127.0.0.1:7400' }]),
+  );
   const founded = foundedTier({
     snapshot: { index: store.appliedIndex, term: 1, data: encodeSnapshot(store) },
   });

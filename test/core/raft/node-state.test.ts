@@ -8,12 +8,15 @@ import { A, B, bytes, C, EMPTY, entry, OPTIONS, restored } from './harness.ts';
 const stateOf = (options: Partial<typeof OPTIONS>, log = EMPTY): NodeState =>
   new NodeState({ ...OPTIONS, ...options }, log, seededRandom(1), 0);
 
-test('a voter set that is empty, even, doubled or without this node is refused loudly', () => {
-  for (const voters of [[], [A, B], [A, B, B], [B], [A, A, A]])
+test('a voter that is named twice, and impossible timing, are refused loudly', () => {
+  for (const voters of [
+    [A, B, B],
+    [A, A, A],
+  ])
     assert.throws(() => stateOf({ voters }), InvariantError, voters.join());
   assert.throws(() => stateOf({ heartbeatIntervalMs: 600 }), InvariantError);
   assert.throws(() => stateOf({ clockDriftRatio: 1 }), InvariantError);
-  assert.deepEqual(stateOf({}).peers, [B, C]);
+  assert.deepEqual(stateOf({}).voters, [A, B, C]);
 });
 
 test('a disk that contradicts itself is refused', () => {

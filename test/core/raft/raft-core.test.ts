@@ -44,11 +44,17 @@ test('nothing that could change a batch is stepped between taking it and finishi
   assert.throws(() => core.acknowledge(), InvariantError);
 });
 
-test('messages from this node itself and from unknown nodes are ignored', () => {
+test('messages from this node itself are ignored', () => {
   const core = newCore();
-  for (const from of [A, nodeName('stranger')]) core.step(from, append(9, [0, 0], [entry(1, 9)]), NOW_MS);
+  core.step(A, append(9, [0, 0], [entry(1, 9)]), NOW_MS);
   assert.equal(core.hasReady(), false);
   assert.equal(core.status().term, 0);
+});
+
+test('a follower accepts a leader that was added by an entry which it lacks', () => {
+  const core = newCore();
+  core.step(nodeName('newcomer'), append(9, [0, 0], [entry(1, 9)]), NOW_MS);
+  assert.equal(core.status().leader, 'newcomer');
 });
 
 test('a single voter works alone, from its first tick, and by its own disk', () => {

@@ -40,6 +40,13 @@ const everyCommand: { readonly [Type in Command['type']]: Extract<Command, { typ
   'token.issue': { type: 'token.issue', id: 'ci', sha256: 'b', by: { id: 'ann', sha256: 'a' }, wallMs: 1 },
   'token.rotate': { type: 'token.rotate', id: 'ci', sha256: 'c', by: { id: 'ann', sha256: 'a' }, wallMs: 2 },
   'token.revoke': { type: 'token.revoke', id: 'ci', by: { id: 'ann', sha256: 'a' }, wallMs: 3 },
+  'member.change': {
+    type: 'member.change',
+    members: bootstrap.members.map((member) => ({ ...member, addresses: { peer: 'a:1' }, sinceIndex: 7 })),
+    detail: 'replace',
+    by: 'ann',
+    wallMs: 1,
+  },
   'member.join': {
     type: 'member.join',
     node: bootstrap.members[0]?.name ?? fail(),

@@ -20,6 +20,8 @@ const hello: Hello = {
   release: '1.2.3',
   featureLevel: 1,
   tierLevel: 0,
+  admittedIndex: null,
+  address: null,
   instance: 'one life',
   nonce: '0f'.repeat(32),
 };

@@ -150,7 +150,7 @@ describe('TCP transport: who is let in', () => {
     const one = network.open(a);
     await one.start();
     const stranger = network.open(nodeName('stranger'));
-    await stranger.start();
+    await stranger.startUnlisted();
     await Promise.all([
       one.logger.says(/warn: .*calls itself stranger: the node is not a member/),
       stranger.logger.says(/warn: .*not a member that the other knows/),

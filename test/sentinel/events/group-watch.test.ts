@@ -20,7 +20,7 @@ function watched(t: { after(act: () => void): void }) {
     nodeApi: node,
     directory: new GroupDirectory(clusterName('default')),
     sightings: new Sightings(node, nodeName('node-a')),
-    quorum: 2,
+    quorum: () => 2,
     hasSubscribers: () => true,
     publish: (publications) => told.push(...publications.map((one) => `${one.channel} ${one.payload}`)),
     onBug: (error) => {

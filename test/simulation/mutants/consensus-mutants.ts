@@ -19,7 +19,7 @@ const VOTES: readonly Omit<Mutant, 'profile'>[] = [
     file: 'src/core/raft/election.ts',
     find: `message.term === state.term &&
       (state.votedFor === null || state.votedFor === from) &&
-      state.log.isCoveredBy(message.lastIndex, message.lastTerm);`,
+      state.isUpToDate(message.lastIndex, message.lastTerm);`,
     replace: 'message.term === state.term && (state.votedFor === null || state.votedFor === from);',
   },
   {
@@ -448,8 +448,9 @@ const LOST_DISKS: readonly Omit<Mutant, 'profile'>[] = [
   {
     name: 'take-part-at-the-first-answer-whatever-it-says',
     file: 'src/main/join-gate.ts',
-    find: "if (reply.ok) return { kind: 'admitted' };",
-    replace: "if (reply.ok || reply.refusal.code === 'noLeader') return { kind: 'admitted' };",
+    find: 'switch (reply.refusal.code) {',
+    replace: `if (reply.refusal.code === 'noLeader') return { kind: 'admitted', at: { index: 0, term: 0 } };
+    switch (reply.refusal.code) {`,
   },
 ];
 

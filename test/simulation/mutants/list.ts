@@ -10,6 +10,7 @@ import { DISCOVERY_MUTANTS } from './discovery-mutants.ts';
 import { FAILOVER_MUTANTS } from './failover-mutants.ts';
 import { IDENTITY_MUTANTS } from './identity-mutants.ts';
 import { LINK_MUTANTS } from './link-mutants.ts';
+import { MEMBER_MUTANTS } from './member-mutants.ts';
 import { MOVE_MUTANTS } from './move-mutants.ts';
 import type { Mutant } from './mutant.ts';
 import { NODE_MUTANTS } from './node-mutants.ts';
@@ -20,6 +21,7 @@ import { STATUS_MUTANTS } from './status-mutants.ts';
 
 export const MUTANTS: readonly Mutant[] = [
   ...CONSENSUS_MUTANTS,
+  ...MEMBER_MUTANTS,
   ...FAILOVER_MUTANTS,
   ...CLOCK_MUTANTS,
   ...MOVE_MUTANTS,

@@ -63,10 +63,14 @@ export function appliedState(): Oracle {
     }
   };
 
+  /** Nobody corrects the log of a removed node. */
+  const isMember = (node: { readonly name: NodeName }): boolean =>
+    overview.members.at().some(({ name }) => name === node.name);
+
   /** What each disk leads to, by the entry up to which it goes: a run may end while a disk is one behind. */
   const statesOfDisks = (): ReadonlyMap<number, readonly DiskState[]> =>
     groupedByIndex(
-      overview.nodes.map((node) => {
+      overview.nodes.filter(isMember).map((node) => {
         const { snapshot, entries } = node.disk.read();
         const store = snapshot === null ? createMetadata() : restoreSnapshot(snapshot.data);
         for (const entry of entries) if (entry.index <= overview.decided.length) apply(store, entry);

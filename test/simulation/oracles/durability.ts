@@ -10,6 +10,7 @@ import type { SimulatedDisk } from '../world/simulated-disk.ts';
 import type { SimulatedNode } from '../world/simulated-node.ts';
 import { demand } from '../world/violation.ts';
 import { keyValueCommandOf, nameOf } from './entries.ts';
+import { meetsEveryMajority, votersIn } from './members.ts';
 import { BEFORE_ANYTHING, type Oracle } from './oracle.ts';
 
 const holds = (disk: SimulatedDisk, { index, term }: Pick<RaftEntry, 'index' | 'term'>): boolean =>
@@ -75,7 +76,10 @@ export function durability(): Oracle {
         [other.disk, ...(lost.get(other.name) ?? [])].some((disk) => holds(disk, entry)),
       );
       demand(
-        holders.length * 2 > overview.nodes.length,
+        meetsEveryMajority(
+          holders.map(({ name }) => name),
+          votersIn(overview.members.at()),
+        ),
         "every commit is on a quorum's disks",
         () => `${node.name} applied ${nameOf(entry)}, held by ${holders.map(({ name }) => name).join(', ')}`,
       );

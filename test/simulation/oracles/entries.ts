@@ -2,7 +2,7 @@
  * Reads log entries for the oracles. It shares nothing with the node's codec, so that a mistake there cannot hide
  * itself.
  */
-import type { GroupKey } from '../../../src/core/primitives/identifiers.ts';
+import type { GroupKey, NodeName } from '../../../src/core/primitives/identifiers.ts';
 import type { RaftEntry } from '../../../src/core/raft/types.ts';
 
 export type KeyValueCommand =
@@ -58,3 +58,25 @@ function isKeyValueCommand(value: unknown): value is KeyValueCommand {
 
 export const nameOf = ({ index, term }: { readonly index: number; readonly term: number }): string =>
   `entry ${index} of term ${term}`;
+
+export type ListedMember = {
+  readonly name: NodeName;
+  readonly isLearner?: true | undefined;
+  readonly sinceIndex?: number | undefined;
+};
+
+/** The members that an entry changes the tier to; null for any other entry. */
+export function membersOf(entry: RaftEntry): readonly ListedMember[] | null {
+  const known = MEMBERS.get(entry.data);
+  if (known !== undefined) return known;
+  const command = commandOf(entry);
+  const members = isMemberChange(command) ? command.members : null;
+  MEMBERS.set(entry.data, members);
+  return members;
+}
+
+/** Oracles ask about the same entries at every step. */
+const MEMBERS = new WeakMap<Uint8Array, readonly ListedMember[] | null>();
+
+const isMemberChange = (value: unknown): value is { readonly members: readonly ListedMember[] } =>
+  typeof value === 'object' && value !== null && 'type' in value && value.type === 'member.change';

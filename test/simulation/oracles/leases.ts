@@ -7,14 +7,15 @@ import type { NodeName } from '../../../src/core/primitives/identifiers.ts';
 import type { SimulatedNode } from '../world/simulated-node.ts';
 import { demand } from '../world/violation.ts';
 import { nameOf } from './entries.ts';
-import type { Oracle } from './oracle.ts';
+import { meetsEveryMajority } from './members.ts';
+import { BEFORE_ANYTHING, type Oracle } from './oracle.ts';
 
 const holdsLease = (node: SimulatedNode): boolean => node.loop().isCurrent(node.clock.now());
 
 export function leases(electionTimeoutMs: number): Oracle {
   /** When each follower last heard a leader in the term that this one leads, by the leader's clock. */
   const heard = new Map<NodeName, Map<NodeName, number>>();
-  let nodes: readonly SimulatedNode[] = [];
+  let { nodes, members } = BEFORE_ANYTHING;
   let latestTerm = 0;
   const counts = { leadersOutlived: 0, answersOfAnEarlierTerm: 0 };
 
@@ -32,7 +33,7 @@ export function leases(electionTimeoutMs: number): Oracle {
   return {
     counts,
     begin(overview) {
-      nodes = overview.nodes;
+      ({ nodes, members } = overview);
     },
     started({ name }) {
       heard.delete(name);
@@ -56,12 +57,13 @@ export function leases(electionTimeoutMs: number): Oracle {
       // Before it has looked at the time it may still speak as the follower that it was.
       if (input.kind !== 'tick' || node.awaitsDisk || !holdsLease(node)) return;
       const nowMs = node.clock.monotonicMs();
-      const times = [...(heard.get(node.name)?.values() ?? [])];
-      const followers = times.filter((atMs) => nowMs - atMs < electionTimeoutMs).length;
+      const followers = [...(heard.get(node.name) ?? [])].flatMap(([name, atMs]) =>
+        nowMs - atMs < electionTimeoutMs ? name : [],
+      );
       demand(
-        (1 + followers) * 2 > nodes.length,
+        meetsEveryMajority([node.name, ...followers], members.votersOn(node.disk)),
         'a lease rests on those who follow its leader',
-        () => `${node.name} says that it is current in ${term}, heard by ${followers} others`,
+        () => `${node.name} says that it is current in ${term}, heard by ${followers.length} others`,
       );
     },
     elected(node, term) {

@@ -3,6 +3,7 @@
  * they are, what was applied, answered and published. They share no code with what they judge, only its types; they
  * throw a `Violation`.
  */
+
 import type { TierEvent } from '../../../src/core/context/effects.ts';
 import type { ClientReply, ClientRequest } from '../../../src/core/context/requests.ts';
 import type { NodeInput, PeerMessage } from '../../../src/core/node/ports.ts';
@@ -10,17 +11,19 @@ import type { NodeName } from '../../../src/core/primitives/identifiers.ts';
 import type { PersistBatch, RaftEntry } from '../../../src/core/raft/types.ts';
 import type { SimulatedDisk } from '../world/simulated-disk.ts';
 import type { SimulatedNode } from '../world/simulated-node.ts';
+import { Members } from './members.ts';
 
 /** What is common knowledge in a run: everybody who runs, and every entry that anybody has applied, in order. */
 export type Overview = {
   readonly nodes: readonly SimulatedNode[];
   /** Entry i stands at i - 1. */
   readonly decided: readonly RaftEntry[];
+  readonly members: Members;
   /** The time that no clock of a node shows. */
   nowMs(): number;
 };
 
-export const BEFORE_ANYTHING: Overview = { nodes: [], decided: [], nowMs: () => 0 };
+export const BEFORE_ANYTHING: Overview = { nodes: [], decided: [], members: new Members([]), nowMs: () => 0 };
 
 export type Oracle = {
   /** How often it had something to judge that is rare, by name; nothing is proven by an oracle that never looks. */

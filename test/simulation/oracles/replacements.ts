@@ -2,9 +2,11 @@
  * A node whose disk was lost sends its peers nothing but its question, until its replacement is decided. A majority
  * without that node decides it, and then holds everything that the node forgot.
  */
+
 import type { NodeName } from '../../../src/core/primitives/identifiers.ts';
 import { demand } from '../world/violation.ts';
 import { joinOf, nameOf } from './entries.ts';
+import { meetsEveryMajority, votersIn } from './members.ts';
 import { BEFORE_ANYTHING, type Oracle } from './oracle.ts';
 
 export function replacements(): Oracle {
@@ -40,7 +42,10 @@ export function replacements(): Oracle {
           (entry.index < disk.snapshotIndex || disk.termAt(entry.index) === entry.term),
       );
       demand(
-        holders.length * 2 > overview.nodes.length,
+        meetsEveryMajority(
+          holders.map(({ name }) => name),
+          votersIn(overview.members.at()),
+        ),
         'a replacement is decided without the node that was lost',
         () => `${nameOf(entry)} lets ${join.node} in, held by ${holders.map(({ name }) => name).join(', ')}`,
       );

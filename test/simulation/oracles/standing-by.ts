@@ -7,7 +7,8 @@ import type { NodeName } from '../../../src/core/primitives/identifiers.ts';
 import type { RaftMessage } from '../../../src/core/raft/types.ts';
 import type { SimulatedNode } from '../world/simulated-node.ts';
 import { demand } from '../world/violation.ts';
-import type { Oracle } from './oracle.ts';
+import { meetsEveryMajority } from './members.ts';
+import { BEFORE_ANYTHING, type Oracle } from './oracle.ts';
 
 /** Rounding of clocks that run at different rates. */
 const ROUNDING_MS = 0.001;
@@ -27,7 +28,7 @@ type Listener = {
 const NEVER = Number.NEGATIVE_INFINITY;
 
 export function standingBy(electionTimeoutMs: number): Oracle {
-  let majority = 1;
+  let { members } = BEFORE_ANYTHING;
   const counts = { supportersHeard: 0, votesGiven: 0 };
   const listeners = new Map<NodeName, Listener>();
   /** Who told a candidate of a term that it could win. */
@@ -90,11 +91,11 @@ export function standingBy(electionTimeoutMs: number): Oracle {
         return;
       }
       case 'vote': {
-        const others = supporters.get(`${node.name} ${message.term}`)?.size ?? 0;
+        const others = [...(supporters.get(`${node.name} ${message.term}`) ?? [])];
         demand(
-          message.transfer || others + 1 >= majority,
+          message.transfer || meetsEveryMajority([node.name, ...others], members.votersOn(node.disk)),
           'a candidate knows that it could win',
-          () => `${node.name} asks for votes in ${message.term} with the word of ${others} others`,
+          () => `${node.name} asks for votes in ${message.term} with the word of ${others.length} others`,
         );
         return;
       }
@@ -105,8 +106,8 @@ export function standingBy(electionTimeoutMs: number): Oracle {
 
   return {
     counts,
-    begin({ nodes }) {
-      majority = Math.floor(nodes.length / 2) + 1;
+    begin(overview) {
+      ({ members } = overview);
     },
     started(node) {
       const heardMs = node.disk.hardState.term > 0 ? node.clock.monotonicMs() : NEVER;

@@ -5,19 +5,20 @@
  */
 import type { NodeName } from '../../../src/core/primitives/identifiers.ts';
 import { demand } from '../world/violation.ts';
-import type { Oracle } from './oracle.ts';
+import { meetsEveryMajority } from './members.ts';
+import { BEFORE_ANYTHING, type Oracle } from './oracle.ts';
 
 /** Answers that a majority must have given within so many election timeouts. */
 const TIME_LIMIT = 2;
 
 export function stepsDown(electionTimeoutMs: number): Oracle {
-  let majority = 1;
+  let { members } = BEFORE_ANYTHING;
   /** When each peer was last heard in the term that a node leads, by that node's clock. */
   const heard = new Map<NodeName, { readonly sinceMs: number; readonly byPeer: Map<NodeName, number> }>();
 
   return {
-    begin({ nodes }) {
-      majority = Math.floor(nodes.length / 2) + 1;
+    begin(overview) {
+      ({ members } = overview);
     },
     started(node) {
       heard.delete(node.name);
@@ -34,11 +35,11 @@ export function stepsDown(electionTimeoutMs: number): Oracle {
       const nowMs = node.clock.monotonicMs();
       const isRecent = (atMs: number): boolean => nowMs - atMs < TIME_LIMIT * electionTimeoutMs;
       if (isRecent(known.sinceMs)) return;
-      const answering = [...known.byPeer.values()].filter(isRecent).length + 1;
+      const answering = [...known.byPeer].flatMap(([peer, atMs]) => (isRecent(atMs) ? peer : []));
       demand(
-        answering >= majority,
+        meetsEveryMajority([node.name, ...answering], members.votersOn(node.disk)),
         'a leader without a majority steps down',
-        () => `${node.name} leads on, heard by ${answering - 1} others`,
+        () => `${node.name} leads on, heard by ${answering.length} others`,
       );
     },
   };

@@ -2,7 +2,9 @@
  * Simulated clusters without brokers: consensus, the node's loop and the key-value configuration under every fault of the
  * world. First everything must stay safe; then all is healed, and within a bound there must be progress everywhere.
  */
+
 import { consensusOracles } from '../oracles/consensus-oracles.ts';
+import type { SimulatedNode } from '../world/simulated-node.ts';
 import { Violation } from '../world/violation.ts';
 import { World } from '../world/world.ts';
 import { KeyValueClients } from './key-value-clients.ts';
@@ -12,6 +14,14 @@ import type { LifeReport, OnNote, Profile } from './profile.ts';
 
 /** Election timeouts within which a healed tier leads, commits and catches up. */
 const TIMEOUTS_TO_PROGRESS = 20;
+
+export function scheduleFaults(world: World, { faults }: Plan): void {
+  for (const { atMs, afterElectionMs, fault } of faults)
+    world.at(atMs, () => {
+      if (afterElectionMs === null) world.perform(fault);
+      else world.performAfterElection(afterElectionMs, fault);
+    });
+}
 
 async function live(plan: Plan, onNote?: OnNote): Promise<LifeReport> {
   const world = new World({
@@ -26,15 +36,11 @@ async function live(plan: Plan, onNote?: OnNote): Promise<LifeReport> {
   });
   const clients = new KeyValueClients(world, plan.clients);
   clients.start();
-  for (const { atMs, afterElectionMs, fault } of plan.faults)
-    world.at(atMs, () => {
-      if (afterElectionMs === null) world.perform(fault);
-      else world.performAfterElection(afterElectionMs, fault);
-    });
+  scheduleFaults(world, plan);
   await world.run(plan.faultsMs);
   clients.stop();
   world.heal();
-  await demandProgress(world, clients, TIMEOUTS_TO_PROGRESS * plan.timing.electionTimeoutMs);
+  await demandProgress(world, clients);
   clients.judge();
   for (const oracle of world.judge.oracles) oracle.ended?.();
   return {
@@ -44,23 +50,29 @@ async function live(plan: Plan, onNote?: OnNote): Promise<LifeReport> {
   };
 }
 
-async function demandProgress(world: World, clients: KeyValueClients, boundMs: number): Promise<void> {
+/** Demands that all of `nodes` serve a write and a read, and catch up. */
+export async function demandProgress(
+  world: World,
+  clients: KeyValueClients,
+  nodes: readonly SimulatedNode[] = world.nodes,
+): Promise<void> {
+  const boundMs = TIMEOUTS_TO_PROGRESS * world.options.timing.electionTimeoutMs;
   let served = 0;
-  for (const node of world.nodes)
+  for (const node of nodes)
     clients.insist(node, () => {
       served += 1;
     });
   const areLevel = (): boolean =>
-    world.nodes.every((node) => node.loop().state().appliedIndex === world.judge.decided.length);
+    nodes.every((node) => node.loop().state().appliedIndex === world.judge.decided.at(-1)?.index);
   const isDone = (): boolean =>
-    served === world.nodes.length && world.nodes.every(({ unanswered }) => unanswered === 0) && areLevel();
+    served === nodes.length && world.nodes.every(({ unanswered }) => unanswered === 0) && areLevel();
   if (await world.runUntil(isDone, boundMs)) return;
-  const standing = world.nodes.map((node) =>
+  const standing = nodes.map((node) =>
     JSON.stringify({ ...node.status(), unanswered: node.unanswered, writes: node.writer.isWriting }),
   );
   throw new Violation(
     'a healed tier makes progress',
-    `${served} of ${world.nodes.length} nodes serve after ${boundMs} ms; ${standing.join(' ')}`,
+    `${served} of ${nodes.length} nodes serve after ${boundMs} ms; ${standing.join(' ')}`,
   );
 }
 

@@ -119,6 +119,7 @@ export const timingSchema = z.strictObject({
   probeIntervalMs: durationMs,
   entriesBeforeSnapshot: count,
   limits: limitsSchema,
+  isWitnessLast: z.boolean().optional(),
   inboxInputs: count.optional(),
   snapshotSliceBytes: count.optional(),
 }) satisfies z.ZodType<TierTiming>;

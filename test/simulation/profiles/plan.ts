@@ -197,9 +197,9 @@ const PATTERNS: Readonly<Record<string, (dice: Dice, standings: readonly Standin
   'large snapshots': drawLargeSnapshots,
 };
 
-export function drawPlan(seed: number): Plan {
+export function drawPlan(seed: number, ofSize?: TierSize): Plan {
   const dice = new Dice(streamsOf(seed)('plan'));
-  const size = dice.chance(0.02) ? 1 : dice.chance(0.25) ? 5 : 3;
+  const size = ofSize ?? (dice.chance(0.02) ? 1 : dice.chance(0.25) ? 5 : 3);
   const standings = STANDINGS[size];
   const lostDisks = drawLostDisks(new Dice(streamsOf(seed)('lost disks')), standings);
   const patterns = Object.entries(PATTERNS).map(([name, draw]) => {

@@ -6,6 +6,7 @@ import { consensus } from './consensus.ts';
 import { consumers, queueChanges } from './consumers.ts';
 import { detection } from './detection.ts';
 import { failover } from './failover.ts';
+import { members } from './members.ts';
 import type { Profile } from './profile.ts';
 import { renamedCommands } from './renamed-commands.ts';
 import { rotations } from './rotations.ts';
@@ -14,7 +15,8 @@ import { serverClocks } from './server-clocks.ts';
 import { unlikeNodes } from './unlike-nodes.ts';
 
 const PROFILES: readonly { readonly profile: Profile; readonly weight: number }[] = [
-  { profile: consensus, weight: 2.65625 },
+  { profile: consensus, weight: 2.15625 },
+  { profile: members, weight: 0.5 },
   { profile: queueChanges, weight: 0.0625 },
   { profile: rotations, weight: 0.03125 },
   { profile: consumers, weight: 0.25 },

@@ -2,9 +2,12 @@
  * Tells the oracles what happened. It finds out by itself what no effect says: who began to lead, and what was applied,
  * by looking at the node's public state after every step and at its disk for the entries.
  */
+
 import type { NodeInput } from '../../../src/core/node/ports.ts';
 import type { RaftEntry } from '../../../src/core/raft/types.ts';
+import { Members } from '../oracles/members.ts';
 import type { Oracle, Overview } from '../oracles/oracle.ts';
+import type { Standing } from './places.ts';
 import type { SimulatedNode } from './simulated-node.ts';
 import { demand } from './violation.ts';
 
@@ -14,6 +17,7 @@ type Seen = { appliedIndex: number; ledTerm: number };
 export class Judge {
   readonly oracles: readonly Oracle[];
   readonly decided: RaftEntry[] = [];
+  members = new Members([]);
   #leaders = 0;
   #restores = 0;
   readonly #seen = new Map<SimulatedNode, Seen>();
@@ -32,8 +36,9 @@ export class Judge {
     return all;
   }
 
-  begin(nodes: readonly SimulatedNode[], nowMs: () => number): void {
-    const overview: Overview = { nodes, decided: this.decided, nowMs };
+  begin(nodes: readonly SimulatedNode[], founders: readonly Standing[], nowMs: () => number): void {
+    this.members = new Members(founders.map(({ node }) => node));
+    const overview: Overview = { nodes, decided: this.decided, members: this.members, nowMs };
     for (const oracle of this.oracles) oracle.begin?.(overview);
   }
 
@@ -92,8 +97,9 @@ export class Judge {
   }
 
   #applied(node: SimulatedNode, entry: RaftEntry): void {
-    if (entry.index > this.decided.length) {
+    if (entry.index > (this.decided.at(-1)?.index ?? 0)) {
       this.decided.push(entry);
+      this.members.decided(entry);
       for (const oracle of this.oracles) oracle.decided?.(node, entry);
     }
     for (const oracle of this.oracles) oracle.applied?.(node, entry);

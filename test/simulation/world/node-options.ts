@@ -1,6 +1,8 @@
 /** What each simulated node is told at its start: the real options, with small logs so that the rare paths come up. */
+
 import type { NodeOptions } from '../../../src/core/node/ports.ts';
-import type { RaftLimits } from '../../../src/core/raft/types.ts';
+import type { RaftLimits, SnapshotMeta } from '../../../src/core/raft/types.ts';
+import { ELECTION_DELAYS } from '../../../src/main/loop-options.ts';
 import type { Standing } from './places.ts';
 
 export type TierTiming = {
@@ -11,6 +13,8 @@ export type TierTiming = {
   readonly probeIntervalMs: number;
   readonly entriesBeforeSnapshot: number;
   readonly limits: Partial<RaftLimits>;
+  /** The witness campaigns last, as it does in production. Otherwise all nodes have the same chance, which is harder. */
+  readonly isWitnessLast?: boolean | undefined;
   /** Inputs that may wait for a disk; the limit that ships where it is left out. */
   readonly inboxInputs?: number | undefined;
   /** The same for a slice of a snapshot. With the one that ships, a simulated snapshot takes a single slice. */
@@ -21,6 +25,7 @@ export function nodeOptions(
   { node, site }: Standing,
   standings: readonly Standing[],
   timing: TierTiming,
+  admission?: SnapshotMeta,
 ): NodeOptions {
   const { electionTimeoutMs, heartbeatIntervalMs, clockDriftRatio, limits } = timing;
   return {
@@ -31,6 +36,8 @@ export function nodeOptions(
       heartbeatIntervalMs,
       clockDriftRatio,
       limits,
+      admission,
+      ...(timing.isWitnessLast && { electionDelay: ELECTION_DELAYS[site === 'witness' ? 'witness' : 'idc'] }),
     },
     coordinator: {
       self: node,

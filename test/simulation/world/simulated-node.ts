@@ -12,7 +12,6 @@ import type { NodeName, SiteName } from '../../../src/core/primitives/identifier
 import { refused } from '../../../src/core/primitives/refusal.ts';
 import { type SeededRandom, seededRandom } from '../../../src/core/primitives/seeded-random.ts';
 import type { BrokerKind } from '../../../src/core/state/state.ts';
-import { hasNeverTakenPart } from '../../../src/main/join-gate.ts';
 import { createStallDetector, STALL_LIMITS } from '../../../src/platform/clock.ts';
 import { DiskWriter } from './disk-writer.ts';
 import type { NodeEnvironment } from './environment.ts';
@@ -63,6 +62,8 @@ export class SimulatedNode {
   /** Whom its configuration names. */
   #configured: readonly Standing[];
   readonly #random: SeededRandom;
+  /** False for a spare machine, until it is given an empty disk. */
+  #isInstalled: boolean;
   #life: Life | null = null;
   #lastIndexBeforeCopy = 0;
   #status: NodeStatus | null = null;
@@ -73,7 +74,8 @@ export class SimulatedNode {
     this.site = site;
     this.#world = world;
     this.#standing = standing;
-    this.#configured = world.standings;
+    this.#configured = world.founders;
+    this.#isInstalled = world.founders.includes(standing);
     this.directory = directoryOf(node, 0, false);
     this.#random = world.streams(`node ${node}`);
     this.clock = new NodeClock(() => world.nowMs);
@@ -105,6 +107,15 @@ export class SimulatedNode {
     return this.#life !== null && this.loop().state().joined.get(this.name) === this.directory.id;
   }
 
+  /** What it says in a handshake: the index that admitted it, 0 as a founder, and null before it takes part. */
+  get admittedIndex(): number | null {
+    return this.#awaitsAdmission ? null : (this.directory.admission?.index ?? 0);
+  }
+
+  get #awaitsAdmission(): boolean {
+    return this.directory.number > 0 && this.directory.admission === undefined;
+  }
+
   /** It came back with an older copy of its disk, and has not caught up with what it had before. */
   get lacksWhatItAcknowledged(): boolean {
     return this.disk.lastIndex < this.#lastIndexBeforeCopy;
@@ -125,20 +136,21 @@ export class SimulatedNode {
   }
 
   start(): void {
-    if (this.#life !== null) return;
+    if (this.#life !== null || !this.#isInstalled) return;
     if (this.writer.cannotRead) {
       this.#world.note(`${this.name} cannot read its disk`);
       this.#startLater();
       return;
     }
     const restored = withOwnBytes(this.disk.read());
-    const voters = votersAtStart(restored, { self: this.name, nodes: this.#configured });
+    const { admission } = this.directory;
+    const voters = votersAtStart(restored, { self: this.name, nodes: this.#configured }, admission);
     if (voters === null) {
       this.#world.note(`${this.name} refuses its configuration`);
       this.#startLater();
       return;
     }
-    const options = nodeOptions(this.#standing, voters, this.#world.options.timing);
+    const options = nodeOptions(this.#standing, voters, this.#world.options.timing, admission);
     this.clock.restart(this.#random.next() * 1_000_000);
     const now = this.clock.now();
     const random = seededRandom(this.#random.integer(0, 2 ** 31));
@@ -158,8 +170,7 @@ export class SimulatedNode {
     for (const driver of drivers.values())
       driver.onObservation((observation) => this.#inputOf(life, { kind: 'observed', observation }));
     this.#startTimers(life, timers);
-    if (this.directory.number > 0 && hasNeverTakenPart(restored))
-      takingPart.wait(this.#random.integer(1, 2 ** 40));
+    if (this.#awaitsAdmission) takingPart.wait(this.#random.integer(1, 2 ** 40));
     if (this.#world.options.areNodesMarked === true) takingPart.keepMark();
   }
 
@@ -177,7 +188,8 @@ export class SimulatedNode {
    */
   loseDisk(isReplacement: boolean): void {
     this.crash(0);
-    this.#configured = this.#world.standings;
+    this.#configured = this.#world.founders;
+    this.#isInstalled = true;
     const former = this.writer.replaceDisk(new SimulatedDisk());
     this.directory = directoryOf(this.name, this.directory.number + 1, isReplacement);
     this.#world.note(`${this.name} has lost its disk`);
@@ -229,7 +241,7 @@ export class SimulatedNode {
   heal(): void {
     this.writer.heal();
     this.clock.wake();
-    this.restartWith(this.#world.standings);
+    this.restartWith(this.#world.founders);
     if (this.#life === null) this.start();
     else this.#life.process.heal();
   }
@@ -323,7 +335,12 @@ export class SimulatedNode {
   #step(life: Life, input: NodeInput): void {
     if (this.#life !== life) return;
     if (life.takingPart.waits) {
-      if (input.kind === 'peer' && life.takingPart.isRefusedBy(input.message)) this.#refusedStart();
+      const verdict = input.kind === 'peer' ? life.takingPart.verdictIn(input.message) : null;
+      if (verdict === 'refused') this.#refusedStart();
+      if (verdict !== 'admitted') return;
+      // A real node builds a new loop that knows of the admission.
+      this.crash(0);
+      this.start();
       return;
     }
     const now = this.clock.now();

@@ -6,6 +6,7 @@
 
 import type { PeerMessage } from '../../../src/core/node/ports.ts';
 import type { NodeName } from '../../../src/core/primitives/identifiers.ts';
+import type { SnapshotMeta } from '../../../src/core/raft/types.ts';
 import { JoinGate, LOOK_INTERVAL_MS, type PeerSeen } from '../../../src/main/join-gate.ts';
 import { MARK_LOOK_INTERVAL_MS, TierMark } from '../../../src/main/tier-ties.ts';
 import type { NodeTimers } from './node-timers.ts';
@@ -21,6 +22,8 @@ export type Directory = {
   /** The operator starts the node as a replacement. */
   isReplacement: boolean;
   tierId: string | null;
+  /** The entry that admitted it. A founder has none. */
+  admission?: SnapshotMeta;
 };
 
 export const directoryOf = (node: NodeName, number: number, isReplacement: boolean): Directory => ({
@@ -51,24 +54,26 @@ export class TakingPart {
   /** `forwardId` is one that no earlier process has used. */
   wait(forwardId: number): void {
     const { name, directory } = this.#node;
-    const joining = { node: name, directoryId: directory.id, isReplacement: directory.isReplacement };
+    const onlyJoins = this.#world.options.founders !== undefined;
+    const joining = {
+      node: name,
+      directoryId: directory.id,
+      isReplacement: directory.isReplacement,
+      onlyJoins,
+    };
     const gate = new JoinGate(joining, directory.id, forwardId);
     this.#gate = gate;
-    const interval = this.#timers.setInterval(() => {
-      if (this.#gate === null) this.#timers.clear(interval);
-      else this.#look(gate);
-    }, LOOK_INTERVAL_MS);
+    this.#timers.setInterval(() => this.#look(gate), LOOK_INTERVAL_MS);
   }
 
-  /** True when the answer is that this start is refused. */
-  isRefusedBy(message: PeerMessage): boolean {
+  /** The tier's answer, if this message is one. An admission is recorded in the node's directory. */
+  verdictIn(message: PeerMessage): 'admitted' | 'refused' | null {
     const verdict = this.#gate?.heard(message) ?? null;
-    if (verdict === null) return false;
-    if (verdict.kind === 'refused') return true;
-    this.#gate = null;
+    if (verdict?.kind !== 'admitted') return verdict?.kind ?? null;
+    this.#node.directory.admission = verdict.at;
     this.#world.count('letInAgain');
     this.#world.note(`${this.#node.name} was let in with ${this.#node.directory.id}`);
-    return false;
+    return 'admitted';
   }
 
   keepMark(): void {
@@ -82,7 +87,12 @@ export class TakingPart {
       if (next === 'done') this.#timers.clear(interval);
       if (typeof next === 'string') return;
       node.request(next, (reply) => {
-        if (reply !== null && node.isRunning && mark.isOfAnother(next, reply, node.loop().state()))
+        if (
+          reply !== null &&
+          node.isRunning &&
+          !this.#world.isRetired(node) &&
+          mark.isOfAnother(next, reply, node.loop().state())
+        )
           throw new Violation(
             'a node that was let in stays in',
             `${node.name} finds another mark than ${id}`,

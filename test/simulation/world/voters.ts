@@ -1,5 +1,5 @@
 /** Decides who votes from a start of a node on, by the rule that ships. */
-import type { RestoredLog } from '../../../src/core/raft/types.ts';
+import type { RestoredLog, SnapshotMeta } from '../../../src/core/raft/types.ts';
 import { type ConfiguredNodes, membershipOf } from '../../../src/main/membership.ts';
 import type { Standing } from './places.ts';
 
@@ -7,7 +7,8 @@ import type { Standing } from './places.ts';
 export function votersAtStart(
   restored: RestoredLog,
   configured: ConfiguredNodes,
+  admission: SnapshotMeta | undefined,
 ): readonly Standing[] | null {
-  const membership = membershipOf(restored, configured);
+  const membership = membershipOf(restored, configured, admission);
   return membership.ok ? membership.value.voters : null;
 }

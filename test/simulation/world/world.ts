@@ -3,9 +3,11 @@
  * same seed is the same history. Where drivers of brokers take part, what they promised is settled before the next
  * event; without them nothing is ever awaited.
  */
+
 import type { NodeInput, PeerMessage } from '../../../src/core/node/ports.ts';
 import { must } from '../../../src/core/primitives/assert.ts';
 import type { NodeName } from '../../../src/core/primitives/identifiers.ts';
+import { isRetired } from '../../../src/core/state/tier/members.ts';
 import type { Oracle } from '../oracles/oracle.ts';
 import type { DriverFactory } from './environment.ts';
 import { EventQueue } from './event-queue.ts';
@@ -14,12 +16,17 @@ import { Judge } from './judge.ts';
 import { FAIR_WEATHER, Network, type Weather } from './network.ts';
 import type { TierTiming } from './node-options.ts';
 import { STANDINGS, type Standing, type TierSize } from './places.ts';
+import type { SimulatedDisk } from './simulated-disk.ts';
 import { SimulatedNode } from './simulated-node.ts';
 import { type Streams, streamsOf } from './streams.ts';
 
 export type WorldOptions = {
   readonly seed: number;
   readonly size: TierSize;
+  /** The nodes that found the tier, where members change. The other machines are spare. */
+  readonly founders?: readonly NodeName[];
+  /** What the founders' disks hold at the start. */
+  readonly disk?: SimulatedDisk;
   readonly timing: TierTiming;
   readonly tickIntervalMs: number;
   readonly weather?: Weather;
@@ -39,12 +46,15 @@ export class World {
   readonly options: WorldOptions;
   readonly streams: Streams;
   readonly standings: readonly Standing[];
+  readonly founders: readonly Standing[];
   readonly network: Network;
   readonly judge: Judge;
   readonly nodes: readonly SimulatedNode[];
   /** How often each kind of thing happened. */
   readonly counts: Record<string, number> = {};
   nowMs = 0;
+  /** Forwarded requests to change the members that the network has yet to deliver. */
+  changesUnderWay = 0;
   /** Inputs that the loops handled. */
   steps = 0;
   readonly #queue = new EventQueue();
@@ -60,11 +70,15 @@ export class World {
     this.options = options;
     this.streams = streamsOf(options.seed);
     this.standings = STANDINGS[options.size];
+    const { founders, disk } = options;
+    this.founders = founders ? this.standings.filter(({ node }) => founders.includes(node)) : this.standings;
     this.network = new Network(this.standings, this.streams('network'));
     this.network.weather = options.weather ?? FAIR_WEATHER;
     this.judge = new Judge(options.oracles);
     this.nodes = this.standings.map((standing) => new SimulatedNode(this, standing));
-    this.judge.begin(this.nodes, () => this.nowMs);
+    if (disk !== undefined)
+      for (const { node } of this.founders) this.node(node).writer.replaceDisk(disk.copy());
+    this.judge.begin(this.nodes, this.founders, () => this.nowMs);
     for (const node of this.nodes) node.start();
   }
 
@@ -142,14 +156,30 @@ export class World {
     for (const oracle of this.judge.oracles) oracle.sent?.(from, to, message);
     if (!this.network.carries(from.name, to)) return;
     const receiver = this.node(to);
+    if (this.#shutsOut(from, to, receiver.admittedIndex)) return;
+    const { admittedIndex } = from;
     const [ofSender, ofReceiver] = [from.writer.disksBefore, receiver.writer.disksBefore];
     for (const delayMs of this.network.delaysOf(from.name, to, message)) {
+      const changes = Number(message.kind === 'forward' && message.request.type === 'changeMembers');
+      this.changesUnderWay += changes;
       this.at(delayMs, () => {
-        const isConnected = receiver.writer.disksBefore === ofReceiver;
+        this.changesUnderWay -= changes;
+        const isConnected =
+          receiver.writer.disksBefore === ofReceiver && !this.#shutsOut(receiver, from.name, admittedIndex);
         if (isConnected && this.network.carries(from.name, to) && this.#isOfNewestDisk(from, to, ofSender))
           receiver.receive(from.name, message);
       });
     }
+  }
+
+  /** Whether any node knows that this process was removed or replaced. Unlike a real one, it runs on. */
+  isRetired({ name, admittedIndex }: SimulatedNode): boolean {
+    return this.nodes.some((node) => this.#shutsOut(node, name, admittedIndex));
+  }
+
+  /** The rule of the peer handshake. */
+  #shutsOut(node: SimulatedNode, peer: NodeName, admittedIndex: number | null): boolean {
+    return admittedIndex !== null && node.isRunning && isRetired(node.loop().state(), peer, admittedIndex);
   }
 
   /**

@@ -3,7 +3,7 @@ import { z } from 'zod';
 import { LIMITS } from '../../primitives/limits.ts';
 import { accepted, type Result, refused } from '../../primitives/refusal.ts';
 import { commandRule } from '../command-rule.ts';
-import { type MutableMetadata, operatorTokenSchema, siteSchema, tierMemberSchema } from '../state.ts';
+import { foundingMemberSchema, type MutableMetadata, operatorTokenSchema, siteSchema } from '../state.ts';
 import { nodeNameSchema, type Replicated, recordIdSchema } from '../state-parts.ts';
 
 /** The first command of a tier: its id, its sites and nodes, and the first operator token. */
@@ -11,7 +11,7 @@ const tierBootstrapSchema = z.strictObject({
   type: z.literal('tier.bootstrap'),
   tierId: recordIdSchema,
   sites: z.array(siteSchema).min(1),
-  members: z.array(tierMemberSchema).min(1),
+  members: z.array(foundingMemberSchema).min(1),
   token: operatorTokenSchema,
 });
 type TierBootstrap = Replicated<typeof tierBootstrapSchema>;

@@ -1,0 +1,76 @@
+/** `pollux member recover`: makes a tier of one from the last surviving node, which has to be stopped. */
+import { Command } from 'commander';
+import type { Recovery } from '../../backup/recovery.ts';
+import { must } from '../../core/primitives/assert.ts';
+import { counted } from '../../core/primitives/figure-text.ts';
+import { readCount } from '../option-values.ts';
+import { done, failureOutcome } from '../outcome.ts';
+import type { Register } from '../register.ts';
+import { lineList, type Paint, section } from '../terminal.ts';
+import { timeText } from '../words.ts';
+
+/** How many of the items that are left out are named. */
+const LEFT_OUT_SHOWN = 20;
+
+function missingLines({ lastIndex, unconfirmed, newestWallMs, leftOut }: Recovery): string[] {
+  const newest =
+    newestWallMs === null ? '' : `; its newest change or failover is of ${timeText(newestWallMs)}`;
+  return [
+    `Whatever the other nodes committed after this node's log index ${lastIndex}${newest}.`,
+    'That may be groups, topics, settings and tokens: a token that was revoked since is valid again.',
+    ...(unconfirmed > 0
+      ? [`Kept, although perhaps never committed: ${counted(unconfirmed, 'entry', 'entries')}.`]
+      : []),
+    'Reports of drills, silences of alerts, and a drill that was running.',
+    ...leftOut.slice(0, LEFT_OUT_SHOWN).map(({ kind, name, detail }) => `${kind} ${name}: ${detail}`),
+    ...(leftOut.length > LEFT_OUT_SHOWN ? [`and ${leftOut.length - LEFT_OUT_SHOWN} more: see --json`] : []),
+  ];
+}
+
+function recoveryText(paint: Paint, recovery: Recovery, isApplied: boolean): string {
+  const { lost, epoch, groups, snapshot } = recovery;
+  const others = lost.join(', ') || 'any other node';
+  const head = isApplied
+    ? `This node is now a tier of its own, without ${others}.`
+    : `Plan: this node becomes a tier of its own, without ${others}. Nothing was changed.`;
+  const effects = [
+    `Terms go on from ${snapshot.term} and epochs from ${epoch}, above all that the lost nodes can have reached.`,
+    `The masters of ${counted(groups, 'group')} are read from their servers anew, so a missed failover loses no writes.`,
+    'A group with a missing server waits for it, or for `pollux group failover --unsafe --to`.',
+    paint.warning('Nothing fails over until the tier has a node at a second site again.'),
+  ];
+  const next = isApplied
+    ? ['Start this node. Then add the others with `pollux member add`, each with an empty data directory.']
+    : ['Make sure that the lost nodes never start again, then repeat this command with --unsafe.'];
+  return [
+    `${lineList([head])}\n`,
+    section(paint, 'WHAT MAY BE MISSING', lineList(missingLines(recovery))),
+    section(paint, 'WHAT HAPPENS', lineList(effects)),
+    section(paint, 'NEXT', lineList(next)),
+  ].join('');
+}
+
+export const memberRecover = (register: Register): Command =>
+  register<{ readonly config: string; readonly unsafe?: true; readonly epoch?: number }>(
+    new Command('recover')
+      .description('after the majority is lost for good, make a tier of the stopped node on this machine')
+      .requiredOption('--config <file>', 'configuration file of the surviving node')
+      .option(
+        '--unsafe',
+        'do it, and accept the loss of changes that this node has missed; else only show the plan',
+      )
+      .option(
+        '--epoch <number>',
+        'the epoch to go on from, instead of one derived from the clock',
+        readCount(1),
+      ),
+    async ({ recoverNode, paint, progress }, { options: { config, unsafe, epoch } }) => {
+      const order = { config, epoch: epoch ?? null, isApplied: unsafe === true };
+      const recover = must(recoverNode, 'the pollux command supplies the recovery');
+      const recovery = await progress.during('reading the log', recover(order));
+      if (!recovery.ok) return failureOutcome({ kind: 'refused', node: config, refusal: recovery.refusal });
+      const { snapshot, ...shown } = recovery.value;
+      const json = { ...shown, term: snapshot.term, applied: order.isApplied };
+      return done(json, recoveryText(paint, recovery.value, order.isApplied));
+    },
+  );

@@ -1,0 +1,276 @@
+/** `pollux member`: lists the pollux nodes, and adds, removes, replaces or readdresses one. */
+import { setTimeout as pause } from 'node:timers/promises';
+import { Command, InvalidArgumentError, Option } from 'commander';
+import type { MemberAnswer, MemberChangeAnswer } from '../../contract/members.ts';
+import { splitAddress } from '../../core/primitives/address.ts';
+import { must } from '../../core/primitives/assert.ts';
+import type { AdminAnswer } from '../../sdk/admin-client.ts';
+import { usage } from '../connection.ts';
+import { readNodeUrl, readSeconds } from '../option-values.ts';
+import { done, failed, failureOutcome, type Outcome } from '../outcome.ts';
+import { type Invocation, type Register, subcommands } from '../register.ts';
+import { lineList, type Paint, table } from '../terminal.ts';
+import { memberRecover } from './member-recover.ts';
+
+const POLL_MS = 250;
+
+type Listed = MemberChangeAnswer['members'][number] & Partial<MemberAnswer>;
+type Addresses = { peer?: string; httpUrl?: string; sentinel?: string; rocketmq?: string };
+type Terms = { readonly plan?: true; readonly allowOneSite?: true };
+type AddressOptions = Terms & {
+  readonly host?: string;
+  readonly peer?: string;
+  readonly http?: string;
+  readonly sentinel?: string;
+  readonly rocketmq?: string;
+  readonly wait?: number;
+};
+
+function memberTable(paint: Paint, members: readonly Listed[]): string {
+  const rows = members.map(({ name, site, leader, learner, health, peer, httpUrl, sentinel, rocketmq }) => [
+    name,
+    site,
+    leader ? paint.good('leader') : learner ? paint.warning('learner') : 'voter',
+    ...(health === undefined ? [] : [health.state === 'up' ? paint.good('up') : paint.bad(health.state)]),
+    ...[peer, httpUrl, sentinel, rocketmq].map((address) => address ?? ''),
+  ]);
+  const state = members.some(({ health }) => health !== undefined) ? ['STATE'] : [];
+  return table(paint, ['NODE', 'SITE', 'ROLE', ...state, 'PEER', 'HTTP', 'SENTINEL', 'ROCKETMQ'], rows);
+}
+
+export function readHost(text: string): string {
+  const host = text.includes(':') && !text.startsWith('[') ? `[${text}]` : text;
+  if (!/^(?:\[[0-9a-fA-F:.]+\]|[A-Za-z0-9._-]+)$/.test(host) || !URL.canParse(`http://${host}`))
+    throw new InvalidArgumentError(`'${text}' is not a host name or an IP address; give it without a port.`);
+  return host;
+}
+
+/** The addresses of `model`, with the same ports at another host. */
+function atHost(host: string, model: Listed): Addresses {
+  const moved = (key: 'peer' | 'sentinel' | 'rocketmq') =>
+    model[key] === null ? {} : { [key]: `${host}:${splitAddress(model[key]).port}` };
+  const url = new URL(model.httpUrl);
+  url.hostname = host;
+  return { ...moved('peer'), ...moved('sentinel'), ...moved('rocketmq'), httpUrl: url.origin };
+}
+
+/** The addresses that the options give. `--host` takes its ports from the node `name`, or else from the first node. */
+async function addressesOf(
+  { client }: Invocation,
+  name: string,
+  options: AddressOptions,
+): Promise<AdminAnswer<Addresses>> {
+  const { host, peer, http: httpUrl, sentinel, rocketmq } = options;
+  const given = Object.entries({ peer, httpUrl, sentinel, rocketmq }).filter(
+    ([, value]) => value !== undefined,
+  );
+  const listed = await client.call('memberList', {});
+  if (!listed.ok) return listed;
+  const { members } = listed.value;
+  const model = members.find((one) => one.name === name) ?? members[0];
+  const ofHost = host === undefined || model === undefined ? {} : atHost(host, model);
+  return { ...listed, value: { ...ofHost, ...Object.fromEntries(given) } };
+}
+
+/** The settings that the new machine needs, besides those that all nodes share. */
+function settingsText(name: string, members: readonly Listed[]): string[] {
+  const entry = ({ name, site, peer, httpUrl, sentinel, rocketmq }: Listed): string => {
+    const fields = Object.entries({ name, site, peer, http: httpUrl, sentinel, rocketmq });
+    const texts = fields.flatMap(([key, value]) =>
+      value === null ? [] : `${key}: ${JSON.stringify(value)}`,
+    );
+    return `      - { ${texts.join(', ')} }`;
+  };
+  const sites = new Map(members.map(({ site, siteKind }) => [site, siteKind]));
+  return [
+    `Start ${name} with an empty data directory, and with the configuration and secrets of another node.`,
+    'Adapt `listen`, and replace these settings:',
+    '',
+    `    node: ${JSON.stringify(name)}`,
+    '    join: true',
+    '    sites:',
+    ...[...sites].map(([site, kind]) => `      - { name: ${JSON.stringify(site)}, kind: ${kind} }`),
+    '    nodes:',
+    ...members.filter(({ peer }) => peer !== null).map(entry),
+    '',
+    `${name} votes once it has caught up; 'pollux member list' shows that. Stop no other node until then.`,
+  ];
+}
+
+function changeOutcome(paint: Paint, change: MemberChangeAnswer, next: readonly string[]): Outcome {
+  const { index, detail, warnings, members } = change;
+  const head = index === null ? `plan: ${detail}; nothing was changed` : `done: ${detail}`;
+  const lines = lineList([head, ...warnings.map((warning) => paint.warning(`! ${warning}`))]);
+  return done(change, `${lines}\n\n${memberTable(paint, members)}\n${index === null ? '' : lineList(next)}`);
+}
+
+async function awaitVote(
+  { client }: Invocation,
+  name: string,
+  index: number,
+  timeoutMs: number,
+): Promise<boolean> {
+  for (
+    const deadlineMs = performance.now() + timeoutMs;
+    performance.now() < deadlineMs;
+    await pause(POLL_MS)
+  ) {
+    const listed = await client.call('memberList', {});
+    // A node that has not applied the change yet still lists the former machine as a voter.
+    if (!listed.ok || listed.value.appliedIndex < index) continue;
+    if (listed.value.members.some((one) => one.name === name && one.learner !== true)) return true;
+  }
+  return false;
+}
+
+/** The outcome of a change after which a new machine has to start. */
+async function joinOutcome(
+  invocation: Invocation,
+  name: string,
+  answer: AdminAnswer<MemberChangeAnswer>,
+  waitSeconds: number | undefined,
+): Promise<Outcome> {
+  if (!answer.ok) return failureOutcome(answer.failure);
+  const { paint, progress, interruption } = invocation;
+  const outcome = changeOutcome(paint, answer.value, settingsText(name, answer.value.members));
+  if (waitSeconds === undefined || answer.value.index === null) return outcome;
+  for (const line of outcome.text.split('\n')) progress.note(line);
+  interruption.say(`${name} is a learner, and votes once it has started and caught up`);
+  const votes = await progress.during(
+    `waiting until ${name} votes`,
+    awaitVote(invocation, name, answer.value.index, waitSeconds * 1_000),
+  );
+  return votes
+    ? done(answer.value, `${name} has caught up, and votes`)
+    : failed(
+        'outcomeUnknown',
+        `${name} does not vote after ${waitSeconds} s; it is still a learner, and its log says what it waits for`,
+      );
+}
+
+const withTerms = (command: Command): Command =>
+  command
+    .argument('<name>', 'the name of the node')
+    .option('--plan', 'only check the change, and show the members after it');
+
+const withAddresses = (command: Command): Command =>
+  withTerms(command)
+    .option('--host <host>', 'set all addresses to this host, with the ports that are in use', readHost)
+    .option('--peer <host:port>', 'where the other nodes reach it')
+    .option('--http <url>', 'where clients and operators reach it', readNodeUrl)
+    .option('--sentinel <host:port>', 'the address announced to Sentinel clients')
+    .option('--rocketmq <host:port>', 'the address announced to RocketMQ brokers and clients');
+
+const oneSiteOption = (): Option =>
+  new Option('--allow-one-site', 'accept that one site holds the majority afterwards');
+const waitOption = (): Option =>
+  new Option('--wait <seconds>', 'wait so long until the node has started, caught up and votes').argParser(
+    readSeconds,
+  );
+
+const termsOf = ({ plan, allowOneSite }: Terms) => ({
+  plan: plan === true,
+  allowOneSite: allowOneSite === true,
+});
+const nameIn = (positionals: readonly string[]): string =>
+  must(positionals[0], 'commander requires the name');
+
+const memberList = (register: Register): Command =>
+  register(
+    new Command('list').description('list the nodes with their roles and addresses'),
+    async ({ client, paint, progress }) => {
+      const answer = await progress.during('asking for the members', client.call('memberList', {}));
+      return answer.ok
+        ? done(answer.value, memberTable(paint, answer.value.members))
+        : failureOutcome(answer.failure);
+    },
+  );
+
+const memberAdd = (register: Register): Command =>
+  register<AddressOptions & { readonly site: string; readonly siteKind?: 'idc' | 'witness' }>(
+    withAddresses(new Command('add'))
+      .description('add a node; it catches up as a learner, and then votes')
+      .requiredOption('--site <site>', 'the site where it stands')
+      .addOption(
+        new Option('--site-kind <kind>', 'the kind of a site that the tier does not have yet').choices([
+          'idc',
+          'witness',
+        ]),
+      )
+      .addOption(oneSiteOption())
+      .addOption(waitOption()),
+    async (invocation, { positionals, options }) => {
+      const { site, siteKind, host, peer, http } = options;
+      if (host === undefined && (peer === undefined || http === undefined))
+        throw usage('say where the node is: --host, or both --peer and --http');
+      const name = nameIn(positionals);
+      const addresses = await addressesOf(invocation, name, options);
+      if (!addresses.ok) return failureOutcome(addresses.failure);
+      const body = { name, site, siteKind, peer: '', httpUrl: '', ...addresses.value, ...termsOf(options) };
+      const answer = await invocation.progress.during(
+        `adding ${name}`,
+        invocation.client.call('memberAdd', { body }),
+      );
+      return joinOutcome(invocation, name, answer, options.wait);
+    },
+  );
+
+const memberReplace = (register: Register): Command =>
+  register<AddressOptions>(
+    withAddresses(new Command('replace'))
+      .description(
+        "give a node's name to a new machine, or to an empty data directory; the old one is shut out",
+      )
+      .addOption(waitOption()),
+    async (invocation, { positionals, options }) => {
+      const name = nameIn(positionals);
+      const addresses = await addressesOf(invocation, name, options);
+      if (!addresses.ok) return failureOutcome(addresses.failure);
+      const request = { parameters: { name }, body: { ...addresses.value, ...termsOf(options) } };
+      const answer = await invocation.progress.during(
+        `replacing ${name}`,
+        invocation.client.call('memberReplace', request),
+      );
+      return joinOutcome(invocation, name, answer, options.wait);
+    },
+  );
+
+const memberUpdate = (register: Register): Command =>
+  register<AddressOptions>(
+    withAddresses(new Command('update')).description(
+      'change the addresses of a node that keeps its data directory',
+    ),
+    async (invocation, { positionals, options }) => {
+      const { client, paint, progress } = invocation;
+      const name = nameIn(positionals);
+      const addresses = await addressesOf(invocation, name, options);
+      if (!addresses.ok) return failureOutcome(addresses.failure);
+      if (Object.keys(addresses.value).length === 0)
+        throw usage('give an address: --host, --peer, --http, --sentinel or --rocketmq');
+      const request = { parameters: { name }, body: { ...addresses.value, ...termsOf(options) } };
+      const answer = await progress.during(`updating ${name}`, client.call('memberUpdate', request));
+      const next = `If ${name} does not listen there yet, change \`listen\` and its entry in \`nodes\`, and restart only that node.`;
+      return answer.ok ? changeOutcome(paint, answer.value, [next]) : failureOutcome(answer.failure);
+    },
+  );
+
+const memberRemove = (register: Register): Command =>
+  register<Terms>(
+    withTerms(new Command('remove')).description('remove a node for good').addOption(oneSiteOption()),
+    async ({ client, paint, progress }, { positionals, options }) => {
+      const name = nameIn(positionals);
+      const request = { parameters: { name }, body: termsOf(options) };
+      const answer = await progress.during(`removing ${name}`, client.call('memberRemove', request));
+      const next = `${name} exits when it next reaches another node. Disable its service, and take it out of the clients' lists.`;
+      return answer.ok ? changeOutcome(paint, answer.value, [next]) : failureOutcome(answer.failure);
+    },
+  );
+
+export const member = subcommands(
+  memberList,
+  memberAdd,
+  memberReplace,
+  memberUpdate,
+  memberRemove,
+  memberRecover,
+);
