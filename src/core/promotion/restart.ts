@@ -61,9 +61,18 @@ export function judgeRestart(group: BrokerGroup, reads: readonly ServerRead[]): 
   const doubt = doubtAboutDisk(group, master, loaded);
   if (doubt !== null) return { kind: 'doubt', detail: `the last master ${master.replica} ${doubt}` };
   if (awaited.length > 0) return { kind: 'wait', awaited };
-  return resumeWith(
+  const restart = resumeWith(
     group,
     master,
     loaded.filter(({ replica }) => slaves.includes(replica)),
   );
+  if (restart.kind !== 'resume') return restart;
+  // A slave outside the sync set acknowledges nothing, but may hold the last copy of what the master acknowledged alone.
+  const ahead = loaded.find((other) => {
+    const lead = leadOf(group, other, restart.read);
+    return lead?.by === 'stream' && lead.bytes > 0;
+  });
+  return ahead === undefined
+    ? restart
+    : { kind: 'doubt', detail: `${ahead.replica} holds more than ${restart.read.replica}` };
 }

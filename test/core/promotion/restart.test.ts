@@ -120,3 +120,10 @@ test('a first master that has lost its data since preflight overwrites nobody', 
   assert.equal(chosen(declared, reads, UNSAFE), 'b1 unsafe');
   assert.equal(chosen(declared, reads, { ...UNSAFE, preferred: M }), 'm unsafe, keeps a2, keeps b1');
 });
+
+test('a slave outside the sync set that holds more than the snapshot is not overwritten', () => {
+  const before = seen([read(M, 500n, noFile()), read(B1, 500n, noFile())]);
+  const restarted = [fromSnapshot(M, 600n), fromSnapshot(B1, 600n)];
+  assert.equal(chosen(before, [...restarted, read(A2, 600n, noFile())]), 'm restarted');
+  assert.equal(chosen(before, [...restarted, read(A2, 700n, noFile())]), 'nobody');
+});
