@@ -110,7 +110,9 @@ export function standingBy(electionTimeoutMs: number): Oracle {
       ({ members } = overview);
     },
     started(node) {
-      const heardMs = node.disk.hardState.term > 0 ? node.clock.monotonicMs() : NEVER;
+      // No other leader can have committed anything while this node's disk names it as the only voter, so none has a lease.
+      const isAlone = members.votersOn(node.disk).join() === node.name;
+      const heardMs = node.disk.hardState.term > 0 && !isAlone ? node.clock.monotonicMs() : NEVER;
       listeners.set(node.name, { heardMs, hearing: null, questions: new Map(), requests: new Map() });
     },
     received(node, from, message) {

@@ -26,11 +26,17 @@ export function committedFirst(facts: Case): BrokerOracle {
     process.access.all().flatMap(({ name }) => replicaIn(name) ?? []);
 
   const mayReplicate = (process: ServerProcess, session: Session): void => {
-    const { committed, replica } = standingOf(facts, process);
+    const { key, committed, replica } = standingOf(facts, process);
     if (committed === null || !promoted.has(process) || process.link.master !== null) return;
     const who = replicaIn(session.user?.name);
     // It attaches to itself for a moment, so that its stream begins.
     if (who === replica) return;
+    // The PSYNC of a process that has died may arrive late. It can acknowledge nothing that was written since.
+    const running = who === null ? undefined : facts.tier().group(key)?.byReplica.get(who)?.process;
+    const wasMember = [...committed.sets.values()].some(
+      ({ members }) => who !== null && members.get(who) === session.replicaRunId,
+    );
+    if (wasMember && running?.runId !== session.replicaRunId) return;
     for (const { name } of process.access.all()) {
       const version = versionIn(name);
       const set = version === null ? undefined : committed.sets.get(version);

@@ -45,8 +45,11 @@ export function timeFence(facts: Case): BrokerOracle {
         const withinMs = fenceSeconds * 1_000 + LOOKS_WITHIN_MS;
         const heard = process.feeds.heardWithin(withinMs);
         const before = committed?.sets.get(set.version - 1);
+        // The command that raises the fence follows the grant in a segment of its own, which may be retransmitted.
+        const { lateShare, lateMs } = facts.tier().plan;
+        const raisedWithinMs = ATTACHES_WITHIN_MS + (lateShare > 0 ? lateMs : 0);
         const isJustGranted =
-          before?.epoch === set.epoch && process.nowMs() - (grantedMs.get(set) ?? 0) < ATTACHES_WITHIN_MS;
+          before?.epoch === set.epoch && process.nowMs() - (grantedMs.get(set) ?? 0) < raisedWithinMs;
         const attaching = isJustGranted
           ? [...set.members.keys()].filter((id) => !before.members.has(id)).length
           : 0;
