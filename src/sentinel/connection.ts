@@ -46,6 +46,7 @@ export function dispatch(
   if ('kind' in found) return session.user === null ? NO_LOGIN : found;
   const { command, words } = found;
   session.lastCommand = command.name;
+  session.hasQueried ||= SUBCOMMANDS.has(command.name);
   session.lastCommandMs = listener.clock.now().monotonicMs;
   if (session.user === null && command.needsLogin !== false) return NO_LOGIN;
   const [least, most] = command.words;

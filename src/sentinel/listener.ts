@@ -13,6 +13,7 @@ import { Connection } from './connection.ts';
 import type { Publication } from './events/group-events.ts';
 import { GroupWatch } from './events/group-watch.ts';
 import { StaleWatch } from './events/stale-watch.ts';
+import { isDetector, SwitchNotices } from './events/switch-notices.ts';
 import { GroupDirectory } from './group-directory.ts';
 import { HeldReplies } from './held-replies.ts';
 import type { SentinelListenerOptions, SentinelListenerPorts } from './ports.ts';
@@ -82,13 +83,26 @@ export function createSentinelListener(
     accept,
   );
   const publish = (publications: readonly Publication[]): void =>
-    publishTo(connections.values(), publications);
+    publishTo(
+      [...connections.values()].filter(({ session }) => !isDetector(session)),
+      publications,
+    );
+  const notices = noticesOf(connections, listener);
   const quorum = (): number => quorumOf(options.nodes);
   const hasSubscribers = (): boolean => {
     for (const connection of connections.values()) if (connection.subscriber() !== null) return true;
     return false;
   };
-  const watch = new GroupWatch({ nodeApi, directory, sightings, quorum, hasSubscribers, publish, onBug });
+  const watch = new GroupWatch({
+    nodeApi,
+    directory,
+    sightings,
+    quorum,
+    hasSubscribers,
+    publish,
+    notices,
+    onBug,
+  });
   const staleWatch = new StaleWatch({
     nodeApi,
     clock,
@@ -107,6 +121,7 @@ export function createSentinelListener(
     },
     close() {
       watch.stop();
+      notices.stop();
       staleWatch.stop();
       listener.held.close();
       const closed = new Promise<void>((resolve) => {
@@ -118,6 +133,26 @@ export function createSentinelListener(
     },
   };
 }
+
+const noticesOf = (
+  connections: ReadonlyMap<number, Connection>,
+  { nodeApi, options }: ListenerView,
+): SwitchNotices =>
+  new SwitchNotices({
+    detectorsNow: () => {
+      const detectors = [...connections.values()].filter(({ session }) => isDetector(session));
+      return (publication) =>
+        publishTo(
+          detectors.filter(({ session }) => connections.has(session.id)),
+          [publication],
+        );
+    },
+    hasClosedConnections: (group, { id }) => {
+      const rows = nodeApi.evidence(group).filter(({ replica }) => replica === id);
+      const own = rows.find(({ observer }) => observer === options.self);
+      return own !== undefined && own.outcome.kind !== 'silent';
+    },
+  });
 
 function provenMasters(nodeApi: NodeApi): ReadonlySet<string> {
   const proven = new Set<string>();
@@ -144,6 +179,7 @@ function sessionOf(id: number, socket: Socket, listener: ListenerView): Session 
     lastCommandMs: nowMs,
     channels: new Set(),
     patterns: new Set(),
+    hasQueried: false,
     isEnding: false,
   };
 }

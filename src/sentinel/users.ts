@@ -102,6 +102,8 @@ export type Session = {
   lastCommandMs: number;
   readonly channels: Set<string>;
   readonly patterns: Set<string>;
+  /** The client has sent a SENTINEL command on this connection. */
+  hasQueried: boolean;
   /** The connection ends once the replies are written. */
   isEnding: boolean;
 };

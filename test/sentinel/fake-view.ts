@@ -33,6 +33,7 @@ export function viewOf(node: FakeNode = fakeNode()): {
     lastCommandMs: 0,
     channels: new Set(),
     patterns: new Set(),
+    hasQueried: false,
     isEnding: false,
   };
   const view: ListenerView = {

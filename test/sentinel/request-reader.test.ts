@@ -1,8 +1,9 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import fc from 'fast-check';
+import { inlineWords } from '../../src/core/primitives/inline-words.ts';
 import { LIMITS } from '../../src/core/primitives/limits.ts';
-import { inlineWords, RequestReader } from '../../src/sentinel/request-reader.ts';
+import { RequestReader } from '../../src/sentinel/request-reader.ts';
 
 describe('request reader', () => {
   const encoded = (words: readonly string[]): Buffer =>

@@ -23,6 +23,13 @@ export function slaveText(name: string, slave: Replica, master: Replica): string
   return `slave ${own.host}:${own.port} ${own.host} ${own.port} @ ${name} ${host} ${port}`;
 }
 
+export const SWITCH_CHANNEL = '+switch-master';
+
+export function switchText(name: string, old: Replica, master: Replica): string {
+  const [from, to] = [addressOf(old), addressOf(master)];
+  return `${name} ${from.host} ${from.port} ${to.host} ${to.port}`;
+}
+
 /** One message on one channel, which every node publishes to its own subscribers. */
 export type Publication = {
   readonly channel: string;
@@ -148,13 +155,12 @@ function switched(
   if (master.id === old.id) {
     return [...(isToldDown ? [tell('-sdown', who), tell('-odown', who)] : []), tell('+failover-end', who)];
   }
-  const [from, to] = [addressOf(old), addressOf(master)];
   const others = slaves(after).filter(({ id }) => id !== old.id);
   return [
     tell('+promoted-slave', slaveText(name, master, old)),
     tell('+failover-state-reconf-slaves', who),
     ...(isToldDown ? [tell('-odown', who)] : []),
-    tell('+switch-master', `${name} ${from.host} ${from.port} ${to.host} ${to.port}`),
+    tell(SWITCH_CHANNEL, switchText(name, old, master)),
     // The old master is announced last, as a slave of the new one.
     ...[...others, old].filter(isAnnounced).map((slave) => tell('+slave', slaveText(name, slave, master))),
   ];

@@ -12,6 +12,7 @@ import type { Sightings } from '../ports.ts';
 import { lastMaster } from '../records.ts';
 import type { Publication } from './group-events.ts';
 import { eventsOf, isOver, masterText, slaveText } from './group-events.ts';
+import type { SwitchNotices } from './switch-notices.ts';
 
 export const LOOK_INTERVAL_MS = 250;
 /** With more groups than this, `+sdown` and `-sdown` come later. A change of master never waits for its turn. */
@@ -26,6 +27,7 @@ export type GroupWatchPorts = {
   readonly quorum: () => number;
   readonly hasSubscribers: () => boolean;
   readonly publish: (publications: readonly Publication[]) => void;
+  readonly notices: Pick<SwitchNotices, 'follow' | 'forget'>;
   /** Called if building an event throws. The node keeps running. */
   readonly onBug: (error: Error, what: string) => void;
 };
@@ -124,6 +126,8 @@ export class GroupWatch {
     if (after === before) return;
     if (after === null) this.#forget(key);
     else this.#known.set(key, after);
+    if (before !== null && after !== null)
+      this.#ports.notices.follow(this.#ports.directory.nameOf(after), before, after);
     const named = after ?? before;
     if (named === null || !this.#ports.hasSubscribers()) return;
     const old = before === null ? null : lastMaster(before);
@@ -180,6 +184,7 @@ export class GroupWatch {
 
   #forget(key: GroupKey): void {
     this.#known.delete(key);
+    this.#ports.notices.forget(key);
     this.#failovers.delete(key);
     for (const down of this.#toldDown) if (down.startsWith(`${key}/`)) this.#toldDown.delete(down);
   }

@@ -1,0 +1,61 @@
+import assert from 'node:assert/strict';
+import { type TestContext, test } from 'node:test';
+import type { ReplicaId } from '../../../src/core/primitives/identifiers.ts';
+import type { BrokerGroup } from '../../../src/core/state/state.ts';
+import { RECONNECTED_AFTER_MS, SwitchNotices } from '../../../src/sentinel/events/switch-notices.ts';
+import { first, groupWith, NAME, second, third } from './group-life.ts';
+
+/** `step` gives the next state of the group, and returns the moves that were announced, as `FROM>TO` by server id. */
+function noticed(t: TestContext, hasClosedConnections: boolean) {
+  t.mock.timers.enable({ apis: ['setTimeout'] });
+  const life = groupWith();
+  let known = life.group();
+  const idAt = (port: string | undefined) =>
+    known.replicas.find(({ endpoints }) => endpoints.client.endsWith(`:${port}`))?.id;
+  const told: string[] = [];
+  const notices = new SwitchNotices({
+    hasClosedConnections: () => hasClosedConnections,
+    detectorsNow:
+      () =>
+      ({ payload }) =>
+        told.push([2, 4].map((at) => idAt(payload.split(' ')[at])).join('>')),
+  });
+  const step = (group: BrokerGroup): string[] => {
+    notices.follow(NAME, known, group);
+    known = group;
+    return told.splice(0);
+  };
+  const planned = (preferred: ReplicaId): BrokerGroup => {
+    const group = life.fence('switchover');
+    assert.ok(group.phase.kind === 'fencing');
+    return { ...group, phase: { ...group.phase, preferred } };
+  };
+  return { ...life, step, planned, told };
+}
+
+test('a planned move is announced once, as it begins', (t) => {
+  const { step, planned, promote, activate, told } = noticed(t, true);
+  assert.deepEqual(step(planned(second)), [`${first}>${second}`]);
+  assert.deepEqual([step(promote(second, [third])), step(activate())], [[], []]);
+  t.mock.timers.tick(RECONNECTED_AFTER_MS);
+  assert.deepEqual(told, []);
+});
+
+test('an announcement is corrected if another server is promoted', (t) => {
+  const { step, planned, promote, activate } = noticed(t, true);
+  step(planned(second));
+  assert.deepEqual([step(promote(third, [second])), step(activate())], [[`${second}>${third}`], []]);
+});
+
+test('the successor of a frozen master is announced at once', (t) => {
+  const { step, fence, promote, activate } = noticed(t, false);
+  const steps = [step(fence('masterLost')), step(promote(second, [third])), step(activate())];
+  assert.deepEqual(steps, [[], [], [`${first}>${second}`]]);
+});
+
+test('the successor of a dead master is announced once its clients have reconnected', (t) => {
+  const { step, fence, promote, activate, told } = noticed(t, true);
+  assert.deepEqual([step(fence('masterLost')), step(promote(second, [third])), step(activate())].flat(), []);
+  t.mock.timers.tick(RECONNECTED_AFTER_MS);
+  assert.deepEqual(told, [`${first}>${second}`]);
+});
