@@ -67,7 +67,7 @@ const mayImport = {
     'what-if',
     'raft',
   ),
-  'src/core/adoption': core('primitives', 'state', 'context', 'groups', 'node'),
+  'src/core/adoption': core('primitives', 'state', 'promotion', 'context', 'groups', 'node'),
   'src/contract': [...core('primitives', 'alerts', 'streams'), ...npm('zod')],
   'src/reports': [...core('primitives'), '^src/contract/'],
   'src/connections': [...core('primitives', 'routing'), node],
@@ -136,7 +136,7 @@ const mayImport = {
     '^src/redis/template-lines',
     '^src/backup/',
     '^src/yaml/',
-    ...npm('commander', 'cli-table3', 'picocolors'),
+    ...npm('commander', 'cli-table3', 'picocolors', 'yaml'),
     node,
   ],
   'src/console': [

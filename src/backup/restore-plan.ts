@@ -131,6 +131,7 @@ function* groups(sides: Sides): Generator<Item> {
       recordId: `restore-${randomUUID().slice(0, 13)}`,
       ...(watchOnly ? {} : { restored: epochRecordsOf(group) }),
       ...(group.asFound === undefined ? {} : { asFound: group.asFound }),
+      ...(group.access && { access: group.access }),
       ...(group.fromSentinels && { fromSentinels: group.fromSentinels }),
       ...(group.includes === undefined ? {} : { includes: group.includes }),
     };

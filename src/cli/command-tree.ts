@@ -195,6 +195,11 @@ const SECTIONS: Readonly<Record<string, readonly Entry[]>> = {
       load: async () => (await import('./commands/alerts.ts')).alerts,
     },
     {
+      name: 'doctor',
+      description: 'check clocks, disks, open files, reachability and broker settings; say what to change',
+      load: async () => (await import('./commands/doctor.ts')).doctor,
+    },
+    {
       name: 'history',
       description: "show past failovers, switchovers and suspected failures, and operators' changes",
       load: async () => (await import('./commands/history.ts')).history,
@@ -269,6 +274,11 @@ const SECTIONS: Readonly<Record<string, readonly Entry[]>> = {
     },
   ],
   'pollux itself:': [
+    {
+      name: 'init',
+      description: 'write the configuration, secrets and systemd unit for each of three hosts',
+      load: async () => (await import('./commands/init.ts')).init,
+    },
     {
       name: 'member',
       description: 'list, add, remove or replace the pollux nodes; recover from the loss of their majority',

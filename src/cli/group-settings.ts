@@ -69,7 +69,7 @@ const SETTINGS: { readonly [Name in keyof Values]: Setting<Values[Name]> } = {
     option: () =>
       new Option(
         '--cooldown-ms <ms>',
-        'how long an automatic failover blocks the next one; 0 turns the cool-down off',
+        'for how long after an automatic failover a master that merely stops answering is not replaced; 0 turns the cool-down off',
       ).argParser(readCount(0)),
     text: durationText,
   },
@@ -86,20 +86,52 @@ const SETTINGS: { readonly [Name in keyof Values]: Setting<Values[Name]> } = {
 
 const DEFAULTS: GroupSettings = GROUP_DEFAULTS;
 
+/** What `--use` sets. A queue stops rather than lose a write, and a cache loses writes rather than stop. */
+const USES = {
+  queue: { policy: 'cross-idc', onShortage: 'block', timeFenceSeconds: GROUP_DEFAULTS.timeFenceSeconds },
+  cache: { policy: 'async', onShortage: 'degrade', timeFenceSeconds: 0 },
+} as const satisfies Record<string, Partial<GroupSettings>>;
+
+const useOption = (): Option =>
+  new Option(
+    '--use <use>',
+    'queue: stop taking writes rather than lose one; cache: lose the newest writes rather than stop. Sets the policy, shortage and time fence that are not given',
+  ).choices(Object.keys(USES));
+
+export const USE_QUESTION = [
+  'Is this a queue or a cache? With --use queue, a master stops taking writes rather than lose one.',
+  'With --use cache, it takes writes without slaves and without the nodes, and a failover can lose the newest.',
+];
+
+/** Fills in the settings of `--use`, over the defaults but not over options that were typed. */
+function applyUse(command: Command): void {
+  const use: keyof typeof USES | undefined = command.getOptionValue('use');
+  const decided = (['policy', 'onShortage', 'timeFenceSeconds'] as const).map((name) => ({
+    name,
+    key: SETTINGS[name].option().attributeName(),
+  }));
+  const open = decided.filter(({ key }) => command.getOptionValueSource(key) !== 'cli');
+  if (use !== undefined) for (const { name, key } of open) command.setOptionValue(key, USES[use][name]);
+  else if (open.length === decided.length) command.setOptionValue('isUseOpen', true);
+}
+
 const names = Object.keys(SETTINGS) as (keyof GroupSettings)[];
 
 /** The flags of all settings, for the usage error of a `group set` that names none. */
-export const SETTING_FLAGS = names.map((name) => SETTINGS[name].option().long).join(', ');
+export const SETTING_FLAGS = ['--use', ...names.map((name) => SETTINGS[name].option().long)].join(', ');
 
 /**
  * Adds an option for each setting to `command`. When a group is declared, omitted options get defaults. When it is
  * changed, they have none, so the group keeps its values.
  */
 export const withSettings = (command: Command, use: 'declaration' | 'change'): Command =>
-  names.reduce((extended, name) => {
-    const option = SETTINGS[name].option();
-    return extended.addOption(use === 'declaration' ? option.default(DEFAULTS[name]) : option);
-  }, command);
+  names.reduce(
+    (extended, name) => {
+      const option = SETTINGS[name].option();
+      return extended.addOption(use === 'declaration' ? option.default(DEFAULTS[name]) : option);
+    },
+    command.addOption(useOption()).hook('preAction', applyUse),
+  );
 
 /** Picks the group settings out of the parsed options, under their field names in the HTTP interface. */
 export function settingsIn(options: object): Partial<GroupSettings> {

@@ -16,6 +16,8 @@ import {
 const sentinelMastersRequestSchema = z.strictObject({
   /** The address of one of the Sentinels. */
   sentinel: addressSchema,
+  /** Only `tls` is used here. */
+  access: groupDeclarationSchema.shape.access,
 });
 
 const sentinelMastersAnswerSchema = z.object({

@@ -73,6 +73,8 @@ const reportGroupSchema = z.object({
   lostBytes: decimalSchema.nullable(),
   /** The evidence for `lostBytes`, or what was lost and where it is recorded. */
   lossDetail: z.string(),
+  /** The fixed `WAIT` count that the group cannot meet while an IDC is evacuated, by its present layout and policy. */
+  stalledWaitCount: countSchema.optional(),
   /** The group's finished moves. */
   moves: z.array(groupMoveSchema),
 });

@@ -12,12 +12,14 @@ import { allocationAnswerSchema, allocationQuerySchema, allocationRequestSchema 
 import { applicationEndpoints } from './applications.ts';
 import { backupEndpoints } from './backup.ts';
 import { brokerSetEndpoints } from './broker-set-endpoints.ts';
+import { checkEndpoints } from './checks.ts';
 import { consumerGroupEndpoints } from './consumer-groups.ts';
 import { drillEndpoints } from './drills.ts';
 import { bare, type EndpointShape, none, ofCluster, read, remove, write } from './endpoint-shapes.ts';
 import { tierEventSchema } from './events.ts';
 import { flowEndpoints } from './flows.ts';
 import { forcedFailoverEndpoints } from './forced-failover.ts';
+import { groupAccessEndpoints } from './group-access.ts';
 import {
   acknowledgeRequestSchema,
   groupAddAnswerSchema,
@@ -474,6 +476,8 @@ export const ENDPOINTS = {
   ...releaseEndpoints,
   ...upgradeEndpoints,
   ...memberEndpoints,
+  ...checkEndpoints,
+  ...groupAccessEndpoints,
 };
 
 export type EndpointName = keyof typeof ENDPOINTS;

@@ -5,6 +5,7 @@ import { GROUP_DEFAULTS, LIMITS } from '../core/primitives/limits.ts';
 import { alertSchema } from './alerts.ts';
 import { USERS_IN } from './choices.ts';
 import { evidenceSchema, reportedSchema } from './evidence.ts';
+import { accessAnswerSchema, accessSchema } from './group-access.ts';
 import { nextPageSchema } from './pages.ts';
 import {
   addressSchema,
@@ -77,6 +78,7 @@ export const groupDeclarationSchema = z.strictObject({
   usersIn: settingsShape.usersIn,
   owner: noteSchema.default(''),
   labels: labelsSchema.default({}),
+  access: accessSchema.optional(),
   /** Give the other servers the first master's settings, in memory and in their files. */
   alignSettings: z.boolean().optional(),
   /** Return the plan and change nothing. */
@@ -297,6 +299,7 @@ export const groupDetailSchema = groupSummarySchema.extend({
     .nullable(),
   owner: z.string(),
   labels: z.record(z.string(), z.string()),
+  access: accessAnswerSchema.optional(),
   /**
    * For a group taken over from Sentinels: its name at the Sentinels, and the commands that make each of them watch it
    * again.
@@ -312,7 +315,7 @@ export const groupDetailSchema = groupSummarySchema.extend({
 });
 
 export const groupListAnswerSchema = z.object({
-  groups: z.array(groupSummarySchema),
+  groups: z.array(groupSummarySchema.extend({ labels: z.record(z.string(), z.string()).optional() })),
   stale: z.boolean(),
   next: nextPageSchema,
 });

@@ -55,6 +55,11 @@ const rotationRequestSchema = z.strictObject({
   guards: guardsRequestSchema.prefault({}),
 });
 
+const rotationBeginSchema = rotationRequestSchema.extend({
+  /** Begin although a node is down or still joining. */
+  allowMissingNode: z.boolean().optional(),
+});
+
 const rotationPlanSchema = z.object({
   terms: rotationTermsSchema,
   steps: z.array(
@@ -148,7 +153,7 @@ export const rotationEndpoints = {
     path: '/v1/rotation-plans',
     summary:
       'What a rotation would do, with the predicted duration of each step and write outage of each group',
-    body: rotationRequestSchema,
+    body: rotationBeginSchema,
     answer: rotationPlanSchema,
   },
   rotationBegin: {
@@ -156,7 +161,7 @@ export const rotationEndpoints = {
     ...bare,
     path: '/v1/rotations',
     summary: 'Start a rotation, which evacuates each IDC in turn, holds it empty, and returns into it',
-    body: rotationRequestSchema,
+    body: rotationBeginSchema,
     answer: z.object({ kind: z.literal('rotationStarted'), rotationId: z.string() }),
     successStatus: 202,
   },

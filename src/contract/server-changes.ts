@@ -1,6 +1,8 @@
 /** Endpoints that add, replace, drain and remove servers of a running group. */
+
 import { z } from 'zod';
 import { type EndpointShape, write } from './endpoint-shapes.ts';
+import { loginSchema } from './group-access.ts';
 import { groupAddAnswerSchema, replicaDeclarationSchema } from './groups.ts';
 import { clusterQuerySchema, nameSchema } from './scalars.ts';
 
@@ -26,6 +28,8 @@ export const serverChangeEndpoints = {
       server: replicaDeclarationSchema,
       /** The id of a server to remove once the new server has caught up. */
       replaces: nameSchema.nullable().default(null),
+      /** The login of the new server, if it differs from that of the group. */
+      login: loginSchema.optional(),
       /** Give the new server the master's settings and users, in memory and in its file. */
       alignSettings: z.boolean().default(false),
       plan,

@@ -28,8 +28,8 @@ function firstCertificate(pem: Pem, what: string): X509Certificate {
   }
 }
 
-/** Throws, with the reason, if the set is not fit to replace a working one. */
-function renewedContext(set: CertificateSet): SecureContext {
+/** Throws, with the reason, if the set is incomplete or not valid yet. */
+export function checkedContext(set: CertificateSet): SecureContext {
   if (set.ca !== undefined) firstCertificate(set.ca, 'authorities');
   if (set.cert !== undefined) {
     const own = firstCertificate(set.cert, 'certificate');
@@ -68,7 +68,7 @@ export function renewedCertificates(
     try {
       const found = read();
       if (textOf(found) !== textOf(inUse)) {
-        context = renewedContext(found);
+        context = checkedContext(found);
         inUse = found;
         log?.info({ event: 'certificates.renewed' }, 'new connections use the renewed certificates');
       }

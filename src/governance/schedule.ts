@@ -13,6 +13,20 @@ import type { RemoteNode } from './job-ports.ts';
 import type { AlertContext, WatchedSet } from './ports.ts';
 import type { SharedResults } from './shared-results.ts';
 
+/** The alerts about a master's settings, each with the field of a sample that raises it. */
+const SETTING_ALERTS = [
+  {
+    name: 'brokerCreatesTopics',
+    field: 'createsTopics',
+    text: 'autoCreateTopicEnable=true, so it creates any topic that a producer names',
+  },
+  {
+    name: 'brokerAcknowledgesEarly',
+    field: 'acknowledgesEarly',
+    text: 'allAckInSyncStateSet=false, so a failover can lose messages that got SEND_OK. Set it to true on all brokers of the set',
+  },
+] as const;
+
 /** Alerts are evaluated at most this often, and only after a new result. */
 const JUDGE_EVERY_MS = 5_000;
 
@@ -53,17 +67,20 @@ export class Schedule {
     if (!isNews || !isComplete || this.#nowMs() - atMs < JUDGE_EVERY_MS) return;
     this.#judged = { atMs: this.#nowMs(), revision: this.#results.revision, sets: sets.length };
     await this.#node.setAlerts(SAMPLED_ALERTS, this.#alerts(sets, await this.#node.alertContext()));
-    await this.#node.setAlerts(['brokerCreatesTopics'], this.#creatingTopics(sets));
+    for (const rule of SETTING_ALERTS) await this.#node.setAlerts([rule.name], this.#withSetting(sets, rule));
   }
 
-  #creatingTopics(sets: readonly WatchedSet[]): AlertFinding[] {
+  #withSetting(
+    sets: readonly WatchedSet[],
+    { name, field, text }: (typeof SETTING_ALERTS)[number],
+  ): AlertFinding[] {
     return sets
-      .filter(({ set }) => this.#results.lastFinding({ kind: 'rocketmq', set })?.value.createsTopics)
+      .filter(({ set }) => this.#results.lastFinding({ kind: 'rocketmq', set })?.value[field])
       .slice(0, GOVERNANCE_LIMITS.alertsPerName)
       .map(({ cluster, set }) => ({
-        name: 'brokerCreatesTopics',
+        name,
         subject: aboutBrokerSet(groupKey(cluster, set)),
-        message: `The master of broker set ${set} has autoCreateTopicEnable=true, so it creates any topic that a producer names.`,
+        message: `The master of broker set ${set} has ${text}.`,
       }));
   }
 

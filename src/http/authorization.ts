@@ -88,8 +88,8 @@ export class Authorization {
     // Brokers' heartbeats skip the read barrier. A node that refused them during an election would report a living
     // broker as silent.
     const passed = endpoint === ENDPOINTS.heartbeat ? accepted(null) : await this.#barrier.pass();
-    // A node that has lost its Raft majority must still serve a backup, so it checks against the tokens that it knows.
-    if (!passed.ok && endpoint !== ENDPOINTS.backup) return passed;
+    // A node that has lost its Raft majority must still serve these two, so it checks against the tokens that it knows.
+    if (!passed.ok && endpoint !== ENDPOINTS.backup && endpoint !== ENDPOINTS.groupLiftFence) return passed;
     const operator = authorize(this.#nodeApi.state().tokens, header);
     return operator.ok ? work(operator.value.by) : operator;
   }

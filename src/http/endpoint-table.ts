@@ -20,9 +20,11 @@ import {
   topicNearList,
   topicNearSet,
 } from './endpoints/broker-sets.ts';
+import { checks } from './endpoints/checks.ts';
 import { consumerGroupHandlers } from './endpoints/consumer-groups.ts';
 import { flowHandlers } from './endpoints/flows.ts';
 import { failoverPlan, replicaRelease } from './endpoints/forced-failover.ts';
+import { groupAccessSet } from './endpoints/group-access.ts';
 import {
   failover,
   groupAcknowledge,
@@ -41,12 +43,13 @@ import { heartbeat } from './endpoints/heartbeat.ts';
 import { changeList, historyGet, historyList, tailGet } from './endpoints/history.ts';
 import { inspectionHandlers } from './endpoints/inspection.ts';
 import { keyValueGet, keyValueList, keyValueRemove, keyValueSet } from './endpoints/key-values.ts';
+import { groupLiftFence } from './endpoints/lift-fence.ts';
 import { memberAdd, memberList, memberRemove, memberReplace, memberUpdate } from './endpoints/members.ts';
 import { notificationHandlers } from './endpoints/notifications.ts';
 import { passwordChange, passwordFinish, passwordList } from './endpoints/passwords.ts';
 import { queueChangeHandlers } from './endpoints/queue-changes.ts';
 import { readerAdd, readerList, readerRemove } from './endpoints/readers.ts';
-import { releaseForget, releaseGet, releaseRetry } from './endpoints/releases.ts';
+import { releaseForget, releaseGet, releaseRetry, releaseToSentinels } from './endpoints/releases.ts';
 import { repositionHandlers } from './endpoints/reposition.ts';
 import { rocketmqTopicHandlers } from './endpoints/rocketmq-topics.ts';
 import { rotationHandlers } from './endpoints/rotations.ts';
@@ -157,6 +160,10 @@ export const SERVED_ENDPOINTS: Readonly<
   releaseGet,
   releaseRetry,
   releaseForget,
+  releaseToSentinels,
+  groupAccessSet,
+  groupLiftFence,
+  checks,
   upgrade,
   upgradeFinish,
   memberList,

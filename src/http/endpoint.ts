@@ -5,10 +5,12 @@
 
 import type { z } from 'zod';
 import type { ListenerGuard } from '../connections/budget.ts';
+import type { MachineAnswer } from '../contract/checks.ts';
 import type { Endpoint } from '../contract/endpoints.ts';
 import type { Committed } from '../contract/scalars.ts';
 import type { RocketmqAccessAnswer } from '../contract/status.ts';
 import type { SentinelPort } from '../core/adoption/sentinel-port.ts';
+import type { ServerPort } from '../core/adoption/server-port.ts';
 import type { Alert } from '../core/alerts/board.ts';
 import type { ClientRequest, ReplyValue } from '../core/context/requests.ts';
 import type { StreamsPort } from '../core/context/streams-port.ts';
@@ -62,6 +64,8 @@ export type HttpListenerPorts = {
   readonly sealPassword: ((group: GroupKey, password: string) => SealedPassword) | null;
   /** A client for existing Redis Sentinels, used to take their masters over. */
   readonly sentinels: SentinelPort;
+  /** Requests that this node carries out at Redis servers itself; missing on a node without settings for Redis. */
+  readonly servers?: ServerPort | undefined;
   /** Access to the Streams on Redis masters; missing on a node without settings for Redis. */
   readonly streams?: StreamsPort | undefined;
   readonly governance: GovernancePort;
@@ -78,6 +82,7 @@ export type HttpListenerPorts = {
    * has been measured.
    */
   readonly provenRate?: (idc: SiteName) => number | null;
+  readonly machine?: () => Promise<MachineAnswer>;
   readonly nodeAlerts: () => readonly Alert[];
   readonly metrics: () => Promise<MetricsPage>;
   /** Reads a file of an old master's unreplicated writes; null if this node does not have it. */

@@ -1,5 +1,6 @@
 /** Builds a node's HTTP, Sentinel and RocketMQ listeners, and binds their ports. */
 
+import { resolve } from 'node:path';
 import type { ClockPort } from '../core/node/ports.ts';
 import { type NodeName, nodeName } from '../core/primitives/identifiers.ts';
 import { idcOfAddress } from '../core/routing/idc-of-address.ts';
@@ -13,9 +14,10 @@ import { bugLog, createLogThrottle } from '../platform/log-throttle.ts';
 import type { Logger } from '../platform/logger.ts';
 import type { TcpTransport } from '../platform/peers/transport.ts';
 import { openConnection } from '../redis/connections.ts';
-import type { RedisDriverOptions } from '../redis/redis-driver.ts';
+import { type RedisDriverOptions, settingsFrom } from '../redis/redis-driver.ts';
 import { sealText } from '../redis/sealed-text.ts';
 import { createSentinelClient } from '../redis/sentinel-client.ts';
+import { createServerRequests } from '../redis/server-requests.ts';
 import { createStreamsPort } from '../redis/streams/requests.ts';
 import { sealPassword } from '../redis/users/server-users.ts';
 import { createRocketmqListener, type RocketmqListener } from '../rocketmq/listener/listener.ts';
@@ -26,6 +28,8 @@ import { listenFailureText } from './config-check.ts';
 import { hostAndPort } from './config-schema.ts';
 import { consoleSettingsOf } from './console-settings.ts';
 import { type Guards, REPEATED_WARNING_MS } from './guards.ts';
+import { LateRecords } from './late-records.ts';
+import { machineFacts } from './machine-facts.ts';
 import type { NodeMetrics } from './metrics.ts';
 import { addressedNodes } from './node-addresses.ts';
 import type { NodeAlerts } from './node-alerts.ts';
@@ -85,17 +89,31 @@ type ListenersPorts = {
 /** Builds the listeners, without binding their ports. Throws ConfigurationError for a secret that cannot be read. */
 export function openListeners(configuration: Configuration, ports: ListenersPorts): Listeners {
   const addresses = addressTableOf(configuration);
+  const nodeApi = ports.runtime.nodeApi();
+  const redis = redisSettingsOf(configuration, ports.secret);
+  const ofSentinels = sentinelClientSettingsOf(configuration, ports.secret);
+  const dataDirectory = resolve(configuration.directory, configuration.dataDirectory);
+  const lateRecords = new LateRecords(dataDirectory, nodeApi);
   const undeclared: Undeclared = {
-    sentinels: createSentinelClient(sentinelClientSettingsOf(configuration, ports.secret), ports),
+    sentinels: createSentinelClient(ofSentinels, ports),
+    ...(redis && {
+      servers: {
+        ...createServerRequests({ ...settingsFrom(redis), login: ofSentinels.login }, ports),
+        recordLater: (command) => lateRecords.add(command),
+      },
+    }),
     idcOfAddress: (address) => idcOfAddress(addresses, address),
   };
-  const nodeApi = ports.runtime.nodeApi();
   const nodes: Nodes = () => addressedNodes(configuration, nodeApi.state());
   const http = httpListenerOf(
     ports,
     undeclared,
-    { nodes, console: consoleSettingsOf(configuration, nodes, ports.logger) },
-    redisSettingsOf(configuration, ports.secret),
+    {
+      nodes,
+      console: consoleSettingsOf(configuration, nodes, ports.logger),
+      machine: () => machineFacts(dataDirectory, configuration.backups !== undefined),
+    },
+    redis,
   );
   const settings = sentinelSettingsOf(configuration, ports.secret);
   const sentinel = settings === null ? null : sentinelListenerOf(settings, nodes, ports, undeclared);
@@ -106,7 +124,9 @@ export function openListeners(configuration: Configuration, ports: ListenersPort
       : rocketmqListenerOf(rocketmqSettings, nodes, ports, undeclared.idcOfAddress);
   const { listen } = configuration;
   return {
-    all: [ports.alerts, ports.governance, http, sentinel, rocketmq].filter((listener) => listener !== null),
+    all: [ports.alerts, ports.governance, lateRecords, http, sentinel, rocketmq].filter(
+      (listener) => listener !== null,
+    ),
     listen: async () => {
       const httpUrl = await listening('listen.http', listen.http, () =>
         http.listen(hostAndPort(listen.http)),
@@ -126,12 +146,12 @@ export function openListeners(configuration: Configuration, ports: ListenersPort
 type Nodes = HttpListenerPorts['nodes'];
 
 /** What the HTTP and Sentinel listeners need in order to adopt servers that nobody has declared. */
-type Undeclared = Pick<HttpListenerPorts, 'sentinels' | 'idcOfAddress'>;
+type Undeclared = Pick<HttpListenerPorts, 'sentinels' | 'servers' | 'idcOfAddress'>;
 
 function httpListenerOf(
   ports: ListenersPorts,
   undeclared: Undeclared,
-  places: Pick<HttpListenerPorts, 'nodes' | 'console'>,
+  places: Pick<HttpListenerPorts, 'nodes' | 'console' | 'machine'>,
   settings: RedisDriverOptions | null,
 ): HttpListener {
   const { runtime, clock, logger, metrics, tails, transport, guards } = ports;

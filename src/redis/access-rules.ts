@@ -56,6 +56,8 @@ export const SAVED_USER_PREFIX = 'pollux-saved:';
 export const isSavedUser = (userName: string): boolean => userName.startsWith(SAVED_USER_PREFIX);
 /** Temporary user for inspecting a server without ending the control connection that a leader has there. */
 export const VISITOR_USER = 'pollux-visitor';
+/** The administrator of a server that had only `default` (`administrator.ts`). */
+export const ROOT_USER = 'pollux-root';
 /** The user with which pollux trims and reads the Streams on a master (`streams/`). */
 export const STREAMS_USER = 'pollux-streams';
 /**
@@ -106,6 +108,7 @@ export const isPolluxUser = (userName: string): boolean =>
   userName === PROBE_USER ||
   userName === WRITER_USER ||
   userName === VISITOR_USER ||
+  userName === ROOT_USER ||
   userName.startsWith(TIER_MARK_PREFIX) ||
   userName.startsWith(ROOM_MARK_PREFIX) ||
   sessionOrderOf(userName) !== null ||

@@ -209,8 +209,20 @@ export function upstreamLogin(settings: SessionSettings, target: SessionTarget, 
     target.version === SHARED_ACCOUNTS ? target : target.upstreams.find((one) => one.address === address);
   if (upstream === undefined) return ['CONFIG', 'SET', 'masteruser', '', 'masterauth', ''];
   const login = derived(settings, { ...target, replica: upstream.replica }, replicationUser(target.replica));
-  return ['CONFIG', 'SET', 'masteruser', login.username, 'masterauth', login.password];
+  return [
+    'CONFIG',
+    'SET',
+    'masteruser',
+    login.username,
+    'masterauth',
+    login.password,
+    ...replicationTransport(target).flat(),
+  ];
 }
+
+/** The `tls-replication` setting of a group that was moved to other ports; empty for any other group. */
+export const replicationTransport = ({ access }: SessionTarget): (readonly [string, string])[] =>
+  access?.replicatesByTls === undefined ? [] : [['tls-replication', access.replicatesByTls ? 'yes' : 'no']];
 
 /**
  * Commands that reset the keeper, probe and replication users among `users` to the passwords and rights of

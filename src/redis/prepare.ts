@@ -23,6 +23,7 @@ import {
 } from './access-rules.ts';
 import type { ActionContext } from './actions/context.ts';
 import { blackholeAddress } from './actions/context.ts';
+import { ADMINISTRATOR_CHANGE, creatingAdministrator } from './administrator.ts';
 import type { Command } from './connections.ts';
 import { type ControlConnection, createKeeper, openOwner, openSession } from './control-connection.ts';
 import { isAsManaged, MANAGED_SETTINGS } from './managed-settings.ts';
@@ -275,7 +276,9 @@ export async function readPreparation(
     entries.flatMap((entry) => (entry === null ? [] : [entry.name])),
   );
   if (!open.ok) return open;
-  missing.push(...open.value);
+  const administrator = await creatingAdministrator(context, session);
+  if (!administrator.ok) return administrator;
+  missing.push(...open.value, ...administrator.value.map(() => ADMINISTRATOR_CHANGE));
   const settings = await readSettings(
     session,
     MANAGED_SETTINGS.map(([name]) => name),

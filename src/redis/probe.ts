@@ -8,6 +8,7 @@ import { type AccountsVersion, OWN_ACCOUNTS, SHARED_ACCOUNTS } from '../core/sta
 import { derivePassword, KEEPER_USER, PROBE_USER } from './access-rules.ts';
 import type { Connection, ConnectionSettings, Credentials, OpenConnection } from './connections.ts';
 import { ownerLogin } from './control-connection.ts';
+import { settingsFor } from './group-access.ts';
 import { detached, failedFile, parseProbedInfo, REPORT_COMMAND, serverReport } from './info-report.ts';
 import { type CallFailure, isAuthenticationError } from './outcome.ts';
 import { nameProbe } from './tier-mark.ts';
@@ -139,11 +140,12 @@ function loginsFor(
  */
 export async function probeOnNewConnection(
   ports: ProbePorts,
-  settings: ProbeSettings,
+  ofNodes: ProbeSettings,
   target: ControlTarget & { readonly watchOnly?: boolean },
   timeoutMs: number,
 ): Promise<Probed> {
   const { address } = target;
+  const settings = settingsFor(ofNodes, target);
   const { tls } = settings;
   if (target.watchOnly === true)
     return probeAs(ports, { address, tls, timeoutMs, credentials: settings.owner });

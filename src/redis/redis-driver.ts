@@ -29,10 +29,11 @@ import { promote } from './actions/promote.ts';
 import { chooseLogins, release } from './actions/release.ts';
 import { withPlacesFreed } from './actions/room.ts';
 import { take } from './actions/take.ts';
-import { type Credentials, type OpenConnection, openConnection } from './connections.ts';
+import { type OpenConnection, openConnection } from './connections.ts';
 import { type ControlConnection, openSession, type SessionTarget } from './control-connection.ts';
 import { markData, unmarkData } from './data-mark.ts';
 import { probeGrant } from './grant-probe.ts';
+import { loginsOf, settingsFor } from './group-access.ts';
 import { REDIS_LIMITS } from './limits.ts';
 import { withCommandsTried } from './needed-commands.ts';
 import { failed, type Step, stop } from './outcome.ts';
@@ -184,7 +185,7 @@ async function performAsVisitor(
  * Caches one open control connection per server. It is reused only for the same term, path, replica, accounts
  * version and tier.
  */
-function createSessionHolder(settings: DriverSettings, timers: TimerPort) {
+function createSessionHolder(timers: TimerPort) {
   const held = new Map<string, HeldSession>();
   const drop = (key: string): void => {
     const entry = held.get(key);
@@ -198,7 +199,7 @@ function createSessionHolder(settings: DriverSettings, timers: TimerPort) {
     close: () => [...held.keys()].forEach(drop),
     /** Pings the cached connection. One that does not answer closes itself, so the next action does not wait for it. */
     test: (address: string): void => void held.get(address)?.session.ask(['PING']),
-    take: async (target: SessionTarget) => {
+    take: async (settings: DriverSettings, target: SessionTarget) => {
       const key = target.address;
       const entry = held.get(key);
       const identity = [
@@ -223,20 +224,13 @@ function createSessionHolder(settings: DriverSettings, timers: TimerPort) {
   };
 }
 
-function settingsFrom(options: RedisDriverOptions): DriverSettings & { readonly owner: Credentials } {
-  const { admin, applicationPassword } = options;
-  const application =
-    applicationPassword === null ? null : { username: 'default', password: applicationPassword };
-  return {
-    steeringSecret: options.steeringSecret,
-    tls: options.tls,
-    trustAddresses: options.trustAddresses ?? false,
-    owner: admin ?? application,
-    adminUsername: admin?.username ?? null,
-    applicationPassword,
-    blackhole: options.blackhole ?? DEFAULTS.blackhole,
-  };
-}
+export const settingsFrom = (options: RedisDriverOptions): DriverSettings => ({
+  steeringSecret: options.steeringSecret,
+  tls: options.tls,
+  trustAddresses: options.trustAddresses ?? false,
+  ...loginsOf(options.admin, options.applicationPassword),
+  blackhole: options.blackhole ?? DEFAULTS.blackhole,
+});
 
 /**
  * The server that a request targets, with its account settings. A request without `accounts` does not say until
@@ -258,6 +252,8 @@ function serverOf({ target: { accounts, ...server }, action }: ControlRequest, w
     users: accounts?.users,
     usersIn: accounts?.usersIn,
     marksRoom: accounts?.marksRoom,
+    access: accounts?.access,
+    keepsAdministrator: accounts?.keepsAdministrator,
   };
   if (accounts?.tier === undefined) return { ...known, isVisit: false };
   const tier = action.kind === 'take' ? ({ ...accounts.tier, claim: 'adoption' } as const) : accounts.tier;
@@ -310,7 +306,7 @@ export function createRedisDriver(options: RedisDriverOptions, ports: RedisDrive
   const { clock, timers } = ports;
   const access = new ServerAccess(settings, { openConnection, ...ports });
   const streams = { tails: ports.tails ?? null, readStream: ports.readStream ?? readStream };
-  const sessions = createSessionHolder(settings, timers);
+  const sessions = createSessionHolder(timers);
   let newestTerm = 0;
   let closed = false;
   const prober = new Prober(
@@ -341,11 +337,12 @@ export function createRedisDriver(options: RedisDriverOptions, ports: RedisDrive
       );
     }
     const replica: ReplicaId = request.target.replica;
-    const session = () => sessions.take(target);
+    const ofGroup = settingsFor(settings, request.target);
+    const session = () => sessions.take(ofGroup, target);
     const startedMs = clock.now().monotonicMs;
     const { group } = request.target;
     const { action } = request;
-    const context = { settings, target, group, replica, timers, session, ...streams };
+    const context = { settings: ofGroup, target, group, replica, timers, session, ...streams };
     const outcome = await (target.isVisit ? performAsVisitor : performWithIdentity)(context, action, prober);
     const tookMs = clock.now().monotonicMs - startedMs;
     logOutcome(ports.logger, request, outcome, tookMs);
@@ -370,7 +367,7 @@ export function createRedisDriver(options: RedisDriverOptions, ports: RedisDrive
     onObservation: (handler) => prober.onObservation((observation) => handler(access.observed(observation))),
     probeFresh: async (target, timeoutMs) =>
       target.readsGrant
-        ? probeGrant(settings, access.openNew, target, timeoutMs)
+        ? probeGrant(settingsFor(settings, target), access.openNew, target, timeoutMs)
         : access.observed(await prober.probeFresh(target, timeoutMs)),
     control: async (request): Promise<ControlResult> => {
       newestTerm = Math.max(newestTerm, request.term);

@@ -191,7 +191,7 @@ function allOf<Value>(records: readonly Fields[], read: (fields: Fields) => Valu
 
 const NO_SUCH_MASTER = /No such master with that name/;
 
-function refusalOf(sentinel: string, master: string | null, failure: CallFailure) {
+export function sentinelRefusal(sentinel: string, master: string | null, failure: CallFailure) {
   const { kind, detail } = failure;
   if (kind !== 'answeredError')
     return refused('brokerUnreachable', `Sentinel ${sentinel} does not answer: ${withDot(detail)}`);
@@ -234,7 +234,7 @@ export function createSentinelClient(
     const [name, master = null] = command;
     const words = ['SENTINEL', name, ...(master === null ? [] : [master])];
     const answer = await connection.call(words, REDIS_LIMITS.controlCommandTimeoutMs);
-    if (!answer.ok) return refusalOf(sentinel, master, answer);
+    if (!answer.ok) return sentinelRefusal(sentinel, master, answer);
     const parsed = schema.safeParse(answer.value);
     return parsed.success ? accepted(parsed.data) : unreadable(sentinel, `SENTINEL ${name}`);
   };
@@ -245,7 +245,7 @@ export function createSentinelClient(
   ): Promise<Result<Value>> => {
     const timeoutMs = REDIS_LIMITS.controlConnectTimeoutMs;
     const opened = await open({ address: sentinel, tls: options.tls, timeoutMs, credentials: options.login });
-    if (!opened.ok) return refusalOf(sentinel, null, opened);
+    if (!opened.ok) return sentinelRefusal(sentinel, null, opened);
     try {
       return await work(opened.value);
     } finally {

@@ -3,6 +3,7 @@
  * no new connections. So every node keeps a spare ("standing") connection open to each server, in addition to the
  * one for its probes, and reports the obstacles that keep it from connecting.
  */
+
 import type { ConnectionOptions } from 'node:tls';
 import type { WatchTarget } from '../core/context/effects.ts';
 import { isLockedOut, type Observation, type Obstacle, replicaKey } from '../core/detection/evidence.ts';
@@ -12,6 +13,7 @@ import { OWN_ACCOUNTS } from '../core/state/groups/accounts.ts';
 import { derivePassword, PROBE_USER } from './access-rules.ts';
 import type { Connection, OpenConnection } from './connections.ts';
 import { blockedBy, isTurnedAway } from './dial-failures.ts';
+import { tlsOf } from './group-access.ts';
 import { REDIS_LIMITS } from './limits.ts';
 import { type CallFailure, taken } from './outcome.ts';
 import { type Login, StandingConnection } from './standing-connection.ts';
@@ -96,7 +98,8 @@ export class ServerAccess {
     const opened = await this.#ports.openConnection(settings);
     const server = this.#byAddress.get(settings.address);
     // A bare TCP connection says nothing about certificates.
-    if (server === undefined || settings.tls !== this.#settings.tls) return opened;
+    if (server === undefined || (settings.tls === null && tlsOf(this.#settings, server.target) !== null))
+      return opened;
     const [before, atMs] = [server.failed, this.#nowMs()];
     const isReset = !opened.ok && opened.kind === 'connectionRefused' && isTurnedAway(opened.detail);
     if (isReset && before?.obstacle?.cause === 'certificate' && atMs - before.atMs < REASON_HOLDS_MS)
@@ -198,7 +201,7 @@ export class ServerAccess {
     const settings = {
       address: server.target.address,
       credentials: this.#probeLogin(server),
-      tls: this.#settings.tls,
+      tls: tlsOf(this.#settings, server.target),
       timeoutMs: REDIS_LIMITS.controlConnectTimeoutMs,
     };
     const hadFailed = server.failed !== null;

@@ -228,6 +228,16 @@ function masterCell({ began, ended, kind }: ReportGroup): Cell {
   return ended === null ? cell(`${from} -> none`, 'bad') : cell(`${from} -> ${placeText(ended, kind)}`);
 }
 
+function fixedWaitNotes(groups: readonly ReportGroup[]): string[] {
+  const counts = new Set(groups.flatMap(({ stalledWaitCount }) => stalledWaitCount ?? []));
+  return [...counts].map((count) => {
+    const names = groups.filter(({ stalledWaitCount }) => stalledWaitCount === count).map(groupName);
+    const named =
+      names.length === groups.length && names.length > 1 ? 'any of these groups' : names.join(', ');
+    return `The gaps leave out clients that send a fixed WAIT ${count} to ${named}. Too few slaves acknowledge for them from an evacuation until its return, the whole hold included.`;
+  });
+}
+
 function groupsTable({ groups, idcs, leftOff }: DrillReport): ReportTable {
   const gapCells = groups.map((group) => group.gaps.map((gap) => gapCell(group, gap)));
   const has = (isIt: (text: string) => boolean): boolean => gapCells.flat().some(({ text }) => isIt(text));
@@ -236,6 +246,7 @@ function groupsTable({ groups, idcs, leftOff }: DrillReport): ReportTable {
     has((text) => text.includes('(t)')) &&
       '(t) No producer of the SDK measured it. This is the stall that the tier saw; clients need additional time to reach the new master.',
     has((text) => text.includes('(!)')) && '(!) More than twice the prediction.',
+    ...fixedWaitNotes(groups),
     has((text) => text === '') && 'A dash means that nothing was measured.',
     leftOff > 0 &&
       `${counted(leftOff, 'more group')} ${leftOff === 1 ? 'is' : 'are'} not kept in this report. The figures at the top count all.`,

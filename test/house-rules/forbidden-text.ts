@@ -63,6 +63,8 @@ const KNOWN_HOSTS = [
   /^[a-z0-9-]+$/,
   /(?:^|\.)example(?:\.(?:com|org|net))?$/,
   /\.(?:test|invalid)$/,
+  // The pods of the Kubernetes manifests.
+  /\.pollux\.svc$/,
   /^(?:www\.)?(?:github\.com|apache\.org|w3\.org|redis\.io|raft\.github\.io|json-schema\.org|spec\.openapis\.org|standardwebhooks\.com)$/,
 ];
 

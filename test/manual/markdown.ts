@@ -6,7 +6,7 @@ import { repositoryRoot } from '../support/repository.ts';
 /** `lead` is the paragraph just before the block. */
 export type CodeBlock = { readonly language: string; readonly code: string; readonly lead: string };
 
-const FENCED = /^ *```(\w*)\n(.*?)^ *```$/gms;
+const FENCED = /^ *```([\w ]*)\n(.*?)^ *```$/gms;
 
 export const readText = (file: string): string => readFileSync(join(repositoryRoot, file), 'utf8');
 

@@ -4,29 +4,21 @@
  * start page is run.
  * `--all` has only the tarball, because the installation from git installs all tools and builds from nothing.
  */
+
 import assert from 'node:assert/strict';
-import { type ChildProcess, execFile, spawn } from 'node:child_process';
+import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import {
-  cpSync,
-  existsSync,
-  mkdirSync,
-  mkdtempSync,
-  readFileSync,
-  rmSync,
-  symlinkSync,
-  writeFileSync,
-} from 'node:fs';
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { dirname, join } from 'node:path';
+import { join } from 'node:path';
 import { after, before, describe, it } from 'node:test';
-import { promisify } from 'node:util';
 import { codeBlocksOf, readText } from '../manual/markdown.ts';
 import { examples } from '../sdk/examples.ts';
 import { type Ground, prepareGround, taken } from '../support/ground.ts';
 import { LOOPBACK } from '../support/machine.ts';
 import { repositoryRoot } from '../support/repository.ts';
 import { firstInAll } from '../support/run-length.ts';
+import { copyCheckout, pack, run } from '../support/tarball.ts';
 
 const directory = mkdtempSync(join(tmpdir(), 'pollux-package-'));
 const checkout = join(directory, 'checkout');
@@ -34,7 +26,7 @@ const checkout = join(directory, 'checkout');
 /** `node` is a version of the npm package `node`, which `npx` and a program's first line then find first. */
 const TARBALL = {
   folder: join(directory, 'from-tarball'),
-  source: pack,
+  source: () => pack(checkout, directory),
   node: '22',
   modules: ['--module', 'nodenext', '--moduleResolution', 'nodenext'],
 };
@@ -52,52 +44,14 @@ const EXAMPLE_URL = 'http://127.0.0.1:7400';
 const started = new Set<ChildProcess>();
 let ground: Ground | null = null;
 
-const execute = promisify(execFile);
-const run = async (folder: string, command: string, ...line: readonly string[]): Promise<string> =>
-  (await execute(command, line, { cwd: folder, maxBuffer: 1e8 })).stdout;
-
-/** What git would clone if everything were committed: the test writes nothing into the real checkout. */
-async function copyCheckout(): Promise<void> {
-  const listed = await run(
-    repositoryRoot,
-    'git',
-    'ls-files',
-    '-z',
-    '--cached',
-    '--others',
-    '--exclude-standard',
-  );
-  for (const file of listed.split('\0')) {
-    if (file === '' || !existsSync(join(repositoryRoot, file))) continue;
-    mkdirSync(dirname(join(checkout, file)), { recursive: true });
-    cpSync(join(repositoryRoot, file), join(checkout, file));
-  }
-  const git = (...line: readonly string[]): Promise<string> =>
-    run(checkout, 'git', '-c', 'user.name=test', '-c', 'user.email=test@localhost', ...line);
-  await git('init', '-q');
-  await git('add', '--all');
-  await git('commit', '-q', '-m', 'as it is');
-}
-
 async function install(folder: string, version: string, source: string): Promise<void> {
   mkdirSync(folder);
   writeFileSync(join(folder, 'package.json'), '{ "private": true, "type": "module" }');
   await run(folder, 'npm', 'install', '--prefer-offline', '--loglevel=error', `node@${version}`, source);
 }
 
-async function pack(): Promise<string> {
-  symlinkSync(join(repositoryRoot, 'node_modules'), join(checkout, 'node_modules'));
-  // As in a checkout that was built before; the installation from git builds from nothing.
-  for (const built of ['dist/src', 'dist/.src.tsbuildinfo']) {
-    cpSync(join(repositoryRoot, built), join(checkout, built), { recursive: true });
-  }
-  await run(checkout, 'npm', 'pack', '--loglevel=error', '--pack-destination', directory);
-  const { version } = JSON.parse(readFileSync(join(checkout, 'package.json'), 'utf8')) as { version: string };
-  return join(directory, `pollux-${version}.tgz`);
-}
-
 before(async () => {
-  await copyCheckout();
+  await copyCheckout(checkout);
   await Promise.all(
     installations.map(async ({ folder, node, source }) => install(folder, node, await source())),
   );

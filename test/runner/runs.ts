@@ -83,9 +83,11 @@ const LONG = {
     'clean-stop',
     'clock-jumps',
     'console-actions',
+    'containers',
     'declared-groups',
     'evacuation',
     'first-start',
+    'fleet',
     'http-brokers',
     'identity',
     'links',
@@ -108,6 +110,7 @@ const LONG = {
     'server-versions',
     'start-paths',
     'stop-automatic',
+    'three-hosts',
     'tier-secrets',
     'unfit-servers',
     'watch-only',
@@ -168,6 +171,7 @@ const NOT_ABOUT_SERVERS = real(
   'sdk-examples',
   'stale-subscribers',
   'stop-automatic',
+  'three-hosts',
 );
 
 /** Every file that is named above. */

@@ -17,7 +17,8 @@ import { must } from '../../core/primitives/assert.ts';
 import { commandFor, commandLine } from '../../core/primitives/command-line.ts';
 import { counted } from '../../core/primitives/figure-text.ts';
 import type { AdminFailure } from '../../sdk/admin-client.ts';
-import { settingsIn, withSettings } from '../group-settings.ts';
+import { type AccessOptions, accessField, readAccess, withAccessOptions } from '../access-options.ts';
+import { settingsIn, USE_QUESTION, withSettings } from '../group-settings.ts';
 import { collect, type Pair, readCount, readPair, readReplica } from '../option-values.ts';
 import { done, EXIT, failureOutcome, type Outcome } from '../outcome.ts';
 import type { CommandLine, Invocation, Register } from '../register.ts';
@@ -32,6 +33,7 @@ export type PlannedGroup = {
   readonly onShortage: string;
   /** The master's `min-replicas-max-lag` in seconds, 0 for off, or undefined if the nodes choose the value. */
   readonly timeFenceSeconds?: number | undefined;
+  readonly isUseOpen?: true | undefined;
 };
 
 /** What was found on each server, what would change there, and which failures the group survives. */
@@ -46,7 +48,7 @@ export function planText(paint: Paint, group: PlannedGroup, plan: GroupPlanAnswe
     `${head}\n`,
     section(paint, 'SERVERS', serverTable(paint, plan)),
     section(paint, 'WOULD CHANGE', changeLines(plan)),
-    section(paint, 'PROBLEMS', problemLines(paint, plan)),
+    section(paint, 'PROBLEMS', findingLines(paint.bad('!'), problemsOf(plan))),
     section(paint, 'WARNINGS', findingLines(paint.warning('!'), plan.warnings ?? [])),
     section(
       paint,
@@ -54,14 +56,17 @@ export function planText(paint: Paint, group: PlannedGroup, plan: GroupPlanAnswe
       survivalTable(paint, plan),
     ),
     section(paint, 'WITHOUT A MAJORITY OF THE NODES', lineList(withoutMajorityLines(group, plan))),
+    section(paint, 'QUEUE OR CACHE', group.isUseOpen && group.kind === 'redis' ? lineList(USE_QUESTION) : ''),
   ].join('');
 }
 
 /**
- * Explains what the group does if the nodes lose their majority. The plan warns of it in advance, because without a
- * majority nobody can turn off the time fence (`min-replicas-to-write`).
+ * Explains what the group does if the nodes lose their majority, when only an operator can lift its time fence.
  */
-function withoutMajorityLines({ kind, timeFenceSeconds }: PlannedGroup, plan: GroupPlanAnswer): string[] {
+export function withoutMajorityLines(
+  { kind, timeFenceSeconds }: Pick<PlannedGroup, 'kind' | 'timeFenceSeconds'>,
+  plan: GroupPlanAnswer,
+): string[] {
   const slaves = plan.servers.length - 1;
   const needed = Math.min(plan.waitCount, slaves);
   if (needed <= 0) return ['Nothing fails over. The master needs no slave, and goes on taking writes.'];
@@ -82,7 +87,7 @@ function withoutMajorityLines({ kind, timeFenceSeconds }: PlannedGroup, plan: Gr
   return [
     ...waits,
     `${fence}, the master then refuses all writes (NOREPLICAS), also of clients that do not wait.`,
-    '--time-fence off keeps those writing, at the risk of losing their writes. It cannot be set without a majority.',
+    "--time-fence off keeps those writing, at the risk of losing their writes. During the outage, 'pollux group lift-fence' does that.",
   ];
 }
 
@@ -109,7 +114,18 @@ export function serverTable(paint: Paint, plan: GroupPlanAnswer): string {
     ],
     plan.servers.map(({ replica, site, address, inspection, error }) =>
       inspection === null
-        ? [replica, site, address, paint.bad(error ?? 'did not answer'), '', '', '', '', '', '']
+        ? [
+            replica,
+            site,
+            address,
+            paint.bad(error === null ? 'did not answer' : 'unknown'),
+            '',
+            '',
+            '',
+            '',
+            '',
+            '',
+          ]
         : [
             replica,
             site,
@@ -137,13 +153,13 @@ export function changeLines(plan: GroupPlanAnswer): string {
     .join('\n');
 }
 
-/** Lists the problems of the whole group and those of its servers, without duplicates. */
-function problemLines(paint: Paint, plan: GroupPlanAnswer): string {
-  const ofServers = plan.servers.flatMap(({ replica, inspection }) =>
+/** The problems of the whole group and those of its servers. */
+export const problemsOf = (plan: GroupPlanAnswer): GroupPlanAnswer['problems'] => [
+  ...plan.problems,
+  ...plan.servers.flatMap(({ replica, inspection }) =>
     (inspection?.problems ?? []).map((problem) => ({ replica, ...problem })),
-  );
-  return findingLines(paint.bad('!'), [...plan.problems, ...ofServers]);
-}
+  ),
+];
 
 export function findingLines(mark: string, findings: GroupPlanAnswer['problems']): string {
   const lines = findings.map(
@@ -161,6 +177,8 @@ export function survivalTable(paint: Paint, plan: GroupPlanAnswer): string {
     loss: paint.bad('LOSS'),
   } as const;
   if (plan.survives.length === 0) return '';
+  if (plan.servers.some(({ error }) => error !== null))
+    return 'not known, because a server could not be inspected';
   return table(
     paint,
     ['LOST', 'OUTCOME', 'WHY'],
@@ -169,7 +187,9 @@ export function survivalTable(paint: Paint, plan: GroupPlanAnswer): string {
 }
 
 /** The options that `group add` and `group adopt` share, apart from the settings of `group-settings.ts`. */
-export type GroupTerms = {
+export type GroupTerms = AccessOptions & {
+  /** Neither `--use` nor any of the settings that it stands for was given. */
+  readonly isUseOpen?: true;
   readonly owner?: string;
   readonly label?: readonly Pair[];
   readonly watchOnly?: boolean;
@@ -190,7 +210,7 @@ export const alignField = ({ alignSettings }: Pick<GroupTerms, 'alignSettings'>)
   alignSettings ? { alignSettings } : {};
 
 export const withGroupTerms = (command: Command, use: 'declaration' | 'change' = 'declaration'): Command =>
-  withSettings(command, use)
+  withAccessOptions(withSettings(command, use))
     .addOption(alignOption())
     .option('--owner <text>', 'the responsible team or person')
     .option('--label <name=value>', 'a label of your choice, repeatable', collect(readPair));
@@ -298,9 +318,10 @@ async function addGroup(
 ): Promise<Outcome> {
   const { client, cluster, progress } = invocation;
   const name = must(positionals[0], 'commander requires the group');
+  const body = { ...declarationOf(name, options), ...accessField(await readAccess(options)) };
   const answer = await progress.during(
     'looking at the servers',
-    client.call('groupAdd', { query: { cluster }, body: declarationOf(name, options) }),
+    client.call('groupAdd', { query: { cluster }, body }),
   );
   if (!answer.ok) return failureOutcome(answer.failure);
   return addedOutcome(invocation, { name, ...options }, { ...options, ...settingsIn(options) }, answer.value);

@@ -6,16 +6,19 @@
 
 import { Command, InvalidArgumentError } from 'commander';
 import type { AdoptionAnswer, AdoptionPlanAnswer, AdoptionRequest } from '../../contract/adoption.ts';
+import type { AccessRequest } from '../../contract/group-access.ts';
 import { splitAddress } from '../../core/primitives/address.ts';
 import { commandFor, commandLine } from '../../core/primitives/command-line.ts';
 import { counted } from '../../core/primitives/figure-text.ts';
 import type { AdminFailure } from '../../sdk/admin-client.ts';
-import { settingsIn } from '../group-settings.ts';
+import { accessField, readAccess, readSentinelLogins } from '../access-options.ts';
+import { settingsIn, USE_QUESTION } from '../group-settings.ts';
 import { collect, type Pair, readCount, readPlace } from '../option-values.ts';
 import { done, EXIT, failed, failureOutcome, type Outcome } from '../outcome.ts';
 import type { CommandLine, Invocation, Register } from '../register.ts';
 import { facts, oneLine, type Paint, section, table } from '../terminal.ts';
 import { yesNo } from '../words.ts';
+import { adoptionSummary } from './adoption-summary.ts';
 import {
   type GroupTerms,
   groupTermsOf,
@@ -57,7 +60,7 @@ function adoptionPlanText(
     servers,
     section(paint, 'PLACED', placeTable(paint, adoption)),
     section(paint, 'SENTINELS', sentinelTable(paint, adoption)),
-    section(paint, 'WHAT THE SENTINELS WERE TOLD', settingTable(paint, master, adoption)),
+    section(paint, "THE SENTINELS' SETTINGS", settingTable(paint, master, adoption)),
     section(paint, 'TO PUT IT BACK', undoLines(adoption).join('\n')),
     section(paint, 'FOUND AT THE SENTINELS', findingLines(paint, adoption)),
   ].join('');
@@ -141,14 +144,22 @@ const findingLines = (paint: Paint, { findings }: AdoptionAnswer): string =>
     })
     .join('\n');
 
-type Options = GroupTerms &
+type GivenOptions = GroupTerms &
   Waiting & {
     readonly sentinel: string;
     readonly master?: readonly string[];
     readonly as?: readonly Pair[];
     readonly site?: readonly Pair[];
+    readonly loginsFrom?: string;
     readonly plan?: boolean;
+    readonly details?: boolean;
   };
+
+/** The options, with the content of the files that they name. */
+type Options = GivenOptions & { readonly accessOf: (master: string | null) => AccessRequest };
+
+/** A plan for more masters than this shows each master's details only with `--details`. */
+const DETAILED_PLANS = 3;
 
 /** Parses `MASTER=GROUP`. It splits at the last `=`, because only the master's name may contain one. */
 function readGroupName(text: string): Pair {
@@ -160,7 +171,7 @@ function readGroupName(text: string): Pair {
 }
 
 export const groupAdopt = (register: Register): Command =>
-  register<Options>(
+  register<GivenOptions>(
     withGroupTerms(
       new Command('adopt')
         .description('take over masters from Redis Sentinel without restarting any server; try --plan first')
@@ -185,6 +196,11 @@ export const groupAdopt = (register: Register): Command =>
         ),
       'change',
     )
+      .option(
+        '--logins-from <file>',
+        "take each master's login from the auth-pass and auth-user lines of a Sentinel's configuration file",
+      )
+      .option('--details', `show the whole plan of each master, even for more than ${DETAILED_PLANS}`)
       .option('--watch-only', 'only monitor the masters; the Sentinels stay in control and are not changed')
       .option(
         '--plan',
@@ -210,6 +226,7 @@ const requestOf = (
   name,
   sites: Object.fromEntries(options.site ?? []),
   ...groupTermsOf(options),
+  ...accessField(options.accessOf(master)),
   owner: options.owner,
   plan,
 });
@@ -219,7 +236,18 @@ const isAboutName = (failure: AdminFailure): boolean =>
   failure.refusal.field === 'master' &&
   ['invalidRequest', 'upgradeUnfinished', 'duplicateName'].includes(failure.refusal.code);
 
-async function adoptMasters(invocation: Invocation, { options }: CommandLine<Options>): Promise<Outcome> {
+async function withFilesRead(given: GivenOptions): Promise<Options> {
+  const access = await readAccess(given);
+  const logins = given.loginsFrom === undefined ? null : await readSentinelLogins(given.loginsFrom);
+  const accessOf = (master: string | null): AccessRequest =>
+    master === null
+      ? { ...(access.tls !== undefined && { tls: access.tls }) }
+      : { ...access, ...logins?.get(master) };
+  return { ...given, accessOf };
+}
+
+async function adoptMasters(invocation: Invocation, line: CommandLine<GivenOptions>): Promise<Outcome> {
+  const options = await withFilesRead(line.options);
   const masters = await mastersOf(invocation, options);
   if ('exit' in masters) return masters;
   const names = new Map(options.as);
@@ -252,6 +280,28 @@ async function adoptMasters(invocation: Invocation, { options }: CommandLine<Opt
   return { exit: EXIT.refused, json, text, ...(plans.length > 0 && { shown: outcome.text }) };
 }
 
+function plansText(
+  invocation: Invocation,
+  options: Options,
+  planned: readonly Planned[],
+  first: readonly string[],
+): string {
+  const { paint } = invocation;
+  const asks = options.isUseOpen && !options.watchOnly;
+  const notes =
+    section(paint, 'QUEUE OR CACHE', asks ? USE_QUESTION.join('\n') : '') +
+    section(paint, 'BEFORE THE TAKEOVER', first.join('\n'));
+  const details = (): string => planned.map((one) => adoptionPlanText(invocation, one, options)).join('\n');
+  if (planned.length === 1) return details() + notes;
+  const summary = adoptionSummary(
+    paint,
+    planned.map(({ answer }) => answer),
+    settingsIn(options).timeFenceSeconds,
+  );
+  const isDetailed = options.details === true || planned.length <= DETAILED_PLANS;
+  return `${summary}${notes}\n${isDetailed ? details() : '--details shows what changes on each server and Sentinel; --master NAME shows it for one master.'}`;
+}
+
 /** Shows the plans, or carries them out if none has a problem and `--plan` was not given. */
 async function followPlans(
   invocation: Invocation,
@@ -273,9 +323,7 @@ async function followPlans(
     if (!isUsed) invocation.progress.note(`--site ${place}: none of these servers has that address`);
   }
   const first = options.watchOnly ? [] : BOTH_LISTS;
-  const shown =
-    planned.map((one) => adoptionPlanText(invocation, one, options)).join('\n') +
-    section(invocation.paint, 'BEFORE THE TAKEOVER', first.join('\n'));
+  const shown = plansText(invocation, options, planned, first);
   const unfit = plans.filter(({ fit }) => !fit).map(({ adoption }) => adoption.group);
   if (unfit.length > 0) {
     const text = `pollux: ${unfit.join(', ')} cannot be taken over like this; nothing was changed. Repair what was found, then plan again`;
@@ -298,10 +346,10 @@ const ask = ({ client, cluster, progress }: Invocation, body: AdoptionRequest) =
 
 async function mastersOf(
   { client, progress }: Invocation,
-  { master, sentinel }: Options,
+  { master, sentinel, accessOf }: Options,
 ): Promise<readonly string[] | Outcome> {
   if (master !== undefined) return [...new Set(master)];
-  const asked = client.call('sentinelMasters', { body: { sentinel } });
+  const asked = client.call('sentinelMasters', { body: { sentinel, ...accessField(accessOf(null)) } });
   const answer = await progress.during('asking the Sentinel', asked);
   if (!answer.ok) return failureOutcome(answer.failure);
   const { masters, leftOff } = answer.value;

@@ -9,6 +9,7 @@ import type { AlignmentPlanAnswer, AlignRequest } from '../../contract/alignment
 import type { GroupReplica } from '../../contract/groups.ts';
 import { must } from '../../core/primitives/assert.ts';
 import { commandFor, commandLine } from '../../core/primitives/command-line.ts';
+import { forGroups, SCOPES } from '../group-selection.ts';
 import { collect, type Pair, readCount, readPair } from '../option-values.ts';
 import { done, EXIT, failureOutcome, type Outcome } from '../outcome.ts';
 import type { CommandLine, Invocation, Register } from '../register.ts';
@@ -24,7 +25,7 @@ type Options = {
 };
 
 export const groupAlign = (register: Register): Command =>
-  register<Options>(
+  forGroups(register, SCOPES.managedRedis)<Options>(
     new Command('align')
       .description(
         "copy the master's Redis settings to the slaves, or change a setting on all servers; try --plan first",

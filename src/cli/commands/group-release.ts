@@ -5,11 +5,13 @@
 
 import { setTimeout as pause } from 'node:timers/promises';
 import { Command, Option } from 'commander';
+import type { AnswerOf } from '../../contract/endpoints.ts';
 import type { GroupDetail } from '../../contract/groups.ts';
 import type { ReleaseAnswer } from '../../contract/releases.ts';
 import { splitAddress } from '../../core/primitives/address.ts';
 import { must } from '../../core/primitives/assert.ts';
-import { done, failureOutcome, type Outcome } from '../outcome.ts';
+import { forGroups, SCOPES } from '../group-selection.ts';
+import { done, EXIT, failureOutcome, type Outcome } from '../outcome.ts';
 import type { Invocation, Register } from '../register.ts';
 import { lineList } from '../terminal.ts';
 import { putBackLines } from './group-adopt.ts';
@@ -117,14 +119,19 @@ async function followRelease(invocation: Invocation, target: Target): Promise<Re
 
 const hasManagedServers = ({ kind, watchOnly }: GroupDetail): boolean => kind === 'redis' && !watchOnly;
 
-async function showPlan(invocation: Invocation, target: Target, group: GroupDetail): Promise<Outcome> {
+async function showPlan(
+  invocation: Invocation,
+  target: Target,
+  group: GroupDetail,
+  printsCommands: boolean,
+): Promise<Outcome> {
   const release = hasManagedServers(group) ? await readRelease(invocation, target) : null;
   const lines = [
     `release of ${nameOf(target)} would change`,
     ...(release === null ? outlineOf(group) : plannedLines(release)),
     ...(isBetweenMasters(group) ? [`  not now: ${BETWEEN_MASTERS}`] : []),
     ...(hasManagedServers(group) ? [SENTINELS_FIRST] : []),
-    ...monitorLines(group).map((line, at) => (at === 0 ? `then ${line}` : line)),
+    ...(printsCommands ? monitorLines(group) : []).map((line, at) => (at === 0 ? `then ${line}` : line)),
   ];
   return done({ ...group, ...(release === null ? {} : { release }) }, lineList(lines));
 }
@@ -133,7 +140,12 @@ async function showPlan(invocation: Invocation, target: Target, group: GroupDeta
  * Releases the group and waits for its servers. `group` is null if an earlier release removed the group but did not
  * reach all of its servers; those are then retried.
  */
-async function giveBack(invocation: Invocation, target: Target, group: GroupDetail | null): Promise<Outcome> {
+async function giveBack(
+  invocation: Invocation,
+  target: Target,
+  group: GroupDetail | null,
+  printsCommands: boolean,
+): Promise<Outcome> {
   const { client, progress } = invocation;
   const asked = client.call(group === null ? 'releaseRetry' : 'groupRemove', target);
   const answer = await progress.during(`releasing ${target.parameters.group}`, asked);
@@ -151,7 +163,10 @@ async function giveBack(invocation: Invocation, target: Target, group: GroupDeta
       ? await progress.during('giving its servers back', followRelease(invocation, target))
       : null;
   if (release !== null)
-    return done({ ...answer.value, release }, lineList([...resultLines(target, release), ...monitor]));
+    return done(
+      { ...answer.value, release },
+      lineList([...resultLines(target, release), ...(printsCommands ? monitor : [])]),
+    );
   const outlook = group === null ? "'pollux status' names the servers that are left" : outlookOf(group);
   return done(answer.value, lineList([`group ${nameOf(target)} is released: ${outlook}`, ...monitor]));
 }
@@ -162,8 +177,76 @@ async function forgetServers({ client }: Invocation, target: Target): Promise<Ou
   return done(answer.value, `the servers that the release of ${nameOf(target)} has left are forgotten`);
 }
 
+async function planOrRelease(
+  invocation: Invocation,
+  target: Target,
+  plan: boolean,
+  printsCommands: boolean,
+): Promise<Outcome> {
+  const shown = await invocation.client.call('groupGet', target);
+  if (shown.ok)
+    return plan
+      ? showPlan(invocation, target, shown.value, printsCommands)
+      : giveBack(invocation, target, shown.value, printsCommands);
+  const { failure } = shown;
+  const isRemoved = failure.kind === 'refused' && failure.refusal.code === 'unknownGroup';
+  const begun = isRemoved ? await readRelease(invocation, target) : null;
+  if (begun === null) return failureOutcome(failure);
+  if (begun.servers.every((server) => server.done))
+    return done({ release: begun }, lineList(resultLines(target, begun)));
+  if (!plan) return giveBack(invocation, target, null, printsCommands);
+  return done(
+    { release: begun },
+    lineList([`release of ${nameOf(target)} would still change`, ...plannedLines(begun)]),
+  );
+}
+
+/** Checks the Sentinels, releases the group, and makes them monitor it. It continues a release that was interrupted. */
+async function releaseToSentinels(invocation: Invocation, target: Target, plan: boolean): Promise<Outcome> {
+  const { client, progress } = invocation;
+  const ask = (body: { readonly plan: boolean }) =>
+    progress.during('asking the Sentinels', client.call('releaseToSentinels', { ...target, body }));
+  const problemsIn = ({ sentinels }: AnswerOf<'releaseToSentinels'>): string[] =>
+    sentinels.flatMap(({ address, problem }) => (problem === null ? [] : `  ${address}: ${problem}`));
+  const checked = await ask({ plan: true });
+  if (!checked.ok) return failureOutcome(checked.failure);
+  if (problemsIn(checked.value).length > 0) {
+    const text = lineList([
+      `pollux: nothing was changed, because Sentinels cannot take ${nameOf(target)} back`,
+      ...problemsIn(checked.value),
+    ]);
+    return { exit: EXIT.refused, json: checked.value, text };
+  }
+  const released = await planOrRelease(invocation, target, plan, false);
+  if (released.exit !== EXIT.done) return released;
+  const addresses = checked.value.sentinels.map(({ address }) => address).join(', ');
+  if (plan)
+    return done(
+      Object.assign({}, released.json, checked.value),
+      `${released.text}\nthen these Sentinels monitor it again: ${addresses}`,
+    );
+  const told = await ask({ plan: false });
+  const json = Object.assign({}, released.json, told.ok && told.value);
+  const problems = told.ok ? lineList(problemsIn(told.value)) : failureOutcome(told.failure).text;
+  if (!told.ok || problems !== '') {
+    const text = `pollux: ${nameOf(target)} is released, but not every Sentinel monitors it\n${problems}\n  next: repeat this command within two minutes, or send SENTINEL MONITOR yourself`;
+    return { exit: EXIT.outcomeUnknown, json, shown: released.text, text };
+  }
+  const notSet = told.value.sentinels.flatMap(({ address, notSet }) =>
+    notSet.map((setting) => `  put into the file of ${address}: ${setting}`),
+  );
+  return done(
+    json,
+    `${released.text}\n${lineList([`these Sentinels monitor it again: ${addresses}`, ...notSet])}`,
+  );
+}
+
 export const groupRelease = (register: Register): Command =>
-  register<{ readonly plan?: boolean; readonly forget?: boolean }>(
+  forGroups(register, SCOPES.any)<{
+    readonly plan?: boolean;
+    readonly forget?: boolean;
+    readonly toSentinels?: boolean;
+  }>(
     new Command('release')
       .alias('remove')
       .description(
@@ -171,31 +254,24 @@ export const groupRelease = (register: Register): Command =>
       )
       .argument('<group>')
       .option('--plan', 'only show what would change on each server')
+      .option(
+        '--to-sentinels',
+        'then make the Sentinels that it came from monitor it again, with their former settings and its password',
+      )
       .addOption(
         new Option(
           '--forget',
           'after a release: stop trying to restore servers that are permanently gone',
-        ).conflicts('plan'),
+        ).conflicts(['plan', 'toSentinels']),
       ),
-    async (invocation, { positionals: [name], options: { plan, forget } }) => {
-      const { client, cluster } = invocation;
+    (invocation, { positionals: [name], options: { plan = false, forget, toSentinels } }) => {
       const target = {
-        parameters: { group: must(name, 'commander requires the group') },
-        query: { cluster },
+        parameters: { group: must(name, 'the group is named or selected') },
+        query: { cluster: invocation.cluster },
       };
       if (forget) return forgetServers(invocation, target);
-      const shown = await client.call('groupGet', target);
-      if (shown.ok) return (plan ? showPlan : giveBack)(invocation, target, shown.value);
-      const { failure } = shown;
-      const isRemoved = failure.kind === 'refused' && failure.refusal.code === 'unknownGroup';
-      const release = isRemoved ? await readRelease(invocation, target) : null;
-      if (release === null) return failureOutcome(failure);
-      if (release.servers.every((server) => server.done))
-        return done({ release }, lineList(resultLines(target, release)));
-      if (!plan) return giveBack(invocation, target, null);
-      return done(
-        { release },
-        lineList([`release of ${nameOf(target)} would still change`, ...plannedLines(release)]),
-      );
+      return toSentinels
+        ? releaseToSentinels(invocation, target, plan)
+        : planOrRelease(invocation, target, plan, true);
     },
   );

@@ -81,6 +81,7 @@ function headText(paint: Paint, group: GroupDetail): string {
     ['automatic action', automaticText(paint, group)],
     ...settingRows(further),
     ['cool-down', cooldownText(paint, group, cooldownMs)],
+    ...accessRows(group),
     ['owner', group.owner === '' ? '-' : group.owner],
     [
       'labels',
@@ -90,6 +91,14 @@ function headText(paint: Paint, group: GroupDetail): string {
     ],
     ['current', group.stale ? paint.bad('no, this may be old') : 'yes'],
   ]);
+}
+
+function accessRows({ access }: GroupDetail): [string, string][] {
+  if (access === undefined) return [];
+  return [
+    ['login', access.users.length === 0 ? "the nodes'" : `its own: ${access.users.join(', ')}`],
+    ['TLS', access.tls === null ? "as the nodes'" : yesNo(access.tls)],
+  ];
 }
 
 function cooldownText(paint: Paint, { name, cluster, cooldown }: GroupDetail, cooldownMs: number): string {

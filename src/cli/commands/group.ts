@@ -3,39 +3,46 @@
 import { Command } from 'commander';
 import { must } from '../../core/primitives/assert.ts';
 import { commandLine } from '../../core/primitives/command-line.ts';
+import { forGroups, hasLabels, labelOption, SCOPES, type Selection } from '../group-selection.ts';
 import { SETTING_FLAGS, settingRows, settingsIn, withSettings } from '../group-settings.ts';
 import { listGroups } from '../lists.ts';
 import { readCount } from '../option-values.ts';
 import { done, failed, failureOutcome } from '../outcome.ts';
 import { type Register, subcommands } from '../register.ts';
 import { groupTable } from '../words.ts';
+import { groupAccess } from './group-access.ts';
 import { addedOutcome, alignField, alignOption, groupAdd, type Waiting } from './group-add.ts';
 import { groupAdopt } from './group-adopt.ts';
 import { groupAlign } from './group-align.ts';
+import { groupLiftFence } from './group-lift-fence.ts';
 import { groupRelease } from './group-release.ts';
 import { groupShow } from './group-show.ts';
 import { groupDrain } from './queue-changes.ts';
 
 const groupList = (register: Register): Command =>
-  register(
-    new Command('list').description('list the groups of the cluster'),
-    async ({ client, cluster, paint, progress }) => {
+  register<Selection>(
+    new Command('list')
+      .description('list the groups of the cluster')
+      .addOption(labelOption('only the groups')),
+    async ({ client, cluster, paint, progress }, { options: { label } }) => {
       const answer = await progress.during('asking for the groups', listGroups(client, cluster));
       if (!answer.ok) return failureOutcome(answer.failure);
-      const { groups, stale } = answer.value;
+      const { stale } = answer.value;
+      const groups = answer.value.groups.filter((one) => hasLabels(one, label));
       if (groups.length === 0) {
-        return done(answer.value, `no groups in the cluster '${cluster}'; 'pollux group add' declares one`);
+        const why = label === undefined ? "; 'pollux group add' declares one" : ' have these labels';
+        return done({ ...answer.value, groups }, `no groups in the cluster '${cluster}'${why}`);
       }
       const note = stale
         ? `\n${paint.warning('this may be old: the node cannot confirm that it is current')}`
         : '';
-      return done(answer.value, `${groupTable(paint, groups)}${note}`);
+      return done({ ...answer.value, groups }, `${groupTable(paint, groups)}${note}`);
     },
   );
 
 /** `pollux group set`: what may be changed while a group runs. */
 const groupSet = (register: Register): Command =>
-  register(
+  forGroups(register, SCOPES.any)(
     withSettings(
       new Command('set')
         .description("change a running group's write policy or failover timing")
@@ -66,7 +73,7 @@ const groupSet = (register: Register): Command =>
 
 /** `pollux group take`: takes over a group that was only watched; with `--plan` only says what that would mean. */
 const groupTake = (register: Register): Command =>
-  register<
+  forGroups(register, SCOPES.watched)<
     Waiting & { readonly preferredMaster?: string; readonly alignSettings?: boolean; readonly plan?: boolean }
   >(
     new Command('take')
@@ -107,6 +114,8 @@ export const group = subcommands(
   groupAdopt,
   groupSet,
   groupAlign,
+  groupAccess,
+  groupLiftFence,
   groupTake,
   groupDrain,
   groupRelease,

@@ -48,14 +48,12 @@ const moveText = ({ from, to, outcome }: HistoryRecordAnswer): string => {
   return outcome === 'superseded' ? `${from ?? 'none'} -> nobody` : `${from ?? 'none'}, not moved`;
 };
 
-const bytesText = (bytes: string | null): string => (bytes === null ? 'not known' : `${bytes} bytes`);
-
 const lossText = ({ predictedBytes, measuredBytes }: HistoryRecordAnswer['loss']): string => {
   const measured =
     measuredBytes === null
       ? 'not measured'
       : `at most ${measuredBytes} bytes by the old master's unreplicated writes`;
-  return `${bytesText(predictedBytes)} predicted, ${measured}`;
+  return `${predictedBytes === null ? 'not' : `${predictedBytes} bytes`} predicted, ${measured}`;
 };
 
 function paintedOutcome(paint: Paint, outcome: HistoryRecordAnswer['outcome']): string {

@@ -10,6 +10,7 @@ import type { HistoryRecordAnswer } from '../../contract/history.ts';
 import { must } from '../../core/primitives/assert.ts';
 import { commandLine } from '../../core/primitives/command-line.ts';
 import type { AdminFailure } from '../../sdk/admin-client.ts';
+import { forGroups, SCOPES } from '../group-selection.ts';
 import { readCount } from '../option-values.ts';
 import { done, EXIT, failureOutcome, neverShown, type Outcome } from '../outcome.ts';
 import type { Complete, Invocation } from '../register.ts';
@@ -138,7 +139,7 @@ function planOutcome(invocation: Invocation, group: string, plan: FailoverPlanAn
 
 /** `pollux group failover`: moves a master by force; without `--unsafe` only where no acknowledged write can be lost. */
 export const failover: Complete = (command, register) =>
-  register<FailoverOptions>(
+  forGroups(register, SCOPES.managed)<FailoverOptions>(
     command
       .argument('<group>')
       .option(
@@ -207,7 +208,7 @@ async function followToTheFence(
 
 /** `pollux group switchover`: moves a master as planned, without loss. */
 export const switchover: Complete = (command, register) =>
-  register<Following & { readonly to?: string; readonly plan?: boolean }>(
+  forGroups(register, SCOPES.managed)<Following & { readonly to?: string; readonly plan?: boolean }>(
     command
       .argument('<group>')
       .option('--to <replica>', 'the slave that becomes the master (default: pollux chooses)')
@@ -263,7 +264,7 @@ function movePlanText(group: string, { from, to, lagBytes, steps, waitsFor }: Mo
  * next one.
  */
 export const acknowledge: Complete = (command, register) =>
-  register<{ readonly note?: string }>(
+  forGroups(register, SCOPES.managed)<{ readonly note?: string }>(
     command
       .argument('<group>')
       .option('--note <text>', 'what you found out about the failover; kept in the history'),

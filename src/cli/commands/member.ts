@@ -1,11 +1,15 @@
 /** `pollux member`: lists the pollux nodes, and adds, removes, replaces or readdresses one. */
+import { accessSync, constants, readFileSync, writeFileSync } from 'node:fs';
 import { setTimeout as pause } from 'node:timers/promises';
 import { Command, InvalidArgumentError, Option } from 'commander';
 import type { MemberAnswer, MemberChangeAnswer } from '../../contract/members.ts';
 import { splitAddress } from '../../core/primitives/address.ts';
 import { must } from '../../core/primitives/assert.ts';
+import { messageOf } from '../../core/primitives/error-message.ts';
+import { decodeText } from '../../core/primitives/saved-text.ts';
 import type { AdminAnswer } from '../../sdk/admin-client.ts';
 import { usage } from '../connection.ts';
+import { flawOfNodeFile, joiningFile, joiningSettings } from '../node-file.ts';
 import { readNodeUrl, readSeconds } from '../option-values.ts';
 import { done, failed, failureOutcome, type Outcome } from '../outcome.ts';
 import { type Invocation, type Register, subcommands } from '../register.ts';
@@ -23,6 +27,7 @@ type AddressOptions = Terms & {
   readonly http?: string;
   readonly sentinel?: string;
   readonly rocketmq?: string;
+  readonly config?: string;
   readonly wait?: number;
 };
 
@@ -72,29 +77,52 @@ async function addressesOf(
   return { ...listed, value: { ...ofHost, ...Object.fromEntries(given) } };
 }
 
-/** The settings that the new machine needs, besides those that all nodes share. */
-function settingsText(name: string, members: readonly Listed[]): string[] {
-  const entry = ({ name, site, peer, httpUrl, sentinel, rocketmq }: Listed): string => {
-    const fields = Object.entries({ name, site, peer, http: httpUrl, sentinel, rocketmq });
-    const texts = fields.flatMap(([key, value]) =>
-      value === null ? [] : `${key}: ${JSON.stringify(value)}`,
-    );
-    return `      - { ${texts.join(', ')} }`;
-  };
-  const sites = new Map(members.map(({ site, siteKind }) => [site, siteKind]));
-  return [
+/** The file that `--config` names, with its text. It is read before the change, so that a wrong path changes nothing. */
+type NodeFile = { readonly path: string; readonly text: string };
+
+function readNodeFile({ config: path }: AddressOptions): NodeFile | null {
+  if (path === undefined) return null;
+  try {
+    accessSync(path, constants.W_OK);
+    const text = decodeText(readFileSync(path));
+    const flaw = flawOfNodeFile(text);
+    if (flaw !== null) throw new Error(`${path} is no configuration file of a node: ${flaw}`);
+    return { path, text };
+  } catch (error) {
+    throw usage(`--config: ${messageOf(error)}`);
+  }
+}
+
+/** Rewrites the file for the new machine, or else says how to. */
+function prepareMachine(
+  name: string,
+  { index, members }: MemberChangeAnswer,
+  file: NodeFile | null,
+): string[] {
+  const self = members.find((one) => one.name === name);
+  if (index === null || self === undefined) return [];
+  const votes = `${name} votes once it has caught up; 'pollux member list' shows that. Stop no other node until then.`;
+  const byHand = [
     `Start ${name} with an empty data directory, and with the configuration and secrets of another node.`,
     'Adapt `listen`, and replace these settings:',
     '',
-    `    node: ${JSON.stringify(name)}`,
-    '    join: true',
-    '    sites:',
-    ...[...sites].map(([site, kind]) => `      - { name: ${JSON.stringify(site)}, kind: ${kind} }`),
-    '    nodes:',
-    ...members.filter(({ peer }) => peer !== null).map(entry),
+    ...joiningSettings(name, members)
+      .trimEnd()
+      .split('\n')
+      .map((line) => `    ${line}`),
     '',
-    `${name} votes once it has caught up; 'pollux member list' shows that. Stop no other node until then.`,
+    votes,
   ];
+  if (file === null) return byHand;
+  try {
+    writeFileSync(file.path, joiningFile(file.text, self, members));
+    return [
+      `${file.path} is now the configuration of ${name}. Install it with its secrets, and start the node with an empty data directory.`,
+      votes,
+    ];
+  } catch (error) {
+    return [`${file.path} cannot be written: ${messageOf(error)}`, ...byHand];
+  }
 }
 
 function changeOutcome(paint: Paint, change: MemberChangeAnswer, next: readonly string[]): Outcome {
@@ -128,11 +156,11 @@ async function joinOutcome(
   invocation: Invocation,
   name: string,
   answer: AdminAnswer<MemberChangeAnswer>,
-  waitSeconds: number | undefined,
+  { wait: waitSeconds, file }: { readonly wait?: number | undefined; readonly file: NodeFile | null },
 ): Promise<Outcome> {
   if (!answer.ok) return failureOutcome(answer.failure);
   const { paint, progress, interruption } = invocation;
-  const outcome = changeOutcome(paint, answer.value, settingsText(name, answer.value.members));
+  const outcome = changeOutcome(paint, answer.value, prepareMachine(name, answer.value, file));
   if (waitSeconds === undefined || answer.value.index === null) return outcome;
   for (const line of outcome.text.split('\n')) progress.note(line);
   interruption.say(`${name} is a learner, and votes once it has started and caught up`);
@@ -163,6 +191,11 @@ const withAddresses = (command: Command): Command =>
 
 const oneSiteOption = (): Option =>
   new Option('--allow-one-site', 'accept that one site holds the majority afterwards');
+const configOption = (): Option =>
+  new Option(
+    '--config <file>',
+    "a copy of any node's configuration file, which is rewritten for the new machine",
+  );
 const waitOption = (): Option =>
   new Option('--wait <seconds>', 'wait so long until the node has started, caught up and votes').argParser(
     readSeconds,
@@ -198,12 +231,13 @@ const memberAdd = (register: Register): Command =>
         ]),
       )
       .addOption(oneSiteOption())
+      .addOption(configOption())
       .addOption(waitOption()),
     async (invocation, { positionals, options }) => {
       const { site, siteKind, host, peer, http } = options;
       if (host === undefined && (peer === undefined || http === undefined))
         throw usage('say where the node is: --host, or both --peer and --http');
-      const name = nameIn(positionals);
+      const [name, file] = [nameIn(positionals), readNodeFile(options)];
       const addresses = await addressesOf(invocation, name, options);
       if (!addresses.ok) return failureOutcome(addresses.failure);
       const body = { name, site, siteKind, peer: '', httpUrl: '', ...addresses.value, ...termsOf(options) };
@@ -211,7 +245,7 @@ const memberAdd = (register: Register): Command =>
         `adding ${name}`,
         invocation.client.call('memberAdd', { body }),
       );
-      return joinOutcome(invocation, name, answer, options.wait);
+      return joinOutcome(invocation, name, answer, { ...options, file });
     },
   );
 
@@ -221,9 +255,10 @@ const memberReplace = (register: Register): Command =>
       .description(
         "give a node's name to a new machine, or to an empty data directory; the old one is shut out",
       )
+      .addOption(configOption())
       .addOption(waitOption()),
     async (invocation, { positionals, options }) => {
-      const name = nameIn(positionals);
+      const [name, file] = [nameIn(positionals), readNodeFile(options)];
       const addresses = await addressesOf(invocation, name, options);
       if (!addresses.ok) return failureOutcome(addresses.failure);
       const request = { parameters: { name }, body: { ...addresses.value, ...termsOf(options) } };
@@ -231,7 +266,7 @@ const memberReplace = (register: Register): Command =>
         `replacing ${name}`,
         invocation.client.call('memberReplace', request),
       );
-      return joinOutcome(invocation, name, answer, options.wait);
+      return joinOutcome(invocation, name, answer, { ...options, file });
     },
   );
 

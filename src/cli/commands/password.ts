@@ -13,6 +13,7 @@ import { counted, durationText } from '../../core/primitives/figure-text.ts';
 import { LIMITS } from '../../core/primitives/limits.ts';
 import type { AdminAnswer } from '../../sdk/admin-client.ts';
 import { usage } from '../connection.ts';
+import { isSelecting, SCOPES, type Selection, selectedGroups, withSelection } from '../group-selection.ts';
 import { listGroups } from '../lists.ts';
 import { readDuration, readSeconds } from '../option-values.ts';
 import { done, failed, failureOutcome, type Outcome } from '../outcome.ts';
@@ -23,9 +24,8 @@ import { timeText } from '../words.ts';
 
 const POLL_INTERVAL_MS = 250;
 
-type OrderOptions = {
+type OrderOptions = Selection & {
   readonly user: string;
-  readonly all?: boolean;
   readonly wait: boolean;
   readonly waitSeconds: number;
 };
@@ -41,10 +41,7 @@ const targetOf = ({ cluster }: Invocation, group: string): Target => ({
 });
 
 const orderCommand = (name: string, description: string): Command =>
-  new Command(name)
-    .description(description)
-    .argument('[groups...]')
-    .option('--all', 'every managed Redis group of the cluster')
+  withSelection(new Command(name).description(description).argument('[groups...]'), SCOPES.managedRedis)
     .option(
       '--user <name>',
       "the Redis ACL user; 'default' also covers requirepass and the producers' password",
@@ -54,25 +51,18 @@ const orderCommand = (name: string, description: string): Command =>
     .option('--wait-seconds <seconds>', 'maximum time to wait for the servers', readSeconds, 60);
 
 async function groupsOf(
-  { client, cluster }: Invocation,
+  invocation: Invocation,
   { positionals, options }: CommandLine<OrderOptions>,
 ): Promise<AdminAnswer<readonly string[]>> {
-  const areNamed = positionals.length > 0;
-  if (areNamed === (options.all === true)) throw usage('name groups, or give --all');
-  const answer = await listGroups(client, cluster);
+  if (positionals.length > 0 === isSelecting(options)) throw usage('name groups, or give --all or --label');
+  if (isSelecting(options)) return selectedGroups(invocation, options, SCOPES.managedRedis);
+  const answer = await listGroups(invocation.client, invocation.cluster);
   if (!answer.ok) return answer;
-  const { groups } = answer.value;
-  const names = new Set(groups.map(({ name }) => name));
+  const names = new Set(answer.value.groups.map(({ name }) => name));
   // An argument that names no group may be a password typed by mistake, so it is neither sent nor printed.
   const unknown = positionals.findIndex((word) => !names.has(word));
-  const managed = groups
-    .filter(({ kind, watchOnly }) => kind === 'redis' && !watchOnly)
-    .map(({ name }) => name);
-  const chosen = areNamed ? [...new Set(positionals)] : managed;
-  if (unknown < 0 && chosen.length > 0) return { ...answer, value: chosen };
-  const message = areNamed
-    ? `Argument ${unknown + 1} is no group of the cluster ${cluster}; nothing was changed.`
-    : `The cluster ${cluster} has no managed Redis group.`;
+  if (unknown < 0) return { ...answer, value: [...new Set(positionals)] };
+  const message = `Argument ${unknown + 1} is no group of the cluster ${invocation.cluster}; nothing was changed.`;
   return {
     ok: false,
     failure: { kind: 'refused', refusal: { code: 'unknownGroup', message }, node: answer.node },

@@ -8,6 +8,7 @@ import type { AnswerOf } from '../../contract/endpoints.ts';
 import { must } from '../../core/primitives/assert.ts';
 import { optionsText } from '../../core/primitives/command-line.ts';
 import { tokenInFile, usage } from '../connection.ts';
+import { forGroups, SCOPES } from '../group-selection.ts';
 import { done, failureOutcome, type Outcome } from '../outcome.ts';
 import { type CommandLine, type Invocation, type Register, subcommands } from '../register.ts';
 import { oneLine, table } from '../terminal.ts';
@@ -31,8 +32,16 @@ function roleOf({ replica, stream, exporter, out, from }: Options): 'replica' | 
   return stream ? 'stream' : 'exporter';
 }
 
-function passwordOf({ out, from }: Options): string | null {
-  if (out !== undefined) return makeTokenFile(out);
+/** With `--all`, every group gets the one password that `--out` makes. */
+const madePasswords = new WeakMap<Options, string>();
+
+function passwordOf(options: Options): string | null {
+  const { out, from } = options;
+  if (out !== undefined) {
+    const made = madePasswords.get(options) ?? makeTokenFile(out);
+    madePasswords.set(options, made);
+    return made;
+  }
   return from === undefined ? null : tokenInFile(from, '--from');
 }
 
@@ -75,7 +84,7 @@ async function addReader(
 }
 
 const readerAdd = (register: Register): Command =>
-  register<Options>(
+  forGroups(register, SCOPES.redis)<Options>(
     new Command('add')
       .description('create an account for a reader, replacing any reader of that name')
       .argument('<group>')
@@ -128,7 +137,7 @@ const readerList = (register: Register): Command =>
   );
 
 const readerRemove = (register: Register): Command =>
-  register(
+  forGroups(register, SCOPES.redis)(
     new Command('remove')
       .description("delete a reader's account, and close its connections")
       .argument('<group>')

@@ -156,7 +156,7 @@ A rotation moves the real masters of Redis groups and RocketMQ broker sets in al
 continues if you interrupt this command or a node dies. The exit code is 0 if it completed and nothing was lost.`;
 
 export const beginRotation = (register: Register): Command =>
-  register<TermOptions & WaitOptions & { readonly plan?: boolean }>(
+  register<TermOptions & WaitOptions & { readonly plan?: boolean; readonly allowMissingNode?: true }>(
     withWaitOptions(
       withTermOptions(
         new Command('rotation')
@@ -166,11 +166,12 @@ export const beginRotation = (register: Register): Command =>
           .option(
             '--plan',
             "only show the steps with their predicted times, and each group's predicted gap in writes",
-          ),
+          )
+          .option('--allow-missing-node', 'begin although a pollux node is down or still joining'),
       ),
     ).addHelpText('after', ROTATION_HELP),
     async (invocation, { positionals, options }) => {
-      const body = termsOf(positionals, options);
+      const body = { ...termsOf(positionals, options), allowMissingNode: options.allowMissingNode };
       if (options.plan === true) return showPlan(invocation, body);
       const { client, progress } = invocation;
       const answer = await progress.during('asking for the rotation', client.call('rotationBegin', { body }));

@@ -10,6 +10,7 @@ import type {
 } from '../../contract/groups.ts';
 import { commandFor, commandLine } from '../../core/primitives/command-line.ts';
 import type { AdminAnswer } from '../../sdk/admin-client.ts';
+import { accessField, type LoginOptions, readLogin, withLoginOptions } from '../access-options.ts';
 import { usage } from '../connection.ts';
 import { readCount, readReplica } from '../option-values.ts';
 import { done, EXIT, failed, failureOutcome, type Outcome } from '../outcome.ts';
@@ -20,7 +21,8 @@ import { changeLines, findingLines, POLL_MS, serverTable, survivalTable, type Wa
 /** A progress line in which only numbers have changed is printed at most once per this interval. */
 const REPEAT_MS = 2_000;
 
-type Options = Waiting & { readonly plan?: true; readonly alignSettings?: true; readonly forget?: true };
+type Options = Waiting &
+  LoginOptions & { readonly plan?: true; readonly alignSettings?: true; readonly forget?: true };
 
 /** A requested change of one server: `order` is the kind of change, and `id` is the server. */
 type Goal = { readonly order: keyof typeof ORDERS; readonly id: string };
@@ -177,7 +179,7 @@ const changeCommand = (name: string, description: string): Command =>
     );
 
 const withNewServer = (command: Command): Command =>
-  command
+  withLoginOptions(command)
     .argument(
       '<server>',
       'the new server: [ID=]HOST:PORT@SITE[,priority=N][,replication=HOST:PORT][,announced=HOST:PORT]',
@@ -197,7 +199,7 @@ function serverIn(text: string): ReplicaDeclaration {
   }
 }
 
-function add(
+async function add(
   invocation: Invocation,
   group: string,
   text: string,
@@ -206,10 +208,17 @@ function add(
 ): Promise<Outcome> {
   const { client, cluster } = invocation;
   const declared = serverIn(text);
+  const { access: login } = accessField(await readLogin(options));
   const idIn = ({ servers }: GroupPlanAnswer): string => servers[0]?.replica ?? '';
   const ask: Change['ask'] = (plan) => {
     const server = plan === null ? declared : { ...declared, id: idIn(plan) };
-    const body = { server, replaces, alignSettings: options.alignSettings === true, plan: plan === null };
+    const body = {
+      server,
+      replaces,
+      login,
+      alignSettings: options.alignSettings === true,
+      plan: plan === null,
+    };
     return client.call('replicaAdd', { parameters: { group }, query: { cluster }, body });
   };
   const removal: Goal[] = replaces === null ? [] : [{ order: 'remove', id: replaces }];

@@ -7,8 +7,9 @@ import type { ClientReply, GroupDeclaration, GroupPlan } from '../context/reques
 import type { NodeApi } from '../node/node-api.ts';
 import type { TimerPort } from '../node/ports.ts';
 import { InvariantError, must } from '../primitives/assert.ts';
-import { type ReplicaId, replicaId, type SiteName } from '../primitives/identifiers.ts';
+import { type GroupKey, type ReplicaId, replicaId, type SiteName } from '../primitives/identifiers.ts';
 import { accepted, type Result, refused } from '../primitives/refusal.ts';
+import type { GroupAccess } from '../state/groups/access-state.ts';
 import { type GroupSettings, settingsOf } from '../state/groups/settings.ts';
 import type { BrokerGroup, WritePolicy } from '../state/state.ts';
 import type { OnShortage } from '../state/state-parts.ts';
@@ -83,6 +84,8 @@ export type AdoptionOrder = {
   readonly master: string;
   readonly terms: GivenTerms;
   readonly said: ReadonlyMap<string, SiteName>;
+  /** Encrypts the login and TLS settings that the operator gave. The key depends on the group's name. */
+  readonly accessFor?: ((group: GroupKey) => GroupAccess) | undefined;
   readonly alignSettings?: boolean | undefined;
   readonly planOnly: boolean;
   readonly by: string;
@@ -170,8 +173,10 @@ export const forbiddenBy = (findings: readonly Finding[]) =>
  * The settings with which a watch-only group is taken over. Undefined until an upgrade is finished: the Sentinels are
  * not recorded then, and the group keeps the settings that it has.
  */
-const takeoverTerms = ({ owner, labels, fromSentinels, ...declaration }: GroupDeclaration) =>
-  fromSentinels && { terms: { ...settingsOf(declaration), owner, labels, fromSentinels } };
+const takeoverTerms = ({ owner, labels, fromSentinels, access, ...declaration }: GroupDeclaration) =>
+  fromSentinels && {
+    terms: { ...settingsOf(declaration), owner, labels, fromSentinels, ...(access && { access }) },
+  };
 
 export const ask = (
   { order: { by, alignSettings }, ports, declaration, watched }: Course,

@@ -2,10 +2,12 @@
  * The name and settings of an adopted group. In order of precedence they come from the operator's options, an
  * existing watch-only group, the Sentinels' configuration, and the defaults.
  */
+
 import { commandFor } from '../primitives/command-line.ts';
 import { type GroupName, groupKey, groupName } from '../primitives/identifiers.ts';
 import { GROUP_DEFAULTS, LIMITS } from '../primitives/limits.ts';
 import { accepted, type Result, refused } from '../primitives/refusal.ts';
+import { accessAfter } from '../state/groups/access-state.ts';
 import { checkMasterName, FROM_SENTINELS_LEVEL } from '../state/groups/from-sentinels.ts';
 import { BUSY_TIMEOUT_LEVEL, changeOf, type GroupSettings, settingsAfter } from '../state/groups/settings.ts';
 import type { BrokerGroup } from '../state/state.ts';
@@ -120,7 +122,7 @@ const UNREADABLE: readonly SentinelSetting[] = [
   {
     name: 'auth-user, auth-pass',
     values: [],
-    becomes: 'redis.admin or redis.applicationPassword of the nodes',
+    becomes: "the group's login (--logins-from, --password-file), or else that of the nodes",
   },
   { name: 'rename-command', values: [], becomes: 'not used: servers need the standard names' },
   { name: 'master-reboot-down-after-period', values: [], becomes: 'a restarted master is replaced at once' },
@@ -227,6 +229,9 @@ export function termsOf(sources: Sources): {
     ...settingsAfter(watched ?? DEFAULTS, changeOf({ ...order.terms, ...downAfter.change })),
     owner: owner ?? watched?.owner ?? '',
     labels: { ...watched?.labels, ...labels },
+    ...(order.accessFor && {
+      access: accessAfter(watched?.access, order.accessFor(groupKey(cluster, name))),
+    }),
     ...(featureLevel >= FROM_SENTINELS_LEVEL && { fromSentinels: { name: order.master, sentinels } }),
   };
   const becomes = { ...REPLACEMENTS, [DOWN_AFTER]: downAfter.becomes };

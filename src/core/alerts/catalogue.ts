@@ -680,6 +680,16 @@ export const ALERTS = {
 
   // Applications and the inspection.
   ...OWNER_ALERTS,
+  brokerAcknowledgesEarly: {
+    severity: 'notice',
+    subjects: ['brokerSet'],
+    meaning:
+      'A master answers SEND_OK before its whole sync state set has a message, so a failover can lose it',
+    remedy:
+      'Set `allAckInSyncStateSet=true` in the configuration file of each broker, and restart the brokers.',
+    page: 'guides/from-rocketmq.md',
+    recheckMs: SAMPLING_MS,
+  },
   brokerCreatesTopics: {
     severity: 'notice',
     subjects: ['brokerSet'],

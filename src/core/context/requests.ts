@@ -13,6 +13,7 @@ import type { Inspection } from '../promotion/control.ts';
 import type { SurvivalRow } from '../promotion/predict.ts';
 import type { Command } from '../state/command.ts';
 import { checkCommand } from '../state/command-codec.ts';
+import { groupLoginSchema } from '../state/groups/access-state.ts';
 import { takeoverTermsSchema } from '../state/groups/from-sentinels.ts';
 import { replicaOrderSchema } from '../state/groups/server-changes.ts';
 import { SERVER_NOTES_LEVEL, settingValuesSchema } from '../state/groups/server-notes-state.ts';
@@ -254,6 +255,7 @@ export const forwardedRequestSchema = z.discriminatedUnion('type', [
     group: groupKeySchema,
     server: declaredReplicaSchema,
     replaces: replicaIdSchema.nullable(),
+    login: groupLoginSchema.optional(),
     alignSettings: z.boolean(),
     planOnly: z.boolean(),
     by: textSchema,

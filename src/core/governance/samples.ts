@@ -205,6 +205,8 @@ const setSampleSchema = z.object({
   traffic: z.array(topicTrafficSchema).optional(),
   /** The broker's `autoCreateTopicEnable`. Absent if the broker did not say. */
   createsTopics: z.boolean().optional(),
+  /** The broker runs in controller mode without `allAckInSyncStateSet`. Absent if it did not say. */
+  acknowledgesEarly: z.boolean().optional(),
 });
 export type SetSample = Replicated<typeof setSampleSchema>;
 

@@ -516,7 +516,7 @@ function groupAddCommand(
   preferredMaster: ReplicaId | null,
   now: Instant,
 ): Extract<Command, { type: 'group.add' }> {
-  const { cluster, name, kind, watchOnly, replicas, owner, labels, fromSentinels } = declaration;
+  const { cluster, name, kind, watchOnly, replicas, owner, labels, fromSentinels, access } = declaration;
   return {
     type: 'group.add',
     key: groupKey(cluster, name),
@@ -531,6 +531,7 @@ function groupAddCommand(
     owner,
     labels,
     ...(fromSentinels && { fromSentinels }),
+    ...(access && { access }),
     recordId: context.newRecordId(),
     by,
     wallMs: now.wallMs,

@@ -36,10 +36,10 @@ type Outcomes = ReadonlyMap<ReplicaId, ControlOutcome>;
 
 export function accountsForPreflight(
   state: MetadataState,
-  { usersIn }: GroupDeclaration,
+  { usersIn, access }: GroupDeclaration,
   id: ReplicaId,
 ): ServerAccounts {
-  const accounts = accountsOf(state, null, id);
+  const accounts = { ...accountsOf(state, null, id), ...(access && { access }) };
   return state.featureLevel < AS_FOUND_LEVEL ? accounts : { ...accounts, usersIn: usersIn ?? 'unknown' };
 }
 

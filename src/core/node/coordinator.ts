@@ -511,7 +511,12 @@ export class Coordinator {
   #announce(type: CommandType, key: GroupKey, group: BrokerGroup | null, index: number): void {
     if (type === 'group.remove') this.#context.forgetGroup(key);
     // The logins that probes use change during an adoption and with a server's accounts, so renew the probe targets.
-    if (group === null || group.master === null || type === 'group.noteAccounts') {
+    if (
+      group === null ||
+      group.master === null ||
+      type === 'group.noteAccounts' ||
+      type === 'group.setAccess'
+    ) {
       if (group?.kind === 'redis' && KEEPS_SERVERS.includes(type)) this.#toRenew.add(key);
       else this.#watched = false;
     }

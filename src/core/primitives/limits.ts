@@ -158,6 +158,8 @@ export const LIMITS = {
   deletedUsersPerGroup: 32,
   passwordsPerUser: 16,
   passwordBytes: 1_024,
+  /** Each of a group's own TLS files: its authorities, its client certificate, and that certificate's key. */
+  pemCharacters: 16_384,
   /** How long the former passwords of a user stay valid beside its new one. */
   defaultKeepOldMs: 24 * 3_600_000,
   longestKeepOldMs: 365 * 24 * 3_600_000,

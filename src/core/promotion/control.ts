@@ -18,6 +18,7 @@ import {
   unchecked,
 } from '../detection/message-parts.ts';
 import { LIMITS } from '../primitives/limits.ts';
+import { groupAccessSchema } from '../state/groups/access-state.ts';
 import type { ServerAccounts } from '../state/groups/accounts.ts';
 import { serverAsFoundSchema, usersInSchema } from '../state/groups/as-found.ts';
 import {
@@ -48,6 +49,9 @@ const accountsSchema: z.ZodType<ServerAccounts> = z.object({
   users: userRecordSchema.optional(),
   usersIn: usersInSchema.or(z.literal('unknown')).optional(),
   requestedUntilWallMs: z.number().nullable(),
+  marksRoom: z.boolean().optional(),
+  access: groupAccessSchema.optional(),
+  keepsAdministrator: z.boolean().optional(),
   tier: z.object({ id: z.string(), claim: z.enum(['adoption', 'restore']).nullable() }).optional(),
   upstreams: z
     .array(z.object({ replica: replicaIdSchema, address: anyAddressSchema }))

@@ -6,7 +6,7 @@ import { SERVER_CHANGES_LEVEL } from '../state/groups/server-change-state.ts';
 import { whyIrremovable } from '../state/groups/server-changes.ts';
 import { activeSyncSet, findReplica, isNamedByRules, masterOf } from '../state/queries.ts';
 import type { BrokerGroup, MetadataState, Replica, SyncSetMember } from '../state/state.ts';
-import { ruleOfMembers } from './write-rule.ts';
+import { publishedWaitCount, ruleOfMembers } from './write-rule.ts';
 
 /**
  * A reason why a server or an IDC cannot be switched off yet. `needsOperator` is false if the reason will go away by
@@ -125,4 +125,15 @@ export function* needsOfIdc(state: MetadataState, idc: SiteName, seen: Seen): Ge
       );
     }
   }
+}
+
+/**
+ * The fixed `WAIT` count of the group, if clients that send it get no acknowledgement while one of these IDCs is
+ * evacuated; else null. A group that may degrade drops its slaves there, and the others are too few for that count.
+ */
+export function stalledWaitCount(group: BrokerGroup | undefined, idcs: readonly SiteName[]): number | null {
+  if (group?.kind !== 'redis' || group.onShortage !== 'degrade') return null;
+  const count = publishedWaitCount(group);
+  const slavesLeft = idcs.map((idc) => group.replicas.filter(({ site }) => site !== idc).length - 1);
+  return slavesLeft.some((slaves) => slaves >= 0 && slaves < count) ? count : null;
 }

@@ -82,6 +82,7 @@ const HISTORIES = ['history', 'brokerSetHistory', 'changes', 'reports'] as const
  */
 const ADDING: ReadonlySet<CommandType> = new Set([
   'group.add',
+  'group.setAccess',
   'group.learnUsers',
   'group.align',
   'replica.add',

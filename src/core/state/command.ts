@@ -11,6 +11,7 @@ import type { Result } from '../primitives/refusal.ts';
 import { APPLICATION_COMMANDS } from './applications/commands.ts';
 import { NOTIFICATION_COMMANDS } from './applications/notification-commands.ts';
 import { type Announced, checkLevels } from './command-rule.ts';
+import { ACCESS_COMMANDS } from './groups/access.ts';
 import { ACCOUNTS_COMMANDS } from './groups/accounts.ts';
 import { DECLARATION_COMMANDS } from './groups/declare.ts';
 import { FAILOVER_COMMANDS } from './groups/failover.ts';
@@ -55,6 +56,7 @@ const [first, ...others] = [
   ...USER_COMMANDS,
   ...SERVER_NOTES_COMMANDS,
   ...ACCOUNTS_COMMANDS,
+  ...ACCESS_COMMANDS,
   ...UNKNOWN_SERVER_COMMANDS,
   ...HISTORY_COMMANDS,
   ...STOP_COMMANDS,

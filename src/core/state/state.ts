@@ -12,6 +12,7 @@ import { epoch, NAME_PATTERN, type Term, term } from '../primitives/identifiers.
 import { LIMITS } from '../primitives/limits.ts';
 import { applicationSchema } from './applications/application.ts';
 import { NOTIFICATION_FIELDS } from './applications/notifications.ts';
+import { groupAccessSchema } from './groups/access-state.ts';
 import { AS_FOUND_LEVEL, asFoundShape, sealedLoginSchema } from './groups/as-found.ts';
 import { fromSentinelsSchema } from './groups/from-sentinels.ts';
 import { checkpointSchema, replicaListSchema, retainedSchema } from './groups/restart-state.ts';
@@ -301,6 +302,7 @@ const declaredShape = {
   owner: textSchema,
   labels: labelsSchema,
   fromSentinels: fromSentinelsSchema.optional(),
+  access: groupAccessSchema.optional(),
 };
 
 export const groupDeclarationShape = {
@@ -546,6 +548,8 @@ const historyChangeSchema = z.strictObject({
     'applicationRemoved',
     'applicationPolicySet',
     'membersChanged',
+    'accessSet',
+    'fenceLifted',
   ]),
   by: textSchema,
   detail: detailSchema,

@@ -34,7 +34,7 @@ import {
 } from './present.ts';
 
 export const BROKER_SETTINGS_ASSUMED =
-  'RocketMQ brokers are assumed to run with allAckInSyncStateSet=true, which pollux does not see. Without it a failover may lose messages.';
+  'RocketMQ brokers are assumed to run with allAckInSyncStateSet=true, which pollux doctor checks. Without it a failover may lose messages.';
 
 /** Estimated durations of the brokers' own steps, with their default settings. */
 const ESTIMATES_MS = {

@@ -46,6 +46,14 @@ export type SamplePorts = {
 /** For each queue of a topic, the offsets of its oldest message and of the next one that is written. */
 type Extents = ReadonlyMap<number, { readonly minOffset: number; readonly maxOffset: number }>;
 
+function settingsIn(config: string): Pick<SetSample, 'createsTopics' | 'acknowledgesEarly'> {
+  const lines = new Set(config.split('\n').map((line) => line.trim()));
+  return {
+    createsTopics: lines.has('autoCreateTopicEnable=true'),
+    acknowledgesEarly: lines.has('enableControllerMode=true') && lines.has('allAckInSyncStateSet=false'),
+  };
+}
+
 class SetSampler {
   readonly #broker: AdminConnection;
   readonly #task: SetTask;
@@ -97,7 +105,7 @@ class SetSampler {
       producers,
       master: `${masterAddress} ${election?.masterEpoch ?? 0}`,
       traffic: traffic.value,
-      ...(config.ok && { createsTopics: /^autoCreateTopicEnable=true\s*$/m.test(config.value.toString()) }),
+      ...(config.ok && settingsIn(config.value.toString())),
       groups: await this.#withReports(used, mayAsk),
     });
   }

@@ -2,12 +2,15 @@
 import type { AdoptionAnswer } from '../../contract/adoption.ts';
 import { ENDPOINTS } from '../../contract/endpoints.ts';
 import { adopt } from '../../core/adoption/adopt.ts';
-import type { Adoption } from '../../core/adoption/course.ts';
-import { clusterName, groupName, siteName } from '../../core/primitives/identifiers.ts';
+import type { Adoption, AdoptionOrder } from '../../core/adoption/course.ts';
+import type { SentinelPort } from '../../core/adoption/sentinel-port.ts';
+import { DEFAULT_CLUSTER } from '../../core/primitives/command-line.ts';
+import { clusterName, groupKey, groupName, siteName } from '../../core/primitives/identifiers.ts';
 import { accepted } from '../../core/primitives/refusal.ts';
 import { checkUsersIn } from '../../core/state/groups/releases.ts';
 import { checkBusyTimeout } from '../../core/state/groups/settings.ts';
-import { serveBody } from '../endpoint.ts';
+import { type HttpListenerPorts, serveBody } from '../endpoint.ts';
+import { sealerOf } from './group-access.ts';
 import { planView } from './groups.ts';
 
 const adoptionView = (found: Adoption): AdoptionAnswer => ({
@@ -23,8 +26,21 @@ const adoptionView = (found: Adoption): AdoptionAnswer => ({
   findings: [...found.findings],
 });
 
+/** The group has no name until its Sentinels were asked, so the settings for asking them are encrypted for this one. */
+const UNNAMED = groupKey(clusterName(DEFAULT_CLUSTER), groupName('unnamed'));
+
+const sentinelsFor = (
+  { sentinels, servers }: HttpListenerPorts,
+  accessFor: AdoptionOrder['accessFor'],
+): SentinelPort =>
+  accessFor === undefined || servers === undefined
+    ? sentinels
+    : servers.sentinelsOf(UNNAMED, accessFor(UNNAMED));
+
 export const sentinelMasters = serveBody(ENDPOINTS.sentinelMasters, async ({ body, ports }) => {
-  const found = await ports.sentinels.masters(body.sentinel);
+  const seal = sealerOf(ports, body.access);
+  if (!seal.ok) return seal;
+  const found = await sentinelsFor(ports, seal.value).masters(body.sentinel);
   if (!found.ok) return found;
   return accepted({ masters: [...found.value.names], leftOff: found.value.leftOff });
 });
@@ -34,7 +50,9 @@ export const groupAdopt = serveBody(ENDPOINTS.groupAdopt, async ({ query, body, 
   if (!known.ok) return known;
   const timeLimit = checkBusyTimeout(ports.nodeApi.state().featureLevel, body.patienceMs);
   if (!timeLimit.ok) return timeLimit;
-  const { sentinel, master, name, sites, plan: planOnly, alignSettings, ...terms } = body;
+  const { sentinel, master, name, sites, plan: planOnly, alignSettings, access, ...terms } = body;
+  const seal = sealerOf(ports, access);
+  if (!seal.ok) return seal;
   const said = new Map(Object.entries(sites).map(([address, site]) => [address, siteName(site)]));
   const order = {
     sentinel,
@@ -45,11 +63,12 @@ export const groupAdopt = serveBody(ENDPOINTS.groupAdopt, async ({ query, body, 
       name: name === undefined ? name : groupName(name),
     },
     said,
+    accessFor: seal.value,
     alignSettings,
     planOnly,
     by,
   };
-  const reply = await adopt(order, ports);
+  const reply = await adopt(order, { ...ports, sentinels: sentinelsFor(ports, seal.value) });
   if (!reply.ok) return reply;
   const { value } = reply;
   const adoption = adoptionView(value.adoption);

@@ -51,6 +51,7 @@ import {
   withFieldNamed,
 } from '../endpoint.ts';
 import { alertAnswer } from './alerts.ts';
+import { accessView, sealerOf } from './group-access.ts';
 import { serverChangesView } from './progress-views.ts';
 import { inCluster } from './topics.ts';
 
@@ -195,6 +196,7 @@ function groupDetailView(
     cooldown: cooldownView(group, seen.wallMs),
     owner: group.owner,
     labels: { ...group.labels },
+    ...(group.access && { access: accessView(group.access) }),
     ...(group.fromSentinels && { fromSentinels: handBack(group, group.fromSentinels) }),
     alerts: seen.alerts.filter((alert) => alert.subject.group === group.key).map(alertAnswer),
     stale: seen.stale,
@@ -278,7 +280,12 @@ export const planView = (plan: GroupPlan): GroupPlanAnswer => ({
 
 export const groupList = serve(ENDPOINTS.groupList, async ({ query, ports: { nodeApi } }) => {
   const { items, ...next } = await inSlices(pageOf(nodeApi.state().groups, query, inCluster(query.cluster)));
-  const groups = await inSlices(mapInSteps(items, (group) => groupSummaryView(nodeApi.state(), group)));
+  const groups = await inSlices(
+    mapInSteps(items, (group) => ({
+      ...groupSummaryView(nodeApi.state(), group),
+      labels: { ...group.labels },
+    })),
+  );
   return accepted({ groups, stale: !nodeApi.isCurrent(), ...next });
 });
 
@@ -302,9 +309,13 @@ export const groupAdd = serveBody(ENDPOINTS.groupAdd, async ({ query, body, by, 
   if (!known.ok) return known;
   const timeLimit = checkBusyTimeout(ports.nodeApi.state().featureLevel, body.patienceMs);
   if (!timeLimit.ok) return timeLimit;
+  const seal = sealerOf(ports, body.access);
+  if (!seal.ok) return seal;
+  if (seal.value !== undefined && body.kind !== 'redis')
+    return refused('invalidRequest', 'Only Redis servers take a login or TLS settings.', { field: 'access' });
   const reply = await ports.nodeApi.submit({
     type: 'addGroup',
-    declaration: declaration.value,
+    declaration: { ...declaration.value, ...(seal.value && { access: seal.value(keyOf(query, body.name)) }) },
     planOnly: body.plan,
     ...(body.alignSettings && { alignSettings: true }),
     by,

@@ -1,11 +1,13 @@
 /** The release of a Redis group: its plan, its progress, and the servers that could not be restored yet. */
 
 import { ENDPOINTS } from '../../contract/endpoints.ts';
+import { handBackToSentinels } from '../../core/adoption/hand-back.ts';
 import { isNamed } from '../../core/alerts/board.ts';
-import { accepted } from '../../core/primitives/refusal.ts';
+import { accepted, refused } from '../../core/primitives/refusal.ts';
 import { AS_FOUND_LEVEL } from '../../core/state/groups/as-found.ts';
 import { planRelease } from '../../core/state/groups/release-plan.ts';
-import { keyOf, propose, requireGroup, serve } from '../endpoint.ts';
+import { keyOf, propose, requireGroup, serve, serveBody } from '../endpoint.ts';
+import { requireServers } from './group-access.ts';
 
 const DURING_UPGRADE =
   'Until `pollux tier upgrade finish`, each server is tried once and keeps its role. An unreachable server is reported only in the log.';
@@ -53,4 +55,26 @@ export const releaseRetry = serve(ENDPOINTS.releaseRetry, ({ parameters, query, 
 
 export const releaseForget = serve(ENDPOINTS.releaseForget, ({ parameters, query, ports }) =>
   propose(ports, { type: 'release.forget', key: keyOf(query, parameters.group) }),
+);
+
+export const releaseToSentinels = serveBody(
+  ENDPOINTS.releaseToSentinels,
+  async ({ parameters, query, body, ports }) => {
+    const key = keyOf(query, parameters.group);
+    const servers = requireServers(ports);
+    if (!servers.ok) return servers;
+    const declared = requireGroup(ports.nodeApi.state(), key);
+    const release = declared.ok ? undefined : ports.nodeApi.state().releases.get(key);
+    const found = release === undefined ? declared : accepted(release.group);
+    if (!found.ok) return found;
+    const group = found.value;
+    const from = group.fromSentinels;
+    if (from === undefined || group.watchOnly || group.master === null)
+      return refused('invalidRequest', `${key} was not taken over from Sentinels.`);
+    // Otherwise pollux and the Sentinels would both manage the master.
+    if (!body.plan && release?.givenBack.some(({ replica }) => replica === group.master) !== true)
+      return refused('busy', `The master of ${key} is not released yet.`);
+    const handBack = { group, from, servers: servers.value, timers: ports.timers };
+    return accepted({ sentinels: await handBackToSentinels(handBack, body.plan) });
+  },
 );

@@ -6,6 +6,7 @@ import { counted, durationText } from '../../core/primitives/figure-text.ts';
 import type { SiteName } from '../../core/primitives/identifiers.ts';
 import { accepted, type Result, refused } from '../../core/primitives/refusal.ts';
 import { sizeText } from '../../core/primitives/size-text.ts';
+import { stalledWaitCount } from '../../core/promotion/draining.ts';
 import { predictedMsOf } from '../../core/state/rotations/prediction.ts';
 import {
   currentStep,
@@ -167,7 +168,13 @@ export function newestRotationView(state: MetadataState): ReportSummary | null {
 export function reportView(state: MetadataState, report: Report): DrillReport {
   const summary = reportSummaryView(state, report);
   const idcs = idcsOf(state);
-  const groups = troubleFirst(rowsOf(state, report), idcs).map((row) => groupView(row, idcs));
+  const evacuated = report.steps
+    .filter(({ kind, state }) => kind === 'evacuation' && state !== 'waiting')
+    .map(({ idc }) => idc);
+  const groups = troubleFirst(rowsOf(state, report), idcs).map((row) => {
+    const count = stalledWaitCount(state.groups.get(row.group), evacuated);
+    return { ...groupView(row, idcs), ...(count !== null && { stalledWaitCount: count }) };
+  });
   return {
     ...summary,
     terms: report.terms && termsView(report.terms),

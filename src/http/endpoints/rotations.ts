@@ -5,8 +5,9 @@ import { ENDPOINTS } from '../../contract/endpoints.ts';
 import type { RotationPlanAnswer } from '../../contract/rotations.ts';
 import type { DrillPlanRow, ReplyValue } from '../../core/context/requests.ts';
 import { interruptedTopics } from '../../core/groups/site-moves/set-redirects.ts';
-import { counted } from '../../core/primitives/figure-text.ts';
+import { counted, durationText } from '../../core/primitives/figure-text.ts';
 import { accepted, type Result, refused } from '../../core/primitives/refusal.ts';
+import { stalledWaitCount } from '../../core/promotion/draining.ts';
 import { checkLevel } from '../../core/state/command.ts';
 import { stepsDownSafely } from '../../core/state/rocketmq/broker-set-queries.ts';
 import {
@@ -52,6 +53,28 @@ function warningOf(rows: readonly DrillPlanRow[], what: string): string[] {
 
 type Plan = Extract<ReplyValue, { kind: 'rotationPlan' }>;
 
+function fixedWaitWarnings(state: MetadataState, { idcs, holdMs }: RotationTerms, { rows }: Plan): string[] {
+  const counts = rows.map(({ group }) => stalledWaitCount(state.groups.get(group), idcs));
+  return [...new Set(counts)].flatMap((count) =>
+    warningOf(
+      rows.filter((_, at) => count !== null && counts[at] === count),
+      `Clients that send a fixed WAIT ${count} get no acknowledgement from an evacuation until its return, longer than the hold of ${durationText(holdMs)}, in`,
+    ),
+  );
+}
+
+/** Why no rotation begins now: with a node missing, switching an IDC off would cost the majority. */
+function missingNodes({ nodeApi }: HttpListenerPorts): string[] {
+  const missing = nodeApi
+    .nodeHealth()
+    .nodes.filter(({ state, isLearner }) => state === 'silent' || isLearner);
+  if (missing.length === 0) return [];
+  const names = missing.map(({ node }) => node).join(', ');
+  return [
+    `A node is missing (${names}), so the loss of an IDC could cost the majority. Bring it back, or give --allow-missing-node.`,
+  ];
+}
+
 function warningsOf(state: MetadataState, { rows, findings }: Plan): string[] {
   const mayLose = ({ group, isBrokerSet }: DrillPlanRow): boolean =>
     isBrokerSet === true &&
@@ -74,7 +97,7 @@ function warningsOf(state: MetadataState, { rows, findings }: Plan): string[] {
     ),
     ...warningOf(
       rows.filter(({ isBrokerSet }) => isBrokerSet),
-      'RocketMQ moves without loss only with allAckInSyncStateSet=true, which pollux cannot see',
+      'RocketMQ moves without loss only with allAckInSyncStateSet=true, which pollux doctor checks',
     ),
     ...warningOf(
       rows.filter(mayLose),
@@ -106,7 +129,7 @@ function planView(state: MetadataState, terms: RotationTerms, plan: Plan): Rotat
     groups,
     leftOff: plan.leftOff,
     obstacles: checked.ok ? [] : [checked.refusal.message],
-    warnings: warningsOf(state, plan),
+    warnings: [...fixedWaitWarnings(state, terms, plan), ...warningsOf(state, plan)],
   };
 }
 
@@ -144,23 +167,30 @@ const saidTo = (rotationId: string, by: string, { clock }: HttpListenerPorts) =>
 });
 
 export const rotationHandlers = {
-  rotationPlan: serveBody(ENDPOINTS.rotationPlan, async ({ body, ports }) => {
+  rotationPlan: serveBody(ENDPOINTS.rotationPlan, async ({ body: { allowMissingNode, ...body }, ports }) => {
     const current = await readBarrier(ports);
-    return current.ok ? planRotation(ports, termsOf(ports.nodeApi.state(), body)) : current;
+    const plan = current.ok ? await planRotation(ports, termsOf(ports.nodeApi.state(), body)) : current;
+    if (plan.ok && !allowMissingNode) plan.value.obstacles.push(...missingNodes(ports));
+    return plan;
   }),
 
-  rotationBegin: serveBody(ENDPOINTS.rotationBegin, async ({ body, by, ports }) => {
-    const current = await readBarrier(ports);
-    if (!current.ok) return current;
-    const rotationId = `rotation-${randomUUID().slice(0, 13)}`;
-    const terms = termsOf(ports.nodeApi.state(), body);
-    const begun = await propose(
-      ports,
-      { type: 'rotation.begin', terms, ...saidTo(rotationId, by, ports) },
-      'terms',
-    );
-    return begun.ok ? accepted({ kind: 'rotationStarted' as const, rotationId }) : begun;
-  }),
+  rotationBegin: serveBody(
+    ENDPOINTS.rotationBegin,
+    async ({ body: { allowMissingNode, ...body }, by, ports }) => {
+      const current = await readBarrier(ports);
+      if (!current.ok) return current;
+      const [missing] = allowMissingNode ? [] : missingNodes(ports);
+      if (missing !== undefined) return refused('majorityAtRisk', missing, { field: 'allowMissingNode' });
+      const rotationId = `rotation-${randomUUID().slice(0, 13)}`;
+      const terms = termsOf(ports.nodeApi.state(), body);
+      const begun = await propose(
+        ports,
+        { type: 'rotation.begin', terms, ...saidTo(rotationId, by, ports) },
+        'terms',
+      );
+      return begun.ok ? accepted({ kind: 'rotationStarted' as const, rotationId }) : begun;
+    },
+  ),
 
   rotationList: serve(ENDPOINTS.rotationList, ({ ports: { nodeApi } }) => {
     const state = nodeApi.state();

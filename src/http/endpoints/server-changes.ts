@@ -1,4 +1,5 @@
 /** Endpoints that add, replace, remove and drain servers of a running group. */
+
 import { ENDPOINTS } from '../../contract/endpoints.ts';
 import type { ClientReply, ClientRequest } from '../../core/context/requests.ts';
 import { replicaId } from '../../core/primitives/identifiers.ts';
@@ -16,6 +17,7 @@ import {
   serveBody,
   withFieldNamed,
 } from '../endpoint.ts';
+import { sealerOf } from './group-access.ts';
 import { declaredReplicaOf, plannedOrCommitted } from './groups.ts';
 
 /** Retries while the group is busy. A server is often replaced just after it died, while its group still recovers. */
@@ -72,9 +74,12 @@ export const replicaAdd = serveBody(ENDPOINTS.replicaAdd, ({ parameters, query, 
       "The group's name is too long to make an id of it. Give the server an id.",
       { field: 'server.id' },
     );
+  const seal = sealerOf(ports, body.login);
+  if (!seal.ok) return seal;
   return submit(ports, {
     type: 'addReplica',
     group: group.value.key,
+    ...(seal.value && { login: seal.value(group.value.key) }),
     server: declaredReplicaOf(body.server, id),
     replaces: body.replaces === null ? null : replicaId(body.replaces),
     alignSettings: body.alignSettings,

@@ -3,9 +3,11 @@
  * transaction does it, so the fence is never half applied. The report is read afterwards, because an earlier offset
  * may still grow.
  */
+
 import type { ServerReport } from '../../core/detection/evidence.ts';
 import type { ControlAction, ControlOutcome } from '../../core/promotion/control.ts';
 import { closeOtherAccounts, endsWithFence, isPolluxUser, restrictedRules } from '../access-rules.ts';
+import { creatingAdministrator } from '../administrator.ts';
 import type { Command } from '../connections.ts';
 import type { ControlConnection } from '../control-connection.ts';
 import { FENCED_SETTINGS, PING_PERIOD, setCommand } from '../managed-settings.ts';
@@ -75,14 +77,16 @@ async function fence(
   if (!users.ok) return users;
   const kept = action.prepare ? await keptCommands(session) : null;
   if (kept !== null && !kept.ok) return kept;
-  return transactAndReport(
-    session,
-    fenceCommands(context.settings, {
+  const administrator = action.prepare ? await creatingAdministrator(context, session) : taken([]);
+  if (!administrator.ok) return administrator;
+  return transactAndReport(session, [
+    ...administrator.value,
+    ...fenceCommands(context.settings, {
       users: users.value,
       killClients: action.killClients,
       restrictDefaultTo: kept === null ? null : kept.value,
     }),
-  );
+  ]);
 }
 
 export async function revoke(context: ActionContext, action: Revoke): Promise<ControlOutcome> {

@@ -23,9 +23,9 @@ type Problem = Inspection['problems'][number];
 
 const OLDEST_MAJOR_VERSION = 7;
 
-const RIGHTS_ADVICE = `Give the nodes an administrator's account as redis.admin. ${WATCH_ADVICE}. If pollux has prepared this server, it obeys only under the group name and replica id that it had then`;
+const RIGHTS_ADVICE = `Name an administrator with --admin-user and --admin-password-file, or give the nodes one as redis.admin. ${WATCH_ADVICE}. If pollux has prepared this server, it obeys only under the group name and replica id that it had then`;
 const PASSWORD_ADVICE =
-  "Give the server's password to every node: redis.applicationPassword for the user default, redis.admin for another one";
+  "Give the server's password with --password-file, or an administrator with --admin-user and --admin-password-file. The defaults are redis.applicationPassword and redis.admin of the nodes";
 
 /** The obstacles to adoption that can be seen in the answer to `INFO`, without any other command. */
 export function infoProblems(fields: InfoFields): readonly Problem[] {
@@ -120,7 +120,10 @@ async function openForLooking(context: ActionContext): Promise<Step<Looking>> {
     context.settings.tls === null &&
     isTurnedAway(allowed.detail)
   )
-    return { ...allowed, detail: `${allowed.detail}. If this port speaks TLS, set redis.tls on every node` };
+    return {
+      ...allowed,
+      detail: `${allowed.detail}. If this port speaks TLS, add --tls, or set redis.tls on every node`,
+    };
   if (!allowed.ok && allowed.code !== 'missingPermission' && allowed.code !== 'wrongPassword') return allowed;
   const session = await context.session();
   if (session.ok) return taken({ session: session.value, owned: false, owner: null });

@@ -28,7 +28,13 @@ import {
   rulesGivenBack,
 } from '../command-rules.ts';
 import { type Command, parseAddress } from '../connections.ts';
-import { type ControlConnection, openOwner, reportFrom, withWriter } from '../control-connection.ts';
+import {
+  type ControlConnection,
+  openOwner,
+  replicationTransport,
+  reportFrom,
+  withWriter,
+} from '../control-connection.ts';
 import { countKeys } from '../info-report.ts';
 import { setCommand } from '../managed-settings.ts';
 import { failed, type Step, stop, taken } from '../outcome.ts';
@@ -206,6 +212,7 @@ async function giveBackInMemory(
       ...(order.asFound?.settings ?? [['min-replicas-to-write', '0']]),
       ['masteruser', login.user],
       ['masterauth', login.password],
+      ...replicationTransport(context.target),
     ]),
     ...roleCommands(role.value),
     ['CLIENT', 'UNPAUSE'],

@@ -3,6 +3,7 @@
  * that user in memory, and only on the process that its state names as the current master. A server without keys
  * does not get the user.
  */
+
 import type { ConnectionOptions } from 'node:tls';
 import { z } from 'zod';
 import type { NodeApi, NodeStatus } from '../../core/node/node-api.ts';
@@ -14,6 +15,7 @@ import { accountsVersionOf } from '../../core/state/groups/accounts.ts';
 import type { BrokerGroup, MetadataState, Replica } from '../../core/state/state.ts';
 import { derivePassword, KEEPER_USER, STREAMS_USER, streamsRules } from '../access-rules.ts';
 import type { Command, Connection, OpenConnection } from '../connections.ts';
+import { tlsOf } from '../group-access.ts';
 import { type InfoFields, parseInfo } from '../info-report.ts';
 import { REDIS_LIMITS } from '../limits.ts';
 import { type CallFailure, RENAME_ADVICE } from '../outcome.ts';
@@ -124,7 +126,7 @@ export class MasterSession {
     const opened = await ports.openConnection({
       address: master.endpoints.client,
       credentials: { username: KEEPER_USER, password: passwordOf(KEEPER_USER) },
-      tls: settings.tls,
+      tls: tlsOf(settings, { group: key, accounts: group }),
       timeoutMs: REDIS_LIMITS.controlConnectTimeoutMs,
       readsData: true,
     });

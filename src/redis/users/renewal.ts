@@ -26,6 +26,7 @@ import {
   openPassword,
   passwordRules,
   readAccessList,
+  renewingAdministrator,
   type Sealing,
   sealPassword,
   userAmong,
@@ -139,14 +140,18 @@ export async function renewUsers(
   const unreadable = record.users.filter((user) => !isReadable(context, user));
   const findings = unreadable.map(({ name }) => notSet(name, OTHER_SECRET));
   const commands = unreadable.length === 0 ? [...producerCommands(context, entries.value)] : [];
+  let { passwords: ofDefault } = userAmong(context, entries.value, 'default');
   for (const user of record.users) {
     if (unreadable.includes(user) || user.rightsRevision + user.passwordsRevision === 0) continue;
     const found = userAmong(context, entries.value, user.name);
-    const needed = userCommands(context, found, wantedUser(user, found, server), true);
+    const wanted = wantedUser(user, found, server);
+    if (user.name === 'default') ofDefault = wanted.passwords;
+    const needed = userCommands(context, found, wanted, true);
     if (needed.length > 0 && isUpToDate(record, server))
       findings.push({ ...notSet(user.name, WENT_BACK), mended: true });
     commands.push(...needed);
   }
+  commands.push(...renewingAdministrator(context, entries.value, ofDefault));
   const answers = await Promise.all(commands.map((command) => session.ask(command)));
   for (const [position, answer] of answers.entries()) {
     if (answer.ok) continue;

@@ -16,6 +16,7 @@ import {
   KEEPER_USER,
   parseAccessEntry,
   passwordHashRule,
+  ROOT_USER,
 } from '../access-rules.ts';
 import type { Command } from '../connections.ts';
 import type { ControlConnection } from '../control-connection.ts';
@@ -46,7 +47,7 @@ export const sealPassword = (sealing: Sealing, password: string): SealedPassword
 });
 
 /** Decrypts a password; null if a node with another steering secret encrypted it. */
-export const openPassword = (sealing: Sealing, { text }: SealedPassword): string | null =>
+export const openPassword = (sealing: Sealing, { text }: Pick<SealedPassword, 'text'>): string | null =>
   open(sealing, text)?.replace(/\n+$/, '') ?? null;
 
 export const isPasswordRule = (word: string): boolean => word === ANY_PASSWORD || word.startsWith('#');
@@ -122,6 +123,26 @@ export async function carryUsers(
   const commands = users.flatMap((user) =>
     userCommands(sealing, userAmong(sealing, entries.value, user.name), user, isManaged),
   );
+  const carried = users.find(({ name }) => name === 'default');
+  if (carried !== undefined)
+    commands.push(...renewingAdministrator(sealing, entries.value, carried.passwords));
   const answers = await Promise.all(commands.map((command) => session.ask(command)));
   return answers.find(({ ok }) => !ok) ?? taken(null);
+}
+
+/** The command that gives `pollux-root` the passwords of `default`, if it exists and has others. It never gets none. */
+export function renewingAdministrator(
+  sealing: Sealing,
+  entries: readonly AccessEntry[],
+  ofDefault: readonly string[],
+): readonly Command[] {
+  const found = entries.find(({ name }) => name === ROOT_USER)?.rules.filter(isPasswordRule);
+  const wanted = passwordRules(sealing, ofDefault);
+  if (
+    found === undefined ||
+    wanted.includes(ANY_PASSWORD) ||
+    found.toSorted().join() === wanted.toSorted().join()
+  )
+    return [];
+  return [['ACL', 'SETUSER', ROOT_USER, 'resetpass', ...wanted]];
 }

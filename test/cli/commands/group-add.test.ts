@@ -86,9 +86,9 @@ describe('pollux group add', () => {
         'acknowledgements to wait for:  1',
         '',
         'SERVERS',
-        'REPLICA     SITE   ADDRESS         VERSION             ROLE    OFFSET  KEYS  PERSISTENCE  CONFIG FILE        PREPARED',
-        'orders-a-1  idc-a  127.0.0.1:7101  7.0.15              master  4096    12    aof          /etc/redis/a.conf  no',
-        'orders-a-2  idc-b  127.0.0.1:7102  connection refused  -       -       -     -            -                  -',
+        'REPLICA     SITE   ADDRESS         VERSION  ROLE    OFFSET  KEYS  PERSISTENCE  CONFIG FILE        PREPARED',
+        'orders-a-1  idc-a  127.0.0.1:7101  7.0.15   master  4096    12    aof          /etc/redis/a.conf  no',
+        'orders-a-2  idc-b  127.0.0.1:7102  unknown  -       -       -     -            -                  -',
         '',
         'WOULD CHANGE',
         'orders-a-1:',
@@ -96,19 +96,25 @@ describe('pollux group add', () => {
         '  - repl-backlog-ttl becomes 0',
         '',
         'SURVIVES, with the policy cross-idc, on shortage degrade',
-        'LOST       OUTCOME    WHY',
-        'master     zero loss  1 of 1 slaves must be read, orders-a-2 can be',
-        'IDC idc-b  shortage   acknowledged by the master alone',
+        'not known, because a server could not be inspected',
         '',
         'WITHOUT A MAJORITY OF THE NODES',
         'Nothing fails over, and the sync set cannot change, also with --on-shortage degrade.',
         'Writes need up to 1 of 1 slave. With fewer, none is acknowledged. A slave that restarts stays out.',
         'By its time fence of 3 s, the master then refuses all writes (NOREPLICAS), also of clients that do not wait.',
-        '--time-fence off keeps those writing, at the risk of losing their writes. It cannot be set without a majority.',
+        "--time-fence off keeps those writing, at the risk of losing their writes. During the outage, 'pollux group lift-fence' does that.",
       ),
     );
     assert.equal(said.requests.length, 1);
     assert.equal(JSON.parse(said.requests[0]?.body ?? '').plan, true);
+  });
+
+  it('says which losses the layout survives if every server was inspected', async () => {
+    const said = await runAgainst(asPlan({ servers: [] }), [...line, '--plan']);
+    assert.match(
+      said.stdout,
+      /^master +zero loss +1 of 1 slaves must be read, orders-a-2 can be\nIDC idc-b +shortage/m,
+    );
   });
 
   it('threatens no stop of all writes where the time fence is off, or where writes need no slave', async () => {

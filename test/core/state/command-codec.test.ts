@@ -47,6 +47,22 @@ const everyCommand: { readonly [Type in Command['type']]: Extract<Command, { typ
     by: 'ann',
     wallMs: 1,
   },
+  'group.setAccess': {
+    type: 'group.setAccess',
+    key: ORDERS,
+    access: { password: 'v1.sealed', tls: { ca: 'pem', verifyName: false }, replicatesByTls: true },
+    servers: [],
+    detail: 'TLS',
+    by: 'ann',
+    wallMs: 1,
+  },
+  'history.noteFenceLifted': {
+    type: 'history.noteFenceLifted',
+    key: ORDERS,
+    detail: '',
+    by: 'ann',
+    wallMs: 1,
+  },
   'member.join': {
     type: 'member.join',
     node: bootstrap.members[0]?.name ?? fail(),

@@ -58,11 +58,20 @@ export class Scheduler {
     }
     const checked = checkRotationBegin(state, terms);
     const [found] = checked.ok ? this.#guards.findings(terms.guards, null, now) : [];
-    const obstacle = checked.ok ? found?.detail : checked.refusal.message;
+    const obstacle = checked.ok ? (found?.detail ?? this.#missingNode(now)) : checked.refusal.message;
     if (obstacle === undefined)
       return { type: 'schedule.run', ...named, closesWallMs, rotationId: this.#context.newRecordId() };
     this.#waitedFor.set(name, obstacle);
     return null;
+  }
+
+  #missingNode(now: Instant): string | undefined {
+    const context = this.#context;
+    const missing = [...context.state().members.values()].find(
+      ({ name, isLearner }) =>
+        isLearner === true || (name !== context.options.self && !context.hears(name, now)),
+    );
+    return missing && `node ${missing.name} is missing`;
   }
 }
 

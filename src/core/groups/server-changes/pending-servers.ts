@@ -13,6 +13,7 @@ import type { NodeName } from '../../primitives/identifiers.ts';
 import { type Instant, pauseMs } from '../../primitives/instant.ts';
 import { LIMITS } from '../../primitives/limits.ts';
 import type { ControlAction, ControlOutcome } from '../../promotion/control.ts';
+import { accessAfter } from '../../state/groups/access-state.ts';
 import { ADOPTION_REQUEST_MS, accountsOf } from '../../state/groups/accounts.ts';
 import { isSameServer } from '../../state/groups/releases.ts';
 import { including, pendingOf, type ReplicaNote } from '../../state/groups/server-changes.ts';
@@ -114,7 +115,12 @@ function control({ context, group, task, now }: Scope, action: ControlAction): v
   const { id, endpoints } = task.pending.server;
   const others = voters.map(({ node }) => node).filter((node) => node !== self && context.hears(node, now));
   const via: NodeName | null = [null, ...others][task.failures % (others.length + 1)] ?? null;
-  const accounts = { ...accountsOf(context.state(), including(group, task.pending), id), upstreams: [] };
+  const login = task.pending.task.kind === 'prepare' ? task.pending.task.login : undefined;
+  const accounts = {
+    ...accountsOf(context.state(), including(group, task.pending), id),
+    ...(login && { access: accessAfter(group.access, login) }),
+    upstreams: [],
+  };
   const where = {
     ref: { group: group.key, replica: id },
     address: endpoints.client,

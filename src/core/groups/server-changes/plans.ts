@@ -2,6 +2,7 @@
  * Handles operators' requests to add, replace, remove, drain or resume a server. Each has a plan, and is refused before
  * anything changes.
  */
+
 import type { Context } from '../../context/context.ts';
 import type { Requester } from '../../context/effects.ts';
 import type {
@@ -22,6 +23,7 @@ import { isSetAside, whyNeeded } from '../../promotion/draining.ts';
 import { survives } from '../../promotion/predict.ts';
 import { publishedWaitCount, ruleOfMembers, waitCountForAnyMaster } from '../../promotion/write-rule.ts';
 import { checkCommand } from '../../state/command-codec.ts';
+import { accessAfter } from '../../state/groups/access-state.ts';
 import { addressesOf } from '../../state/groups/declare.ts';
 import { refuseWatchOnly, requireGroup } from '../../state/groups/group-changes.ts';
 import {
@@ -213,7 +215,7 @@ function planAdd(
  * The command that adds the server. `pair` is the preflight of the master and the new server, or null before it ran.
  */
 function addCommand(request: AddReplica, pair: GroupPlan | null, { wallMs }: Instant): ReplicaAdd {
-  const { group: key, server, replaces, alignSettings, by } = request;
+  const { group: key, server, replaces, login, alignSettings, by } = request;
   const inspection = pair && inspectionOf(pair, server.id);
   const preparation = {
     kind: 'prepare',
@@ -221,6 +223,7 @@ function addCommand(request: AddReplica, pair: GroupPlan | null, { wallMs }: Ins
     asFound: inspection?.asFound ?? null,
     carry: alignSettings && pair !== null ? (carriesOf(pair).get(server.id) ?? null) : null,
     replaces,
+    ...(login && { login }),
   } as const;
   return { type: 'replica.add', key, server, preparation, by, wallMs };
 }
@@ -255,9 +258,10 @@ export function addReplica(
     return;
   }
   const group = checked.value;
-  const { server, alignSettings } = request;
+  const { server, login, alignSettings } = request;
   const both: GroupDeclaration = {
     ...group,
+    ...(login && { access: accessAfter(group.access, login) }),
     replicas: [masterIn(group), server],
     preferredMaster: group.master,
   };

@@ -5,6 +5,7 @@
  *
  * Invariant: once the version of a server's file is committed, no older password is sent there, whatever answers.
  */
+
 import { z } from 'zod';
 import type { ReplicaId } from '../../primitives/identifiers.ts';
 import { accepted, type Result } from '../../primitives/refusal.ts';
@@ -19,6 +20,7 @@ import {
 } from '../state.ts';
 import { groupKeySchema, type Replicated, replicaIdSchema } from '../state-parts.ts';
 import { findRecord } from '../tier/history.ts';
+import { ACCESS_LEVEL, type GroupAccess } from './access-state.ts';
 import { AS_FOUND_LEVEL, type UsersIn } from './as-found.ts';
 import { refuseUnknownReplica, requireGroup } from './group-changes.ts';
 import { usersInOf } from './releases.ts';
@@ -67,6 +69,10 @@ export type ServerAccounts = {
   readonly marksRoom?: boolean | undefined;
   /** The pollux tier that controls the server. Left out below {@link IDENTITY_LEVEL}. */
   readonly tier?: ControllingTier | undefined;
+  /** The group's own login and TLS settings. */
+  readonly access?: GroupAccess | undefined;
+  /** Whether pollux may create an administrator. Nodes below `ACCESS_LEVEL` would take it for an operator's user. */
+  readonly keepsAdministrator?: boolean | undefined;
 };
 
 export const accountsVersionOf = ({ featureLevel }: Pick<MetadataState, 'featureLevel'>): AccountsVersion =>
@@ -111,6 +117,10 @@ function tierOf(
 export function accountsOf(state: MetadataState, group: BrokerGroup | null, id: ReplicaId): ServerAccounts {
   const version = accountsVersionOf(state);
   const replica = group === null || group.watchOnly ? null : findReplica(group, id);
+  const logins = {
+    ...(group?.access && { access: group.access }),
+    ...(state.featureLevel >= ACCESS_LEVEL && { keepsAdministrator: true }),
+  };
   if (group === null || replica === null)
     return {
       version,
@@ -118,6 +128,7 @@ export function accountsOf(state: MetadataState, group: BrokerGroup | null, id: 
       requestedUntilWallMs: null,
       upstreams: [],
       ...tierOf(state, null),
+      ...logins,
     };
   return {
     version,
@@ -128,6 +139,7 @@ export function accountsOf(state: MetadataState, group: BrokerGroup | null, id: 
     requestedUntilWallMs: requestedUntil(state, group),
     upstreams: group.replicas.map((other) => ({ replica: other.id, address: other.endpoints.replication })),
     ...tierOf(state, group),
+    ...logins,
   };
 }
 

@@ -35,6 +35,7 @@ import {
   wallMsSchema,
 } from '../state-parts.ts';
 import { addChange, addRecord, changeRecord, findRecord, historyStep } from '../tier/history.ts';
+import { ACCESS_LEVEL } from './access-state.ts';
 import { beingAdopted } from './accounts.ts';
 import { AS_FOUND_LEVEL, asFoundShape } from './as-found.ts';
 import { checkMasterName, FROM_SENTINELS_LEVEL, takeoverTermsSchema } from './from-sentinels.ts';
@@ -95,7 +96,7 @@ export function checkSites(store: MetadataState, command: Pick<GroupAdd, 'replic
 }
 
 /** Refuses a declaration that has a replica id or an address twice. */
-function checkDistinct(command: GroupAdd): Result<null> {
+export function checkDistinct(command: Pick<GroupAdd, 'replicas'>): Result<null> {
   const ids = new Set<ReplicaId>();
   const addresses = new Set<string>();
   for (const [position, replica] of command.replicas.entries()) {
@@ -121,7 +122,7 @@ function checkDistinct(command: GroupAdd): Result<null> {
 
 /** A replica id must be unique within its cluster, and an address within the whole tier. */
 export function checkNotTaken(
-  store: MetadataState,
+  store: Pick<MetadataState, 'groups'>,
   command: Pick<GroupAdd, 'cluster' | 'replicas'>,
 ): Result<null> {
   const positionOfId = new Map(command.replicas.map((replica, position) => [replica.id, position]));
@@ -430,6 +431,7 @@ export const DECLARATION_COMMANDS = [
       asFound: AS_FOUND_LEVEL,
       includes: AS_FOUND_LEVEL,
       fromSentinels: FROM_SENTINELS_LEVEL,
+      access: ACCESS_LEVEL,
     },
   }),
   groupCommandRule(groupRemoveSchema, groupRemove, 'routes', { fields: { releasedWallMs: AS_FOUND_LEVEL } }),
@@ -437,6 +439,11 @@ export const DECLARATION_COMMANDS = [
     fields: { usersIn: AS_FOUND_LEVEL, patienceMs: BUSY_TIMEOUT_LEVEL },
   }),
   groupCommandRule(groupTakeSchema, groupTake, 'phase', {
-    fields: { users: USERS_LEVEL, asFound: AS_FOUND_LEVEL, terms: FROM_SENTINELS_LEVEL },
+    fields: {
+      users: USERS_LEVEL,
+      asFound: AS_FOUND_LEVEL,
+      terms: FROM_SENTINELS_LEVEL,
+      'terms.access': ACCESS_LEVEL,
+    },
   }),
 ] as const;

@@ -1,4 +1,5 @@
 /** What a group remembers of the Sentinels that it came from: the name that their clients ask for, and their settings. */
+
 import { z } from 'zod';
 import { DEFAULT_CLUSTER } from '../../primitives/command-line.ts';
 import { LIMITS } from '../../primitives/limits.ts';
@@ -11,6 +12,7 @@ import {
   type Replicated,
   textSchema,
 } from '../state-parts.ts';
+import { groupAccessSchema } from './access-state.ts';
 import { groupSettingsShape } from './settings.ts';
 
 export const FROM_SENTINELS_LEVEL = 4;
@@ -37,6 +39,7 @@ export const takeoverTermsSchema = z.strictObject({
   owner: textSchema,
   labels: labelsSchema,
   fromSentinels: fromSentinelsSchema,
+  access: groupAccessSchema.optional(),
 });
 
 type Named = {

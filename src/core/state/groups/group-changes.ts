@@ -16,7 +16,7 @@ export function requireGroup(store: Pick<MetadataState, 'groups'>, key: GroupKey
     : accepted(group);
 }
 
-export const refuseUnknownReplica = (group: BrokerGroup, id: ReplicaId, field: string): Refused =>
+export const refuseUnknownReplica = (group: BrokerGroup, id: string, field: string): Refused =>
   refused('unknownReplica', `${group.key} has no replica ${id}.`, {
     field,
     expected: group.replicas.map((replica) => replica.id).join(', '),

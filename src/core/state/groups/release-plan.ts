@@ -70,7 +70,11 @@ const recordedChanges = ({ users, settings, login }: ServerAsFound): string[] =>
     commands === undefined ? [] : [`user ${name} gets its commands back: ${commands}`],
   ),
   `settings as found: ${settings.map((setting) => setting.join(' ')).join(', ')}`,
-  ...(login === null ? [] : ['masteruser and masterauth as found, if they still work']),
+  ...(login === null
+    ? []
+    : [
+        'masteruser and masterauth as found, if they still work; else another known login, or the new user released-replica',
+      ]),
 ];
 
 const WITHOUT_RECORD = [

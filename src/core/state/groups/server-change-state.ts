@@ -2,8 +2,10 @@
  * What a group stores while servers are added, drained or removed. `core/groups/server-changes` drives the
  * stages.
  */
+
 import { z } from 'zod';
 import { incarnationSchema, replicaIdSchema } from '../state-parts.ts';
+import { groupLoginSchema } from './access-state.ts';
 import { serverAsFoundSchema } from './as-found.ts';
 import { releaseOrderSchema } from './control-by-file.ts';
 import { settingValuesSchema } from './server-notes-state.ts';
@@ -32,6 +34,8 @@ export const preparationSchema = z.strictObject({
   /** The settings and users that are copied to it from the master. */
   carry: z.strictObject({ settings: settingValuesSchema, users: serverUsersSchema.optional() }).nullable(),
   replaces: replicaIdSchema.nullable(),
+  /** The login of this server, if it differs from its group's. */
+  login: groupLoginSchema.optional(),
 });
 
 /** The remaining work on a server that is not yet a replica, or no longer one. */

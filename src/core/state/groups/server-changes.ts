@@ -4,6 +4,7 @@
  * Invariants: a server becomes a replica only after pollux has configured it. A replica is removed only when it is
  * in no sync set in force, so that no failover needs its offset.
  */
+
 import { z } from 'zod';
 import { unreachable } from '../../primitives/assert.ts';
 import { commandFor } from '../../primitives/command-line.ts';
@@ -29,6 +30,7 @@ import {
   wallMsSchema,
 } from '../state-parts.ts';
 import { addChange } from '../tier/history.ts';
+import { ACCESS_LEVEL } from './access-state.ts';
 import { beingAdopted } from './accounts.ts';
 import { checkNotTaken, checkSites } from './declare.ts';
 import {
@@ -325,7 +327,7 @@ export const SERVER_CHANGE_COMMANDS = [
     addSchema,
     (store, add) => change(store, add, addText(add), (group) => afterAdd(store, group, add)),
     'nothing',
-    LEVELS,
+    { ...LEVELS, fields: { 'preparation.login': ACCESS_LEVEL } },
   ),
   groupCommandRule(
     orderSchema,

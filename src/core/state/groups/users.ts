@@ -2,6 +2,7 @@
  * The commands that update a group's record of ACL users, for operators' password changes and for what the leader
  * finds on the servers.
  */
+
 import { z } from 'zod';
 import { commandFor } from '../../primitives/command-line.ts';
 import type { GroupKey } from '../../primitives/identifiers.ts';
@@ -16,6 +17,7 @@ import {
 } from '../state.ts';
 import { countSchema, groupKeySchema, type Replicated, textSchema, wallMsSchema } from '../state-parts.ts';
 import { addChange } from '../tier/history.ts';
+import { withChangedPassword } from './access-state.ts';
 import { refuseStale, refuseWatchOnly, requireGroup } from './group-changes.ts';
 import {
   addPasswords,
@@ -154,7 +156,9 @@ function changePassword(
     change: { password, overlap },
   };
   const detail = `user ${changed.name} gets a new password; the former ones end after ${keepOldMs / 1_000} s`;
-  return keep(store, group.value, revised(record, [changed]), command, detail);
+  const { access } = group.value;
+  const login = access && { access: withChangedPassword(access, changed.name, password.text) };
+  return keep(store, { ...group.value, ...login }, revised(record, [changed]), command, detail);
 }
 
 /**

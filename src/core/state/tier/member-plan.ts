@@ -176,7 +176,7 @@ function checkSites(before: readonly TierMember[], after: readonly TierMember[])
     return accepted(null);
   return refused(
     'majorityAtRisk',
-    `${site} would hold the majority of ${namesOf(after)}, so that nothing fails over when ${site} is lost. Add a node at another site first.`,
+    `${site} would hold the majority of ${namesOf(after)}, so that nothing fails over when ${site} is lost. Add a node at another site first, or accept that with --allow-one-site.`,
     { field: 'allowOneSite' },
   );
 }

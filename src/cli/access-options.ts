@@ -1,0 +1,136 @@
+/** The options that give a group its own login and TLS settings, and the logins in a Sentinel's configuration file. */
+import type { Command } from 'commander';
+import type { AccessRequest } from '../contract/group-access.ts';
+import { inlineWords } from '../core/primitives/inline-words.ts';
+import { LIMITS } from '../core/primitives/limits.ts';
+import { UNDECODED } from '../core/primitives/saved-text.ts';
+import { flawOfPassword } from '../core/primitives/secret-strength.ts';
+import { usage } from './connection.ts';
+import { readPasswordFile, readSecretFile } from './password-source.ts';
+
+const LONGEST_SENTINEL_FILE_BYTES = 16 * 1_024 * 1_024;
+
+export type LoginOptions = {
+  readonly passwordFile?: string;
+  readonly adminUser?: string;
+  readonly adminPasswordFile?: string;
+};
+
+export type AccessOptions = LoginOptions & {
+  readonly tls?: boolean;
+  readonly tlsCaFile?: string;
+  readonly tlsCertificateFile?: string;
+  readonly tlsKeyFile?: string;
+  readonly tlsServerName?: string;
+  readonly tlsAnyName?: true;
+};
+
+type Login = Omit<AccessRequest, 'tls'>;
+
+export const withLoginOptions = (command: Command): Command =>
+  command
+    .option(
+      '--password-file <file>',
+      "the file with the password of the Redis user 'default'; - for standard input",
+    )
+    .option(
+      '--admin-user <name>',
+      "the Redis user with which pollux prepares a server, if that is not 'default'",
+    )
+    .option('--admin-password-file <file>', 'the file with the password of that user');
+
+export const withAccessOptions = (command: Command): Command =>
+  withLoginOptions(command)
+    .option(
+      '--tls',
+      "connect with TLS, by default with the files of the nodes' redis.tls; any --tls-* option implies it",
+    )
+    .option('--no-tls', 'connect without TLS, although the nodes have redis.tls')
+    .option('--tls-ca-file <file>', "the authorities of the servers' certificates, as PEM")
+    .option('--tls-certificate-file <file>', "the nodes' client certificate, as PEM")
+    .option('--tls-key-file <file>', 'the key of that certificate')
+    .option(
+      '--tls-server-name <name>',
+      "the name in the servers' certificates (default: the host of each address)",
+    )
+    .option('--tls-any-name', 'accept a certificate of those authorities whatever name it has');
+
+export async function readLogin({
+  passwordFile,
+  adminUser,
+  adminPasswordFile,
+}: LoginOptions): Promise<Login> {
+  if ((adminUser === undefined) !== (adminPasswordFile === undefined))
+    throw usage('give --admin-user and --admin-password-file together');
+  const login: Login = {};
+  if (passwordFile !== undefined) login.password = await readPasswordFile('--password-file', passwordFile);
+  if (adminUser !== undefined && adminPasswordFile !== undefined)
+    login.admin = {
+      username: adminUser,
+      password: await readPasswordFile('--admin-password-file', adminPasswordFile),
+    };
+  return login;
+}
+
+async function readPem(option: string, file: string | undefined): Promise<string | undefined> {
+  if (file === undefined) return undefined;
+  const text = await readSecretFile(file, { option, what: 'a PEM file', mostBytes: LIMITS.pemCharacters });
+  if (!text.includes('-----BEGIN ')) throw usage(`${option}: the file is not PEM`);
+  return text;
+}
+
+async function readTls(options: AccessOptions): Promise<Pick<AccessRequest, 'tls'>> {
+  const tls = {
+    ca: await readPem('--tls-ca-file', options.tlsCaFile),
+    certificate: await readPem('--tls-certificate-file', options.tlsCertificateFile),
+    key: await readPem('--tls-key-file', options.tlsKeyFile),
+    serverName: options.tlsServerName,
+    verifyName: options.tlsAnyName ? false : undefined,
+  };
+  const isDetailed = Object.values(tls).some((value) => value !== undefined);
+  if (options.tls === false && isDetailed) throw usage('--no-tls excludes the --tls-* options');
+  if (options.tls === false) return { tls: false };
+  return options.tls === true || isDetailed ? { tls } : {};
+}
+
+export const readAccess = async (options: AccessOptions): Promise<AccessRequest> => ({
+  ...(await readLogin(options)),
+  ...(await readTls(options)),
+});
+
+/** Leaves out an empty `access`, because nodes of earlier releases refuse unknown fields. */
+export const accessField = (access: AccessRequest) => (Object.keys(access).length === 0 ? {} : { access });
+
+/** Redis writes the bytes of a text that is not ASCII as `\xNN` escapes, so lines are split as bytes. */
+const wordsOf = (line: string): readonly string[] | undefined =>
+  inlineWords(Buffer.from(line).toString('latin1'))?.map((word) => Buffer.from(word, 'latin1').toString());
+
+/** The login of each master that a Sentinel's file monitors with `auth-pass`, by the master's name. */
+export async function readSentinelLogins(file: string): Promise<ReadonlyMap<string, Login>> {
+  const option = '--logins-from';
+  const text = await readSecretFile(file, {
+    option,
+    what: 'a sentinel.conf',
+    mostBytes: LONGEST_SENTINEL_FILE_BYTES,
+  });
+  const [users, passwords] = [new Map<string, string>(), new Map<string, string>()];
+  for (const [index, line] of text.split(/\r\n|[\r\n]/).entries()) {
+    if (!/^\s*sentinel\s+auth-(pass|user)\s/i.test(line)) continue;
+    const [, setting = '', master, value, ...rest] = wordsOf(line) ?? [];
+    if (master === undefined || value === undefined || rest.length > 0)
+      throw usage(
+        `${option}: line ${index + 1} is not 'sentinel auth-pass MASTER PASSWORD' or 'sentinel auth-user MASTER USER'`,
+      );
+    const flaw = value.includes(UNDECODED) ? 'is not UTF-8' : flawOfPassword(value);
+    if (flaw !== null) throw usage(`${option}: the value in line ${index + 1} ${flaw}`);
+    (setting.toLowerCase() === 'auth-user' ? users : passwords).set(master, value);
+  }
+  if (passwords.size === 0)
+    throw usage(`${option}: the file has no line 'sentinel auth-pass MASTER PASSWORD'`);
+  return new Map(
+    [...passwords].map(([master, password]) => {
+      const username = users.get(master) ?? 'default';
+      return [master, username === 'default' ? { password } : { admin: { username, password } }];
+    }),
+  );
+}

@@ -1,0 +1,219 @@
+/** `pollux doctor`: checks a running tier and its surroundings from every node, and says what to change. */
+import type { AnswerOf } from '../../contract/endpoints.ts';
+import type { StatusAnswer } from '../../contract/status.ts';
+import { commandLine } from '../../core/primitives/command-line.ts';
+import { counted } from '../../core/primitives/figure-text.ts';
+import { sizeText } from '../../core/primitives/size-text.ts';
+import { AdminClient } from '../../sdk/admin-client.ts';
+import { askForStatus } from '../ask-for-status.ts';
+import { done, EXIT, failureOutcome, type Outcome } from '../outcome.ts';
+import type { Complete, Invocation } from '../register.ts';
+import { lineList, type Paint } from '../terminal.ts';
+
+/** Enough for the log between two snapshots, two snapshots at the limit of the state, and the kept tails. */
+const LEAST_FREE_BYTES = 1_024 ** 3;
+/** A node holds two connections to each server. The rest is for its clients and files. */
+const OPEN_FILES = { perBroker: 2, besides: 4_096, usedShare: 0.8 } as const;
+const ALERTS_SHOWN = 10;
+
+/** `advice` does not fail the command: the tier keeps its promises, and could be safer. */
+type Finding = { readonly level: 'problem' | 'advice'; readonly text: string };
+type Check = { readonly name: string; readonly passed: string; readonly findings: readonly Finding[] };
+type NodeChecks = AnswerOf<'checks'>;
+type Scene = { readonly status: StatusAnswer; readonly nodes: readonly NodeChecks[] };
+
+const problem = (text: string): Finding => ({ level: 'problem', text });
+const advice = (text: string): Finding => ({ level: 'advice', text });
+
+/** The alerts that belong to a check. All others are listed under `alerts`. */
+const ALERTS_OF: Readonly<Record<string, readonly string[]>> = {
+  nodes: ['noMajority', 'noLeader', 'nodeStalled', 'nodeSilent', 'nodeJoining', 'nodeLinkCut'],
+  configuration: ['steeringSecretDiffers', 'configurationDiffers'],
+  clocks: ['nodeClockDiffers', 'clockDiffers'],
+  disks: ['nodeDiskSlow'],
+  'broker settings': [
+    'settingsDiffer',
+    'bootsUnfenced',
+    'incompleteCopy',
+    'evictsQueues',
+    'brokerAcknowledgesEarly',
+    'knownFault',
+  ],
+};
+
+function alertFindings({ alerts }: StatusAnswer, check: string): Finding[] {
+  const checkOf = (name: string): string =>
+    Object.keys(ALERTS_OF).find((one) => ALERTS_OF[one]?.includes(name)) ?? 'alerts';
+  const own = alerts.filter(({ name = '' }) => checkOf(name) === check);
+  const findings = own
+    .slice(0, ALERTS_SHOWN)
+    .map(({ severity, message }) =>
+      (severity === 'notice' && check === 'alerts' ? advice : problem)(message),
+    );
+  return own.length > ALERTS_SHOWN
+    ? [...findings, advice(`'pollux alerts' lists ${own.length - ALERTS_SHOWN} more.`)]
+    : findings;
+}
+
+function layoutFindings({ nodes }: StatusAnswer): Finding[] {
+  const voters = nodes.filter(({ learner }) => !learner);
+  const versions = new Set(nodes.flatMap(({ health }) => health?.version ?? []));
+  const crowded = voters.find(
+    ({ site }) => voters.filter((one) => one.site === site).length * 2 >= voters.length,
+  );
+  return [
+    ...(crowded
+      ? [
+          problem(
+            `The loss of ${crowded.site} costs the majority. Add nodes at other sites with 'pollux member add'.`,
+          ),
+        ]
+      : []),
+    ...(versions.size > 1
+      ? [advice(`The nodes run ${[...versions].join(' and ')}. 'pollux tier upgrade' shows the next step.`)]
+      : []),
+  ];
+}
+
+function openFileFindings({ node, machine, brokers }: NodeChecks): Finding[] {
+  if (!machine?.openFiles) return [advice(`${node} cannot read its limit of open files.`)];
+  const { used, limit } = machine.openFiles;
+  const needed = Math.max(
+    OPEN_FILES.besides + OPEN_FILES.perBroker * brokers,
+    Math.ceil(used / OPEN_FILES.usedShare),
+  );
+  return limit >= needed
+    ? []
+    : [
+        problem(
+          `${node} may open ${limit} files, and uses ${used}. Raise LimitNOFILE or ulimit -n to at least ${needed}.`,
+        ),
+      ];
+}
+
+function spaceFindings({ node, machine }: NodeChecks): Finding[] {
+  const free = machine?.freeBytes ?? null;
+  if (free === null) return [advice(`${node} cannot read the free space of its data directory.`)];
+  return free >= LEAST_FREE_BYTES
+    ? []
+    : [
+        problem(
+          `${node} has ${sizeText(free)} free for its data directory. Keep ${sizeText(LEAST_FREE_BYTES)} free.`,
+        ),
+      ];
+}
+
+function reachFindings({ node, unreached, examples }: NodeChecks): Finding[] {
+  if (unreached === 0) return [];
+  const more = unreached > examples.length ? ` and ${unreached - examples.length} more` : '';
+  return [
+    problem(
+      `${node} does not reach ${examples.join(', ')}${more}. Start them, or open the firewall to this node.`,
+    ),
+  ];
+}
+
+/** Asks each node at the address that the tier gives to clients. */
+async function askNodes(
+  { connection }: Invocation,
+  { nodes }: StatusAnswer,
+): Promise<{ readonly answers: NodeChecks[]; readonly missing: Finding[] }> {
+  const asked = await Promise.all(
+    nodes.map(async (node) => ({
+      node,
+      answer: await new AdminClient({ ...connection, nodes: [node.httpUrl] }).call('checks', {}),
+    })),
+  );
+  return {
+    answers: asked.flatMap(({ answer }) => (answer.ok ? answer.value : [])),
+    missing: asked.flatMap(({ node: { name, httpUrl }, answer }) => {
+      if (answer.ok) return [];
+      const why =
+        answer.failure.kind === 'refused'
+          ? 'runs an older release'
+          : `does not answer this machine at ${httpUrl}`;
+      return problem(`${name} ${why}, so it was not checked.`);
+    }),
+  };
+}
+
+async function idcFindings({ client }: Invocation, { idcs }: StatusAnswer): Promise<Finding[]> {
+  const findings = await Promise.all(
+    idcs.map(async ({ name }) => {
+      const answer = await client.call('whatIf', { query: { target: name } });
+      if (!answer.ok) return [problem(`What the loss of ${name} would cost cannot be computed now.`)];
+      const { level, verdict } = answer.value;
+      // A group may be meant to stop or to lose writes, so this is never a problem by itself.
+      return level === 'ok' ? [] : [advice(`${verdict} See '${commandLine('what-if', [name])}'.`)];
+    }),
+  );
+  return findings.flat();
+}
+
+function checksOf(
+  { status, nodes }: Scene,
+  missing: readonly Finding[],
+  ofIdcs: readonly Finding[],
+): Check[] {
+  const asked = counted(nodes.length, 'node');
+  const check = (name: string, passed: string, findings: readonly Finding[] = []): Check => ({
+    name,
+    passed,
+    findings: [...alertFindings(status, name), ...findings],
+  });
+  const noBackups = nodes.some(({ machine }) => machine?.writesBackups)
+    ? []
+    : [advice("No node writes backups. Set 'backups' in the configuration.")];
+  return [
+    check('nodes', `${asked} up, and no site holds the majority`, [...missing, ...layoutFindings(status)]),
+    check('configuration', 'the nodes agree'),
+    check('clocks', 'those of nodes and Redis servers agree'),
+    check('disks', `enough space on ${asked}, and no slow writes`, nodes.flatMap(spaceFindings)),
+    check('open files', `enough on ${asked}`, nodes.flatMap(openFileFindings)),
+    check('brokers', `each of ${asked} reaches all ${nodes[0]?.brokers ?? 0}`, nodes.flatMap(reachFindings)),
+    check('broker settings', 'none was found that breaks a promise'),
+    check('loss of an IDC', 'every group recovers by itself, without loss', ofIdcs),
+    check('backups', 'scheduled', noBackups),
+    check('alerts', 'no others'),
+  ];
+}
+
+const levelOf = ({ findings }: Check): Finding['level'] | 'ok' =>
+  findings.some(({ level }) => level === 'problem') ? 'problem' : (findings[0]?.level ?? 'ok');
+
+function checksText(paint: Paint, checks: readonly Check[]): string {
+  const width = Math.max(...checks.map(({ name }) => name.length)) + 2;
+  const marks = {
+    ok: paint.good('ok     '),
+    advice: paint.warning('advice '),
+    problem: paint.bad('PROBLEM'),
+  };
+  return lineList(
+    checks.flatMap(({ name, passed, findings }) =>
+      findings.length === 0
+        ? `${marks.ok}  ${name.padEnd(width)}${passed}`
+        : findings.map(({ level, text }) => `${marks[level]}  ${name.padEnd(width)}${text}`),
+    ),
+  );
+}
+
+async function examine(invocation: Invocation): Promise<Outcome> {
+  const { connection, paint, progress } = invocation;
+  const status = await progress.during('asking for the status', askForStatus(connection));
+  if (!status.ok) return failureOutcome(status.failure);
+  const [{ answers, missing }, ofIdcs] = await progress.during(
+    'asking every node',
+    Promise.all([askNodes(invocation, status.value), idcFindings(invocation, status.value)]),
+  );
+  const checks = checksOf({ status: status.value, nodes: answers }, missing, ofIdcs);
+  const json = {
+    checks: checks.map((check) => ({ name: check.name, level: levelOf(check), findings: check.findings })),
+  };
+  const failures = checks.filter((check) => levelOf(check) === 'problem').length;
+  const shown = checksText(paint, checks);
+  return failures === 0
+    ? done(json, shown)
+    : { exit: EXIT.refused, json, shown, text: `pollux: ${counted(failures, 'check')} found problems` };
+}
+
+export const doctor: Complete = (command, register) => register(command, examine);

@@ -1,0 +1,62 @@
+/** `pollux group access`: changes the login, the TLS settings or the ports with which a running group is reached. */
+import { Command, InvalidArgumentError } from 'commander';
+import { must } from '../../core/primitives/assert.ts';
+import { type AccessOptions, readAccess, withAccessOptions } from '../access-options.ts';
+import { forGroups, SCOPES } from '../group-selection.ts';
+import { collect } from '../option-values.ts';
+import { done, failureOutcome } from '../outcome.ts';
+import type { Register } from '../register.ts';
+import { oneLine, table } from '../terminal.ts';
+
+type Port = readonly [server: string, port: number];
+
+type Options = AccessOptions & {
+  readonly port?: readonly Port[];
+  readonly announcePort?: readonly Port[];
+  readonly plan?: true;
+};
+
+function readPort(text: string): Port {
+  const [, server = '*', port] = /^(?:([\w.-]+)=)?(\d{1,5})$/.exec(text) ?? [];
+  if (port === undefined)
+    throw new InvalidArgumentError('The form is PORT for all servers, or ID=PORT for one.');
+  return [server, Number(port)];
+}
+
+export const groupAccess = (register: Register): Command =>
+  forGroups(register, SCOPES.redis)<Options>(
+    withAccessOptions(
+      new Command('access')
+        .description("change a running group's login or certificates, or move it to TLS; try --plan first")
+        .argument('<group>'),
+    )
+      .option(
+        '--port <[id=]port>',
+        'the port at which pollux and the slaves reach the servers, repeatable; clients keep theirs',
+        collect(readPort),
+      )
+      .option('--announce-port <[id=]port>', 'the port that clients are given, repeatable', collect(readPort))
+      .option('--plan', 'only check the change, and show the addresses after it'),
+    async ({ client, cluster, paint, progress }, { positionals, options }) => {
+      const group = must(positionals[0], 'the group is named or selected');
+      const body = {
+        access: await readAccess(options),
+        ports: Object.fromEntries(options.port ?? []),
+        announcedPorts: Object.fromEntries(options.announcePort ?? []),
+        plan: options.plan === true,
+      };
+      const asked = client.call('groupAccessSet', { parameters: { group }, query: { cluster }, body });
+      const answer = await progress.during(`changing ${group}`, asked);
+      if (!answer.ok) return failureOutcome(answer.failure);
+      const { index, detail, servers } = answer.value;
+      const head =
+        index === null
+          ? `plan for ${cluster}/${group} (nothing was changed)`
+          : `group ${cluster}/${group} now has`;
+      const rows = servers.map(({ replica, address, announced }) => [replica, address, announced]);
+      return done(
+        answer.value,
+        `${oneLine(`${head}: ${detail}`)}\n\n${table(paint, ['REPLICA', 'POLLUX AND SLAVES USE', 'CLIENTS USE'], rows)}`,
+      );
+    },
+  );

@@ -1,0 +1,59 @@
+/** `pollux group lift-fence`: lets a master take writes without its slaves, while the nodes have no majority. */
+import { Command } from 'commander';
+import type { AnswerOf } from '../../contract/endpoints.ts';
+import { must } from '../../core/primitives/assert.ts';
+import { counted } from '../../core/primitives/figure-text.ts';
+import { forGroups, SCOPES } from '../group-selection.ts';
+import { done, EXIT, failureOutcome } from '../outcome.ts';
+import type { Register } from '../register.ts';
+import { lineList } from '../terminal.ts';
+
+const GIVEN_UP = [
+  'Its writes may then have no second copy. If it dies, they are lost.',
+  'If the other nodes run and are only cut off from here, they fail over, and all that it takes from now on is lost.',
+  'Clients that wait for slaves, as the SDK does, still get no acknowledgement without them.',
+  'The fence returns by itself when the nodes have a majority again.',
+].map((line) => `  - ${line}`);
+
+function stateText({ master, minimumSlaves, goodSlaves }: AnswerOf<'groupLiftFence'>): string {
+  const verdict = goodSlaves < minimumSlaves ? 'refuses writes' : 'takes writes now';
+  return `${master} needs ${counted(minimumSlaves, 'slave')} and has ${goodSlaves}, so it ${verdict}`;
+}
+
+export const groupLiftFence = (register: Register): Command =>
+  forGroups(register, SCOPES.managedRedis, { stops: false })<{ readonly unsafe?: true }>(
+    new Command('lift-fence')
+      .description('while the nodes have no majority: let the master take writes although slaves are missing')
+      .argument('<group>')
+      .option('--unsafe', 'do it, and accept that these writes can be lost; else only show what is given up'),
+    async ({ client, cluster, progress }, { positionals, options: { unsafe = false } }) => {
+      const group = must(positionals[0], 'the group is named or selected');
+      const asked = client.call('groupLiftFence', {
+        parameters: { group },
+        query: { cluster },
+        body: { unsafe },
+      });
+      const answer = await progress.during(`asking the master of ${group}`, asked);
+      if (!answer.ok) return failureOutcome(answer.failure);
+      const { node, master, minimumSlaves, lifted, notRecorded } = answer.value;
+      if (minimumSlaves === 0) return done(answer.value, `${master} has no time fence; nothing was changed`);
+      if (!lifted) {
+        const shown = lineList([`${stateText(answer.value)}. Without its time fence:`, ...GIVEN_UP]);
+        return {
+          exit: EXIT.refused,
+          json: answer.value,
+          shown,
+          text: 'pollux: nothing was changed; add --unsafe to accept this',
+        };
+      }
+      const record = notRecorded === undefined ? '' : `, unless it restarts: its disk fails (${notRecorded})`;
+      return done(
+        answer.value,
+        lineList([
+          `${master} takes writes without its slaves:`,
+          ...GIVEN_UP,
+          `${node} adds this to the history once the tier is back${record}`,
+        ]),
+      );
+    },
+  );

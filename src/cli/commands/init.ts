@@ -1,0 +1,136 @@
+/** `pollux init`: writes a folder for each host of a new tier, with its configuration, secrets and systemd unit. */
+import { randomBytes } from 'node:crypto';
+import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { dirname, join, resolve } from 'node:path';
+import { InvalidArgumentError } from 'commander';
+import { shellWord } from '../../core/primitives/command-line.ts';
+import { messageOf } from '../../core/primitives/error-message.ts';
+import { NAME_PATTERN } from '../../core/primitives/identifiers.ts';
+import { LIMITS } from '../../core/primitives/limits.ts';
+import { usage } from '../connection.ts';
+import { foundingFile, type NodeEntry } from '../node-file.ts';
+import { readCount } from '../option-values.ts';
+import { done } from '../outcome.ts';
+import type { Complete } from '../register.ts';
+import { lineList, type Paint, section, table } from '../terminal.ts';
+import { readHost } from './member.ts';
+
+const UNIT = new URL('../../../../deploy/pollux.service', import.meta.url);
+
+const PLACES = [
+  { name: 'pollux-a', site: 'idc-a', siteKind: 'idc' },
+  { name: 'pollux-b', site: 'idc-b', siteKind: 'idc' },
+  { name: 'pollux-w', site: 'witness', siteKind: 'witness' },
+] as const;
+const PORTS = { http: 7_400, peer: 7_401, sentinel: 26_379, rocketmq: 9_876 } as const;
+
+type Options = { readonly out: string; readonly sentinelPort: number; readonly rocketmq?: true };
+
+function entryOf(
+  place: (typeof PLACES)[number],
+  text: string,
+  { sentinelPort, rocketmq }: Options,
+): NodeEntry {
+  const at = text.indexOf('=');
+  const site = at < 0 ? place.site : text.slice(0, at);
+  if (!NAME_PATTERN.test(site))
+    throw usage(`'${site}' cannot be the name of a site; use letters, digits, dots, underscores and hyphens`);
+  try {
+    const host = readHost(text.slice(at + 1));
+    return {
+      ...{ ...place, site, peer: `${host}:${PORTS.peer}`, httpUrl: `http://${host}:${PORTS.http}` },
+      sentinel: `${host}:${sentinelPort}`,
+      rocketmq: rocketmq ? `${host}:${PORTS.rocketmq}` : null,
+    };
+  } catch (error) {
+    throw error instanceof InvalidArgumentError ? usage(error.message) : error;
+  }
+}
+
+function entriesOf(hosts: readonly string[], options: Options): NodeEntry[] {
+  if (
+    options.sentinelPort > 65_535 ||
+    [PORTS.http, PORTS.peer, PORTS.rocketmq].some((port) => port === options.sentinelPort)
+  )
+    throw usage(`--sentinel-port: ${options.sentinelPort} is no free port`);
+  const nodes = PLACES.map((place, at) => entryOf(place, hosts[at] ?? '', options));
+  for (const [key, what] of [
+    ['site', 'sites'],
+    ['peer', 'hosts'],
+  ] as const)
+    if (new Set(nodes.map((node) => node[key]?.toLowerCase())).size < nodes.length)
+      throw usage(`name three different ${what}: a tier survives only the loss of one`);
+  return nodes;
+}
+
+const newSecret = (): string => `${randomBytes(LIMITS.madeTokenBytes).toString('base64url')}\n`;
+
+/** The folder must be new, because its secrets may be the only copy of those of a running tier. */
+function writeFolders(out: string, nodes: readonly NodeEntry[]): void {
+  const shared = {
+    'peer-secret': newSecret(),
+    'steering-secret': newSecret(),
+    'operator-token': newSecret(),
+    'pollux.service': readFileSync(UNIT, 'utf8'),
+  };
+  try {
+    mkdirSync(dirname(out), { recursive: true });
+    mkdirSync(out, { mode: 0o700 });
+  } catch (error) {
+    const exists = error instanceof Error && 'code' in error && error.code === 'EEXIST';
+    throw usage(exists ? `--out: ${out} exists already; name a new folder` : `--out: ${messageOf(error)}`);
+  }
+  try {
+    writeFileSync(join(out, 'operator-token'), shared['operator-token'], { mode: 0o600 });
+    for (const node of nodes) {
+      mkdirSync(join(out, node.name), { mode: 0o700 });
+      for (const [file, text] of Object.entries({ ...shared, 'site.yaml': foundingFile(node, nodes) }))
+        writeFileSync(join(out, node.name, file), text, { mode: file.includes('.') ? 0o644 : 0o600 });
+    }
+  } catch (error) {
+    rmSync(out, { recursive: true, force: true });
+    throw usage(`--out: ${messageOf(error)}`);
+  }
+}
+
+function nextText(paint: Paint, out: string, nodes: readonly NodeEntry[]): string {
+  const rows = nodes.map(({ name, site, httpUrl }) => [join(out, name), site, new URL(httpUrl).hostname]);
+  const onHost = [
+    'useradd --system --home-dir /var/lib/pollux --shell /usr/sbin/nologin pollux',
+    'chown -R pollux: /etc/pollux',
+    'cp /etc/pollux/pollux.service /etc/systemd/system/',
+    'systemctl enable --now pollux',
+  ];
+  const here = [
+    `export POLLUX_NODES=${shellWord(nodes.map(({ httpUrl }) => httpUrl).join(','))}`,
+    `export POLLUX_TOKEN_FILE=${shellWord(resolve(out, 'operator-token'))}`,
+    'pollux doctor',
+  ];
+  return [
+    `${table(paint, ['FOLDER', 'SITE', 'HOST'], rows)}\n`,
+    section(paint, 'ON EACH HOST, WITH ITS FOLDER COPIED TO /etc/pollux', lineList(onHost)),
+    section(paint, 'THEN HERE', lineList(here)),
+    `\nKeep ${out} in a safe place: a backup can be restored only with its steering-secret.`,
+  ].join('');
+}
+
+export const init: Complete = (command, register) =>
+  register<Options>(
+    command
+      .argument('<first-idc>', "the host of the first IDC's node: [SITE=]HOST (default site: idc-a)")
+      .argument('<second-idc>', 'the same for the second IDC (idc-b)')
+      .argument('<witness>', 'the same for the third site (witness)')
+      .option('--out <folder>', 'the new folder to write into', 'pollux-tier')
+      .option(
+        '--sentinel-port <port>',
+        'the port for Sentinel clients, if a Sentinel holds the usual one',
+        readCount(1),
+        PORTS.sentinel,
+      )
+      .option('--rocketmq', `also listen for RocketMQ brokers and clients, on port ${PORTS.rocketmq}`),
+    async ({ paint }, { positionals, options }) => {
+      const nodes = entriesOf(positionals, options);
+      writeFolders(options.out, nodes);
+      return done({ folder: resolve(options.out), nodes }, nextText(paint, options.out, nodes));
+    },
+  );

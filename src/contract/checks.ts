@@ -1,0 +1,31 @@
+/** What one node finds on its own machine, and which brokers it cannot reach. `pollux doctor` asks every node. */
+import { z } from 'zod';
+import { bare, type EndpointShape, read } from './endpoint-shapes.ts';
+import { countSchema, knownNameSchema } from './scalars.ts';
+
+const machineSchema = z.object({
+  /** Null where the operating system does not say. */
+  openFiles: z.object({ used: countSchema, limit: countSchema }).nullable(),
+  /** The free space of the data directory's file system. */
+  freeBytes: z.number().nullable(),
+  writesBackups: z.boolean(),
+});
+export type MachineAnswer = z.infer<typeof machineSchema>;
+
+export const checkEndpoints = {
+  checks: {
+    ...read,
+    ...bare,
+    path: '/v1/checks',
+    summary: "This node's open files and disk space, and the brokers that it cannot reach",
+    answer: z.object({
+      node: knownNameSchema,
+      machine: machineSchema.nullable(),
+      /** The number of Redis servers and brokers, and the number of those that this node does not reach. */
+      brokers: countSchema,
+      unreached: countSchema,
+      /** The names and addresses of the first few that it does not reach. */
+      examples: z.array(z.string()),
+    }),
+  },
+} as const satisfies Record<string, EndpointShape>;

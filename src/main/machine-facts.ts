@@ -1,0 +1,24 @@
+/** The limits of this node's machine that `pollux doctor` judges. */
+import { readdir, readFile, statfs } from 'node:fs/promises';
+import type { MachineAnswer } from '../contract/checks.ts';
+
+async function openFiles(): Promise<MachineAnswer['openFiles']> {
+  const [limits, descriptors] = await Promise.all([
+    readFile('/proc/self/limits', 'utf8'),
+    readdir('/proc/self/fd'),
+  ]);
+  const limit = /^Max open files +(\d+)/m.exec(limits)?.[1];
+  return limit === undefined ? null : { used: descriptors.length, limit: Number(limit) };
+}
+
+export const machineFacts = async (
+  dataDirectory: string,
+  writesBackups: boolean,
+): Promise<MachineAnswer> => ({
+  openFiles: await openFiles().catch(() => null),
+  freeBytes: await statfs(dataDirectory).then(
+    ({ bavail, bsize }) => bavail * bsize,
+    () => null,
+  ),
+  writesBackups,
+});
