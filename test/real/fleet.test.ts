@@ -243,6 +243,8 @@ test('a running group moves to TLS without a full resync, and fails over there',
     );
   await isWhole('orders');
   assert.deepEqual([await resyncs(), await masterOf('orders')], [before, master]);
+  const spare = await newServer(passwords.orders, 'tls-replication yes');
+  await pollux(`server add orders 127.0.0.1:${spare.tlsPort}@idc-b --align-settings --plan`);
   await pollux(`group access orders ${ports('--announce-port')}`);
   await master.kill();
   await eventually('another master', async () => (await masterOf('orders')) !== master);

@@ -209,7 +209,9 @@ export async function withReach(
   const settings = await readSettings(session, ['tls-replication']);
   if (!settings.ok) return settings;
   const usesTls = context.settings.tls !== null;
-  const problem = tlsProblem(usesTls, settings.value, others);
+  // In a group that was moved to other ports, a member gets its `tls-replication` when it is next attached.
+  const isSetByPollux = inspection.prepared && context.target.access?.replicatesByTls !== undefined;
+  const problem = isSetByPollux ? null : tlsProblem(usesTls, settings.value, others);
   const named = servers.filter(
     ({ replica, replication }) => replica === context.replica && isName(replication),
   );
