@@ -24,7 +24,8 @@ usage: deploy/test.sh [--all] [--long [PART...]]
     faults           The rest of the fault table, of what-if and of the Sentinel clients' faults; linearizability.
                      After a change to consensus, detection, failover, the disk log or the Sentinel listener.
     operations       More cases of adoption, planned work, drills, backups, alerts and misconfiguration on real servers,
-                     and the installation from git. After a change to src/redis, src/cli, src/main or the package.
+                     nodes that are replaced, and the installations from git and on three hosts.
+                     After a change to src/redis, src/cli, src/main or the package.
     limits           A tier at its stated limits, and every benchmark with tiny sizes.
                      After a change to a limit, to snapshots, to registrations or to test/bench.
     both-servers     The tests and faults about servers, on Valkey. After a change to src/redis.

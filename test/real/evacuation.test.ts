@@ -10,7 +10,6 @@ import { eventually } from '../support/eventually.ts';
 import { type Ground, isWhole, prepareGround } from '../support/ground.ts';
 import { runPollux } from '../support/pollux-process.ts';
 import { readBack } from '../support/read-back.ts';
-import { longTest } from '../support/run-length.ts';
 import { startWriteLoad, type WriteLoad } from '../support/write-load.ts';
 
 const GROUPS = ['orders-a', 'orders-b', 'orders-c'] as const;
@@ -98,7 +97,7 @@ test('an IDC is evacuated as its plan said, and returned to, under traffic', asy
   await acknowledgesMore(50);
 });
 
-longTest('a master that was failed over comes back by itself where a rule says so', async () => {
+test('a master that was failed over comes back by itself where a rule says so', async () => {
   await pollux('return-rule', '--group', 'orders-a', '--prefer', 'idc-a', '--after-seconds', '2');
   const server = ground.groups[0]?.servers[0];
   assert.ok(server);
@@ -121,7 +120,7 @@ longTest('a master that was failed over comes back by itself where a rule says s
   await acknowledgesMore(50);
 });
 
-longTest('an evacuation that is aborted at once ends, and masters stand somewhere', async () => {
+test('an evacuation that is aborted at once ends, and masters stand somewhere', async () => {
   const { tier } = ground;
   const begun = await tier.call('POST', '/v1/drills', { kind: 'evacuation', idc: 'idc-a' });
   assert.equal(begun.status, 202, JSON.stringify(begun.body));

@@ -18,7 +18,6 @@ import { Producer } from '../../src/sdk/producer.ts';
 import { eventually } from '../support/eventually.ts';
 import { isWhole } from '../support/ground.ts';
 import { polluxEntry } from '../support/pollux-process.ts';
-import { shareOfRun } from '../support/run-length.ts';
 import { startTier, type TierNode } from '../support/tier.ts';
 import { buildFormer, type FormerBuild, whyNoFormer } from './former-build.ts';
 import { type Login, standIn, usersLetIn } from './stand-in.ts';
@@ -30,11 +29,7 @@ const LOGINS_OBSERVED = 30;
 
 type Story = (t: TestContext, tier: UpgradedTier, former: FormerBuild) => Promise<void>;
 
-/** `--all` upgrades the newest release, and `--long operations` the older one. */
-const RELEASES_OF_RUN = shareOfRun([{ name: '1464884' }, { name: '793f217' }], ['1464884']);
-
 function testUpgrade(release: string, name: string, story: Story): void {
-  if (!RELEASES_OF_RUN.some((one) => one.name === release)) return;
   const why = whyNoFormer(release);
   if (why !== null) {
     process.stdout.write(`LEFT OUT: the upgrade of a tier of ${release}, because ${why}\n`);

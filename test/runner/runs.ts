@@ -83,6 +83,7 @@ const LONG = {
     'clean-stop',
     'clock-jumps',
     'console-actions',
+    'console-governance',
     'containers',
     'declared-groups',
     'evacuation',
@@ -118,6 +119,7 @@ const LONG = {
   limits: real(
     'benchmarks',
     'console-sizes',
+    'costly-clients',
     'full-state',
     'limits-of-groups',
     'limits-of-nodes',
@@ -134,16 +136,7 @@ const LONG = {
 } satisfies Partial<Record<Run, readonly string[]>>;
 
 /** Files of a long part that give some of their cases to `--all`, through `support/run-length.ts`. */
-const DIVIDED = real(
-  'backup',
-  'beyond-budget',
-  'evacuation',
-  'package',
-  'queue-changes',
-  'rolling-upgrade',
-  'rotation',
-  'what-if',
-);
+const DIVIDED = real('backup', 'beyond-budget', 'package', 'queue-changes', 'rotation', 'what-if');
 
 /** These say what a server does, or fail a group over and upgrade it. `--all` runs them on Valkey. */
 const ON_BOTH_SERVERS = real('append-only-files', 'redis-facts', 'redis-model', 'server-versions');

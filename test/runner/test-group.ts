@@ -24,6 +24,8 @@ export const ALONE: ReadonlySet<string> = new Set([
 export const BEGIN_FIRST: readonly string[] = [
   'test/real/package.test.ts',
   'test/real/rolling-upgrade.test.ts',
+  'test/real/three-hosts.test.ts',
+  'test/real/released-main.test.ts',
   'test/real/backup.test.ts',
   'test/real/start-paths.test.ts',
 ];

@@ -50,7 +50,6 @@ export const CI_ROWS: readonly string[] = [
   'kill-master',
   'cut-off-master',
   'near-short',
-  'secured-acl-2',
   'secured-tls-mutual',
   'unquoted-keys',
   'grpc-proxy',

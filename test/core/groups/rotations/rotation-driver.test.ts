@@ -209,13 +209,27 @@ const progressOf = (tier: GroupTier) => must(tier.state.schedules.get(NIGHTLY), 
 
 test('a schedule runs once in its window, whoever leads', () => {
   const tier = scheduled(2);
-  tier.tier.crash(tier.leader);
+  const former = tier.leader;
+  tier.tier.crash(former);
+  tier.tier.run(3_000);
+  tier.tier.start(former);
   tier.until(() => tier.state.reports.length > 0, 'it begins', 70_000);
   assert.ok(reportOf(tier).startedWallMs % 60_000 < 3_000, 'soon after the window opened');
   ends(tier, 'completed');
   tier.tier.input(tier.leader, { kind: 'handOver' });
   tier.tier.run(30_000);
   assert.deepEqual([tier.state.reports.length, progressOf(tier).last?.rotationId], [1, reportOf(tier).id]);
+});
+
+test('a schedule does not begin while a node is missing', () => {
+  const tier = scheduled(1);
+  const missing = tier.tier.follower();
+  tier.tier.crash(missing);
+  tier.until(() => progressOf(tier).last !== null, 'it is missed', 130_000);
+  assert.deepEqual(
+    [tier.state.reports.length, progressOf(tier).last?.detail],
+    [0, `node ${missing} is missing`],
+  );
 });
 
 test('a window in which the tier is never well is called missed, with the reason', () => {
