@@ -1,13 +1,16 @@
 /** A group's own login and TLS settings, and the requests that one node carries out at a group's servers. */
 import { z } from 'zod';
 import { LIMITS } from '../core/primitives/limits.ts';
-import { flawOfPassword } from '../core/primitives/secret-strength.ts';
 import { type EndpointShape, write } from './endpoint-shapes.ts';
 import { clusterQuerySchema, countSchema, knownNameSchema, nameSchema } from './scalars.ts';
 
-const passwordSchema = z.string().refine((text) => flawOfPassword(text) === null, {
-  error: `a password of one line, of at most ${LIMITS.passwordBytes} bytes`,
-});
+// The handler validates secrets, because a schema's error message would repeat them.
+const passwordSchema = z
+  .string()
+  .meta({ description: `1 to ${LIMITS.passwordBytes} bytes, without control characters` });
+const keySchema = z
+  .string()
+  .meta({ description: `a private key as PEM, of at most ${LIMITS.pemCharacters} characters` });
 const pemSchema = z.string().min(1).max(LIMITS.pemCharacters);
 const wordSchema = z.string().regex(/^[^\s\p{C}]{1,128}$/u, { error: 'one word of at most 128 characters' });
 
@@ -25,7 +28,7 @@ export const accessSchema = loginSchema.extend({
     .strictObject({
       ca: pemSchema.optional(),
       certificate: pemSchema.optional(),
-      key: pemSchema.optional(),
+      key: keySchema.optional(),
       serverName: wordSchema.optional(),
       verifyName: z.boolean().optional(),
     })

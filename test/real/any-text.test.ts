@@ -66,6 +66,10 @@ const NOT_SHOWN: readonly RegExp[] = [
   // A secret, and a name that the servers have to know already.
   /^password\w+\.body\.(password|user)$/,
   /^readerAdd\.body\.password$/,
+  // Secrets and certificates, and a login that the servers have to know already.
+  /\.body\.(access|login)\./,
+  // These would change the nodes of the tier under test, and take only URLs.
+  /^member\w+\.body\.httpUrl$/,
   // No Sentinel runs here. Owner and labels go the way of `groupAdd`.
   /^groupAdopt\./,
   // Kept only where it ends a cool-down, and then as the reason of a stop is.

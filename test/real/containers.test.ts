@@ -13,7 +13,7 @@ import type { StatusAnswer } from '../../src/contract/status.ts';
 import { readText } from '../manual/markdown.ts';
 import { eventually } from '../support/eventually.ts';
 import { ownHost } from '../support/own-host.ts';
-import { polluxEntry } from '../support/pollux-process.ts';
+import { unbundledEntry } from '../support/pollux-process.ts';
 import { createSites } from '../support/sites.ts';
 
 const IMAGE = readText('deploy/container/Containerfile');
@@ -66,8 +66,9 @@ async function formTier(
     await host.run(
       `cp hosts /etc/hosts; install -D -m 644 site.yaml /etc/pollux/site.yaml; install -d -o ${user} -m 700 /var/lib/pollux`,
     );
-    const asUser = `setpriv --reuid ${user} --regid ${group} --clear-groups --pdeathsig KILL`;
-    host.start(`exec ${asUser} node ${polluxEntry} ${command} 2>log`, {
+    // The capability lets the user read a checkout in anybody's home directory.
+    const asUser = `setpriv --reuid ${user} --regid ${group} --clear-groups --pdeathsig KILL --inh-caps +dac_read_search --ambient-caps +dac_read_search`;
+    host.start(`exec ${asUser} node ${unbundledEntry} ${command} 2>log`, {
       ...Object.fromEntries(secrets),
       HOSTNAME: host.hostname,
     });

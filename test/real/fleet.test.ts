@@ -262,6 +262,23 @@ test('a running group moves to TLS without a full resync, and fails over there',
   await pollux('topic backlog events');
 });
 
+test("an administrator's login alone opens no producers' user, and a wrong login is not stored", async () => {
+  const config = [`user admin on >${passwords.renewed} ~* &* +@all`];
+  const pair = [await newServer(passwords.spare, ...config), await newServer(passwords.spare, ...config)];
+  const replicas = pair.map(({ address }, nth) => `--replica ${address}@idc-${'ab'[nth]}`).join(' ');
+  await pollux(`group add stock ${replicas} --admin-user admin --admin-password-file ${fileOf('renewed')}`);
+  await isWhole('stock');
+  const producers = `w-${(await group('stock')).syncSetVersion}`;
+  assert.deepEqual(await acceptedPasswords(await masterOf('stock'), producers, ['any', passwords.spare]), [
+    passwords.spare,
+  ]);
+  assert.match(await pollux(`group access stock --password-file ${fileOf('cache')}`, 1), /The login fails/);
+  await pollux(`group access stock --password-file ${fileOf('spare')}`);
+  const { body } = await tier.call('POST', '/v1/groups/stock/access', { access: { password: 'two\nlines' } });
+  assert.doesNotMatch(JSON.stringify(body), /two|index/);
+  await pollux('group release stock');
+});
+
 test('a group is added over TLS at nodes that have none', async () => {
   const pair = [
     await newServer(passwords.spare, 'tls-replication yes'),

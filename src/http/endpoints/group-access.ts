@@ -1,15 +1,19 @@
 /** A group's own login and TLS settings. This node encrypts their secrets before it forwards them. */
+
 import { ENDPOINTS } from '../../contract/endpoints.ts';
 import type { AccessRequest } from '../../contract/group-access.ts';
 import type { ServerPort } from '../../core/adoption/server-port.ts';
 import { splitAddress } from '../../core/primitives/address.ts';
 import type { GroupKey } from '../../core/primitives/identifiers.ts';
+import { LIMITS } from '../../core/primitives/limits.ts';
 import { accepted, type Result, refused } from '../../core/primitives/refusal.ts';
+import { flawOfPassword } from '../../core/primitives/secret-strength.ts';
 import { checkLevels } from '../../core/state/command-rule.ts';
 import { afterSetAccess, type SetAccess } from '../../core/state/groups/access.ts';
-import { ACCESS_LEVEL, type GroupAccess } from '../../core/state/groups/access-state.ts';
+import { ACCESS_LEVEL, type GroupAccess, hasLogin } from '../../core/state/groups/access-state.ts';
 import { accountsOf } from '../../core/state/groups/accounts.ts';
 import { refuseUnknownReplica } from '../../core/state/groups/group-changes.ts';
+import { masterOf } from '../../core/state/queries.ts';
 import type { BrokerGroup, Endpoints, Replica } from '../../core/state/state.ts';
 import {
   checkSteeringSecret,
@@ -33,6 +37,8 @@ function flawOfTls(servers: ServerPort, { tls }: AccessRequest): string | null {
   if (!tls) return null;
   const { ca, certificate: cert, key } = tls;
   if ((cert === undefined) !== (key === undefined)) return 'a client certificate and its key belong together';
+  if (key !== undefined && (key === '' || key.length > LIMITS.pemCharacters))
+    return 'the key is empty, or too long';
   return servers.flawOfTls({ ...(ca && { ca }), ...(cert && key && { cert, key }) });
 }
 
@@ -51,6 +57,11 @@ export function sealerOf(
   if (flaw !== null)
     return refused('invalidRequest', `The TLS settings cannot be used: ${flaw}.`, { field: 'access.tls' });
   const { password, admin, tls } = request;
+  const [weakness] = [password, admin?.password].flatMap(
+    (text) => (text === undefined ? null : flawOfPassword(text)) ?? [],
+  );
+  if (weakness !== undefined)
+    return refused('invalidRequest', `The password ${weakness}.`, { field: 'access' });
   return accepted((group) => {
     const seal = (text: string): string => ports.sealPassword?.(group, text).text ?? '';
     return defined({
@@ -134,6 +145,32 @@ async function checkServers(
     : refused('preflightFailed', `Nothing was changed. ${problems.flat().join('. ')}.`);
 }
 
+/** Refuses a login that the master does not accept, because the producers of the SDK would get its password. */
+async function checkLogin(
+  ports: HttpListenerPorts,
+  servers: ServerPort,
+  group: BrokerGroup,
+): Promise<Result<unknown>> {
+  const master = masterOf(group);
+  if (master === null) return accepted(null);
+  const accounts = accountsOf(ports.nodeApi.state(), group, master.id);
+  // A watch-only server is probed with the operator's login.
+  const target = {
+    group: group.key,
+    replica: master.id,
+    address: master.endpoints.client,
+    accounts,
+    watchOnly: true,
+  };
+  const found = await servers.identify(target);
+  return found.ok
+    ? found
+    : refused(
+        'preflightFailed',
+        `Nothing was changed. The login fails at ${master.id}: ${found.refusal.message}`,
+      );
+}
+
 function detailOf(
   { users, tls }: ReturnType<typeof accessView>,
   ports: Ports,
@@ -181,6 +218,8 @@ export const groupAccessSet = serveBody(
     const reached =
       given.tls === undefined ? accepted(null) : await checkServers(ports, servers.value, after.value);
     if (!reached.ok) return reached;
+    const loggedIn = hasLogin(given) ? await checkLogin(ports, servers.value, after.value) : accepted(null);
+    if (!loggedIn.ok) return loggedIn;
     const committed = body.plan ? accepted({ index: null }) : await propose(ports, command);
     if (!committed.ok) return committed;
     const shown = after.value.replicas.map(({ id, endpoints: { client, announced } }) => ({

@@ -61,8 +61,19 @@ export class Roster {
     ];
   }
 
-  objectionTo({ node, admittedIndex, address, tierId }: Hello): PeerRefusal | null {
-    if (admittedIndex !== null && isRetired(this.#known(), node, admittedIndex)) return 'retired';
+  /**
+   * The refusal for a process that was removed or replaced. A node exits when it is told `retired`. So one that names no
+   * tier yet gets another code: it may just have founded a different tier.
+   */
+  retirementOf({ node, admittedIndex, tierId }: Hello): PeerRefusal | null {
+    if (admittedIndex === null || !isRetired(this.#known(), node, admittedIndex)) return null;
+    return tierId === null ? 'unknownNode' : 'retired';
+  }
+
+  objectionTo(hello: Hello): PeerRefusal | null {
+    const { node, admittedIndex, address, tierId } = hello;
+    const retirement = this.retirementOf(hello);
+    if (retirement !== null) return retirement;
     // The former machine may be restarting with an empty disk, and must not take the place of its successor.
     const member = this.#known().members.get(node);
     const isElsewhere = address?.toLowerCase() !== member?.addresses?.peer.toLowerCase();

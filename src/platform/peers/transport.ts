@@ -260,7 +260,7 @@ class Transport implements TcpTransport {
         ...{ peer, secret, logger, timing: this.#timing, random: Math.random },
         addresses: () => this.#roster.addressesOf(peer),
         hello: () => this.#helloTo(peer),
-        objection: (theirs) => (this.#roster.objectionTo(theirs) === 'retired' ? 'retired' : null),
+        objection: (theirs) => this.#roster.retirementOf(theirs),
         onRetired: () => this.#membership.onRetired(peer),
       });
       this.#links.set(peer, link);

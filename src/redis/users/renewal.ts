@@ -36,7 +36,7 @@ import {
 /** The part of an action's context that is used here. */
 type Renewing = Sealing & {
   readonly settings: { readonly applicationPassword: string | null };
-  readonly target: Pick<SessionTarget, 'replica' | 'users'>;
+  readonly target: Pick<SessionTarget, 'replica' | 'users' | 'access'>;
 };
 
 type Server = UserProgress & { readonly isRestarted: boolean };
@@ -72,6 +72,10 @@ function producerPasswords(context: Renewing): readonly string[] {
   const configured =
     applicationPassword === null ? ANY_PASSWORD : sealPassword(context, applicationPassword).hash;
   const user = context.target.users?.users.find(({ name }) => name === 'default');
+  const { access } = context.target;
+  // A group with only an administrator's login must not get a producers' user without a password.
+  if (access?.admin !== undefined && access.password === undefined)
+    return user?.passwords.filter((password) => password !== ANY_PASSWORD) ?? [];
   if (user === undefined || user.passwords.length === 0 || !isReadable(context, user)) return [configured];
   const { passwords, formerPasswords, change } = user;
   const isShared = [passwords, ...formerPasswords].flat().includes(configured);
