@@ -89,11 +89,8 @@ export function adoptionSummary(
   );
   const risks = inspected.flatMap(({ group, plan }) =>
     plan.survives
-      .filter(({ outcome }) => outcome === 'loss' || outcome === 'stop')
-      .map(({ failure, outcome }) => ({
-        subject: group,
-        text: `${outcome === 'loss' ? 'can lose writes' : 'stops'} with the loss of ${failure}`,
-      })),
+      .filter(({ outcome }) => outcome === 'loss')
+      .map(({ failure }) => ({ subject: group, text: `can lose writes with the loss of: ${failure}` })),
   );
   const withoutMajority = inspected.map(({ group, plan }) => ({
     subject: group,

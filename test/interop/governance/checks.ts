@@ -92,10 +92,12 @@ export const probesAreGreen = ({ admin, brokers }: Ground): Promise<Check> =>
   });
 
 export const carelessBrokerIsNamed = ({ admin }: Ground): Promise<Check> =>
-  settles(`brokerCreatesTopics is raised for ${CARELESS_SET} only`, async () => {
+  settles(`the alerts about broker settings are raised for ${CARELESS_SET} only`, async () => {
     const { alerts } = taken(await admin.call('alertList', { query: {} }), 'the alerts');
-    const sets = alerts.filter(({ name }) => name === 'brokerCreatesTopics').map(({ group }) => group);
-    return sets.join() === CARELESS_SET ? [] : [`it is raised for ${sets.join(', ') || 'no set'}`];
+    return ['brokerCreatesTopics', 'brokerAcknowledgesEarly'].flatMap((wanted) => {
+      const sets = alerts.filter(({ name }) => name === wanted).map(({ group }) => group);
+      return sets.join() === CARELESS_SET ? [] : [`${wanted} is raised for ${sets.join(', ') || 'no set'}`];
+    });
   });
 
 export async function secondApplyChangesNothing(

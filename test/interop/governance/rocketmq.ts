@@ -4,7 +4,7 @@ import type { Sites } from '../../support/sites.ts';
 import { CLUSTER, type GroundPlan, type RocketmqGround, type SetPlan } from '../rocketmq/ground.ts';
 import type { Brokers } from './brokers.ts';
 
-/** The set whose brokers still create topics by themselves. */
+/** The set whose brokers still create topics by themselves, and do not wait for their slaves. */
 export const CARELESS_SET = 'set-b';
 const DELAY_LEVEL = 2;
 const BYTES = { ordinary: 100, delayed: 8_192, lowLimit: 4_096, defaultLimit: 4_194_304 } as const;
@@ -18,7 +18,7 @@ export async function planOf(sites: Sites, hasSlave: boolean): Promise<GroundPla
       name: CARELESS_SET,
       version: 'older',
       idcs: ['idc-b'],
-      settings: { ...settings, autoCreateTopicEnable: true },
+      settings: { ...settings, autoCreateTopicEnable: true, allAckInSyncStateSet: false },
     },
   ];
   const hosts = {
