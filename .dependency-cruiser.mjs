@@ -10,6 +10,7 @@ const core = (...folders) => folders.map((folder) => `^src/core/${folder}/`);
 /** The pure code that listeners and platform may lean on. Consensus and its rules are reached by the node's ports. */
 const edge = core(
   'primitives',
+  'access',
   'alerts',
   'streams',
   'state',
@@ -26,10 +27,11 @@ const dialing = '^src/dialing/';
 
 const mayImport = {
   'src/core/primitives': [],
+  'src/core/access': [],
   'src/core/alerts': core('primitives'),
   'src/core/raft': core('primitives'),
   'src/core/streams': core('primitives'),
-  'src/core/state': [...core('primitives', 'streams'), ...npm('zod')],
+  'src/core/state': [...core('primitives', 'access', 'streams'), ...npm('zod')],
   'src/core/detection': [...core('primitives', 'state'), ...npm('zod')],
   'src/core/routing': core('primitives', 'streams', 'state'),
   'src/core/governance': [
@@ -68,7 +70,7 @@ const mayImport = {
     'raft',
   ),
   'src/core/adoption': core('primitives', 'state', 'promotion', 'context', 'groups', 'node'),
-  'src/contract': [...core('primitives', 'alerts', 'streams'), ...npm('zod')],
+  'src/contract': [...core('primitives', 'access', 'alerts', 'streams'), ...npm('zod')],
   'src/reports': [...core('primitives'), '^src/contract/'],
   'src/connections': [...core('primitives', 'routing'), node],
   'src/dialing': [node],
@@ -115,6 +117,7 @@ const mayImport = {
   ],
   'src/platform': [
     dialing,
+    connections,
     ...edge,
     '^src/core/raft/types',
     ...npm('classic-level', 'pino', 'prom-client', 'zod'),
@@ -130,18 +133,19 @@ const mayImport = {
   ],
   'src/cli': [
     '^src/reports/',
-    ...core('primitives', 'alerts', 'streams'),
+    dialing,
+    ...core('primitives', 'access', 'alerts', 'streams'),
     '^src/contract/',
     '^src/sdk/(admin-client|request-lines)',
     '^src/redis/template-lines',
     '^src/backup/',
     '^src/yaml/',
-    ...npm('commander', 'cli-table3', 'picocolors', 'yaml'),
+    ...npm('commander', 'cli-table3', 'picocolors', 'yaml', 'zod', '@peculiar', 'reflect-metadata'),
     node,
   ],
   'src/console': [
     '^src/reports/(content|forecast)',
-    ...core('primitives', 'alerts'),
+    ...core('primitives', 'access', 'alerts'),
     '^src/contract/',
     ...npm('preact', '@preact', 'uplot'),
   ],

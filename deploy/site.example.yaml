@@ -36,17 +36,23 @@ nodes:
     sentinel: 10.3.0.5:26379
     rocketmq: 10.3.0.5:9876
 
-# The local addresses to listen on. Traffic on the peer port is authenticated but not encrypted, so use a trusted network.
+# The local addresses to listen on.
 listen:
   http: 10.1.0.5:7400
   peer: 10.1.0.5:7401
   # Leave this out if you have no Sentinel clients.
   sentinel: 10.1.0.5:26379
-  # Leave this out if you have no RocketMQ. Like a stock name server this listener has no login, so use a trusted network.
+  # Leave this out if you have no RocketMQ. This listener has no login, unless you set `rocketmq.signatures`.
   rocketmq: 10.1.0.5:9876
 
 # The same on all nodes: openssl rand -base64 32. A secret is a file, or { environment: NAME_OF_A_VARIABLE }.
 peerSecret: { file: /etc/pollux/peer-secret }
+
+# TLS at all ports; `pollux secure certificate` makes the files (docs/guides/tls.md). With it, the URLs above begin with https.
+# tls: { caFile: ca.pem, certificateFile: pollux-a.pem, keyFile: pollux-a.key, mode: enforcing }
+
+# Without these, anybody who reaches a port reads the tier's state (docs/guides/tokens.md).
+# access: { readsNeedToken: true, sessionsNeedSecret: true }
 
 # The first operator token. By default the founding node generates one, and keeps it in its data directory.
 # operatorToken: { file: /etc/pollux/operator-token }

@@ -12,8 +12,8 @@ usage: deploy/test.sh [--all] [--long [PART...]]
                      its master and an IDC under traffic. Under 5 minutes on two cores, after its installs: npm packages
                      and Debian's redis-server, openssl, iproute2, nftables and chromium.
   --all              What continuous integration runs, about 30 minutes: each promise of the README with real processes,
-                     and with third-party clients and brokers. Also installs strace, systemd, libfaketime, python3-redis,
-                     a JDK and Maven. Unpacks Prometheus, Alertmanager and Valkey 8 into a temporary folder, unless the
+                     and with third-party clients and brokers. Also installs strace, tcpdump, systemd, libfaketime,
+                     python3-redis, a JDK and Maven. Unpacks Prometheus, Alertmanager and Valkey 8 into a temporary folder, unless the
                      first two are on the PATH and VALKEY_SERVER names a server.
   --long [PART...]   What --all leaves out: the named parts, or all of them. Each takes less than 45 minutes.
                      Run all parts before a release, and a part after a change to what it covers:
@@ -24,7 +24,7 @@ usage: deploy/test.sh [--all] [--long [PART...]]
     faults           The rest of the fault table, of what-if and of the Sentinel clients' faults; linearizability.
                      After a change to consensus, detection, failover, the disk log or the Sentinel listener.
     operations       More cases of adoption, planned work, drills, backups, alerts and misconfiguration on real servers,
-                     nodes that are replaced, and the installations from git and on three hosts.
+                     nodes that are replaced, TLS, and the installations from git and on three hosts.
                      After a change to src/redis, src/cli, src/main or the package.
     limits           A tier at its stated limits, and every benchmark with tiny sizes.
                      After a change to a limit, to snapshots, to registrations or to test/bench.
@@ -228,6 +228,7 @@ run_part() {
 
 need_tools_of_longer_runs() {
   need_tool strace strace
+  need_tool tcpdump tcpdump
   need_tool systemd-analyze systemd
   need_file '/usr/lib/*/faketime/libfaketime.so.1' libfaketime
   need_file '/usr/lib/python3/dist-packages/redis/__init__.py' python3-redis

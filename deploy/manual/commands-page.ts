@@ -23,8 +23,9 @@ const EXIT_MEANINGS: Readonly<Record<keyof typeof EXIT, string>> = {
 
 const ENVIRONMENT = [
   ['`POLLUX_NODES`', 'URLs of nodes, separated by commas. Used when no `--node` is given.'],
-  ['`POLLUX_TOKEN`', 'The operator token. Used when no `--token-file` is given.'],
-  ['`POLLUX_TOKEN_FILE`', 'A file with the operator token. Used when neither of the two is given.'],
+  ['`POLLUX_TOKEN`', 'The token. Used when no `--token-file` is given.'],
+  ['`POLLUX_TOKEN_FILE`', 'A file with the token. Used when neither of the two is given.'],
+  ['`POLLUX_CA_FILE`', "The authority of the nodes' certificates. Used when no `--ca-file` is given."],
   ['`NO_COLOR`', 'Any non-empty value turns colours off.'],
 ];
 

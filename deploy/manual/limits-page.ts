@@ -50,7 +50,7 @@ const SHARE_CONTENTS: Readonly<Record<StateShare, string>> = {
   staticTopicBytes: 'the queue mappings of static topics',
   keyValueBytes: "key-values, including RocketMQ's",
   historyBytes: "records of failovers, elections and operators' changes",
-  tierBytes: 'pauses of automation, operator tokens, sites and nodes',
+  tierBytes: 'pauses of automation, tokens, sites and nodes',
 };
 
 const SECTIONS: Readonly<Record<string, Partial<Record<Limit, string>>>> = {
@@ -58,7 +58,8 @@ const SECTIONS: Readonly<Record<string, Partial<Record<Limit, string>>>> = {
     voters: 'nodes',
     tierMembers: 'sites',
     clusters: 'clusters',
-    operatorTokens: 'operator tokens',
+    operatorTokens: 'tokens',
+    namesPerScope: 'applications or broker groups in the scope of a token',
     keyValues: 'key-values set over HTTP',
     keyValueCharacters: 'characters in the value of one',
     nameCharacters: 'characters in a name, or in the key of a key-value',

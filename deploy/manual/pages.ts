@@ -4,6 +4,7 @@ import { commandsPage } from './commands-page.ts';
 import { configurationPage } from './configuration-page.ts';
 import { limitsPage } from './limits-page.ts';
 import { metricsPage } from './metrics-page.ts';
+import { rolesPage } from './roles-page.ts';
 
 export const GENERATED_PAGES: Readonly<Record<string, () => string | Promise<string>>> = {
   'docs/reference/alerts.md': alertsPage,
@@ -11,4 +12,5 @@ export const GENERATED_PAGES: Readonly<Record<string, () => string | Promise<str
   'docs/reference/configuration.md': configurationPage,
   'docs/reference/limits.md': limitsPage,
   'docs/reference/metrics.md': metricsPage,
+  'docs/reference/roles.md': rolesPage,
 };

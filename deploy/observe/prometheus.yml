@@ -14,6 +14,10 @@ alerting:
 
 scrape_configs:
   - job_name: pollux
+    # For a tier with TLS whose reads need a token (docs/guides/tokens.md):
+    # scheme: https
+    # tls_config: { ca_file: pollux-ca.pem }
+    # authorization: { credentials_file: prometheus.token }
     static_configs:
       # Every node, the witness too, at its own address and never through a load balancer.
       - targets: ["10.1.0.5:7400"]

@@ -152,7 +152,7 @@ const IDC: Entry = {
 
 const TIER: Entry = {
   name: 'tier',
-  description: 'back up, restore or upgrade the pollux nodes; manage operator tokens',
+  description: 'back up, restore or upgrade the pollux nodes; manage tokens',
   children: [
     {
       name: 'backup',
@@ -175,7 +175,7 @@ const TIER: Entry = {
     {
       name: 'token',
       formerly: 'token',
-      description: 'add, list, rotate or revoke operator tokens',
+      description: 'add, list, rotate or revoke tokens, each with a role',
       load: async () => (await import('./commands/token.ts')).token,
     },
   ],
@@ -276,8 +276,13 @@ const SECTIONS: Readonly<Record<string, readonly Entry[]>> = {
   'pollux itself:': [
     {
       name: 'init',
-      description: 'write the configuration, secrets and systemd unit for each of three hosts',
+      description: 'write the configuration, secrets, certificates and systemd unit for each of three hosts',
       load: async () => (await import('./commands/init.ts')).init,
+    },
+    {
+      name: 'secure',
+      description: "make or renew a node's certificate, and switch TLS and tokens on in its configuration",
+      load: async () => (await import('./commands/secure.ts')).secure,
     },
     {
       name: 'member',

@@ -2,9 +2,14 @@
  * Which nodes to contact, and with which token. Options take precedence over environment variables. The
  * token itself is never taken from the command line, where every user of the machine could read it.
  */
+
 import { readFileSync } from 'node:fs';
 import { CommanderError } from 'commander';
+import { messageOf } from '../core/primitives/error-message.ts';
 import { decodeText } from '../core/primitives/saved-text.ts';
+import { checkedContext } from '../dialing/certificates.ts';
+import { fetchThrough } from '../dialing/fetch.ts';
+import { resolver } from '../dialing/resolver.ts';
 import type { AdminClientOptions } from '../sdk/admin-client.ts';
 import { readNodeUrl } from './option-values.ts';
 import { EXIT } from './outcome.ts';
@@ -18,6 +23,7 @@ const MOST_NODES = 16;
 export type ConnectionOptions = {
   readonly node?: readonly string[];
   readonly tokenFile?: string;
+  readonly caFile?: string;
   /** How long to wait for each node's answer, in seconds. */
   readonly timeout: number;
 };
@@ -34,8 +40,21 @@ export function connectionOf(io: CliIo, options: ConnectionOptions): AdminClient
     nodes,
     token: tokenOf(io, options.tokenFile),
     timeoutMs: options.timeout * 1_000,
-    fetch: io.fetch,
+    fetch: fetchOf(io, options.caFile),
   };
+}
+
+/** With an authority of its own, the command trusts no other. */
+function fetchOf(io: CliIo, option: string | undefined): typeof fetch {
+  const [source, file] =
+    option === undefined ? ['POLLUX_CA_FILE', io.env['POLLUX_CA_FILE']] : ['--ca-file', option];
+  if (file === undefined || file === '') return io.fetch;
+  try {
+    const secureContext = checkedContext({ ca: decodeText(readFileSync(file)) });
+    return fetchThrough(resolver, { tls: { secureContext } });
+  } catch (error) {
+    throw usage(`${source}: cannot use ${file}: ${messageOf(error)}`);
+  }
 }
 
 function nodesOfEnvironment(text: string | undefined): readonly string[] {

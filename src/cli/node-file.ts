@@ -1,8 +1,20 @@
-/** Writes a node's configuration file: a new one for `pollux init`, or that of a machine which joins a tier. */
+/** Writes a node's configuration file: a new one for `pollux init`, that of a machine which joins a tier, or an edited one. */
+import {
+  accessSync,
+  chownSync,
+  constants,
+  existsSync,
+  readFileSync,
+  renameSync,
+  statSync,
+  writeFileSync,
+} from 'node:fs';
 import { isIP } from 'node:net';
 import { Document, isMap, isSeq, parseDocument } from 'yaml';
 import type { MemberAnswer } from '../contract/members.ts';
 import { splitAddress } from '../core/primitives/address.ts';
+import { decodeText } from '../core/primitives/saved-text.ts';
+import { tlsFilesOf } from './security/files.ts';
 
 export type NodeEntry = Pick<
   MemberAnswer,
@@ -18,8 +30,13 @@ function listenAt(address: string): string {
 }
 
 function listenOf({ peer, httpUrl, sentinel, rocketmq }: NodeEntry): Record<string, string> {
-  const { hostname, port } = new URL(httpUrl);
-  const addresses = Object.entries({ http: `${hostname}:${port || 80}`, peer, sentinel, rocketmq });
+  const { protocol, hostname, port } = new URL(httpUrl);
+  const addresses = Object.entries({
+    http: `${hostname}:${port || (protocol === 'https:' ? 443 : 80)}`,
+    peer,
+    sentinel,
+    rocketmq,
+  });
   return Object.fromEntries(
     addresses.flatMap(([key, address]) => (address === null ? [] : [[key, listenAt(address)]])),
   );
@@ -49,20 +66,32 @@ function withSettings(document: Document, settings: object): string {
   return document.toString(FORMAT);
 }
 
-/** Secrets are named relative to the file, so that the folder works wherever it is copied. */
-export function foundingFile(self: NodeEntry, nodes: readonly NodeEntry[]): string {
+type FoundingTerms = {
+  readonly tokenSha256: string;
+  /** Sentinel and RocketMQ clients may connect without TLS and without a login. */
+  readonly plainClients: boolean;
+};
+
+/** Files are named relative to the configuration, so that the folder works wherever it is copied. */
+export function foundingFile(self: NodeEntry, nodes: readonly NodeEntry[], terms: FoundingTerms): string {
   const document = new Document({});
   document.commentBefore =
     ' Written by `pollux init`. docs/reference/configuration.md describes every setting.';
+  const exceptions = terms.plainClients && { sentinel: 'permissive', rocketmq: 'permissive' };
+  const backups = { directory: '/var/lib/pollux/backups', intervalSeconds: 3_600, keep: 48 };
   return withSettings(document, {
     node: self.name,
     dataDirectory: '/var/lib/pollux',
     listen: listenOf(self),
     ...tierOf(nodes),
+    tls: { ...tlsFilesOf(self.name), mode: 'enforcing', ...exceptions },
+    access: { readsNeedToken: true, sessionsNeedSecret: true },
+    ...(terms.plainClients && { sentinel: { users: [{ name: 'default' }] } }),
     peerSecret: { file: 'peer-secret' },
-    operatorToken: { file: 'operator-token' },
+    operatorTokenSha256: terms.tokenSha256,
     redis: { steeringSecret: { file: 'steering-secret' } },
-    backups: { directory: '/var/lib/pollux/backups', intervalSeconds: 3_600, keep: 48 },
+    // Backups would let a stolen witness give away the tier's past as well.
+    ...(self.siteKind === 'idc' && { backups }),
   });
 }
 
@@ -70,18 +99,49 @@ export function foundingFile(self: NodeEntry, nodes: readonly NodeEntry[]): stri
 export const joiningSettings = (name: string, nodes: readonly NodeEntry[]): string =>
   withSettings(new Document({}), { node: name, join: true, ...tierOf(nodes) });
 
-/** Why the text is no configuration file of a node; null if it is one. */
-export function flawOfNodeFile(text: string): string | null {
-  const document = parseDocument(text);
-  if (document.errors.length > 0) return 'it is not valid YAML';
-  return isMap(document.contents) && document.has('peerSecret') ? null : 'it has no setting peerSecret';
+/** A node's configuration file, open for changes that keep its comments. */
+export type EditedFile = {
+  readonly path: string;
+  readonly document: Document;
+  readonly textAtOpening: string;
+};
+
+/** Throws, with the reason, if the file cannot be changed or is no configuration of a node. */
+export function openNodeFile(path: string): EditedFile {
+  accessSync(path, constants.W_OK);
+  const document = parseDocument(decodeText(readFileSync(path)));
+  const isOfNode = isMap(document.contents) && document.has('peerSecret');
+  const flaw =
+    document.errors.length > 0 ? 'it is not valid YAML' : isOfNode ? null : 'it has no setting peerSecret';
+  if (flaw !== null) throw new Error(`${path} is no configuration file of a node: ${flaw}`);
+  return { path, document, textAtOpening: document.toString(FORMAT) };
 }
 
-/** The file of another node, changed for the joining node `self`. */
-export const joiningFile = (text: string, self: NodeEntry, nodes: readonly NodeEntry[]): string =>
-  withSettings(parseDocument(text), {
-    node: self.name,
-    join: true,
-    listen: listenOf(self),
-    ...tierOf(nodes),
+/** Returns false if there was no change to write. */
+export function saveNodeFile({ path, document, textAtOpening }: EditedFile): boolean {
+  const text = document.toString(FORMAT);
+  if (text !== textAtOpening) writeFileSync(path, text, { flush: true });
+  return text !== textAtOpening;
+}
+
+/** Replaces a file in one step. It keeps its owner and mode. A new one gets the owner of `like`, so that root can write a key for the node's user. */
+export function replaceFile(path: string, text: string, mode: number, like: string): void {
+  const { uid, gid } = statSync(existsSync(path) ? path : like);
+  const unfinished = `${path}.${process.pid}.new`;
+  writeFileSync(unfinished, text, {
+    mode: existsSync(path) ? statSync(path).mode : mode,
+    flag: 'wx',
+    flush: true,
   });
+  if (process.getuid?.() === 0) chownSync(unfinished, uid, gid);
+  renameSync(unfinished, path);
+}
+
+/** Changes the file of another node for the joining node `self`. */
+export function changeForJoining(
+  { document }: EditedFile,
+  self: NodeEntry,
+  nodes: readonly NodeEntry[],
+): void {
+  withSettings(document, { node: self.name, join: true, listen: listenOf(self), ...tierOf(nodes) });
+}

@@ -45,7 +45,7 @@ export const failed = (code: FailureCode, message: string): Outcome => ({
 /** Advice by refusal code. The nodes' messages serve all HTTP callers, so hints about flags are added here. */
 const NEXT_STEPS: Readonly<Record<string, string>> = {
   unauthorized:
-    "give the operator token by --token-file FILE, POLLUX_TOKEN_FILE or POLLUX_TOKEN; the tier's first token is the file 'operator-token' in the data directory of the node that founded the tier",
+    "give the operator token by --token-file FILE, POLLUX_TOKEN_FILE or POLLUX_TOKEN; the tier's first token is the file 'operator-token', in the folder of 'pollux init' or else in the data directory of the node that founded the tier",
   unknownGroup: "'pollux group list' shows the groups; --cluster chooses another cluster",
   unknownTopic: "'pollux topic list' shows the topics; --cluster chooses another cluster",
   unknownConsumerGroup:

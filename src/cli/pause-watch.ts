@@ -144,8 +144,15 @@ export class PauseWatch {
       .filter(
         ({ session, member }) => !heard.has(session) && (scope.kind !== 'member' || scope.member === member),
       );
-    if (unheard.length > 0 && !this.#haveLapsed(unheard, nowMs))
-      return waiting(`queues are owned by ${namesOf(unheard)}, not connected to pollux`);
+    // A report of a released SDK can be forged, so the paused members must also have released their queues at Redis.
+    const paused = new Set(members.filter((member) => covers(scope, member)).map(({ session }) => session));
+    const owning = onStreams.flatMap(({ readers }) => readers).filter(({ session }) => paused.has(session));
+    if (unheard.length + owning.length > 0 && !this.#haveLapsed([...unheard, ...owning], nowMs))
+      return waiting(
+        unheard.length > 0
+          ? `queues are owned by ${namesOf(unheard)}, not connected to pollux`
+          : `queues are still owned by ${namesOf(owning)}`,
+      );
     const older = members.filter((member) => member.session === null && covers(scope, member));
     if (older.length > 0) {
       const why = `the older SDK of ${namesOf(older)} reports no handlers`;

@@ -16,7 +16,7 @@ import { forScreen, oneLine, paintFor, progressOn } from './terminal.ts';
 
 const EXIT_CODES = `
 Exit codes: ${EXIT.done} done, ${EXIT.refused} refused by the tier, ${EXIT.usage} wrong usage, ${EXIT.unreachable} no node answered, ${EXIT.outcomeUnknown} outcome unknown.
-Environment: POLLUX_NODES (URLs, separated by commas), POLLUX_TOKEN or POLLUX_TOKEN_FILE (operator token), NO_COLOR.`;
+Environment: POLLUX_NODES (URLs, separated by commas), POLLUX_TOKEN or POLLUX_TOKEN_FILE, POLLUX_CA_FILE, NO_COLOR.`;
 
 /**
  * Runs one command line (`process.argv.slice(2)`), and resolves with its exit code. Only a bug makes it reject.
@@ -80,7 +80,7 @@ const HELP = {
 };
 
 const GLOBAL_OPTIONS = `
-Every command also takes --node, --token-file, --cluster, --timeout and --json; 'pollux --help' explains them.`;
+Every command also takes --node, --token-file, --ca-file, --cluster, --timeout and --json; 'pollux --help' explains them.`;
 
 const programFor = (io: Pick<CliIo, 'stdout' | 'stderr' | 'version'>, json: boolean): Command =>
   new Command('pollux')
@@ -95,9 +95,10 @@ const programFor = (io: Pick<CliIo, 'stdout' | 'stderr' | 'version'>, json: bool
       'URL of a pollux node, repeatable (default: POLLUX_NODES, else http://127.0.0.1:7400)',
       collect(readNodeUrl),
     )
+    .option('--token-file <file>', 'file with the token (default: POLLUX_TOKEN or POLLUX_TOKEN_FILE)')
     .option(
-      '--token-file <file>',
-      'file with the operator token, which commands need to make changes or to show application data',
+      '--ca-file <file>',
+      "file with the authority of the nodes' certificates (default: POLLUX_CA_FILE)",
     )
     .option('--cluster <name>', 'the cluster that the named groups and topics belong to', DEFAULT_CLUSTER)
     .option('--timeout <seconds>', "how long to wait for each node's answer", readSeconds, 15)

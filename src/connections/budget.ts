@@ -5,8 +5,10 @@
  * Time is counted in periodic checks and not read from a clock, so a stall of this process is not blamed on
  * any client.
  */
+
 import type { Socket } from 'node:net';
 import { CONNECTION_LIMITS } from './limits.ts';
+import type { RequestRates } from './rates.ts';
 
 export const CUT_MEANINGS = {
   tooManyConnections: 'the listener has reached its limit of connections',
@@ -53,6 +55,7 @@ export type BudgetOptions = {
 /** What the process gives a listener to protect itself. */
 export type ListenerGuard = {
   readonly budget: ConnectionBudget;
+  readonly rates: RequestRates;
   /** `why` is a clause for the log. It never repeats what the client sent, which may be a mistyped secret. */
   readonly onRefusedLogin: (host: string, why: string) => void;
 };

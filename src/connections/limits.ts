@@ -25,4 +25,13 @@ export const CONNECTION_LIMITS = {
    * the same thread.
    */
   shedAtOnce: 512,
+  /** The defaults of `access.rates`, for each listener. */
+  requestsPerAddress: 10_000,
+  requestsPerToken: 20_000,
+  /** The longest time for which the refusal of a request beyond these rates is held back. */
+  refusalDelayMs: 100,
+  /** A TLS handshake takes the processor time of about this many route requests, and counts as that many. */
+  requestsPerHandshake: 40,
+  /** TLS handshakes that begin in one turn of the event loop, so that a fleet that reconnects does not stall consensus. */
+  handshakesPerTurn: 4,
 } as const;

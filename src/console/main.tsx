@@ -1,4 +1,5 @@
 /** The layout of every page: navigation, the headline, and what the page says about its own connection. */
+
 import { computed, effect } from '@preact/signals';
 import { render } from 'preact';
 import { useEffect, useRef } from 'preact/hooks';
@@ -22,16 +23,17 @@ import { RocketmqTopic, Topic, Topics } from './pages/topics.tsx';
 import { WhatIf } from './pages/what-if.tsx';
 import { Empty, PageHead, Sign, TONE_PATHS } from './parts/basics.tsx';
 import { Keys, Search } from './parts/search.tsx';
+import { AccountButton, SignInPage, signIn } from './parts/sign-in.tsx';
 import { linkTo } from './places.ts';
 import { switchTheme, switchZone, theme, zone } from './preferences.ts';
-import { departure, frame, isStale, nowWallMs, origin, silentMs, stories, token } from './tier/store.ts';
+import { departure, frame, isStale, lockedOut, nowWallMs, origin, silentMs, stories } from './tier/store.ts';
 import { stream } from './tier/stream.ts';
 import { type Tone, timeText } from './words.ts';
 
 const headline = computed(() =>
   headlineOf({ frame: frame.value, silentMs: silentMs.value, stories: stories.value }),
 );
-const spoken = computed(() => headline.value.text);
+const spoken = computed(() => (lockedOut.value === null ? headline.value.text : 'Sign in'));
 const pathKey = computed(() => linkTo(place.value.path));
 
 const open = { search: () => openDialog(<Search />), keys: () => openDialog(<Keys />) };
@@ -83,9 +85,6 @@ function Page({ now }: { readonly now: PulseFrame }) {
 function Bar() {
   const [section = ''] = place.value.path;
   const alerts = frame.value?.sums.alerts ?? 0;
-  const forget = (): void => {
-    token.value = null;
-  };
   return (
     <header class="top">
       <a class="brand" href={linkTo([])}>
@@ -104,11 +103,7 @@ function Bar() {
         ))}
       </nav>
       <div class="tools">
-        {token.value !== null && (
-          <button type="button" class="plain" onClick={forget}>
-            Forget the token
-          </button>
-        )}
+        {lockedOut.value === null && <AccountButton />}
         <button type="button" aria-label="Search" onClick={open.search}>
           Search <kbd>/</kbd>
         </button>
@@ -191,11 +186,12 @@ function Main() {
   }, [pathKey.value]);
   return (
     <main ref={main} tabIndex={-1}>
-      <Headline />
+      {lockedOut.value === null && <Headline />}
       <div class="page">
         <Departure />
         <div key={pathKey.value} class={isStale.value ? 'flow stale' : 'flow'}>
           {frame.value !== null && <Page now={frame.value} />}
+          {lockedOut.value !== null && <SignInPage />}
         </div>
       </div>
       <div class="unseen" aria-live="polite">
@@ -245,6 +241,7 @@ showInTab();
 followAddress();
 listenToKeys(open);
 stream.start();
+void signIn(null);
 render(
   <>
     <Bar />

@@ -7,7 +7,6 @@ import { errorAnswerSchema } from './errors.ts';
 export const backupEndpoints = {
   backup: {
     ...read,
-    needsToken: true,
     path: '/v1/backup',
     summary: 'The replicated state at one log index, as a file that ends with its checksum',
     parameters: none,

@@ -93,7 +93,6 @@ export const brokerSetEndpoints = {
     ...bare,
     method: 'POST',
     changes: false,
-    needsToken: false,
     path: '/v1/allocation-plans',
     summary: 'Predict the queues of each consumer of a RocketMQ topic, and find queues with no reader or two',
     body: allocationPlanRequestSchema,

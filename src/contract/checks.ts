@@ -1,7 +1,9 @@
 /** What one node finds on its own machine, and which brokers it cannot reach. `pollux doctor` asks every node. */
+
 import { z } from 'zod';
 import { bare, type EndpointShape, read } from './endpoint-shapes.ts';
 import { countSchema, knownNameSchema } from './scalars.ts';
+import { securityGapsSchema } from './status.ts';
 
 const machineSchema = z.object({
   /** Null where the operating system does not say. */
@@ -17,7 +19,7 @@ export const checkEndpoints = {
     ...read,
     ...bare,
     path: '/v1/checks',
-    summary: "This node's open files and disk space, and the brokers that it cannot reach",
+    summary: "This node's open files, disk space and security, and the brokers that it cannot reach",
     answer: z.object({
       node: knownNameSchema,
       machine: machineSchema.nullable(),
@@ -26,6 +28,9 @@ export const checkEndpoints = {
       unreached: countSchema,
       /** The names and addresses of the first few that it does not reach. */
       examples: z.array(z.string()),
+      securityGaps: securityGapsSchema,
+      /** The messages about this node's certificates that expire soon. */
+      expiringCertificates: z.array(z.string()),
     }),
   },
 } as const satisfies Record<string, EndpointShape>;

@@ -210,7 +210,6 @@ export const drillEndpoints = {
     ...write,
     ...ofCluster,
     changes: false,
-    needsToken: false,
     path: '/v1/drill-plans',
     summary: 'What an evacuation or a return would do',
     body: drillRequestSchema.pick({ kind: true, idc: true, groups: true }),

@@ -9,8 +9,6 @@ export type EndpointShape = {
   readonly summary: string;
   /** True if the request changes something, so a client must not repeat it while its outcome is unknown. */
   readonly changes: boolean;
-  /** Requires `Authorization: Bearer <operator token>`. Set for changes, and for reads of sensitive data. */
-  readonly needsToken: boolean;
   readonly parameters: z.ZodType;
   readonly query: z.ZodType;
   /** The schema of the request body; null if the endpoint takes none. */
@@ -26,7 +24,6 @@ export const none = z.strictObject({});
 export const read = {
   method: 'GET',
   changes: false,
-  needsToken: false,
   body: null,
   successStatus: 200,
   answerKind: 'json',
@@ -34,14 +31,12 @@ export const read = {
 export const write = {
   method: 'POST',
   changes: true,
-  needsToken: true,
   successStatus: 200,
   answerKind: 'json',
 } as const;
 export const remove = {
   method: 'DELETE',
   changes: true,
-  needsToken: true,
   body: null,
   successStatus: 200,
   answerKind: 'json',

@@ -4,6 +4,8 @@
  */
 
 import { z } from 'zod';
+import { HTTP_OPERATIONS } from '../core/access/operations.ts';
+import { PERMISSIONS, type Permission } from '../core/access/roles.ts';
 import { LIMITS } from '../core/primitives/limits.ts';
 import { adoptionEndpoints } from './adoption.ts';
 import { alertEventSchema, alertListAnswerSchema } from './alerts.ts';
@@ -224,10 +226,8 @@ const tierEndpoints = {
     summary: 'One record of the history',
     answer: historyRecordSchema,
   },
-  /** Needs a token, because it shows what applications wrote. */
   tailGet: {
     ...read,
-    needsToken: true,
     parameters: groupParameters,
     query: tailQuerySchema,
     path: '/v1/groups/:group/tail',
@@ -359,7 +359,7 @@ const groupEndpoints = {
     parameters: groupParameters,
     query: clusterQuerySchema.extend({ to: nameSchema.optional() }),
     path: '/v1/groups/:group/move-plan',
-    summary: 'What a planned move of the master would do; unlike the move, this needs no token',
+    summary: 'What a planned move of the master would do',
     answer: movePlanSchema,
   },
   heartbeat: {
@@ -430,12 +430,10 @@ const topicEndpoints = {
     summary: 'Which member reads which queues, by IDC',
     answer: allocationAnswerSchema,
   },
-  /** Needs no operator token: consumers poll this endpoint, and applications have no token. */
   allocate: {
     ...ofTopic,
     method: 'POST',
     changes: false,
-    needsToken: false,
     path: '/v1/allocation/:topic',
     summary:
       'Allocate queues to the members in the body, moving as few as possible from the previous allocation',
@@ -446,7 +444,7 @@ const topicEndpoints = {
   },
 } as const satisfies Record<string, EndpointShape>;
 
-export const ENDPOINTS = {
+const SHAPES = {
   ...tierEndpoints,
   ...tokenEndpoints,
   ...passwordEndpoints,
@@ -480,8 +478,24 @@ export const ENDPOINTS = {
   ...groupAccessEndpoints,
 };
 
-export type EndpointName = keyof typeof ENDPOINTS;
-export type Endpoint = EndpointShape;
+export type EndpointName = keyof typeof SHAPES;
+
+type Access = {
+  /** The row of `core/access/operations.ts`. */
+  readonly permission: Permission;
+  /** True if the endpoint always needs `Authorization: Bearer <token>`. With `access.readsNeedToken`, most others do too. */
+  readonly needsToken: boolean;
+};
+export type Endpoint = EndpointShape & Access;
+
+function accessOf(name: EndpointName): Access {
+  const permission = HTTP_OPERATIONS[name];
+  return { permission, needsToken: PERMISSIONS[permission].anonymous === 'never' };
+}
+
+export const ENDPOINTS = Object.fromEntries(
+  Object.entries(SHAPES).map(([name, shape]) => [name, { ...shape, ...accessOf(name as EndpointName) }]),
+) as { readonly [Name in EndpointName]: (typeof SHAPES)[Name] & Access };
 
 /** The request and answer types of an endpoint, by its name. */
 export type ParametersOf<Name extends EndpointName> = z.output<(typeof ENDPOINTS)[Name]['parameters']>;

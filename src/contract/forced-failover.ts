@@ -49,7 +49,6 @@ export const forcedFailoverEndpoints = {
   failoverPlan: {
     ...read,
     method: 'POST',
-    needsToken: true,
     path: '/v1/groups/:group/failover-plan',
     summary: 'What each server holds, and what a forced failover would choose and cost; changes nothing',
     parameters: z.strictObject({ group: nameSchema }),

@@ -72,7 +72,6 @@ export const notificationEndpoints = {
   },
   webhookSecret: {
     ...read,
-    needsToken: true,
     path: '/v1/applications/:application/webhook-secret',
     summary: "The secret with which the calls of an application's webhook are signed",
     parameters: z.strictObject({ application: nameSchema }),

@@ -1,5 +1,8 @@
 /** The OpenAPI 3.1 document, made from the table of endpoints and the list of refusals; nothing in it is written twice. */
+
 import { z } from 'zod';
+import { HTTP_PLANS } from '../core/access/operations.ts';
+import { PERMISSIONS, rolesText } from '../core/access/roles.ts';
 import { REFUSAL_MEANINGS, type RefusalCode } from '../core/primitives/refusal.ts';
 import { ENDPOINTS, type Endpoint } from './endpoints.ts';
 import { errorAnswerSchema, REFUSAL_CODES } from './errors.ts';
@@ -59,6 +62,23 @@ export const MEDIA_TYPES = {
   file: 'application/octet-stream',
 } as const;
 
+/** The scheme `operatorToken` has its released name. An empty requirement says that a tier may do without a token. */
+function accessOf(operationId: string, { permission, needsToken }: Endpoint): JsonObject {
+  if (permission === 'none') return { 'x-permission': permission };
+  const ofPlan = new Map(Object.entries(HTTP_PLANS)).get(operationId);
+  const sentences = [
+    `Roles: ${rolesText(permission)}.`,
+    PERMISSIONS[permission].isScoped ? "The token's scope applies." : '',
+    ofPlan === undefined ? '' : `For a plan or preview: ${rolesText(ofPlan)}.`,
+    needsToken ? '' : 'A token is needed only with `access.readsNeedToken`.',
+  ];
+  return {
+    description: sentences.filter((sentence) => sentence !== '').join(' '),
+    security: needsToken ? [{ operatorToken: [] }] : [{}, { operatorToken: [] }],
+    'x-permission': permission,
+  };
+}
+
 function operationOf(operationId: string, endpoint: Endpoint): JsonObject {
   const mediaType = MEDIA_TYPES[endpoint.answerKind];
   return {
@@ -68,7 +88,7 @@ function operationOf(operationId: string, endpoint: Endpoint): JsonObject {
       ...parametersOf('path', jsonSchema(endpoint.parameters, 'input')),
       ...parametersOf('query', jsonSchema(endpoint.query, 'input')),
     ],
-    ...(endpoint.needsToken ? { security: [{ operatorToken: [] }] } : {}),
+    ...accessOf(operationId, endpoint),
     ...(endpoint.body === null
       ? {}
       : { requestBody: { content: { 'application/json': { schema: jsonSchema(endpoint.body, 'input') } } } }),

@@ -41,7 +41,6 @@ export const passwordEndpoints = {
   passwordList: {
     ...read,
     ...ofGroup,
-    needsToken: true,
     path: '/v1/groups/:group/passwords',
     summary: "The users of a group's servers, and the progress of each user's last password change",
     answer: z.object({ users: z.array(userPasswordsSchema) }),

@@ -149,7 +149,6 @@ export const rotationEndpoints = {
     ...write,
     ...bare,
     changes: false,
-    needsToken: false,
     path: '/v1/rotation-plans',
     summary:
       'What a rotation would do, with the predicted duration of each step and write outage of each group',

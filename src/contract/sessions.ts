@@ -246,8 +246,8 @@ export type StreamPlanAnswer = z.infer<typeof streamPlanSchema>;
 
 export const sessionEndpoints = {
   /**
-   * Needs no operator token, because applications have none. A client may safely repeat a report, and nothing of it
-   * goes into the Raft log.
+   * A client may safely repeat a report, and nothing of it goes into the Raft log. `core/streams/session-proof.ts`
+   * says how a client proves that the session is its own.
    */
   clientSession: {
     ...read,

@@ -102,6 +102,9 @@ const rocketmqAccessSchema = z.object({
   brokerAddresses: z.enum(['open', 'limited']),
 });
 
+/** What one node leaves unprotected. Each message names the command or the setting that closes the gap. */
+export const securityGapsSchema = z.array(z.object({ name: z.string(), message: z.string() })).readonly();
+
 export const statusAnswerSchema = z.object({
   /** The id of the tier, the Raft group of pollux nodes. Null until the nodes have first formed that group. */
   tierId: z.string().nullable(),
@@ -126,6 +129,8 @@ export const statusAnswerSchema = z.object({
    * omit it.
    */
   rocketmqAccess: rocketmqAccessSchema.nullable().optional(),
+  /** The gaps of the answering node. Earlier releases omit them. */
+  securityGaps: securityGapsSchema.optional(),
   /**
    * This node's alerts about nodes and the leader's alerts, most severe first. A follower has the leader's first 256.
    */
@@ -147,3 +152,4 @@ export type RecoveryAnswer = z.infer<typeof recoverySchema>;
 export type RocketmqAccessAnswer = z.infer<typeof rocketmqAccessSchema>;
 export type ServerAnswer = z.infer<typeof serverSchema>;
 export type StatusAnswer = z.infer<typeof statusAnswerSchema>;
+export type SecurityGap = z.infer<typeof securityGapsSchema>[number];

@@ -131,7 +131,6 @@ export const streamEndpoints = {
   },
   deadLetterList: {
     ...read,
-    needsToken: true,
     path: '/v1/dead-letters/:topic/:consumerGroup',
     summary: 'The dead letters of a consumer group, oldest first; long fields are truncated',
     parameters: subscriptionSchema,
@@ -143,7 +142,6 @@ export const streamEndpoints = {
   },
   deadLetterGet: {
     ...read,
-    needsToken: true,
     path: '/v1/dead-letters/:topic/:consumerGroup/messages/:id',
     summary: 'One dead letter in full',
     parameters: subscriptionSchema.extend({ id: deadLetterIdSchema }),

@@ -1,8 +1,10 @@
 /**
- * Operator tokens. The caller generates and stores a token before sending it, so a lost answer locks nobody out. No
+ * Tokens. The caller generates and stores a token before sending it, so a lost answer locks nobody out. No
  * answer holds a token or its hash.
  */
+
 import { z } from 'zod';
+import { ROLES, WHOLE_SCOPE } from '../core/access/roles.ts';
 import { LIMITS } from '../core/primitives/limits.ts';
 import { bare, type EndpointShape, none, read, remove, write } from './endpoint-shapes.ts';
 import { committedSchema, knownNameSchema, nameSchema, wallMsSchema } from './scalars.ts';
@@ -12,6 +14,14 @@ const tokenSchema = z.string().meta({
   description: `${LIMITS.shortestSecretCharacters} to ${LIMITS.tokenCharacters} random characters of ASCII, without spaces`,
 });
 
+const grantShape = {
+  role: z.enum(ROLES),
+  /** `cluster/name` of applications or broker groups, or `*`. Empty for a role without a scope. */
+  scope: z.array(z.string()).readonly(),
+  /** Null for a token that never expires. */
+  expiresWallMs: wallMsSchema.nullable(),
+};
+
 const tokenListAnswerSchema = z.object({
   tokens: z.array(
     z.object({
@@ -20,27 +30,62 @@ const tokenListAnswerSchema = z.object({
       createdWallMs: wallMsSchema,
       /** True for the token that authorized this request. */
       own: z.boolean(),
+      /** Earlier releases omit it. All their tokens are admins'. */
+      grant: z.object(grantShape).optional(),
     }),
   ),
 });
 
+const callerAnswerSchema = z.object({
+  /** Null for a request without a token. `by` is what the history would record as the author. */
+  token: z.object({ name: knownNameSchema, by: z.string(), ...grantShape }).nullable(),
+  readsNeedToken: z.boolean(),
+});
+
+const scopeEntrySchema = z
+  .string()
+  .refine(
+    (entry) =>
+      entry === WHOLE_SCOPE ||
+      (entry.split('/').length === 2 && entry.split('/').every((name) => nameSchema.safeParse(name).success)),
+    'CLUSTER/NAME, or * for all',
+  );
+
+const validForMsSchema = z
+  .int()
+  .min(1)
+  .optional()
+  .meta({ description: 'The token expires after this time.' });
+
 const ofToken = { parameters: z.strictObject({ name: nameSchema }), query: none } as const;
 
 export const tokenEndpoints = {
+  caller: {
+    ...read,
+    ...bare,
+    path: '/v1/caller',
+    summary: 'The name, role and scope of the token of this request',
+    answer: callerAnswerSchema,
+  },
   tokenList: {
     ...read,
     ...bare,
-    needsToken: true,
     path: '/v1/tokens',
-    summary: 'The names of all operator tokens, oldest first',
+    summary: 'The names and roles of all tokens, oldest first',
     answer: tokenListAnswerSchema,
   },
   tokenAdd: {
     ...write,
     ...bare,
     path: '/v1/tokens',
-    summary: 'Add an operator token that the caller has made; pollux stores only its hash',
-    body: z.strictObject({ name: nameSchema, token: tokenSchema }),
+    summary: 'Add a token that the caller has made; pollux stores only its hash',
+    body: z.strictObject({
+      name: nameSchema,
+      token: tokenSchema,
+      role: z.enum(ROLES).default('admin'),
+      scope: z.array(scopeEntrySchema).max(LIMITS.namesPerScope).default([]),
+      validForMs: validForMsSchema,
+    }),
     answer: committedSchema,
     successStatus: 201,
   },
@@ -48,15 +93,15 @@ export const tokenEndpoints = {
     ...write,
     ...ofToken,
     path: '/v1/tokens/:name/rotate',
-    summary: 'Replace an operator token; the former token becomes invalid at once',
-    body: z.strictObject({ token: tokenSchema }),
+    summary: 'Replace a token; the former token becomes invalid at once',
+    body: z.strictObject({ token: tokenSchema, validForMs: validForMsSchema }),
     answer: committedSchema,
   },
   tokenRevoke: {
     ...remove,
     ...ofToken,
     path: '/v1/tokens/:name',
-    summary: 'Revoke an operator token at once; refused for the token of the request',
+    summary: 'Revoke a token at once; refused for the token of the request',
     answer: committedSchema,
   },
 } as const satisfies Record<string, EndpointShape>;

@@ -1,10 +1,13 @@
 /**
- * Node's `fetch` does not accept a custom DNS resolver. So requests to a host name go through `node:http`, on
- * sockets that pollux's resolver opens.
+ * Node's `fetch` accepts neither a custom DNS resolver nor a certificate authority. So requests to a host name, and all
+ * with TLS, go through `node:http`, on sockets that pollux's resolver opens.
  */
+
 import { Agent, type ClientRequestArgs, type IncomingMessage, request } from 'node:http';
 import { isIP, type Socket } from 'node:net';
+import { type ConnectionOptions, createSecureContext } from 'node:tls';
 import type { Resolver } from './resolver.ts';
+import { type TlsFailure, tlsFailureOf } from './tls-failures.ts';
 
 /** The connect and idle timeouts, with the same values as in Node's `fetch`. */
 const CONNECT_TIMEOUT_MS = 10_000;
@@ -18,23 +21,39 @@ export class NeverSentError extends Error {}
 
 class ResolvingAgent extends Agent {
   readonly #resolver: Resolver;
-  readonly #isSecure: boolean;
+  #tls: ConnectionOptions | null;
 
-  constructor(resolver: Resolver, protocol: 'http:' | 'https:') {
+  constructor(resolver: Resolver, protocol: 'http:' | 'https:', tls: ConnectionOptions) {
     super({ keepAlive: true, timeout: IDLE_MS });
     this.#resolver = resolver;
-    this.#isSecure = protocol === 'https:';
-    Object.assign(this, { protocol, defaultPort: this.#isSecure ? 443 : 80 });
+    this.#tls = protocol === 'https:' ? tls : null;
+    Object.assign(this, { protocol, defaultPort: this.#tls === null ? 80 : 443 });
   }
 
   override createConnection({ host, port }: ClientRequestArgs): Socket {
-    const tls = this.#isSecure ? {} : null;
-    const socket = this.#resolver.dial({ host: host ?? '', port: Number(port), tls });
+    // Parsing the certificates takes longer than a handshake, so all connections share one context.
+    if (this.#tls !== null && this.#tls.secureContext === undefined)
+      this.#tls = { ...this.#tls, secureContext: createSecureContext(this.#tls) };
+    const socket = this.#resolver.dial({ host: host ?? '', port: Number(port), tls: this.#tls });
     const late = () => socket.destroy(new Error(`no connection within ${CONNECT_TIMEOUT_MS} ms`));
     const timer = setTimeout(late, CONNECT_TIMEOUT_MS).unref();
     const settled = (): void => clearTimeout(timer);
     return socket.setNoDelay().once('connect', settled).once('close', settled);
   }
+}
+
+const TLS_ADVICE: Readonly<Partial<Record<TlsFailure, string>>> = {
+  unknownAuthority:
+    "its certificate is of an unknown authority; name the tier's ca.pem in POLLUX_CA_FILE, or in the SDK's option nodeTls",
+  otherName:
+    "its certificate is made out to another name; use the node's own URL, or renew the certificate with this name",
+  expired: 'its certificate has expired',
+  noTls: 'it speaks no TLS; use http:// in its URL',
+};
+
+function tlsProblemOf({ code = '', message }: NodeJS.ErrnoException): string | undefined {
+  const failure = tlsFailureOf(message.includes('wrong version number') ? 'WRONG_VERSION_NUMBER' : code);
+  return failure === null ? undefined : TLS_ADVICE[failure];
 }
 
 function send(
@@ -62,7 +81,7 @@ function send(
       if (isConnected) return reject(error);
       const unresolved = sent.socket === null ? null : resolver.whyUnresolved(sent.socket);
       const { message } = error.cause instanceof Error ? error.cause : error;
-      reject(new NeverSentError(unresolved ?? (message || error.code)));
+      reject(new NeverSentError(unresolved ?? tlsProblemOf(error) ?? (message || error.code)));
     });
     // Node does not set `content-length` by itself for a DELETE.
     if (typeof init.body === 'string') sent.setHeader('content-length', Buffer.byteLength(init.body));
@@ -75,15 +94,22 @@ function send(
  * request has a method, headers, a signal and a text body, and a response has a status and a body. With
  * `isBackground`, a pending request does not keep the process alive; Node's `fetch` has no such option.
  */
-export function fetchThrough(resolver: Resolver, { isBackground = false } = {}): typeof fetch {
+export function fetchThrough(
+  resolver: Resolver,
+  {
+    isBackground = false,
+    tls = {},
+  }: { readonly isBackground?: boolean; readonly tls?: ConnectionOptions | undefined } = {},
+): typeof fetch {
   const agents = new Map<string, Agent>(
-    (['http:', 'https:'] as const).map((protocol) => [protocol, new ResolvingAgent(resolver, protocol)]),
+    (['http:', 'https:'] as const).map((protocol) => [protocol, new ResolvingAgent(resolver, protocol, tls)]),
   );
   return async (input, init = {}) => {
     const url = new URL(String(input));
     const agent = agents.get(url.protocol);
     const isAddress = isIP(url.hostname) !== 0 || url.hostname.startsWith('[');
-    if (agent === undefined || (isAddress && !isBackground)) return fetch(url, init);
+    if (agent === undefined || (isAddress && !isBackground && url.protocol === 'http:'))
+      return fetch(url, init);
     const answer = await send(resolver, agent, url, { ...init, isBackground });
     const status = answer.statusCode ?? 0;
     if (!WITHOUT_BODY.includes(status) && !REDIRECTS.includes(status))

@@ -3,6 +3,7 @@
 import type { BirpcReturn } from 'birpc';
 import type { AddressFilter } from '../connections/address-ranges.ts';
 import { GOVERNANCE_LIMITS } from '../core/governance/limits.ts';
+import type { NodeName } from '../core/primitives/identifiers.ts';
 import { AdminConnection } from '../rocketmq/client/admin-connection.ts';
 import type { BrokerAccess } from '../rocketmq/client/broker-access.ts';
 import type { ProbeSettings } from './inspection/settings.ts';
@@ -21,6 +22,8 @@ export type BrokerPorts = StreamsPorts &
   Pick<SamplePorts, 'idcOfClient'> & {
     readonly accessOfCluster: (cluster: string | null) => BrokerAccess;
     readonly mayDial: AddressFilter;
+    /** False for the witness, which neither reads messages nor is told their keys. */
+    readonly mayReadMessages: (node: NodeName) => boolean;
     /** The longest period in which RocketMQ's clients poll for routes. */
     readonly clientPollMs: number;
     readonly webhooks: WebhookSettings;

@@ -93,7 +93,10 @@ async function readQueues(ports: JobPorts, job: Extract<Job, { kind: 'queues' }>
   if (!task.ok) return { finding: task, restMs: 0 };
   const before = results().lastFinding(job)?.value ?? null;
   const finding = await atMaster(ports, job.group, task.value, (session, time) =>
-    sampleQueues({ session, time, clock, before }, task.value.topics),
+    sampleQueues(
+      { session, time, clock, before, countsOnly: !ports.mayReadMessages(ports.self) },
+      task.value.topics,
+    ),
   );
   // The leader's period allows for the declared consumer groups. This also bounds the load of undeclared ones.
   const positions = (finding.ok ? finding.value.topics : []).reduce(
@@ -133,7 +136,12 @@ export async function runJob(ports: JobPorts, job: Job): Promise<JobOutcome> {
           others,
           topicsElsewhere: topicsElsewhere(others),
         };
-        return sampleSet(master, task, { clock, idcOfClient, ...samples });
+        return sampleSet(master, task, {
+          clock,
+          idcOfClient,
+          countsOnly: !ports.mayReadMessages(ports.self),
+          ...samples,
+        });
       });
     case 'reconcile':
       return atSet(ports, job.set, true, (master, task, connect) => {

@@ -31,8 +31,13 @@ type Ports = {
   readonly others: readonly NodeName[];
   readonly send: (to: NodeName, bytes: Uint8Array) => void;
   readonly results: () => SharedResults;
+  readonly mayReadMessages: (node: NodeName) => boolean;
   readonly onProblem: (node: NodeName, error: unknown) => void;
 };
+
+/** The one piece of a sample that an application has written. */
+const withoutKeys = (name: string, value: unknown): unknown =>
+  name === 'hotKey' && value !== null ? { ...Object(value), key: '(shown only by nodes in an IDC)' } : value;
 
 export class PeerWorkers implements Peers {
   readonly #ports: Ports;
@@ -75,14 +80,16 @@ export class PeerWorkers implements Peers {
   }
 
   #connect(node: NodeName): BirpcReturn<PeerCalls, PeerCalls> {
-    const { send, results, onProblem } = this.#ports;
+    const { send, results, mayReadMessages, onProblem } = this.#ports;
     const own: PeerCalls = {
       run: (job, isForced) => results().runHere(jobSchema.parse(job), isForced === true, node),
       share: (job, outcome) => results().received(jobSchema.parse(job), outcomeSchema.parse(outcome)),
     };
     return createBirpc<PeerCalls, PeerCalls>(own, {
       post: (message) => {
-        const bytes = gzipSync(JSON.stringify(message), { level: 1 });
+        const bytes = gzipSync(JSON.stringify(message, mayReadMessages(node) ? undefined : withoutKeys), {
+          level: 1,
+        });
         if (bytes.length <= GOVERNANCE_LIMITS.sharedBytes.packed) send(node, bytes);
         else onProblem(node, new Error(`a result of ${bytes.length} bytes is too large to be shared`));
       },

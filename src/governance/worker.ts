@@ -100,6 +100,7 @@ export function serveNode(port: MessagePort, brokers: BrokerPorts, others: reado
     others,
     send: (to, bytes) => void node.send(to, bytes),
     results: () => results,
+    mayReadMessages: brokers.mayReadMessages,
     onProblem: (peer, error) =>
       void node.log('info', { event: 'governance.peerFailed', peer }, messageOf(error)),
   });

@@ -1,96 +1,182 @@
 /**
- * Checks operator tokens. A token is checked twice: before the body is read, and again behind a read barrier when the
- * request runs. A body may take long to arrive, and this node may not have applied a revocation yet.
+ * Enforces `core/access/operations.ts` at the HTTP listener. A token is checked twice: before the body is read, and again
+ * when the request runs. For a change, the second check is behind a read barrier, because a body may take long to arrive,
+ * and this node may not have applied a revocation yet. Reads skip the barrier, so that they work without a leader.
  */
-import { createHash, timingSafeEqual } from 'node:crypto';
-import { ENDPOINTS, type Endpoint } from '../contract/endpoints.ts';
-import type { NodeApi } from '../core/node/node-api.ts';
+import { hash } from 'node:crypto';
+import type { IncomingHttpHeaders } from 'node:http';
+import { HTTP_OPERATIONS, HTTP_PLANS, type HttpOperation } from '../core/access/operations.ts';
+import {
+  type Grant,
+  grantText,
+  hasExpired,
+  hasPermission,
+  PERMISSIONS,
+  type Permission,
+  rolesText,
+} from '../core/access/roles.ts';
 import { TokenBarrier } from '../core/node/token-barrier.ts';
 import { LIMITS } from '../core/primitives/limits.ts';
 import { accepted, type Result, refused } from '../core/primitives/refusal.ts';
-import type { MetadataState } from '../core/state/state.ts';
+import { visibleText } from '../core/primitives/visible-text.ts';
+import type { MetadataState, OperatorToken } from '../core/state/state.ts';
+import { findToken, grantOf } from '../core/state/tier/tokens.ts';
+import { type AccessSettings, type Caller, type HttpListenerPorts, OPEN_ACCESS } from './endpoint.ts';
+import { checkScope, checkSession, isPlanRequest, type UnparsedRequest } from './scopes.ts';
 
 const BEARER = new RegExp(`^Bearer +(\\S{1,${LIMITS.tokenCharacters}})$`, 'i');
 
 const REMEDY =
-  'Send `Authorization: Bearer <operator token>`; the first start of the tier made one, and the command line takes it from POLLUX_TOKEN.';
+  'Send `Authorization: Bearer <token>`; the command line takes it from POLLUX_TOKEN, and the SDK from its option `token`.';
 
-/**
- * Finds the operator's token and returns its id, which records name as the author. The replicated state holds the SHA-256
- * of each token. All of them are compared in constant time, so that the duration reveals nothing. Refusals: unauthorized,
- * and noLeader while this node knows no token yet, because it has just started.
- */
-export function authorize(
+/** Finds the token of a request. Refusals: unauthorized, and noLeader while this node knows no token yet. */
+export function authenticate(
   tokens: MetadataState['tokens'],
   authorization: string | undefined,
-): Result<{ readonly by: string }> {
+  wallMs: number,
+): Result<OperatorToken> {
   const presented = BEARER.exec(authorization ?? '')?.[1];
-  if (presented === undefined) {
-    return refused('unauthorized', `This needs an operator token. ${REMEDY}`);
-  }
+  if (presented === undefined) return refused('unauthorized', `This needs a token. ${REMEDY}`);
   if (tokens.size === 0) {
     return refused(
       'noLeader',
       'This node has not received the replicated state yet; nothing was changed. Try again shortly.',
     );
   }
-  const hash = createHash('sha256').update(presented, 'utf8').digest();
-  let by: string | null = null;
-  for (const token of tokens.values()) {
-    const stored = Buffer.from(token.sha256, 'hex');
-    if (stored.length === hash.length && timingSafeEqual(stored, hash)) by = token.id;
-  }
-  return by === null
+  const token = findToken(tokens, hash('sha256', presented));
+  if (token === null)
+    return refused(
+      'unauthorized',
+      `The token is not known to this tier, or was revoked or rotated. ${REMEDY}`,
+    );
+  return hasExpired(grantOf(token), wallMs)
     ? refused(
         'unauthorized',
-        `The operator token is not known to this tier, or was revoked or rotated. ${REMEDY}`,
+        `The token ${token.id} has expired. An admin renews it with \`pollux tier token rotate --valid-for\`.`,
       )
-    : accepted({ by });
+    : accepted(token);
 }
 
+const checkRole = (name: string, grant: Grant, permission: Permission): Result<null> =>
+  hasPermission(grant.role, permission)
+    ? accepted(null)
+    : refused(
+        'notPermitted',
+        `The token ${name} (${grantText(grant)}) may not ${PERMISSIONS[permission].meaning}. That needs the role ${rolesText(permission)}.`,
+      );
+
+/** What a request shows before its body is read. */
+export type RequestHead = {
+  readonly headers: IncomingHttpHeaders;
+  readonly socket: { readonly remoteAddress?: string | undefined };
+};
+
+const ADMITTED = accepted(null);
+
+/** A node that has lost its Raft majority must still serve these, so it checks against the tokens that it knows. */
+const WITHOUT_LEADER: ReadonlySet<HttpOperation> = new Set(['backup', 'groupLiftFence']);
+
+type Ports = Pick<HttpListenerPorts, 'nodeApi' | 'clock' | 'guard' | 'access'>;
+
 export class Authorization {
-  readonly #nodeApi: NodeApi;
+  readonly #ports: Ports;
+  readonly #access: AccessSettings;
   readonly #barrier: TokenBarrier;
 
-  constructor(nodeApi: NodeApi) {
-    this.#nodeApi = nodeApi;
-    this.#barrier = new TokenBarrier(nodeApi);
+  constructor(ports: Ports) {
+    this.#ports = ports;
+    this.#access = ports.access ?? OPEN_ACCESS;
+    this.#barrier = new TokenBarrier(ports.nodeApi);
+  }
+
+  /** Whether this node gives the permission to callers without a token. */
+  isOpen(permission: Permission): boolean {
+    const { anonymous } = PERMISSIONS[permission];
+    return anonymous === 'always' || (anonymous === 'whileReadsAreOpen' && !this.#access.readsNeedToken);
   }
 
   /**
-   * Decides whether the body may be read. An unknown token is checked again behind a read barrier, as it may be new.
+   * Decides whether the body may be read. It returns no promise for a valid token, because routes are the hot path. An
+   * unknown token is checked again behind a read barrier, as it may be new.
    */
-  async admit(header: string | undefined): Promise<Result<unknown>> {
-    const known = authorize(this.#nodeApi.state().tokens, header);
-    if (known.ok || !BEARER.test(header ?? '')) return known;
-    const passed = await this.#barrier.passForLogin();
-    return passed.ok ? authorize(this.#nodeApi.state().tokens, header) : passed;
+  admit(permission: Permission, head: RequestHead): Result<null> | Promise<Result<null>> {
+    if (this.isOpen(permission)) return ADMITTED;
+    const token = this.#tokenOf(head);
+    if (token.ok) return this.#admitToken(token.value, permission);
+    if (!BEARER.test(head.headers.authorization ?? '')) return token;
+    return this.#barrier.passForLogin().then((passed) => {
+      const again = passed.ok ? this.#tokenOf(head) : passed;
+      return again.ok ? this.#admitToken(again.value, permission) : again;
+    });
   }
 
-  /**
-   * Calls `work` with the token's id, in the same turn of the event loop that validated the token. The id is empty if
-   * no token was checked.
-   */
+  /** Whether an admitted stream may stay open: its token may have been revoked, or may have expired. */
+  isStillAdmitted(permission: Permission, head: RequestHead): boolean {
+    return this.isOpen(permission) || this.#tokenOf(head).ok;
+  }
+
+  /** Calls `work` with the caller, in the same turn of the event loop that validated the token. */
   async run<Outcome>(
-    endpoint: Endpoint,
-    header: string | undefined,
-    work: (by: string) => Promise<Outcome>,
+    name: HttpOperation,
+    request: RequestHead & UnparsedRequest,
+    work: (caller: Caller | null) => Promise<Outcome>,
   ): Promise<Outcome | Extract<Result<never>, { readonly ok: false }>> {
-    if (!endpoint.needsToken) {
-      // This read needs no token, but shows the whole URL of the webhook to an operator.
-      const mayShowMore = endpoint === ENDPOINTS.applicationGet && BEARER.test(header ?? '');
-      const reader =
-        mayShowMore && (await this.#barrier.passForLogin()).ok
-          ? authorize(this.#nodeApi.state().tokens, header)
-          : null;
-      return work(reader?.ok ? reader.value.by : '');
-    }
+    const permission = (isPlanRequest(name, request.body) ? HTTP_PLANS[name] : null) ?? HTTP_OPERATIONS[name];
+    const hasToken = BEARER.test(request.headers.authorization ?? '');
     // Brokers' heartbeats skip the read barrier. A node that refused them during an election would report a living
     // broker as silent.
-    const passed = endpoint === ENDPOINTS.heartbeat ? accepted(null) : await this.#barrier.pass();
-    // A node that has lost its Raft majority must still serve these two, so it checks against the tokens that it knows.
-    if (!passed.ok && endpoint !== ENDPOINTS.backup && endpoint !== ENDPOINTS.groupLiftFence) return passed;
-    const operator = authorize(this.#nodeApi.state().tokens, header);
-    return operator.ok ? work(operator.value.by) : operator;
+    if (PERMISSIONS[permission].anonymous === 'never' && permission !== 'register') {
+      const passed = await this.#barrier.pass();
+      if (!passed.ok && !WITHOUT_LEADER.has(name)) return passed;
+    }
+    // These reads need no token, but show more to its holder: a token that was just added, and a webhook's whole URL.
+    const isConfirmed =
+      !hasToken ||
+      (name !== 'caller' && name !== 'applicationGet') ||
+      (await this.#barrier.passForLogin()).ok;
+    const token = this.#tokenOf(request);
+    if (!token.ok && (!this.isOpen(permission) || (name === 'caller' && hasToken))) return token;
+    const caller = token.ok ? this.#callerOf(token.value, request) : null;
+    const permitted = this.#check(name, permission, caller, request);
+    return permitted.ok ? work(isConfirmed || name === 'caller' ? caller : null) : permitted;
+  }
+
+  #check(
+    name: HttpOperation,
+    permission: Permission,
+    caller: Caller | null,
+    request: RequestHead & UnparsedRequest,
+  ): Result<null> {
+    const proven = permission === 'join' ? checkSession(request, this.#access) : ADMITTED;
+    if (caller === null || this.isOpen(permission)) return proven;
+    const role = checkRole(caller.token.id, caller.grant, permission);
+    const scope = role.ok ? checkScope(name, permission, caller, request, this.#ports.nodeApi.state()) : role;
+    return scope.ok ? proven : scope;
+  }
+
+  #admitToken(token: OperatorToken, permission: Permission): Result<null> | Promise<Result<null>> {
+    const { rates } = this.#ports.guard;
+    const excess = rates.takeForToken(token.id);
+    if (excess !== null) return rates.pause().then(() => refused('rateLimited', excess));
+    return checkRole(token.id, grantOf(token), permission);
+  }
+
+  #tokenOf({ headers }: RequestHead): Result<OperatorToken> {
+    const { nodeApi, clock } = this.#ports;
+    return authenticate(nodeApi.state().tokens, headers.authorization, clock.now().wallMs);
+  }
+
+  /** A login proxy names the user for the history. The rights are still those of the token. */
+  #callerOf(token: OperatorToken, { headers, socket }: RequestHead): Caller {
+    const { loginProxy } = this.#access;
+    const named = loginProxy?.isTrusted(socket.remoteAddress ?? '')
+      ? headers[loginProxy.userHeader]
+      : undefined;
+    // Node decodes headers as Latin-1, and proxies send UTF-8.
+    const user = visibleText(Buffer.from(String(named ?? ''), 'latin1').toString()).slice(
+      0,
+      LIMITS.nameCharacters,
+    );
+    return { token, grant: grantOf(token), by: user === '' ? token.id : `${user} (${token.id})` };
   }
 }

@@ -3,6 +3,8 @@
  * its own node dies, so the nodes allow each other's origins and no others.
  */
 import type { IncomingMessage, ServerResponse } from 'node:http';
+import { isIP } from 'node:net';
+import { type Refusal, refused } from '../core/primitives/refusal.ts';
 
 /** One node as the configuration names it. `otherHosts` are further names and addresses of its machine. */
 export type NodePlace = { readonly httpUrl: string; readonly otherHosts: readonly string[] };
@@ -13,7 +15,7 @@ const PREFLIGHT_SECONDS = 7_200;
 
 /**
  * The origins under which a node's console can be opened: its URL, and its port at every other name of its machine.
- * An https URL belongs to a proxy, so only that one origin counts.
+ * An https URL is valid only under the name in its certificate, so only that one origin counts.
  */
 export function originsOfNode({ httpUrl, otherHosts }: NodePlace): string[] {
   const { origin, protocol, port } = new URL(httpUrl);
@@ -50,7 +52,7 @@ export const consolePolicy = (httpUrls: Iterable<string>): string =>
 
 /**
  * Sets the headers that every answer has for browsers, refusals and streams included. No answer allows credentials:
- * the operator token travels in a header that the page sets itself, and there are no cookies.
+ * the token travels in a header that the page sets itself, and there are no cookies.
  */
 export function setBrowserHeaders(
   { method, headers: { origin } }: IncomingMessage,
@@ -66,4 +68,25 @@ export function setBrowserHeaders(
   response.setHeader('access-control-allow-methods', 'GET, HEAD, POST, PATCH, DELETE');
   response.setHeader('access-control-allow-headers', 'authorization, content-type');
   response.setHeader('access-control-max-age', PREFLIGHT_SECONDS);
+}
+
+/**
+ * Refuses a browser that reaches this node under a foreign name. A page can point its own name at a node (DNS rebinding),
+ * and the browser then lets it read every answer. Programs may use any name, and an IP address cannot be rebound.
+ */
+export function refuseForeignHost(
+  { headers }: IncomingMessage,
+  isOwnHost: (hostname: string) => boolean,
+): Refusal | null {
+  const isBrowser =
+    headers['user-agent']?.startsWith('Mozilla/') === true ||
+    (headers.origin ?? headers.referer ?? headers['sec-fetch-site']) !== undefined;
+  if (!isBrowser) return null;
+  const hostname = (headers.host ?? '').toLowerCase().replace(/\.?(:\d*)?$/, '');
+  if (hostname === 'localhost' || isIP(hostname.replace(/^\[|\]$/g, '')) !== 0 || isOwnHost(hostname))
+    return null;
+  return refused(
+    'notPermitted',
+    'This node does not know the host name under which the browser has reached it. List that URL in console.origins on every node.',
+  ).refusal;
 }

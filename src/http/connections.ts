@@ -7,7 +7,9 @@ import { lookup } from 'node:dns/promises';
 import { once } from 'node:events';
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import { createServer as createTcpServer, type Socket, type Server as TcpServer } from 'node:net';
-import type { Account, ConnectionBudget } from '../connections/budget.ts';
+import type { Account, ListenerGuard, Meter } from '../connections/budget.ts';
+import { Entrance } from '../connections/entrance.ts';
+import type { ListenerTls } from '../connections/handshaker.ts';
 import { CONNECTION_LIMITS } from '../connections/limits.ts';
 import { LIMITS } from '../core/primitives/limits.ts';
 import { refused } from '../core/primitives/refusal.ts';
@@ -32,12 +34,30 @@ type Usage = {
 
 type Client = { readonly account: Account; readonly usage: Usage };
 
-export class HttpConnections {
-  readonly #budget: ConnectionBudget;
-  readonly #clients = new WeakMap<Socket, Client>();
+/** A whole HTTP answer with a refusal, for a connection that is closed afterwards. */
+function closingRefusal(status: string, message: string): string {
+  const body = JSON.stringify({ error: refused('invalidRequest', message).refusal });
+  return `HTTP/1.1 ${status}\r\ncontent-type: ${JSON_TYPE}\r\ncontent-length: ${Buffer.byteLength(body)}\r\nconnection: close\r\n\r\n${body}`;
+}
 
-  constructor(budget: ConnectionBudget) {
-    this.#budget = budget;
+const NEEDS_TLS = closingRefusal(
+  '400 Bad Request',
+  'This node accepts only TLS. Use https:// in its URL, and replace a token that was just sent in plain text.',
+);
+
+export class HttpConnections {
+  readonly #entrance: Entrance;
+  readonly #clients = new WeakMap<Socket, Client>();
+  /** Node's own handlers of a new connection, which attach the HTTP parser. */
+  #attachParser: (stream: Socket) => void = () => undefined;
+
+  constructor(guard: ListenerGuard, tls: ListenerTls | null) {
+    const serve = (stream: Socket, account: Account) => this.#serve(stream, account);
+    this.#entrance = new Entrance({ tls, guard, serve, plainRefusal: NEEDS_TLS });
+  }
+
+  close(): void {
+    this.#entrance.close();
   }
 
   createServer(handler: Handler): Server {
@@ -49,7 +69,12 @@ export class HttpConnections {
       keepAliveTimeout: KEEP_ALIVE_MS,
       maxHeaderSize: HEAD_BYTES,
     });
-    server.on('connection', (socket) => this.#admit(socket));
+    // The HTTP server itself has to listen, or it would not time its requests. So the entrance is put before its parser.
+    const parsers = server.listeners('connection');
+    this.#attachParser = (stream) => {
+      for (const attach of parsers) attach.call(server, stream);
+    };
+    server.removeAllListeners('connection').on('connection', (socket) => this.#entrance.accept(socket));
     server.on('request', (request, response) => this.#receive(request, response, handler));
     // Node's own refusal of an unknown `Expect` would read a body of any length.
     server.on('checkExpectation', (request, response) =>
@@ -60,29 +85,25 @@ export class HttpConnections {
 
   /** Answers bytes that Node could not parse as a request, or that took too long, and ends the connection. */
   refuseBrokenRequest({ code }: { readonly code?: string }, socket: Socket): void {
-    if (code !== 'ECONNRESET' && socket.writable && socket.writableLength === 0) {
-      const [status, message] = brokenRequestOf(code);
-      const body = JSON.stringify({ error: refused('invalidRequest', message).refusal });
-      socket.write(
-        `HTTP/1.1 ${status}\r\ncontent-type: ${JSON_TYPE}\r\ncontent-length: ${Buffer.byteLength(body)}\r\nconnection: close\r\n\r\n${body}`,
-      );
-    }
+    if (code !== 'ECONNRESET' && socket.writable && socket.writableLength === 0)
+      socket.write(closingRefusal(...brokenRequestOf(code)));
     // Browsers and pools open spare connections that never send a byte, so those are not logged.
     if (code === TIMED_OUT && socket.bytesRead > 0) this.#clients.get(socket)?.account.cut('slowRequest');
     socket.destroy();
   }
 
-  #admit(socket: Socket): void {
+  #serve(socket: Socket, account: Account): Meter {
     const usage: Usage = { parsedBytes: 0, bodyBytes: 0, pipelined: 0 };
-    const account = this.#budget.admit(socket, {
+    this.#clients.set(socket, { account, usage });
+    this.#attachParser(socket);
+    return {
       heldBytes: () =>
         Math.min(HEAD_BYTES, socket.bytesRead - usage.parsedBytes) +
         usage.bodyBytes +
         usage.pipelined * HEAD_BYTES,
       // Node's parser enforces the request timeout, so `ConnectionBudget` need not time incomplete requests.
       awaitsRest: () => false,
-    });
-    if (account !== null) this.#clients.set(socket, { account, usage });
+    };
   }
 
   #receive(request: IncomingMessage, response: ServerResponse, handler: Handler): void {

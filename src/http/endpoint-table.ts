@@ -67,7 +67,7 @@ import {
 import { nodes, status } from './endpoints/status.ts';
 import { stopAdd, stopList, stopResume } from './endpoints/stops.ts';
 import { streamHandlers } from './endpoints/streams.ts';
-import { tokenAdd, tokenList, tokenRevoke, tokenRotate } from './endpoints/tokens.ts';
+import { caller, tokenAdd, tokenList, tokenRevoke, tokenRotate } from './endpoints/tokens.ts';
 import { topicAdd, topicChange, topicGet, topicList, topicRemove } from './endpoints/topics.ts';
 import { upgrade, upgradeFinish } from './endpoints/upgrade.ts';
 import { weeklyReportHandlers } from './endpoints/weekly-report.ts';
@@ -90,6 +90,7 @@ export const SERVED_ENDPOINTS: Readonly<
   keyValueGet,
   keyValueSet,
   keyValueRemove,
+  caller,
   tokenList,
   tokenAdd,
   tokenRotate,

@@ -4,11 +4,14 @@
  */
 
 import type { z } from 'zod';
+import type { AddressFilter } from '../connections/address-ranges.ts';
 import type { ListenerGuard } from '../connections/budget.ts';
+import type { ListenerTls } from '../connections/handshaker.ts';
 import type { MachineAnswer } from '../contract/checks.ts';
 import type { Endpoint } from '../contract/endpoints.ts';
 import type { Committed } from '../contract/scalars.ts';
-import type { RocketmqAccessAnswer } from '../contract/status.ts';
+import type { RocketmqAccessAnswer, SecurityGap } from '../contract/status.ts';
+import type { Grant } from '../core/access/roles.ts';
 import type { SentinelPort } from '../core/adoption/sentinel-port.ts';
 import type { ServerPort } from '../core/adoption/server-port.ts';
 import type { Alert } from '../core/alerts/board.ts';
@@ -32,7 +35,7 @@ import { accepted, type Refusal, type Result, refused } from '../core/primitives
 import type { Command } from '../core/state/command.ts';
 import type { SealedPassword } from '../core/state/groups/user-record.ts';
 import { findGroup, findTopic } from '../core/state/queries.ts';
-import type { BrokerGroup, MetadataState, TierMember, Topic } from '../core/state/state.ts';
+import type { BrokerGroup, MetadataState, OperatorToken, TierMember, Topic } from '../core/state/state.ts';
 import type { PeerRelease } from '../core/state/tier/upgrade.ts';
 import type { ConsoleFiles } from './console-files.ts';
 import { refusalOfIssues } from './refusals.ts';
@@ -40,11 +43,31 @@ import { refusalOfIssues } from './refusals.ts';
 /** The body of `/metrics`, with its content type. */
 export type MetricsPage = { readonly contentType: string; readonly bytes: Buffer };
 
+/** The section `access` of the configuration. */
+export type AccessSettings = {
+  readonly readsNeedToken: boolean;
+  readonly sessionsNeedSecret: boolean;
+  /** `userHeader` is in lower case. */
+  readonly loginProxy: { readonly isTrusted: AddressFilter; readonly userHeader: string } | null;
+};
+
+export const OPEN_ACCESS: AccessSettings = {
+  readsNeedToken: false,
+  sessionsNeedSecret: false,
+  loginProxy: null,
+};
+
+/** Who sends a request. `by` is the author that records name. */
+export type Caller = { readonly token: OperatorToken; readonly grant: Grant; readonly by: string };
+
 /** What the HTTP listener needs of the process around it. */
 export type HttpListenerPorts = {
   /** The version of this node, shown in `/v1/status` and `/openapi.json`. */
   readonly version: string;
   readonly nodeApi: NodeApi;
+  readonly tls?: ListenerTls | null;
+  readonly access?: AccessSettings;
+  readonly securityGaps?: () => readonly SecurityGap[];
   readonly nodeFindings?: () => readonly NodeFinding[];
   /** The tier's nodes. Addresses that the replicated state lacks come from this node's configuration file. */
   readonly nodes: () => readonly TierMember[];
@@ -54,6 +77,8 @@ export type HttpListenerPorts = {
     readonly files: ConsoleFiles | null;
     /** Whether a page of this origin may read answers and send actions. */
     readonly isOwnOrigin: (origin: string) => boolean;
+    /** Whether browsers may reach this node under this host name. */
+    readonly isOwnHost: (hostname: string) => boolean;
   };
   readonly clock: ClockPort;
   readonly timers: TimerPort;
@@ -106,8 +131,8 @@ type RawCall = {
   readonly parameters: unknown;
   readonly query: unknown;
   readonly body: unknown;
-  /** Id of the operator's token; empty where the endpoint needs none. */
-  readonly by: string;
+  /** Null for a request without a valid token, at an endpoint that needs none. */
+  readonly caller: Caller | null;
   /** The caller's IP address. */
   readonly address: string;
 };
@@ -116,6 +141,8 @@ type Call<Parameters, Query, Body> = {
   readonly parameters: Parameters;
   readonly query: Query;
   readonly body: Body;
+  readonly caller: Caller | null;
+  /** The author for records; empty without a caller. */
   readonly by: string;
   readonly address: string;
   readonly ports: HttpListenerPorts;
@@ -150,7 +177,7 @@ export function serve<Parameters extends z.ZodType, Query extends z.ZodType, Ans
     async run(raw, ports) {
       const head = parseHead(endpoint, raw);
       if (!head.ok) return head;
-      return handler({ ...head.value, body: null, by: raw.by, address: raw.address, ports });
+      return handler({ ...head.value, body: null, ...senderOf(raw), ports });
     },
   };
 }
@@ -172,10 +199,12 @@ export function serveBody<
       if (!head.ok) return head;
       const body = parsePart('body', endpoint.body, raw.body ?? {});
       if (!body.ok) return body;
-      return handler({ ...head.value, body: body.value, by: raw.by, address: raw.address, ports });
+      return handler({ ...head.value, body: body.value, ...senderOf(raw), ports });
     },
   };
 }
+
+const senderOf = ({ caller, address }: RawCall) => ({ caller, by: caller?.by ?? '', address });
 
 function parseHead<Parameters extends z.ZodType, Query extends z.ZodType>(
   endpoint: { readonly parameters: Parameters; readonly query: Query },

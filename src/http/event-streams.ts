@@ -11,6 +11,7 @@ import type { NodeApi } from '../core/node/node-api.ts';
 import { LIMITS } from '../core/primitives/limits.ts';
 import { accepted, type Result, refused } from '../core/primitives/refusal.ts';
 import { visibleJson } from '../core/primitives/visible-text.ts';
+import { pushTo } from '../core/routing/allocate.ts';
 import { keyParts } from './endpoint.ts';
 import { alertAnswer } from './endpoints/alerts.ts';
 
@@ -37,12 +38,22 @@ export class StreamReaders<Asked> {
     return this.#readers.entries();
   }
 
-  /** Refuses with `overloaded` if the node has its maximum number of readers. */
-  admit(): Result<null> {
+  /**
+   * Makes room for a reader from `address`. If the node is full, the address with the most readers gives one up, so that
+   * no address can take all places. Refuses with `overloaded` if that would leave the newcomer's address with the most.
+   */
+  admit(address: string | undefined): Result<null> {
     const { of, readers } = this.#limits;
-    return this.#readers.size < readers
-      ? accepted(null)
-      : refused('overloaded', `This node has ${readers} readers of ${of} already; ask another node.`);
+    if (this.#readers.size < readers) return accepted(null);
+    const byAddress = new Map<string | undefined, ServerResponse[]>();
+    for (const reader of this.#readers.keys()) pushTo(byAddress, reader.req.socket.remoteAddress, reader);
+    const [most = []] = [...byAddress.values()].sort((one, other) => other.length - one.length);
+    const dispensable = most.length > (byAddress.get(address)?.length ?? 0) + 1 ? most.at(-1) : undefined;
+    if (dispensable === undefined)
+      return refused('overloaded', `This node has ${readers} readers of ${of} already; ask another node.`);
+    dispensable.destroy();
+    this.#remove(dispensable);
+    return accepted(null);
   }
 
   /** Takes over an admitted response until either side ends it. False for `HEAD`, whose response ends with its headers. */
@@ -143,8 +154,8 @@ export class EventStreams {
     return this.#readers.size;
   }
 
-  admit(): Result<null> {
-    return this.#readers.admit();
+  admit(address: string | undefined): Result<null> {
+    return this.#readers.admit(address);
   }
 
   add(response: ServerResponse, stream: EventStream): void {

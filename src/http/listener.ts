@@ -1,20 +1,23 @@
 /**
  * The HTTP listener for clients, brokers and operators. It makes no decisions, and keeps only cached routes, live
- * figures and open streams. Requests for routes run no Fastify hooks, because they are the hot path.
+ * figures and open streams. Requests for routes are the hot path, and wait for no promise.
  */
 
+import type { ServerResponse } from 'node:http';
 import type { Server, Socket } from 'node:net';
-import type { FastifyInstance, FastifyReply } from 'fastify';
+import type { FastifyInstance, FastifyReply, RouteShorthandOptions } from 'fastify';
 import fastify from 'fastify';
-import { ENDPOINTS, type Endpoint } from '../contract/endpoints.ts';
+import { ENDPOINTS, type Endpoint, type EndpointName } from '../contract/endpoints.ts';
 import { MEDIA_TYPES, openApiDocument } from '../contract/open-api.ts';
+import { HTTP_PAGES, HTTP_PLANS } from '../core/access/operations.ts';
+import type { Permission } from '../core/access/roles.ts';
 import { LIMITS } from '../core/primitives/limits.ts';
-import { accepted, type Refusal, refused } from '../core/primitives/refusal.ts';
+import { accepted, type Refusal, type Result, refused } from '../core/primitives/refusal.ts';
 import { visibleJson } from '../core/primitives/visible-text.ts';
 import { SESSION_LIMITS } from '../core/sessions/limits.ts';
 import { inSlices, oneAtATime } from '../platform/turns.ts';
 import { Authorization } from './authorization.ts';
-import { consolePolicy, setBrowserHeaders } from './browsers.ts';
+import { consolePolicy } from './browsers.ts';
 import { HttpConnections, JSON_TYPE, listenOnRestOfLocalhost } from './connections.ts';
 import { registerConsole } from './console-files.ts';
 import {
@@ -33,6 +36,7 @@ import { PULSE_LIMITS } from './pulse/limits.ts';
 import { Pulse } from './pulse/pulse.ts';
 import { REFUSAL_STATUS, refusalOfError } from './refusals.ts';
 import { parseQueryText, type ReadyRoute, RouteAnswers, RouteNews } from './routes.ts';
+import { screened } from './screening.ts';
 
 declare module 'fastify' {
   interface FastifyInstance {
@@ -50,15 +54,17 @@ export type HttpListener = {
 export function createHttpListener(given: HttpListenerPorts): HttpListener {
   const pulse = new Pulse(given);
   const ports: HttpListenerPorts = { provenRate: (idc) => pulse.provenRate(idc), ...given };
-  const server = createServer(ports);
+  const connections = new HttpConnections(ports.guard, ports.tls ?? null);
+  const server = createServer(ports, connections);
   const streams = new EventStreams(ports.nodeApi);
   const news = new RouteNews(ports.nodeApi);
-  registerRoutes(server, new RouteAnswers(ports, news));
-  registerEvents(server, streams, 'events');
-  registerEvents(server, streams, 'alertEvents');
-  registerPulse(server, pulse);
-  registerEndpoints(server, ports, pulse);
-  registerOperationalPages(server, ports);
+  const authorization = new Authorization(ports);
+  registerRoutes(server, new RouteAnswers(ports, news), authorization);
+  registerEvents(server, streams, 'events', authorization);
+  registerEvents(server, streams, 'alertEvents', authorization);
+  registerPulse(server, pulse, authorization);
+  registerEndpoints(server, ports, pulse, authorization);
+  registerOperationalPages(server, ports, authorization);
   registerConsole(server, ports.console?.files ?? null, () =>
     consolePolicy(ports.nodes().map(({ httpUrl }) => httpUrl)),
   );
@@ -76,25 +82,16 @@ export function createHttpListener(given: HttpListenerPorts): HttpListener {
       streams.close();
       pulse.close();
       news.close();
-      await server.close();
+      const closed = server.close();
+      connections.close();
+      await closed;
     },
   };
 }
 
-const ROUTES_PREFIX = ENDPOINTS.route.path.slice(0, ENDPOINTS.route.path.indexOf(':'));
-
-function createServer(ports: HttpListenerPorts): FastifyInstance {
-  const connections = new HttpConnections(ports.guard.budget);
-  const isOwnOrigin = ports.console?.isOwnOrigin ?? (() => false);
+function createServer(ports: HttpListenerPorts, connections: HttpConnections): FastifyInstance {
   const server = fastify({
-    serverFactory: (handler) =>
-      connections.createServer((request, response) => {
-        // Route requests without an origin come from applications. They get no browser headers, which would slow the
-        // answer.
-        if (request.headers.origin !== undefined || request.url?.startsWith(ROUTES_PREFIX) !== true)
-          setBrowserHeaders(request, response, isOwnOrigin);
-        handler(request, response);
-      }),
+    serverFactory: (handler) => connections.createServer(screened(ports, handler)),
     bodyLimit: LIMITS.httpBodyBytes,
     exposeHeadRoutes: true,
     forceCloseConnections: true,
@@ -136,19 +133,44 @@ const NO_QUERY: Record<string, never> = Object.freeze({});
 function sendRefusal(reply: FastifyReply, refusal: Refusal): FastifyReply {
   if (refusal.code === 'unauthorized') {
     const { socket, headers } = reply.request.raw;
-    const why = headers.authorization === undefined ? 'no operator token' : 'an unknown operator token';
+    const why = headers.authorization === undefined ? 'no token' : 'an unknown or expired token';
     reply.server.onRefusedLogin(socket.remoteAddress ?? '', why);
     reply.header('www-authenticate', 'Bearer');
   }
-  if (refusal.code === 'overloaded') reply.header('retry-after', '1');
+  if (refusal.code === 'overloaded' || refusal.code === 'rateLimited') reply.header('retry-after', '1');
   return reply
     .code(REFUSAL_STATUS[refusal.code])
     .header('content-type', JSON_TYPE)
     .send(visibleJson({ error: refusal }));
 }
 
-function registerRoutes(server: FastifyInstance, routes: RouteAnswers): void {
-  server.get(ENDPOINTS.route.path, (request, reply) => {
+/** The options of a route that needs this permission. The check runs first, so nobody without it can send a large body. */
+function guardedBy(authorization: Authorization, permission: Permission): RouteShorthandOptions {
+  if (authorization.isOpen(permission)) return {};
+  return {
+    onRequest: (request, reply, done) => {
+      const goOn = (admitted: Result<null>): void =>
+        void (admitted.ok ? done() : sendRefusal(reply, admitted.refusal));
+      const admitted = authorization.admit(permission, request.raw);
+      if (admitted instanceof Promise) admitted.then(goOn, done);
+      else goOn(admitted);
+    },
+  };
+}
+
+/** How often the token of an open stream is checked again. */
+const STREAM_CHECK_MS = 1_000;
+
+function endWithToken(authorization: Authorization, permission: Permission, response: ServerResponse): void {
+  if (authorization.isOpen(permission) || response.destroyed) return;
+  const timer = setInterval(() => {
+    if (!authorization.isStillAdmitted(permission, response.req)) response.destroy();
+  }, STREAM_CHECK_MS).unref();
+  response.once('close', () => clearInterval(timer));
+}
+
+function registerRoutes(server: FastifyInstance, routes: RouteAnswers, authorization: Authorization): void {
+  server.get(ENDPOINTS.route.path, guardedBy(authorization, ENDPOINTS.route.permission), (request, reply) => {
     const url = request.raw.url ?? '';
     const address = request.raw.socket.remoteAddress;
     const ready = routes.ready(url, address);
@@ -162,32 +184,41 @@ function registerRoutes(server: FastifyInstance, routes: RouteAnswers): void {
 const sendRoute = (reply: FastifyReply, { text, byteLength }: ReadyRoute): FastifyReply =>
   reply.headers({ 'content-type': JSON_TYPE, 'content-length': byteLength }).send(text);
 
-function registerEvents(server: FastifyInstance, streams: EventStreams, name: EventStream): void {
-  server.get(ENDPOINTS[name].path, (request, reply) => {
+function registerEvents(
+  server: FastifyInstance,
+  streams: EventStreams,
+  name: EventStream,
+  authorization: Authorization,
+): void {
+  const { path, permission } = ENDPOINTS[name];
+  server.get(path, guardedBy(authorization, permission), (request, reply) => {
     const text = parseQueryText(request.url);
     const query = text.ok ? parsePart('query', ENDPOINTS[name].query, text.value) : text;
-    const admitted = query.ok ? streams.admit() : query;
+    const admitted = query.ok ? streams.admit(request.raw.socket.remoteAddress) : query;
     if (!admitted.ok) return sendRefusal(reply, admitted.refusal);
     reply.hijack();
     streams.add(reply.raw, name);
+    endWithToken(authorization, permission, reply.raw);
     return reply;
   });
 }
 
-function registerPulse(server: FastifyInstance, pulse: Pulse): void {
-  server.get(ENDPOINTS.pulse.path, (request, reply) => {
+function registerPulse(server: FastifyInstance, pulse: Pulse, authorization: Authorization): void {
+  const { path, permission } = ENDPOINTS.pulse;
+  server.get(path, guardedBy(authorization, permission), (request, reply) => {
     const text = parseQueryText(request.url);
     const query = text.ok ? parsePart('query', ENDPOINTS.pulse.query, text.value) : text;
     if (!query.ok) return sendRefusal(reply, query.refusal);
-    const admitted = pulse.admit();
+    const admitted = pulse.admit(request.raw.socket.remoteAddress);
     if (!admitted.ok) return sendRefusal(reply, admitted.refusal);
     reply.hijack();
     pulse.add(reply.raw, query.value.groups?.match(/[^,]+/g) ?? []);
+    endWithToken(authorization, permission, reply.raw);
     return reply;
   });
 }
 
-/** Endpoints without a token whose work grows with the state or the request. Each serves one request at a time. */
+/** Reads whose work grows with the state or the request. Each serves one request at a time. */
 const LARGE_ANSWERS: ReadonlySet<Endpoint> = new Set([
   ENDPOINTS.status,
   ENDPOINTS.alertList,
@@ -208,7 +239,12 @@ const LARGE_ANSWERS: ReadonlySet<Endpoint> = new Set([
   ENDPOINTS.rotationPlan,
 ]);
 
-function registerEndpoints(server: FastifyInstance, ports: HttpListenerPorts, pulse: Pulse): void {
+function registerEndpoints(
+  server: FastifyInstance,
+  ports: HttpListenerPorts,
+  pulse: Pulse,
+  authorization: Authorization,
+): void {
   const requests = new InFlight(LIMITS.requestsInFlight, 'requests');
   const largeAnswers = new InFlight(LIMITS.requestsInFlight, 'requests for lists');
   const plans = new InFlight(LIMITS.plansAtOnce, 'plans');
@@ -216,7 +252,6 @@ function registerEndpoints(server: FastifyInstance, ports: HttpListenerPorts, pu
   const tails = new InFlight(LIMITS.tailsReadAtOnce, 'readings of kept tails');
   const reports = new InFlight(SESSION_LIMITS.forwards, 'reports of clients');
   const lists = new InFlight(SESSION_LIMITS.listsAtOnce, 'lists of clients');
-  const authorization = new Authorization(ports.nodeApi);
   const ofTheirOwn = new Map([
     ['heartbeat', heartbeats],
     ['tailGet', tails],
@@ -234,14 +269,20 @@ function registerEndpoints(server: FastifyInstance, ports: HttpListenerPorts, pu
     // Large answers have their own limit, so that requests waiting for such an answer cannot crowd out operators'
     // changes.
     const others = LARGE_ANSWERS.has(served.endpoint) ? largeAnswers : requests;
-    registerEndpoint(server, ports, served, ofTheirOwn.get(name) ?? others, authorization);
+    registerEndpoint(
+      server,
+      ports,
+      { ...served, name: name as EndpointName },
+      ofTheirOwn.get(name) ?? others,
+      authorization,
+    );
   }
 }
 
 function registerEndpoint(
   server: FastifyInstance,
   ports: HttpListenerPorts,
-  { endpoint, run }: ServedEndpoint,
+  { name, endpoint, run }: ServedEndpoint & { readonly name: EndpointName },
   inFlight: InFlight,
   authorization: Authorization,
 ): void {
@@ -249,24 +290,21 @@ function registerEndpoint(
   server.route({
     method: endpoint.method,
     url: endpoint.path,
-    // This runs before the body is read, so nobody without a token can send a large one.
-    ...(endpoint.needsToken
-      ? {
-          onRequest: async (request, reply) => {
-            const admitted = await authorization.admit(request.headers.authorization);
-            return admitted.ok ? undefined : sendRefusal(reply, admitted.refusal);
-          },
-        }
-      : {}),
+    ...guardedBy(authorization, HTTP_PLANS[name] ?? endpoint.permission),
     handler: async (request, reply) => {
       const query = parseQueryText(request.url);
       if (!query.ok) return sendRefusal(reply, query.refusal);
       const unwanted = refuseUnwantedBody(endpoint, request.body);
       if (unwanted !== null) return sendRefusal(reply, unwanted);
-      const address = request.raw.socket.remoteAddress ?? '';
-      const raw = { parameters: request.params, query: query.value, body: request.body, address };
+      const { headers, socket } = request.raw;
+      const raw = {
+        parameters: request.params,
+        query: query.value,
+        body: request.body,
+        address: socket.remoteAddress ?? '',
+      };
       const answer = () =>
-        authorization.run(endpoint, request.headers.authorization, (by) => run({ ...raw, by }, ports));
+        authorization.run(name, { ...raw, headers, socket }, (caller) => run({ ...raw, caller }, ports));
       const outcome = await inFlight.run(() => build(answer, request.raw.socket, query.value));
       if (!outcome.ok) return sendRefusal(reply, outcome.refusal);
       if (endpoint.answerKind === 'file') return sendFile(reply, outcome.value);
@@ -361,9 +399,11 @@ function acceptJsonBodiesOnly(server: FastifyInstance): void {
   });
 }
 
-const OPERATIONAL_PATHS = ['/', '/healthz', '/readyz', '/metrics', '/openapi.json'] as const;
-
-function registerOperationalPages(server: FastifyInstance, ports: HttpListenerPorts): void {
+function registerOperationalPages(
+  server: FastifyInstance,
+  ports: HttpListenerPorts,
+  authorization: Authorization,
+): void {
   const { version } = ports;
   // Generated at the first request, because generating it would slow a node's start.
   let openApi: Buffer | undefined;
@@ -380,7 +420,7 @@ function registerOperationalPages(server: FastifyInstance, ports: HttpListenerPo
   });
   const scrapes = new InFlight(LIMITS.requestsInFlight, 'scrapes');
   const share = sharedAnswer<MetricsPage>(ports, ({ bytes }) => bytes.length);
-  server.get('/metrics', async (_request, reply) => {
+  server.get('/metrics', guardedBy(authorization, HTTP_PAGES['/metrics']), async (_request, reply) => {
     const page = await scrapes.run(async () => accepted(await share(ports.metrics)));
     if (!page.ok) return sendRefusal(reply, page.refusal);
     const { contentType, bytes } = page.value;
@@ -398,7 +438,7 @@ function registerOperationalPages(server: FastifyInstance, ports: HttpListenerPo
  */
 function registerHealthPage(
   server: FastifyInstance,
-  path: (typeof OPERATIONAL_PATHS)[number],
+  path: keyof typeof HTTP_PAGES,
   answer: (reply: FastifyReply) => FastifyReply,
 ): void {
   server.get(path, (_request, reply) => answer(reply));
@@ -415,7 +455,7 @@ const SERVED_PATHS: readonly ServedPath[] = [
     pattern: new RegExp(`^${path.replaceAll(/:\w+/g, '[^/]+')}$`),
     method,
   })),
-  ...OPERATIONAL_PATHS.map((path) => ({
+  ...Object.keys(HTTP_PAGES).map((path) => ({
     pattern: new RegExp(`^${path.replace('.', '\\.')}$`),
     method: 'GET',
   })),

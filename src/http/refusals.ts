@@ -67,6 +67,8 @@ export const REFUSAL_STATUS: Readonly<Record<RefusalCode, number>> = {
   preflightFailed: 422,
   limitReached: 422,
   notPlaced: 422,
+  witnessNode: 421,
+  rateLimited: 429,
   internalError: 500,
   adoptionStopped: 502,
   brokerUnreachable: 502,

@@ -11,12 +11,15 @@ import { dirname, resolve } from 'node:path';
 import { blockedPortMessage, isBlockedPort } from '../core/primitives/address.ts';
 import { messageOf } from '../core/primitives/error-message.ts';
 import { LIMITS } from '../core/primitives/limits.ts';
+import { MAKE_SECRET_COMMAND, weaknessOfToken } from '../core/primitives/secret-strength.ts';
 import { diskLogIsEmpty } from '../platform/disk-log/disk-log.ts';
-import { checkCertificates } from './certificate-check.ts';
 import { type Configuration, ConfigurationError } from './config.ts';
 import { duplicates, hostAndPort, listenersOf } from './config-schema.ts';
 import { type SecretReader, secretOf } from './operator-token.ts';
 import { brokerAccessOf } from './rocketmq-access.ts';
+import { checkCertificates } from './security/certificate-check.ts';
+import { signatureSettingsOf } from './security/settings.ts';
+import { RECOVERY_SETTING } from './security/token-recovery.ts';
 import { addressTableOf, redisSettingsOf, sentinelClientSettingsOf, sentinelSettingsOf } from './settings.ts';
 import { weakSecretsOf, weakSecretWarning } from './weak-secrets.ts';
 
@@ -106,6 +109,12 @@ export function checkConfiguration(configuration: Configuration, isNew: boolean)
   sentinelClientSettingsOf(configuration, secret);
   sentinelSettingsOf(configuration, secret);
   brokerAccessOf(configuration, secret);
+  signatureSettingsOf(configuration, secret);
+  const { recoveryToken } = configuration.access;
+  const weakness =
+    recoveryToken === undefined ? null : weaknessOfToken(secret(recoveryToken, RECOVERY_SETTING));
+  if (weakness !== null)
+    throw new ConfigurationError(`${RECOVERY_SETTING} ${weakness}; \`${MAKE_SECRET_COMMAND}\` makes one`);
   addressTableOf(configuration);
   if (isNew && slips.size > 0) throw new ConfigurationError([...slips].join('\n  '));
   const weak = weakSecretsOf(configuration).map(weakSecretWarning);

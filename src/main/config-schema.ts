@@ -8,55 +8,16 @@
  */
 
 import { z } from 'zod';
-import { addressFilterOf } from '../connections/address-ranges.ts';
 import { splitAddress } from '../core/primitives/address.ts';
 import { LIMITS } from '../core/primitives/limits.ts';
+import { address, flag, name, optionalPath, path, ranges, secret } from './config-values.ts';
 import { probesSection } from './governance-settings/probes.ts';
 import { reportSection } from './governance-settings/report.ts';
 import { webhooksSection } from './governance-settings/webhooks.ts';
+import { accessSection, signaturesSection, tlsSection } from './security/sections.ts';
 
 /** The default `pollNameServerInterval` of RocketMQ's clients. */
 export const STOCK_POLL_MS = 30_000;
-
-const name = z
-  .string()
-  .min(1)
-  .max(LIMITS.nameCharacters)
-  .regex(/^[A-Za-z0-9._-]+$/, 'may have only letters, digits, dot, underscore and hyphen')
-  .meta({ title: 'name' });
-
-const path = z.string().min(1).meta({ title: 'path' });
-const optionalPath = z.string().optional().meta({ title: 'path' });
-
-const flag = (implied: boolean, description: string) => z.boolean().optional().meta({ implied, description });
-
-const isPort = (port: number): boolean => port >= 1 && port <= 65_535;
-
-const ADDRESS_FORM = 'has to be host:port, such as 127.0.0.1:7401';
-
-const address = z
-  .string(ADDRESS_FORM)
-  .regex(/^(\[[0-9a-fA-F:]+\]|[^\s:/]+):\d{1,5}$/, { error: ADDRESS_FORM, abort: true })
-  .refine((text) => isPort(Number(splitAddress(text).port)), 'a port is between 1 and 65535')
-  .meta({ title: 'host:port' });
-
-/** A secret is never in the file itself: it is named by a file or by an environment variable. */
-const secret = z
-  .union(
-    [z.strictObject({ file: z.string().min(1) }), z.strictObject({ environment: z.string().min(1) })],
-    'has to be { file: PATH } or { environment: VARIABLE }; never write the secret itself here',
-  )
-  .meta({ title: 'secret' });
-
-const ranges = z
-  .array(
-    z.string().trim().meta({ title: 'address range' }),
-    'a list of address ranges, such as [10.1.0.0/16, 10.2.0.7]',
-  )
-  .superRefine((listed, context) => {
-    const filter = addressFilterOf(listed);
-    if (!filter.ok) context.addIssue({ code: 'custom', message: filter.refusal.message });
-  });
 
 const ORIGIN_FORM =
   'has to be what the address bar shows, such as https://pollux.example.com, without a wildcard';
@@ -95,11 +56,11 @@ const listen = z.strictObject({
   http: address.default('127.0.0.1:7400').describe('The HTTP interface, the console and `/metrics`.'),
   peer: address
     .default('127.0.0.1:7401')
-    .describe('Traffic between nodes. It is authenticated but not encrypted, so use a trusted network.'),
+    .describe('Traffic between nodes. It is always authenticated, and encrypted with `tls`.'),
   sentinel: address.optional().describe('Opens the listener for Redis Sentinel clients.'),
   rocketmq: address
     .optional()
-    .describe("Opens the listener that serves as RocketMQ's NameServer and Controller. It has no login."),
+    .describe("Opens the listener that serves as RocketMQ's NameServer and Controller."),
 });
 
 const consensus = z.strictObject({
@@ -289,7 +250,12 @@ const rocketmq = z.strictObject({
     description:
       'The longest `pollNameServerInterval` of your producers. An evacuation closes a broker set for writes, and waits this long before it moves the master.',
   }),
-  listenerTls: listenerTls.optional().describe('Enables TLS on the port of `listen.rocketmq`.'),
+  listenerTls: listenerTls
+    .optional()
+    .describe('TLS on the port of `listen.rocketmq`. It replaces `tls` there.'),
+  signatures: signaturesSection
+    .optional()
+    .describe('Makes the listener check the signatures of ACL 1.0 and 2.0.'),
   brokers: brokerAccess.optional().describe('The account and TLS settings for requests to brokers.'),
   clusters: z
     .array(
@@ -337,6 +303,8 @@ export const configurationSchema = z
       ),
     peerSecret: secret.describe('Authenticates the nodes to each other. It must be the same on all nodes.'),
     listen: listen.prefault({}).describe('The local addresses on which this node listens.'),
+    tls: tlsSection.optional().describe('Mutual TLS between the nodes, and TLS at all listeners.'),
+    access: accessSection.prefault({}).describe('Who may call the listeners, and how often.'),
     consensus: consensus.prefault({}).describe('The timing of Raft, and the compaction of its log.'),
     redis: redis.optional().describe('Without this section the node neither watches nor controls Redis.'),
     sentinel: z
@@ -345,7 +313,9 @@ export const configurationSchema = z
           .array(sentinelUser)
           .max(LIMITS.sentinelUsers)
           .default([])
-          .describe('Unless `default` is listed, a client that does not log in sees every group.'),
+          .describe(
+            'Unless `default` is listed, a client that does not log in sees every group, or none with `access.readsNeedToken`.',
+          ),
       })
       .optional()
       .describe('The users of the Sentinel listener.'),
@@ -361,7 +331,7 @@ export const configurationSchema = z
           .max(MOST_CONSOLE_ORIGINS)
           .default([])
           .describe(
-            "The URLs at which people open the console, other than the nodes' own, such as a proxy's.",
+            "The URLs at which people open the console, other than the nodes' own, such as a proxy's. Browsers are refused under any other host name.",
           ),
       })
       .nullish()
@@ -375,6 +345,13 @@ export const configurationSchema = z
       .optional()
       .describe(
         'The first operator token; it counts only when the tier is founded. By default the founding node generates one, and keeps it in its data directory.',
+      ),
+    operatorTokenSha256: z
+      .string()
+      .regex(/^[0-9a-f]{64}$/, 'has to be 64 hexadecimal digits in lower case')
+      .optional()
+      .describe(
+        'The SHA-256 of the first token, instead of `operatorToken`, so that no node holds the token itself.',
       ),
     backups: backups.optional().describe('With this section the node writes backups on a schedule.'),
     log: z
@@ -437,6 +414,10 @@ export const configurationSchema = z
       complain(['rocketmq', 'listenerTls'], 'is for the RocketMQ listener, which `listen.rocketmq` opens');
     for (const index of duplicates((value.rocketmq?.clusters ?? []).map((one) => one.name)))
       complain(['rocketmq', 'clusters', index, 'name'], 'is used twice');
+    for (const index of duplicates((value.rocketmq?.signatures?.accounts ?? []).map((one) => one.accessKey)))
+      complain(['rocketmq', 'signatures', 'accounts', index, 'accessKey'], 'is used twice');
+    if (value.operatorToken !== undefined && value.operatorTokenSha256 !== undefined)
+      complain(['operatorTokenSha256'], 'replaces operatorToken; keep one of the two');
     const users = value.sentinel?.users ?? [];
     users.forEach((one, index) => {
       const user = ['sentinel', 'users', index];

@@ -1,6 +1,7 @@
 /** What the HTTP listener needs for the console: its files, and the origins under which people open it. */
 
 import { createRequire } from 'node:module';
+import { hostname } from 'node:os';
 import { dirname, join } from 'node:path';
 import type { TierMember } from '../core/state/state.ts';
 import { resolver } from '../dialing/resolver.ts';
@@ -23,14 +24,13 @@ function installedConsole(logger: Pick<Logger, 'warn'>): ConsoleFiles | null {
 }
 
 /**
- * Whether the origin belongs to a node or is listed in `console.origins`. A node also counts under the IP
+ * The origins of the nodes, and those listed in `console.origins`. A node also counts under the IP
  * addresses that its `peer` host resolved to when this node dialled it.
  */
-export function isOwnOrigin(
+function ownOrigins(
   nodes: readonly TierMember[],
   { console: section }: Pick<Configuration, 'console'>,
-  origin: string,
-): boolean {
+): string[] {
   const ofNodes = nodes.flatMap(({ httpUrl, addresses }) => {
     const hosts = addresses === undefined ? [] : [hostAndPort(addresses.peer).host];
     return originsOfNode({
@@ -38,8 +38,14 @@ export function isOwnOrigin(
       otherHosts: hosts.flatMap((host) => [host, ...resolver.knownAddresses(host)]),
     });
   });
-  return ofNodes.includes(origin) || (section?.origins ?? []).some((url) => new URL(url).origin === origin);
+  return [...ofNodes, ...(section?.origins ?? []).map((url) => new URL(url).origin)];
 }
+
+export const isOwnOrigin = (
+  nodes: readonly TierMember[],
+  configuration: Pick<Configuration, 'console'>,
+  origin: string,
+): boolean => ownOrigins(nodes, configuration).includes(origin);
 
 export const consoleSettingsOf = (
   configuration: Configuration,
@@ -48,4 +54,7 @@ export const consoleSettingsOf = (
 ): NonNullable<HttpListenerPorts['console']> => ({
   files: installedConsole(logger),
   isOwnOrigin: (origin) => isOwnOrigin(nodes(), configuration, origin),
+  isOwnHost: (name) =>
+    name === hostname().toLowerCase() ||
+    ownOrigins(nodes(), configuration).some((origin) => new URL(origin).hostname.replace(/\.$/, '') === name),
 });

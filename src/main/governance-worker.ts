@@ -18,7 +18,7 @@ import { reportSettingsOf } from './governance-settings/report.ts';
 import { webhookSettingsOf } from './governance-settings/webhooks.ts';
 import type { SecretReader } from './operator-token.ts';
 import { clusterAccessOf } from './rocketmq-access.ts';
-import { addressTableOf, clientPollMsOf, redisSettingsOf } from './settings.ts';
+import { addressTableOf, clientPollMsOf, redisSettingsOf, siteKindOf } from './settings.ts';
 
 /** Where cores are scarce, the node's thread gets three times the share of this one. */
 const NICENESS = 5;
@@ -59,6 +59,7 @@ serveNode(
     clientPollMs: clientPollMsOf(configuration),
     redis: redisSettingsOf(configuration, secret),
     accessOfCluster: clusterAccessOf(configuration, secret),
+    mayReadMessages: (node) => siteKindOf(configuration, node) === 'idc',
     mayDial: (address) => filter === undefined || (filter.ok && filter.value(address)),
   },
   configuration.nodes.flatMap(({ name }) => (name === configuration.node ? [] : nodeName(name))),

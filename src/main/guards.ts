@@ -2,10 +2,12 @@
  * Protects a node from its clients: the listeners' budgets, the configured address ranges, and the counters
  * and log lines for refused connections.
  */
-import { type AddressFilter, addressFilterOf } from '../connections/address-ranges.ts';
+
+import type { AddressFilter } from '../connections/address-ranges.ts';
 import { ConnectionBudget, CUT_MEANINGS, type CutReason, type ListenerGuard } from '../connections/budget.ts';
 import { divideDescriptors, placesBeside, readDescriptorLimit } from '../connections/descriptors.ts';
 import { CONNECTION_LIMITS } from '../connections/limits.ts';
+import { RequestRates } from '../connections/rates.ts';
 import type { RocketmqAccessAnswer } from '../contract/status.ts';
 import type { ClockPort } from '../core/node/ports.ts';
 import { LIMITS } from '../core/primitives/limits.ts';
@@ -15,7 +17,9 @@ import type { Logger } from '../platform/logger.ts';
 import type { NodeMetrics as Measures } from '../platform/metrics.ts';
 import type { PeerGuard } from '../platform/peers/acceptor.ts';
 import { type DialGuard, WITHHELD_REASONS } from '../rocketmq/client/broker-client.ts';
-import { type Configuration, ConfigurationError } from './config.ts';
+import type { Configuration } from './config.ts';
+import { configuredGaps } from './security/gaps.ts';
+import { filterOfRanges } from './security/settings.ts';
 
 const LISTENERS = {
   http: { title: 'HTTP', connections: LIMITS.httpConnections, bytes: CONNECTION_LIMITS.httpBytes },
@@ -77,12 +81,27 @@ export class Guards {
     this.#budgets.set(listener, budget);
     return {
       budget,
+      rates: this.#ratesOf(listener),
       onRefusedLogin: (address, why) =>
         warnOfLogin(
           { listener, address, why, total: this.#count(`login ${listener}`) },
           `the ${title} listener refused ${address}: ${why}`,
         ),
     };
+  }
+
+  #ratesOf(listener: ListenerName): RequestRates {
+    const { perAddress, perToken, unlimitedRanges } = this.#configuration.access.rates;
+    const warn = this.#warner('rate.exceeded');
+    return new RequestRates({
+      ...{ perAddress, perToken, nowMs: () => performance.now() },
+      isUnlimited: filterOfRanges('access.rates.unlimitedRanges', unlimitedRanges),
+      onExceeded: (by, who) =>
+        warn(
+          { listener, address: who, why: by, total: this.#count(`rate ${listener} ${by}`) },
+          `the ${LISTENERS[listener].title} listener refuses requests: the ${by} ${who} exceeds access.rates`,
+        ),
+    });
   }
 
   /** The counters for the peer port. Nothing is logged here, because the peer port writes its own log lines. */
@@ -112,10 +131,7 @@ export class Guards {
   /** The address filter for a list of ranges in the configuration. If the list is absent, every address passes. */
   filterOf(setting: 'operatorRanges' | 'brokerRanges'): AddressFilter {
     const ranges = this.#configuration.rocketmq?.[setting];
-    if (ranges === undefined) return () => true;
-    const filter = addressFilterOf(ranges);
-    if (!filter.ok) throw new ConfigurationError(`rocketmq.${setting}: ${filter.refusal.message}`);
-    return filter.value;
+    return ranges === undefined ? () => true : filterOfRanges(`rocketmq.${setting}`, ranges);
   }
 
   /**
@@ -131,13 +147,15 @@ export class Guards {
     };
   }
 
-  /** Warns at the start about unrestricted RocketMQ access and a low limit of open files. */
+  /** Warns at the start about gaps in security, unrestricted RocketMQ access and a low limit of open files. */
   announce(print: (line: string) => void): void {
     const say = (event: string, line: string): void => {
       this.#ports.logger.warn({ event }, line);
       // Without a log file, the warning has just gone to standard error, so do not print it twice.
       if (this.#configuration.log.file !== undefined) print(line);
     };
+    for (const { name, message } of configuredGaps(this.#configuration))
+      this.#ports.logger.warn({ event: 'security.gap', gap: name }, message);
     const access = this.rocketmqAccess();
     if (access?.operatorRequests === 'open')
       say(
@@ -164,6 +182,12 @@ export class Guards {
       measures.set('pollux_listener_connections', { listener }, connections);
       measures.set('pollux_listener_connection_limit', { listener }, this.#placesOf(listener));
       measures.set('pollux_listener_held_bytes', { listener }, bytes);
+      for (const by of ['address', 'token'])
+        measures.setTotal(
+          'pollux_rate_limited_requests_total',
+          { listener, by },
+          total(`rate ${listener} ${by}`),
+        );
     }
     for (const listener of [...this.#budgets.keys(), 'peer']) {
       measures.setTotal('pollux_refused_logins_total', { listener }, total(`login ${listener}`));

@@ -1,6 +1,7 @@
 /** Builds a node's HTTP, Sentinel and RocketMQ listeners, and binds their ports. */
 
 import { resolve } from 'node:path';
+import type { RocketmqPort } from '../core/context/rocketmq-port.ts';
 import type { ClockPort } from '../core/node/ports.ts';
 import { type NodeName, nodeName } from '../core/primitives/identifiers.ts';
 import { idcOfAddress } from '../core/routing/idc-of-address.ts';
@@ -34,8 +35,9 @@ import type { NodeMetrics } from './metrics.ts';
 import { addressedNodes } from './node-addresses.ts';
 import type { NodeAlerts } from './node-alerts.ts';
 import type { SecretReader } from './operator-token.ts';
-import { listenerTlsOf } from './rocketmq-access.ts';
 import type { Runtime } from './runtime.ts';
+import { securityGapsOf } from './security/gaps.ts';
+import { accessSettingsOf, type NodeTls, signatureSettingsOf } from './security/settings.ts';
 import {
   addressTableOf,
   redisSettingsOf,
@@ -48,12 +50,16 @@ import { polluxVersion } from './version.ts';
 /** The RocketMQ listener's options out of a node's configuration; null where this node has no such listener. */
 type RocketmqSettings = Pick<
   RocketmqListenerOptions,
-  'self' | 'tls' | 'orderMessageEnable' | 'deleteTopicWithBrokerRegistration'
+  'self' | 'tls' | 'signatures' | 'orderMessageEnable' | 'deleteTopicWithBrokerRegistration'
 > & {
   readonly listen: { readonly host: string; readonly port: number };
+  readonly tlsSection: string;
 };
 
-function rocketmqSettingsOf(configuration: Configuration, logger: Logger): RocketmqSettings | null {
+function rocketmqSettingsOf(
+  configuration: Configuration,
+  { tls, secret }: ListenersPorts,
+): RocketmqSettings | null {
   const { listen, node } = configuration;
   if (listen.rocketmq === undefined) return null;
   return {
@@ -61,7 +67,9 @@ function rocketmqSettingsOf(configuration: Configuration, logger: Logger): Rocke
     self: nodeName(node),
     orderMessageEnable: configuration.rocketmq?.orderMessageEnable === true,
     deleteTopicWithBrokerRegistration: configuration.rocketmq?.deleteTopicWithBrokerRegistration === true,
-    tls: listenerTlsOf(configuration, logger),
+    tls: tls.rocketmq,
+    tlsSection: configuration.rocketmq?.listenerTls === undefined ? 'tls' : 'rocketmq.listenerTls',
+    signatures: signatureSettingsOf(configuration, secret),
   };
 }
 
@@ -84,6 +92,8 @@ type ListenersPorts = {
   readonly secret: SecretReader;
   readonly tails: TailArchive;
   readonly governance: Governance;
+  readonly tls: NodeTls;
+  readonly brokers: RocketmqPort;
 };
 
 /** Builds the listeners, without binding their ports. Throws ConfigurationError for a secret that cannot be read. */
@@ -110,6 +120,8 @@ export function openListeners(configuration: Configuration, ports: ListenersPort
     undeclared,
     {
       nodes,
+      access: accessSettingsOf(configuration),
+      securityGaps: () => securityGapsOf(configuration, nodes(), ports.transport.peers()),
       console: consoleSettingsOf(configuration, nodes, ports.logger),
       machine: () => machineFacts(dataDirectory, configuration.backups !== undefined),
     },
@@ -117,7 +129,7 @@ export function openListeners(configuration: Configuration, ports: ListenersPort
   );
   const settings = sentinelSettingsOf(configuration, ports.secret);
   const sentinel = settings === null ? null : sentinelListenerOf(settings, nodes, ports, undeclared);
-  const rocketmqSettings = rocketmqSettingsOf(configuration, ports.logger);
+  const rocketmqSettings = rocketmqSettingsOf(configuration, ports);
   const rocketmq =
     rocketmqSettings === null
       ? null
@@ -151,7 +163,7 @@ type Undeclared = Pick<HttpListenerPorts, 'sentinels' | 'servers' | 'idcOfAddres
 function httpListenerOf(
   ports: ListenersPorts,
   undeclared: Undeclared,
-  places: Pick<HttpListenerPorts, 'nodes' | 'console' | 'machine'>,
+  places: Pick<HttpListenerPorts, 'nodes' | 'console' | 'machine' | 'access' | 'securityGaps'>,
   settings: RedisDriverOptions | null,
 ): HttpListener {
   const { runtime, clock, logger, metrics, tails, transport, guards } = ports;
@@ -163,6 +175,7 @@ function httpListenerOf(
     timers: systemTimers,
     ...undeclared,
     ...places,
+    tls: ports.tls.http,
     guard: guards.ofListener('http'),
     rocketmqAccess: guards.rocketmqAccess(),
     nodeFindings: () => runtime.nodeFindings(),
@@ -182,14 +195,14 @@ function httpListenerOf(
 function sentinelListenerOf(
   settings: SentinelSettings,
   nodes: Nodes,
-  { runtime, clock, logger, transport, guards }: ListenersPorts,
+  { runtime, clock, logger, transport, guards, tls }: ListenersPorts,
   undeclared: Undeclared,
 ): SentinelListener {
   const isConnected = (node: NodeName): boolean => transport.peers().get(node)?.connected ?? false;
   const logBug = bugLog({ logger, clock }, 'a command at the Sentinel listener met a bug');
   return createSentinelListener(
     {
-      ...{ ...settings, isConnected, version: VERSION },
+      ...{ ...settings, isConnected, tls: tls.sentinel, version: VERSION },
       get nodes() {
         return nodes().filter(({ isLearner }) => !isLearner).length;
       },
@@ -217,7 +230,7 @@ function sentinelListenerOf(
 function rocketmqListenerOf(
   settings: RocketmqSettings,
   nodes: Nodes,
-  { runtime, clock, logger, guards }: ListenersPorts,
+  { runtime, clock, logger, guards, brokers }: ListenersPorts,
   idcOfAddress: Undeclared['idcOfAddress'],
 ): RocketmqListener {
   const mayLog = createLogThrottle(REPEATED_WARNING_MS);
@@ -240,6 +253,7 @@ function rocketmqListenerOf(
       timers: systemTimers,
       idcOfAddress,
       guard: guards.ofListener('rocketmq'),
+      brokers,
       isOperator: guards.filterOf('operatorRanges'),
       onBug: (error, command) => logBug(error, { command }),
       onTurnedAway: (address, reason) => {
@@ -247,7 +261,7 @@ function rocketmqListenerOf(
         if (!mayLog(`${host} ${reason.why}`, clock.now().monotonicMs)) return;
         logger.warn(
           { address, ...reason },
-          `the RocketMQ listener ended a connection: ${turnedAwayText(reason)}`,
+          `the RocketMQ listener ended a connection: ${turnedAwayText(reason, settings.tlsSection)}`,
         );
       },
       onPassedOver: tuneForMuchReading,

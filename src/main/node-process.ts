@@ -44,7 +44,10 @@ import { type SecretReader, secretOf, tokenCandidate } from './operator-token.ts
 import { accessFindings, brokerAccessOf } from './rocketmq-access.ts';
 import { askBrokersInTurn, measuredRocketmq } from './rocketmq-answers.ts';
 import { Runtime, type RuntimePorts } from './runtime.ts';
-import { redisSettingsOf } from './settings.ts';
+import { watchCertificates } from './security/expiry.ts';
+import { nodeTlsOf } from './security/settings.ts';
+import { RECOVERY_SETTING, recoverToken } from './security/token-recovery.ts';
+import { redisSettingsOf, siteKindOf } from './settings.ts';
 import { sharedSettingsOf } from './shared-settings.ts';
 import { retiredMessage, type TakingPart, type TakingPartPorts, takePart } from './taking-part.ts';
 import { tieToTier } from './tier-ties.ts';
@@ -94,10 +97,21 @@ export async function startNode(configuration: Configuration, ports: ProcessPort
   }
 }
 
+type Chore = { close(): Promise<void> };
+const CHORES = [scheduleBackups, keepStreams, recoverAccess];
+
 type Closable = { close(): Promise<unknown> };
 
-const configuredToken = ({ operatorToken }: Configuration, secret: SecretReader): string | null =>
-  operatorToken === undefined ? null : secret(operatorToken, 'operatorToken');
+const candidateOf = (
+  { operatorToken, operatorTokenSha256 }: Configuration,
+  secret: SecretReader,
+  wallMs: number,
+) =>
+  tokenCandidate(
+    operatorToken === undefined ? null : secret(operatorToken, 'operatorToken'),
+    wallMs,
+    operatorTokenSha256,
+  );
 
 const loggedFatal =
   (logger: Logger, { onFatal }: ProcessPorts) =>
@@ -144,11 +158,11 @@ async function openNode(
   const logger = openLog(configuration, ports);
   const secret: SecretReader = (source, what) => secretOf(configuration, source, what);
   const clock = nodeClock();
-  const candidate = tokenCandidate(configuredToken(configuration, secret), clock.now().wallMs);
+  const candidate = candidateOf(configuration, secret, clock.now().wallMs);
   const tails = openTailArchive({ dataDirectory, node: self }, () => clock.now().wallMs);
   const state = (): MetadataState => runtime.nodeApi().state();
   const guards = new Guards(configuration, { clock, logger, state });
-  const shared = { clock, logger, tails, guards, secret };
+  const shared = { clock, logger, tails, guards, secret, tls: nodeTlsOf(configuration, logger) };
   const { drivers, heartbeats, rocketmq } = openBrokers(configuration, secret, shared, state);
   opened.push(...drivers.values(), rocketmq);
   const asking = measuredRocketmq(rocketmq, (address, answer) => metrics.brokerAnswered(address, answer));
@@ -179,10 +193,10 @@ async function openNode(
   });
   clock.follow(runtime);
   const nodeApi = runtime.nodeApi();
-  const findings = () => [...runtime.nodeFindings(), ...accessFindings(self, rocketmq, state())];
+  const findings = findingsOf(configuration, runtime, rocketmq);
   const { alerts, metrics } = watchNode(transport, runtime, findings, shared, () => governance);
   const governance = openGovernance(configuration, { ...shared, nodeApi, transport });
-  const parts = { ...shared, runtime, metrics, alerts, transport, governance };
+  const parts = { ...shared, runtime, metrics, alerts, transport, governance, brokers: rocketmq };
   const listeners = openListeners(configuration, parts);
   opened.push({ close: async () => runtime.stop() }, ...listeners.all);
   const identity = { node: self, directoryId, dataDirectory, logger, nodeApi };
@@ -199,7 +213,7 @@ async function openNode(
   print(`${self} at ${ownEntryOf(configuration).site} listens on ${httpUrl}`);
   guards.announce(print);
   const measuring = measureAlong(runtime, metrics, asking);
-  const chores = [...scheduleBackups(configuration, parts), ...keepStreams(configuration, parts)];
+  const chores = CHORES.flatMap((start): readonly Chore[] => start(configuration, parts));
   const founding = { ownTierId, autoDeclare: ports.autoDeclare, peers: () => transport.peers() };
   const ties = { ...identity, ...founding, candidate, print, isTerminal };
   const untie = tieToTier({ ...ties, bindTier: (tierId) => log.bindTier(tierId), onFatal: fatal });
@@ -213,6 +227,16 @@ async function openNode(
       await closeAll(runtime, [...listeners.all, ...drivers.values(), rocketmq, transport, log, ...chores]);
     },
   };
+}
+
+/** The problems of nodes that the loop, the client of brokers and the certificates show. */
+function findingsOf(configuration: Configuration, runtime: Runtime, rocketmq: BrokerClient) {
+  const ofCertificates = watchCertificates(configuration);
+  return () => [
+    ...runtime.nodeFindings(),
+    ...accessFindings(nodeName(configuration.node), rocketmq, runtime.nodeApi().state()),
+    ...ofCertificates(Date.now()),
+  ];
 }
 
 /** The node's own alerts, and its metrics. */
@@ -256,6 +280,20 @@ function scheduleBackups(
   return [new BackupSchedule({ ...backups, directory: resolve(directory, backups.directory) }, ports)];
 }
 
+/** Starts the recovery from lost tokens. Returns an empty list if the configuration does not ask for it. */
+function recoverAccess(
+  { access: { recoveryToken } }: Configuration,
+  { runtime, clock, logger, secret }: Parameters<typeof openListeners>[1],
+): readonly Chore[] {
+  const ports = {
+    nodeApi: runtime.nodeApi(),
+    clock,
+    logger,
+    nodesSharing: (setting: string) => runtime.nodesSharing(setting),
+  };
+  return recoveryToken === undefined ? [] : [recoverToken(secret(recoveryToken, RECOVERY_SETTING), ports)];
+}
+
 /** Probes at a slow pace and the maintenance of Streams share one queue, as they share the thread. */
 const backgroundTimers = new BackgroundTimers(systemTimers);
 
@@ -290,7 +328,9 @@ function openBrokers(
   const heartbeats = new HttpBrokers(ports);
   const drivers = new Map<BrokerKind, DriverPort>([['http', heartbeats]]);
   const redis = redisSettingsOf(configuration, secret, parts.logger);
-  if (redis !== null) drivers.set('redis', createRedisDriver(redis, { ...ports, backgroundTimers }));
+  // The witness stores no data of applications.
+  const tails = siteKindOf(configuration, configuration.node) === 'witness' ? undefined : parts.tails;
+  if (redis !== null) drivers.set('redis', createRedisDriver(redis, { ...ports, backgroundTimers, tails }));
   const access = brokerAccessOf(configuration, secret, parts.logger);
   const rocketmq = new BrokerClient({
     ...ports,
@@ -327,7 +367,12 @@ type TransportSources = {
 function transportOf(
   configuration: Configuration,
   { state, log, admittedIndex, onRetired }: TransportSources,
-  { logger, guards, secret }: Pick<Parameters<typeof openListeners>[1], 'logger' | 'guards' | 'secret'>,
+  {
+    logger,
+    guards,
+    secret,
+    tls,
+  }: Pick<Parameters<typeof openListeners>[1], 'logger' | 'guards' | 'secret' | 'tls'>,
 ): TcpTransport {
   const address = ownEntryOf(configuration).peer;
   return tcpTransport({
@@ -335,6 +380,7 @@ function transportOf(
     listen: hostAndPort(configuration.listen.peer),
     peers: new Map(configuration.nodes.map(({ name, peer }) => [nodeName(name), hostAndPort(peer)])),
     secret: secret(configuration.peerSecret, 'peerSecret'),
+    tls: tls.peer,
     // Until the log is replayed, only the data directory knows the tier's id.
     tierId: () => state().tierId ?? log.identity().tierId,
     tierLevel: () => state().featureLevel,

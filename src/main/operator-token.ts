@@ -23,12 +23,17 @@ export type TokenCandidate = {
   readonly record: OperatorToken;
 };
 
-export function tokenCandidate(configured: string | null, nowWallMs: number): TokenCandidate {
+/** `configuredSha256` stands for a token that this node is not given. */
+export function tokenCandidate(
+  configured: string | null,
+  nowWallMs: number,
+  configuredSha256?: string,
+): TokenCandidate {
   const plain = configured ?? randomBytes(LIMITS.madeTokenBytes).toString('base64url');
-  const sha256 = createHash('sha256').update(plain).digest('hex');
+  const sha256 = configuredSha256 ?? createHash('sha256').update(plain).digest('hex');
   return {
     plain,
-    isMade: configured === null,
+    isMade: configured === null && configuredSha256 === undefined,
     record: { id: `operator-${randomUUID()}`, sha256, role: 'operator', createdWallMs: nowWallMs },
   };
 }

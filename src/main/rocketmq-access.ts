@@ -1,15 +1,14 @@
-/** Accounts and TLS of the section `rocketmq`: towards brokers, by their cluster, and at the listener. */
+/** Accounts and TLS of the section `rocketmq`: towards brokers, by their cluster. */
 import type { NodeFinding } from '../core/node/node-health.ts';
 import type { NodeName } from '../core/primitives/identifiers.ts';
 import type { MetadataState } from '../core/state/state.ts';
-import { type RenewalLog, renewedCertificates } from '../dialing/certificates.ts';
+import type { RenewalLog } from '../dialing/certificates.ts';
 import type { BrokerAccess } from '../rocketmq/client/broker-access.ts';
 import type { BrokerClient } from '../rocketmq/client/broker-client.ts';
-import type { ListenerTls } from '../rocketmq/listener/ports.ts';
 import type { Configuration } from './config.ts';
 import type { BrokerAccessSection } from './config-schema.ts';
 import type { SecretReader } from './operator-token.ts';
-import { certificateReader, clientTlsOf } from './settings.ts';
+import { clientTlsOf } from './settings.ts';
 
 type Brokers = Pick<MetadataState, 'registrations' | 'brokerSets'>;
 
@@ -64,21 +63,6 @@ export function clusterAccessOf(
     }),
   );
   return (cluster) => byCluster.get(cluster) ?? common;
-}
-
-/** The TLS settings of the RocketMQ listener; null without TLS. Throws ConfigurationError for an unreadable file. */
-export function listenerTlsOf(
-  configuration: Configuration,
-  log: RenewalLog | null = null,
-): ListenerTls | null {
-  const tls = configuration.rocketmq?.listenerTls;
-  if (tls === undefined || tls.mode === 'disabled') return null;
-  const current = renewedCertificates(certificateReader(configuration, 'rocketmq.listenerTls', tls), log);
-  return {
-    mode: tls.mode,
-    clientCertificates: tls.clientCertificates ?? (tls.caFile === undefined ? 'none' : 'require'),
-    certificates: () => current().files,
-  };
 }
 
 /**

@@ -128,6 +128,10 @@ export class Runtime {
     return this.#loop.nodeFindings(this.#ports.clock.now());
   }
 
+  nodesSharing(setting: string): ReturnType<RunnableLoop['nodesSharing']> {
+    return this.#loop.nodesSharing(setting, this.#ports.clock.now());
+  }
+
   /** Publishes a change of an alert about a node. Those alerts are kept outside the loop, in node-alerts.ts. */
   publishAlert(change: AlertChange): void {
     this.#publish({ ...change, index: this.#loop.state().appliedIndex });

@@ -116,7 +116,7 @@ export function clientTlsOf(
 /** The Sentinel listener's options out of a node's configuration; null where this node has no such listener. */
 export type SentinelSettings = Pick<
   SentinelListenerOptions,
-  'self' | 'defaultCluster' | 'users' | 'subscriberTimeoutMs'
+  'self' | 'defaultCluster' | 'users' | 'needsLogin' | 'subscriberTimeoutMs'
 > & {
   readonly listen: { readonly host: string; readonly port: number };
 };
@@ -141,6 +141,7 @@ export function sentinelSettingsOf(
     self: nodeName(node),
     defaultCluster: clusterName(DEFAULT_CLUSTER),
     users,
+    needsLogin: configuration.access.readsNeedToken,
     subscriberTimeoutMs: subscriberTimeoutMs(consensus.electionTimeoutMs),
   };
 }
@@ -158,3 +159,7 @@ export function addressTableOf(configuration: Configuration): AddressTable {
 
 export const clientPollMsOf = ({ rocketmq }: Configuration): number =>
   rocketmq?.clientPollMs ?? STOCK_POLL_MS;
+
+/** The kind of a node's site; undefined for a node that the configuration does not list. */
+export const siteKindOf = ({ sites, nodes }: Configuration, node: string): 'idc' | 'witness' | undefined =>
+  sites.find(({ name }) => name === nodes.find((one) => one.name === node)?.site)?.kind;

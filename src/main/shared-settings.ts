@@ -2,10 +2,11 @@
  * The settings that must be the same on all nodes, in the form that a node sends to its peers for comparison.
  * A node omits settings that do not apply to it, such as the users of a listener that it lacks.
  *
- * Traffic between nodes is not encrypted, so secrets and lists are sent as HMACs keyed with the peer secret:
+ * Traffic between nodes may be unencrypted, so secrets and lists are sent as HMACs keyed with the peer secret:
  * an eavesdropper cannot test guesses. A weak peer secret could itself be guessed from a handshake. In that
  * case the only secret that is compared is a strong `steeringSecret`.
  */
+
 import { createHmac } from 'node:crypto';
 import { DIGEST_MARK, STEERING_SETTING } from '../core/node/node-comparison.ts';
 import type { SharedSettings } from '../core/node/ports.ts';
@@ -13,6 +14,7 @@ import { weaknessOfSecret } from '../core/primitives/secret-strength.ts';
 import type { Configuration } from './config.ts';
 import type { BrokerAccessSection, SecretSource } from './config-schema.ts';
 import type { SecretReader } from './operator-token.ts';
+import { RECOVERY_SETTING } from './security/token-recovery.ts';
 
 const DIGEST_CHARACTERS = 12;
 const NOT_SET = 'not set';
@@ -55,7 +57,7 @@ function brokerValues({ rocketmq, listen }: Configuration, password: PasswordRea
 }
 
 function tierValues(configuration: Configuration, password: PasswordReader): Values {
-  const { sites, nodes, consensus, listen, sentinel, rocketmq, addressRanges } = configuration;
+  const { sites, nodes, consensus, listen, sentinel, rocketmq, addressRanges, access } = configuration;
   const users = (sentinel?.users ?? []).map((user) => [
     user.name,
     password(user.password),
@@ -70,6 +72,19 @@ function tierValues(configuration: Configuration, password: PasswordReader): Val
     'consensus.electionTimeoutMs': consensus.electionTimeoutMs,
     'consensus.heartbeatIntervalMs': consensus.heartbeatIntervalMs,
     'consensus.clockDriftRatio': consensus.clockDriftRatio,
+    'access.readsNeedToken': access.readsNeedToken,
+    'access.sessionsNeedSecret': access.sessionsNeedSecret,
+    'rocketmq.signatures':
+      listen.rocketmq === undefined
+        ? null
+        : rocketmq?.signatures && [
+            rocketmq.signatures.requiredFor.toSorted(),
+            ...rocketmq.signatures.accounts.map(({ accessKey, secretKey, role }) => [
+              accessKey,
+              password(secretKey),
+              role,
+            ]),
+          ],
     'sentinel.users': listen.sentinel === undefined ? null : users,
     'rocketmq.operatorRanges': listen.rocketmq === undefined ? null : rocketmq?.operatorRanges,
     'rocketmq.orderMessageEnable':
@@ -91,7 +106,9 @@ export function sharedSettingsOf(configuration: Configuration, secret: SecretRea
     source !== undefined && isKeyStrong ? secret(source, 'a password') : undefined;
   const steering = configuration.redis && secret(configuration.redis.steeringSecret, STEERING_SETTING);
   const tellsSteering = steering !== undefined && (isKeyStrong || weaknessOfSecret(steering) === null);
+  const { recoveryToken } = configuration.access;
   const values: Values = {
+    [RECOVERY_SETTING]: recoveryToken ? [secret(recoveryToken, RECOVERY_SETTING)] : null,
     ...tierValues(configuration, password),
     ...redisValues(configuration, password),
     ...brokerValues(configuration, password),

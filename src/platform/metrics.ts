@@ -419,6 +419,11 @@ export const METRICS = {
     help: 'Refused tokens, passwords and peers, and requests from outside the operator address ranges.',
     labels: ['listener'],
   },
+  pollux_rate_limited_requests_total: {
+    kind: 'counter',
+    help: 'Requests and TLS handshakes that were refused because their address or token exceeded its rate.',
+    labels: ['listener', 'by'],
+  },
   pollux_broker_requests_withheld_total: {
     kind: 'counter',
     help: 'Requests to RocketMQ brokers for which this node opened no connection.',

@@ -79,7 +79,7 @@ export type RedisDriverPorts = {
   readonly openConnection?: OpenConnection;
   readonly readStream?: ReadStream;
   /** Stores the unreplicated writes (tails) of old masters. By default they are discarded. */
-  readonly tails?: TailPort;
+  readonly tails?: TailPort | undefined;
 };
 
 const DEFAULTS = {

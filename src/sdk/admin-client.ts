@@ -6,6 +6,7 @@
  *
  * Loading the contract's schemas takes longer than a request, so they are loaded while the request is in flight.
  */
+import type { ConnectionOptions } from 'node:tls';
 import type {
   AnswerOf,
   BodyInputOf,
@@ -16,14 +17,16 @@ import type {
 import { assert, must } from '../core/primitives/assert.ts';
 import type { Refusal } from '../core/primitives/refusal.ts';
 import { SDK_LIMITS } from './limits.ts';
-import { type AnswerSchema, askNode } from './node-http.ts';
+import { type AnswerSchema, askNode, requestPartsOf } from './node-http.ts';
 import { isChange, REQUEST_LINES } from './request-lines.ts';
 
 export type AdminClientOptions = {
   /** Base URLs, such as `http://127.0.0.1:7400`; one to SDK_LIMITS.nodesPerClient. */
   readonly nodes: readonly string[];
-  /** The operator token. Most reads need none. */
+  /** The token. Most reads need none, unless the tier has `access.readsNeedToken`. */
   readonly token: string | null;
+  /** TLS options for nodes with an `https` URL, such as `{ ca: readFileSync('ca.pem') }`. */
+  readonly nodeTls?: ConnectionOptions | undefined;
   /** The timeout of one request to one node. */
   readonly timeoutMs: number;
   /** Replaces the SDK's own `fetch`. */
@@ -65,7 +68,7 @@ async function answerSchemaOf<Name extends AdminEndpoint>(name: Name): Promise<A
 }
 
 /** Refusals after which nothing was changed, and another node may succeed. */
-const TRY_ANOTHER_NODE = new Set(['noLeader', 'overloaded']);
+const TRY_ANOTHER_NODE = new Set(['noLeader', 'overloaded', 'rateLimited', 'witnessNode']);
 
 /**
  * Calls the endpoints of the HTTP interface by name, with checked types both ways.
@@ -77,6 +80,7 @@ const TRY_ANOTHER_NODE = new Set(['noLeader', 'overloaded']);
  */
 export class AdminClient {
   readonly #options: AdminClientOptions;
+  readonly #parts: ReturnType<typeof requestPartsOf>;
   #preferred = 0;
 
   /** Throws InvariantError when there is no node, or too many. */
@@ -84,6 +88,7 @@ export class AdminClient {
     assert(options.nodes.length > 0, 'an admin client needs at least one node');
     assert(options.nodes.length <= SDK_LIMITS.nodesPerClient, 'too many nodes for one admin client');
     this.#options = options;
+    this.#parts = requestPartsOf({ token: options.token ?? undefined, nodeTls: options.nodeTls });
   }
 
   /** Sends the request to one node after another, until one answers. Never rejects. */
@@ -91,7 +96,7 @@ export class AdminClient {
     name: Name,
     request: AdminRequest<Name>,
   ): Promise<AdminAnswer<AnswerOf<Name>>> {
-    const { nodes, token, timeoutMs, fetch } = this.#options;
+    const { nodes, timeoutMs, fetch } = this.#options;
     const [, method = '', path = ''] = REQUEST_LINES[name].split(' ');
     const parts: RequestParts = request;
     const question = {
@@ -99,7 +104,7 @@ export class AdminClient {
       path: pathOf(path, parts),
       schema: () => answerSchemaOf(name),
       timeoutMs,
-      headers: token === null ? {} : { authorization: `Bearer ${token}` },
+      ...this.#parts,
       ...(parts.body === undefined ? {} : { body: parts.body }),
       ...(fetch === undefined ? {} : { fetch }),
     };

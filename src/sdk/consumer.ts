@@ -99,7 +99,7 @@ export class Consumer<Value = unknown> {
     const settings = { ...checked.value, ...reading, cluster, idc: idc.value, onEvent: this.#onEvent };
     this.#member = new GroupMember(settings, {
       time: systemTime(),
-      tier: systemTier(options.nodes, this.#routes),
+      tier: systemTier(options, this.#routes),
       openLink: systemLinks(options),
       openStandby: systemStandbys(options),
       allocate: (topic) => this.#allocate(topic, settings),

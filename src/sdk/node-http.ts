@@ -3,6 +3,7 @@
  * values: `unreachable` if the node gave no valid answer, and `refused` if it answered with a refusal.
  */
 
+import type { ConnectionOptions } from 'node:tls';
 import type { ErrorAnswer } from '../contract/errors.ts';
 import { blockedPortMessage } from '../core/primitives/address.ts';
 import { messageOf } from '../core/primitives/error-message.ts';
@@ -60,11 +61,37 @@ export const PASSING_REFUSALS: ReadonlySet<string> = new Set<RefusalCode>([
   'noLeader',
   'notLeader',
   'overloaded',
+  'rateLimited',
   'timedOut',
   'stale',
 ]);
 
 const resolvingFetch = fetchThrough(resolver);
+const backgroundFetch = fetchThrough(resolver, { isBackground: true });
+
+/** How a client authenticates itself, and the nodes. */
+export type NodeAccess = {
+  /** A token of the role `client`, for a tier whose reads need one. */
+  readonly token?: string | undefined;
+  /** TLS options for nodes with an `https` URL, such as `{ ca: readFileSync('ca.pem') }`. */
+  readonly nodeTls?: ConnectionOptions | undefined;
+};
+
+/**
+ * The parts of every request that follow from the access. With `isBackground`, a pending request does not keep the
+ * process alive.
+ */
+export function requestPartsOf(
+  { token, nodeTls }: NodeAccess,
+  isBackground = false,
+): Required<Pick<NodeQuestion<unknown>, 'headers' | 'fetch'>> {
+  const shared = isBackground ? backgroundFetch : resolvingFetch;
+  return {
+    // A token that was read from a file ends with a line break.
+    headers: token == null ? {} : { authorization: `Bearer ${String(token).trim()}` },
+    fetch: nodeTls == null ? shared : fetchThrough(resolver, { isBackground, tls: nodeTls }),
+  };
+}
 
 /** Sends one HTTP request to one node. Never rejects. */
 export async function askNode<Answer>(

@@ -17,6 +17,8 @@ export type TimePort = {
 
 /** The SDK's requests to the pollux nodes. No method rejects. */
 export type TierPort = {
+  /** The id of the session whose secret the reports carry. Without it, the session makes an id that proves nothing. */
+  readonly sessionId?: string;
   /** Asks one node. After a failure, the next call asks another. */
   report(report: SessionReport, signal: AbortSignal): Promise<Result<SessionAssignment>>;
   route(topic: string): Promise<Result<RouteAnswer>>;

@@ -4,7 +4,7 @@ import { REPORT_LIMITS, type SessionReport } from '../core/streams/session-messa
 import { GapMeter } from './gap-meter.ts';
 import { pause, SDK_LIMITS } from './limits.ts';
 import { PASSING_REFUSALS } from './node-http.ts';
-import type { RouteClient } from './route-client.ts';
+import type { RouteClient, RouteClientOptions } from './route-client.ts';
 import type { SdkListener } from './sdk-event.ts';
 import { type Meter, Session } from './session.ts';
 import { systemTier, systemTime } from './system-ports.ts';
@@ -32,7 +32,7 @@ export class ProducerSession {
   #gapWatch: NodeJS.Timeout | null = null;
   #gapsReadMs = 0;
 
-  constructor(application: string, nodes: readonly string[], routes: RouteClient, onEvent: SdkListener) {
+  constructor(application: string, options: RouteClientOptions, routes: RouteClient, onEvent: SdkListener) {
     const onProblem = ({ code, message }: Refusal): void =>
       onEvent({ type: 'problem', code, detail: message });
     const presence = { isBackground: true };
@@ -57,7 +57,7 @@ export class ProducerSession {
           onProblem(refusal);
         },
       },
-      { time: systemTime(presence), tier: systemTier(nodes, routes, presence) },
+      { time: systemTime(presence), tier: systemTier(options, routes, presence) },
     );
     this.meter = this.#session.meter;
   }

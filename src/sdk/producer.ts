@@ -117,7 +117,7 @@ export class Producer<Schemas extends TopicSchemas = Record<never, never>> {
     this.#onEvent = shielded(typeof options.onEvent === 'function' ? options.onEvent : undefined);
     this.#session = new ProducerSession(
       options.application ?? defaultApplication(),
-      options.nodes,
+      options,
       routes,
       this.#onEvent,
     );

@@ -40,6 +40,7 @@ export const REQUEST_LINES: {
   readerList: 'read GET /v1/groups/:group/readers',
   readerAdd: 'change POST /v1/groups/:group/readers',
   readerRemove: 'change DELETE /v1/groups/:group/readers/:name',
+  caller: 'read GET /v1/caller',
   tokenList: 'read GET /v1/tokens',
   tokenAdd: 'change POST /v1/tokens',
   tokenRotate: 'change POST /v1/tokens/:name/rotate',

@@ -13,7 +13,7 @@ import { DEFAULT_CLUSTER } from '../core/primitives/command-line.ts';
 import { accepted, type Refusal, type Result, refused } from '../core/primitives/refusal.ts';
 import { decodeText } from '../core/primitives/saved-text.ts';
 import { backoffMs, pause, SDK_LIMITS } from './limits.ts';
-import type { NodeQuestion } from './node-http.ts';
+import { type NodeAccess, type NodeQuestion, requestPartsOf } from './node-http.ts';
 import { NodeList } from './node-list.ts';
 
 /**
@@ -83,7 +83,7 @@ class RevisionKeeper {
   }
 }
 
-export type RouteClientOptions = {
+export type RouteClientOptions = NodeAccess & {
   /** Base URLs of nodes, such as `http://127.0.0.1:7400`; any order, nearest first is fastest. */
   readonly nodes: readonly string[];
   /** The cluster of the topics; `default` if omitted. */
@@ -108,7 +108,7 @@ type Dated = { readonly revision: Revision; readonly stale: boolean };
 const DEFAULT_REQUEST_TIMEOUT_MS = 1_500;
 
 /** Returns a refusal if an option would make every request fail. */
-function wrongOption(nodes: readonly string[], requestTimeoutMs: number): Refusal | null {
+function wrongOption({ nodes, token }: RouteClientOptions, requestTimeoutMs: number): Refusal | null {
   const wrong = (field: string, expected: string): Refusal => ({
     code: 'invalidRequest',
     message: `\`${field}\` has to be ${expected}.`,
@@ -117,6 +117,9 @@ function wrongOption(nodes: readonly string[], requestTimeoutMs: number): Refusa
   });
   if (!nodes.some((node) => URL.canParse(node) && /^https?:$/.test(new URL(node).protocol)))
     return wrong('nodes', 'a list of URLs such as http://127.0.0.1:7400');
+  // Node's own error about an invalid header would quote the token.
+  if (token != null && !/^[\x21-\x7e]+$/.test(String(token).trim()))
+    return wrong('token', 'one line of visible ASCII characters');
   return requestTimeoutMs >= 1 ? null : wrong('requestTimeoutMs', 'a number of at least 1');
 }
 
@@ -132,6 +135,7 @@ function wrongOption(nodes: readonly string[], requestTimeoutMs: number): Refusa
 export class RouteClient {
   readonly cluster: string;
   readonly #nodes: NodeList;
+  readonly #parts: ReturnType<typeof requestPartsOf>;
   readonly #idc: Result<string | null>;
   readonly #requestTimeoutMs: number;
   readonly #wrongOption: Refusal | null;
@@ -151,11 +155,12 @@ export class RouteClient {
     assert(options.nodes.length <= SDK_LIMITS.nodesPerClient, `at most ${SDK_LIMITS.nodesPerClient} nodes`);
     this.cluster = options.cluster ?? DEFAULT_CLUSTER;
     this.#nodes = new NodeList(options.nodes);
+    this.#parts = requestPartsOf(options);
     this.#requestTimeoutMs = Math.min(
       Number(options.requestTimeoutMs ?? DEFAULT_REQUEST_TIMEOUT_MS),
       SDK_LIMITS.longestTimerMs,
     );
-    this.#wrongOption = wrongOption(options.nodes, this.#requestTimeoutMs);
+    this.#wrongOption = wrongOption(options, this.#requestTimeoutMs);
     this.#idc = ownIdc({
       option: options.idc ?? undefined,
       environment: process.env[IDC_VARIABLE],
@@ -228,6 +233,7 @@ export class RouteClient {
     query.set('after', String(known.revision.index));
     query.set('holdMs', String(SDK_LIMITS.newsHoldMs));
     const question = {
+      ...this.#parts,
       method: 'GET',
       path: `/v1/routes/${encodeURIComponent(topic)}?${query}`,
       schema: async () => routeAnswerSchema,
@@ -292,7 +298,7 @@ export class RouteClient {
   /** A known route is dropped only if every node refuses the topic, because a lagging node may not know it yet. */
   #knownDespite(topic: string, { refusal, unanimous }: Refused): Result<RouteAnswer> {
     const known = this.known(topic);
-    if (known !== null && !unanimous) return accepted(known);
+    if (known !== null && (!unanimous || refusal.code === 'rateLimited')) return accepted(known);
     this.#routes.delete(topic);
     return { ok: false, refusal };
   }
@@ -319,7 +325,7 @@ export class RouteClient {
     let failure: string | null = null;
     const hedgeAfterMs = question.timeoutMs * SDK_LIMITS.timeoutShare;
     await this.#nodes.search<Answer>({
-      ask: (node, _turn, signal) => this.#nodes.ask(node, { ...question, signal }),
+      ask: (node, _turn, signal) => this.#nodes.ask(node, { ...question, ...this.#parts, signal }),
       hedgeAfterMs: () => (best !== null && isEnough(best) ? SDK_LIMITS.betterRouteMs : hedgeAfterMs),
       isEnough: () => best !== null,
       isFinal: (asked, node) => {

@@ -67,7 +67,7 @@ export type SessionSettings = Pick<SessionReport, 'application' | 'idc'> & {
   readonly onNoSessions: () => void;
 };
 
-type SessionPorts = { readonly time: TimePort; readonly tier: Pick<TierPort, 'report'> };
+type SessionPorts = { readonly time: TimePort; readonly tier: Pick<TierPort, 'report' | 'sessionId'> };
 
 export class Session {
   readonly id: string;
@@ -94,7 +94,7 @@ export class Session {
       Math.floor(ports.time.random() * 2 ** 32)
         .toString(16)
         .padStart(8, '0');
-    this.id = word() + word() + word();
+    this.id = ports.tier.sessionId ?? word() + word() + word();
   }
 
   /** Starts sending reports. Further calls do nothing. */

@@ -1,5 +1,6 @@
 /** Implements the interfaces of `ports.ts` with real clocks and sockets. */
 
+import { hash, randomBytes } from 'node:crypto';
 import { basename } from 'node:path';
 import type { ConnectionOptions } from 'node:tls';
 import { sessionAssignmentSchema } from '../contract/sessions.ts';
@@ -7,10 +8,9 @@ import { messageOf } from '../core/primitives/error-message.ts';
 import { LIMITS } from '../core/primitives/limits.ts';
 import { accepted, type Result, refused } from '../core/primitives/refusal.ts';
 import type { SessionAssignment } from '../core/streams/session-messages.ts';
-import { fetchThrough } from '../dialing/fetch.ts';
-import { resolver } from '../dialing/resolver.ts';
+import { provenSessionId, SESSION_SECRET_HEADER } from '../core/streams/session-proof.ts';
 import { SDK_LIMITS } from './limits.ts';
-import { askNode, PASSING_REFUSALS } from './node-http.ts';
+import { askNode, type NodeAccess, PASSING_REFUSALS, requestPartsOf } from './node-http.ts';
 import { NodeList } from './node-list.ts';
 import type { BrokerAnswer, BrokerLink, BrokerReply, OpenBrokerLink, TierPort, TimePort } from './ports.ts';
 import { type Connection, classifyError, openConnection } from './redis-connection.ts';
@@ -45,25 +45,29 @@ export const systemTime = ({ isBackground = false }: Presence = {}): TimePort =>
   },
 });
 
-const backgroundFetch = fetchThrough(resolver, { isBackground: true });
+const SESSION_SECRET_BYTES = 16;
 
 /**
- * The `TierPort` over HTTP. Session reports are hedged: one that is overdue at a node also goes to the next, so it
+ * The `TierPort` of one session, over HTTP. Its reports are hedged: one that is overdue at a node also goes to the next, so it
  * reaches the leader before the session expires.
  */
 export function systemTier(
-  nodes: readonly string[],
+  options: NodeAccess & { readonly nodes: readonly string[] },
   routes: RouteClient,
   { isBackground = false }: Presence = {},
-): Pick<TierPort, 'report' | 'route'> {
-  const list = new NodeList(nodes);
+): TierPort {
+  const list = new NodeList(options.nodes);
+  const secret = randomBytes(SESSION_SECRET_BYTES).toString('base64url');
+  const { headers, fetch } = requestPartsOf(options, isBackground);
   const question = {
     method: 'POST',
     path: `/v1/sessions?${new URLSearchParams({ cluster: routes.cluster })}`,
     schema: async () => sessionAssignmentSchema,
-    ...(isBackground ? { fetch: backgroundFetch } : {}),
+    headers: { ...headers, [SESSION_SECRET_HEADER]: secret },
+    fetch,
   };
   return {
+    sessionId: provenSessionId(hash('sha256', secret)),
     route: (topic) => routes.refresh(topic),
     report: async (report, signal) => {
       const holdMs = (turn: number): number => (turn === 0 ? report.holdMs : 0);

@@ -5,8 +5,12 @@
  */
 
 import type { Socket } from 'node:net';
-import type { Account, ConnectionBudget } from '../connections/budget.ts';
+import type { Account } from '../connections/budget.ts';
+import { SENTINEL_OPERATIONS } from '../core/access/operations.ts';
+import { hasPermission, type Permission } from '../core/access/roles.ts';
+import { must } from '../core/primitives/assert.ts';
 import { LIMITS } from '../core/primitives/limits.ts';
+import { grantOf } from '../core/state/tier/tokens.ts';
 import { LONGEST_PAUSE_MS } from './commands/client.ts';
 import {
   type Call,
@@ -17,10 +21,10 @@ import {
   wrongNumber,
 } from './commands/command.ts';
 import { COMMANDS, SUBCOMMANDS } from './commands/command-table.ts';
-import { isRevoked, runWithCurrentTokens } from './operator-sessions.ts';
 import { error, type Reply } from './reply.ts';
 import { encodeReply, type Subscriber, subscriberKey } from './reply-codec.ts';
 import { RequestReader } from './request-reader.ts';
+import { isRevoked, runWithCurrentTokens } from './token-logins.ts';
 import { type SentinelUser, type Session, subscriptionsOf } from './users.ts';
 
 /** The user of a client that has not logged in. It may only call commands that need no login. */
@@ -36,6 +40,16 @@ const BARE_SUBCOMMANDS: ReadonlyMap<string, Command> = new Map(
 
 type Found = { readonly command: Command; readonly words: readonly string[] };
 
+const OPERATIONS: ReadonlyMap<string, Permission> = new Map(Object.entries(SENTINEL_OPERATIONS));
+
+const permissionOf = ({ command: { name }, words: [first = ''] }: Found): Permission =>
+  (name === 'client' ? OPERATIONS.get(`client|${first.toLowerCase()}`) : undefined) ??
+  must(OPERATIONS.get(name), 'every command has a row in the table of operations');
+
+/** A user of the configuration has the role of a client. */
+const isPermitted = ({ token }: SentinelUser, permission: Permission): boolean =>
+  hasPermission(token === undefined ? 'client' : grantOf(token).role, permission);
+
 /** Finds the command of a request and runs it, if this client may call it now and with this number of words. */
 export function dispatch(
   listener: ListenerView,
@@ -48,7 +62,8 @@ export function dispatch(
   session.lastCommand = command.name;
   session.hasQueried ||= SUBCOMMANDS.has(command.name);
   session.lastCommandMs = listener.clock.now().monotonicMs;
-  if (session.user === null && command.needsLogin !== false) return NO_LOGIN;
+  const permission = permissionOf(found);
+  if (session.user === null && permission !== 'none') return NO_LOGIN;
   const [least, most] = command.words;
   if (words.length < least || words.length > most) return wrongNumber(command.name);
   if (session.protocol === 2 && subscriptionsOf(session) > 0 && command.whileSubscribed !== true) {
@@ -59,11 +74,12 @@ export function dispatch(
   const call: Call = { listener, session, user: session.user ?? NOBODY, words };
   const { pause, held, clock, totals } = listener;
   totals.commands += 1;
-  if (session.lastCommandMs >= pause.untilMs || call.user.operator !== null || command.needsLogin === false)
-    return runWithCurrentTokens(command, call);
+  if (!isPermitted(call.user, permission)) return NO_PERMISSION;
+  if (session.lastCommandMs >= pause.untilMs || call.user.operator !== null || permission === 'none')
+    return runWithCurrentTokens(command, permission, call);
   return held
     .until(() => clock.now().monotonicMs >= pause.untilMs, LONGEST_PAUSE_MS)
-    .then(() => runWithCurrentTokens(command, call));
+    .then(() => runWithCurrentTokens(command, permission, call));
 }
 
 function find(request: readonly string[]): Found | Reply {
@@ -98,7 +114,7 @@ const FREE_SUBSCRIPTIONS = 16;
 const BUG = error('ERR this node met a bug of its own; its log says more');
 
 type ConnectionPorts = {
-  readonly budget: ConnectionBudget;
+  readonly account: Account;
   readonly listener: ListenerView;
   readonly onBug: (error: Error, command: string) => void;
   readonly onEnd: () => void;
@@ -109,11 +125,8 @@ export class Connection {
   readonly #socket: Socket;
   readonly #ports: ConnectionPorts;
   readonly #reader = new RequestReader();
-  /**
-   * This connection's entry in the listener's resource limits. Null if the listener was at its connection limit;
-   * the socket is then already closed.
-   */
-  readonly #account: Account | null;
+  /** This connection's entry in the listener's resource limits. */
+  readonly #account: Account;
   /** A command is under way. */
   #isBusy = false;
   /** Backpressure: the client has not yet read the last write. */
@@ -125,13 +138,7 @@ export class Connection {
     this.#socket = socket;
     this.#ports = ports;
     this.#reader.trust(session.user !== null);
-    this.#account = ports.budget.admit(socket, {
-      heldBytes: () =>
-        this.#reader.heldBytes +
-        Math.max(0, subscriptionsOf(session) - FREE_SUBSCRIPTIONS) * LIMITS.sentinelNameCharacters,
-      awaitsRest: () => this.#reader.hasBegun && !this.#isBusy && !this.#isFull,
-    });
-    if (this.#account === null) ports.listener.totals.rejected += 1;
+    this.#account = ports.account;
     socket.on('data', (piece: Buffer) => {
       ports.listener.totals.bytesIn += piece.length;
       if (session.isEnding) return;
@@ -145,6 +152,15 @@ export class Connection {
     // An error concerns this client only; `close` follows.
     socket.on('error', () => undefined);
     socket.on('close', () => ports.onEnd());
+  }
+
+  heldBytes(): number {
+    const counted = Math.max(0, subscriptionsOf(this.session) - FREE_SUBSCRIPTIONS);
+    return this.#reader.heldBytes + counted * LIMITS.sentinelNameCharacters;
+  }
+
+  awaitsRest(): boolean {
+    return this.#reader.hasBegun && !this.#isBusy && !this.#isFull;
   }
 
   /** The client's subscriptions, with a key that clients with identical ones share; null while it has none. */
@@ -162,12 +178,12 @@ export class Connection {
   push(bytes: Buffer): void {
     if (isRevoked(this.#ports.listener, this.session.user ?? NOBODY)) this.end();
     else if (this.#socket.writableLength + bytes.length > LIMITS.sentinelClientBytes)
-      this.#account?.cut('slowReader');
+      this.#account.cut('slowReader');
     else {
       this.#ports.listener.totals.bytesOut += bytes.length;
       this.#socket.write(bytes);
     }
-    this.#account?.measure();
+    this.#account.measure();
   }
 
   end(): void {
@@ -184,7 +200,7 @@ export class Connection {
         this.session.isEnding = true;
         break;
       }
-      this.#account?.requested();
+      this.#account.requested();
       const reply = this.#run(outcome.words);
       if (reply instanceof Promise) this.#await(reply);
       else text += this.#encoded(reply);
@@ -195,10 +211,16 @@ export class Connection {
     }
     this.#write(text);
     this.#settle();
-    this.#account?.measure();
+    this.#account.measure();
   }
 
   #run(words: readonly string[]): Reply | Promise<Reply> {
+    const { rates } = this.#ports.listener;
+    const token = this.session.user?.token;
+    const excess =
+      rates.takeForAddress(this.#socket.remoteAddress ?? '') ??
+      (token === undefined ? null : rates.takeForToken(token.id));
+    if (excess !== null) return rates.pause().then(() => error(`ERR rateLimited: ${excess}`));
     try {
       return dispatch(this.#ports.listener, this.session, words);
     } catch (cause) {

@@ -4,6 +4,8 @@
  */
 
 import { createServer, type Server, type Socket } from 'node:net';
+import type { Account } from '../connections/budget.ts';
+import { Entrance } from '../connections/entrance.ts';
 import type { NodeApi } from '../core/node/node-api.ts';
 import { TokenBarrier } from '../core/node/token-barrier.ts';
 import { LIMITS } from '../core/primitives/limits.ts';
@@ -44,7 +46,8 @@ function viewOf(
     clock,
     sentinels,
     idcOfAddress,
-    users: new UserRegistry(options.users),
+    users: new UserRegistry(options.users, options.needsLogin),
+    rates: guard.rates,
     tokenBarrier: new TokenBarrier(nodeApi),
     directory: new GroupDirectory(options.defaultCluster),
     sightings: new Sightings(nodeApi, options.self),
@@ -63,25 +66,46 @@ function viewOf(
   };
 }
 
+const NEEDS_TLS = '-ERR this node accepts only TLS connections; switch TLS on in the client\r\n';
+
+function serverOf(
+  listener: ListenerView,
+  { guard, onBug }: SentinelListenerPorts,
+  connections: Map<number, Connection>,
+): { readonly server: Server; readonly entrance: Entrance } {
+  const { totals, options } = listener;
+  const serve = (socket: Socket, account: Account): Connection => {
+    totals.connections += 1;
+    const id = totals.connections;
+    const onEnd = (): void => void connections.delete(id);
+    const connection = new Connection(socket, sessionOf(id, socket, listener), {
+      listener,
+      account,
+      onBug,
+      onEnd,
+    });
+    connections.set(id, connection);
+    return connection;
+  };
+  const entrance = new Entrance({ tls: options.tls ?? null, guard, serve, plainRefusal: NEEDS_TLS });
+  const server = createServer(
+    { noDelay: true, keepAlive: true, keepAliveInitialDelay: KEEP_ALIVE_MS },
+    (socket) => {
+      if (!entrance.accept(socket)) totals.rejected += 1;
+    },
+  );
+  return { server, entrance };
+}
+
 export function createSentinelListener(
   options: SentinelListenerOptions,
   ports: SentinelListenerPorts,
 ): SentinelListener {
-  const { nodeApi, clock, onBug, guard } = ports;
+  const { nodeApi, clock, onBug } = ports;
   const connections = new Map<number, Connection>();
   const listener = viewOf(options, ports, connections);
-  const { directory, sightings, totals } = listener;
-  const accept = (socket: Socket): void => {
-    totals.connections += 1;
-    const id = totals.connections;
-    const session = sessionOf(id, socket, listener);
-    const onEnd = (): void => void connections.delete(id);
-    connections.set(id, new Connection(socket, session, { listener, budget: guard.budget, onBug, onEnd }));
-  };
-  const server = createServer(
-    { noDelay: true, keepAlive: true, keepAliveInitialDelay: KEEP_ALIVE_MS },
-    accept,
-  );
+  const { directory, sightings } = listener;
+  const { server, entrance } = serverOf(listener, ports, connections);
   const publish = (publications: readonly Publication[]): void =>
     publishTo(
       [...connections.values()].filter(({ session }) => !isDetector(session)),
@@ -128,7 +152,7 @@ export function createSentinelListener(
         if (server.listening) server.close(() => resolve());
         else resolve();
       });
-      for (const connection of connections.values()) connection.end();
+      entrance.close();
       return closed;
     },
   };

@@ -2,6 +2,7 @@
 
 import { createHash } from 'node:crypto';
 import type { ListenerGuard } from '../connections/budget.ts';
+import type { ListenerTls } from '../connections/handshaker.ts';
 import type { SentinelPort } from '../core/adoption/sentinel-port.ts';
 import type { EvidenceRow, ServerReport } from '../core/detection/evidence.ts';
 import type { NodeApi } from '../core/node/node-api.ts';
@@ -47,6 +48,9 @@ export type SentinelListenerOptions = {
   /** Groups of this cluster have their own name here, those of others `cluster/name`. */
   readonly defaultCluster: ClusterName;
   readonly users: readonly SentinelUserSettings[];
+  /** If true, a client has to log in, unless `users` lists `default` without a password. */
+  readonly needsLogin?: boolean;
+  readonly tls?: ListenerTls | null;
   /** How long subscribers stay at a node that cannot confirm that it is current. */
   readonly subscriberTimeoutMs: number;
   /** The pollux version, which INFO shows. */

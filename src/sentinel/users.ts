@@ -1,11 +1,14 @@
 /**
- * Users of the Sentinel listener, and what each may see. They come from the node's configuration. A client
- * whose password is an operator token may also run commands that change state. All password hashes are
+ * Users of the Sentinel listener, and what each may see. They come from the node's configuration, and may only look up.
+ * A client whose password is a token sees every group, and has the token's role. The hashes of configured passwords are
  * compared in constant time, so that the duration reveals nothing.
  */
+
 import { createHash, timingSafeEqual } from 'node:crypto';
+import { hasExpired, hasPermission } from '../core/access/roles.ts';
 import type { SiteName } from '../core/primitives/identifiers.ts';
 import type { OperatorToken } from '../core/state/state.ts';
+import { findToken, grantOf } from '../core/state/tier/tokens.ts';
 import { matchesGlob } from './glob.ts';
 import type { SentinelUserSettings } from './ports.ts';
 import type { Protocol } from './reply.ts';
@@ -16,10 +19,10 @@ export type SentinelUser = {
   readonly name: string;
   readonly groups: readonly string[];
   readonly idc: SiteName | null;
-  /** Id of the operator token that was used as the password; null for a read-only user. */
+  /** The name of the user's token if that may change things; null for a read-only user. */
   readonly operator: string | null;
-  /** The hash of that token, so that a rotation is detected. */
-  readonly tokenSha256?: string;
+  /** The token that was used as the password, as it was at the login. */
+  readonly token?: OperatorToken;
 };
 
 const EVERYTHING = ['*'] as const;
@@ -28,16 +31,20 @@ const hashOf = (password: string): Buffer => createHash('sha256').update(passwor
 export class UserRegistry {
   readonly #known: readonly { readonly user: SentinelUser; readonly hash: Buffer | null }[];
 
-  /** Without a setting for `default`, anybody may see everything, as at a Sentinel without a password. */
-  constructor(settings: readonly SentinelUserSettings[]) {
+  /**
+   * Without a setting for `default`, anybody may see everything, as at a Sentinel without a password, unless
+   * `needsLogin` is set.
+   */
+  constructor(settings: readonly SentinelUserSettings[], needsLogin = false) {
     const named = settings.map(({ name, password, groups, idc }) => ({
       user: { name, groups, idc, operator: null },
       hash: password === null ? null : hashOf(password),
     }));
     const open = { name: DEFAULT_USER, groups: EVERYTHING, idc: null, operator: null };
-    this.#known = named.some(({ user }) => user.name === DEFAULT_USER)
-      ? named
-      : [...named, { user: open, hash: null }];
+    this.#known =
+      needsLogin || named.some(({ user }) => user.name === DEFAULT_USER)
+        ? named
+        : [...named, { user: open, hash: null }];
   }
 
   /** The user of an unauthenticated client; null if a login is required. */
@@ -64,13 +71,14 @@ export class UserRegistry {
     name: string,
     password: string,
     tokens: ReadonlyMap<string, OperatorToken>,
+    wallMs: number,
   ): SentinelUser | null {
     const presented = hashOf(password);
+    const token = findToken(tokens, presented.toString('hex'));
     let found: SentinelUser | null = null;
-    for (const token of tokens.values()) {
-      const stored = Buffer.from(token.sha256, 'hex');
-      if (stored.length !== presented.length || !timingSafeEqual(stored, presented)) continue;
-      found = { name, groups: EVERYTHING, idc: null, operator: token.id, tokenSha256: token.sha256 };
+    if (token !== null && !hasExpired(grantOf(token), wallMs)) {
+      const operator = hasPermission(grantOf(token).role, 'operate') ? token.id : null;
+      found = { name, groups: EVERYTHING, idc: null, operator, token };
     }
     for (const { user, hash } of this.#known) {
       const fits = hash === null || timingSafeEqual(hash, presented);

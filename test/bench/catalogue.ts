@@ -22,11 +22,13 @@ import { sampler } from './sampler.ts';
 import { sdk } from './sdk.ts';
 import { sentinel } from './sentinel.ts';
 import { state } from './state.ts';
+import { tls } from './tls.ts';
 import { watching } from './watching.ts';
 
 export const BENCHMARKS: Readonly<Record<string, Benchmark>> = {
   routes,
   commits,
+  tls,
   etcd: etcdCommits,
   election,
   failover,

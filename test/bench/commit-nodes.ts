@@ -19,7 +19,10 @@ export type CommitNodes = {
   end(): Promise<void>;
 };
 
-export async function startCommitNodes(directory: string): Promise<CommitNodes> {
+export async function startCommitNodes(
+  directory: string,
+  certificates: string | null = null,
+): Promise<CommitNodes> {
   const members: { readonly name: string; readonly site: string; readonly port: number }[] = [];
   for (const place of PLACES) members.push({ ...place, port: await freePort() });
   const nodes = PLACES.map(() => forkBeside('commit-node'));
@@ -38,7 +41,13 @@ export async function startCommitNodes(directory: string): Promise<CommitNodes> 
     await Promise.all(
       nodes.map((node, position) => {
         const { name } = PLACES[position] ?? PLACES[0];
-        const question = { kind: 'start', node: name, directory: join(directory, name), nodes: members };
+        const question = {
+          kind: 'start',
+          node: name,
+          directory: join(directory, name),
+          certificates,
+          nodes: members,
+        };
         return node.ask(question, nothing);
       }),
     );

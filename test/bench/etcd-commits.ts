@@ -7,7 +7,7 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { startTier } from '../support/tier.ts';
+import { startTier, UNLIMITED_RATES } from '../support/tier.ts';
 import type { Benchmark, Outcome, Progress, Size } from './benchmark.ts';
 import { type CommitNodes, startCommitNodes } from './commit-nodes.ts';
 import { startEtcd } from './etcd.ts';
@@ -180,7 +180,10 @@ async function measure(size: Size, progress: Progress): Promise<Outcome> {
     closings.push(() => etcd.close());
     const nodes = await startCommitNodes(directory);
     closings.push(() => nodes.end());
-    const tier = await startTier({ logLevel: 'warn', configuration: { consensus: TIMING } });
+    const tier = await startTier({
+      logLevel: 'warn',
+      configuration: { consensus: TIMING, ...UNLIMITED_RATES },
+    });
     closings.push(() => tier.close());
     const drivers = {
       peerPort: driverOf({ servers: nodes.pids }, inside(nodes, 'follower')),

@@ -10,7 +10,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { findJars, type Jars, VERSIONS } from '../interop/rocketmq/jars.ts';
 import { freePort } from '../support/ports.ts';
-import { startTier } from '../support/tier.ts';
+import { startTier, UNLIMITED_RATES } from '../support/tier.ts';
 import type { Progress } from './benchmark.ts';
 
 export type NameServers = {
@@ -36,7 +36,7 @@ const LOGGING = '<configuration><root level="OFF"/></configuration>\n';
 const HOST = '127.0.0.1';
 
 export async function startOurs(): Promise<NameServers> {
-  const tier = await startTier({ timing: 'default' });
+  const tier = await startTier({ timing: 'default', configuration: UNLIMITED_RATES });
   return {
     what: `${tier.nodes.length} nodes`,
     servers: tier.nodes.map((node) => ({ host: HOST, port: node.rocketmqPort, pid: node.pid() })),

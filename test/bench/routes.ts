@@ -5,6 +5,7 @@
  */
 import { z } from 'zod';
 import { prepareGround, TOPIC } from '../support/ground.ts';
+import { UNLIMITED_RATES } from '../support/tier.ts';
 import type { Benchmark, Outcome, Progress, Size } from './benchmark.ts';
 import { type Forked, forkBeside } from './processes/forked.ts';
 import { processorTimeMs } from './processes/processor-time.ts';
@@ -31,7 +32,11 @@ const loaded = z.object({
   p99Ms: z.number(),
 });
 
-type Server = { readonly url: string; readonly pid: number };
+type Server = {
+  readonly url: string;
+  readonly pid: number;
+  readonly secured?: { readonly ca: string; readonly token: string };
+};
 type Run = {
   readonly requestsPerSecond: number;
   readonly p50Ms: number;
@@ -42,9 +47,17 @@ type Run = {
   readonly requestsPerProcessorSecond: number;
 };
 
-async function load(generator: Forked, server: Server, size: Size): Promise<Run> {
+/** Reads the route of `TOPIC` from a server as fast as it answers. */
+export async function load(generator: Forked, server: Server, size: Size): Promise<Run> {
   const { connections, warmupMs, durationMs } = SIZES[size];
-  const question = { port: Number(new URL(server.url).port), path: PATH, connections, warmupMs, durationMs };
+  const question = {
+    port: Number(new URL(server.url).port),
+    path: PATH,
+    connections,
+    warmupMs,
+    durationMs,
+    secured: server.secured,
+  };
   const startedMs = performance.now();
   const busyBeforeMs = processorTimeMs(server.pid);
   const { answered, failed, elapsedMs, p50Ms, p99Ms } = await generator.ask(question, loaded);
@@ -124,7 +137,11 @@ function outcomeOf(ours: readonly Run[], bare: readonly Run[], size: Size, bytes
 
 async function measure(size: Size, progress: Progress): Promise<Outcome> {
   const processes: Forked[] = [];
-  const ground = await prepareGround({ layout: LAYOUT, progress, tier: { timing: 'default' } });
+  const ground = await prepareGround({
+    layout: LAYOUT,
+    progress,
+    tier: { timing: 'default', configuration: UNLIMITED_RATES },
+  });
   try {
     const leader = await ground.tier.leader();
     const answer = await answerOf(leader.httpUrl);

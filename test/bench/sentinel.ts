@@ -6,6 +6,7 @@
 import { z } from 'zod';
 import { type Ground, prepareGround } from '../support/ground.ts';
 import { type RedisServer, startRedis } from '../support/redis-server.ts';
+import { UNLIMITED_RATES } from '../support/tier.ts';
 import type { Benchmark, Outcome, Progress, Size } from './benchmark.ts';
 import { type Forked, forkBeside } from './processes/forked.ts';
 import { processorTimeMs } from './processes/processor-time.ts';
@@ -215,7 +216,7 @@ async function measure(size: Size, progress: Progress): Promise<Outcome> {
     layout: LAYOUT,
     policy: 'any-one',
     progress,
-    tier: { timing: 'default' },
+    tier: { timing: 'default', configuration: UNLIMITED_RATES },
   });
   const peer = await startPeer();
   const client = forkBeside('discovery-client');

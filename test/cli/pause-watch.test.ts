@@ -106,3 +106,15 @@ test('resumed members read once they hold all their queues', async () => {
   assert.equal(await kindWith(memberOf('m1')), 'overruled');
   assert.equal(await kindWith(memberOf('m1', READING), memberOf('m2')), 'done');
 });
+
+test('a forged report does not end the wait while the member still renews its queues at Redis', async () => {
+  const given = watching();
+  const owning = (renewal: number) =>
+    backlogsOf({ readers: [{ session: 'session-m1', member: 'm1', renewal: String(renewal) }] });
+  for (const nowMs of [0, 60_000])
+    assert.deepEqual(await given(clientsOf(memberOf('m1')), owning(nowMs)).drained(nowMs), {
+      kind: 'waiting',
+      text: 'queues are still owned by m1',
+    });
+  assert.equal((await given(clientsOf(memberOf('m1'))).drained(61_000)).kind, 'done');
+});

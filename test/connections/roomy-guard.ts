@@ -1,12 +1,17 @@
 /** The guard of a listener whose test is not about limits. */
 import { ConnectionBudget, type ListenerGuard } from '../../src/connections/budget.ts';
+import { type RateSettings, RequestRates } from '../../src/connections/rates.ts';
 import { LIMITS } from '../../src/core/primitives/limits.ts';
 
-export const roomyGuard = (): ListenerGuard => ({
+export const roomyGuard = (rates: Partial<RateSettings> = {}): ListenerGuard => ({
   budget: new ConnectionBudget({
     mostConnections: () => LIMITS.rocketmqConnections,
     mostBytes: LIMITS.rocketmqIncomingBytes,
     onCut: () => undefined,
+  }),
+  rates: new RequestRates({
+    ...{ perAddress: Number.POSITIVE_INFINITY, perToken: Number.POSITIVE_INFINITY },
+    ...{ isUnlimited: () => false, onExceeded: () => undefined, nowMs: () => performance.now(), ...rates },
   }),
   onRefusedLogin: () => undefined,
 });

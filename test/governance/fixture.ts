@@ -25,6 +25,7 @@ export function governanceFor(t: TestContext, node: FakeNode, brokers: Brokers):
       probes: probeSettingsOf(probesSection.parse({})),
       report: reportSettingsOf(reportSection.parse({}), '.'),
       idcOfClient: () => null,
+      mayReadMessages: () => true,
       clientPollMs: 30_000,
       accessOfCluster: () => ({ account: null, tls: null, settings: { account: 'account', tls: 'tls' } }),
     };

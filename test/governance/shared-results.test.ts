@@ -31,6 +31,7 @@ function workers(outcomeAt: (node: NodeName) => JobOutcome | Promise<JobOutcome>
       others: ORDER.nodes.filter((node) => node !== self),
       send: (to, bytes) => queueMicrotask(() => links.get(to)?.receive(self, bytes)),
       results: () => results,
+      mayReadMessages: (node) => node !== W,
       onProblem: (node) => problems.push(node),
     });
     const run = async (): Promise<JobOutcome> => {
@@ -126,4 +127,13 @@ test('an older result does not replace a newer one, and damaged bytes are only r
   a.received(ORDER.job, { ...FOUND, ageMs: 500 });
   links.get(A)?.receive(B, Buffer.from('not compressed'));
   assert.deepEqual([a.lastFinding(ORDER.job)?.ageMs, problems], [0, [B]]);
+});
+
+test("the witness is not told a message's key", async () => {
+  const topic = { topic: 'orders', queues: [], overdueMs: null, meanBytes: null, measuredWallMs: 0 };
+  const sample = { ...SAMPLE, traffic: [{ ...topic, hotKey: { queue: 1, key: 'customer-7' } }] };
+  const { a, b, w } = workers(() => ({ finding: accepted(sample), restMs: 0 }));
+  await w.refresh(ORDER);
+  const keys = [a, b, w].map((results) => results.lastFinding(ORDER.job)?.value.traffic?.[0]?.hotKey?.key);
+  assert.deepEqual(keys, ['customer-7', 'customer-7', '(shown only by nodes in an IDC)']);
 });

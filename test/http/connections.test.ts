@@ -13,9 +13,10 @@ import { rawClient } from '../support/raw-client.ts';
 const GET = 'GET / HTTP/1.1\r\nhost: x\r\n\r\n';
 
 async function groundOf(t: TestContext) {
-  const { budget } = roomyGuard();
+  const guard = roomyGuard();
+  const { budget } = guard;
   const served: ServerResponse[] = [];
-  const server = new HttpConnections(budget).createServer((_request, response) => served.push(response));
+  const server = new HttpConnections(guard, null).createServer((_request, response) => served.push(response));
   const port = await freePort();
   await once(server.listen(port, '127.0.0.1'), 'listening');
   t.after(() => server.close());

@@ -34,7 +34,7 @@ function builtConsole(): ConsoleFiles | null {
 const open = (files = builtConsole()) =>
   openListener(undefined, undefined, undefined, undefined, {
     nodes: () => [{ name: nodeName('node-b'), site: siteName('idc-b'), httpUrl: `${OTHER_NODE}/` }],
-    console: { files, isOwnOrigin: (origin) => origin === OTHER_NODE },
+    console: { files, isOwnHost: () => false, isOwnOrigin: (origin) => origin === OTHER_NODE },
   });
 
 describe('serving the console', () => {

@@ -7,7 +7,7 @@ import { nodeName } from '../../src/core/primitives/identifiers.ts';
 import { LIMITS } from '../../src/core/primitives/limits.ts';
 import { accepted } from '../../src/core/primitives/refusal.ts';
 import type { OperatorToken } from '../../src/core/state/state.ts';
-import { authorize } from '../../src/http/authorization.ts';
+import { authenticate } from '../../src/http/authorization.ts';
 import { InFlight } from '../../src/http/listener.ts';
 import { must } from './fake-node.ts';
 import { closeListeners, openListener } from './listener-fixture.ts';
@@ -251,7 +251,12 @@ describe('operator token', () => {
   ];
   const tokens = new Map([token('first', 'one'), token('second', 'two')]);
 
-  describe('authorize', () => {
+  const authorize = (known: typeof tokens, header: string | undefined) => {
+    const found = authenticate(known, header, 0);
+    return found.ok ? { ok: found.ok, value: { by: found.value.id } } : found;
+  };
+
+  describe('authenticate', () => {
     it('names the token that was presented, whatever the case of the scheme', () => {
       assert.deepEqual(authorize(tokens, 'Bearer one'), { ok: true, value: { by: 'first' } });
       assert.deepEqual(authorize(tokens, 'bearer two'), { ok: true, value: { by: 'second' } });

@@ -7,7 +7,8 @@ import { stringify } from 'yaml';
 import { type Configuration, readConfiguration } from '../../src/main/config.ts';
 import { checkConfiguration } from '../../src/main/config-check.ts';
 import { secretOf } from '../../src/main/operator-token.ts';
-import { brokerAccessOf, listenerTlsOf } from '../../src/main/rocketmq-access.ts';
+import { brokerAccessOf } from '../../src/main/rocketmq-access.ts';
+import { nodeTlsOf } from '../../src/main/security/settings.ts';
 import { sharedSettingsOf } from '../../src/main/shared-settings.ts';
 import { openListener } from '../rocketmq/listener/open-listener.ts';
 import { BrokerCaller } from '../support/broker-caller.ts';
@@ -108,7 +109,7 @@ test('nodes compare accounts without showing them', () => {
 });
 
 test('the listener follows renewed files', async () => {
-  const tls = listenerTlsOf(read({ listenerTls: files }));
+  const tls = nodeTlsOf(read({ listenerTls: files })).rocketmq;
   const before = tls?.certificates();
   assert.equal(tls?.certificates(), before);
   issue(directory, 'node', 'ca');

@@ -43,6 +43,7 @@ function scenery(
   let depth = 0;
   let receive: (from: typeof PEER, message: PeerMessage) => void = () => undefined;
   const loop: RunnableLoop = {
+    nodesSharing: () => [],
     step: (input) => {
       assert.equal(depth, 0, 'inputs never nest');
       depth += 1;

@@ -54,7 +54,7 @@ async function runShown(more = ''): Promise<string> {
 async function confirm(name: string): Promise<void> {
   const button = dialog().getByRole('button', { name, disabled: false });
   await button.waitFor();
-  const field = dialog().getByLabel('Operator token');
+  const field = dialog().getByLabel('Token, kept');
   if (await field.isVisible()) await field.fill(ground.tier.token);
   await eventually(`${name} is accepted`, async () => {
     if (await button.isVisible()) await button.click({ timeout: 5_000 });
@@ -111,7 +111,7 @@ describe('an operator at the console', () => {
       dialog(),
       /The plan: from orders-a-1 to orders-a-2.*pollux group switchover orders-a --to orders-a-2/,
     );
-    await tabTo(dialog().getByLabel('Operator token'));
+    await tabTo(dialog().getByLabel('Token, kept'));
     await keyboard.type('not-the-token\n');
     await reads(dialog().getByRole('alert'), 'does not know that token');
     assert.deepEqual(await barriersOf(page), []);
@@ -127,10 +127,10 @@ describe('an operator at the console', () => {
     assert.ok(!String(kept).includes(ground.tier.token));
     for (const key of ['l', 'g', 'f']) await keyboard.press(key);
     await reads(page.getByRole('heading', { level: 1 }), 'Failovers');
-    await page.getByRole('button', { name: 'Forget the token' }).waitFor();
+    await page.getByRole('button', { name: /· admin$/ }).waitFor();
     await page.reload();
     await reads(main(), 'Planned move');
-    assert.equal(await page.getByRole('button', { name: 'Forget the token' }).count(), 0);
+    assert.equal(await page.getByRole('button', { name: /· admin$/ }).count(), 0);
     assert.equal(await page.locator('html').getAttribute('data-theme'), 'dark');
     await keyboard.press('l');
   });

@@ -165,7 +165,7 @@ describe("the console's pages for owners", () => {
       page.getByRole('dialog'),
       `pollux silence add audit --alert backlogTooLarge --topic payments --consumer-group archiver --for 30m --reason "${OWNER}"`,
     );
-    await page.getByLabel('Operator token').fill(ground.tier.token);
+    await page.getByLabel('Token, kept').fill(ground.tier.token);
     await click('Silence');
     await reads(card('Silences'), `backlogTooLarge of archiver in payments ${OWNER}`);
     await reads(page.locator('.callout'), 'silenced');

@@ -3,65 +3,21 @@
  * The short run of `deploy/test.sh` has them. Applications of both IDCs write through the SDK, and an unmodified client of
  * Redis Sentinel writes beside them, while a node, the master and an IDC are lost.
  */
+
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
-import { Redis } from 'ioredis';
 import { FAULTS } from '../faults/catalogue.ts';
 import type { Fault } from '../faults/fault.ts';
 import { tryFaults } from '../faults/try-faults.ts';
-import { ANSWER_TIMEOUT_MS, eventually } from '../support/eventually.ts';
+import { eventually } from '../support/eventually.ts';
 import { type Ground, type GroundServer, isWhole, prepareGround } from '../support/ground.ts';
 import { readBack } from '../support/read-back.ts';
+import { type SentinelWriter, startSentinelWriter } from '../support/sentinel-writer.ts';
 import { whyNoSites } from '../support/sites.ts';
 import { startWriteLoad, type WriteLoad } from '../support/write-load.ts';
 
 const GROUP = 'orders-a';
 const ENOUGH = 50;
-
-type SentinelWriter = {
-  /** Members of the set `written` whose write a slave has confirmed. */
-  readonly acknowledged: string[];
-  stop(): Promise<void>;
-};
-
-/** One write after the other, at the master that the nodes' Sentinel listeners name. */
-function startSentinelWriter(ports: readonly number[]): SentinelWriter {
-  const client = new Redis({
-    name: GROUP,
-    sentinels: ports.map((port) => ({ host: '127.0.0.1', port })),
-    maxRetriesPerRequest: null,
-    retryStrategy: () => 50,
-    sentinelRetryStrategy: () => 50,
-    reconnectOnError: (error) => /^READONLY|^NOREPLICAS/.test(error.message),
-    commandTimeout: ANSWER_TIMEOUT_MS,
-  });
-  client.on('error', () => undefined);
-  const acknowledged: string[] = [];
-  let goesOn = true;
-  const loop = (async () => {
-    for (let number = 0; goesOn; number += 1) {
-      const member = `write-${number}`;
-      // As one, so that no WAIT is answered for a write that another master took.
-      const replies = await client
-        .pipeline()
-        .sadd('written', member)
-        .wait(1, 500)
-        .exec()
-        .catch(() => null);
-      const [added, waited] = replies ?? [];
-      if (added?.[0] === null && waited?.[0] === null && Number(waited?.[1]) >= 1) acknowledged.push(member);
-      await new Promise((turn) => setTimeout(turn, 10));
-    }
-  })();
-  return {
-    acknowledged,
-    stop: async () => {
-      goesOn = false;
-      await loop;
-      client.disconnect();
-    },
-  };
-}
 
 describe('under the writes of both IDCs and of a Sentinel client', () => {
   let ground: Ground;
@@ -73,7 +29,7 @@ describe('under the writes of both IDCs and of a Sentinel client', () => {
       layout: [{ group: GROUP, sites: ['idc-a', 'idc-a', 'idc-b'] }],
     });
     load = startWriteLoad(ground.tier.urls);
-    writer = startSentinelWriter(ground.tier.nodes.map(({ sentinelPort }) => sentinelPort));
+    writer = startSentinelWriter(GROUP, ground.tier);
   });
 
   after(async () => {

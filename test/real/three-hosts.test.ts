@@ -3,6 +3,7 @@
  * with five passwords from real Sentinels, a new machine for every node, and the way back. Applications write throughout,
  * and one of them restarts at every step. The cases build on each other.
  */
+
 import assert from 'node:assert/strict';
 import type { ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
@@ -13,6 +14,7 @@ import { createInterface } from 'node:readline';
 import { after, before, test } from 'node:test';
 import { setTimeout as pause } from 'node:timers/promises';
 import type { StatusAnswer } from '../../src/contract/status.ts';
+import { requestPartsOf } from '../../src/sdk/node-http.ts';
 import { codeBlocksOf, readText } from '../manual/markdown.ts';
 import { eventually } from '../support/eventually.ts';
 import { type OwnHost, ownHost } from '../support/own-host.ts';
@@ -86,15 +88,22 @@ async function install(name: string, host: OwnHost): Promise<void> {
 const addresses = (): string[] => [...nodes.values()].map(({ host }) => host.address);
 const urls = (): string =>
   addresses()
-    .map((address) => `http://${address}:7400`)
+    .map((address) => `https://${address}:7400`)
     .join(',');
 const pollux = (line: string): Promise<string> =>
-  operator.run(`POLLUX_NODES=${urls()} POLLUX_TOKEN_FILE=pollux-tier/operator-token pollux ${line}`);
+  operator.run(
+    `POLLUX_NODES=${urls()} POLLUX_TOKEN_FILE=pollux-tier/operator-token POLLUX_CA_FILE=pollux-tier/ca.pem pollux ${line}`,
+  );
+
+let access: ReturnType<typeof requestPartsOf> | undefined;
 
 async function statusAt(address: string): Promise<StatusAnswer> {
-  return (await (
-    await fetch(`http://${address}:7400/v1/status`, { signal: AbortSignal.timeout(2_000) })
-  ).json()) as StatusAnswer;
+  const read = (file: string): string => readFileSync(join(operator.home, 'pollux-tier', file), 'utf8');
+  access ??= requestPartsOf({ token: read('operator-token'), nodeTls: { ca: read('ca.pem') } });
+  const request = { headers: access.headers, signal: AbortSignal.timeout(2_000) };
+  const response = await access.fetch(`https://${address}:7400/v1/status`, request);
+  assert.equal(response.status, 200);
+  return (await response.json()) as StatusAnswer;
 }
 
 const isHealthy = (): Promise<unknown> =>
@@ -205,11 +214,12 @@ test('the install page leads from the tarball to a healthy tier', async () => {
     pageBlock(
       'operator',
       fresh.map(([, { address }]) => address),
-    ),
+      // As the page says for existing Sentinel clients.
+    ).replace('pollux init', 'pollux init --plain-clients'),
   );
   for (const [name, host] of fresh) await install(name, host);
   await isHealthy();
-  assert.doesNotMatch(await operator.run(pageBlock('check', addresses())), /PROBLEM|advice/);
+  assert.doesNotMatch(await operator.run(pageBlock('check', addresses())), /PROBLEM|advice +(?!security| )/);
   void watchMajority();
   await applicationsWork();
 });

@@ -111,8 +111,10 @@ const LONG = {
     'server-versions',
     'start-paths',
     'stop-automatic',
+    'secure-tier',
     'three-hosts',
     'tier-secrets',
+    'tls-upgrade',
     'unfit-servers',
     'watch-only',
   ),
@@ -126,6 +128,7 @@ const LONG = {
     'limits-of-topics',
     'longest-turn',
     'rocketmq-registrations',
+    'route-flood',
   ),
   tools: [
     'test/bench/run.test.ts',
@@ -161,10 +164,13 @@ const NOT_ABOUT_SERVERS = real(
   'refused-requests',
   'rolling-upgrade',
   'rotation',
+  'route-flood',
   'sdk-examples',
+  'secure-tier',
   'stale-subscribers',
   'stop-automatic',
   'three-hosts',
+  'tls-upgrade',
 );
 
 /** Every file that is named above. */

@@ -2,10 +2,12 @@
  * The package's public interface as text: what each entry of `exports` offers, with its signature as the compiler
  * knows it. `npm run -s public-interface` writes it to public-interface.txt, so that a review sees every change.
  */
+
 import { readFileSync, writeFileSync } from 'node:fs';
 import { resolve } from 'node:path';
 import ts from 'typescript';
 import { z } from 'zod';
+import { ENDPOINTS, type EndpointName } from '../../src/contract/endpoints.ts';
 import { repositoryRoot } from '../support/repository.ts';
 
 export const PINNED_FILE = resolve(repositoryRoot, 'test/sdk/public-interface.txt');
@@ -131,10 +133,11 @@ class InterfaceText {
         );
       };
       const head = `ENDPOINTS.${property.name}: ${part('method')} ${part('path')}`.replaceAll('"', '');
-      const body = ['needsToken', 'parameters', 'query', 'body', 'answer'].map(
+      const body = ['parameters', 'query', 'body', 'answer'].map(
         (name) => `  ${name}: ${part(name).replaceAll('\n', '\n  ')}`,
       );
-      return [head, ...body].join('\n');
+      const { needsToken } = ENDPOINTS[property.name as EndpointName];
+      return [head, `  needsToken: ${needsToken}`, ...body].join('\n');
     });
     return lines.sort().join('\n');
   }

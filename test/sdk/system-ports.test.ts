@@ -31,7 +31,7 @@ test('a report that is overdue at silent nodes goes on to the next, which is ask
   const silent = await nodeFor(t, { kind: 'silence' });
   const good = await nodeFor(t, json(producerOrders()));
   const nodes = [silent.url, `${silent.url}/`, good.url];
-  const tier = systemTier(nodes, new RouteClient({ nodes }));
+  const tier = systemTier({ nodes }, new RouteClient({ nodes }));
   const client = { session: 's', application: 'shop', version: '1', idc: null, topics: [], consumer: null };
   const report = { ...client, measures: new Meter().read(), ordersSeen: null, holdMs: 10, isLeaving: false };
   for (const sequence of [1, 2]) assert.ok((await tier.report({ ...report, sequence }, t.signal)).ok);

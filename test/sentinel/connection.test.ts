@@ -35,7 +35,8 @@ async function pairOf(t: TestContext): Promise<Pair> {
     listener,
     connection: new Connection(listener, session, {
       listener: view,
-      budget: roomyGuard().budget,
+      account:
+        roomyGuard().budget.admit(listener, { heldBytes: () => 0, awaitsRest: () => false }) ?? assert.fail(),
       onBug,
       onEnd: () => undefined,
     }),

@@ -9,6 +9,7 @@ import { HeldReplies } from '../../src/sentinel/held-replies.ts';
 import { Sightings } from '../../src/sentinel/ports.ts';
 import type { Session } from '../../src/sentinel/users.ts';
 import { UserRegistry } from '../../src/sentinel/users.ts';
+import { roomyGuard } from '../connections/roomy-guard.ts';
 import { FakeSentinels } from '../core/adoption/fake-sentinels.ts';
 import { type FakeNode, fakeNode } from '../http/fake-node.ts';
 import { systemClock } from '../support/redis-group.ts';
@@ -53,6 +54,7 @@ export function viewOf(node: FakeNode = fakeNode()): {
     sentinels: new FakeSentinels(),
     idcOfAddress: () => null,
     users,
+    rates: roomyGuard().rates,
     tokenBarrier: new TokenBarrier(node),
     directory: new GroupDirectory(clusterName('default')),
     sightings: new Sightings(node, self),

@@ -3,10 +3,11 @@
 import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
 import type { TestContext } from 'node:test';
+import type { ListenerGuard } from '../../src/connections/budget.ts';
 import type { SentinelPort } from '../../src/core/adoption/sentinel-port.ts';
 import { clusterName, nodeName, siteName } from '../../src/core/primitives/identifiers.ts';
 import { createSentinelListener } from '../../src/sentinel/listener.ts';
-import type { SentinelUserSettings } from '../../src/sentinel/ports.ts';
+import type { SentinelListenerOptions, SentinelUserSettings } from '../../src/sentinel/ports.ts';
 import { roomyGuard } from '../connections/roomy-guard.ts';
 import { FakeSentinels } from '../core/adoption/fake-sentinels.ts';
 import { type FakeNode, fakeNode } from '../http/fake-node.ts';
@@ -42,6 +43,10 @@ export async function openListener(
   users: readonly SentinelUserSettings[] = [],
   sentinels: Pick<SentinelPort, 'slavesOf'> = new FakeSentinels(),
   node: FakeNode = fakeNode(),
+  {
+    guard = roomyGuard(),
+    ...options
+  }: Partial<SentinelListenerOptions> & { readonly guard?: ListenerGuard } = {},
 ): Promise<OpenListener> {
   const bugs: Error[] = [];
   const ended: number[] = [];
@@ -61,13 +66,14 @@ export async function openListener(
       users,
       subscriberTimeoutMs: SUBSCRIBER_TIMEOUT_MS,
       version: '0.0.0',
+      ...options,
     },
     {
       nodeApi: node,
       clock: systemClock,
       sentinels,
       idcOfAddress: idcOf,
-      guard: roomyGuard(),
+      guard,
       onBug: (error) => bugs.push(error),
       onSubscribersEnded: (subscribers) => ended.push(subscribers),
     },

@@ -17,12 +17,12 @@ describe('UserRegistry', () => {
   it('makes everybody log in where `default` has a password', () => {
     const users = new UserRegistry([{ name: 'default', password: 'x', groups: ['*'], idc: null }]);
     assert.equal(users.anonymous, null);
-    assert.equal(users.authenticate('default', 'y', tokens), null);
-    assert.equal(users.authenticate('default', 'x', tokens)?.name, 'default');
+    assert.equal(users.authenticate('default', 'y', tokens, 0), null);
+    assert.equal(users.authenticate('default', 'x', tokens, 0)?.name, 'default');
   });
 
   it('shows a user its own groups only', () => {
-    const user = new UserRegistry([shop]).authenticate('shop', 'secret', tokens);
+    const user = new UserRegistry([shop]).authenticate('shop', 'secret', tokens, 0);
     assert.ok(user !== null && sees(user, 'orders-a') && !sees(user, 'billing'));
     assert.equal(user.idc, 'idc-a');
   });
@@ -34,13 +34,13 @@ describe('UserRegistry', () => {
       ['other', 'secret'],
       ['shop', ''],
     ] as const) {
-      assert.equal(users.authenticate(name, password, tokens), null, `${name} ${password}`);
+      assert.equal(users.authenticate(name, password, tokens, 0), null, `${name} ${password}`);
     }
   });
 
   it('takes an operator token as the password of who changes something', () => {
-    assert.equal(new UserRegistry([shop]).authenticate('default', 'a token', tokens)?.operator, 't1');
-    assert.equal(new UserRegistry([shop]).authenticate('shop', 'a token', tokens)?.operator, 't1');
-    assert.equal(new UserRegistry([shop]).authenticate('shop', 'secret', tokens)?.operator, null);
+    assert.equal(new UserRegistry([shop]).authenticate('default', 'a token', tokens, 0)?.operator, 't1');
+    assert.equal(new UserRegistry([shop]).authenticate('shop', 'a token', tokens, 0)?.operator, 't1');
+    assert.equal(new UserRegistry([shop]).authenticate('shop', 'secret', tokens, 0)?.operator, null);
   });
 });

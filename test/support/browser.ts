@@ -15,13 +15,13 @@ const FLAGS = [
   '--disable-component-update',
   '--disable-sync',
   '--no-proxy-server',
-  '--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.*, EXCLUDE localhost',
 ];
 
 export const DESKTOP = { viewport: { width: 1_360, height: 900 } } as const;
 export const PHONE = { width: 390, height: 844 } as const;
 
-export function startBrowser(): Promise<Browser> {
+/** `hosts` is a pattern for the addresses of the nodes, if they are in networks of the test's own. */
+export function startBrowser(hosts = '127.*'): Promise<Browser> {
   const folders = (process.env['PATH'] ?? '').split(delimiter);
   const found = folders.flatMap((folder) =>
     ['chromium', 'chromium-browser'].map((name) => join(folder, name)),
@@ -31,7 +31,8 @@ export function startBrowser(): Promise<Browser> {
     executablePath !== undefined,
     'no chromium is on the PATH: install it, or name a browser in CHROMIUM',
   );
-  return chromium.launch({ executablePath, args: FLAGS, timeout: WAIT_LIMIT_MS });
+  const names = `--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE ${hosts}, EXCLUDE localhost`;
+  return chromium.launch({ executablePath, args: [...FLAGS, names], timeout: WAIT_LIMIT_MS });
 }
 
 export type Tab = {

@@ -1,7 +1,9 @@
 /** Certificates for tests, as `NAME.pem` and `NAME.key` in one directory. */
+
 import { execFileSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import type { PeerTls } from '../../src/platform/peers/connection.ts';
 
 /** Without `by` it makes an authority. A certificate names `name`, and no address. */
 export function issue(directory: string, name: string, by?: string): void {
@@ -24,3 +26,10 @@ export const tlsConfig = (directory: string, port: number, trusted = 'ca'): read
   `tls-key-file ${directory}/server.key`,
   `tls-ca-cert-file ${directory}/${trusted}.pem`,
 ];
+
+/** Mutual TLS at a peer port, with the certificate `name` of this folder. */
+export function peerTlsOf(directory: string, mode: PeerTls['mode'], name = 'node'): PeerTls {
+  const files = certificatesOf(directory, name);
+  const dialOptions = { ...files, checkServerIdentity: () => undefined };
+  return { mode, clientCertificates: 'require', certificates: () => files, dialOptions };
+}

@@ -8,7 +8,7 @@ import { ANSWER_TIMEOUT_MS, eventually } from './eventually.ts';
 import type { Machine } from './machine.ts';
 import { runPollux } from './pollux-process.ts';
 import { REDIS_SERVER, type RedisServer, startRedis } from './redis-server.ts';
-import { startTier, type Tier, type TierOptions } from './tier.ts';
+import { environmentOf, startTier, type Tier, type TierOptions, trustOf } from './tier.ts';
 
 export const TOPIC = 'orders';
 export const IDCS = ['idc-a', 'idc-b'] as const;
@@ -70,6 +70,8 @@ export type GroundOptions = {
   /** How long a server may be silent; patient without it, unless the tier has the product's own timing. */
   readonly detectionMs?: number;
   readonly tier?: TierOptions;
+  /** Starts the tier, instead of `startTier`. */
+  readonly startsTier?: () => Promise<Tier>;
   readonly redisConfig?: readonly string[];
   readonly redisProgram?: string;
   /** The address that is declared for a server; its own without it. */
@@ -83,7 +85,7 @@ export type GroundOptions = {
 
 export async function prepareGround(options: GroundOptions): Promise<Ground> {
   const progress = options.progress ?? (() => undefined);
-  const tier = await startTier(options.tier);
+  const tier = await (options.startsTier?.() ?? startTier(options.tier));
   options.onTier?.(tier);
   progress('three nodes: pollux-a at idc-a, pollux-b at idc-b, pollux-w at the witness');
   const servers: RedisServer[] = [];
@@ -92,7 +94,12 @@ export async function prepareGround(options: GroundOptions): Promise<Ground> {
     await Promise.all(servers.map((server) => server.stop()));
   };
   try {
-    const admin = new AdminClient({ nodes: tier.urls, token: tier.token, timeoutMs: ANSWER_TIMEOUT_MS });
+    const admin = new AdminClient({
+      ...trustOf(tier),
+      nodes: tier.urls,
+      token: tier.token,
+      timeoutMs: ANSWER_TIMEOUT_MS,
+    });
     const groups: GroundGroup[] = [];
     for (const { group, sites } of options.layout) {
       const members: GroundServer[] = [];
@@ -130,8 +137,7 @@ export async function prepareGround(options: GroundOptions): Promise<Ground> {
 
 /** Runs a command line of `pollux` as the tier's operator. It has to succeed; returns its standard output. */
 export async function operate({ tier }: Ground, line: string, ...paths: readonly string[]): Promise<string> {
-  const environment = { POLLUX_NODES: tier.urls.join(','), POLLUX_TOKEN: tier.token };
-  const { code, stdout, stderr } = await runPollux([...line.split(' '), ...paths], environment);
+  const { code, stdout, stderr } = await runPollux([...line.split(' '), ...paths], environmentOf(tier));
   if (code !== 0) throw new Error(`'pollux ${line}' ended with ${code}: ${stdout}${stderr}`);
   return stdout;
 }

@@ -1,6 +1,8 @@
 /** A client of RocketMQ's protocol as a script needs it: one connection, one call after the other, everything kept. */
+
 import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
+import { type ConnectionOptions, connect as connectTls } from 'node:tls';
 import type { RequestCode } from '../../src/rocketmq/wire/codes.ts';
 import { type ConnectionEnd, endText, RemotingConnection } from '../../src/rocketmq/wire/connection.ts';
 import {
@@ -48,9 +50,11 @@ export async function remotingClient(at: {
   readonly port: number;
   /** The address that the other side sees. */
   readonly from?: string;
+  readonly tls?: ConnectionOptions;
 }): Promise<RemotingClient> {
-  const socket = connect({ host: at.host ?? '127.0.0.1', port: at.port, localAddress: at.from });
-  await once(socket, 'connect');
+  const target = { host: at.host ?? '127.0.0.1', port: at.port, localAddress: at.from };
+  const socket = at.tls === undefined ? connect(target) : connectTls({ ...at.tls, ...target });
+  await once(socket, at.tls === undefined ? 'connect' : 'secureConnect');
   let onEnd: (end: ConnectionEnd) => void = () => undefined;
   const ended = new Promise<ConnectionEnd>((resolve) => {
     onEnd = resolve;

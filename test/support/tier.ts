@@ -3,15 +3,17 @@
  * for its configuration, data and log. Every process is started, stopped and killed by its own process id, and nothing
  * outlives the test.
  */
+
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { stringify } from 'yaml';
+import { type NodeAccess, requestPartsOf } from '../../src/sdk/node-http.ts';
 import { ANSWER_TIMEOUT_MS, eventually } from './eventually.ts';
 import { LOOPBACK, type Machine } from './machine.ts';
-import { polluxEntry, unbundledEntry } from './pollux-process.ts';
+import { polluxEntry, runPollux, unbundledEntry } from './pollux-process.ts';
 import { freePort } from './ports.ts';
 
 /**
@@ -19,6 +21,11 @@ import { freePort } from './ports.ts';
  * elected then. Most tests are not about that, so their nodes wait longer.
  */
 export const PATIENT_CONSENSUS = { electionTimeoutMs: 1_500 } as const;
+
+/** For a load that one process of a test sends in the place of many clients. */
+export const UNLIMITED_RATES = {
+  access: { rates: { perAddress: 10_000_000, perToken: 10_000_000 } },
+} as const;
 
 /** A node that stands still does not say who leads; the others are asked again by then. */
 const STATUS_WITHIN_MS = 2_000;
@@ -35,6 +42,8 @@ export type TierOptions = {
   readonly machineFor?: (site: string, name: string) => Promise<Machine>;
   /** Further options of the process that runs a node, such as a module to import first. */
   readonly processOptions?: (name: string) => readonly string[];
+  /** All ports enforce TLS, and reads need a token. */
+  readonly isSecured?: boolean;
 };
 
 export type TierNode = {
@@ -65,6 +74,8 @@ export type Tier = {
   readonly nodes: readonly [TierNode, TierNode, TierNode];
   readonly token: string;
   readonly urls: readonly string[];
+  /** The authority of the nodes' certificates; null for a tier without TLS. */
+  readonly caFile: string | null;
   leader(): Promise<TierNode>;
   /** One HTTP call to a node; the first that runs, unless another is named. */
   call(
@@ -77,7 +88,7 @@ export type Tier = {
   close(): Promise<void>;
 };
 
-const PLACES = [
+export const PLACES = [
   { name: 'pollux-a', site: 'idc-a' },
   { name: 'pollux-b', site: 'idc-b' },
   { name: 'pollux-w', site: 'witness' },
@@ -93,9 +104,40 @@ process.once('exit', () => {
 
 export const TEST_TOKEN = 'an-operator-token-for-tests-only';
 
-export async function startTier(options: TierOptions = {}): Promise<Tier> {
+/** A temporary folder that ends with the tier, or with this process. */
+export function tierDirectory(): string {
   const directory = mkdtempSync(join(tmpdir(), 'pollux-tier-'));
   directories.add(directory);
+  return directory;
+}
+
+/** The options with which the SDK trusts the tier's certificates. */
+export const trustOf = ({ caFile }: Pick<Tier, 'caFile'>): NodeAccess =>
+  caFile === null ? {} : { nodeTls: { ca: readFileSync(caFile) } };
+
+/** What the command line needs to manage the tier. */
+export const environmentOf = ({ urls, token, caFile }: Tier): Record<string, string> => ({
+  POLLUX_NODES: urls.join(','),
+  POLLUX_TOKEN: token,
+  POLLUX_CA_FILE: caFile ?? '',
+});
+
+/** Runs the steps of `pollux secure` on the nodes' files, and returns the authority's certificate. */
+async function secure(directory: string, nodes: readonly TierNode[]): Promise<string> {
+  const run = async (...line: readonly string[]): Promise<void> => {
+    const { code, stderr } = await runPollux(['secure', ...line]);
+    if (code !== 0) throw new Error(stderr);
+  };
+  await run('authority', '--out', directory);
+  for (const { configFile } of nodes)
+    for (const step of [['certificate', '--authority', directory], ['enforce-tls'], ['require-tokens']])
+      await run(...step, '--config', configFile);
+  return join(directory, 'ca.pem');
+}
+
+export async function startTier(options: TierOptions = {}): Promise<Tier> {
+  const directory = tierDirectory();
+  const scheme = options.isSecured ? 'https' : 'http';
   const members = [];
   for (const place of PLACES) {
     const machine = (await options.machineFor?.(place.site, place.name)) ?? LOOPBACK;
@@ -143,7 +185,7 @@ export async function startTier(options: TierOptions = {}): Promise<Tier> {
     const place = {
       name,
       site,
-      httpUrl: `http://${machine.address}:${http}`,
+      httpUrl: `${scheme}://${machine.address}:${http}`,
       peerPort: peer,
       sentinelPort: sentinel,
       rocketmqPort: rocketmq,
@@ -153,10 +195,18 @@ export async function startTier(options: TierOptions = {}): Promise<Tier> {
     };
     return tierNode(place, machine, options.processOptions?.(name) ?? [], options.environment ?? {});
   });
+  const caFile = options.isSecured ? await secure(directory, nodes) : null;
+  return foundTier(nodes, { directory, token: TEST_TOKEN, caFile });
+}
+
+type Founded = Pick<Tier, 'directory' | 'token' | 'caFile'>;
+
+/** Starts the nodes, and waits until they have founded their tier. */
+export async function foundTier(nodes: readonly TierNode[], founded: Founded): Promise<Tier> {
   const [first, second, third] = nodes;
   if (first === undefined || second === undefined || third === undefined) throw new Error('three nodes');
   await Promise.all(nodes.map((node) => node.start()));
-  const tier = tierOf(directory, [first, second, third]);
+  const tier = tierOf([first, second, third], founded);
   await tier.leader();
   for (const node of nodes) {
     await eventually(
@@ -172,7 +222,7 @@ export async function startTier(options: TierOptions = {}): Promise<Tier> {
   return tier;
 }
 
-function tierNode(
+export function tierNode(
   place: Pick<
     TierNode,
     | 'name'
@@ -248,17 +298,19 @@ function tail(path: string): string {
   }
 }
 
-function tierOf(directory: string, nodes: readonly [TierNode, TierNode, TierNode]): Tier {
+function tierOf(nodes: Tier['nodes'], founded: Founded): Tier {
+  const { directory, token, caFile } = founded;
+  const send = caFile === null ? fetch : requestPartsOf(trustOf(founded)).fetch;
   const anyRunning = (): TierNode => {
     const node = nodes.find((one) => one.isRunning());
     if (node === undefined) throw new Error('no node of the tier runs');
     return node;
   };
   const call: Tier['call'] = async (method, path, body, node, timeoutMs = ANSWER_TIMEOUT_MS) => {
-    const response = await fetch(`${(node ?? anyRunning()).httpUrl}${path}`, {
+    const response = await send(`${(node ?? anyRunning()).httpUrl}${path}`, {
       method,
       headers: {
-        authorization: `Bearer ${TEST_TOKEN}`,
+        authorization: `Bearer ${token}`,
         ...(body === undefined ? {} : { 'content-type': 'application/json' }),
       },
       ...(body === undefined ? {} : { body: JSON.stringify(body) }),
@@ -271,9 +323,8 @@ function tierOf(directory: string, nodes: readonly [TierNode, TierNode, TierNode
     };
   };
   return {
-    directory,
+    ...founded,
     nodes,
-    token: TEST_TOKEN,
     urls: nodes.map(({ httpUrl }) => httpUrl),
     call,
     leader: () =>

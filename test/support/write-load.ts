@@ -1,5 +1,7 @@
 /** Producers in both IDCs, and the ids of all messages whose acknowledgement met the group's policy. */
+
 import { randomUUID } from 'node:crypto';
+import type { NodeAccess } from '../../src/sdk/node-http.ts';
 import { Producer } from '../../src/sdk/producer.ts';
 import { IDCS, type Idc, TOPIC } from './ground.ts';
 
@@ -26,7 +28,11 @@ export type WriteLoad = {
 };
 
 /** `ProducerClass` may be that of another release. */
-export function startWriteLoad(nodes: readonly string[], ProducerClass = Producer): WriteLoad {
+export function startWriteLoad(
+  nodes: readonly string[],
+  ProducerClass = Producer,
+  access: NodeAccess = {},
+): WriteLoad {
   const idcs = IDCS.map(
     (idc): IdcTraffic => ({
       idc,
@@ -42,7 +48,13 @@ export function startWriteLoad(nodes: readonly string[], ProducerClass = Produce
   // Outcomes are counted; without a listener the faults under test would also fill standard error.
   const producers = idcs.map((traffic) => ({
     traffic,
-    producer: new ProducerClass({ nodes, idc: traffic.idc, application: 'shop', onEvent: () => undefined }),
+    producer: new ProducerClass({
+      ...access,
+      nodes,
+      idc: traffic.idc,
+      application: 'shop',
+      onEvent: () => undefined,
+    }),
   }));
   const lanes = producers.flatMap(({ traffic, producer }) =>
     Array.from({ length: LANES }, () => produce(producer, traffic, () => producing)),

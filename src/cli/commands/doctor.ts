@@ -6,7 +6,7 @@ import { counted } from '../../core/primitives/figure-text.ts';
 import { sizeText } from '../../core/primitives/size-text.ts';
 import { AdminClient } from '../../sdk/admin-client.ts';
 import { askForStatus } from '../ask-for-status.ts';
-import { done, EXIT, failureOutcome, type Outcome } from '../outcome.ts';
+import { done, EXIT, failureOutcome, failureText, type Outcome } from '../outcome.ts';
 import type { Complete, Invocation } from '../register.ts';
 import { lineList, type Paint } from '../terminal.ts';
 
@@ -31,6 +31,7 @@ const ALERTS_OF: Readonly<Record<string, readonly string[]>> = {
   configuration: ['steeringSecretDiffers', 'configurationDiffers'],
   clocks: ['nodeClockDiffers', 'clockDiffers'],
   disks: ['nodeDiskSlow'],
+  certificates: ['certificateExpires'],
   'broker settings': [
     'settingsDiffer',
     'bootsUnfenced',
@@ -113,6 +114,16 @@ function reachFindings({ node, unreached, examples }: NodeChecks): Finding[] {
   ];
 }
 
+/** One finding for each gap, with the nodes that have it. */
+function gapFindings(nodes: readonly NodeChecks[]): Finding[] {
+  const byMessage = new Map<string, string[]>();
+  for (const { node, securityGaps } of nodes)
+    for (const { message } of securityGaps) byMessage.set(message, [...(byMessage.get(message) ?? []), node]);
+  return [...byMessage].map(([message, names]) =>
+    advice(names.length === nodes.length ? message : `${names.join(', ')}: ${message}`),
+  );
+}
+
 /** Asks each node at the address that the tier gives to clients. */
 async function askNodes(
   { connection }: Invocation,
@@ -129,9 +140,9 @@ async function askNodes(
     missing: asked.flatMap(({ node: { name, httpUrl }, answer }) => {
       if (answer.ok) return [];
       const why =
-        answer.failure.kind === 'refused'
+        answer.failure.kind === 'refused' && answer.failure.refusal.code === 'unknownPath'
           ? 'runs an older release'
-          : `does not answer this machine at ${httpUrl}`;
+          : `does not answer this machine at ${httpUrl} (${failureText(answer.failure)})`;
       return problem(`${name} ${why}, so it was not checked.`);
     }),
   };
@@ -161,6 +172,8 @@ function checksOf(
     passed,
     findings: [...alertFindings(status, name), ...findings],
   });
+  // The status has the alerts of the node that gave it.
+  const others = nodes.filter(({ node }) => node !== status.node.node);
   const noBackups = nodes.some(({ machine }) => machine?.writesBackups)
     ? []
     : [advice("No node writes backups. Set 'backups' in the configuration.")];
@@ -173,6 +186,12 @@ function checksOf(
     check('brokers', `each of ${asked} reaches all ${nodes[0]?.brokers ?? 0}`, nodes.flatMap(reachFindings)),
     check('broker settings', 'none was found that breaks a promise'),
     check('loss of an IDC', 'every group recovers by itself, without loss', ofIdcs),
+    check(
+      'certificates',
+      'none expires soon',
+      others.flatMap((one) => one.expiringCertificates.map(problem)),
+    ),
+    check('security', 'all ports enforce TLS, and all callers have to log in', gapFindings(nodes)),
     check('backups', 'scheduled', noBackups),
     check('alerts', 'no others'),
   ];

@@ -1,5 +1,5 @@
-/** `pollux init`: writes a folder for each host of a new tier, with its configuration, secrets and systemd unit. */
-import { randomBytes } from 'node:crypto';
+/** `pollux init`: writes a folder for each host of a new tier, with its configuration, secrets, certificate and systemd unit. */
+import { hash, randomBytes } from 'node:crypto';
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { InvalidArgumentError } from 'commander';
@@ -8,10 +8,13 @@ import { messageOf } from '../../core/primitives/error-message.ts';
 import { NAME_PATTERN } from '../../core/primitives/identifiers.ts';
 import { LIMITS } from '../../core/primitives/limits.ts';
 import { usage } from '../connection.ts';
-import { foundingFile, type NodeEntry } from '../node-file.ts';
+import { foundingFile, type NodeEntry, openNodeFile } from '../node-file.ts';
 import { readCount } from '../option-values.ts';
 import { done } from '../outcome.ts';
 import type { Complete } from '../register.ts';
+import { createAuthority } from '../security/authority.ts';
+import { AUTHORITY_FILES, DEFAULT_TIER_FOLDER } from '../security/files.ts';
+import { certifyNode } from '../security/node-certificate.ts';
 import { lineList, type Paint, section, table } from '../terminal.ts';
 import { readHost } from './member.ts';
 
@@ -24,7 +27,12 @@ const PLACES = [
 ] as const;
 const PORTS = { http: 7_400, peer: 7_401, sentinel: 26_379, rocketmq: 9_876 } as const;
 
-type Options = { readonly out: string; readonly sentinelPort: number; readonly rocketmq?: true };
+type Options = {
+  readonly out: string;
+  readonly sentinelPort: number;
+  readonly rocketmq?: true;
+  readonly plainClients?: true;
+};
 
 function entryOf(
   place: (typeof PLACES)[number],
@@ -38,7 +46,7 @@ function entryOf(
   try {
     const host = readHost(text.slice(at + 1));
     return {
-      ...{ ...place, site, peer: `${host}:${PORTS.peer}`, httpUrl: `http://${host}:${PORTS.http}` },
+      ...{ ...place, site, peer: `${host}:${PORTS.peer}`, httpUrl: `https://${host}:${PORTS.http}` },
       sentinel: `${host}:${sentinelPort}`,
       rocketmq: rocketmq ? `${host}:${PORTS.rocketmq}` : null,
     };
@@ -66,11 +74,12 @@ function entriesOf(hosts: readonly string[], options: Options): NodeEntry[] {
 const newSecret = (): string => `${randomBytes(LIMITS.madeTokenBytes).toString('base64url')}\n`;
 
 /** The folder must be new, because its secrets may be the only copy of those of a running tier. */
-function writeFolders(out: string, nodes: readonly NodeEntry[]): void {
+async function writeFolders({ out, plainClients }: Options, nodes: readonly NodeEntry[]): Promise<void> {
+  const token = newSecret();
+  const terms = { tokenSha256: hash('sha256', token.trim()), plainClients: plainClients === true };
   const shared = {
     'peer-secret': newSecret(),
     'steering-secret': newSecret(),
-    'operator-token': newSecret(),
     'pollux.service': readFileSync(UNIT, 'utf8'),
   };
   try {
@@ -81,11 +90,14 @@ function writeFolders(out: string, nodes: readonly NodeEntry[]): void {
     throw usage(exists ? `--out: ${out} exists already; name a new folder` : `--out: ${messageOf(error)}`);
   }
   try {
-    writeFileSync(join(out, 'operator-token'), shared['operator-token'], { mode: 0o600 });
+    // The token and the authority's key stay out of the nodes' folders.
+    writeFileSync(join(out, 'operator-token'), token, { mode: 0o600 });
+    const authority = await createAuthority(out);
     for (const node of nodes) {
       mkdirSync(join(out, node.name), { mode: 0o700 });
-      for (const [file, text] of Object.entries({ ...shared, 'site.yaml': foundingFile(node, nodes) }))
+      for (const [file, text] of Object.entries({ ...shared, 'site.yaml': foundingFile(node, nodes, terms) }))
         writeFileSync(join(out, node.name, file), text, { mode: file.includes('.') ? 0o644 : 0o600 });
+      await certifyNode(openNodeFile(join(out, node.name, 'site.yaml')), authority, { keepsNames: false });
     }
   } catch (error) {
     rmSync(out, { recursive: true, force: true });
@@ -104,13 +116,14 @@ function nextText(paint: Paint, out: string, nodes: readonly NodeEntry[]): strin
   const here = [
     `export POLLUX_NODES=${shellWord(nodes.map(({ httpUrl }) => httpUrl).join(','))}`,
     `export POLLUX_TOKEN_FILE=${shellWord(resolve(out, 'operator-token'))}`,
+    `export POLLUX_CA_FILE=${shellWord(resolve(out, AUTHORITY_FILES.certificate))}`,
     'pollux doctor',
   ];
   return [
     `${table(paint, ['FOLDER', 'SITE', 'HOST'], rows)}\n`,
     section(paint, 'ON EACH HOST, WITH ITS FOLDER COPIED TO /etc/pollux', lineList(onHost)),
     section(paint, 'THEN HERE', lineList(here)),
-    `\nKeep ${out} in a safe place: a backup can be restored only with its steering-secret.`,
+    `\nKeep ${out} in a safe place: certificates are renewed with its ${AUTHORITY_FILES.key}, and a backup needs its steering-secret.`,
   ].join('');
 }
 
@@ -120,17 +133,21 @@ export const init: Complete = (command, register) =>
       .argument('<first-idc>', "the host of the first IDC's node: [SITE=]HOST (default site: idc-a)")
       .argument('<second-idc>', 'the same for the second IDC (idc-b)')
       .argument('<witness>', 'the same for the third site (witness)')
-      .option('--out <folder>', 'the new folder to write into', 'pollux-tier')
+      .option('--out <folder>', 'the new folder to write into', DEFAULT_TIER_FOLDER)
       .option(
         '--sentinel-port <port>',
         'the port for Sentinel clients, if a Sentinel holds the usual one',
         readCount(1),
         PORTS.sentinel,
       )
-      .option('--rocketmq', `also listen for RocketMQ brokers and clients, on port ${PORTS.rocketmq}`),
+      .option('--rocketmq', `also listen for RocketMQ brokers and clients, on port ${PORTS.rocketmq}`)
+      .option(
+        '--plain-clients',
+        'let existing Sentinel and RocketMQ clients connect as they do now, without TLS or a login',
+      ),
     async ({ paint }, { positionals, options }) => {
       const nodes = entriesOf(positionals, options);
-      writeFolders(options.out, nodes);
+      await writeFolders(options, nodes);
       return done({ folder: resolve(options.out), nodes }, nextText(paint, options.out, nodes));
     },
   );

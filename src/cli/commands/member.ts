@@ -1,15 +1,21 @@
 /** `pollux member`: lists the pollux nodes, and adds, removes, replaces or readdresses one. */
-import { accessSync, constants, readFileSync, writeFileSync } from 'node:fs';
+import { resolve } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { Command, InvalidArgumentError, Option } from 'commander';
 import type { MemberAnswer, MemberChangeAnswer } from '../../contract/members.ts';
 import { splitAddress } from '../../core/primitives/address.ts';
 import { must } from '../../core/primitives/assert.ts';
+import { commandLine } from '../../core/primitives/command-line.ts';
 import { messageOf } from '../../core/primitives/error-message.ts';
-import { decodeText } from '../../core/primitives/saved-text.ts';
 import type { AdminAnswer } from '../../sdk/admin-client.ts';
 import { usage } from '../connection.ts';
-import { flawOfNodeFile, joiningFile, joiningSettings } from '../node-file.ts';
+import {
+  changeForJoining,
+  type EditedFile,
+  joiningSettings,
+  openNodeFile,
+  saveNodeFile,
+} from '../node-file.ts';
 import { readNodeUrl, readSeconds } from '../option-values.ts';
 import { done, failed, failureOutcome, type Outcome } from '../outcome.ts';
 import { type Invocation, type Register, subcommands } from '../register.ts';
@@ -77,34 +83,42 @@ async function addressesOf(
   return { ...listed, value: { ...ofHost, ...Object.fromEntries(given) } };
 }
 
-/** The file that `--config` names, with its text. It is read before the change, so that a wrong path changes nothing. */
-type NodeFile = { readonly path: string; readonly text: string };
-
-function readNodeFile({ config: path }: AddressOptions): NodeFile | null {
-  if (path === undefined) return null;
+/** The file that `--config` names. It is read before the change, so that a wrong path changes nothing. */
+function readNodeFile({ config: path }: AddressOptions): EditedFile | null {
   try {
-    accessSync(path, constants.W_OK);
-    const text = decodeText(readFileSync(path));
-    const flaw = flawOfNodeFile(text);
-    if (flaw !== null) throw new Error(`${path} is no configuration file of a node: ${flaw}`);
-    return { path, text };
+    return path === undefined ? null : openNodeFile(path);
   } catch (error) {
     throw usage(`--config: ${messageOf(error)}`);
   }
 }
 
+/** Issues the new machine's certificate if the file lies in the folder of `pollux init`, and else says that it needs one. */
+async function certify(file: EditedFile): Promise<string[]> {
+  if (!file.document.has('tls')) return [];
+  const { readAuthority } = await import('../security/authority.ts');
+  const { certifyNode } = await import('../security/node-certificate.ts');
+  try {
+    const authority = readAuthority(resolve(file.path, '../..'));
+    const { certificateFile, hosts } = await certifyNode(file, authority, { keepsNames: false });
+    return [`${certificateFile} is a new certificate for ${hosts.join(', ')}.`];
+  } catch {
+    const command = commandLine('secure certificate', [], { config: file.path, authority: 'FOLDER' });
+    return [`The node needs a certificate for its addresses, from your own authority or from '${command}'.`];
+  }
+}
+
 /** Rewrites the file for the new machine, or else says how to. */
-function prepareMachine(
+async function prepareMachine(
   name: string,
   { index, members }: MemberChangeAnswer,
-  file: NodeFile | null,
-): string[] {
+  file: EditedFile | null,
+): Promise<string[]> {
   const self = members.find((one) => one.name === name);
   if (index === null || self === undefined) return [];
   const votes = `${name} votes once it has caught up; 'pollux member list' shows that. Stop no other node until then.`;
   const byHand = [
     `Start ${name} with an empty data directory, and with the configuration and secrets of another node.`,
-    'Adapt `listen`, and replace these settings:',
+    'Adapt `listen` and any certificate, and replace these settings:',
     '',
     ...joiningSettings(name, members)
       .trimEnd()
@@ -115,8 +129,10 @@ function prepareMachine(
   ];
   if (file === null) return byHand;
   try {
-    writeFileSync(file.path, joiningFile(file.text, self, members));
+    changeForJoining(file, self, members);
+    saveNodeFile(file);
     return [
+      ...(await certify(file)),
       `${file.path} is now the configuration of ${name}. Install it with its secrets, and start the node with an empty data directory.`,
       votes,
     ];
@@ -156,11 +172,11 @@ async function joinOutcome(
   invocation: Invocation,
   name: string,
   answer: AdminAnswer<MemberChangeAnswer>,
-  { wait: waitSeconds, file }: { readonly wait?: number | undefined; readonly file: NodeFile | null },
+  { wait: waitSeconds, file }: { readonly wait?: number | undefined; readonly file: EditedFile | null },
 ): Promise<Outcome> {
   if (!answer.ok) return failureOutcome(answer.failure);
   const { paint, progress, interruption } = invocation;
-  const outcome = changeOutcome(paint, answer.value, prepareMachine(name, answer.value, file));
+  const outcome = changeOutcome(paint, answer.value, await prepareMachine(name, answer.value, file));
   if (waitSeconds === undefined || answer.value.index === null) return outcome;
   for (const line of outcome.text.split('\n')) progress.note(line);
   interruption.say(`${name} is a learner, and votes once it has started and caught up`);

@@ -207,6 +207,11 @@ function statusText(paint: Paint, status: StatusAnswer, node: string): string {
     serverSection(paint, status),
     section(paint, 'AUTOMATIC ACTION', stops.length === 0 ? '' : stopTable(paint, stops)),
     moreLine(status.stops.length - stops.length, 'pollux status --json'),
+    section(
+      paint,
+      `SECURITY GAPS OF ${self.node}`,
+      lineList((status.securityGaps ?? []).map(({ message }) => message)),
+    ),
     alertSection(paint, alerts),
     moreLine(status.alerts.length - alerts.length + (status.leftOut?.alerts ?? 0), 'pollux alerts'),
   ].join('');

@@ -1,5 +1,5 @@
 /**
- * `pollux tier token`: operator tokens. A new token is written to a file before it is sent to the nodes, and is never
+ * `pollux tier token`. A new token is written to a file before it is sent to the nodes, and is never
  * printed. So a token that the nodes have accepted survives a lost answer or a closed terminal.
  */
 
@@ -7,14 +7,24 @@ import { randomBytes } from 'node:crypto';
 import { closeSync, fsyncSync, openSync, rmSync, writeFileSync } from 'node:fs';
 import { Command, Option } from 'commander';
 import type { Committed } from '../../contract/scalars.ts';
+import {
+  ADMIN_GRANT,
+  type Grant,
+  grantText,
+  ROLE_MEANINGS,
+  ROLES,
+  type Role,
+  WHOLE_SCOPE,
+} from '../../core/access/roles.ts';
 import { must } from '../../core/primitives/assert.ts';
 import { commandLine, optionsText } from '../../core/primitives/command-line.ts';
 import { LIMITS } from '../../core/primitives/limits.ts';
 import type { AdminAnswer } from '../../sdk/admin-client.ts';
 import { tokenInFile, usage } from '../connection.ts';
+import { collect, readDuration } from '../option-values.ts';
 import { done, EXIT, failureOutcome, type Outcome } from '../outcome.ts';
 import { type Register, subcommands } from '../register.ts';
-import { table } from '../terminal.ts';
+import { type Paint, table } from '../terminal.ts';
 import { timeText } from '../words.ts';
 
 type TokenSource = { readonly out?: string; readonly from?: string };
@@ -80,39 +90,76 @@ async function sendToken(
   return outcome;
 }
 
+type Lifetime = { readonly validFor?: number };
+
+const withLifetime = (command: Command): Command =>
+  command.option('--valid-for <duration>', 'the token expires after this time, such as 90d', readDuration);
+
+/** Nodes of earlier releases refuse the fields that they do not know, so only those that were asked for are sent. */
+const lifetimeOf = ({ validFor }: Lifetime) => (validFor === undefined ? {} : { validForMs: validFor });
+
+const ROLE_HELP = ['', 'Roles:', ...ROLES.map((role) => `  ${role.padEnd(10)}${ROLE_MEANINGS[role]}`)].join(
+  '\n',
+);
+
 const tokenAdd = (register: Register): Command =>
-  register<TokenSource>(
-    withTokenSource(new Command('add'))
+  register<TokenSource & Lifetime & { readonly role?: Role; readonly scope?: readonly string[] }>(
+    withLifetime(withTokenSource(new Command('add')))
       .description('add a token for a person or a program')
-      .argument('<name>', "the token's name, which the history shows as the author of changes"),
-    ({ client, progress }, { positionals, options }) => {
+      .argument('<name>', "the token's name, which the history shows as the author of changes")
+      .addOption(new Option('--role <role>', 'what the token may do (default: admin)').choices(ROLES))
+      .option(
+        '--scope <name>',
+        "an application of a client or owner, or a broker's group: [CLUSTER/]NAME, or '*' for all; repeatable",
+        collect((text) => text),
+      )
+      .addHelpText('after', ROLE_HELP),
+    ({ client, cluster, progress }, { positionals, options }) => {
       const name = must(positionals[0], 'commander requires the name');
+      const { role = 'admin' } = options;
+      const scope = (options.scope ?? [])
+        .flatMap((text) => text.split(','))
+        .map((one) => (one === WHOLE_SCOPE || one.includes('/') ? one : `${cluster}/${one}`));
+      const grant = {
+        ...(role === 'admin' && scope.length === 0 ? {} : { role, scope }),
+        ...lifetimeOf(options),
+      };
       return sendToken(
         options,
-        (token) => progress.during(`adding ${name}`, client.call('tokenAdd', { body: { name, token } })),
-        `${name} is added`,
+        (token) =>
+          progress.during(`adding ${name}`, client.call('tokenAdd', { body: { name, token, ...grant } })),
+        `${name} is added as ${grantText({ role, scope })}`,
       );
     },
   );
 
+function expiryText(paint: Paint, { expiresWallMs }: Grant): string {
+  if (expiresWallMs === null) return 'never';
+  return expiresWallMs > Date.now()
+    ? timeText(expiresWallMs)
+    : paint.bad(`${timeText(expiresWallMs)}, expired`);
+}
+
 const tokenList = (register: Register): Command =>
   register(
-    new Command('list').description('list the names of all tokens, oldest first'),
+    new Command('list').description('list the names and roles of all tokens, oldest first'),
     async ({ client, paint, progress }) => {
       const answer = await progress.during('asking for the tokens', client.call('tokenList', {}));
       if (!answer.ok) return failureOutcome(answer.failure);
-      const rows = answer.value.tokens.map(({ name, createdWallMs, own }) => [
+      const rows = answer.value.tokens.map(({ name, createdWallMs, own, grant = ADMIN_GRANT }) => [
         name,
+        grantText(grant),
         timeText(createdWallMs),
+        expiryText(paint, grant),
         own ? paint.good('yes') : 'no',
       ]);
-      return done(answer.value, table(paint, ['NAME', 'SINCE', 'YOURS'], rows));
+      return done(answer.value, table(paint, ['NAME', 'ROLE', 'SINCE', 'EXPIRES', 'YOURS'], rows));
     },
   );
 
 const tokenRotate = (register: Register): Command =>
-  register<TokenSource>(
-    withTokenSource(new Command('rotate'))
+  register<TokenSource & Lifetime>(
+    withLifetime(withTokenSource(new Command('rotate')))
       .description('replace a token, which may be your own; the old one stops working at once')
       .argument('<name>'),
     ({ client, progress }, { positionals, options }) => {
@@ -122,7 +169,7 @@ const tokenRotate = (register: Register): Command =>
         (token) =>
           progress.during(
             `rotating ${name}`,
-            client.call('tokenRotate', { parameters: { name }, body: { token } }),
+            client.call('tokenRotate', { parameters: { name }, body: { token, ...lifetimeOf(options) } }),
           ),
         `${name} is rotated, and its former token has ended`,
       );

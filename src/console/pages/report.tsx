@@ -6,10 +6,12 @@ import { commandLine } from '../../core/primitives/command-line.ts';
 import { counted } from '../../core/primitives/figure-text.ts';
 import { PAUSE_CAUSES } from '../../reports/content.ts';
 import { PAGE_LIMITS } from '../limits.ts';
+import { openDialog } from '../navigation.ts';
 import {
   Bar,
   Card,
   Command,
+  Dialog,
   Empty,
   Figures,
   GroupLink,
@@ -21,9 +23,9 @@ import {
 } from '../parts/basics.tsx';
 import { stepTitle } from '../parts/drill-actions.tsx';
 import { storyLink } from '../places.ts';
-import { urlOf } from '../tier/client.ts';
+import { authorizationOf, urlOf } from '../tier/client.ts';
 import { useAnswer } from '../tier/hooks.ts';
-import { origin } from '../tier/store.ts';
+import { origin, token } from '../tier/store.ts';
 import { capitalized, spaced, spanText, UNKNOWN } from '../words.ts';
 import { Board, lostText, Progress } from './drills.tsx';
 
@@ -110,6 +112,20 @@ function Gaps({ report: { groups: all, idcs, leftOff } }: OfReport) {
   );
 }
 
+/** A link cannot carry the token, so the page fetches the file itself. */
+async function download(event: Event, href: string, fileName: string): Promise<void> {
+  if (token.peek() === null) return;
+  event.preventDefault();
+  const response = await fetch(href, { headers: authorizationOf() }).catch(() => null);
+  if (response?.ok !== true) {
+    openDialog(<Dialog title="No report">The node did not send the report. Try again.</Dialog>);
+    return;
+  }
+  const url = URL.createObjectURL(await response.blob());
+  Object.assign(document.createElement('a'), { href: url, download: fileName }).click();
+  URL.revokeObjectURL(url);
+}
+
 function Exports({ id }: { readonly id: string }) {
   const parameters = { id };
   const files = [
@@ -120,7 +136,15 @@ function Exports({ id }: { readonly id: string }) {
   // Browsers ignore `download` on a link to another origin, such as another node, and navigate instead. Open a new tab,
   // so that this page and the operator token in its memory survive.
   return files.map(([name, ending, href]) => (
-    <a key={name} class="button" href={href} download={`${id}.${ending}`} target="_blank" rel="noreferrer">
+    <a
+      key={name}
+      class="button"
+      href={href}
+      download={`${id}.${ending}`}
+      target="_blank"
+      rel="noreferrer"
+      onClick={(event) => download(event, href, `${id}.${ending}`)}
+    >
       ↓ {name}
     </a>
   ));

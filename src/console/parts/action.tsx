@@ -1,18 +1,13 @@
 /** The dialog of every operator action. It shows the plan, then the equivalent command, and then asks for the token. */
+
 import { useSignal } from '@preact/signals';
 import type { ComponentChildren, VNode } from 'preact';
+import { grantText, permits, rolesText } from '../../core/access/roles.ts';
 import { closeDialog, openDialog } from '../navigation.ts';
 import type { Failure, Outcome } from '../tier/client.ts';
-import { isStale, origin, token } from '../tier/store.ts';
+import { caller, isStale, origin, token } from '../tier/store.ts';
 import { Callout, Command, Dialog } from './basics.tsx';
-
-/** Characters that are valid in an HTTP header. Others make `fetch` throw, which would look like a dead node. */
-const TOKEN_PATTERN = /^[\x21-\x7e]+$/;
-
-const WRONG_TOKEN: Failure = {
-  code: 'unauthorized',
-  message: 'This tier does not know that token, or it was revoked. Nothing was changed.',
-};
+import { signIn, TokenField, WRONG_TOKEN } from './sign-in.tsx';
 
 export const ActionButton = (props: {
   readonly opens: () => VNode;
@@ -33,12 +28,22 @@ function Refusal({ failure }: { readonly failure: Failure }) {
   );
 }
 
+/** Why the user's role does not allow an action; null if it does, or if the user has not signed in yet. */
+function denial(application: string | undefined): string | null {
+  const permission = application === undefined ? 'operate' : 'own';
+  if (caller.value === null || permits(caller.value, permission, application ?? '')) return null;
+  const scope = application === undefined ? '' : `, with ${application} in its scope`;
+  return `As ${grantText(caller.value)} you may look, but not do this. It needs the role ${rolesText(permission)}${scope}.`;
+}
+
 export function Action<Value>(props: {
+  /** The `cluster/name` of the application whose owner may do this too. */
+  readonly application?: string;
   readonly title: string;
   readonly confirm: string;
   readonly command: string;
   /** Sends the action's request, once per click. Null while there is no plan, or the plan cannot be carried out. */
-  readonly run: ((origin: string, token: string) => Promise<Outcome<Value>>) | null;
+  readonly run: ((origin: string, token: string | null) => Promise<Outcome<Value>>) | null;
   /** Returns the link to open once the action has succeeded, such as the page that shows its progress. */
   readonly next?: (value: Value) => string;
   readonly children: ComponentChildren;
@@ -46,19 +51,19 @@ export function Action<Value>(props: {
   const typed = useSignal('');
   const failure = useSignal<Failure | null>(null);
   const isSending = useSignal(false);
-  const { run } = props;
+  const denied = denial(props.application);
+  const run = denied === null ? props.run : null;
   const submit = async (event: Event): Promise<void> => {
     event.preventDefault();
     if (run === null || isSending.value) return;
-    const presented = token.value ?? typed.value.trim();
     isSending.value = true;
-    const outcome = TOKEN_PATTERN.test(presented)
-      ? await run(origin.value, presented)
-      : ({ ok: false, failure: WRONG_TOKEN } as const);
+    const refused = caller.value === null ? await signIn(typed.value.trim()) : null;
+    const outcome =
+      refused === null ? await run(origin.value, token.value) : ({ ok: false, failure: refused } as const);
     isSending.value = false;
-    const isWrong = !outcome.ok && outcome.failure.code === 'unauthorized';
-    if (outcome.ok || isWrong) token.value = isWrong ? null : presented;
     if (!outcome.ok) {
+      const isWrong = outcome.failure.code === 'unauthorized';
+      if (isWrong) void signIn(null);
       failure.value = isWrong ? WRONG_TOKEN : outcome.failure;
       return;
     }
@@ -73,21 +78,21 @@ export function Action<Value>(props: {
       {isStale.value && (
         <Callout tone="warning" title="The page is not current, so this plan may not be either." />
       )}
-      <div role="alert">{failure.value !== null && <Refusal failure={failure.value} />}</div>
+      <div role="alert">
+        {denied === null ? (
+          failure.value !== null && <Refusal failure={failure.value} />
+        ) : (
+          <Callout tone="warning" title={denied} />
+        )}
+      </div>
       <form class="confirm" onSubmit={submit}>
-        {run !== null && token.value === null && (
-          <label class="field wide">
-            <span>Operator token, kept in the memory of this tab only</span>
-            <input
-              type="password"
-              required
-              autocomplete="off"
-              value={typed.value}
-              onInput={(event) => {
-                typed.value = event.currentTarget.value;
-              }}
-            />
-          </label>
+        {run !== null && caller.value === null && (
+          <TokenField
+            value={typed.value}
+            onInput={(value) => {
+              typed.value = value;
+            }}
+          />
         )}
         <button type="button" onClick={closeDialog}>
           Cancel

@@ -50,6 +50,7 @@ export function AddSilence({
   const options = { alert: scope.alert, topic: scope.topic, 'consumer-group': scope.consumerGroup };
   return (
     <Action
+      application={`${cluster}/${name}`}
       title={`Silence alerts of ${name}`}
       confirm="Silence"
       command={commandLine('silence add', [name], {
@@ -83,6 +84,7 @@ export function AddSilence({
 
 const EndSilence = ({ silence }: { readonly silence: SilenceAnswer }) => (
   <Action
+    application={`${silence.cluster}/${silence.application}`}
     title={`End a silence of ${silence.application}`}
     confirm="End the silence"
     command={commandLine('silence remove', [silence.id])}

@@ -15,12 +15,14 @@ import type { ErrorAnswer } from '../../contract/errors.ts';
 import { readPages } from '../../core/primitives/pages.ts';
 import { visibleLines } from '../../core/primitives/visible-text.ts';
 import { PAGE_LIMITS } from '../limits.ts';
+import { token as signedIn } from './store.ts';
 
 type Line<Name extends EndpointName> =
   `${(typeof ENDPOINTS)[Name]['method']} ${(typeof ENDPOINTS)[Name]['path']}`;
 
 const LINES = {
   status: 'GET /v1/status',
+  caller: 'GET /v1/caller',
   pulse: 'GET /v1/pulse',
   pulseGroups: 'GET /v1/pulse/groups',
   groupGet: 'GET /v1/groups/:group',
@@ -104,22 +106,29 @@ export function urlOf<Name extends CallName>(origin: string, name: Name, call: C
   return `${origin}${path}${query === '' ? '' : `?${query}`}`;
 }
 
+/** The header with the user's token. */
+export const authorizationOf = (token = signedIn.peek()): Record<string, string> =>
+  token === null ? {} : { authorization: `Bearer ${token}` };
+
+/** An action passes its `token`. Every other request has the token that the user has signed in with, if any. */
 export async function request<Name extends CallName>(
   origin: string,
   name: Name,
   call: Call<Name> = {},
-  token: string | null = null,
+  token?: string | null,
 ): Promise<Outcome<AnswerOf<Name>>> {
   try {
     const response = await fetch(urlOf(origin, name, call), {
       method: LINES[name].slice(0, LINES[name].indexOf(' ')),
       headers: {
         ...(call.body === undefined ? {} : { 'content-type': 'application/json' }),
-        ...(token === null ? {} : { authorization: `Bearer ${token}` }),
+        ...authorizationOf(token),
       },
       body: call.body === undefined ? null : JSON.stringify(call.body),
       cache: 'no-store',
-      signal: AbortSignal.timeout(token === null ? PAGE_LIMITS.readTimeoutMs : PAGE_LIMITS.actionTimeoutMs),
+      signal: AbortSignal.timeout(
+        token === undefined ? PAGE_LIMITS.readTimeoutMs : PAGE_LIMITS.actionTimeoutMs,
+      ),
     });
     const text = await response.text();
     if (response.ok) return { ok: true, value: parseAnswer(text) };

@@ -2,7 +2,9 @@
  * The console's state, as signals. The event stream writes them, and every view reads them. A frame is the status
  * update that a node sends each second.
  */
+
 import { computed, signal } from '@preact/signals';
+import type { AnswerOf } from '../../contract/endpoints.ts';
 import type { PulseFrame } from '../../contract/pulse.ts';
 import { groupKeyOf } from '../groups.ts';
 import { PAGE_LIMITS } from '../limits.ts';
@@ -26,8 +28,14 @@ export const isStale = computed(() => silentMs.value !== null || frame.value?.st
 /** The current time by the node's clock, because all displayed timestamps come from that clock. */
 export const nowWallMs = computed(() => (frame.value?.wallMs ?? Date.now()) + (silentMs.value ?? 0));
 
-/** The operator's token. It is kept only in memory, so it is forgotten when the tab closes. */
+/** The user's token. It is kept only in memory, so it is forgotten when the tab closes. */
 export const token = signal<string | null>(null);
+
+/** The name and role of that token, or of the token that a login proxy adds. Null while there is neither. */
+export const caller = signal<AnswerOf<'caller'>['token']>(null);
+
+/** Why the node shows nothing without another token; null while it shows its figures. */
+export const lockedOut = signal<string | null>(null);
 
 /** The records of failovers and other moves of masters, newest first. */
 export const stories = signal<readonly Story[]>([]);

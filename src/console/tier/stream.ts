@@ -2,13 +2,16 @@
  * The tab's single event stream. It reconnects to the next node when its node falls silent or is stale.
  * A browser allows six connections to a host, so a background tab closes its stream and only polls.
  */
+
 import { batch } from '@preact/signals';
+import type { ErrorAnswer } from '../../contract/errors.ts';
 import type { PulseEvent, PulseFrame } from '../../contract/pulse.ts';
 import { unreachable } from '../../core/primitives/assert.ts';
 import { PAGE_LIMITS } from '../limits.ts';
 import { isNews, storyOfElection, storyOfRecord } from '../story.ts';
 import { trafficOf, withFrame } from '../traffic.ts';
 import { parseAnswer, request, urlOf } from './client.ts';
+import { readEvents } from './events.ts';
 import {
   closeOldStory,
   departure,
@@ -16,21 +19,15 @@ import {
   frame,
   isCritical,
   keepStories,
+  lockedOut,
   nowWallMs,
   origin,
   receiveStory,
   silentMs,
   stories,
+  token,
   traffic,
 } from './store.ts';
-
-const EVENTS: readonly PulseEvent['type'][] = [
-  'start',
-  'frame',
-  'record',
-  'brokerSetRecord',
-  'recordsLeftOut',
-];
 
 /**
  * Fetches the newest history records. If the page missed a failover while it was hidden or was switching nodes, that
@@ -57,7 +54,7 @@ export async function readHistory(limit: number = PAGE_LIMITS.recordsAtStart): P
 }
 
 class Stream {
-  #source: EventSource | null = null;
+  #source: AbortController | null = null;
   #timer: ReturnType<typeof setTimeout> | undefined;
   #groups = '';
   #tierId: string | null = null;
@@ -69,7 +66,8 @@ class Stream {
 
   start(): void {
     document.addEventListener('visibilitychange', () => this.#open());
-    this.#open();
+    // This also opens the first stream, because a subscriber is called at once.
+    token.subscribe(() => this.#open());
   }
 
   /** Subscribes to these groups, given as `cluster/name`, so that every status update includes them. */
@@ -85,14 +83,33 @@ class Stream {
   }
 
   #open(): void {
-    this.#source?.close();
+    this.#source?.abort();
     const query = this.#groups === '' ? {} : { groups: this.#groups };
-    const source = new EventSource(urlOf(origin.peek(), 'pulse', { query }));
-    for (const type of EVENTS)
-      source.addEventListener(type, ({ data }) => batch(() => this.#receive(parseAnswer(data))));
-    source.addEventListener('error', () => this.#fail());
+    const source = new AbortController();
+    const onData = (data: string): void => batch(() => this.#receive(parseAnswer(data)));
+    void readEvents(urlOf(origin.peek(), 'pulse', { query }), source.signal, onData).then((refusal) => {
+      if (source.signal.aborted) return;
+      if (refusal?.code === 'unauthorized' || refusal?.code === 'notPermitted') this.#lockOut(refusal);
+      else this.#fail();
+    });
     this.#source = source;
     this.#after(PAGE_LIMITS.silenceMs, () => this.#fail());
+  }
+
+  /** The page waits for another token, and shows nothing that it had read with the former one. */
+  #lockOut({ code, message }: ErrorAnswer['error']): void {
+    clearTimeout(this.#timer);
+    const hadNoToken = code === 'unauthorized' && token.peek() === null;
+    batch(() => {
+      lockedOut.value = hadNoToken
+        ? ''
+        : code === 'unauthorized'
+          ? 'Your token has expired, or was revoked.'
+          : message;
+      frame.value = null;
+      silentMs.value = null;
+      stories.value = [];
+    });
   }
 
   /** The origins to try. The page's own is always included: it may be a load balancer, and the only one reachable. */
@@ -102,7 +119,7 @@ class Stream {
   }
 
   #fail(): void {
-    this.#source?.close();
+    this.#source?.abort();
     this.#failures += 1;
     this.#leavesBecause = 'stopped answering';
     const origins = this.#origins();
@@ -149,6 +166,7 @@ class Stream {
     if (node !== next.node && this.#leavesBecause !== '')
       departure.value = { node, why: this.#leavesBecause };
     frame.value = next;
+    lockedOut.value = null;
     traffic.value = withFrame(traffic.peek(), next);
     silentMs.value = null;
     closeOldStory();
@@ -158,7 +176,7 @@ class Stream {
     this.#staleFrames = next.stale ? this.#staleFrames + 1 : 0;
     if (this.#staleFrames === PAGE_LIMITS.staleFrames) void this.#seekCurrentNode();
     if (document.hidden) {
-      this.#source?.close();
+      this.#source?.abort();
       this.#after(PAGE_LIMITS.hiddenPeekMs, () => this.#open());
     } else this.#after(PAGE_LIMITS.silenceMs, () => this.#fail());
   }

@@ -839,6 +839,13 @@ export const ALERTS = {
     remedy: 'Change the setting that the alert names.',
     page: 'guides/rocketmq-security.md',
   },
+  certificateExpires: {
+    severity: 'warning',
+    subjects: ['node'],
+    meaning: 'A certificate of the node has 30 days or a fifth of its lifetime left, whichever is less',
+    remedy: 'Renew the file that the alert names. No restart is needed.',
+    page: 'guides/tls.md',
+  },
   nodeClockDiffers: {
     severity: 'warning',
     subjects: ['node'],

@@ -219,7 +219,7 @@ export class Context {
       {
         term: this.leadership.term,
         nowMs: now.monotonicMs,
-        via: this.viaFor(group, id, now),
+        via: action.kind === 'keepTail' ? this.#viaInIdc(group, id, now) : this.viaFor(group, id, now),
         phaseKey: run.phaseKey,
       },
     );
@@ -254,6 +254,22 @@ export class Context {
     const isShutOut = this.evidenceStore.of(ref)?.newest.outcome.obstacle?.cannotSteer === true;
     if (now.monotonicMs - heardAtMs < group.detectionMs && !isShutOut) return null;
     return this.nodesThatReach(ref, now).at(0) ?? null;
+  }
+
+  /**
+   * Like `viaFor`, for an action that reads what applications wrote, which must not leave the IDCs. A node at the witness
+   * refuses such an action.
+   */
+  #viaInIdc(group: BrokerGroup, id: ReplicaId, now: Instant): NodeName | null {
+    const { members, sites } = this.state();
+    const siteOf = (node: NodeName | null) => (node === null ? this.options.site : members.get(node)?.site);
+    const heard = [...members.keys()].filter((node) => this.hears(node, now));
+    // The server may have come back so recently that only this node has reported it.
+    const beside = heard.filter((node) => siteOf(node) === findReplica(group, id)?.site);
+    const usual = this.viaFor(group, id, now);
+    const all = [usual, ...this.nodesThatReach({ group: group.key, replica: id }, now), ...beside, ...heard];
+    const inIdc = all.find((node) => sites.get(siteOf(node) ?? this.options.site)?.kind === 'idc');
+    return inIdc === undefined ? usual : inIdc;
   }
 
   /** The other nodes that the server has answered recently, the most recent first. */

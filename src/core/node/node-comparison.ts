@@ -131,6 +131,15 @@ export class NodeComparison {
     });
   }
 
+  /** This node and the peers that have recently stated the same value for a setting. Empty if this node has none. */
+  sharing(setting: string, nowMs: number): readonly NodeName[] {
+    const own = this.#own[setting];
+    const alike = [...this.#peers].filter(
+      ([, { settings, atMs }]) => settings[setting] === own && nowMs - atMs < PEER_WORD_MS,
+    );
+    return own === undefined ? [] : [this.#self, ...alike.map(([node]) => node)];
+  }
+
   /** If the Redis settings of `suspect` differ from the majority's, returns the nodes of that majority. */
   outvotedBy(suspect: NodeName, nowMs: number): readonly NodeName[] {
     const differences = this.#differences(nowMs).filter(({ setting }) => setting.startsWith('redis.'));

@@ -182,6 +182,11 @@ export class NodeLoop {
     return this.#comparison.findings(machine);
   }
 
+  /** The nodes that have this node's value for a setting. */
+  nodesSharing(setting: string, machine: Instant): readonly NodeName[] {
+    return this.#comparison.sharing(setting, machine.monotonicMs);
+  }
+
   #step(input: NodeInput, now: Instant): readonly NodeEffect[] {
     if (this.#waits(input, now)) this.#enqueue(input);
     else {

@@ -235,7 +235,11 @@ export const LIMITS = {
   registrationBytes: 192 * 1024,
   labelsPerObject: 32,
   keyValues: 10_000,
-  operatorTokens: 256,
+  operatorTokens: 2_048,
+  /** The limit of tokens until an upgrade from a release without roles is finished. */
+  tokensWithoutRoles: 256,
+  /** Applications or broker groups in the scope of one token. */
+  namesPerScope: 64,
   /** Minimum length of the secrets of a new tier, and of new operator tokens. */
   shortestSecretCharacters: 32,
   tokenCharacters: 512,

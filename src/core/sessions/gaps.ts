@@ -14,6 +14,8 @@ export type MeasuredGap = {
   readonly group: GroupKey;
   /** The producer's IDC; null if it is unknown. */
   readonly idc: string | null;
+  /** The application that has reported the gap. */
+  readonly application: string;
   readonly durationMs: number;
   /** When the gap ended, by the leader's clock. For a gap that is still open, this is the time of the report. */
   readonly endedWallMs: number;
@@ -71,7 +73,12 @@ export class ProducerGaps {
     return [...this.#heardWallMs.values()].every((heardWallMs) => heardWallMs > wallMs);
   }
 
-  take(session: string, cluster: ClusterName, { gaps, idc, isLeaving }: SessionReport, now: Instant): void {
+  take(
+    session: string,
+    cluster: ClusterName,
+    { gaps, idc, application, isLeaving }: SessionReport,
+    now: Instant,
+  ): void {
     if (gaps === undefined || !this.areWanted) return;
     if (isLeaving) this.forget(session);
     else this.#heardWallMs.set(session, now.wallMs);
@@ -81,6 +88,7 @@ export class ProducerGaps {
       const gap = (durationMs: number, endedMsAgo: number, isOpen: boolean): MeasuredGap => ({
         group,
         idc,
+        application,
         durationMs,
         endedWallMs: now.wallMs - endedMsAgo,
         isOpen,

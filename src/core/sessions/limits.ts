@@ -1,5 +1,7 @@
 /** Limits on the resources that producers and consumers may use on a node. `REPORT_LIMITS` bounds a single report. */
 export const SESSION_LIMITS = {
+  /** More than any client can send or handle. A counter that grows faster is not believed. */
+  messagesPerSecond: 1_000_000,
   /** The maximum number of clients, with or without a session, and the total bytes of their last requests. */
   clients: 5_000,
   bytes: 16 * 1024 * 1024,

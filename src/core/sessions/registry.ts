@@ -184,7 +184,8 @@ export class SessionRegistry {
     }
     const session = taken.value;
     this.#sessions.set(key, session);
-    this.gaps.take(key, cluster, report, now);
+    // A producer reports gaps only after an answer has asked for them, and repeats them in its next report.
+    this.gaps.take(key, cluster, known === undefined && report.gaps ? { ...report, gaps: [] } : report, now);
     if (session.waiting !== null) this.#send(session.waiting, session, this.#assignmentOf(session, now));
     session.waiting = requester;
     this.#answerIfDue(session, now);
@@ -243,8 +244,11 @@ export class SessionRegistry {
    */
   #count(session: Session, { measures, consumer }: SessionReport, nowMs: number): void {
     const totals = this.#totals[consumer === null ? 'producer' : 'consumer'];
-    for (const outcome of OUTCOMES)
-      totals[outcome] += Math.max(0, measures[outcome] - session.report.measures[outcome]);
+    const most = SESSION_LIMITS.messagesPerSecond * Math.ceil((nowMs - session.heardMs + 1) / 1_000);
+    for (const outcome of OUTCOMES) {
+      const growth = measures[outcome] - session.report.measures[outcome];
+      if (growth > 0 && growth <= most) totals[outcome] += growth;
+    }
     const passedMs = nowMs - session.rate.sinceMs;
     if (passedMs < SESSION_LIMITS.rateMs) return;
     const perSecond = (Math.max(0, measures.succeeded - session.rate.succeeded) * 1_000) / passedMs;

@@ -8,6 +8,7 @@
  */
 
 import { z } from 'zod';
+import { ROLES, WHOLE_SCOPE } from '../access/roles.ts';
 import { epoch, NAME_PATTERN, type Term, term } from '../primitives/identifiers.ts';
 import { LIMITS } from '../primitives/limits.ts';
 import { applicationSchema } from './applications/application.ts';
@@ -100,10 +101,19 @@ export const tierMemberSchema = foundingMemberSchema.extend({
 });
 export type TierMember = Replicated<typeof tierMemberSchema>;
 
+export const grantSchema = z.strictObject({
+  role: z.enum(ROLES),
+  scope: z.array(z.union([z.literal(WHOLE_SCOPE), groupKeySchema])).max(LIMITS.namesPerScope),
+  expiresWallMs: wallMsSchema.nullable(),
+});
+
 export const operatorTokenSchema = z.strictObject({
   id: opaqueSchema,
   sha256: opaqueSchema,
+  /** Part of the released format, and without meaning. The token's role is in `grant`. */
   role: z.literal('operator'),
+  /** Absent for an admin's token that never expires, which is all that earlier releases know. */
+  grant: grantSchema.optional(),
   createdWallMs: wallMsSchema,
 });
 export type OperatorToken = Replicated<typeof operatorTokenSchema>;

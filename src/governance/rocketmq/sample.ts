@@ -41,6 +41,8 @@ export type SamplePorts = {
   /** The previous sample of this master, and the newest samples of the other masters in its cluster. */
   readonly before: Aged<SetSample> | null;
   readonly others: readonly SetSample[];
+  /** If true, no message is read. */
+  readonly countsOnly?: boolean;
 };
 
 /** For each queue of a topic, the offsets of its oldest message and of the next one that is written. */
@@ -121,9 +123,15 @@ class SetSampler {
       return accepted({ topic, queues: queues.sort((one, other) => one.queue - other.queue) });
     });
     if (!counts.ok) return counts;
-    const { before, clock } = this.#ports;
+    const { before, clock, countsOnly } = this.#ports;
     return accepted(
-      await readTraffic(this.#broker, counts.value, before?.value.traffic ?? [], clock.now().wallMs),
+      await readTraffic(
+        this.#broker,
+        counts.value,
+        before?.value.traffic ?? [],
+        clock.now().wallMs,
+        countsOnly,
+      ),
     );
   }
 

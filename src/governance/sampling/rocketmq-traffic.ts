@@ -110,20 +110,22 @@ async function measureSizes(
   return sizes;
 }
 
+/** With `countsOnly` no message is fetched, so hot keys and late delay levels are not known. */
 export async function readTraffic(
   broker: AdminConnection,
   topics: readonly Counts[],
   before: readonly TopicTraffic[],
   wallMs: number,
+  countsOnly = false,
 ): Promise<TopicTraffic[]> {
   if (topics.length === 0) return [];
   const earlier = new Map(before.map((one) => [one.topic, one]));
   const [levels, timers, sizes] = await Promise.all([
-    overdueLevels(broker, wallMs),
+    countsOnly ? { byTopic: new Map<string, number>(), isComplete: false } : overdueLevels(broker, wallMs),
     overdueTimers(broker),
     measureSizes(broker, topics, earlier),
   ]);
-  const hot = hotQueues(topics, before);
+  const hot = hotQueues(countsOnly ? [] : topics, before);
   const traffic: TopicTraffic[] = [];
   for (const counts of topics) {
     const { topic } = counts;

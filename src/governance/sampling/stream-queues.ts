@@ -36,6 +36,8 @@ type Ports = {
   readonly clock: ClockPort;
   /** The previous sample of the group, whichever node took it. */
   readonly before: QueuesSample | null;
+  /** If true, no key of a message is read. */
+  readonly countsOnly?: boolean;
 };
 type Sampling = Ports & {
   readonly counter: UnreadCounter;
@@ -224,7 +226,7 @@ export async function sampleQueues(
   const sampled = await allOf(found.map((one) => sampleTopic(sampling, one, earlier.get(one.topic))));
   if (!sampled.ok) return sampled;
   const hotKeys = new Map<string, SampledTopic['hotKey']>();
-  for (const [topic, queue] of hotQueues(sampled.value, before?.topics ?? [])) {
+  for (const [topic, queue] of ports.countsOnly ? [] : hotQueues(sampled.value, before?.topics ?? [])) {
     const command = script(NEWEST_KEYS_SCRIPT, [streamKey(group.cluster, topic, queue)], []);
     const newest = await session.ask(command, z.array(textReply));
     if (newest.ok) hotKeys.set(topic, hotKeyOf(queue, newest.value));

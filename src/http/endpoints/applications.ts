@@ -1,6 +1,8 @@
 /** Applications: list, show, plan, apply and remove; what has no application; and whether one is required. */
+
 import type { ApplicationRequest, ApplicationSummary } from '../../contract/applications.ts';
 import { ENDPOINTS } from '../../contract/endpoints.ts';
+import { permits } from '../../core/access/roles.ts';
 import type { Alert } from '../../core/alerts/board.ts';
 import type { Inventory } from '../../core/governance/inventory.ts';
 import { shownWebhook } from '../../core/primitives/applications.ts';
@@ -64,15 +66,16 @@ const applicationList = serve(ENDPOINTS.applicationList, ({ query, ports }) => {
 
 const ownBounds = (bounds: Bounds) => (isFilled(bounds) ? { bounds } : {});
 
-const applicationGet = serve(ENDPOINTS.applicationGet, ({ parameters, query, by, ports }) => {
+const applicationGet = serve(ENDPOINTS.applicationGet, ({ parameters, query, caller, ports }) => {
   const state = ports.nodeApi.state();
   const found = requireApplication(state, query.cluster, parameters.application);
   if (!found.ok) return found;
   const { cluster, appliedWallMs: _, bounds, topics, consumerGroups, ...head } = found.value;
   const sets = brokerSetsOf(state, cluster);
+  const mayOwn = caller !== null && permits(caller.grant, 'own', `${cluster}/${head.name}`);
   const declaration = {
     ...head,
-    ...(head.webhook !== undefined && by === '' && { webhook: shownWebhook(head.webhook) }),
+    ...(head.webhook !== undefined && !mayOwn && { webhook: shownWebhook(head.webhook) }),
     ...ownBounds(bounds),
     topics: topics.flatMap((owned) => {
       const topic = heldTopic(state, cluster, sets, owned.name);

@@ -30,19 +30,26 @@ function brokersOf(nodeApi: NodeApi, { cluster, name, brokers }: BrokerSet): Rea
   }));
 }
 
-export const checks = serve(ENDPOINTS.checks, async ({ ports: { nodeApi, machine } }) => {
-  const { groups, brokerSets } = nodeApi.state();
-  const [ofGroups, ofSets] = [[...groups.values()], [...brokerSets.values()]];
-  const all = [
-    ...(await inSlices(mapInSteps(ofGroups, (group) => serversOf(nodeApi, group)))),
-    ...(await inSlices(mapInSteps(ofSets, (set) => brokersOf(nodeApi, set)))),
-  ].flat();
-  const unreached = all.filter(({ isReached }) => !isReached);
-  return accepted({
-    node: nodeApi.status().node,
-    machine: (await machine?.()) ?? null,
-    brokers: all.length,
-    unreached: unreached.length,
-    examples: unreached.slice(0, EXAMPLES).map(({ text }) => text),
-  });
-});
+export const checks = serve(
+  ENDPOINTS.checks,
+  async ({ ports: { nodeApi, machine, nodeAlerts, securityGaps } }) => {
+    const { groups, brokerSets } = nodeApi.state();
+    const [ofGroups, ofSets] = [[...groups.values()], [...brokerSets.values()]];
+    const all = [
+      ...(await inSlices(mapInSteps(ofGroups, (group) => serversOf(nodeApi, group)))),
+      ...(await inSlices(mapInSteps(ofSets, (set) => brokersOf(nodeApi, set)))),
+    ].flat();
+    const unreached = all.filter(({ isReached }) => !isReached);
+    return accepted({
+      node: nodeApi.status().node,
+      machine: (await machine?.()) ?? null,
+      brokers: all.length,
+      unreached: unreached.length,
+      examples: unreached.slice(0, EXAMPLES).map(({ text }) => text),
+      securityGaps: securityGaps?.() ?? [],
+      expiringCertificates: nodeAlerts().flatMap(({ name, message }) =>
+        name === 'certificateExpires' ? message : [],
+      ),
+    });
+  },
+);

@@ -181,6 +181,7 @@ function* statusView(ports: HttpListenerPorts): Steps<StatusAnswer> {
     recovery,
     brokerSets: brokerSetCounts(state),
     rocketmqAccess: ports.rocketmqAccess,
+    securityGaps: ports.securityGaps?.() ?? [],
     ...health,
     stops: state.stops.map(stopView),
   };

@@ -83,6 +83,14 @@ async function checkAbandoned(
       );
 }
 
+/** Like `withSubscription`, for work that reads messages. Those do not pass through the witness site. */
+const withMessages: typeof withSubscription = async (call, work) => {
+  const { node, site } = call.ports.nodeApi.status();
+  return call.ports.nodeApi.state().sites.get(site)?.kind === 'witness'
+    ? refused('witnessNode', `${node} is the witness, which does not read messages. Ask a node in an IDC.`)
+    : withSubscription(call, work);
+};
+
 export const streamHandlers = {
   backlogList: serve(ENDPOINTS.backlogList, async ({ query, ports }) => {
     const { cluster, topic } = query;
@@ -111,10 +119,10 @@ export const streamHandlers = {
     }),
   ),
   deadLetterList: serve(ENDPOINTS.deadLetterList, (call) =>
-    withSubscription(call, (streams, of) => streams.deadLetters(of, call.query)),
+    withMessages(call, (streams, of) => streams.deadLetters(of, call.query)),
   ),
   deadLetterGet: serve(ENDPOINTS.deadLetterGet, (call) =>
-    withSubscription(call, (streams, of) => streams.deadLetter(of, call.parameters.id)),
+    withMessages(call, (streams, of) => streams.deadLetter(of, call.parameters.id)),
   ),
   deadLetterResend: serveBody(ENDPOINTS.deadLetterResend, (call) =>
     withSubscription(call, (streams, of) => streams.settle(of, 'resend', call.body.ids)),

@@ -1,62 +1,117 @@
-/** Operator tokens: list, add, rotate, revoke. Only the hash of a token leaves the node that was asked. */
-import { createHash } from 'node:crypto';
+/** Tokens: list, add, rotate, revoke, and who the caller is. Only the hash of a token leaves the node that was asked. */
+import { hash } from 'node:crypto';
 import { ENDPOINTS } from '../../contract/endpoints.ts';
-import type { Committed } from '../../contract/scalars.ts';
+import { type Role, SCOPE_KINDS } from '../../core/access/roles.ts';
 import { must } from '../../core/primitives/assert.ts';
+import type { GroupKey } from '../../core/primitives/identifiers.ts';
 import { accepted, type Result, refused } from '../../core/primitives/refusal.ts';
 import { MAKE_SECRET_COMMAND, weaknessOfToken } from '../../core/primitives/secret-strength.ts';
-import type { PresentedToken } from '../../core/state/tier/tokens.ts';
-import { type HttpListenerPorts, propose, serve, serveBody, withFieldNamed } from '../endpoint.ts';
+import { grantOf, ROLES_LEVEL } from '../../core/state/tier/tokens.ts';
+import {
+  type Caller,
+  type HttpListenerPorts,
+  propose,
+  serve,
+  serveBody,
+  withFieldNamed,
+} from '../endpoint.ts';
 
 /** The author that history records name for pollux's automatic actions. No token may have this name. */
 const AUTOMATIC_AUTHOR = 'pollux';
 
-type Caller = { readonly by: string; readonly ports: HttpListenerPorts };
-
-function authorship({ by, ports }: Caller): { readonly by: PresentedToken; readonly wallMs: number } {
-  const { id, sha256 } = must(ports.nodeApi.state().tokens.get(by), 'the token was confirmed in this turn');
-  return { by: { id, sha256 }, wallMs: ports.clock.now().wallMs };
+function authorship({
+  caller,
+  ports,
+}: {
+  readonly caller: Caller | null;
+  readonly ports: HttpListenerPorts;
+}) {
+  const { token, by: author } = must(caller, 'the token was confirmed in this turn');
+  const namesUser = author !== token.id && ports.nodeApi.state().featureLevel >= ROLES_LEVEL;
+  return {
+    by: { id: token.id, sha256: token.sha256 },
+    wallMs: ports.clock.now().wallMs,
+    ...(namesUser && { author }),
+  };
 }
 
-async function proposeToken(
-  type: 'token.issue' | 'token.rotate',
-  { name, token }: { readonly name: string; readonly token: string },
-  caller: Caller,
-): Promise<Result<Committed>> {
+function hashOfNew(token: string): Result<string> {
   const weakness = weaknessOfToken(token);
-  if (weakness !== null) {
-    return refused('invalidRequest', `The new token ${weakness}; \`${MAKE_SECRET_COMMAND}\` makes one.`, {
-      field: 'token',
-    });
-  }
-  const sha256 = createHash('sha256').update(token).digest('hex');
-  const result = await propose(caller.ports, { type, id: name, sha256, ...authorship(caller) });
-  return withFieldNamed(result, 'token.id', 'name');
+  return weakness === null
+    ? accepted(hash('sha256', token))
+    : refused('invalidRequest', `The new token ${weakness}; \`${MAKE_SECRET_COMMAND}\` makes one.`, {
+        field: 'token',
+      });
 }
 
-export const tokenList = serve(ENDPOINTS.tokenList, ({ by, ports }) =>
+function checkScopeOf(role: Role, scope: readonly string[]): Result<null> {
+  const kind = SCOPE_KINDS[role];
+  if ((kind === undefined) === (scope.length === 0)) return accepted(null);
+  const why =
+    kind === undefined
+      ? `The role ${role} applies to the whole tier, and takes no scope.`
+      : `The role ${role} needs a scope: the names of ${kind}, or * for all.`;
+  return refused('invalidRequest', why, { field: 'scope' });
+}
+
+export const caller = serve(ENDPOINTS.caller, ({ caller: known, ports }) =>
   accepted({
-    tokens: [...ports.nodeApi.state().tokens.values()]
-      .sort((one, other) => one.createdWallMs - other.createdWallMs)
-      .map(({ id, createdWallMs }) => ({ name: id, createdWallMs, own: id === by })),
+    token: known && { name: known.token.id, by: known.by, ...known.grant },
+    readsNeedToken: ports.access?.readsNeedToken === true,
   }),
 );
 
-export const tokenAdd = serveBody(ENDPOINTS.tokenAdd, (call) =>
-  call.body.name === AUTOMATIC_AUTHOR
-    ? refused(
-        'duplicateName',
-        `The name ${AUTOMATIC_AUTHOR} is reserved for automatic actions in the history; choose another.`,
-        {
-          field: 'name',
-        },
-      )
-    : proposeToken('token.issue', call.body, call),
+export const tokenList = serve(ENDPOINTS.tokenList, (call) =>
+  accepted({
+    tokens: [...call.ports.nodeApi.state().tokens.values()]
+      .sort((one, other) => one.createdWallMs - other.createdWallMs)
+      .map((token) => ({
+        name: token.id,
+        createdWallMs: token.createdWallMs,
+        own: token.id === call.caller?.token.id,
+        grant: grantOf(token),
+      })),
+  }),
 );
 
-export const tokenRotate = serveBody(ENDPOINTS.tokenRotate, (call) =>
-  proposeToken('token.rotate', { ...call.parameters, ...call.body }, call),
-);
+export const tokenAdd = serveBody(ENDPOINTS.tokenAdd, async (call) => {
+  const { name: id, token, role, scope, validForMs } = call.body;
+  if (id === AUTOMATIC_AUTHOR) {
+    const why = `The name ${AUTOMATIC_AUTHOR} is reserved for automatic actions in the history; choose another.`;
+    return refused('duplicateName', why, { field: 'name' });
+  }
+  const scoped = checkScopeOf(role, scope);
+  const sha256 = scoped.ok ? hashOfNew(token) : scoped;
+  if (!sha256.ok) return sha256;
+  const author = authorship(call);
+  const expiresWallMs = validForMs === undefined ? null : author.wallMs + validForMs;
+  // An admin's token without expiry has no grant, so that it can be added before an upgrade is finished.
+  const limited = role !== 'admin' || expiresWallMs !== null;
+  const grant = { role, scope: [...new Set(scope)] as GroupKey[], expiresWallMs };
+  const command = {
+    type: 'token.issue',
+    id,
+    sha256: sha256.value,
+    ...author,
+    ...(limited && { grant }),
+  } as const;
+  return withFieldNamed(await propose(call.ports, command), 'token.id', 'name');
+});
+
+export const tokenRotate = serveBody(ENDPOINTS.tokenRotate, (call) => {
+  const { token, validForMs } = call.body;
+  const sha256 = hashOfNew(token);
+  if (!sha256.ok) return sha256;
+  const author = authorship(call);
+  const renewal = validForMs === undefined ? {} : { expiresWallMs: author.wallMs + validForMs };
+  return propose(call.ports, {
+    type: 'token.rotate',
+    id: call.parameters.name,
+    sha256: sha256.value,
+    ...author,
+    ...renewal,
+  });
+});
 
 export const tokenRevoke = serve(ENDPOINTS.tokenRevoke, (call) =>
   propose(call.ports, { type: 'token.revoke', id: call.parameters.name, ...authorship(call) }),

@@ -102,8 +102,8 @@ export class Pulse {
     return this.#traffic.provenRate(idc);
   }
 
-  admit(): Result<null> {
-    return this.#readers.admit();
+  admit(address: string | undefined): Result<null> {
+    return this.#readers.admit(address);
   }
 
   /** Takes over an admitted response. `asked` names the groups and broker sets that each of its frames must include. */

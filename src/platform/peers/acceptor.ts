@@ -8,6 +8,7 @@
  */
 
 import type { Socket } from 'node:net';
+import { Handshaker, type ListenerTls, tlsRefusalText } from '../../connections/handshaker.ts';
 import { unreachable } from '../../core/primitives/assert.ts';
 import type { NodeName } from '../../core/primitives/identifiers.ts';
 import { LIMITS } from '../../core/primitives/limits.ts';
@@ -46,6 +47,7 @@ const hostOf = (socket: Socket): string => (socket.remoteAddress ?? '').replace(
 
 type PeerAcceptorOptions = {
   readonly secret: string;
+  readonly tls?: ListenerTls | null | undefined;
   readonly hello: () => Hello;
   readonly isPeer: (node: NodeName) => boolean;
   /** Why this node must not talk to the process that has sent this hello, if there is a reason. */
@@ -87,8 +89,13 @@ export class PeerAcceptor {
   /** The address from which each node last authenticated. Behind NAT it differs from the one at which the node is dialled. */
   readonly #provenHosts = new Map<NodeName, string>();
 
+  /** The sockets that have not finished their TLS handshake, each with its quota. */
+  readonly #securing = new Map<Socket, string>();
+  readonly #handshaker: Handshaker | null;
+
   constructor(options: PeerAcceptorOptions) {
     this.#options = options;
+    this.#handshaker = options.tls == null ? null : new Handshaker(options.tls);
   }
 
   accept(socket: Socket): void {
@@ -96,6 +103,34 @@ export class PeerAcceptor {
     const isOfNode = this.#options.isPeerHost(host) || [...this.#provenHosts.values()].includes(host);
     const quota = isOfNode ? host : UNAUTHENTICATED;
     this.#makeRoom(quota);
+    if (this.#handshaker === null) this.#open(socket, quota);
+    else this.#secure(this.#handshaker, socket, quota);
+  }
+
+  #secure(handshaker: Handshaker, socket: Socket, quota: string): void {
+    const { guard, timing } = this.#options;
+    const remote = hostOf(socket);
+    const timer = setTimeout(() => socket.destroy(), timing.handshakeMs);
+    const settle = (): void => {
+      clearTimeout(timer);
+      this.#securing.delete(socket);
+    };
+    this.#securing.set(socket.once('close', settle), quota);
+    handshaker.receive(socket, {
+      plainRefusal: Buffer.concat(jsonFrame(FRAME.refused, { code: 'needsTls' }).parts),
+      onOpen: (stream) => {
+        settle();
+        this.#open(stream, quota);
+      },
+      onRefused: (refusal) => {
+        guard?.onRefusedLogin();
+        const fields = { event: 'login.refused', listener: 'peer', remote, ...refusal };
+        this.#warn(refusal.why, fields, `refused a connection from ${remote}: ${tlsRefusalText(refusal)}`);
+      },
+    });
+  }
+
+  #open(socket: Socket, quota: string): void {
     const connection = openPeerConnection(socket, {
       onFrame: (payload) => this.#receive(incoming, payload),
       onDrain: () => undefined,
@@ -124,6 +159,7 @@ export class PeerAcceptor {
   async close(): Promise<void> {
     const closing = [...this.#incoming].map(({ connection }) => connection);
     for (const connection of closing) connection.destroy('this node closes');
+    for (const socket of this.#securing.keys()) socket.destroy();
     await Promise.all(closing.map(({ closed }) => closed));
   }
 
@@ -131,12 +167,16 @@ export class PeerAcceptor {
     const rivals = [...this.#incoming].filter(
       (incoming) => incoming.quota === quota && incoming.stage.kind !== 'ready' && !incoming.socket.destroyed,
     );
-    if (rivals.length < (quota === UNAUTHENTICATED ? LIMITS.peerHandshakes : HANDSHAKES_PER_NODE_ADDRESS))
-      return;
+    const securing = [...this.#securing].flatMap(([socket, of]) =>
+      of === quota && !socket.destroyed ? socket : [],
+    );
+    const most = quota === UNAUTHENTICATED ? LIMITS.peerHandshakes : HANDSHAKES_PER_NODE_ADDRESS;
+    if (rivals.length + securing.length < most) return;
     // A real node sends its hello at once, so drop the oldest connection that has sent none.
     const oldest = rivals.find(({ stage }) => stage.kind === 'awaitingHello') ?? rivals[0];
     this.#options.guard?.onCut('tooManyConnections');
-    oldest?.connection.destroy('too many have not proven yet that they are nodes');
+    if (securing.length > 0) securing[0]?.destroy();
+    else oldest?.connection.destroy('too many have not proven yet that they are nodes');
   }
 
   /**
@@ -185,9 +225,15 @@ export class PeerAcceptor {
     const own = { ...hello(), to: theirs.node };
     const frame = jsonFrame(FRAME.hello, own);
     const hellos = { dialler: payload, acceptor: Buffer.concat(frame.parts.slice(1)) };
-    const proof = proofOf(secret, 'acceptor', hellos);
+    const binding = incoming.connection.channelBinding();
+    const proof = proofOf(secret, 'acceptor', hellos, binding);
     incoming.connection.write([frame, frameOf([Buffer.from([FRAME.proof]), proof])]);
-    incoming.stage = { kind: 'awaitingProof', own, theirs, expected: proofOf(secret, 'dialler', hellos) };
+    incoming.stage = {
+      kind: 'awaitingProof',
+      own,
+      theirs,
+      expected: proofOf(secret, 'dialler', hellos, binding),
+    };
     return null;
   }
 

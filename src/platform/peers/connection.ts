@@ -4,6 +4,8 @@
  */
 
 import type { Socket } from 'node:net';
+import { type ConnectionOptions, TLSSocket } from 'node:tls';
+import type { ListenerTls } from '../../connections/handshaker.ts';
 import { messageOf } from '../../core/primitives/error-message.ts';
 import { LIMITS } from '../../core/primitives/limits.ts';
 import { createFrameReader, FRAME, type Frame, joinSmallParts, jsonFrame } from './frames.ts';
@@ -16,6 +18,8 @@ const CLOSING_MS = 500;
 export type PeerConnection = {
   /** `host:port` of the other side. It is still available after the connection has ended. */
   remote(): string;
+  /** A value that only the two ends of this TLS session share (RFC 5705); empty without TLS. */
+  channelBinding(): string;
   write(frames: readonly Frame[]): void;
   /** Bytes that were written, and that the operating system has not accepted yet. */
   pendingBytes(): number;
@@ -95,6 +99,10 @@ export function openPeerConnection(socket: Socket, handlers: PeerConnectionHandl
 
   return {
     remote: () => remote,
+    channelBinding: () =>
+      socket instanceof TLSSocket
+        ? socket.exportKeyingMaterial(32, 'EXPORTER-pollux-peer', Buffer.alloc(0)).toString('hex')
+        : '',
     write,
     pendingBytes: () => socket.writableLength,
     allowLargeFrames: () => reader.setLimit(LIMITS.peerFrameBytes),
@@ -111,6 +119,9 @@ export function openPeerConnection(socket: Socket, handlers: PeerConnectionHandl
 
 /** The address of a peer's port. */
 export type PeerAddress = { readonly host: string; readonly port: number };
+
+/** Mutual TLS between nodes. In the mode `permissive`, a node also talks to peers that have no TLS yet. */
+export type PeerTls = ListenerTls & { readonly dialOptions: ConnectionOptions };
 
 export type PeerTiming = {
   /** The timeout from the dial to the welcome. Tests shorten this and the other times. */

@@ -8,8 +8,11 @@
  *                <-------------  welcome (or refused, with a code)
  *
  * A proof is an HMAC-SHA-256, keyed with the tier's secret, over the side and the exact bytes of both hellos. The nonces
- * prevent replay, the side prevents reflection, and the hellos bind the name, tier and version to the proof. The
- * traffic itself is neither encrypted nor signed, so the peer port belongs in a trusted network.
+ * prevent replay, the side prevents reflection, and the hellos bind the name, tier and version to the proof.
+ *
+ * Under TLS the proof also covers a value of the TLS session. So nobody can relay it between two sessions, not even with
+ * another certificate of the same authority, and the names in the certificates need no check. Without TLS the traffic is
+ * neither encrypted nor signed.
  */
 import { createHmac, timingSafeEqual } from 'node:crypto';
 import { z } from 'zod';
@@ -59,6 +62,7 @@ const helloSchema = z.object({
 export const PEER_REFUSALS = {
   protocolVersion: 'the two nodes speak different versions of the peer protocol; run one release on both',
   wrongSecret: 'the two nodes do not hold the same tier secret; copy the secret of one to the other',
+  needsTls: 'one of the two nodes enforces TLS, and the other has none; see docs/guides/tls.md',
   featureLevel:
     'the tier has finished its upgrade, and one of the two nodes runs an older release; run the newer one there',
   otherTier: 'the two nodes belong to different tiers; check addresses and data directories',
@@ -100,10 +104,11 @@ export function proofOf(
   secret: string,
   side: 'dialler' | 'acceptor',
   hellos: { readonly dialler: Buffer; readonly acceptor: Buffer },
+  channelBinding = '',
 ): Buffer {
   const mac = createHmac('sha256', secret);
   mac.update(`pollux peer ${side} ${hellos.dialler.length} ${hellos.acceptor.length} `);
-  return mac.update(hellos.dialler).update(hellos.acceptor).digest();
+  return mac.update(hellos.dialler).update(hellos.acceptor).update(channelBinding).digest();
 }
 
 export const isProof = (payload: Buffer, expected: Buffer): boolean =>

@@ -13,7 +13,13 @@ import { LIMITS } from '../../core/primitives/limits.ts';
 import { resolver } from '../../dialing/resolver.ts';
 import type { Logger } from '../logger.ts';
 import { type PingAnswers, PingTimes } from './answer-times.ts';
-import { openPeerConnection, type PeerAddress, type PeerConnection, type PeerTiming } from './connection.ts';
+import {
+  openPeerConnection,
+  type PeerAddress,
+  type PeerConnection,
+  type PeerTiming,
+  type PeerTls,
+} from './connection.ts';
 import { bareFrame, FRAME, type Frame, frameOf, jsonFrame } from './frames.ts';
 import {
   type Hello,
@@ -96,6 +102,7 @@ type PeerLinkOptions = {
   /** Called when the peer, having proven the secret, says that this node was removed or replaced. */
   readonly onRetired: () => void;
   readonly secret: string;
+  readonly tls?: PeerTls | null | undefined;
   /** A fresh hello, with a nonce of its own. */
   readonly hello: () => Hello;
   readonly timing: PeerTiming;
@@ -116,6 +123,8 @@ export type PeerLinkStatus = {
   readonly droppedMessages: number;
   /** Why there is no connection; null while there is one. */
   readonly problem: string | null;
+  /** Why the connection is in plain text although this node has TLS; absent otherwise. */
+  readonly whyPlain?: string;
 };
 
 type Stage =
@@ -142,6 +151,8 @@ export class PeerLink {
   #failures = 0;
   /** Which of the peer's addresses is dialled. A dial that fails moves on to the next one. */
   #attempt = 0;
+  /** Why the last TLS handshake failed, while this link uses plain text instead. Each new connection tries TLS first. */
+  #whyPlain: string | null = null;
   #flushIsDue = false;
   #lateFlush: NodeJS.Immediate | undefined;
   #isClosed = false;
@@ -206,6 +217,7 @@ export class PeerLink {
       sentMessages: this.#sentMessages,
       droppedMessages: this.#droppedMessages,
       problem: this.#problem,
+      ...(this.#stage.kind === 'ready' && this.#whyPlain !== null && { whyPlain: this.#whyPlain }),
     };
   }
 
@@ -237,7 +249,7 @@ export class PeerLink {
   }
 
   #dial(): void {
-    const { hello, timing } = this.#options;
+    const { hello, timing, tls } = this.#options;
     const addresses = this.#options.addresses();
     const target = addresses[this.#attempt % addresses.length];
     if (target === undefined) {
@@ -245,17 +257,39 @@ export class PeerLink {
       return;
     }
     const frame = jsonFrame(FRAME.hello, hello());
-    const socket = resolver.dial(target);
+    const isSecure = tls != null && this.#whyPlain === null;
+    const socket = resolver.dial({ ...target, tls: isSecure ? tls.dialOptions : null });
+    // A peer without TLS closes the connection at once. One that is down or silent says nothing about its TLS.
+    let mayLackTls = false;
+    socket.once('connect', () => {
+      mayLackTls = isSecure;
+    });
     const connection = openPeerConnection(socket, {
       onFrame: (payload) => this.#receive(connection, payload),
       onDrain: () => this.#flush(),
-      onEnd: (why) => this.#ended(resolver.whyUnresolved(socket) ?? why),
+      onEnd: (why) => {
+        if (mayLackTls && this.#stage.kind === 'greeting') this.#failedWithTls(why);
+        else this.#ended(resolver.whyUnresolved(socket) ?? why);
+      },
     });
     this.#connection = connection;
     this.#stage = { kind: 'greeting', hello: Buffer.concat(frame.parts.slice(1)) };
     connection.write([frame]);
-    const timeLimit = (): void => connection.destroy(`no answer from ${target.host}:${target.port}`);
-    this.#timer = setTimeout(timeLimit, timing.handshakeMs);
+    this.#timer = setTimeout(() => {
+      mayLackTls = false;
+      connection.destroy(`no answer from ${target.host}:${target.port}`);
+    }, timing.handshakeMs);
+  }
+
+  #failedWithTls(why: string): void {
+    const problem = `TLS failed (${why.trim()}); check the section tls of both nodes`;
+    if (this.#options.tls?.mode !== 'permissive' || this.#isClosed || this.#attempt < 0) {
+      this.#ended(problem);
+      return;
+    }
+    clearTimeout(this.#timer);
+    this.#whyPlain = problem;
+    this.#dial();
   }
 
   #ended(why: string): void {
@@ -263,6 +297,7 @@ export class PeerLink {
     clearTimeout(this.#timer);
     clearInterval(this.#pingTimer);
     this.#pings = new PingTimes();
+    this.#whyPlain = null;
     this.#droppedMessages += this.#queue.clear();
     const wasReady = this.#stage.kind === 'ready';
     if (!wasReady) this.#attempt += 1;
@@ -313,7 +348,8 @@ export class PeerLink {
   #prove(connection: PeerConnection, stage: Extract<Stage, { kind: 'proving' }>, payload: Buffer): void {
     const { secret, peer, hello } = this.#options;
     const hellos = { dialler: stage.hello, acceptor: stage.theirHello };
-    const objection = !isProof(payload, proofOf(secret, 'acceptor', hellos))
+    const binding = connection.channelBinding();
+    const objection = !isProof(payload, proofOf(secret, 'acceptor', hellos, binding))
       ? 'wrongSecret'
       : (objectionTo(hello(), stage.theirs) ??
         (stage.theirs.node === peer ? this.#options.objection(stage.theirs) : 'otherNode'));
@@ -322,7 +358,7 @@ export class PeerLink {
       connection.refuse(objection, toldCode(objection, stage.theirs));
       return;
     }
-    connection.write([frameOf([Buffer.from([FRAME.proof]), proofOf(secret, 'dialler', hellos)])]);
+    connection.write([frameOf([Buffer.from([FRAME.proof]), proofOf(secret, 'dialler', hellos, binding)])]);
     this.#stage = { kind: 'awaitingWelcome', theirs: stage.theirs };
   }
 

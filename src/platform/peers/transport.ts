@@ -15,7 +15,7 @@ import type { Logger } from '../logger.ts';
 import { PeerAcceptor, type PeerGuard } from './acceptor.ts';
 import type { AnswerTimes } from './answer-times.ts';
 import { decodePeerMessage, encodePeerMessage, PROTOCOL_VERSION } from './codec.ts';
-import { PEER_TIMING, type PeerAddress, type PeerTiming } from './connection.ts';
+import { PEER_TIMING, type PeerAddress, type PeerTiming, type PeerTls } from './connection.ts';
 import { FRAME, fitsIntoFrame, frameOf } from './frames.ts';
 import type { Hello } from './handshake.ts';
 import { PeerLink, type PeerLinkStatus } from './link.ts';
@@ -45,6 +45,7 @@ export type TcpTransportOptions = {
   };
   /** The peer secret, which is the same on all nodes. It should have at least 16 random bytes. */
   readonly secret: string;
+  readonly tls?: PeerTls | null;
   /** Returns the id of this node's Raft group; null until the node has applied the group's first command. */
   readonly tierId: () => string | null;
   /** Version of this program. */
@@ -139,14 +140,14 @@ class Transport implements TcpTransport {
   #members: KnownMembers['members'];
 
   constructor(options: TcpTransportOptions) {
-    const { node, secret, logger, guard } = options;
+    const { node, secret, tls, logger, guard } = options;
     this.#options = options;
     this.#membership = options.membership ?? UNCHANGING;
     this.#timing = { ...PEER_TIMING, ...options.timing };
     this.#roster = new Roster(node, options.peers, this.#membership.known);
     this.#members = new Map();
     this.#acceptor = new PeerAcceptor({
-      ...{ secret, logger, guard, timing: this.#timing },
+      ...{ secret, tls, logger, guard, timing: this.#timing },
       hello: () => this.#helloTo(''),
       isPeer: (name) => this.#links.has(name),
       objection: (theirs) => this.#roster.objectionTo(theirs),
@@ -246,7 +247,7 @@ class Transport implements TcpTransport {
 
   #adjustLinks(): void {
     if (!this.#server.listening) return;
-    const { secret, logger } = this.#options;
+    const { secret, tls, logger } = this.#options;
     const peers = this.#roster.peers();
     for (const [peer, link] of this.#links) {
       if (peers.has(peer)) continue;
@@ -257,7 +258,7 @@ class Transport implements TcpTransport {
     for (const peer of peers) {
       if (this.#links.has(peer)) continue;
       const link = new PeerLink({
-        ...{ peer, secret, logger, timing: this.#timing, random: Math.random },
+        ...{ peer, secret, tls, logger, timing: this.#timing, random: Math.random },
         addresses: () => this.#roster.addressesOf(peer),
         hello: () => this.#helloTo(peer),
         objection: (theirs) => this.#roster.retirementOf(theirs),

@@ -102,7 +102,13 @@ async function countCommands({ timers }: ActionContext, bytes: Buffer): Promise<
 export async function keepTail(context: ActionContext, action: KeepTail): Promise<ControlOutcome> {
   const { tails } = context;
   if (tails === null)
-    return failed(stop('refused', 'notWritable', 'this node does not store unreplicated writes'));
+    return failed(
+      stop(
+        'refused',
+        'notWritable',
+        'no node in an IDC could read them, and the witness stores no data of applications',
+      ),
+    );
   const opened = await context.session();
   if (!opened.ok) return failed(opened);
   const session = opened.value;

@@ -2,12 +2,13 @@
  * This node's account and TLS settings for brokers, and advice on which setting to change when a broker
  * refuses it.
  */
-import { createHmac } from 'node:crypto';
+
 import type { ConnectionOptions } from 'node:tls';
 import { type TlsFailure, tlsFailureOf } from '../../dialing/tls-failures.ts';
 import { RESPONSE } from '../wire/codes.ts';
 import type { RequestContent } from '../wire/connection.ts';
 import type { RemotingCommand } from '../wire/remoting-command.ts';
+import { ACCESS_KEY_FIELD, SIGNATURE_FIELD, signatureOf } from '../wire/signature.ts';
 
 export type BrokerAccount = { readonly accessKey: string; readonly secretKey: string };
 
@@ -18,17 +19,14 @@ export type BrokerAccess = {
   readonly settings: { readonly account: string; readonly tls: string };
 };
 
-/**
- * Adds the fields AccessKey and Signature to a request. RocketMQ's ACL 1.0 and 2.0 check the same signature: an HMAC
- * over the values of all fields, in the order of their names, and the body. Brokers without ACL ignore both fields.
- */
+/** Adds the fields AccessKey and Signature to a request. Brokers without ACL ignore both. */
 export function signed(request: RequestContent, account: BrokerAccount | null): RequestContent {
   if (account === null) return request;
-  const fields = new Map(request.fields).set('AccessKey', account.accessKey);
-  const hmac = createHmac('sha1', account.secretKey);
-  for (const name of [...fields.keys()].sort()) hmac.update(fields.get(name) ?? '');
-  if (request.body !== undefined) hmac.update(request.body);
-  return { ...request, fields: fields.set('Signature', hmac.digest('base64')) };
+  const fields = new Map(request.fields).set(ACCESS_KEY_FIELD, account.accessKey);
+  return {
+    ...request,
+    fields: fields.set(SIGNATURE_FIELD, signatureOf(fields, request.body, account.secretKey)),
+  };
 }
 
 /**

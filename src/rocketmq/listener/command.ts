@@ -9,6 +9,7 @@ import type { RemotingCommand } from '../wire/remoting-command.ts';
 import type { Answer } from './answer.ts';
 import { KnownBrokers } from './known-brokers.ts';
 import { LeftOutTopics } from './left-out-topics.ts';
+import { MasterClaims } from './master-claims.ts';
 import type { RocketmqListenerOptions, RocketmqListenerPorts } from './ports.ts';
 import { ReadBodies } from './read-bodies.ts';
 import { ReadyAnswers } from './ready-answers.ts';
@@ -144,6 +145,7 @@ export type ListenerView = {
   readonly timers: TimerPort;
   readonly idcOfAddress: RocketmqListenerPorts['idcOfAddress'];
   readonly knownBrokers: KnownBrokers;
+  readonly claims: MasterClaims;
   readonly gate: CurrentGate;
   readonly routes: ReadyAnswers;
   readonly bodies: ReadBodies;
@@ -185,13 +187,9 @@ export type ListenerCommand = {
 
 export function createListenerView(
   options: RocketmqListenerOptions,
-  {
-    nodeApi,
-    clock,
-    timers,
-    idcOfAddress,
-  }: Pick<RocketmqListenerPorts, 'nodeApi' | 'clock' | 'timers' | 'idcOfAddress'>,
+  ports: Pick<RocketmqListenerPorts, 'nodeApi' | 'clock' | 'timers' | 'idcOfAddress' | 'brokers'>,
 ): ListenerView {
+  const { nodeApi, clock, timers, idcOfAddress } = ports;
   return {
     options,
     nodeApi,
@@ -199,6 +197,7 @@ export function createListenerView(
     timers,
     idcOfAddress,
     knownBrokers: new KnownBrokers(nodeApi, clock),
+    claims: new MasterClaims(ports),
     gate: new CurrentGate(nodeApi, clock, timers),
     routes: new ReadyAnswers(),
     bodies: new ReadBodies(),

@@ -6,9 +6,10 @@
 
 import { createServer, type Server, type Socket } from 'node:net';
 import type { Account } from '../../connections/budget.ts';
+import { Entrance } from '../../connections/entrance.ts';
 import { assert } from '../../core/primitives/assert.ts';
 import { LIMITS } from '../../core/primitives/limits.ts';
-import { RESPONSE } from '../wire/codes.ts';
+import { REQUEST, RESPONSE } from '../wire/codes.ts';
 import { IDLE_MS, RemotingConnection } from '../wire/connection.ts';
 import { REMOTING_LIMITS } from '../wire/limits.ts';
 import { type Answer, failure, notSupported } from './answer.ts';
@@ -56,8 +57,8 @@ import {
   UNIT_TOPIC_LISTS,
 } from './commands/routes.ts';
 import { addWritePermission, deleteTopic, registerTopic, wipeWritePermission } from './commands/topics.ts';
-import { Entrance } from './entrance.ts';
-import type { RocketmqListenerOptions, RocketmqListenerPorts } from './ports.ts';
+import { foreignProtocolOf, type RocketmqListenerOptions, type RocketmqListenerPorts } from './ports.ts';
+import { checkSignature, PERMISSION_OF_CODE } from './signatures.ts';
 
 /** The request handlers, by request code. Any other code is answered as not supported. */
 export const COMMANDS: ReadonlyMap<number, ListenerCommand> = new Map(
@@ -103,16 +104,46 @@ export function dispatch(call: Call): NowOrLater<Answer> {
   return command === undefined ? notSupported(call.request.code) : command.run(call);
 }
 
-/** Checks a request from outside `rocketmq.operatorRanges`. Returns the refusal, or null if anybody may send it. */
-function refuseOperatorAction(call: Call, { guard }: RocketmqListenerPorts): Answer | null {
-  const action = COMMANDS.get(call.request.code)?.operatorAction?.(call) ?? null;
-  if (action === null) return null;
-  const { host } = call.channel;
-  guard.onRefusedLogin(host, `a request to ${action} from outside rocketmq.operatorRanges`);
-  return failure(
-    RESPONSE.noPermission,
-    `${host} may not ${action}: it is outside rocketmq.operatorRanges of node ${call.listener.options.self}. Run the command on a host in these ranges.`,
-  );
+/**
+ * Checks the rate, the address and the signature of a request. Returns the refusal, or null. `isOperator` says whether
+ * the connection comes from `rocketmq.operatorRanges`.
+ */
+function refusalOf(
+  call: Call,
+  isOperator: boolean,
+  { guard }: RocketmqListenerPorts,
+): NowOrLater<Answer> | null {
+  const {
+    listener,
+    channel: { host },
+    request,
+  } = call;
+  const { signatures, self } = listener.options;
+  const busy = (why: string): Promise<Answer> =>
+    guard.rates.pause().then(() => failure(RESPONSE.systemBusy, why));
+  const listed = PERMISSION_OF_CODE.get(request.code) ?? 'administer';
+  const excess = guard.rates.takeForAddress(host, listed === 'register' ? 'broker' : 'client');
+  if (excess !== null) return busy(excess);
+  const command = COMMANDS.get(request.code);
+  if (command === undefined || (isOperator && signatures == null)) return null;
+  const action = command.operatorAction?.(call) ?? null;
+  if (action !== null && !isOperator) {
+    guard.onRefusedLogin(host, `a request to ${action} from outside rocketmq.operatorRanges`);
+    return failure(
+      RESPONSE.noPermission,
+      `${host} may not ${action}: it is outside rocketmq.operatorRanges of node ${self}. Run the command on a host in these ranges.`,
+    );
+  }
+  // A stock broker registers a single topic without saying who it is, so its account has to be enough for that.
+  const needsOperator = action !== null && request.code !== REQUEST.registerTopicInNamesrv;
+  const account = checkSignature(signatures, needsOperator ? 'operate' : listed, request);
+  if (!account.ok) {
+    guard.onRefusedLogin(host, account.refusal.message);
+    return failure(RESPONSE.noPermission, `${self} refused ${host}: ${account.refusal.message}`);
+  }
+  const ofAccount =
+    account.value === null || listed === 'register' ? null : guard.rates.takeForToken(account.value);
+  return ofAccount === null ? null : busy(ofAccount);
 }
 
 /**
@@ -170,12 +201,23 @@ export function createRocketmqListener(
 ): RocketmqListener {
   assertLargestFrameFits();
   const listener = createListenerView(options, ports);
-  const shared: Shared = { listener, ports, entrance: new Entrance(options.tls ?? null), sockets: new Set() };
-  let nextChannel = 1;
-  const server = createServer({ noDelay: true }, (socket) => {
-    accept(shared, socket, nextChannel);
-    nextChannel += 1;
+  const addressOf = ({ remoteAddress = '', remotePort }: Socket): string => joined(remoteAddress, remotePort);
+  let channels = 0;
+  const entrance = new Entrance({
+    tls: options.tls ?? null,
+    guard: ports.guard,
+    serve: (stream, account) => {
+      channels += 1;
+      return serve({ listener, ports }, stream, account, channels);
+    },
+    admitsPlain: (socket, firstByte) => {
+      const stranger = foreignProtocolOf(firstByte);
+      if (stranger !== null) ports.onTurnedAway(addressOf(socket), { why: 'stranger', stranger });
+      return stranger === null;
+    },
+    onRefused: (socket, refusal) => ports.onTurnedAway(addressOf(socket), refusal),
   });
+  const server = createServer({ noDelay: true }, (socket) => entrance.accept(socket));
   return {
     async listen({ host, port }) {
       const bound = await listening(server, host, port);
@@ -187,46 +229,14 @@ export function createRocketmqListener(
         if (server.listening) server.close(() => resolve());
         else resolve();
       });
-      for (const socket of shared.sockets) socket.destroy();
+      entrance.close();
       return closed;
     },
   };
 }
 
-type Shared = {
-  readonly listener: ListenerView;
-  readonly ports: RocketmqListenerPorts;
-  readonly entrance: Entrance;
-  readonly sockets: Set<Socket>;
-};
-
-/**
- * Accepts a connection, which counts towards the listener's connection and memory limits at once. A TLS handshake
- * counts as a partly received request.
- */
-function accept(shared: Shared, socket: Socket, id: number): void {
-  const { ports, entrance, sockets } = shared;
-  const address = joined(socket.remoteAddress ?? '', socket.remotePort);
-  let open: { readonly stream: Socket; readonly connection: RemotingConnection } | null = null;
-  const account = ports.guard.budget.admit(socket, {
-    heldBytes: () => open?.connection.heldBytes() ?? 0,
-    awaitsRest: () => open?.connection.awaitsRest() ?? socket.bytesRead > 0,
-    unsentBytes: () => open?.stream.writableLength ?? 0,
-    carriesTls: () => open !== null && open.stream !== socket,
-  });
-  if (account === null) return;
-  sockets.add(socket);
-  socket.once('close', () => sockets.delete(socket));
-  entrance.receive(socket, {
-    onOpen: (stream) => {
-      open = { stream, connection: serve(shared, stream, account, id) };
-    },
-    onTurnedAway: (reason) => ports.onTurnedAway(address, reason),
-  });
-}
-
 function serve(
-  { listener, ports }: Shared,
+  { listener, ports }: { readonly listener: ListenerView; readonly ports: RocketmqListenerPorts },
   socket: Socket,
   account: Account,
   id: number,
@@ -238,12 +248,13 @@ function serve(
     onRequest: (request, keptBytes) => {
       account.requested();
       const call = { listener, channel, request };
-      const refusal = isOperator ? null : refuseOperatorAction(call, ports);
-      return refusal ?? dispatchWithinBudget(call, keptBytes, ports);
+      return refusalOf(call, isOperator, ports) ?? dispatchWithinBudget(call, keptBytes, ports);
     },
     onTraffic: account.measure,
     onSlowReader: () => account.cut('slowReader'),
     passesOver: (request) => {
+      // A signature covers the whole body.
+      if (listener.options.signatures?.requiredFor.has('register') === true) return false;
       const passesOver = COMMANDS.get(request.code)?.passesOver?.({ listener, channel, request }) === true;
       if (passesOver) ports.onPassedOver();
       return passesOver;

@@ -109,6 +109,7 @@ export const textIn = (fields: Fields, name: string): string => fields.get(name)
 
 const ZONE_NAME = '__ZONE_NAME';
 const ZONE_MODE = '__ZONE_MODE';
+export const ZONE_FIELDS: readonly string[] = [ZONE_NAME, ZONE_MODE];
 const MOST_ZONE_CHARACTERS = 255;
 
 type Zone = {

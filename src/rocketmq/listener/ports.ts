@@ -1,7 +1,10 @@
 /** What the RocketMQ listener needs of the process around it. */
-import type { SecureContextOptions } from 'node:tls';
+
 import type { AddressFilter } from '../../connections/address-ranges.ts';
 import type { ListenerGuard } from '../../connections/budget.ts';
+import { type ListenerTls, TLS_FIRST_BYTE, type TlsRefusal } from '../../connections/handshaker.ts';
+import type { Permission, Role } from '../../core/access/roles.ts';
+import type { RocketmqPort } from '../../core/context/rocketmq-port.ts';
 import type { NodeApi } from '../../core/node/node-api.ts';
 import type { ClockPort, TimerPort } from '../../core/node/ports.ts';
 import type { NodeName, SiteName } from '../../core/primitives/identifiers.ts';
@@ -13,7 +16,6 @@ import type { NodeName, SiteName } from '../../core/primitives/identifiers.ts';
  */
 type ForeignProtocol = 'tls' | 'proxyProtocol' | 'http' | 'unknown';
 
-const TLS_HANDSHAKE = 0x16;
 /** `P` of `PROXY` in version 1, and the first byte of version 2's signature. */
 const PROXY_PROTOCOL = [0x50, 0x0d];
 /** GET, HEAD, CONNECT, DELETE and OPTIONS. POST and PUT begin as the PROXY protocol does. */
@@ -22,13 +24,13 @@ const HTTP = ['G', 'H', 'C', 'D', 'O'].map((letter) => letter.charCodeAt(0));
 /** Recognises a foreign protocol by a connection's first byte. Null for RocketMQ's remoting protocol. */
 export function foreignProtocolOf(firstByte: number): ForeignProtocol | null {
   if (firstByte <= 1) return null;
-  if (firstByte === TLS_HANDSHAKE) return 'tls';
+  if (firstByte === TLS_FIRST_BYTE) return 'tls';
   if (PROXY_PROTOCOL.includes(firstByte)) return 'proxyProtocol';
   return HTTP.includes(firstByte) ? 'http' : 'unknown';
 }
 
 export const FOREIGN_PROTOCOL_MEANINGS: Readonly<Record<ForeignProtocol, string>> = {
-  tls: 'it speaks TLS, and this node has no certificate for that: set rocketmq.listenerTls',
+  tls: 'it speaks TLS, and this node has no certificate for that: set tls, or rocketmq.listenerTls',
   proxyProtocol:
     'it begins with a PROXY protocol header, which this listener does not read: switch it off at the load balancer',
   http: 'it speaks HTTP: the HTTP listener listens on another port (`listen.http`)',
@@ -38,18 +40,19 @@ export const FOREIGN_PROTOCOL_MEANINGS: Readonly<Record<ForeignProtocol, string>
 /** A node's RocketMQ listener, as `host:port`. */
 export type RocketmqPeer = { readonly node: NodeName; readonly address: string };
 
-export type ListenerTls = {
-  /** `permissive` takes plain connections too. */
-  readonly mode: 'permissive' | 'enforcing';
-  /** With `optional`, a client need not present a certificate, but one that it presents has to be valid. */
-  readonly clientCertificates: 'none' | 'optional' | 'require';
-  /** Returns the certificates and the key: the same object, until the files are renewed. */
-  readonly certificates: () => Pick<SecureContextOptions, 'ca' | 'cert' | 'key'>;
+/** The section `rocketmq.signatures` of the configuration. */
+export type SignatureSettings = {
+  /** By access key. */
+  readonly accounts: ReadonlyMap<string, { readonly secretKey: string; readonly role: Role }>;
+  /** Requests that need one of these permissions have to be signed. */
+  readonly requiredFor: ReadonlySet<Permission>;
 };
 
 export type RocketmqListenerOptions = {
   /** If absent, the listener does not accept TLS. */
   readonly tls?: ListenerTls | null;
+  /** If absent, the listener checks no signatures, like a stock name server. */
+  readonly signatures?: SignatureSettings | null;
   /** If true, routes carry the order settings of topics. */
   readonly orderMessageEnable?: boolean;
   /** If true, a topic is removed from the routes once its master registers without it. */
@@ -66,22 +69,22 @@ export type RocketmqListenerOptions = {
 /** Why a connection was rejected. These are fields of a log line; `stranger` means another protocol. */
 export type TurnedAway =
   | { readonly why: 'stranger'; readonly stranger: ForeignProtocol }
-  | { readonly why: 'plainText' }
-  | { readonly why: 'malformed' | 'handshake' | 'clientCertificate'; readonly problem: string };
+  | { readonly why: 'malformed'; readonly problem: string }
+  | TlsRefusal;
 
-/** A clause for the log that says what to change. */
-export function turnedAwayText(reason: TurnedAway): string {
+/** A clause for the log that says what to change. `section` is where the listener's TLS is configured. */
+export function turnedAwayText(reason: TurnedAway, section = 'rocketmq.listenerTls'): string {
   switch (reason.why) {
     case 'stranger':
       return FOREIGN_PROTOCOL_MEANINGS[reason.stranger];
     case 'plainText':
-      return 'it speaks no TLS, and rocketmq.listenerTls.mode is enforcing: start it with -Dtls.enable=true';
+      return `it speaks no TLS, and ${section}.mode is enforcing: start it with -Dtls.enable=true`;
     case 'malformed':
       return 'what it sent is no frame';
     case 'handshake':
-      return 'the TLS handshake failed: compare its tls.client.trustCertPath with rocketmq.listenerTls.certificateFile';
+      return `the TLS handshake failed: compare its tls.client.trustCertPath with ${section}.certificateFile`;
     case 'clientCertificate':
-      return `${reason.problem}: compare its tls.client.certPath with rocketmq.listenerTls.caFile`;
+      return `${reason.problem}: compare its tls.client.certPath with ${section}.caFile`;
   }
 }
 
@@ -92,6 +95,8 @@ export type RocketmqListenerPorts = {
   readonly guard: ListenerGuard;
   /** Who may send operators' requests. */
   readonly isOperator: AddressFilter;
+  /** Probes a master whose id another broker claims. Without it, no master counts as living. */
+  readonly brokers?: Pick<RocketmqPort, 'ask'> | undefined;
   /** IDC of an IP address by the node's table of ranges; null where none fits. */
   readonly idcOfAddress: (address: string) => SiteName | null;
   /** Called for a bug in a command. The other side gets an error without the detail. */

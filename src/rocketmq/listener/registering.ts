@@ -91,9 +91,10 @@ export function register(call: Call, outline: Outline): NowOrLater<Result<null>>
     return andThen(readingOf(call, outline), (reading) => {
       if (!reading.ok) return reading;
       const taking = { listener, atArrival, reading: reading.value };
-      return needsNoCommit(taking, checksum)
-        ? remember(taking, checksum, NONE_LACKING, [])
-        : commitAndRemember(taking, checksum, request.body.length);
+      if (needsNoCommit(taking, checksum)) return remember(taking, checksum, NONE_LACKING, []);
+      return andThen(listener.claims.judge(reading.value.head), (claim) =>
+        claim.ok ? commitAndRemember(taking, checksum, request.body.length) : claim,
+      );
     });
   });
 }

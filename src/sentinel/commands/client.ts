@@ -139,8 +139,7 @@ const SUBCOMMANDS: Readonly<Record<string, Subcommand>> = {
   },
   kill: (call, rest) => kill(call, rest),
   pause: (call, rest) => pause(call, rest),
-  unpause: ({ listener, user }) => {
-    if (user.operator === null) return NO_PERMISSION;
+  unpause: ({ listener }) => {
     listener.pause.untilMs = 0;
     return OK;
   },
@@ -164,12 +163,11 @@ const onOrOff = ([mode = '', ...more]: readonly string[]): Reply =>
  * CLIENT PAUSE delays the commands of all clients except operators, who must be able to end the pause. Only
  * operators can change anything here, so the mode WRITE delays nothing.
  */
-function pause({ listener, user }: Call, [time, mode = 'all', ...more]: readonly string[]): Reply {
+function pause({ listener }: Call, [time, mode = 'all', ...more]: readonly string[]): Reply {
   if (time === undefined || more.length > 0) return wrongNumber('client|pause');
   if (!/^(all|write)$/i.test(mode)) return error('ERR CLIENT PAUSE mode must be WRITE or ALL');
   if (!/^-?\d{1,15}$/.test(time)) return error('ERR timeout is not an integer or out of range');
   if (Number(time) < 0) return error('ERR timeout is negative');
-  if (user.operator === null) return NO_PERMISSION;
   if (Number(time) > LONGEST_PAUSE_MS)
     return error(`ERR a pause may last ${LONGEST_PAUSE_MS} ms at this listener`);
   if (/^all$/i.test(mode))

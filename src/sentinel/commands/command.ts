@@ -3,9 +3,11 @@
  * other change to the node.
  */
 
+import type { RequestRates } from '../../connections/rates.ts';
 import type { NodeApi } from '../../core/node/node-api.ts';
 import type { ClockPort } from '../../core/node/ports.ts';
 import type { TokenBarrier } from '../../core/node/token-barrier.ts';
+import { must } from '../../core/primitives/assert.ts';
 import type { Refusal } from '../../core/primitives/refusal.ts';
 import type { BrokerGroup } from '../../core/state/state.ts';
 import type { GroupDirectory } from '../group-directory.ts';
@@ -24,6 +26,7 @@ export type ListenerView = {
   readonly idcOfAddress: SentinelListenerPorts['idcOfAddress'];
   readonly users: UserRegistry;
   readonly tokenBarrier: TokenBarrier;
+  readonly rates: RequestRates;
   readonly directory: GroupDirectory;
   readonly sightings: Sightings;
   readonly held: HeldReplies;
@@ -52,7 +55,7 @@ export type ListenerView = {
 export type Call = {
   readonly listener: ListenerView;
   readonly session: Session;
-  /** The calling user. Without a login only commands with `needsLogin: false` may be called. */
+  /** The calling user. Without a login only commands that need no permission may be called. */
   readonly user: SentinelUser;
   /** The words behind the name of the command and of its subcommand. */
   readonly words: readonly string[];
@@ -63,8 +66,6 @@ export type Command = {
   readonly name: string;
   /** The minimum and maximum number of arguments after the command's name. */
   readonly words: readonly [least: number, most: number];
-  /** Set to false for a command that a client may call before it has logged in. */
-  readonly needsLogin?: false;
   /** True for the few commands that a subscribed RESP2 client may call. */
   readonly whileSubscribed?: true;
   readonly run: (call: Call) => Reply | Promise<Reply>;
@@ -76,8 +77,12 @@ export const wrongNumber = (command: string): Reply =>
   error(`ERR wrong number of arguments for '${command}' command`);
 
 export const NO_PERMISSION = error(
-  'NOPERM this changes something; send AUTH <operator token> first, or run redis-cli with REDISCLI_AUTH set to the token that the pollux command uses',
+  'NOPERM this changes something; send AUTH <operator token> first, with a token of the role operator or admin, or run redis-cli with REDISCLI_AUTH set to one',
 );
+
+/** The author of a change. */
+export const operatorOf = ({ user }: Pick<Call, 'user'>): string =>
+  must(user.operator, 'the permission was checked');
 
 /**
  * Clients react to `LOADING` by asking another Sentinel. Answering from stale state instead could lead them

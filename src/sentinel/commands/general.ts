@@ -135,7 +135,6 @@ export const echo: Command = {
 export const quit: Command = {
   name: 'quit',
   words: [0, 0],
-  needsLogin: false,
   whileSubscribed: true,
   run: ({ session }) => {
     session.isEnding = true;
@@ -158,7 +157,6 @@ export const role: Command = { name: 'role', words: [0, 0], run: whileOfUse(abou
 export const reset: Command = {
   name: 'reset',
   words: [0, 0],
-  needsLogin: false,
   whileSubscribed: true,
   run: ({ listener, session }) => {
     session.channels.clear();

@@ -14,7 +14,12 @@ const NO_PASSWORD = error(
 
 /** Logs the client in. Returns null on success, and otherwise the error reply. */
 function logIn({ listener, session }: Call, name: string, password: string): Reply | null {
-  const user = listener.users.authenticate(name, password, listener.nodeApi.state().tokens);
+  const user = listener.users.authenticate(
+    name,
+    password,
+    listener.nodeApi.state().tokens,
+    listener.clock.now().wallMs,
+  );
   if (user === null) {
     listener.onRefusedLogin(session, 'a wrong user or password');
     return WRONG_PASSWORD;
@@ -27,13 +32,17 @@ function logIn({ listener, session }: Call, name: string, password: string): Rep
 export const auth: Command = {
   name: 'auth',
   words: [1, 2],
-  needsLogin: false,
   run: (call) => {
     const { listener, words } = call;
     const [first = '', second] = words;
     if (second !== undefined) return logIn(call, first, second) ?? OK;
-    const user = listener.users.authenticate(DEFAULT_USER, first, listener.nodeApi.state().tokens);
-    if (listener.users.anonymous !== null && user?.operator === null) {
+    const user = listener.users.authenticate(
+      DEFAULT_USER,
+      first,
+      listener.nodeApi.state().tokens,
+      listener.clock.now().wallMs,
+    );
+    if (listener.users.anonymous !== null && user !== null && user.token === undefined) {
       // It may have been a guess at an operator's token.
       listener.onRefusedLogin(call.session, 'a password that is no operator token');
       return NO_PASSWORD;
@@ -73,7 +82,6 @@ function wishesOf(words: readonly string[]): Wishes | Reply {
 export const hello: Command = {
   name: 'hello',
   words: [0, MANY],
-  needsLogin: false,
   run: (call) => {
     const { session, words } = call;
     const [version, ...options] = words;

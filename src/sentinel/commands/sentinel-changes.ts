@@ -13,9 +13,9 @@ import {
   type Call,
   type Command,
   MANY,
-  NO_PERMISSION,
   NO_SUCH_MASTER,
   namedGroup,
+  operatorOf,
   refusedBy,
   whileCurrent,
   wrongNumber,
@@ -150,18 +150,17 @@ export const monitor: Command = {
   name: 'sentinel|monitor',
   words: [4, 4],
   run: whileCurrent((call) => {
-    const { user, words } = call;
+    const { words } = call;
     const wrong = wrongWords(words);
     if (wrong !== null) return wrong;
     const [text = '', ip = '', port = ''] = words;
     const address = `${isIP(ip) === 6 ? `[${ip}]` : ip}:${port}`;
     const known = namedGroup(call);
     if (known !== null && !hasServer(known, address)) return DUPLICATE;
-    if (user.operator === null) return NO_PERMISSION;
     const named = known ?? nameIn(call, text);
     if (named === null)
       return error('ERR invalidRequest: a group has a name of letters, digits, dot, _ and -.');
-    return declareOnce(call, named, address, user.operator);
+    return declareOnce(call, named, address, operatorOf(call));
   }),
 };
 
@@ -211,10 +210,9 @@ export const set: Command = {
   name: 'sentinel|set',
   words: [3, MANY],
   run: whileCurrent(async (call) => {
-    const { listener, user, words } = call;
+    const { listener, words } = call;
     const group = namedGroup(call);
     if (group === null) return NO_SUCH_MASTER;
-    if (user.operator === null) return NO_PERMISSION;
     const wish = wishOf(words.slice(1));
     if ('kind' in wish) return wish;
     if (wish.downAfterMs === null) return OK;
@@ -226,7 +224,7 @@ export const set: Command = {
         type: 'group.set',
         key: group.key,
         ...changeOf({ [setting]: wish.downAfterMs }),
-        by: user.operator,
+        by: operatorOf(call),
         wallMs: listener.clock.now().wallMs,
       },
     });
@@ -251,11 +249,14 @@ export const remove: Command = {
   name: 'sentinel|remove',
   words: [1, 1],
   run: whileCurrent(async (call) => {
-    const { listener, user } = call;
+    const { listener } = call;
     const group = namedGroup(call);
-    if (group === null) return user.operator !== null && wasRemoved(call) ? OK : NO_SUCH_MASTER;
-    if (user.operator === null) return NO_PERMISSION;
-    const reply = await listener.nodeApi.submit({ type: 'removeGroup', group: group.key, by: user.operator });
+    if (group === null) return wasRemoved(call) ? OK : NO_SUCH_MASTER;
+    const reply = await listener.nodeApi.submit({
+      type: 'removeGroup',
+      group: group.key,
+      by: operatorOf(call),
+    });
     if (!reply.ok && reply.refusal.code !== 'unknownGroup') return refusedBy(reply.refusal);
     // A follower may get the leader's reply before it has applied the removal.
     await listener.held.until(() => {
@@ -273,14 +274,13 @@ export const failover: Command = {
   name: 'sentinel|failover',
   words: [1, 2],
   run: whileCurrent(async (call) => {
-    const { listener, user, words } = call;
+    const { listener, words } = call;
     const [, how] = words;
     if (how !== undefined && how.toLowerCase() !== 'coordinated') return error('ERR syntax error');
     const group = namedGroup(call);
     if (group === null) return NO_SUCH_MASTER;
-    if (user.operator === null) return NO_PERMISSION;
     if (group.phase.kind !== 'active') return IN_PROGRESS;
-    const by = user.operator;
+    const by = operatorOf(call);
     const reply = await listener.nodeApi.submit({
       type: 'switchover',
       group: group.key,

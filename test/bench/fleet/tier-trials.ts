@@ -21,6 +21,7 @@ export type Stage = SitedFarm & Managed & { readonly progress: Progress };
 
 export const throughTier = ({ tier }: Managed): Through => ({
   kind: 'pollux',
+  secured: null,
   nodes: nearestFirst(tier.nodes, SLAVES_IDC).map(({ httpUrl }) => httpUrl),
   idc: SLAVES_IDC,
 });

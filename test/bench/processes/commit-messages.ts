@@ -6,6 +6,8 @@ const start = z.strictObject({
   kind: z.literal('start'),
   node: z.string(),
   directory: z.string(),
+  /** A folder with `ca.pem`, `node.pem` and `node.key`; null for plain text. */
+  certificates: z.string().nullable(),
   nodes: z.array(z.strictObject({ name: z.string(), site: z.string(), port: z.int() })),
 });
 const commit = z.strictObject({

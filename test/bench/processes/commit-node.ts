@@ -19,6 +19,7 @@ import { systemClock } from '../../../src/platform/clock.ts';
 import { openDiskLog } from '../../../src/platform/disk-log/disk-log.ts';
 import { createLogger } from '../../../src/platform/logger.ts';
 import { tcpTransport } from '../../../src/platform/peers/transport.ts';
+import { peerTlsOf } from '../../support/certificates.ts';
 import { percentile } from '../samples.ts';
 import { type Batch, type CommitLoad, type CommitNodeStart, commitNodeQuestion } from './commit-messages.ts';
 import { answerQuestions } from './forked.ts';
@@ -89,6 +90,7 @@ async function start(question: CommitNodeStart): Promise<Node> {
     listen: { host: '127.0.0.1', port: own.port },
     peers: new Map(nodes.map(({ name, port }) => [nodeName(name), { host: '127.0.0.1', port }])),
     secret: 'a secret of the benchmark, which is on loopback only',
+    tls: question.certificates === null ? null : peerTlsOf(question.certificates, 'enforcing'),
     tierId: () => loop.state().tierId,
     release: '',
     tierLevel: () => 0,

@@ -4,6 +4,7 @@
  * because on a small machine whatever the client does is taken from the server.
  */
 import { connect, type Socket } from 'node:net';
+import { connect as connectTls } from 'node:tls';
 import { z } from 'zod';
 import { percentile } from '../samples.ts';
 import { answerQuestions } from './forked.ts';
@@ -14,6 +15,8 @@ const question = z.strictObject({
   connections: z.int().min(1),
   warmupMs: z.number(),
   durationMs: z.number(),
+  /** The authority in PEM format, and the token, for a node that enforces both. */
+  secured: z.strictObject({ ca: z.string(), token: z.string() }).optional(),
 });
 
 type Counts = {
@@ -27,8 +30,9 @@ type Counts = {
 const HEAD_END = Buffer.from('\r\n\r\n');
 
 /** Asks on one connection until the time is over; resolves once the connection is closed. */
-function drive(port: number, request: Buffer, counts: Counts): Promise<void> {
-  const socket: Socket = connect({ host: '127.0.0.1', port, noDelay: true });
+function drive(port: number, ca: string | undefined, request: Buffer, counts: Counts): Promise<void> {
+  const address = { host: '127.0.0.1', port };
+  const socket: Socket = (ca === undefined ? connect(address) : connectTls({ ...address, ca })).setNoDelay();
   let pending: Buffer = Buffer.alloc(0);
   let askedMs = 0;
   const ask = (): void => {
@@ -44,7 +48,7 @@ function drive(port: number, request: Buffer, counts: Counts): Promise<void> {
     if (counts.isOver) socket.end();
     else ask();
   };
-  socket.on('connect', ask);
+  socket.on(ca === undefined ? 'connect' : 'secureConnect', ask);
   socket.on('data', (chunk) => {
     pending = pending.length === 0 ? chunk : Buffer.concat([pending, chunk]);
     const headEnd = pending.indexOf(HEAD_END);
@@ -70,10 +74,11 @@ const pause = (durationMs: number): Promise<void> =>
     setTimeout(done, durationMs);
   });
 
-answerQuestions(question, async ({ port, path, connections, warmupMs, durationMs }) => {
-  const request = Buffer.from(`GET ${path} HTTP/1.1\r\nHost: 127.0.0.1:${port}\r\n\r\n`);
+answerQuestions(question, async ({ port, path, connections, warmupMs, durationMs, secured }) => {
+  const login = secured === undefined ? '' : `Authorization: Bearer ${secured.token}\r\n`;
+  const request = Buffer.from(`GET ${path} HTTP/1.1\r\nHost: 127.0.0.1:${port}\r\n${login}\r\n`);
   const counts: Counts = { isCounting: false, isOver: false, answered: 0, failed: 0, latenciesMs: [] };
-  const driven = Array.from({ length: connections }, () => drive(port, request, counts));
+  const driven = Array.from({ length: connections }, () => drive(port, secured?.ca, request, counts));
   await pause(warmupMs);
   const startedMs = performance.now();
   counts.isCounting = true;

@@ -13,7 +13,12 @@ import type { WritingClient } from '../writing/writing-client.ts';
 import { answerQuestions } from './forked.ts';
 
 const through = z.discriminatedUnion('kind', [
-  z.strictObject({ kind: z.literal('pollux'), nodes: z.array(z.url()), idc: z.string() }),
+  z.strictObject({
+    kind: z.literal('pollux'),
+    nodes: z.array(z.url()),
+    idc: z.string(),
+    secured: z.strictObject({ caFile: z.string(), token: z.string() }).nullable(),
+  }),
   z.strictObject({
     kind: z.enum(['sentinel', 'switches']),
     sentinels: z.array(z.strictObject({ host: z.string(), port: z.int() })),
@@ -92,7 +97,7 @@ async function start({
 }: Start): Promise<unknown> {
   const client =
     way.kind === 'pollux'
-      ? clientThroughPollux(way.nodes, way.idc)
+      ? clientThroughPollux(way)
       : SENTINEL_CLIENTS[way.kind](way.sentinels, way.waitCount);
   const targets = names.map((target) => ({
     name: target,

@@ -5,7 +5,7 @@ import { eventually } from '../../support/eventually.ts';
 import { isWhole, taken } from '../../support/ground.ts';
 import { LOOPBACK, type Machine } from '../../support/machine.ts';
 import { type RedisServer, startRedis } from '../../support/redis-server.ts';
-import { startTier, type Tier } from '../../support/tier.ts';
+import { startTier, type Tier, type TierOptions, trustOf } from '../../support/tier.ts';
 import { inBatches } from './batches.ts';
 import { type GroupLayout, nearestFirst, type PlacedServer, type System } from './system.ts';
 
@@ -15,6 +15,7 @@ const WHOLE_TIMEOUT_MS = 120_000;
 export type PolluxOptions = {
   readonly groups: readonly GroupLayout[];
   readonly redisConfig: readonly string[];
+  readonly tier?: TierOptions;
   readonly probeIntervalMs?: number;
   /** Where each node and server runs, by its site and name; loopback without it. */
   readonly machineFor?: (site: string, name: string) => Promise<Machine>;
@@ -69,6 +70,7 @@ export async function startPolluxSystem(options: PolluxOptions): Promise<PolluxS
   const tier = await startTier({
     logLevel: 'info',
     timing: 'default',
+    ...options.tier,
     ...(machineFor === undefined ? {} : { machineFor }),
     ...(probeIntervalMs === undefined
       ? {}
@@ -79,7 +81,12 @@ export async function startPolluxSystem(options: PolluxOptions): Promise<PolluxS
     await Promise.all(started.map((server) => server.stop()));
   };
   try {
-    const admin = new AdminClient({ nodes: tier.urls, token: tier.token, timeoutMs: 10_000 });
+    const admin = new AdminClient({
+      ...trustOf(tier),
+      nodes: tier.urls,
+      token: tier.token,
+      timeoutMs: 10_000,
+    });
     const groups = await inBatches(options.groups, (layout) => startServers(layout, options, started));
     await inBatches(groups, (group) => declare(admin, group));
     // A node that was cut off until a moment ago still shows the epoch before, and says that this may be old.
@@ -98,6 +105,7 @@ export async function startPolluxSystem(options: PolluxOptions): Promise<PolluxS
         kind: 'pollux',
         nodes: nearestFirst(tier.nodes, idc).map(({ httpUrl }) => httpUrl),
         idc,
+        secured: tier.caFile === null ? null : { caFile: tier.caFile, token: tier.token },
       }),
       masterOf: async (target) => {
         const { master } = await detailOf(target);

@@ -7,9 +7,17 @@ import { streamKey } from '../../../src/core/streams/keys.ts';
 import { ANSWER_TIMEOUT_MS } from '../../support/eventually.ts';
 import type { RedisServer } from '../../support/redis-server.ts';
 
+export type ThroughPollux = {
+  readonly kind: 'pollux';
+  readonly nodes: readonly string[];
+  readonly idc: string;
+  /** Null for a tier without TLS. */
+  readonly secured: { readonly caFile: string; readonly token: string } | null;
+};
+
 /** How the writer is to find the master; what `processes/writer.ts` parses. */
 export type Through =
-  | { readonly kind: 'pollux'; readonly nodes: readonly string[]; readonly idc: string }
+  | ThroughPollux
   | {
       /** `switches` is the client for many masters, `through-switches.ts`. */
       readonly kind: 'sentinel' | 'switches';

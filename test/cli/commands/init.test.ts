@@ -1,10 +1,12 @@
 import assert from 'node:assert/strict';
+import { X509Certificate } from 'node:crypto';
 import { existsSync, mkdtempSync, readFileSync, rmSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { basename, join } from 'node:path';
 import { after, test } from 'node:test';
 import { runCli } from '../../../src/cli/run.ts';
 import { readConfiguration } from '../../../src/main/config.ts';
+import { checkConfiguration } from '../../../src/main/config-check.ts';
 
 const directory = mkdtempSync(join(tmpdir(), 'pollux-init-'));
 after(() => rmSync(directory, { recursive: true }));
@@ -35,10 +37,17 @@ test('each host gets a valid configuration, and the same secrets that only their
     configurations[0]?.sites.map(({ name }) => name),
     ['east', 'idc-b', 'witness'],
   );
-  const secrets = folders.flatMap((folder) =>
-    ['peer-secret', 'steering-secret', 'operator-token'].map((name) => join(folder, name)),
+  for (const configuration of configurations) assert.deepEqual(checkConfiguration(configuration, true), []);
+  assert.deepEqual(
+    folders.map(
+      (folder) => new X509Certificate(readFileSync(join(folder, `${basename(folder)}.pem`))).subjectAltName,
+    ),
+    ['IP Address:10.1.0.5', 'DNS:b.example.com', 'IP Address:2001:DB8:0:0:0:0:0:5'],
   );
-  assert.equal(new Set(secrets.map((file) => readFileSync(file, 'utf8'))).size, 3);
+  const secrets = folders.flatMap((folder) =>
+    ['peer-secret', 'steering-secret', `${basename(folder)}.key`].map((name) => join(folder, name)),
+  );
+  assert.equal(new Set(secrets.map((file) => readFileSync(file, 'utf8'))).size, 2 + 3);
   assert.deepEqual([...new Set(secrets.map((file) => statSync(file).mode & 0o777))], [0o600]);
 });
 

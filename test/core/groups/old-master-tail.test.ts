@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { PLACES } from '../node/loop-harness.ts';
 import { adoptedGroup, type GroupTier } from './adopted-group.ts';
 import { A2, B1, M } from './fake-servers.ts';
 
@@ -54,4 +55,21 @@ test('a master that came back as another process has no tail to ask for', () => 
   const tier = returned(({ servers }) => servers.restart(M));
   assert.ok(!tier.servers.done.includes('m keepTail'));
   assert.equal(tier.lastRecord.tail, null);
+});
+
+test('a witness that leads has a node in an IDC read and store the tail', () => {
+  const [{ node: a }, { node: b }, { node: witness }] = PLACES;
+  const asked: string[] = [];
+  const tier = returned((group) => {
+    group.tier.cut.add(`${a}>${b}`).add(`${b}>${a}`);
+    group.until(() => group.tier.leader() === witness, 'the witness leads', 30_000);
+    group.tier.run(2_000);
+    const { control } = group;
+    group.control = (request, node) => {
+      if (request.action.kind === 'keepTail') asked.push(node);
+      return control(request, node);
+    };
+  });
+  assert.equal(tier.leader, witness);
+  assert.deepEqual(asked, [a]);
 });

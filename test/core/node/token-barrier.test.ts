@@ -1,13 +1,15 @@
 /** Both listeners before a follower that learns of a change of tokens only at a read barrier. */
+
 import assert from 'node:assert/strict';
 import { createHash } from 'node:crypto';
 import { test } from 'node:test';
-import { ENDPOINTS } from '../../../src/contract/endpoints.ts';
 import { LIMITS } from '../../../src/core/primitives/limits.ts';
 import { accepted, refused } from '../../../src/core/primitives/refusal.ts';
 import { Authorization } from '../../../src/http/authorization.ts';
+import { roomyGuard } from '../../connections/roomy-guard.ts';
 import { addActiveGroup, type FakeNode, fakeNode, keyOf, TOKEN } from '../../http/fake-node.ts';
 import { openListener } from '../../sentinel/open-listener.ts';
+import { systemClock } from '../../support/redis-group.ts';
 
 const NEWER = 'a-newer-token-of-a-test-0123456789';
 
@@ -22,16 +24,22 @@ function behindARotation(node: FakeNode = fakeNode()): FakeNode {
   return node;
 }
 
+const authorizationOf = (nodeApi: FakeNode): Authorization =>
+  new Authorization({ nodeApi, clock: systemClock, guard: roomyGuard() });
+
+const withToken = (token: string) => ({ headers: { authorization: `Bearer ${token}` }, socket: {} });
+
 async function outcomeOf(node: FakeNode, name: 'topicAdd' | 'heartbeat'): Promise<string> {
-  const outcome = await new Authorization(node).run(ENDPOINTS[name], `Bearer ${TOKEN}`, async (by) =>
-    accepted(by),
+  const request = { ...withToken(TOKEN), parameters: {}, query: {}, body: {} };
+  const outcome = await authorizationOf(node).run(name, request, async (caller) =>
+    accepted(caller?.by ?? ''),
   );
   return outcome.ok ? outcome.value : outcome.refusal.code;
 }
 
 test('HTTP refuses the former token and takes the new one', async () => {
   assert.equal(await outcomeOf(behindARotation(), 'topicAdd'), 'unauthorized');
-  assert.ok((await new Authorization(behindARotation()).admit(`Bearer ${NEWER}`)).ok);
+  assert.ok((await authorizationOf(behindARotation()).admit('operate', withToken(NEWER))).ok);
 });
 
 test('the Sentinel listener does the same', async (t) => {
@@ -58,11 +66,13 @@ test('a leader without its lease takes only heartbeats, and says that nothing wa
 
 test('wrong tokens cause only a few questions to the leader at once', async () => {
   const node = behindARotation();
-  const authorization = new Authorization(node);
-  const answers = await Promise.all(Array.from({ length: 100 }, () => authorization.admit('Bearer wrong')));
+  const authorization = authorizationOf(node);
+  const answers = await Promise.all(
+    Array.from({ length: 100 }, () => authorization.admit('operate', withToken('wrong'))),
+  );
   assert.ok(answers.every(({ ok }) => !ok));
   assert.equal(node.submitted.length, LIMITS.loginsAtBarrier);
-  await authorization.admit('Bearer wrong');
+  await authorization.admit('operate', withToken('wrong'));
   assert.equal(node.submitted.length, LIMITS.loginsAtBarrier + 1);
 });
 

@@ -40,8 +40,11 @@ test('gaps are passed on with the IDC of their producer and the time of the lead
   const ended = [{ durationMs: 70, endedMsAgo: 300 }];
   const gaps = ['orders-a', 'never-declared'].map((group) => ({ group, ended, openMs: 5 }));
   const { wallMs } = world.now;
-  world.report(reportOf('producer', { consumer: null, idc: 'idc-b', gaps }));
-  const of = { group: keyOf('orders-a'), idc: 'idc-b' };
+  const report = reportOf('producer', { consumer: null, idc: 'idc-b', gaps });
+  world.report(report);
+  assert.deepEqual(drill.heard, [], 'nobody has asked a new session for gaps');
+  world.report({ ...report, sequence: 2 });
+  const of = { group: keyOf('orders-a'), idc: 'idc-b', application: report.application };
   assert.deepEqual(drill.heard, [
     { ...of, durationMs: 70, endedWallMs: wallMs - 300, isOpen: false },
     { ...of, durationMs: 5, endedWallMs: wallMs, isOpen: true },
@@ -65,4 +68,12 @@ test('a moment is heard of once every producer has reported after it, or has bee
   assert.equal(isHeard(second), false);
   world.run(SESSION_LIMITS.silenceMs);
   assert.equal(isHeard(second), true);
+});
+
+test('a counter that grows faster than any client can send is not believed', () => {
+  const { world } = listening();
+  const report = reportOf('producer', { consumer: null });
+  for (const [at, succeeded] of [0, 10, 9e15].entries())
+    world.report({ ...report, sequence: at + 1, measures: { ...report.measures, succeeded } });
+  assert.equal(world.registry.figures().messages.producer['succeeded'], 10);
 });

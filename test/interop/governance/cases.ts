@@ -146,7 +146,7 @@ export const CASES: readonly Case[] = [
     alert: 'queuesUnbalanced',
     bounds: { imbalance: 4 },
     provoked: '12/s with one key',
-    names: `the key "${HOT_KEY}"`,
+    names: 'have one key',
     isInCi: true,
     provoke: changeTraffic((application) => application.addTraffic('idc-a', 12, { key: HOT_KEY })),
     isPassed: atOnce,

@@ -6,7 +6,11 @@ import { accepted } from '../../../src/core/primitives/refusal.ts';
 import { checkCommand } from '../../../src/core/state/command-codec.ts';
 import { systemTimers } from '../../../src/platform/clock.ts';
 import { createRocketmqListener } from '../../../src/rocketmq/listener/listener.ts';
-import type { RocketmqListenerOptions, TurnedAway } from '../../../src/rocketmq/listener/ports.ts';
+import type {
+  RocketmqListenerOptions,
+  RocketmqListenerPorts,
+  TurnedAway,
+} from '../../../src/rocketmq/listener/ports.ts';
 import { roomyGuard } from '../../connections/roomy-guard.ts';
 import { type FakeNode, fakeNode } from '../../http/fake-node.ts';
 import { systemClock } from '../../support/redis-group.ts';
@@ -42,6 +46,7 @@ export async function openListener(
   t: TestContext,
   options: Partial<RocketmqListenerOptions> = {},
   guard = roomyGuard(),
+  ports: Partial<RocketmqListenerPorts> = {},
 ): Promise<OpenListener> {
   const node = checkingNode();
   const bugs: Error[] = [];
@@ -70,6 +75,7 @@ export async function openListener(
       onPassedOver: () => {
         passedOver += 1;
       },
+      ...ports,
     },
   );
   const port = await listener.listen({ host: '127.0.0.1', port: 0 });

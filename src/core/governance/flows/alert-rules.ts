@@ -4,7 +4,7 @@ import { rateText } from '../../primitives/backlog-causes.ts';
 import { commandLine } from '../../primitives/command-line.ts';
 import { counted, durationText } from '../../primitives/figure-text.ts';
 import type { Bounds } from '../../state/applications/application.ts';
-import { causeText, drainMsOf, isStuck, shortened } from './causes.ts';
+import { causeText, drainMsOf, isStuck } from './causes.ts';
 import { busiestOf, type Flow, type JoinedTopic } from './join.ts';
 import { FLOW_LIMITS } from './limits.ts';
 import { leastOf, sumOf } from './meter.ts';
@@ -153,10 +153,11 @@ function queuesUnbalanced(topic: WatchedTopic): Measured {
   const mean = sumOf(others, (one) => (one.latestPerSecond ?? 0) / others.length);
   const ratio = mean === null || most < FLOW_LIMITS.imbalancePerSecond ? 0 : most / mean;
   const place = `${busiest?.queue} on ${busiest?.group}`;
+  // The alert does not quote the key, because alerts are replicated to the witness and sent to chat rooms.
   const why = (): string =>
     hotKey === null
       ? 'Producers probably use one key for most messages, or always choose this queue.'
-      : `Most of its new messages have the key "${shortened(hotKey.key)}".`;
+      : 'Most of its new messages have one key, which this command shows.';
   return {
     figure: busiest === undefined ? null : ratio,
     confirmMs: usual,

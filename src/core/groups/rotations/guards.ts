@@ -22,6 +22,7 @@ import type { PauseCause, RotationTerms } from '../../state/rotations/report-sta
 import { type Movable, movableKey } from '../../state/site-moves/drill-state.ts';
 import type { BrokerGroup, Replica } from '../../state/state.ts';
 import { isLinkedTo } from '../site-moves/return-watch.ts';
+import type { HeardGap } from './measured-gaps.ts';
 
 /** How long a server's problem is tolerated. Slaves reconnect, and catch up after a burst, within this time. */
 const PASSING_MS = 3_000;
@@ -202,9 +203,13 @@ export class Guards {
   }
 
   /** Records the finding that producers have waited too long for a group's acknowledgement. */
-  stalled(group: GroupKey, idc: string | null, forMs: number, now: Instant): void {
+  stalled({ group, idc, application, durationMs }: HeardGap, now: Instant): void {
     const where = idc === null ? ' to a producer' : ` to a producer in ${idc}`;
-    this.#event = { finding: stall(group, forMs, where), atMs: now.monotonicMs };
+    const { detail, ...found } = stall(group, durationMs, where);
+    this.#event = {
+      finding: { ...found, detail: `${detail}, as ${application} reports` },
+      atMs: now.monotonicMs,
+    };
   }
 }
 

@@ -19,11 +19,16 @@ const LATE_MS = 6_000;
 export type HeardGap = {
   readonly group: GroupKey;
   readonly idc: string | null;
+  readonly application: string;
   readonly durationMs: number;
   readonly endedWallMs: number;
 };
 
 type Longest = { readonly group: GroupKey; readonly idc: SiteName; readonly longestMs: number };
+
+/** The part of a gap that lies within the drill. No producer can make a drill look worse than its own duration. */
+export const duringDrillMs = ({ startedWallMs }: Report, { durationMs, endedWallMs }: HeardGap): number =>
+  Math.min(durationMs, endedWallMs - startedWallMs);
 
 /** When the last step of the report's drill ended. Null while a step is left. */
 export const stepsEndedWallMs = (report: Report): number | null =>
@@ -61,10 +66,11 @@ export class MeasuredGaps {
     if (report.id !== this.#reportId) this.clear();
     this.#reportId = report.id;
     const untilWallMs = stepsEndedWallMs(report) ?? Number.POSITIVE_INFINITY;
-    for (const { group, idc, durationMs, endedWallMs } of gaps) {
+    for (const heard of gaps) {
+      const { group, idc, durationMs, endedWallMs } = heard;
       if (idc === null || endedWallMs < report.startedWallMs || endedWallMs - durationMs > untilWallMs)
         continue;
-      const gap = { group, idc: siteName(idc), longestMs: Math.ceil(durationMs) };
+      const gap = { group, idc: siteName(idc), longestMs: Math.ceil(duringDrillMs(report, heard)) };
       const key = `${group} ${idc}`;
       if (this.#isNews(gap) && gap.longestMs > (this.#unnoted.get(key)?.longestMs ?? -1))
         this.#unnoted.set(key, gap);

@@ -19,7 +19,7 @@ import {
 import type { Pause, RotationTerms, Step } from '../../state/rotations/report-state.ts';
 import { neededMs } from '../../state/rotations/windows.ts';
 import { Guards, type Verdict } from './guards.ts';
-import { type HeardGap, MeasuredGaps, stepsEndedWallMs } from './measured-gaps.ts';
+import { duringDrillMs, type HeardGap, MeasuredGaps, stepsEndedWallMs } from './measured-gaps.ts';
 import { Scheduler } from './scheduler.ts';
 
 const LOOK_EVERY_MS = 40;
@@ -84,9 +84,11 @@ export class RotationDriver {
     const rotation = runningRotation(this.#context.state());
     if (rotation === null) return;
     const newsFromWallMs = Math.max(rotation.startedWallMs, now.wallMs - STALL_IS_NEWS_MS);
-    for (const { group, idc, durationMs, endedWallMs } of gaps)
-      if (durationMs > rotation.terms.guards.stallMs && endedWallMs > newsFromWallMs)
-        this.#guards.stalled(group, idc, durationMs, now);
+    for (const gap of gaps) {
+      const durationMs = duringDrillMs(rotation, gap);
+      if (durationMs > rotation.terms.guards.stallMs && gap.endedWallMs > newsFromWallMs)
+        this.#guards.stalled({ ...gap, durationMs }, now);
+    }
   }
 
   /** What would pause a rotation if it began now. */

@@ -1,16 +1,24 @@
 /**
- * Operator tokens, kept as their hashes. The id of a token is its name, which records show as their author.
+ * Tokens, kept as their hashes. The id of a token is its name, which records show as their author.
  *
- * The tier always keeps at least one token that an operator holds. Each command names its author's token,
- * which must still be valid at apply time, and no token can revoke itself. So if two operators revoke each
+ * Only admins manage tokens, and no command leaves the tier without one. Each command names its author's token,
+ * which must still be valid at apply time, and no token can revoke itself. So if two admins revoke each
  * other at once, one token survives.
  */
+
 import { z } from 'zod';
+import { ADMIN_GRANT, type Grant } from '../../access/roles.ts';
 import { LIMITS } from '../../primitives/limits.ts';
 import { accepted, type Result, refused } from '../../primitives/refusal.ts';
 import { commandRule } from '../command-rule.ts';
-import { type MetadataState, type MutableMetadata, operatorTokenSchema } from '../state.ts';
-import { opaqueSchema, type Replicated, wallMsSchema } from '../state-parts.ts';
+import {
+  grantSchema,
+  type MetadataState,
+  type MutableMetadata,
+  type OperatorToken,
+  operatorTokenSchema,
+} from '../state.ts';
+import { GOVERNANCE_LEVEL, opaqueSchema, type Replicated, textSchema, wallMsSchema } from '../state-parts.ts';
 import { addChange } from './history.ts';
 
 /**
@@ -25,6 +33,30 @@ export const isTokenValid = (
   { id, sha256 }: PresentedToken,
 ): boolean => tokens.get(id)?.sha256 === sha256;
 
+/** The feature level that adds roles, scopes and expiry. */
+export const ROLES_LEVEL = GOVERNANCE_LEVEL;
+
+export const grantOf = ({ grant }: OperatorToken): Grant => grant ?? ADMIN_GRANT;
+
+type Tokens = MetadataState['tokens'];
+
+/** Token ids by hash. An entry is only a hint, which is checked against the state at each use. */
+const IDS_BY_HASH = new WeakMap<Tokens, Map<string, string>>();
+
+/** Finds a token by its SHA-256. The duration may depend on the hash, because a hash does not give the token away. */
+export function findToken(tokens: Tokens, sha256: string): OperatorToken | null {
+  const ids = IDS_BY_HASH.get(tokens) ?? new Map<string, string>();
+  const hinted = tokens.get(ids.get(sha256) ?? '');
+  if (hinted?.sha256 === sha256) return hinted;
+  if (ids.size >= LIMITS.operatorTokens) ids.clear();
+  for (const token of tokens.values()) {
+    if (token.sha256 !== sha256) continue;
+    IDS_BY_HASH.set(tokens, ids.set(sha256, token.id));
+    return token;
+  }
+  return null;
+}
+
 const TOKEN_REVOKED = refused(
   'unauthorized',
   'The operator token was revoked or rotated meanwhile; nothing was changed.',
@@ -37,52 +69,69 @@ const unknownToken = (id: string): Result<null> =>
 
 /** Refuses a token that is already stored under another name, because revoking one name would leave it valid. */
 function checkUnused({ tokens }: MutableMetadata, sha256: string): Result<null> {
-  const same = [...tokens.values()].find((token) => token.sha256 === sha256);
-  return same === undefined
+  const same = findToken(tokens, sha256);
+  return same === null
     ? accepted(null)
     : refused('duplicateName', `The tier has this token already, as ${same.id}.`, { field: 'token' });
 }
 
-type TokenChange = { readonly id: string; readonly by: PresentedToken; readonly wallMs: number };
-const changeShape = { id: opaqueSchema, by: presentedTokenSchema, wallMs: wallMsSchema };
+const changeSchema = z.strictObject({
+  id: opaqueSchema,
+  by: presentedTokenSchema,
+  /** The author for the history, if it is more than the token's name: the user that a login proxy has named. */
+  author: textSchema.optional(),
+  wallMs: wallMsSchema,
+});
+type TokenChange = Replicated<typeof changeSchema>;
+const changeShape = changeSchema.shape;
 
 function recorded(
   store: MutableMetadata,
   change: 'tokenAdded' | 'tokenRotated' | 'tokenRevoked',
-  { id, by, wallMs }: TokenChange,
+  { id, by, author = by.id, wallMs }: TokenChange,
 ): Result<null> {
-  addChange(store, { scope: { kind: 'all' }, change, by: by.id, detail: id, wallMs });
+  addChange(store, { scope: { kind: 'all' }, change, by: author, detail: id, wallMs });
   return accepted(null);
 }
 
-/** Adds a token without naming who did. No node proposes it, but it belongs to the released format of the log. */
-const tokenAddSchema = z.strictObject({ type: z.literal('token.add'), token: operatorTokenSchema });
+/** Adds a token without an author's token. A node proposes it to recover from the loss of all admins' tokens. */
+const tokenAddSchema = z.strictObject({
+  type: z.literal('token.add'),
+  token: operatorTokenSchema,
+  /** The nodes whose configurations ask for this token. With them, the history records it, and the limit is waived. */
+  recoveredBy: textSchema.optional(),
+});
 type TokenAdd = Replicated<typeof tokenAddSchema>;
 
-function tokenAdd(store: MutableMetadata, { token }: Pick<TokenAdd, 'token'>): Result<null> {
-  if (store.tokens.has(token.id)) {
-    return refused('duplicateName', `Token ${token.id} exists already.`, { field: 'token.id' });
-  }
-  if (store.tokens.size >= LIMITS.operatorTokens) {
-    return refused('limitReached', `The tier holds ${LIMITS.operatorTokens} tokens already; revoke one.`);
-  }
-  store.tokens.set(token.id, token);
+function tokenAdd(store: MutableMetadata, { token, recoveredBy }: Omit<TokenAdd, 'type'>): Result<null> {
+  const { id, createdWallMs: wallMs } = token;
+  if (store.tokens.has(id))
+    return refused('duplicateName', `Token ${id} exists already.`, { field: 'token.id' });
+  const most = store.featureLevel >= ROLES_LEVEL ? LIMITS.operatorTokens : LIMITS.tokensWithoutRoles;
+  if (store.tokens.size >= most && recoveredBy === undefined)
+    return refused('limitReached', `The tier holds ${most} tokens already; revoke one.`);
+  store.tokens.set(id, token);
+  if (recoveredBy !== undefined)
+    addChange(store, { scope: { kind: 'all' }, change: 'tokenAdded', by: recoveredBy, detail: id, wallMs });
   return accepted(null);
 }
 
-/** An operator adds a token. */
+/** An admin adds a token. */
 const tokenIssueSchema = z.strictObject({
   type: z.literal('token.issue'),
   ...changeShape,
   sha256: opaqueSchema,
+  grant: grantSchema.optional(),
 });
 
 function tokenIssue(store: MutableMetadata, command: Replicated<typeof tokenIssueSchema>): Result<null> {
-  const { id, sha256, by, wallMs } = command;
+  const { id, sha256, grant, by, wallMs } = command;
   if (!isTokenValid(store, by)) return TOKEN_REVOKED;
   const unused = checkUnused(store, sha256);
   if (!unused.ok) return unused;
-  const added = tokenAdd(store, { token: { id, sha256, role: 'operator', createdWallMs: wallMs } });
+  const added = tokenAdd(store, {
+    token: { id, sha256, role: 'operator', createdWallMs: wallMs, ...(grant && { grant }) },
+  });
   return added.ok ? recorded(store, 'tokenAdded', command) : added;
 }
 
@@ -91,16 +140,20 @@ const tokenRotateSchema = z.strictObject({
   type: z.literal('token.rotate'),
   ...changeShape,
   sha256: opaqueSchema,
+  /** Without it, the token keeps its expiry. */
+  expiresWallMs: wallMsSchema.optional(),
 });
 
 function tokenRotate(store: MutableMetadata, command: Replicated<typeof tokenRotateSchema>): Result<null> {
-  const { id, sha256, by, wallMs } = command;
+  const { id, sha256, expiresWallMs, by, wallMs } = command;
   if (!isTokenValid(store, by)) return TOKEN_REVOKED;
   const former = store.tokens.get(id);
   if (former === undefined) return unknownToken(id);
   const unused = checkUnused(store, sha256);
   if (!unused.ok) return unused;
-  store.tokens.set(id, { ...former, sha256, createdWallMs: wallMs });
+  const renewed =
+    expiresWallMs === undefined ? {} : { grant: { ...(former.grant ?? ADMIN_GRANT), expiresWallMs } };
+  store.tokens.set(id, { ...former, ...renewed, sha256, createdWallMs: wallMs });
   return recorded(store, 'tokenRotated', command);
 }
 
@@ -119,9 +172,19 @@ function tokenRevoke(store: MutableMetadata, command: Replicated<typeof tokenRev
   return store.tokens.delete(id) ? recorded(store, 'tokenRevoked', command) : unknownToken(id);
 }
 
+const author = ROLES_LEVEL;
+
 export const TOKEN_COMMANDS = [
-  commandRule(tokenAddSchema, tokenAdd, 'nothing'),
-  commandRule(tokenIssueSchema, tokenIssue, 'nothing', { command: 2 }),
-  commandRule(tokenRotateSchema, tokenRotate, 'nothing', { command: 2 }),
-  commandRule(tokenRevokeSchema, tokenRevoke, 'nothing', { command: 2 }),
+  commandRule(tokenAddSchema, tokenAdd, 'nothing', {
+    fields: { 'token.grant': ROLES_LEVEL, recoveredBy: ROLES_LEVEL },
+  }),
+  commandRule(tokenIssueSchema, tokenIssue, 'nothing', {
+    command: 2,
+    fields: { author, grant: ROLES_LEVEL },
+  }),
+  commandRule(tokenRotateSchema, tokenRotate, 'nothing', {
+    command: 2,
+    fields: { author, expiresWallMs: ROLES_LEVEL },
+  }),
+  commandRule(tokenRevokeSchema, tokenRevoke, 'nothing', { command: 2, fields: { author } }),
 ] as const;

@@ -133,10 +133,21 @@ const SECOND_ACL = {
   innerClientAuthenticationCredentials: JSON.stringify(ADMIN),
 };
 
+/** The brokers and `mqadmin` sign with one account, as ACL 2.0 is usually set up. */
+const signaturesIn = (directory: string, requiredFor: readonly string[]) => ({
+  requiredFor,
+  accounts: [{ ...accountIn(directory, ADMIN), role: 'admin' }],
+});
+
 const secondAclGround = (directory: string): GroundPlan => ({
   sets: [pair('set-a', 'newest', SECOND_ACL), pair('set-b', 'middle', SECOND_ACL)],
   startsBrokers: true,
-  configuration: { rocketmq: { brokers: { account: accountIn(directory) } } },
+  configuration: {
+    rocketmq: {
+      brokers: { account: accountIn(directory) },
+      signatures: signaturesIn(directory, ['operators', 'brokers']),
+    },
+  },
   // A Java client adds its zone to a request after it has signed it, and the broker then refuses the signature.
   client: { properties: { 'rocketmq.zone': '' } },
 });
@@ -173,11 +184,15 @@ async function nearWithAclGround(directory: string, sites: Sites): Promise<Groun
   const sets = (['a', 'b'] as const).map(
     (side): SetPlan => ({ ...pair(`set-${side}`, 'newest', SECOND_ACL), idcs: [`idc-${side}`] }),
   );
-  const rocketmq = { brokers: { account: accountIn(directory) } };
-  return {
-    ...(await nearGround(sites, { pollMs: 1_000, sets, rocketmq, account: ADMIN })),
-    startsBrokers: true,
+  const signatures = signaturesIn(directory, ['operators', 'brokers', 'clients']);
+  const rocketmq = {
+    brokers: { account: accountIn(directory) },
+    signatures,
+    listenerTls: certificatesIn(directory).node,
   };
+  const plan = await nearGround(sites, { pollMs: 1_000, sets, rocketmq, account: ADMIN });
+  const properties = { ...plan.client?.properties, 'tls.enable': true };
+  return { ...plan, client: { ...plan.client, properties }, startsBrokers: true };
 }
 
 async function nearWithAcl(ground: RocketmqGround, findings: Findings): Promise<void> {
@@ -266,7 +281,7 @@ export const SECURED_ROWS: readonly Row[] = [
   },
   {
     name: 'near-acl',
-    what: 'clients with an account write and read near; the nodes have the rights that the manual lists',
+    what: 'clients with TLS and an account write and read near; the nodes check signatures, and have the rights of the manual',
     at: 'pollux',
     ground: nearWithAclGround,
     run: nearWithAcl,

@@ -7,17 +7,20 @@ import { createPrivateKey, type KeyObject, X509Certificate } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { createSecureContext } from 'node:tls';
-import { messageOf } from '../core/primitives/error-message.ts';
-import { decodeText } from '../core/primitives/saved-text.ts';
-import type { SettingPath } from '../yaml/settings-text.ts';
-import { type Configuration, ConfigurationError } from './config.ts';
-import type { CertificateFiles } from './config-schema.ts';
+import { messageOf } from '../../core/primitives/error-message.ts';
+import { decodeText } from '../../core/primitives/saved-text.ts';
+import type { SettingPath } from '../../yaml/settings-text.ts';
+import { type Configuration, ConfigurationError } from '../config.ts';
+import type { CertificateFiles } from '../config-schema.ts';
 
 type PemFile = {
   readonly text: string;
   /** Makes a sentence about the file. */
   says(predicate: string): string;
 };
+
+/** The object identifier of the extended key usage `clientAuth`. */
+const CLIENT_AUTHENTICATION = '1.3.6.1.5.5.7.3.2';
 
 const CERTIFICATE_START = /(?=-----BEGIN (?:TRUSTED |X509 )?CERTIFICATE)/;
 
@@ -74,11 +77,12 @@ function validityWarnings(
 
 /** Returns warnings. Throws ConfigurationError for files with which no connection can be made. */
 export function checkCertificates(configuration: Configuration, wallMs: number): readonly string[] {
-  const { redis, rocketmq } = configuration;
+  const { tls: own, redis, rocketmq } = configuration;
   const check = (section: SettingPath, files: CertificateFiles | null | undefined): readonly string[] =>
     files ? checkFiles(configuration, section, files, wallMs) : [];
   const { listenerTls, brokers, clusters = [] } = rocketmq ?? {};
   return [
+    ...check(['tls'], own),
     ...check(['redis', 'tls'], redis?.tls),
     ...check(['rocketmq', 'listenerTls'], listenerTls?.mode === 'disabled' ? null : listenerTls),
     ...check(['rocketmq', 'brokers', 'tls'], brokers?.tls),
@@ -110,5 +114,11 @@ function checkFiles(
   } catch (error) {
     throw new ConfigurationError(chain.says(`is refused by TLS (${messageOf(error)})`));
   }
+  // Public authorities issue certificates for servers only, and the other nodes would refuse such a one.
+  const usages = own[0].keyUsage ?? [CLIENT_AUTHENTICATION];
+  if (section.join() === 'tls' && !usages.includes(CLIENT_AUTHENTICATION))
+    throw new ConfigurationError(
+      chain.says('is for servers only; a node needs the extended key usage clientAuth too'),
+    );
   return [...warnings, ...validityWarnings(chain, own, wallMs)];
 }

@@ -8,11 +8,13 @@ import { join } from 'node:path';
 import { after, type TestContext, test } from 'node:test';
 import { type ConnectionOptions, connect as connectTls } from 'node:tls';
 import { ConnectionBudget, type CutReason } from '../../../src/connections/budget.ts';
+import type { ListenerTls } from '../../../src/connections/handshaker.ts';
 import { CONNECTION_LIMITS } from '../../../src/connections/limits.ts';
-import { type ListenerTls, turnedAwayText } from '../../../src/rocketmq/listener/ports.ts';
+import { turnedAwayText } from '../../../src/rocketmq/listener/ports.ts';
 import { REQUEST } from '../../../src/rocketmq/wire/codes.ts';
 import { encodeFrame } from '../../../src/rocketmq/wire/frames.ts';
 import { createRequest } from '../../../src/rocketmq/wire/remoting-command.ts';
+import { roomyGuard } from '../../connections/roomy-guard.ts';
 import { certificatesOf, issue } from '../../support/certificates.ts';
 import { eventually } from '../../support/eventually.ts';
 import { openListener } from './open-listener.ts';
@@ -92,7 +94,7 @@ async function withBudget(t: TestContext, mostBytes = 64 * 1024 * 1024) {
     mostBytes,
     onCut: (_host, reason) => cuts.push(reason),
   });
-  const { port } = await openListener(t, tlsOf(), { budget, onRefusedLogin: () => undefined });
+  const { port } = await openListener(t, tlsOf(), { ...roomyGuard(), budget });
   return { port, budget, cuts };
 }
 

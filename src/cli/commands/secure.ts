@@ -1,0 +1,193 @@
+/**
+ * `pollux secure`: the steps that close the gaps which `pollux status` names. Each changes one node's configuration file
+ * or certificate on this machine, and asks no node.
+ */
+import { mkdirSync } from 'node:fs';
+import { join } from 'node:path';
+import { Command, CommanderError, Option } from 'commander';
+import { type Document, isMap, isSeq } from 'yaml';
+import { messageOf } from '../../core/primitives/error-message.ts';
+import { usage } from '../connection.ts';
+import { openNodeFile, saveNodeFile } from '../node-file.ts';
+import { collect, readCount } from '../option-values.ts';
+import { done } from '../outcome.ts';
+import { type Register, subcommands } from '../register.ts';
+import { createAuthority, readAuthority } from '../security/authority.ts';
+import { AUTHORITY_FILES, CERTIFICATE_DAYS, DEFAULT_TIER_FOLDER } from '../security/files.ts';
+import { certifyNode } from '../security/node-certificate.ts';
+import { lineList } from '../terminal.ts';
+import { readHost } from './member.ts';
+
+const RESTART = 'Restart the node, and wait until it is ready before you go on to the next.';
+
+/** Turns an error of a file into a usage error that names the option. */
+async function about<Value>(option: string, work: () => Value | Promise<Value>): Promise<Value> {
+  try {
+    return await work();
+  } catch (error) {
+    throw error instanceof CommanderError ? error : usage(`${option}: ${messageOf(error)}`);
+  }
+}
+
+const withConfig = (name: string, description: string): Command =>
+  new Command(name)
+    .description(description)
+    .requiredOption('--config <file>', "the node's configuration file");
+
+const authority = (register: Register): Command =>
+  register<{ readonly out: string }>(
+    new Command('authority')
+      .description('make a certificate authority, for a tier that `pollux init` did not make')
+      .option('--out <folder>', 'the folder for its key and certificate', DEFAULT_TIER_FOLDER),
+    async (_invocation, { options: { out } }) => {
+      await about('--out', () => {
+        mkdirSync(out, { recursive: true, mode: 0o700 });
+        return createAuthority(out);
+      });
+      const [caFile, keyFile] = [join(out, AUTHORITY_FILES.certificate), join(out, AUTHORITY_FILES.key)];
+      const lines = [`Clients need ${caFile}. Keep ${keyFile} in a safe place, and not on a node.`];
+      return done({ caFile, keyFile }, lineList(lines));
+    },
+  );
+
+type CertificateOptions = {
+  readonly config: string;
+  readonly authority: string;
+  readonly host?: readonly string[];
+  readonly days?: number;
+};
+
+const certificate = (register: Register): Command =>
+  register<CertificateOptions>(
+    withConfig(
+      'certificate',
+      "make or renew the node's certificate; a node without TLS then accepts it beside plain text",
+    )
+      .option(
+        '--authority <folder>',
+        'the folder of `pollux init` or `pollux secure authority`',
+        DEFAULT_TIER_FOLDER,
+      )
+      .option(
+        '--host <host>',
+        'a further name under which clients reach the node, repeatable',
+        collect(readHost),
+      )
+      .option(
+        '--days <count>',
+        `how long the certificate is valid (default: ${CERTIFICATE_DAYS})`,
+        readCount(1),
+      ),
+    async (_invocation, { options }) => {
+      const file = await about('--config', () => openNodeFile(options.config));
+      const signer = await about(
+        `--authority: ${options.authority} holds no authority; 'pollux secure authority' makes one`,
+        () => readAuthority(options.authority),
+      );
+      const terms = { hosts: options.host ?? [], days: options.days, keepsNames: true };
+      const issued = await about('--config', () => certifyNode(file, signer, terms));
+      if (!issued.isRenewal) await about('--config', () => saveNodeFile(file));
+      const lines = [
+        `${issued.certificateFile} is valid for ${issued.hosts.join(', ')} until ${issued.validUntil.slice(0, 10)}.`,
+        issued.isRenewal
+          ? 'A running node uses it within a second of finding it there, with its key.'
+          : `${file.path} now has the section tls. ${RESTART}`,
+      ];
+      return done(issued, lineList(lines));
+    },
+  );
+
+/** Registers a step that only edits the file. `edit` returns what now holds. */
+const step =
+  <Options extends object>(command: () => Command, edit: (document: Document, options: Options) => string) =>
+  (register: Register): Command =>
+    register<Options & { readonly config: string }>(command(), (_invocation, { options }) =>
+      about('--config', () => {
+        const file = openNodeFile(options.config);
+        const effect = edit(file.document, options);
+        const isChanged = saveNodeFile(file);
+        return done(
+          { config: file.path, isChanged },
+          lineList([effect, isChanged ? RESTART : `${file.path} said so already.`]),
+        );
+      }),
+    );
+
+const LISTENERS = ['http', 'sentinel', 'rocketmq'] as const;
+
+function enforceTls(document: Document, { except = [] }: { readonly except?: readonly string[] }): string {
+  if (!isMap(document.get('tls')))
+    throw new Error("the node has no certificate yet; run 'pollux secure certificate' first");
+  document.setIn(['tls', 'mode'], 'enforcing');
+  for (const listener of LISTENERS)
+    if (except.includes(listener)) document.setIn(['tls', listener], 'permissive');
+    else document.deleteIn(['tls', listener]);
+  if (document.hasIn(['rocketmq', 'listenerTls', 'certificateFile']) && !except.includes('rocketmq'))
+    document.setIn(['rocketmq', 'listenerTls', 'mode'], 'enforcing');
+  const nodes = document.get('nodes');
+  for (const node of isSeq(nodes) ? nodes.items : []) {
+    if (!isMap(node) || !/^http:/i.test(String(node.get('http')))) continue;
+    const { hostname, port } = new URL(String(node.get('http')));
+    node.set('http', `https://${hostname}:${port || 80}`);
+  }
+  const exceptions = except.length === 0 ? '' : `, except at these listeners: ${except.join(', ')}`;
+  return `The node will refuse plain text${exceptions}. It will name all nodes by https URLs.`;
+}
+
+/** A key without a value, as in `access:`, is no map to set anything in. */
+function setAccess(document: Document, setting: string): void {
+  if (document.get('access') == null) document.delete('access');
+  document.setIn(['access', setting], true);
+}
+
+/** Gives the Sentinel listener a user `default` without a password, or takes it away. */
+function setOpenSentinel(document: Document, isOpen: boolean): void {
+  const users = document.getIn(['sentinel', 'users']);
+  const at = isSeq(users)
+    ? users.items.findIndex((user) => isMap(user) && user.get('name') === 'default')
+    : -1;
+  if (!isOpen && at >= 0 && !document.hasIn(['sentinel', 'users', at, 'password']))
+    document.deleteIn(['sentinel', 'users', at]);
+  if (!isOpen || at >= 0 || !document.hasIn(['listen', 'sentinel'])) return;
+  if (isSeq(users)) users.add(document.createNode({ name: 'default' }));
+  else document.set('sentinel', document.createNode({ users: [{ name: 'default' }] }));
+}
+
+function requireTokens(document: Document, { except }: { readonly except?: 'sentinel' }): string {
+  setAccess(document, 'readsNeedToken');
+  setOpenSentinel(document, except !== undefined);
+  const sentinel =
+    except === undefined ? ' Sentinel clients will need a token or a user of sentinel.users.' : '';
+  return `The command line, the console, the SDK and Prometheus will need a token for everything.${sentinel}`;
+}
+
+function requireSessionSecrets(document: Document): string {
+  setAccess(document, 'sessionsNeedSecret');
+  return "The node will refuse the sessions of SDKs before 0.2.0. 'pollux topic clients' shows the versions in use.";
+}
+
+export const secure = subcommands(
+  authority,
+  certificate,
+  step(
+    () =>
+      withConfig(
+        'enforce-tls',
+        'refuse plain text, once every node has its certificate and the clients use TLS',
+      ).addOption(
+        new Option('--except <listener...>', 'listeners whose clients cannot use TLS yet').choices(LISTENERS),
+      ),
+    enforceTls,
+  ),
+  step(
+    () =>
+      withConfig('require-tokens', 'make reads need a token too, once all clients have one').addOption(
+        new Option('--except <listener>', 'let Sentinel clients go on without a login').choices(['sentinel']),
+      ),
+    requireTokens,
+  ),
+  step(
+    () => withConfig('require-session-secrets', 'refuse SDKs before 0.2.0, whose reports others could forge'),
+    requireSessionSecrets,
+  ),
+);

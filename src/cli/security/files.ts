@@ -1,0 +1,14 @@
+/** The names of the files that `pollux init` and `pollux secure` write. */
+
+export const DEFAULT_TIER_FOLDER = 'pollux-tier';
+export const AUTHORITY_FILES = { certificate: 'ca.pem', key: 'ca.key' } as const;
+
+/** The longest lifetime that Apple's systems accept for a server's certificate. */
+export const CERTIFICATE_DAYS = 825;
+
+/** The files of a node's section `tls`, relative to its configuration file. */
+export const tlsFilesOf = (node: string) => ({
+  caFile: AUTHORITY_FILES.certificate,
+  certificateFile: `${node}.pem`,
+  keyFile: `${node}.key`,
+});

@@ -1,0 +1,94 @@
+/** The roles of tokens, and which permissions each role has. `operations.ts` says which operation needs which permission. */
+
+export const ROLES = ['reader', 'client', 'broker', 'owner', 'operator', 'admin'] as const;
+export type Role = (typeof ROLES)[number];
+
+export const ROLE_MEANINGS: Readonly<Record<Role, string>> = {
+  reader: 'read everything except secrets and messages, and ask for plans',
+  client: 'look up routes, and produce and consume as the applications in its scope',
+  broker: 'send heartbeats for the broker groups in its scope',
+  owner: 'read, and manage the applications in its scope with their topics, consumer groups and dead letters',
+  operator: 'manage brokers, topics and drills, but not tokens, nodes or passwords',
+  admin: 'do everything',
+};
+
+/** What the scope of a role lists. The other roles have no scope. */
+export const SCOPE_KINDS: Readonly<Partial<Record<Role, 'applications' | 'broker groups'>>> = {
+  client: 'applications',
+  owner: 'applications',
+  broker: 'broker groups',
+};
+
+/** The entry of a scope that stands for everything. All other entries are `cluster/name`. */
+export const WHOLE_SCOPE = '*';
+
+/** What a token may do, and until when. */
+export type Grant = {
+  readonly role: Role;
+  readonly scope: readonly string[];
+  /** Null for a token that never expires. */
+  readonly expiresWallMs: number | null;
+};
+
+export const ADMIN_GRANT = { role: 'admin', scope: [], expiresWallMs: null } as const satisfies Grant;
+
+type PermissionRule = {
+  readonly meaning: string;
+  readonly roles: readonly Role[];
+  /** Who needs no token: everybody, everybody unless `access.readsNeedToken` is set, or nobody. */
+  readonly anonymous: 'always' | 'whileReadsAreOpen' | 'never';
+  /** True if a role with a scope has the permission only within that scope. */
+  readonly isScoped?: true;
+};
+
+const READERS = ['reader', 'owner', 'operator', 'admin'] as const;
+
+const RULES = {
+  none: { meaning: 'check health, and log in', roles: ROLES, anonymous: 'always' },
+  discover: { meaning: 'look up routes and masters', roles: ROLES, anonymous: 'whileReadsAreOpen' },
+  read: { meaning: "read the tier's state and metrics", roles: READERS, anonymous: 'whileReadsAreOpen' },
+  join: {
+    meaning: 'report as a producer or consumer',
+    roles: ['client', 'owner', 'admin'],
+    anonymous: 'whileReadsAreOpen',
+    isScoped: true,
+  },
+  plan: { meaning: 'ask for the plan of a change', roles: READERS, anonymous: 'never' },
+  register: { meaning: 'report as a broker', roles: ['broker', 'admin'], anonymous: 'never', isScoped: true },
+  own: {
+    meaning: "manage an application's topics, consumer groups and dead letters",
+    roles: ['owner', 'operator', 'admin'],
+    anonymous: 'never',
+    isScoped: true,
+  },
+  operate: { meaning: 'manage brokers, topics and drills', roles: ['operator', 'admin'], anonymous: 'never' },
+  administer: { meaning: 'manage tokens, nodes and passwords', roles: ['admin'], anonymous: 'never' },
+} as const satisfies Record<string, PermissionRule>;
+
+export type Permission = keyof typeof RULES;
+export const PERMISSIONS: Readonly<Record<Permission, PermissionRule>> = RULES;
+
+export const hasPermission = (role: Role, permission: Permission): boolean =>
+  PERMISSIONS[permission].roles.includes(role);
+
+/** Whether the grant has this permission for only some applications or broker groups. */
+export const isLimitedByScope = ({ role, scope }: Grant, permission: Permission): boolean =>
+  PERMISSIONS[permission].isScoped === true && role in SCOPE_KINDS && !scope.includes(WHOLE_SCOPE);
+
+/** Whether the grant has the permission for the application or broker group `cluster/name`. */
+export const permits = (grant: Grant, permission: Permission, key: string): boolean =>
+  hasPermission(grant.role, permission) &&
+  (!isLimitedByScope(grant, permission) || grant.scope.includes(key));
+
+export const hasExpired = ({ expiresWallMs }: Grant, wallMs: number): boolean =>
+  expiresWallMs !== null && expiresWallMs <= wallMs;
+
+/** Such as `owner of default/shop`. */
+export const grantText = ({ role, scope }: Pick<Grant, 'role' | 'scope'>): string =>
+  scope.length === 0
+    ? role
+    : `${role} of ${scope.includes(WHOLE_SCOPE) ? `all ${SCOPE_KINDS[role]}` : scope.join(', ')}`;
+
+/** Such as `operator or admin`. */
+export const rolesText = (permission: Permission): string =>
+  PERMISSIONS[permission].roles.join(', ').replace(/, (\w+)$/, ' or $1');

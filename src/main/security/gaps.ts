@@ -1,0 +1,93 @@
+/** What a node leaves unprotected, for its log, `pollux status` and `pollux doctor`. Each gap names what closes it. */
+import { existsSync, readdirSync } from 'node:fs';
+import { resolve } from 'node:path';
+import type { SecurityGap } from '../../contract/status.ts';
+import { commandLine } from '../../core/primitives/command-line.ts';
+import type { TierMember } from '../../core/state/state.ts';
+import type { Configuration } from '../config.ts';
+import { siteKindOf } from '../settings.ts';
+import { tlsModeOf } from './settings.ts';
+import { RECOVERY_SETTING } from './token-recovery.ts';
+
+/** The messages by name of the gap; false for a gap that this node does not have. */
+const listed = (gaps: Readonly<Record<string, string | false>>): SecurityGap[] =>
+  Object.entries(gaps).flatMap(([name, message]) => (message === false ? [] : { name, message }));
+
+const secure = (step: string): string => commandLine(`secure ${step}`, [], { config: 'FILE' });
+
+function hasTails({ directory, dataDirectory }: Configuration): boolean {
+  const tails = resolve(directory, dataDirectory, 'tails');
+  try {
+    return existsSync(tails) && readdirSync(tails).length > 0;
+  } catch {
+    // Something is there that this user cannot read.
+    return true;
+  }
+}
+
+export function configuredGaps(configuration: Configuration): SecurityGap[] {
+  const { tls, access, listen, sentinel, rocketmq, node } = configuration;
+  const plain = [
+    ...(tls?.mode === 'permissive' ? ['peer'] : []),
+    ...(['http', 'sentinel', 'rocketmq'] as const).filter(
+      (listener) => listen[listener] !== undefined && tlsModeOf(configuration, listener) !== 'enforcing',
+    ),
+  ];
+  const { mode, caFile, clientCertificates = 'require' } = rocketmq?.listenerTls ?? {};
+  const needsCertificate = mode === 'enforcing' && caFile !== undefined && clientCertificates === 'require';
+  return listed({
+    noTls: tls === undefined && `Tokens and passwords travel unencrypted: ${secure('certificate')}`,
+    plainText:
+      tls !== undefined &&
+      plain.length > 0 &&
+      `Plain text is still accepted (${plain.join(', ')}): ${secure('enforce-tls')}`,
+    openReads:
+      !access.readsNeedToken &&
+      `Anybody may read the state and join consumer groups: ${secure('require-tokens')}`,
+    openSentinel:
+      access.readsNeedToken &&
+      sentinel?.users.some(({ password }) => password === undefined) === true &&
+      `Sentinel clients need no login: ${secure('require-tokens')}`,
+    unprovenSessions:
+      !access.sessionsNeedSecret &&
+      `Reports of SDKs before 0.2.0 can be forged: ${secure('require-session-secrets')}`,
+    unsignedBrokers:
+      listen.rocketmq !== undefined &&
+      !needsCertificate &&
+      rocketmq?.signatures?.requiredFor.includes('brokers') !== true &&
+      'Anybody may register as a RocketMQ broker: set rocketmq.signatures (docs/guides/rocketmq-security.md)',
+    recoveryToken:
+      access.recoveryToken !== undefined &&
+      `A restart would make ${RECOVERY_SETTING} valid again: remove the setting`,
+    witnessData:
+      siteKindOf(configuration, node) === 'witness' &&
+      hasTails(configuration) &&
+      'The witness holds writes of old masters: move the folder tails of its data directory into an IDC',
+  });
+}
+
+type Links = ReadonlyMap<string, { readonly whyPlain?: string }>;
+
+/** The gaps of the configuration, and those that only the running node knows. */
+export function securityGapsOf(
+  configuration: Configuration,
+  nodes: readonly TierMember[],
+  links: Links,
+): SecurityGap[] {
+  const plainLinks = [...links].flatMap(([peer, { whyPlain }]) =>
+    whyPlain === undefined
+      ? []
+      : { name: 'plainLink', message: `The link to ${peer} is not encrypted: ${whyPlain}` },
+  );
+  const self = nodes.find(({ name }) => name === configuration.node);
+  const isOutdated =
+    self?.httpUrl.startsWith('http:') === true && tlsModeOf(configuration, 'http') === 'enforcing';
+  const update = commandLine('member update', [configuration.node], {
+    http: self?.httpUrl.replace('http', 'https'),
+  });
+  return [
+    ...plainLinks,
+    ...listed({ plainUrl: isOutdated && `Clients are given a URL that this node refuses: ${update}` }),
+    ...configuredGaps(configuration),
+  ];
+}

@@ -1,0 +1,102 @@
+/** The schemas of the sections `tls`, `access` and `rocketmq.signatures`. */
+import { z } from 'zod';
+import { CONNECTION_LIMITS } from '../../connections/limits.ts';
+import { LIMITS } from '../../core/primitives/limits.ts';
+import { path, ranges, secret } from '../config-values.ts';
+
+const ownMode = (listener: string) =>
+  z.enum(['permissive', 'enforcing']).optional().describe(`Overrides \`mode\` for the ${listener} listener.`);
+
+export const tlsSection = z.strictObject({
+  caFile: path.describe("The CA certificates that verify the other nodes' certificates, in PEM format."),
+  certificateFile: path.describe(
+    "This node's certificate, for server and client authentication, followed by any intermediate ones.",
+  ),
+  keyFile: path.describe('The private key of `certificateFile`, without a passphrase.'),
+  mode: z
+    .enum(['permissive', 'enforcing'])
+    .default('permissive')
+    .describe('`permissive` also accepts plain text, and talks to nodes that have no TLS yet.'),
+  http: ownMode('HTTP'),
+  sentinel: ownMode('Sentinel'),
+  rocketmq: ownMode('RocketMQ'),
+});
+
+/** Below this rate, one console or one TLS handshake would already be refused. */
+const LOWEST_RATE = 100;
+
+export const accessSection = z.strictObject({
+  readsNeedToken: z
+    .boolean()
+    .default(false)
+    .describe(
+      'Reads, routes, sessions and `/metrics` need a token too, and Sentinel clients have to log in.',
+    ),
+  sessionsNeedSecret: z
+    .boolean()
+    .default(false)
+    .describe('Refuses the producers and consumers of SDKs before 0.2.0, whose reports others could forge.'),
+  loginProxy: z
+    .strictObject({
+      ranges: ranges.min(1).describe("The proxy's addresses. The header is ignored from all others."),
+      userHeader: z
+        .string()
+        .regex(/^[A-Za-z0-9_-]+$/, 'has to be the name of a header, such as X-Forwarded-User')
+        .default('X-Forwarded-User')
+        .describe("The header with the user's name."),
+    })
+    .optional()
+    .describe(
+      "A login proxy that names the user for the history. The request's token still decides the rights.",
+    ),
+  rates: z
+    .strictObject({
+      perAddress: z
+        .int()
+        .min(LOWEST_RATE)
+        .default(CONNECTION_LIMITS.requestsPerAddress)
+        .describe(
+          `Requests a second from one address. A TLS handshake counts as ${CONNECTION_LIMITS.requestsPerHandshake}.`,
+        ),
+      perToken: z
+        .int()
+        .min(LOWEST_RATE)
+        .default(CONNECTION_LIMITS.requestsPerToken)
+        .describe('Requests a second with one token, or one account of `rocketmq.signatures`.'),
+      unlimitedRanges: ranges
+        .default([])
+        .describe('Proxies and NAT gateways, to which `perAddress` does not apply.'),
+    })
+    .prefault({})
+    .describe('The rates that each listener accepts.'),
+  recoveryToken: secret
+    .optional()
+    .describe(
+      "Becomes an admin's token once a majority of the nodes has this setting. Remove it afterwards.",
+    ),
+});
+
+const SIGNERS = ['operators', 'brokers', 'clients'] as const;
+
+export const signaturesSection = z.strictObject({
+  requiredFor: z
+    .array(z.enum(SIGNERS))
+    .min(1)
+    .default([...SIGNERS])
+    .describe(
+      "Whose requests have to be signed: `mqadmin`'s changes, brokers' registrations, or all lookups.",
+    ),
+  accounts: z
+    .array(
+      z.strictObject({
+        accessKey: z.string().trim().min(1).max(LIMITS.nameCharacters).describe('The name of the account.'),
+        secretKey: secret.describe('Its secret key.'),
+        role: z
+          .enum(['client', 'broker', 'operator', 'admin'])
+          .describe('What the account may do, like a token.'),
+      }),
+    )
+    .min(1)
+    .max(LIMITS.operatorTokens)
+    .describe('The accounts that may sign.'),
+});

@@ -1,0 +1,55 @@
+/** Enforces `core/access/operations.ts` at the RocketMQ listener, by the signatures of RocketMQ's ACL 1.0 and 2.0. */
+import { timingSafeEqual } from 'node:crypto';
+import { ROCKETMQ_OPERATIONS } from '../../core/access/operations.ts';
+import { hasPermission, PERMISSIONS, type Permission, rolesText } from '../../core/access/roles.ts';
+import { accepted, type Result, refused } from '../../core/primitives/refusal.ts';
+import { REQUEST } from '../wire/codes.ts';
+import type { RemotingCommand } from '../wire/remoting-command.ts';
+import { ACCESS_KEY_FIELD, SIGNATURE_FIELD, signatureOf } from '../wire/signature.ts';
+import { ZONE_FIELDS } from './names.ts';
+import type { SignatureSettings } from './ports.ts';
+
+/** The permission of each request, by its code. */
+export const PERMISSION_OF_CODE: ReadonlyMap<number, Permission> = new Map(
+  Object.entries(ROCKETMQ_OPERATIONS).map(([name, permission]) => [
+    REQUEST[name as keyof typeof ROCKETMQ_OPERATIONS],
+    permission,
+  ]),
+);
+
+function isSignedWith({ fields, body }: RemotingCommand, secretKey: string): boolean {
+  const presented = Buffer.from(fields.get(SIGNATURE_FIELD) ?? '');
+  const fits = (signedFields: ReadonlyMap<string, string>): boolean => {
+    const expected = Buffer.from(signatureOf(signedFields, body, secretKey));
+    return expected.length === presented.length && timingSafeEqual(expected, presented);
+  };
+  // A Java client adds its zone after it has signed the request.
+  return fits(fields) || fits(new Map([...fields].filter(([name]) => !ZONE_FIELDS.includes(name))));
+}
+
+/** Returns the access key of the request's account, or null if the request needs none. */
+export function checkSignature(
+  settings: SignatureSettings | null | undefined,
+  permission: Permission,
+  request: RemotingCommand,
+): Result<string | null> {
+  if (settings?.requiredFor.has(permission) !== true) return accepted(null);
+  const accessKey = request.fields.get(ACCESS_KEY_FIELD);
+  if (accessKey === undefined)
+    return refused(
+      'unauthorized',
+      'the request is not signed; give the client an account of rocketmq.signatures',
+    );
+  const account = settings.accounts.get(accessKey);
+  if (account === undefined || !isSignedWith(request, account.secretKey))
+    return refused(
+      'unauthorized',
+      'the access key or the secret key is not that of an account of rocketmq.signatures',
+    );
+  return hasPermission(account.role, permission)
+    ? accepted(accessKey)
+    : refused(
+        'notPermitted',
+        `the account ${accessKey} may not ${PERMISSIONS[permission].meaning}; that needs the role ${rolesText(permission)}`,
+      );
+}

@@ -1,0 +1,48 @@
+/**
+ * Connections that logged in with a token. A login lasts as long as its token: the connection ends once the token has
+ * expired, or is revoked or rotated. An operator's token is confirmed with the leader before each command. The tokens of
+ * applications are judged by this node's state alone, so that they find their masters during an election.
+ */
+import { hash } from 'node:crypto';
+import { hasExpired, hasPermission, type Permission } from '../core/access/roles.ts';
+import { LIMITS } from '../core/primitives/limits.ts';
+import { findToken, grantOf, isTokenValid } from '../core/state/tier/tokens.ts';
+import { type Call, type Command, type ListenerView, NOT_CURRENT, sendAway } from './commands/command.ts';
+import { error, type Reply } from './reply.ts';
+import type { SentinelUser } from './users.ts';
+
+const REVOKED = error('NOAUTH the token of this connection has expired, or was revoked or rotated');
+
+/** True if the user logged in with a token that is no longer valid by this node's applied state. */
+export const isRevoked = ({ nodeApi, clock }: ListenerView, { token }: SentinelUser): boolean =>
+  token !== undefined &&
+  (!isTokenValid(nodeApi.state(), token) || hasExpired(grantOf(token), clock.now().wallMs));
+
+/** True if a word could be an operator's token, or a token that this node does not know yet. */
+const mayNeedLeader = ({ listener, words }: Call): boolean =>
+  words.some((word) => {
+    if (word.length < LIMITS.shortestSecretCharacters || listener.users.hasPassword(word)) return false;
+    const token = findToken(listener.nodeApi.state().tokens, hash('sha256', word));
+    return token === null || hasPermission(grantOf(token).role, 'operate');
+  });
+
+/** Runs a command. If it depends on an operator's token, the node first catches up with all committed token changes. */
+export function runWithCurrentTokens(
+  command: Command,
+  permission: Permission,
+  call: Call,
+): Reply | Promise<Reply> {
+  const { listener, user } = call;
+  const { tokenBarrier, nodeApi } = listener;
+  if (permission === 'none') {
+    const waits = nodeApi.isCurrent() && tokenBarrier.isNeeded() && mayNeedLeader(call);
+    return waits ? tokenBarrier.passForLogin().then(() => command.run(call)) : command.run(call);
+  }
+  if (user.token === undefined) return command.run(call);
+  const run = (): Reply | Promise<Reply> =>
+    isRevoked(listener, user) ? sendAway(call, REVOKED) : command.run(call);
+  // PING reveals nothing, and a health check should survive an election.
+  if (user.operator === null || command.name === 'ping' || !tokenBarrier.isNeeded()) return run();
+  if (!nodeApi.isCurrent()) return sendAway(call, NOT_CURRENT);
+  return tokenBarrier.pass().then((passed) => (passed.ok ? run() : sendAway(call, NOT_CURRENT)));
+}
