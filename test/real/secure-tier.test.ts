@@ -3,7 +3,7 @@
  * capture of the nodes' ports shows nothing in clear. The cases build on each other.
  */
 import assert from 'node:assert/strict';
-import type { ChildProcess } from 'node:child_process';
+import { type ChildProcess, execFileSync } from 'node:child_process';
 import { once } from 'node:events';
 import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -17,7 +17,7 @@ import { BrokerCaller } from '../support/broker-caller.ts';
 import { goTo, openTab, startBrowser } from '../support/browser.ts';
 import { ANSWER_TIMEOUT_MS, eventually } from '../support/eventually.ts';
 import { type Ground, isWhole, operate, prepareGround, TOPIC, taken } from '../support/ground.ts';
-import { runPollux } from '../support/pollux-process.ts';
+import { runPollux, unbundledEntry } from '../support/pollux-process.ts';
 import { readBack } from '../support/read-back.ts';
 import { remotingClient } from '../support/remoting-client.ts';
 import { type SentinelWriter, startSentinelWriter } from '../support/sentinel-writer.ts';
@@ -67,14 +67,8 @@ async function startInitTier(): Promise<Tier> {
   const out = join(directory, 'tier');
   const hosts = [];
   for (const { site, name } of PLACES) hosts.push(await sites.host(site, name));
-  const { code, stderr } = await runPollux([
-    'init',
-    ...hosts.map(({ address }) => address),
-    '--rocketmq',
-    '--out',
-    out,
-  ]);
-  assert.equal(code, 0, stderr);
+  // The bundle of the tests is not beside the unit file that `init` copies.
+  execFileSync(process.execPath, [unbundledEntry, 'init', ...hosts.map(({ address }) => address), '--rocketmq', '--out', out]);
   for (const { name } of hosts) await capture(directory, name);
   const nodes = hosts.map((host) => {
     const { name, site, address } = host;
@@ -117,10 +111,9 @@ before(async () => {
   await addToken('client');
   await addToken('owner');
   load = startWriteLoad(ground.tier.urls, Producer, asClient());
-  writer = startSentinelWriter(GROUP, ground.tier, {
-    sentinelPassword: tokens.client,
-    sentinelTLS: trustOf(ground.tier).nodeTls,
-  });
+  const login = { sentinelPassword: tokens.client, sentinelTLS: trustOf(ground.tier).nodeTls };
+  // One of the two slaves is in the master's IDC, so only both prove a copy in the other.
+  writer = startSentinelWriter(GROUP, ground.tier, login, 2);
 });
 
 after(async () => {
@@ -133,7 +126,7 @@ after(async () => {
 async function allWriteOn(): Promise<void> {
   const counts = () => [
     ...load.idcs.map(({ acknowledged }) => acknowledged.size),
-    writer.acknowledged.length,
+    writer.written.length,
   ];
   const from = counts();
   await eventually('everybody writes', () =>
@@ -157,10 +150,10 @@ test('the doctor finds one gap, and a caller without TLS, trust or token is told
 
 test('an owner declares its application, its clients send and consume, and it reads the dead letter', async () => {
   const file = join(ground.tier.directory, 'shop.yaml');
-  const topics = [{ name: SECRET_TOPIC, queues: { [GROUP]: 2 } }];
-  const consumerGroups = [{ name: 'billing', topics: [SECRET_TOPIC], retry: { maxAttempts: 1 } }];
+  const topics = { [SECRET_TOPIC]: { queues: { [GROUP]: 2 } } };
+  const consumerGroups = { billing: { topics: [SECRET_TOPIC], retry: { maxAttempts: 1 } } };
   const head = {
-    application: 'shop',
+    name: 'shop',
     owner: 'team-shop',
     contact: 'shop@example.com',
     businessLine: 'retail',
@@ -290,6 +283,7 @@ test('the leader is killed, then the master, then an IDC is cut off: everybody w
   await becomesWhole();
   await allWriteOn();
   const [acknowledged, written] = [load.acknowledged(), [...writer.acknowledged]];
+  assert.ok(written.length >= ENOUGH);
   const kept = await readBack(ground);
   const held = new Set(await (await master()).redis.client().smembers('written'));
   assert.deepEqual(

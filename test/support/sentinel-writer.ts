@@ -4,8 +4,10 @@ import { ANSWER_TIMEOUT_MS } from './eventually.ts';
 import type { Tier } from './tier.ts';
 
 export type SentinelWriter = {
-  /** Members of the set `written` whose write a slave has confirmed. */
+  /** Members of the set `written` whose write `waitCount` slaves have confirmed. */
   readonly acknowledged: string[];
+  /** Those that a master has taken, with or without its slaves. */
+  readonly written: string[];
   stop(): Promise<void>;
 };
 
@@ -14,6 +16,7 @@ export function startSentinelWriter(
   name: string,
   { nodes }: Tier,
   options: Pick<RedisOptions, 'sentinelPassword' | 'sentinelTLS'> = {},
+  waitCount = 1,
 ): SentinelWriter {
   const client = new Redis({
     ...{ ...options, name },
@@ -25,7 +28,7 @@ export function startSentinelWriter(
     commandTimeout: ANSWER_TIMEOUT_MS,
   });
   client.on('error', () => undefined);
-  const acknowledged: string[] = [];
+  const [acknowledged, written]: [string[], string[]] = [[], []];
   let goesOn = true;
   const loop = (async () => {
     for (let number = 0; goesOn; number += 1) {
@@ -34,16 +37,18 @@ export function startSentinelWriter(
       const replies = await client
         .pipeline()
         .sadd('written', member)
-        .wait(1, 500)
+        .wait(waitCount, 500 / waitCount)
         .exec()
         .catch(() => null);
       const [added, waited] = replies ?? [];
-      if (added?.[0] === null && waited?.[0] === null && Number(waited?.[1]) >= 1) acknowledged.push(member);
+      if (added?.[0] === null) written.push(member);
+      if (added?.[0] === null && waited?.[0] === null && Number(waited?.[1]) >= waitCount) acknowledged.push(member);
       await new Promise((turn) => setTimeout(turn, 10));
     }
   })();
   return {
     acknowledged,
+    written,
     stop: async () => {
       goesOn = false;
       await loop;

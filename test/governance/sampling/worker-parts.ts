@@ -35,7 +35,7 @@ export function workerParts(
     },
   } as unknown as RemoteNode;
   const brokers = {
-    ...{ ...given, self, idcOfClient: () => null, mayDial: () => true },
+    ...{ ...given, self, idcOfClient: () => null, mayDial: () => true, mayReadMessages: () => true },
     accessOfCluster: () => ({ account: null, tls: null, settings: { account: 'account', tls: 'tls' } }),
   } as unknown as BrokerPorts;
   const results: SharedResults = new SharedResults({

@@ -155,7 +155,7 @@ test('a producer that reports an hour counts only for the age of the rotation, a
   assert.equal(pauseOf(tier), undefined);
   tier.tier.run(5_000);
   claim('late');
-  assert.match(pauseOf(tier)?.detail ?? '', /nothing for \d\.\d s to a producer in idc-a, as shop reports$/);
+  assert.match(pauseOf(tier)?.detail ?? '', /to a producer in idc-a for \d\.\d s, as shop reports$/);
   const [{ longestMs } = assert.fail('no gap was noted')] = rowOf(tier).gaps;
   assert.ok(longestMs <= tier.tier.now.wallMs - reportOf(tier).startedWallMs, `${longestMs} ms`);
 });
