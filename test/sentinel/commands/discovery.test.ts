@@ -22,7 +22,7 @@ test('a node that is not current speaks of proven masters only, and greets only 
   assert.match(await ask('SENTINEL', 'CKQUORUM', NAME), /^-NOQUORUM /);
   assert.match(await ask('HELLO', '3'), /^%6/);
   assert.match(await ask('HELLO', '3', 'AUTH', 'shop', 'x'), /^-LOADING /);
-  assert.match(await ask('SENTINEL', 'FAILOVER', NAME), /^-LOADING /);
+  assert.match(await ask('SENTINEL', 'FAILOVER', NAME), /^-NOPERM /);
   for (const name of ['orders-b', 'unknown']) assert.match(await ask(...ADDRESS.with(2, name)), /^-LOADING /);
 });
 
