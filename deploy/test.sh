@@ -33,7 +33,8 @@ usage: deploy/test.sh [--all] [--long [PART...]]
                      After a change to src/rocketmq or src/core/rocketmq-sets.
     nearness         Real RocketMQ producers and consumers in two IDCs, through rules, faults, pauses and drills.
                      After a change to src/governance, src/core/routing or the Java library.
-    governance       Every alert to owners on real Redis and RocketMQ, and twenty minutes of traffic that must raise none.
+    governance       Every alert to owners, the search for messages, rate limits and services on real Redis and RocketMQ;
+                     twenty minutes of traffic that must raise no alert.
                      After a change to src/governance, src/core/governance or deploy/observe.
     tools            The API pages, and the tests of developers' commands: test runner, simulator, benchmarks, import rules.
                      After a change to one of them, or to what the package exports.
@@ -181,7 +182,7 @@ run_all() {
   try 'real tests on Valkey' on_valkey tests real --run all-on-valkey
   try 'Sentinel clients' interop sentinel --ci
   try 'RocketMQ brokers and clients' interop rocketmq --ci --lanes 2
-  try 'alerts to owners' interop governance --ci
+  try 'governance' interop governance --ci
 }
 
 # One process would compute for nearly an hour.
@@ -216,7 +217,7 @@ run_part() {
     rocketmq) try 'rocketmq' interop rocketmq --not-ci --except near- --lanes 2 ;;
     nearness) try 'nearness' interop rocketmq --not-ci --only near- --lanes 2 ;;
     governance)
-      try 'governance: alerts to owners' interop governance
+      try 'governance: alerts, search, limits and services' interop governance
       try 'governance: no false alert' interop governance --quiet
       ;;
     tools)

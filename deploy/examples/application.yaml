@@ -15,6 +15,8 @@ topics:
     queues: { orders-a: 4, orders-b: 4 } # on each broker group (Redis Streams) or broker set (RocketMQ)
     bounds:
       productionIdle: 10m
+    limits:
+      perSecond: 5000 # of all producers together; docs/guides/rate-limits.md
 
 consumerGroups:
   billing:

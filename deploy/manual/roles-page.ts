@@ -55,7 +55,7 @@ function httpOperations(): Operation[] {
     return ofPlan === undefined ? [whole] : [whole, [`${method} ${path} (plan)`, ofPlan]];
   });
   return [
-    ...Object.entries(HTTP_PAGES).map(([path, permission]): Operation => [`GET ${path}`, permission]),
+    ...Object.entries(HTTP_PAGES).map(([path, permission]): Operation => [path, permission]),
     ...endpoints,
   ];
 }

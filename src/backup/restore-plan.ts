@@ -328,6 +328,14 @@ function* applications({ saved, held, author }: Sides): Generator<Item> {
       add: { type: 'application.set', application, ...author },
     };
   }
+  for (const [name, lane] of saved.lanes)
+    yield {
+      kind: 'lane',
+      name,
+      saved: lane,
+      held: held.lanes.get(name),
+      add: { type: 'lane.set', ...lane, ...author },
+    };
   const { requiresApplication } = saved;
   if (requiresApplication === held.requiresApplication) return;
   yield {

@@ -116,6 +116,16 @@ const TOPIC: Entry = {
       description: 'inspect, resend or drop messages that a consumer group failed to handle',
       load: async () => (await import('./commands/dead-letters.ts')).deadLetters,
     },
+    {
+      name: 'stop-writes',
+      description: "have RocketMQ's brokers refuse the writes to a topic for a time",
+      load: async () => (await import('./commands/write-stops.ts')).stopWrites,
+    },
+    {
+      name: 'resume-writes',
+      description: 'end such a stop now',
+      load: async () => (await import('./commands/write-stops.ts')).resumeWrites,
+    },
   ],
 };
 
@@ -254,6 +264,21 @@ const SECTIONS: Readonly<Record<string, readonly Entry[]>> = {
       name: 'flows',
       description: 'show how far consumer groups are behind, why, and when they will have caught up',
       load: async () => (await import('./commands/flows.ts')).flows,
+    },
+    {
+      name: 'message',
+      description: 'find a message and tell what became of it; send it to one consumer group again',
+      load: async () => (await import('./commands/message.ts')).message,
+    },
+    {
+      name: 'lane',
+      description: 'keep the broker groups of core applications apart from the others',
+      load: async () => (await import('./commands/lane.ts')).lane,
+    },
+    {
+      name: 'service',
+      description: "show a service's hosts, calls and addresses; change its flow rules and breakers",
+      load: async () => (await import('./commands/service.ts')).service,
     },
     {
       name: 'silence',

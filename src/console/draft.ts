@@ -15,6 +15,7 @@ export type Draft = Pick<ApplicationDeclaration, 'name' | 'owner' | 'contact' | 
   readonly webhook: string;
   readonly backlog: string;
   readonly age: string;
+  readonly service?: ApplicationDeclaration['service'];
   readonly keptBounds: ApplicationDeclaration['bounds'];
   readonly topics: readonly DraftRow<TopicOfApplication>[];
   readonly consumerGroups: readonly DraftRow<ConsumerGroupOfApplication>[];
@@ -22,13 +23,17 @@ export type Draft = Pick<ApplicationDeclaration, 'name' | 'owner' | 'contact' | 
 
 export const EMPTY_ROW = { name: '', list: '' } as const;
 
-/** Writes `orders-a=4`, or `orders-a=4/2` for four read queues and two write queues. */
+/** Writes `orders-a=4`, or `orders-a=4/2` for four read queues and two write queues. A number alone is for a lane. */
 export const queuesText = (queues: TopicOfApplication['queues']): string =>
-  Object.entries(queues)
-    .map(([group, count]) =>
-      typeof count === 'number' ? `${group}=${count}` : `${group}=${count.readQueues}/${count.writeQueues}`,
-    )
-    .join(', ');
+  typeof queues === 'number'
+    ? String(queues)
+    : Object.entries(queues)
+        .map(([group, count]) =>
+          typeof count === 'number'
+            ? `${group}=${count}`
+            : `${group}=${count.readQueues}/${count.writeQueues}`,
+        )
+        .join(', ');
 
 export const topicRow = (kept: TopicOfApplication): DraftRow<TopicOfApplication> => ({
   name: kept.name,
@@ -61,6 +66,7 @@ const wordsOf = (list: string): string[] => list.split(/[\s,]+/).filter(Boolean)
 
 /** Null unless the text is a list as `queuesText` writes it, with each group once. */
 function parseQueues(list: string): TopicOfApplication['queues'] | null {
+  if (/^\s*\d+\s*$/.test(list)) return Number(list);
   const words = wordsOf(list.replace(/\s*=\s*/g, '='));
   const entries = words.flatMap((word) => {
     const [, group, read, write] = /^([^=]+)=(\d+)(?:\/(\d+))?$/.exec(word) ?? [];
@@ -119,6 +125,7 @@ export function declarationOf(draft: Draft): {
       bounds: { ...draft.keptBounds, backlog: valid(backlog), ageMs: valid(ageMs) },
       topics: topics.map((topic) => ({ ...topic, queues: topic.queues ?? {} })),
       consumerGroups,
+      ...(draft.service && { service: draft.service }),
     },
     problems: [...new Set(problems.filter((problem) => problem !== false))],
   };

@@ -1,5 +1,7 @@
 /** How much the page keeps and shows, and how long it waits. */
 export const PAGE_LIMITS = {
+  /** A search for messages stops after this many. */
+  messagesFound: 40,
   /**
    * A node sends one frame (a status update) each second. After this long without one, the page tries the next node.
    */

@@ -17,6 +17,7 @@ import { Failover, Failovers } from './pages/failovers.tsx';
 import { Group } from './pages/group.tsx';
 import { Groups } from './pages/groups.tsx';
 import { Inspection } from './pages/inspection.tsx';
+import { Messages } from './pages/messages.tsx';
 import { Now } from './pages/now.tsx';
 import { Report } from './pages/report.tsx';
 import { RocketmqTopic, Topic, Topics } from './pages/topics.tsx';
@@ -65,6 +66,8 @@ function Page({ now }: { readonly now: PulseFrame }) {
     case 'consumers':
       if (named === null || third === undefined) return <Consumers />;
       return <Flow name={{ cluster: named.cluster, topic: named.name, consumerGroup: third }} frame={now} />;
+    case 'messages':
+      return <Messages />;
     case 'inspection':
       return <Inspection frame={now} />;
     case 'alerts':

@@ -15,6 +15,7 @@ export const SECTIONS = [
   { path: 'applications', name: 'Applications', key: 'p' },
   { path: 'topics', name: 'Topics', key: 't' },
   { path: 'consumers', name: 'Consumers', key: 'c' },
+  { path: 'messages', name: 'Messages', key: 'm' },
   { path: 'inspection', name: 'Inspection', key: 'i' },
   { path: 'alerts', name: 'Alerts', key: 'a' },
 ] as const;

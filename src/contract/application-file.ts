@@ -7,6 +7,7 @@ import { z } from 'zod';
 import { fileKeyOf, OFF, type Unit, unitOf } from './application-text.ts';
 import { applicationDeclarationSchema } from './applications.ts';
 import { brokerNameSchema, nameSchema } from './scalars.ts';
+import { breakerSchema, flowRuleSchema, resourceSchema, serviceSchema } from './service-declaration.ts';
 
 export const FILE_LIMITS = { bytes: 1_048_576, environments: 16, nodesPerEnvironment: 16 } as const;
 
@@ -27,6 +28,7 @@ const amountSchema = (unit: Unit, field: z.ZodType, error: string) =>
       const [issue] = field.safeParse(amount).error?.issues ?? [];
       if (issue?.code === 'too_big') context.addIssue(`at most ${unit.text(Number(issue.maximum))}`);
       else if (issue?.code === 'too_small') context.addIssue(`at least ${unit.text(Number(issue.minimum))}`);
+      else if (issue?.code === 'not_multiple_of') context.addIssue(issue.message);
       else if (issue !== undefined) context.addIssue(error);
       return amount;
     });
@@ -67,11 +69,25 @@ const bounds = sectionSchema(declared.bounds.unwrap().shape).meta({
 const topicSchema = declaredTopic
   .omit({ name: true })
   .partial({ queues: true })
-  .extend({ retention: sectionSchema(declaredTopic.shape.retention.unwrap().shape), bounds });
+  .extend({
+    retention: sectionSchema(declaredTopic.shape.retention.unwrap().shape),
+    bounds,
+    limits: sectionSchema(declaredTopic.shape.limits.unwrap().shape),
+  });
 
-const consumerGroupSchema = declaredGroup
-  .omit({ name: true })
-  .extend({ retry: sectionSchema(declaredGroup.shape.retry.unwrap().shape), bounds });
+const consumerGroupSchema = declaredGroup.omit({ name: true }).extend({
+  retry: sectionSchema(declaredGroup.shape.retry.unwrap().shape),
+  bounds,
+  limits: sectionSchema(declaredGroup.shape.limits.unwrap().shape),
+});
+
+/** A rule's required settings may be given by each environment. */
+const service = serviceSchema
+  .extend({
+    flowRules: z.record(resourceSchema, sectionSchema(flowRuleSchema.partial().shape).unwrap()).optional(),
+    breakers: z.record(resourceSchema, sectionSchema(breakerSchema.shape).unwrap()).optional(),
+  })
+  .optional();
 
 const byName = <Value extends z.ZodType>(value: Value) =>
   z
@@ -112,6 +128,7 @@ const environmentSchema = z.strictObject({
   bounds,
   topics: byName(orOff(topicSchema, 'a section of settings')),
   consumerGroups: byName(orOff(consumerGroupSchema, 'a section of settings')),
+  service,
 });
 
 /** No two such names give the same variable `POLLUX_TOKEN_OF_<ENVIRONMENT>`. */
@@ -126,6 +143,7 @@ export const applicationFileSchema = applicationDeclarationSchema
     bounds,
     topics: byName(topicSchema.nullable()),
     consumerGroups: byName(consumerGroupSchema.nullable()),
+    service,
     environments: z
       .record(environmentNameSchema, environmentSchema.nullable())
       .refine((all) => Object.keys(all).length >= 1 && Object.keys(all).length <= FILE_LIMITS.environments, {

@@ -56,9 +56,14 @@ function withUnits(section: Section = {}): Section | undefined {
   return unlessEmpty(Object.fromEntries(entries));
 }
 
+const rulesOf = (rules: Readonly<Record<string, Section>> = {}): Section | undefined =>
+  unlessEmpty(
+    Object.fromEntries(Object.entries(rules).map(([resource, rule]) => [resource, withUnits(rule)])),
+  );
+
 /** `cluster` is written unless it is the default one. */
 export function applicationText(declaration: ApplicationDeclaration, cluster = DEFAULT_CLUSTER): string {
-  const { name, owner, contact, businessLine, webhook } = declaration;
+  const { name, owner, contact, businessLine, webhook, service } = declaration;
   const topics = declaration.topics.map(({ name, ...topic }) => [
     name,
     {
@@ -67,6 +72,7 @@ export function applicationText(declaration: ApplicationDeclaration, cluster = D
       labels: unlessEmpty(topic.labels),
       retention: withUnits(topic.retention),
       bounds: withUnits(topic.bounds),
+      limits: withUnits(topic.limits),
     },
   ]);
   const consumerGroups = declaration.consumerGroups.map(({ name, ...group }) => [
@@ -76,6 +82,7 @@ export function applicationText(declaration: ApplicationDeclaration, cluster = D
       labels: unlessEmpty(group.labels),
       retry: withUnits(group.retry),
       bounds: withUnits(group.bounds),
+      limits: withUnits(group.limits),
     },
   ]);
   const paragraphs: readonly Section[] = [
@@ -91,6 +98,13 @@ export function applicationText(declaration: ApplicationDeclaration, cluster = D
     { bounds: withUnits(declaration.bounds) },
     { topics: unlessEmpty(Object.fromEntries(topics)) },
     { consumerGroups: unlessEmpty(Object.fromEntries(consumerGroups)) },
+    {
+      service: service && {
+        ...service,
+        flowRules: rulesOf(service.flowRules),
+        breakers: rulesOf(service.breakers),
+      },
+    },
   ];
   const texts = paragraphs.map((paragraph) => linesOf(paragraph).join('\n'));
   return `${texts.filter((text) => text !== '').join('\n\n')}\n`;

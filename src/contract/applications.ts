@@ -18,6 +18,7 @@ import {
   permissionSchema,
   wallMsSchema,
 } from './scalars.ts';
+import { serviceSchema } from './service-declaration.ts';
 import { topicDeclarationSchema } from './topics.ts';
 
 const bound = (description: string, least = 0) =>
@@ -34,6 +35,29 @@ const boundsSchema = z.strictObject({
   imbalance: bound('the most that one queue may receive, as a multiple of the mean of the other queues', 1),
   deadLetters: bound('the most dead letters that a consumer group may have'),
   overdueMs: bound('the longest time by which a delayed message may be late'),
+});
+
+const rate = z.number().min(1).max(100_000_000);
+
+const topicLimitsSchema = z.strictObject({
+  perSecond: rate.optional().meta({ description: 'the messages a second of all producers together' }),
+  smoothAbovePerSecond: rate
+    .nullable()
+    .optional()
+    .meta({ description: 'a rate that passes this and has doubled rises gradually; default: 10,000' }),
+  warmUpMs: z
+    .int()
+    .min(2_000)
+    .max(3_600_000)
+    .optional()
+    .meta({ description: 'such a rate triples in this time; default: 10 s' }),
+  stopWritesForMs: z.int().min(1_000).max(APPLICATION_LIMITS.longestWriteStopMs).optional().meta({
+    description: 'only on RocketMQ: the brokers refuse writes for this long when `perSecond` is exceeded',
+  }),
+});
+
+const groupLimitsSchema = z.strictObject({
+  perSecond: rate.optional().meta({ description: 'the messages a second of all members together' }),
 });
 
 const queueCountSchema = z.int().min(1).max(LIMITS.queuesPerTopic);
@@ -58,7 +82,12 @@ const queuesSchema = z
  */
 const topicSchema = z.strictObject({
   name: brokerNameSchema,
-  queues: queuesSchema,
+  queues: z.union(
+    [queueCountSchema.meta({ description: "on each broker group of the application's lane" }), queuesSchema],
+    {
+      error: 'a number of queues, or such a number for each broker group or broker set',
+    },
+  ),
   permission: permissionSchema.optional(),
   order: z.boolean().optional().meta({ description: 'messages with the same key keep their order' }),
   near: z.enum(TOPIC_NEAR_RULES).optional().meta({ description: 'on Streams only prefer or strict' }),
@@ -66,11 +95,16 @@ const topicSchema = z.strictObject({
   labels: labelsSchema.optional(),
   retention: topicDeclarationSchema.shape.retention.meta({ description: 'only on Streams' }),
   bounds: boundsSchema.optional(),
+  limits: topicLimitsSchema.optional(),
 });
 
 const consumerGroupSchema = consumerGroupDeclarationSchema
   .pick({ name: true, topics: true, retry: true, maxInFlight: true })
-  .extend({ labels: labelsSchema.optional(), bounds: boundsSchema.optional() });
+  .extend({
+    labels: labelsSchema.optional(),
+    bounds: boundsSchema.optional(),
+    limits: groupLimitsSchema.optional(),
+  });
 
 const webhookExpected = 'an http or https URL without a user name or password';
 
@@ -92,9 +126,12 @@ export const applicationDeclarationSchema = z.strictObject({
     .array(consumerGroupSchema)
     .max(APPLICATION_LIMITS.consumerGroupsPerApplication)
     .default([]),
+  service: serviceSchema.optional(),
 });
 export type ApplicationDeclaration = z.output<typeof applicationDeclarationSchema>;
 export type TopicOfApplication = z.output<typeof topicSchema>;
+/** A topic whose broker groups are named. */
+export type PlacedTopic = Omit<TopicOfApplication, 'queues'> & { queues: z.output<typeof queuesSchema> };
 export type ConsumerGroupOfApplication = z.output<typeof consumerGroupSchema>;
 
 /** In an answer, names are not validated: brokers may hold names and counts that a declaration would refuse. */

@@ -41,9 +41,11 @@ import {
 } from './history.ts';
 import { inspectionEndpoints } from './inspection.ts';
 import { memberEndpoints } from './members.ts';
+import { messageEndpoints } from './messages.ts';
 import { notificationEndpoints } from './notifications.ts';
 import { clusterPageQuerySchema } from './pages.ts';
 import { passwordEndpoints } from './passwords.ts';
+import { protectionEndpoints } from './protection.ts';
 import { pulseEndpoints } from './pulse.ts';
 import { queueChangeEndpoints } from './queue-changes.ts';
 import { readerEndpoints } from './readers.ts';
@@ -63,6 +65,7 @@ import {
   noteSchema,
 } from './scalars.ts';
 import { serverChangeEndpoints } from './server-changes.ts';
+import { serviceEndpoints } from './services.ts';
 import { sessionEndpoints } from './sessions.ts';
 import { nodeListAnswerSchema, statusAnswerSchema } from './status.ts';
 import { resumeRequestSchema, stopListAnswerSchema, stopRequestSchema } from './stops.ts';
@@ -468,6 +471,9 @@ const SHAPES = {
   ...applicationEndpoints,
   ...notificationEndpoints,
   ...flowEndpoints,
+  ...messageEndpoints,
+  ...protectionEndpoints,
+  ...serviceEndpoints,
   ...inspectionEndpoints,
   ...weeklyReportEndpoints,
   ...backupEndpoints,

@@ -48,6 +48,7 @@ const reportedQueuesSchema = z
   )
   .max(REPORT_LIMITS.queueSets);
 
+const rateSchema = z.number().min(0).max(REPORT_LIMITS.perSecond);
 const gapMsSchema = countSchema.max(REPORT_LIMITS.gapMs);
 
 const reportedGapsSchema = z
@@ -89,6 +90,12 @@ const sessionReportSchema = z.strictObject({
     sizeBytes: histogramOf(BUCKETS.sizeBytes),
   }),
   gaps: reportedGapsSchema.optional(),
+  rates: z
+    .array(
+      z.strictObject({ name: nameSchema, perSecond: rateSchema, isHeldBack: z.boolean(), share: rateSchema }),
+    )
+    .max(REPORT_LIMITS.topics)
+    .optional(),
   ordersSeen: wordSchema.nullable(),
   holdMs: z.int().min(0).max(REPORT_LIMITS.holdMs),
   isLeaving: z.boolean(),
@@ -119,6 +126,7 @@ export const sessionAssignmentSchema = z.object({
   routesIndex: countSchema,
   problems: problemsSchema,
   wantsGaps: z.boolean().optional(),
+  shares: listOf(z.object({ name: z.string(), perSecond: z.number(), isLimit: z.boolean() })).optional(),
   wantsSlow: z.boolean().optional(),
   wallMs: wallMsSchema,
 }) satisfies z.ZodType<SessionAssignment>;

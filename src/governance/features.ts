@@ -4,9 +4,14 @@ import { ownershipOf } from '../core/state/applications/ownership.ts';
 import type { Applications, Feature, FeaturePorts } from './feature.ts';
 import { Flows } from './flows.ts';
 import { Inspection } from './inspection/inspection.ts';
+import type { TailFinder } from './messages/tails.ts';
+import { messageViews } from './messages/views.ts';
 import { Notifier } from './notifications/notifier.ts';
 import { Reporter } from './report/reporter.ts';
 import { Readings } from './sampling/readings.ts';
+import { RulePusher } from './services/rule-pusher.ts';
+import { TrafficReader } from './services/traffic-reader.ts';
+import { WriteStops } from './write-stops.ts';
 
 export class Features {
   readonly views: Views;
@@ -16,21 +21,33 @@ export class Features {
   #applications: Applications = { all: [], ...ownershipOf([]) };
   #revision: number | null = null;
 
-  constructor(shared: Omit<FeaturePorts, 'applications'>) {
+  constructor(shared: Omit<FeaturePorts, 'applications'>, findInTail: TailFinder) {
     const ports = { ...shared, applications: () => this.#applications };
     const readings = new Readings(ports);
     const flows = new Flows(ports, readings);
     const inspection = new Inspection(ports, flows);
     const report = new Reporter(ports, flows, inspection);
     const notifier = new Notifier(ports);
+    const traffic = new TrafficReader(ports);
     this.#node = ports.node;
-    this.#all = [readings, flows, inspection, report, notifier];
+    this.#all = [
+      readings,
+      flows,
+      inspection,
+      report,
+      notifier,
+      new WriteStops(ports, flows),
+      new RulePusher(ports),
+      traffic,
+    ];
     this.views = {
       ...readings.views,
       ...flows.views,
       ...inspection.views,
       ...report.views,
       ...notifier.views,
+      ...traffic.views,
+      ...messageViews(ports, findInTail),
     };
   }
 

@@ -1,9 +1,10 @@
 /** Follows backlogs and rates from the readings, and raises the alerts of owners. */
 import { flowViews } from '../core/governance/flows/answers.ts';
 import { FLOW_LIMITS } from '../core/governance/flows/limits.ts';
+import { sumOf } from '../core/governance/flows/meter.ts';
 import { JUDGED_ALERTS, OwnerAlarms } from '../core/governance/flows/owner-alarms.ts';
 import { FlowTracker } from '../core/governance/flows/tracker.ts';
-import type { FlowViews, MasterRate, TopicActivity } from '../core/governance/flows/views.ts';
+import type { FlowViews, MasterRate, TopicActivity, TopicName } from '../core/governance/flows/views.ts';
 import type { Feature, FeaturePorts } from './feature.ts';
 import type { Readings } from './sampling/readings.ts';
 
@@ -20,6 +21,7 @@ export class Flows implements Feature {
   /** Null unless this node leads. */
   #alarms: OwnerAlarms | null = null;
   #joinedAtMs = -Infinity;
+  #overLimit = new Set<string | undefined>();
   /** Whether the board may hold alerts to owners. If it holds none, the node's thread is not called to say so again. */
   #mayBeRaised = true;
 
@@ -47,6 +49,20 @@ export class Flows implements Feature {
     const findings = this.#alarms.find(this.#tracker, applications(), nowMs);
     if (findings.length > 0 || this.#mayBeRaised) await node.setAlerts(JUDGED_ALERTS, findings);
     this.#mayBeRaised = findings.length > 0;
+    this.#overLimit = new Set(
+      findings.flatMap((one) => (one.name === 'productionOverLimit' ? one.subject.topic : [])),
+    );
+  }
+
+  /** The RocketMQ topics that are alerted for their rate, with their rate between the last two samples. */
+  overLimit(): (TopicName & { readonly perSecond: number })[] {
+    return (this.#overLimit.size === 0 ? [] : this.#tracker.topics())
+      .filter(({ kind, topic }) => kind === 'rocketmq' && this.#overLimit.has(topic))
+      .map(({ cluster, topic, queues }) => ({
+        cluster,
+        topic,
+        perSecond: sumOf(queues, (one) => one.latestPerSecond) ?? 0,
+      }));
   }
 
   masterRates(): MasterRate[] {

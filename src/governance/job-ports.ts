@@ -24,6 +24,9 @@ export type BrokerPorts = StreamsPorts &
     readonly mayDial: AddressFilter;
     /** False for the witness, which neither reads messages nor is told their keys. */
     readonly mayReadMessages: (node: NodeName) => boolean;
+    readonly isServiceAddress: AddressFilter;
+    /** Where this node keeps the unreplicated writes of old masters. */
+    readonly dataDirectory: string;
     /** The longest period in which RocketMQ's clients poll for routes. */
     readonly clientPollMs: number;
     readonly webhooks: WebhookSettings;

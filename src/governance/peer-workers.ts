@@ -9,7 +9,9 @@ import { GOVERNANCE_LIMITS } from '../core/governance/limits.ts';
 import { findingSchema, type Job, jobSchema } from '../core/governance/samples.ts';
 import type { NodeName } from '../core/primitives/identifiers.ts';
 import { REFUSAL_MEANINGS, type RefusalCode } from '../core/primitives/refusal.ts';
-import type { Peers, SharedOutcome, SharedResults } from './shared-results.ts';
+import { type Entry, entrySchema } from './messages/stream-entries.ts';
+import { type TailQuery, tailQuerySchema } from './messages/tails.ts';
+import { isDoneWithin, type Peers, type SharedOutcome, type SharedResults } from './shared-results.ts';
 
 const refusalCodeSchema = z.enum(Object.keys(REFUSAL_MEANINGS) as RefusalCode[]).catch('internalError');
 
@@ -25,12 +27,14 @@ const outcomeSchema = z.object({
 type PeerCalls = {
   run(job: unknown, isForced: unknown): Promise<unknown>;
   share(job: unknown, outcome: unknown): void;
+  findInTail(query: unknown): Promise<unknown>;
 };
 
 type Ports = {
   readonly others: readonly NodeName[];
   readonly send: (to: NodeName, bytes: Uint8Array) => void;
   readonly results: () => SharedResults;
+  readonly findInOwnTail: (query: TailQuery) => Promise<readonly Entry[] | null>;
   readonly mayReadMessages: (node: NodeName) => boolean;
   readonly onProblem: (node: NodeName, error: unknown) => void;
 };
@@ -62,6 +66,15 @@ export class PeerWorkers implements Peers {
     for (const [node, calls] of this.#calls) if (node !== except) void calls.share.asEvent(job, outcome);
   }
 
+  /** Null if the node does not answer in time, or no longer has the file. */
+  async findInTail(node: NodeName, query: TailQuery): Promise<readonly Entry[] | null> {
+    const asked = this.#callsTo(node)
+      .findInTail(query)
+      .catch(() => null);
+    const found = (await isDoneWithin(asked, GOVERNANCE_LIMITS.readerWaitMs)) ? await asked : null;
+    return z.array(entrySchema).safeParse(found).data ?? null;
+  }
+
   receive(from: NodeName, bytes: Uint8Array): void {
     try {
       const text = gunzipSync(bytes, { maxOutputLength: GOVERNANCE_LIMITS.sharedBytes.plain }).toString();
@@ -80,10 +93,12 @@ export class PeerWorkers implements Peers {
   }
 
   #connect(node: NodeName): BirpcReturn<PeerCalls, PeerCalls> {
-    const { send, results, mayReadMessages, onProblem } = this.#ports;
+    const { send, results, findInOwnTail, mayReadMessages, onProblem } = this.#ports;
     const own: PeerCalls = {
       run: (job, isForced) => results().runHere(jobSchema.parse(job), isForced === true, node),
       share: (job, outcome) => results().received(jobSchema.parse(job), outcomeSchema.parse(outcome)),
+      findInTail: async (query) =>
+        mayReadMessages(node) ? findInOwnTail(tailQuerySchema.parse(query)) : null,
     };
     return createBirpc<PeerCalls, PeerCalls>(own, {
       post: (message) => {

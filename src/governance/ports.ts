@@ -20,12 +20,15 @@ import type { QueueChangeTask, SetTask } from '../core/governance/tasks.ts';
 import type { ClusterName, GroupKey, GroupName, NodeName } from '../core/primitives/identifiers.ts';
 import type { Result } from '../core/primitives/refusal.ts';
 import type { Application } from '../core/state/applications/application.ts';
+import type { ServiceHost } from '../core/state/applications/service.ts';
 import type { Command } from '../core/state/command.ts';
 import type { MetadataState, Topic } from '../core/state/state.ts';
 import type { InspectionCalls } from './node-side/inspection.ts';
+import type { MessageCalls } from './node-side/messages.ts';
 import type { NotificationCalls } from './node-side/notifications.ts';
 import type { ReportCalls } from './node-side/report.ts';
 import type { SamplingCalls } from './node-side/sampling.ts';
+import type { WriteStopCalls } from './node-side/write-stops.ts';
 
 /** A job, and the nodes that may run it, the most suitable first. */
 export type Order<Of extends Job = Job> = { readonly job: Of; readonly nodes: readonly NodeName[] };
@@ -62,6 +65,8 @@ export type AlertContext = {
 export type NodeCalls = SamplingCalls &
   NotificationCalls &
   InspectionCalls &
+  MessageCalls &
+  WriteStopCalls &
   ReportCalls & {
     /** `applications` is null if they have not changed since the `revision` that the worker passes as `known`. */
     standing(known: number | null): {
@@ -86,6 +91,8 @@ export type NodeCalls = SamplingCalls &
       topics: readonly string[],
       withOwners: boolean,
     ): Promise<Result<StreamsTask>>;
+    /** The hosts of one application by its `cluster/name`, or of all. */
+    serviceHosts(application: string | null): readonly ServiceHost[];
     alertContext(): AlertContext;
     /** Replaces all alerts that have one of these names. */
     setAlerts(names: readonly AlertName[], alerts: readonly AlertFinding[]): Promise<void>;

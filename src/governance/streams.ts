@@ -22,13 +22,14 @@ export type StreamsPorts = {
   readonly redis: AccessSettings | null;
 };
 
-/** Runs `work` on a new connection to the group's master, and closes it. */
-export async function atMaster<Value>(
+export type OpenMaster = { readonly session: MasterSession; readonly time: MasterTime };
+
+/** Connects to the group's master. The caller closes the session. */
+export async function openMaster(
   { self, clock, openConnection, redis }: StreamsPorts,
   group: GroupKey,
   { state }: StreamsTask,
-  work: (session: MasterSession, time: MasterTime) => Promise<Result<Value>>,
-): Promise<Result<Value>> {
+): Promise<Result<OpenMaster>> {
   if (redis === null)
     return refused('brokerUnreachable', `${self} has no \`redis\` section in its configuration.`);
   // The node has just confirmed that this state is current. If the master is fenced or its group released meanwhile,
@@ -37,10 +38,25 @@ export async function atMaster<Value>(
   const opened = await MasterSession.open(redis, { nodeApi, clock, openConnection }, group);
   if (!opened.ok) return opened;
   const session = opened.value;
+  const looked = await session.look();
+  const time = looked.ok ? await recordedTime(session) : looked;
+  if (time.ok) return accepted({ session, time: time.value });
+  session.close();
+  return time;
+}
+
+/** Runs `work` on a new connection to the group's master, and closes it. */
+export async function atMaster<Value>(
+  ports: StreamsPorts,
+  group: GroupKey,
+  task: StreamsTask,
+  work: (session: MasterSession, time: MasterTime) => Promise<Result<Value>>,
+): Promise<Result<Value>> {
+  const opened = await openMaster(ports, group, task);
+  if (!opened.ok) return opened;
+  const { session, time } = opened.value;
   try {
-    const looked = await session.look();
-    const time = looked.ok ? await recordedTime(session) : looked;
-    return time.ok ? await work(session, time.value) : time;
+    return await work(session, time);
   } finally {
     session.close();
   }

@@ -10,6 +10,7 @@ import { accepted, type Result, refused } from '../core/primitives/refusal.ts';
 import { Features } from './features.ts';
 import { type BrokerPorts, connectorOf } from './job-ports.ts';
 import { runJob } from './jobs.ts';
+import { findInOwnTail, type TailQuery } from './messages/tails.ts';
 import { PeerWorkers } from './peer-workers.ts';
 import type { JobRunner, NodeCalls, SetPlace, WorkerCalls } from './ports.ts';
 import { reposition } from './rocketmq/reposition.ts';
@@ -96,10 +97,12 @@ export function serveNode(port: MessagePort, brokers: BrokerPorts, others: reado
         restMs: 0,
       };
     });
+  const inOwnTail = (query: TailQuery) => findInOwnTail(node, brokers.dataDirectory, query);
   const peers = new PeerWorkers({
     others,
     send: (to, bytes) => void node.send(to, bytes),
     results: () => results,
+    findInOwnTail: inOwnTail,
     mayReadMessages: brokers.mayReadMessages,
     onProblem: (peer, error) =>
       void node.log('info', { event: 'governance.peerFailed', peer }, messageOf(error)),
@@ -114,7 +117,9 @@ export function serveNode(port: MessagePort, brokers: BrokerPorts, others: reado
     },
   );
   const schedule = new Schedule(node, results, nowMs);
-  const features: Features = new Features({ node, results, brokers });
+  const features: Features = new Features({ node, results, brokers }, (keeper, query) =>
+    keeper === brokers.self ? inOwnTail(query) : peers.findInTail(keeper, query),
+  );
   const tick = async (): Promise<void> => {
     if (node.$closed) return;
     await schedule.tick().catch(logBug);

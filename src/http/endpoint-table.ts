@@ -45,8 +45,10 @@ import { inspectionHandlers } from './endpoints/inspection.ts';
 import { keyValueGet, keyValueList, keyValueRemove, keyValueSet } from './endpoints/key-values.ts';
 import { groupLiftFence } from './endpoints/lift-fence.ts';
 import { memberAdd, memberList, memberRemove, memberReplace, memberUpdate } from './endpoints/members.ts';
+import { messageHandlers } from './endpoints/messages.ts';
 import { notificationHandlers } from './endpoints/notifications.ts';
 import { passwordChange, passwordFinish, passwordList } from './endpoints/passwords.ts';
+import { protectionHandlers } from './endpoints/protection.ts';
 import { queueChangeHandlers } from './endpoints/queue-changes.ts';
 import { readerAdd, readerList, readerRemove } from './endpoints/readers.ts';
 import { releaseForget, releaseGet, releaseRetry, releaseToSentinels } from './endpoints/releases.ts';
@@ -54,6 +56,7 @@ import { repositionHandlers } from './endpoints/reposition.ts';
 import { rocketmqTopicHandlers } from './endpoints/rocketmq-topics.ts';
 import { rotationHandlers } from './endpoints/rotations.ts';
 import { replicaAdd, replicaOrder } from './endpoints/server-changes.ts';
+import { serviceHandlers } from './endpoints/services.ts';
 import { sessionHandlers } from './endpoints/sessions.ts';
 import {
   drillAbort,
@@ -143,6 +146,9 @@ export const SERVED_ENDPOINTS: Readonly<
   ...weeklyReportHandlers,
   ...inspectionHandlers,
   ...flowHandlers,
+  ...messageHandlers,
+  ...protectionHandlers,
+  ...serviceHandlers,
   ...notificationHandlers,
   ...applicationHandlers,
   allocation,

@@ -94,6 +94,8 @@ export type HttpListenerPorts = {
   /** Access to the Streams on Redis masters; missing on a node without settings for Redis. */
   readonly streams?: StreamsPort | undefined;
   readonly governance: GovernancePort;
+  /** Whether an Alibaba Sentinel client may have this IP address. Without this, none may. */
+  readonly isServiceAddress?: AddressFilter;
   /** IDC of a client's IP address by the node's table of ranges; null where none fits. */
   readonly idcOfAddress: (address: string) => SiteName | null;
   /** Encrypts a text with `redis.steeringSecret`; missing on a node without that secret. */

@@ -37,6 +37,7 @@ import { Pulse } from './pulse/pulse.ts';
 import { REFUSAL_STATUS, refusalOfError } from './refusals.ts';
 import { parseQueryText, type ReadyRoute, RouteAnswers, RouteNews } from './routes.ts';
 import { screened } from './screening.ts';
+import { HEARTBEAT_PATH, takeHeartbeat } from './service-heartbeats.ts';
 
 declare module 'fastify' {
   interface FastifyInstance {
@@ -65,6 +66,7 @@ export function createHttpListener(given: HttpListenerPorts): HttpListener {
   registerPulse(server, pulse, authorization);
   registerEndpoints(server, ports, pulse, authorization);
   registerOperationalPages(server, ports, authorization);
+  registerServiceHeartbeats(server, ports);
   registerConsole(server, ports.console?.files ?? null, () =>
     consolePolicy(ports.nodes().map(({ httpUrl }) => httpUrl)),
   );
@@ -223,6 +225,7 @@ const LARGE_ANSWERS: ReadonlySet<Endpoint> = new Set([
   ENDPOINTS.status,
   ENDPOINTS.alertList,
   ENDPOINTS.applicationList,
+  ENDPOINTS.laneList,
   ENDPOINTS.topicNearList,
   ENDPOINTS.brokerSetHistory,
   ENDPOINTS.groupList,
@@ -396,6 +399,26 @@ function acceptJsonBodiesOnly(server: FastifyInstance): void {
   server.addContentTypeParser('application/json', { parseAs: 'string' }, (request, body, done) => {
     if (body.length === 0) done(null, undefined);
     else parse(request, body.toString(), done);
+  });
+}
+
+/** The only route that takes a form. Any web page can have a browser send one, so requests of browsers are refused. */
+function registerServiceHeartbeats(server: FastifyInstance, ports: HttpListenerPorts): void {
+  const inFlight = new InFlight(LIMITS.requestsInFlight, 'heartbeats of services');
+  void server.register(async (scope) => {
+    scope.addContentTypeParser(
+      'application/x-www-form-urlencoded',
+      { parseAs: 'string' },
+      (_request, body, done) => done(null, body),
+    );
+    scope.post(HEARTBEAT_PATH, async ({ url, body, raw }, reply) => {
+      const form = new URLSearchParams(`${url.split('?')[1] ?? ''}&${typeof body === 'string' ? body : ''}`);
+      const taken =
+        raw.headers.origin === undefined
+          ? await inFlight.run(() => takeHeartbeat(ports, form, raw.socket.remoteAddress ?? ''))
+          : refused('notPermitted', 'Browsers may not send heartbeats.');
+      return taken.ok ? reply.send({ success: true }) : sendRefusal(reply, taken.refusal);
+    });
   });
 }
 

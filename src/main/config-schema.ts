@@ -13,6 +13,7 @@ import { LIMITS } from '../core/primitives/limits.ts';
 import { address, flag, name, optionalPath, path, ranges, secret } from './config-values.ts';
 import { probesSection } from './governance-settings/probes.ts';
 import { reportSection } from './governance-settings/report.ts';
+import { servicesSection } from './governance-settings/services.ts';
 import { webhooksSection } from './governance-settings/webhooks.ts';
 import { accessSection, signaturesSection, tlsSection } from './security/sections.ts';
 
@@ -321,9 +322,14 @@ export const configurationSchema = z
       .describe('The users of the Sentinel listener.'),
     rocketmq: rocketmq.nullish().describe("The RocketMQ listener, and the node's access to brokers."),
     governance: z
-      .strictObject({ webhooks: webhooksSection, probes: probesSection, report: reportSection })
+      .strictObject({
+        webhooks: webhooksSection,
+        probes: probesSection,
+        report: reportSection,
+        services: servicesSection,
+      })
       .prefault({})
-      .describe('Alerts to owners, and the inspection. It should be the same on all nodes.'),
+      .describe('Alerts to owners, the inspection, and services. It should be the same on all nodes.'),
     console: z
       .strictObject({
         origins: z

@@ -1,6 +1,7 @@
 /** The entry of the governance worker's thread: it makes the worker's ports from the node's configuration. */
 
 import { constants, getPriority, setPriority } from 'node:os';
+import { resolve } from 'node:path';
 import { parentPort, workerData } from 'node:worker_threads';
 import { addressFilterOf } from '../connections/address-ranges.ts';
 import { splitAddress } from '../core/primitives/address.ts';
@@ -18,6 +19,7 @@ import { reportSettingsOf } from './governance-settings/report.ts';
 import { webhookSettingsOf } from './governance-settings/webhooks.ts';
 import type { SecretReader } from './operator-token.ts';
 import { clusterAccessOf } from './rocketmq-access.ts';
+import { serviceFilterOf } from './security/settings.ts';
 import { addressTableOf, clientPollMsOf, redisSettingsOf, siteKindOf } from './settings.ts';
 
 /** Where cores are scarce, the node's thread gets three times the share of this one. */
@@ -56,6 +58,8 @@ serveNode(
     webhooks: webhookSettingsOf(settings.governance.webhooks, secret(settings.peerSecret, 'peerSecret')),
     probes: probeSettingsOf(settings.governance.probes),
     report: reportSettingsOf(settings.governance.report, settings.directory),
+    isServiceAddress: serviceFilterOf(configuration),
+    dataDirectory: resolve(settings.directory, settings.dataDirectory),
     clientPollMs: clientPollMsOf(configuration),
     redis: redisSettingsOf(configuration, secret),
     accessOfCluster: clusterAccessOf(configuration, secret),

@@ -37,7 +37,7 @@ import type { NodeAlerts } from './node-alerts.ts';
 import type { SecretReader } from './operator-token.ts';
 import type { Runtime } from './runtime.ts';
 import { securityGapsOf } from './security/gaps.ts';
-import { accessSettingsOf, type NodeTls, signatureSettingsOf } from './security/settings.ts';
+import { accessSettingsOf, type NodeTls, serviceFilterOf, signatureSettingsOf } from './security/settings.ts';
 import {
   addressTableOf,
   redisSettingsOf,
@@ -121,6 +121,7 @@ export function openListeners(configuration: Configuration, ports: ListenersPort
     {
       nodes,
       access: accessSettingsOf(configuration),
+      isServiceAddress: serviceFilterOf(configuration),
       securityGaps: () => securityGapsOf(configuration, nodes(), ports.transport.peers()),
       console: consoleSettingsOf(configuration, nodes, ports.logger),
       machine: () => machineFacts(dataDirectory, configuration.backups !== undefined),
@@ -163,7 +164,10 @@ type Undeclared = Pick<HttpListenerPorts, 'sentinels' | 'servers' | 'idcOfAddres
 function httpListenerOf(
   ports: ListenersPorts,
   undeclared: Undeclared,
-  places: Pick<HttpListenerPorts, 'nodes' | 'console' | 'machine' | 'access' | 'securityGaps'>,
+  places: Pick<
+    HttpListenerPorts,
+    'nodes' | 'console' | 'machine' | 'access' | 'securityGaps' | 'isServiceAddress'
+  >,
   settings: RedisDriverOptions | null,
 ): HttpListener {
   const { runtime, clock, logger, metrics, tails, transport, guards } = ports;

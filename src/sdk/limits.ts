@@ -1,5 +1,23 @@
 /** The SDK's limits. Those that it shares with the pollux nodes are in core/primitives. */
 export const SDK_LIMITS = {
+  /** How a client keeps to its shares of rate limits. */
+  rates: {
+    /** After a pause, the messages of this much time may pass at once. */
+    burstMs: 200,
+    /** The shortest time over which a rate is measured, and how long a client counts as held back. */
+    windowMs: 400,
+    heldBackMs: 1_000,
+    /** The messages that become due within this time pass together, and share one round trip. */
+    shortestSleepMs: 5,
+    /** Waiting messages are looked at this often at least, for their timeouts. */
+    longestSleepMs: 100,
+    /** The messages of a topic that pass before the tier has said whether it is limited, and the wait for that answer. */
+    firstMessages: 100,
+    firstWaitMs: 1_000,
+    /** The fraction of `sendTimeoutMs` that a send may wait for its turn. The rest is left for the write. */
+    waitShare: 0.8,
+    smoothingWithoutTierMs: 10_000,
+  },
   /** The most nodes that a client may be given. */
   nodesPerClient: 16,
   /** Topics whose route a client remembers; the longest unused is forgotten first. */

@@ -56,7 +56,7 @@ export function readOptions(options: Fields): { numbers: typeof DEFAULT_NUMBERS;
       return { numbers, checked: wrongInput(name, options[name], `a number of at least ${least}`) };
     numbers[name] = Math.min(Math.ceil(value), SDK_LIMITS.longestTimerMs);
   }
-  const { application, password, retryUnknown, onEvent, schemas, signal } = options;
+  const { application, password, retryUnknown, whenLimited, onEvent, schemas, signal } = options;
   const rules: readonly (readonly [string, boolean, string])[] = [
     [
       'application',
@@ -65,6 +65,7 @@ export function readOptions(options: Fields): { numbers: typeof DEFAULT_NUMBERS;
     ],
     ['password', textOf(password) !== undefined, 'a text'],
     ['retryUnknown', typeof retryUnknown === 'boolean', 'true or false'],
+    ['whenLimited', whenLimited === 'wait' || whenLimited === 'refuse', '`wait` or `refuse`'],
     ['onEvent', typeof onEvent === 'function', 'a function'],
     [
       'schemas',

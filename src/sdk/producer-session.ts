@@ -1,11 +1,14 @@
-/** A producer's session. It runs in the background; only the first delayed message waits for it. */
+/** A producer's session. It runs in the background. Only the first delayed message and a first burst wait for it. */
+import { hostname } from 'node:os';
 import type { Refusal } from '../core/primitives/refusal.ts';
+import { originOf } from '../core/streams/origin.ts';
 import { REPORT_LIMITS, type SessionReport } from '../core/streams/session-messages.ts';
 import { GapMeter } from './gap-meter.ts';
 import { pause, SDK_LIMITS } from './limits.ts';
 import { PASSING_REFUSALS } from './node-http.ts';
 import type { RouteClient, RouteClientOptions } from './route-client.ts';
 import type { SdkListener } from './sdk-event.ts';
+import { SendQueue } from './send-queue.ts';
 import { type Meter, Session } from './session.ts';
 import { systemTier, systemTime } from './system-ports.ts';
 
@@ -28,6 +31,11 @@ export class ProducerSession {
   delayRefusal: Refusal | null = { code: 'noLeader', message: unconfirmed('No node has answered yet.') };
   readonly #session: Session;
   readonly #topics = new Set<string>();
+  readonly #queues = new Map<string, SendQueue>();
+  /** The topics of the report that is under way. */
+  #reported: readonly string[] = [];
+  /** Who sends, as each message records it: the application and its host. */
+  readonly origin: string;
   /** The timer that checks for gaps (periods without acknowledgements). It runs only while pollux asks for them. */
   #gapWatch: NodeJS.Timeout | null = null;
   #gapsReadMs = 0;
@@ -36,20 +44,27 @@ export class ProducerSession {
     const onProblem = ({ code, message }: Refusal): void =>
       onEvent({ type: 'problem', code, detail: message });
     const presence = { isBackground: true };
+    this.origin = originOf(String(application), hostname());
     this.#session = new Session(
       {
         application,
         idc: routes.idc.ok ? routes.idc.value : null,
-        describe: () => ({ topics: [...this.#topics], consumer: null, ...this.#wantedGaps() }),
+        describe: () => {
+          this.#reported = [...this.#topics];
+          return { topics: this.#reported, consumer: null, ...this.#wantedGaps() };
+        },
         onProblem,
         onAssignment: ({ wantsGaps = false }) => {
           this.delayRefusal = null;
+          this.#settleQueues();
           this.#watchGaps(wantsGaps);
         },
         onNoSessions: () => {
           this.delayRefusal = NOT_UPGRADED;
+          this.#settleQueues();
         },
         onRefusal: (refusal) => {
+          this.#settleQueues();
           this.delayRefusal &&= { code: refusal.code, message: unconfirmed(refusal.message) };
           if (PASSING_REFUSALS.has(refusal.code)) return;
           // Stop reporting gaps: nodes that were downgraded to an earlier release would refuse such reports for ever.
@@ -64,8 +79,28 @@ export class ProducerSession {
 
   /** Adds a topic to the session's reports. The first call starts the session. */
   use(topic: string): void {
-    if (this.#topics.size < REPORT_LIMITS.topics) this.#topics.add(topic);
+    if (this.#topics.has(topic) || this.#topics.size >= REPORT_LIMITS.topics) return;
+    this.#topics.add(topic);
     this.#session.start();
+    this.#session.reportNow();
+  }
+
+  /** Null beyond the topics that a report can name. */
+  queueOf(topic: string, nowMs: number): SendQueue | null {
+    const known = this.#queues.get(topic);
+    if (known !== undefined || this.#queues.size >= REPORT_LIMITS.topics) return known ?? null;
+    const queue = new SendQueue(this.#session.pacers.of(topic), nowMs);
+    this.#queues.set(topic, queue);
+    return queue;
+  }
+
+  /** Ends the sends that wait for a share. */
+  closeQueues(): void {
+    for (const queue of this.#queues.values()) queue.close();
+  }
+
+  #settleQueues(): void {
+    for (const topic of this.#reported) this.#queues.get(topic)?.settle();
   }
 
   async leave(): Promise<void> {

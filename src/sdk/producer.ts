@@ -23,6 +23,7 @@ import {
   type SendOutcome,
   type SendRefusal,
 } from './send-attempts.ts';
+import type { SendQueue } from './send-queue.ts';
 import { onAbort, unlessAborted } from './signals.ts';
 import type { OutgoingMessage } from './stream-message.ts';
 import { defaultApplication } from './system-ports.ts';
@@ -68,6 +69,11 @@ export type ProducerOptions<Schemas extends TopicSchemas = Record<never, never>>
    * Default true.
    */
   readonly retryUnknown?: boolean;
+  /**
+   * What a send does beyond this producer's share of the topic's rate limit: `wait` for its turn, within
+   * `sendTimeoutMs`, or end as `refused` with the code `rateLimited`. Default `wait`.
+   */
+  readonly whenLimited?: 'wait' | 'refuse';
   /** How often the routes in use are asked for again, so that traffic returns to a near group; default 2 s. */
   readonly routePollMs?: number;
   /** Receives events about connections, routes, retries and problems. Without it, problems go to standard error. */
@@ -90,6 +96,7 @@ export class Producer<Schemas extends TopicSchemas = Record<never, never>> {
   readonly #options: ReturnType<typeof readOptions>;
   readonly #schemas: ReadonlyMap<string, StandardSchemaV1>;
   readonly #onEvent: SdkListener;
+  readonly #waitsForLimit: boolean;
   readonly #session: ProducerSession;
   readonly #attempts: SendAttempts;
   readonly #closing = new AbortController();
@@ -113,6 +120,7 @@ export class Producer<Schemas extends TopicSchemas = Record<never, never>> {
     // Every topic with an overdue write listens to these signals. Node would otherwise print a leak warning.
     setMaxListeners(SDK_LIMITS.messagesInFlight, this.#closing.signal, this.#drained.signal);
     this.#options = readOptions(options);
+    this.#waitsForLimit = options.whenLimited !== 'refuse';
     this.#schemas = new Map(Object.entries(options.schemas ?? {}));
     this.#onEvent = shielded(typeof options.onEvent === 'function' ? options.onEvent : undefined);
     this.#session = new ProducerSession(
@@ -182,6 +190,7 @@ export class Producer<Schemas extends TopicSchemas = Record<never, never>> {
     this.#count(0, 0);
     await pause(Math.min(timeoutMs, SDK_LIMITS.longestTimerMs), this.#drained.signal);
     this.#closing.abort();
+    this.#session.closeQueues();
     await new Promise<void>((resolve) => onAbort(this.#drained.signal, resolve));
     this.#left ??= this.#session.leave();
     await this.#left;
@@ -210,19 +219,38 @@ export class Producer<Schemas extends TopicSchemas = Record<never, never>> {
     }
     const excess = this.#excess(sends.length, bytes);
     if (excess !== null) return this.#refuse(ids, excess);
-    const startedMs = performance.now();
+    let startedMs = performance.now();
     const deadlineMs = startedMs + this.#options.numbers.sendTimeoutMs;
     const call = { topic, sends, turn: this.#nextTurn(topic), deadlineMs, signal: signal.value, full: null };
     this.#count(sends.length, bytes);
     try {
       const refusal = schema === undefined ? null : await this.#validate(call, schema);
       if (refusal !== null) return this.#refuse(ids, refusal);
+      const queue = this.#session.queueOf(topic, startedMs);
+      if (queue?.passes(sends.length, schema === undefined ? startedMs : performance.now()) === false) {
+        const limited = await this.#awaitTurn(queue, call);
+        if (limited !== null) return this.#refuse(ids, limited);
+        // The wait for a limit does not make a send slow.
+        startedMs = performance.now();
+      }
       await this.#attempts.run(call);
       const durationMs = performance.now() - startedMs;
       return sends.map((send) => this.#conclude(call, send, durationMs));
     } finally {
       this.#count(-sends.length, -bytes);
     }
+  }
+
+  async #awaitTurn(queue: SendQueue, { sends, deadlineMs, signal }: Call): Promise<SendRefusal | null> {
+    if (this.#closing.signal.aborted) return CLOSED;
+    const untilMs = deadlineMs - (1 - SDK_LIMITS.rates.waitShare) * this.#options.numbers.sendTimeoutMs;
+    const admission = await queue.wait({
+      messages: sends.length,
+      untilMs,
+      waits: this.#waitsForLimit,
+      signal,
+    });
+    return admission === 'aborted' ? ABORTED : admission === 'closed' ? CLOSED : admission;
   }
 
   #nextTurn(topic: string): number {

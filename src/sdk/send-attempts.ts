@@ -8,6 +8,7 @@ import type { RouteAnswer } from '../contract/routes.ts';
 import { nameSchema } from '../contract/scalars.ts';
 import { commandLine } from '../core/primitives/command-line.ts';
 import { type RefusalCode, type Result, refused } from '../core/primitives/refusal.ts';
+import { ORIGIN_FIELD } from '../core/streams/origin.ts';
 import { OUTDATED_ROUTE } from '../core/streams/queue-changes.ts';
 import type { GroupWait } from './gap-meter.ts';
 import { type ChannelPoolSettings, GroupChannels } from './group-channels.ts';
@@ -171,6 +172,7 @@ export class SendAttempts {
   /** Makes one attempt for each message. Those for one broker group use one connection, so that they share a WAIT. */
   #attempt(call: Call, sends: readonly Send[], route: RouteAnswer): Promise<unknown> {
     const obstacle = sends.some(({ message }) => message.delayMs > 0) ? this.#session.delayRefusal : null;
+    const { origin } = this.#session;
     const channels: WriteChannel[] = [];
     const writes: Promise<void>[] = [];
     const isFenced = needsFence(route, Date.now() - (this.#confirmedWallMs.get(route) ?? 0));
@@ -191,7 +193,7 @@ export class SendAttempts {
       const { encoded, delayMs } = send.message;
       const command = writeCommand(route, {
         queue,
-        fields: encoded.fields,
+        fields: [...encoded.fields, ORIGIN_FIELD, delayMs > 0 ? origin : `${origin} ${channel.terms.epoch}`],
         delayMs,
         isFenced: isFenced && !this.#withoutScripts.has(group.group),
       });

@@ -8,11 +8,13 @@ import type { Refusal } from '../core/primitives/refusal.ts';
 import {
   BUCKETS,
   type Measures,
+  REPORT_LIMITS,
   type SessionAssignment,
   type SessionReport,
   SLOW_MS,
 } from '../core/streams/session-messages.ts';
 import { SDK_LIMITS } from './limits.ts';
+import { Pacers } from './pacer.ts';
 import type { TierPort, TimePort } from './ports.ts';
 
 /** The version in package.json, which a bundled application cannot read. A test compares the two. */
@@ -72,6 +74,7 @@ type SessionPorts = { readonly time: TimePort; readonly tier: Pick<TierPort, 're
 export class Session {
   readonly id: string;
   readonly meter = new Meter();
+  readonly pacers = new Pacers(() => this.reportNow());
   readonly #settings: SessionSettings;
   readonly #ports: SessionPorts;
   #state: 'new' | 'reporting' | 'withoutSessions' | 'left' = 'new';
@@ -134,6 +137,7 @@ export class Session {
 
   #nextReport(holdMs: number): SessionReport {
     const { application, idc, describe } = this.#settings;
+    const rates = this.#wantsSlow ? this.pacers.uses(this.#ports.time.now().monotonicMs) : undefined;
     this.#sequence += 1;
     return {
       session: this.id,
@@ -143,8 +147,11 @@ export class Session {
       idc,
       ...describe(),
       measures: this.meter.read(this.#wantsSlow),
+      ...(rates && { rates }),
       ordersSeen: this.#seenAssignmentId,
-      holdMs,
+      holdMs: rates?.some(({ isHeldBack }) => isHeldBack)
+        ? Math.min(holdMs, REPORT_LIMITS.heldBackHoldMs)
+        : holdMs,
       isLeaving: this.#state === 'left',
     };
   }
@@ -177,6 +184,7 @@ export class Session {
     this.#wantsSlow = assignment.wantsSlow ?? false;
     this.#reportAfter(isEarly ? Math.max(0, sent.monotonicMs + SDK_LIMITS.reportGapMs - now.monotonicMs) : 0);
     this.#isIdle = isEarly;
+    if (assignment.shares !== undefined) this.pacers.apply(assignment.shares, now.monotonicMs);
     this.#settings.onAssignment(assignment);
     this.#tellProblems([...assignment.problems, ...clockSkew(sent, assignment.wallMs, now)]);
   }
@@ -193,6 +201,7 @@ export class Session {
     this.#hasNews = true;
     // The tier may have been restored under an older release, which refuses the count.
     this.#wantsSlow = false;
+    this.pacers.withoutTier(this.#ports.time.now().monotonicMs);
     if (refusal.code === 'upgradeUnfinished' || refusal.code === 'unknownPath') {
       this.#state = 'withoutSessions';
       this.#reportAfter(SDK_LIMITS.noSessionsAgainMs);

@@ -1,7 +1,7 @@
 /**
  * A message as the fields of one Stream entry: `id`, `born` (milliseconds since 1970-01-01 UTC), `body`, and `key` and
  * `properties` (a JSON object of strings) where there are any. A delayed one has `delay`, in milliseconds.
- * Fields that are not known are ignored.
+ * The write adds `from` (`core/streams/origin.ts`). Fields that are not known are ignored.
  */
 import { accepted, type Result, refused } from '../core/primitives/refusal.ts';
 import { SDK_LIMITS } from './limits.ts';

@@ -14,6 +14,7 @@ import { heap } from './heap.ts';
 import { mass } from './mass.ts';
 import { memory } from './memory.ts';
 import { partition } from './partition.ts';
+import { protection } from './protection.ts';
 import { restart } from './restart.ts';
 import { rocketmq } from './rocketmq.ts';
 import { rocketmqFailover } from './rocketmq-failover.ts';
@@ -49,4 +50,5 @@ export const BENCHMARKS: Readonly<Record<string, Benchmark>> = {
   'rocketmq-failover': rocketmqFailover,
   sampler,
   governance,
+  protection,
 };

@@ -17,7 +17,7 @@ test('bash completes commands, options, choices and file names', async () => {
   const { stdout: script, exit } = await runLine(['completion', 'bash']);
   assert.equal(exit, 0);
   const expected = {
-    'pollux s': 'status server silence secure serve',
+    'pollux s': 'status server service silence secure serve',
     'pollux idc ': 'evacuate return return-rule capacity',
     'pollux group password f': 'finish',
     'pollux --node http://127.0.0.1:7400 --json tier up': 'upgrade',

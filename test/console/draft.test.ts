@@ -33,7 +33,7 @@ describe("the form's draft", () => {
       [{ age: '90' }, /duration/],
       [{ webhook: `https://hooks.example${WITHHELD}` }, /whole URL/],
       [{ topics: [{ name: '', list: 'a=1' }] }, /name for each topic/],
-      ...['', '4', 'a=1 b', 'a=1 a=2'].map(
+      ...['', '4 5', 'a=1 b', 'a=1 a=2'].map(
         (list) => [{ topics: [{ name: 't', list }] }, /queues of t/] as const,
       ),
     ];

@@ -26,6 +26,8 @@ export function governanceFor(t: TestContext, node: FakeNode, brokers: Brokers):
       report: reportSettingsOf(reportSection.parse({}), '.'),
       idcOfClient: () => null,
       mayReadMessages: () => true,
+      isServiceAddress: (address: string) => address === '127.0.0.1',
+      dataDirectory: '.',
       clientPollMs: 30_000,
       accessOfCluster: () => ({ account: null, tls: null, settings: { account: 'account', tls: 'tls' } }),
     };

@@ -31,6 +31,7 @@ function workers(outcomeAt: (node: NodeName) => JobOutcome | Promise<JobOutcome>
       others: ORDER.nodes.filter((node) => node !== self),
       send: (to, bytes) => queueMicrotask(() => links.get(to)?.receive(self, bytes)),
       results: () => results,
+      findInOwnTail: async () => null,
       mayReadMessages: (node) => node !== W,
       onProblem: (node) => problems.push(node),
     });

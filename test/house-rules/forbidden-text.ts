@@ -30,7 +30,7 @@ const BANS = {
   ],
   anywhere: [
     { pattern: new RegExp('(?<![\\w.])/wo' + 'rk(?:/|\\b)'), instead: 'a path from the root of the project' },
-    { pattern: new RegExp('\\.\\./sha' + 'red\\b'), instead: 'what that page says' },
+    { pattern: new RegExp('\\.\\./sha' + 'red(?![\\w-])'), instead: 'what that page says' },
     { pattern: new RegExp('\\bissue ' + '#?\\d'), instead: 'the reason itself' },
     {
       pattern: new RegExp('\\b(?:safe-' + 'failover|raft-' + 'notes|style-' + 'anchors|design)\\.m' + 'd\\b'),

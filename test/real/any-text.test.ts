@@ -83,6 +83,11 @@ const NOT_SHOWN: readonly RegExp[] = [
   /^backlogList\.query\.topic$|\.query\.after$/,
   /^consumerGroup(Rewind|Skip)\.body\.topics\.0$/,
   /^flowGet\.query\.topic$|^silenceAdd\.body\.topic$/,
+  // Names of applications, which have their own form.
+  /^tokenAdd\.body\.scope\./,
+  // `message-search.test.ts` shows such texts in messages and in a service's rules.
+  /^message\w+\.|^service\w+\.|^application\w+\.body\.application\.service\./,
+  /^writeStopSet\./,
   // Filters.
   /^(applicationList|flowList|topicRateList|weeklyReport)\.query\./,
   // These succeed only where a real master takes the change, and need names that brokers have registered.

@@ -94,6 +94,7 @@ const LONG = {
     'links',
     'members',
     'membership',
+    'message-search',
     'outputs',
     'owner-alerts',
     'package',

@@ -17,6 +17,7 @@ export const ALONE: ReadonlySet<string> = new Set([
   'test/real/limits-of-topics.test.ts',
   'test/real/rocketmq-registrations.test.ts',
   'test/real/sites.test.ts',
+  'test/real/three-hosts.test.ts',
   'test/real/what-if.test.ts',
 ]);
 

@@ -42,11 +42,11 @@ const SUSPECTS: readonly Suspect[] = [
   [/^__proto__$/, 'a name that a file cannot declare'],
 ];
 
-/** `queues` is replaced as a whole, because each environment has its own broker groups. */
+/** `queues` and `lanes` are replaced as a whole, because each environment has its own broker groups and addresses. */
 function merged(base: Section, overrides: Section, depth = 0): Section {
   const entries = Object.entries(overrides).map(([key, value]) => {
     const former = base[key];
-    const isReplaced = key === 'queues' && depth === 2;
+    const isReplaced = (key === 'queues' && depth === 2) || (key === 'lanes' && depth === 1);
     return [
       key,
       isSection(former) && isSection(value) && !isReplaced ? merged(former, value, depth + 1) : value,
@@ -135,7 +135,9 @@ function resolve(
     const step = list === undefined ? at : fields[list][Number(at)]?.['name'];
     const steps = [first, ...(step === undefined ? [] : [step]), ...rest];
     const path = steps.map((one, depth) =>
-      depth === steps.length - 1 && steps[depth - 1] === 'bounds' ? fileKeyOf(String(one)) : String(one),
+      depth === steps.length - 1 && (steps[depth - 1] === 'bounds' || steps[depth - 1] === 'limits')
+        ? fileKeyOf(String(one))
+        : String(one),
     );
     const depth = depthIn(overrides, path);
     return depth > 0 && depth >= depthIn(file, path) ? [...own, ...path] : path;

@@ -1,7 +1,9 @@
 /** `pollux apply`: plans an application's file in every environment, and then applies it in the file's order. */
 import type { ApplicationChange, ApplicationRequest } from '../../contract/applications.ts';
+import { grantText, permits } from '../../core/access/roles.ts';
 import { DEFAULT_CLUSTER } from '../../core/primitives/command-line.ts';
 import { counted } from '../../core/primitives/figure-text.ts';
+import type { Refusal } from '../../core/primitives/refusal.ts';
 import type { AdminClient, AdminFailure } from '../../sdk/admin-client.ts';
 import type { Environment } from '../applications/file.ts';
 import { isChange, planText, subjectOf } from '../applications/plan-text.ts';
@@ -87,7 +89,7 @@ function failureIn(target: Target, failure: AdminFailure, subject?: string): Out
   if (target.name !== null && refusal?.code === 'unauthorized')
     lines = [
       lines[0] ?? '',
-      `  next: put the operator token of this environment's tier into ${tokenVariable(target.name)}`,
+      `  next: put a token of this environment's tier into ${tokenVariable(target.name)}`,
     ];
   if (target.nodes !== undefined && failure.kind === 'unreachable')
     lines[lines.length - 1] =
@@ -124,11 +126,27 @@ async function send(
   return { target, state: 'failed', changes, failure };
 }
 
-/** A plan needs no token. Without this check, a wrong token would show only after earlier environments have changed. */
+async function tokenFailure({ client, cluster, declaration }: Target): Promise<AdminFailure | null> {
+  const answer = await client.call('caller', {});
+  if (!answer.ok) return answer.failure;
+  const [{ token }, application] = [answer.value, `${cluster}/${declaration.name}`];
+  if (token !== null && permits(token, 'own', application)) return null;
+  const needed = `That needs a token of its owner, of an operator or of an admin.`;
+  const refusal: Refusal =
+    token === null
+      ? { code: 'unauthorized', message: `No token was given to change ${application}. ${needed}` }
+      : {
+          code: 'notPermitted',
+          message: `The token ${token.name} (${grantText(token)}) may not change ${application}. ${needed}`,
+        };
+  return { kind: 'refused', refusal, node: answer.node };
+}
+
+/** A plan needs no right to change anything. Without this check, a wrong token would show only after earlier environments have changed. */
 async function withTokenChecked(report: Report): Promise<Report> {
-  const answer = report.failure === undefined ? await report.target.client.call('tokenList', {}) : null;
-  if (answer?.ok !== false) return report;
-  return { ...report, state: 'failed', changes: null, failure: failureIn(report.target, answer.failure) };
+  const failure = report.failure === undefined ? await tokenFailure(report.target) : null;
+  if (failure === null) return report;
+  return { ...report, state: 'failed', changes: null, failure: failureIn(report.target, failure) };
 }
 
 function summaryOf(reports: readonly Report[], isPlan: boolean, hasBegun: boolean): string {

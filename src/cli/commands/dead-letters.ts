@@ -1,11 +1,11 @@
 /** `pollux topic dead-letters`: messages that a consumer group gave up on after its last failed attempt. */
-import { isUtf8 } from 'node:buffer';
 import { Command } from 'commander';
 import type { DeadLetterAnswer } from '../../contract/streams.ts';
 import { commandFor } from '../../core/primitives/command-line.ts';
 import { counted } from '../../core/primitives/figure-text.ts';
 import { DEAD_LETTERS_PER_REQUEST } from '../../core/streams/dead-letters.ts';
 import type { AdminFailure } from '../../sdk/admin-client.ts';
+import { bodySection } from '../message-body.ts';
 import { readCount } from '../option-values.ts';
 import { done, failed, failureOutcome, type Outcome } from '../outcome.ts';
 import { type Invocation, type Register, subcommands } from '../register.ts';
@@ -13,7 +13,7 @@ import { facts, section, table } from '../terminal.ts';
 import { timeText } from '../words.ts';
 import { askForBacklogs, doneAsFarAsRead, ownerText } from './backlog.ts';
 
-const SHOWN = { reasonCharacters: 80, binaryBytes: 1_024 } as const;
+const SHOWN = { reasonCharacters: 80 } as const;
 
 type Subscription = { readonly topic: string; readonly consumerGroup: string };
 
@@ -89,16 +89,6 @@ const list = (register: Register): Command =>
       );
     },
   );
-
-/** Formats a message body. UTF-8 is returned as it is, since all output is escaped later. Binary data becomes hex. */
-function bodySection(body: Buffer): readonly [heading: string, text: string] {
-  const size = counted(body.length, 'byte');
-  if (isUtf8(body) && !body.includes(0)) return [`BODY, ${size}`, body.toString()];
-  const hex = body.toString('hex', 0, SHOWN.binaryBytes);
-  const lines = (hex.match(/.{1,64}/g) ?? []).map((line) => line.replace(/..(?=.)/g, '$& '));
-  if (body.length > SHOWN.binaryBytes) lines.push('... --json has all of it, in base64');
-  return [`BODY, ${size}, in hexadecimal`, lines.join('\n')];
-}
 
 const ofSubscription = (name: string, description: string): Command =>
   new Command(name).description(description).argument('<topic>').argument('<consumer-group>');

@@ -7,6 +7,7 @@ import { ActionButton } from '../parts/action.tsx';
 import { Ago, Callout, Card, Empty, Loaded, PageHead } from '../parts/basics.tsx';
 import { PagedTable, pageOf } from '../parts/filters.tsx';
 import { FlowTable } from '../parts/flow-table.tsx';
+import { Service } from '../parts/service.tsx';
 import { AddSilence, Silences } from '../parts/silences.tsx';
 import { linkTo, topicLinkOf } from '../places.ts';
 import { useAnswer } from '../tier/hooks.ts';
@@ -80,6 +81,7 @@ function OwnTopics({ application: { cluster, name, declaration } }: Props) {
         queuesText(topic.queues),
         rate === undefined ? UNKNOWN : listed(rate.consumerGroups) || 'nobody',
         perSecondText(rate?.writtenPerSecond ?? null),
+        perSecondText(topic.limits?.perSecond ?? null),
         bytesText(rate?.meanBytes ?? null),
       ],
     };
@@ -90,7 +92,7 @@ function OwnTopics({ application: { cluster, name, declaration } }: Props) {
         <Empty>It has no topic.</Empty>
       ) : (
         <PagedTable
-          headings={['Topic', 'Queues', 'Read by', 'Written>', 'Mean size>']}
+          headings={['Topic', 'Queues', 'Read by', 'Written>', 'Limit>', 'Mean size>']}
           parameter="topics"
           items={declaration.topics}
           row={row}
@@ -126,6 +128,7 @@ export function Application({ name: { cluster, name } }: { readonly name: GroupN
         {(application) => (
           <>
             <OwnAlerts application={application} />
+            {application.declaration.service && <Service application={application} />}
             <OwnFlows application={application} />
             <OwnTopics application={application} />
             <Silences of={application} />

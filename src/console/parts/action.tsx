@@ -29,16 +29,17 @@ function Refusal({ failure }: { readonly failure: Failure }) {
 }
 
 /** Why the user's role does not allow an action; null if it does, or if the user has not signed in yet. */
-function denial(application: string | undefined): string | null {
+function denial(application: string | null | undefined): string | null {
   const permission = application === undefined ? 'operate' : 'own';
-  if (caller.value === null || permits(caller.value, permission, application ?? '')) return null;
-  const scope = application === undefined ? '' : `, with ${application} in its scope`;
+  if (caller.value === null || permits(caller.value, permission, application ?? caller.value.scope[0] ?? ''))
+    return null;
+  const scope = application == null ? '' : `, with ${application} in its scope`;
   return `As ${grantText(caller.value)} you may look, but not do this. It needs the role ${rolesText(permission)}${scope}.`;
 }
 
 export function Action<Value>(props: {
-  /** The `cluster/name` of the application whose owner may do this too. */
-  readonly application?: string;
+  /** The `cluster/name` of the application whose owner may do this too. With null, the node finds out which. */
+  readonly application?: string | null;
   readonly title: string;
   readonly confirm: string;
   readonly command: string;

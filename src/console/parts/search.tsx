@@ -9,6 +9,9 @@ import { applicationLink, groupLink, linkTo, rocketmqTopicLink, topicLink } from
 import { useAnswer, useDeclaredTopics } from '../tier/hooks.ts';
 import { Dialog, Facts } from './basics.tsx';
 
+/** A text of this length is probably pasted from a log. */
+const SHORTEST_ID = 32;
+
 type Found = { readonly name: string; readonly note: string; readonly href: string };
 
 /**
@@ -57,6 +60,15 @@ function useFound(search: string): readonly Found[] | null {
       note: 'RocketMQ topic',
       href: rocketmqTopicLink(name),
     })),
+    ...(search.length < SHORTEST_ID
+      ? []
+      : [
+          {
+            name: 'Find the message',
+            note: 'by this id, key or trace id',
+            href: linkTo(['messages'], { text: search }),
+          },
+        ]),
   ];
   return found.sort((one, other) => Number(other.name === search) - Number(one.name === search));
 }

@@ -53,6 +53,14 @@ export async function readHistory(limit: number = PAGE_LIMITS.recordsAtStart): P
     feature(newest);
 }
 
+/** The origins to try. The page's own is always included: it may be a load balancer, and the only one reachable. */
+function allOrigins(): string[] {
+  const named = (frame.peek()?.nodes ?? []).map(({ httpUrl }) => new URL(httpUrl).origin);
+  return [...new Set([location.origin, ...named])];
+}
+
+export const otherOrigins = (): string[] => allOrigins().filter((one) => one !== origin.peek());
+
 class Stream {
   #source: AbortController | null = null;
   #timer: ReturnType<typeof setTimeout> | undefined;
@@ -112,17 +120,11 @@ class Stream {
     });
   }
 
-  /** The origins to try. The page's own is always included: it may be a load balancer, and the only one reachable. */
-  #origins(): string[] {
-    const named = (frame.peek()?.nodes ?? []).map(({ httpUrl }) => new URL(httpUrl).origin);
-    return [...new Set([location.origin, ...named])];
-  }
-
   #fail(): void {
     this.#source?.abort();
     this.#failures += 1;
     this.#leavesBecause = 'stopped answering';
-    const origins = this.#origins();
+    const origins = allOrigins();
     const unheardMs = performance.now() - this.#heardMs;
     // Switching to the next node is usually instant, so show no alarm until all nodes were tried or the silence has
     // lasted long.
@@ -186,7 +188,7 @@ class Stream {
    * updates, but they are stale.
    */
   async #seekCurrentNode(): Promise<void> {
-    for (const other of this.#origins().filter((one) => one !== origin.peek())) {
+    for (const other of otherOrigins()) {
       const answer = await request(other, 'pulseGroups', { query: { limit: '1' } });
       if (!answer.ok || answer.value.stale || frame.peek()?.stale !== true) continue;
       this.#leavesBecause = 'lost touch with the other nodes';

@@ -54,6 +54,11 @@ const RULES = {
     isScoped: true,
   },
   plan: { meaning: 'ask for the plan of a change', roles: READERS, anonymous: 'never' },
+  search: {
+    meaning: 'find messages, and see the contents of those that it owns',
+    roles: READERS,
+    anonymous: 'never',
+  },
   register: { meaning: 'report as a broker', roles: ['broker', 'admin'], anonymous: 'never', isScoped: true },
   own: {
     meaning: "manage an application's topics, consumer groups and dead letters",

@@ -35,6 +35,20 @@ export const OWNER_ALERTS = {
     remedy:
       'Find the producer with `pollux topic clients`, and check with `pollux flows` that the consumers keep up.',
   },
+  productionOverLimit: {
+    ...ofApplication,
+    page: 'guides/rate-limits.md',
+    meaning: "More is written to a topic than its owner's limit allows",
+    remedy:
+      'Only the SDK of 0.2.0 and the Java library keep to a limit. Find the other producers with `pollux topic clients`. On RocketMQ, `pollux topic stop-writes` closes the topic for a time.',
+  },
+  writesStopped: {
+    ...ofApplication,
+    page: 'guides/rate-limits.md',
+    meaning: 'The brokers refuse all writes to a topic, because its owner or its rule has stopped them',
+    remedy:
+      'The stop ends by itself at the time that the alert names. `pollux topic resume-writes` ends it now.',
+  },
   consumerGone: {
     ...ofApplication,
     meaning: 'A consumer group that had members has none',

@@ -7,10 +7,19 @@ import type { Message } from '../detection/message-parts.ts';
 import type { GroupKey } from '../primitives/identifiers.ts';
 import type { Refusal } from '../primitives/refusal.ts';
 import { clusterNameSchema, countSchema } from '../state/state-parts.ts';
-import type { Measures, QueueSet, SessionAssignment, SessionReport } from '../streams/session-messages.ts';
+import type {
+  Measures,
+  QueueSet,
+  RateShare,
+  SessionAssignment,
+  SessionReport,
+} from '../streams/session-messages.ts';
 
 const countsSchema = z.array(countSchema);
 const queuesSchema = z.array(z.object({ topic: z.string(), group: z.string(), queues: countsSchema }));
+const ratesSchema = z.array(
+  z.object({ name: z.string(), perSecond: z.number(), isHeldBack: z.boolean(), share: z.number() }),
+);
 
 /**
  * A client's session report. Its type is written by hand, because the SDK shares it and must not depend on zod. The
@@ -51,6 +60,7 @@ const reportSchema: z.ZodType<SessionReport> = z.object({
       }),
     )
     .optional(),
+  rates: ratesSchema.optional(),
   ordersSeen: z.string().nullable(),
   holdMs: countSchema,
   isLeaving: z.boolean(),
@@ -69,6 +79,17 @@ const allocationPollSchema = z.object({
 });
 export type AllocationPoll = Message<typeof allocationPollSchema>;
 
+/** A client of the Java library asks for its shares of rate limits. `clusters` are those that may own its names. */
+const rateRequestSchema = z.object({
+  type: z.literal('rateShares'),
+  client: z.string(),
+  kind: z.enum(['topic', 'consumerGroup']),
+  clusters: z.array(z.string()),
+  names: z.array(z.string()),
+  rates: ratesSchema,
+});
+export type RateRequest = Message<typeof rateRequestSchema>;
+
 /**
  * The requests of producers and consumers. Any client may send them, so forwarding them to the leader has its own
  * quota, apart from operators' requests.
@@ -76,6 +97,7 @@ export type AllocationPoll = Message<typeof allocationPollSchema>;
 export const SESSION_REQUEST_SCHEMAS = [
   z.object({ type: z.literal('clientSession'), cluster: clusterNameSchema, report: reportSchema }),
   allocationPollSchema,
+  rateRequestSchema,
   z.object({
     type: z.literal('clientList'),
     cluster: clusterNameSchema.nullable(),
@@ -85,7 +107,10 @@ export const SESSION_REQUEST_SCHEMAS = [
 export type SessionRequest = Message<(typeof SESSION_REQUEST_SCHEMAS)[number]>;
 
 export const isSessionRequest = (request: { readonly type: string }): request is SessionRequest =>
-  request.type === 'clientSession' || request.type === 'allocationPoll' || request.type === 'clientList';
+  request.type === 'clientSession' ||
+  request.type === 'allocationPoll' ||
+  request.type === 'rateShares' ||
+  request.type === 'clientList';
 
 /** How far the consumer groups have read one Stream. */
 export type QueueSeen = {
@@ -187,6 +212,7 @@ export type SessionReply =
   | { readonly kind: 'sessionOrders'; readonly orders: SessionAssignment }
   /** Each polling member's queues. Null means that the listed members divide the whole topic, as in a preview. */
   | { readonly kind: 'polledShares'; readonly shares: readonly PolledShare[] | null }
+  | { readonly kind: 'rateShares'; readonly shares: readonly RateShare[] }
   | { readonly kind: 'clientList'; readonly list: ClientList };
 
 type Counts = Readonly<Record<string, number>>;

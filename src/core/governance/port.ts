@@ -6,9 +6,11 @@ import type { Refusal, Result } from '../primitives/refusal.ts';
 import type { FlowViews } from './flows/views.ts';
 import type { InspectionViews } from './inspection/views.ts';
 import type { InventoryViews } from './inventory.ts';
+import type { MessageViews } from './messages/views.ts';
 import type { NotificationViews } from './notices.ts';
 import type { ReportViews } from './report/views.ts';
 import type { ConsumerBacklog, StreamsBacklog } from './samples.ts';
+import type { ServiceViews } from './services/traffic.ts';
 
 /** The backlog of one RocketMQ queue. `readers` is null if a member has not reported its queues. */
 export type QueueBacklog = {
@@ -50,8 +52,14 @@ export type SampledClients = Pick<ClientList, 'clients' | 'leftOff' | 'undeclare
   readonly problems: Refusal[];
 };
 
-/** The read-only questions that the worker answers from its memory. Each is a function of one query. */
-export type Views = NotificationViews & FlowViews & InspectionViews & ReportViews & InventoryViews;
+/** The requests that the worker's features answer, mostly from memory. Each is a function of one query. */
+export type Views = NotificationViews &
+  FlowViews &
+  InspectionViews &
+  ReportViews &
+  InventoryViews &
+  MessageViews &
+  ServiceViews;
 
 export type ViewQuery<Name extends keyof Views> = Parameters<Views[Name]>[0];
 export type ViewAnswer<Name extends keyof Views> = Awaited<ReturnType<Views[Name]>>;

@@ -4,7 +4,12 @@ import { countsOn, groupsOf } from '../primitives/queue-counts.ts';
 import { accepted, type Result, refused } from '../primitives/refusal.ts';
 import { type Steps, VALUE_WORK_BYTES } from '../primitives/steps.ts';
 import { hasNewMaster, idcOfSet, setsOfCluster } from '../state/rocketmq/broker-set-queries.ts';
-import type { DeclaredTopic, RocketmqQueueChange, SetQueues } from '../state/rocketmq/broker-set-state.ts';
+import type {
+  DeclaredTopic,
+  RocketmqQueueChange,
+  SetQueues,
+  SettledLetters,
+} from '../state/rocketmq/broker-set-state.ts';
 import { declarationInForce } from '../state/rocketmq/queue-changes.ts';
 import { placeOf, topicHash } from '../state/rocketmq/topic-places.ts';
 import { DEAD_LETTER_PREFIX, isSystemTopic, RETRY_PREFIX } from '../state/rocketmq/topic-queries.ts';
@@ -45,6 +50,7 @@ export type SetTask = {
   readonly declaredTopics: readonly DeclaredTopic[];
   readonly removedTopics: readonly string[];
   readonly orderedTopics: ReadonlySet<string>;
+  readonly settledLetters: readonly SettledLetters[];
   /** The declared consumer groups. `mayConsume` is null if pollux leaves the broker's `consumeEnable` to `mqadmin`. */
   readonly declaredGroups: readonly {
     readonly name: string;
@@ -147,6 +153,7 @@ export function* setTaskOf(state: MetadataState, name: GroupName, wallMs: number
       .filter(({ queues }) => queues.length > 0),
     removedTopics: topicsListing(state.topicRemovals, name),
     orderedTopics: new Set(topicsListing(state.orderedTopics, name)),
+    settledLetters: [...state.settledLetters.values()].filter((letters) => letters.set === name),
     declaredGroups: [...state.consumerGroups.values()]
       .filter(({ cluster }) => cluster === set.cluster)
       .map((group) => ({

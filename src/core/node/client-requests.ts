@@ -122,6 +122,7 @@ function handleStreamRequest(
   switch (request.type) {
     case 'clientSession':
     case 'allocationPoll':
+    case 'rateShares':
     case 'clientList':
       sessions.request(requester, request, now);
       return;

@@ -240,6 +240,8 @@ export const LIMITS = {
   tokensWithoutRoles: 256,
   /** Applications or broker groups in the scope of one token. */
   namesPerScope: 64,
+  /** Separate runs of resent or dropped letters in one dead-letter queue of RocketMQ. */
+  settledLetterRanges: 256,
   /** Minimum length of the secrets of a new tier, and of new operator tokens. */
   shortestSecretCharacters: 32,
   tokenCharacters: 512,

@@ -128,3 +128,9 @@ export class TailParser {
     else this.#counts.writes += 1;
   }
 }
+
+/** Each whole command as its words, which are views of `bytes`. */
+export function* commandsOfTail(bytes: Uint8Array): Generator<Uint8Array[]> {
+  for (let located = locateCommand(bytes, 0); located !== null; located = locateCommand(bytes, located.next))
+    yield located.words.map(([from, to]) => bytes.subarray(from, to));
+}

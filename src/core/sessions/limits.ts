@@ -92,3 +92,29 @@ export const POLL_LIMITS = {
   /** An absent member is offered queues again after a growing pause. */
   absenceMs: { first: 30_000, longest: 600_000 },
 } as const;
+
+/** How rate limits are shared among clients. */
+export const RATE_LIMITS = {
+  /** Pairs of a client and a limit. Topics that are only smoothed get a share only below the first figure. */
+  members: { smoothed: 10_000, limited: 20_000 },
+  /** A client whose report is this late counts as gone. */
+  lateMs: 600,
+  /** While a new leader collects reports, a client without a share gets one as if there were this many. */
+  assumedMembers: 10,
+  /** The demand of a client as a multiple of its rate, and the least demand as a fraction of an equal share. */
+  demand: { headroom: 1.1, growth: 4, least: 0.02 },
+  /** How often the shares are computed, and by which fraction one has to change before its client is told. */
+  tight: { periodMs: 200, tolerance: 0.02 },
+  roomy: { periodMs: 1_000, tolerance: 0.2 },
+  divisionPause: { shortestMs: 20, perMemberMs: 0.1 },
+  surge: {
+    defaultAbovePerSecond: 10_000,
+    defaultWarmUpMs: 10_000,
+    /** A rate is a surge if it is above the bound, and this multiple of the usual rate. */
+    ratio: 2,
+    /** The usual rate fades by this factor each second, and so halves in 35 s. */
+    fade: 0.98,
+    /** Producers that use this fraction of their ceiling, and are held back, would send more. */
+    saturation: 0.7,
+  },
+} as const;

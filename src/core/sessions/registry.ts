@@ -22,14 +22,21 @@ import { pushTo } from '../routing/allocate.ts';
 import type { Command } from '../state/command.ts';
 import { findGroup, findTopic } from '../state/queries.ts';
 import { CONSUMERS_LEVEL, GOVERNANCE_LEVEL } from '../state/state-parts.ts';
-import { queueCount, type SessionAssignment, type SessionReport } from '../streams/session-messages.ts';
+import {
+  queueCount,
+  REPORT_LIMITS,
+  type SessionAssignment,
+  type SessionReport,
+} from '../streams/session-messages.ts';
 import { ProducerGaps } from './gaps.ts';
 import { POLL_LIMITS, SESSION_LIMITS } from './limits.ts';
 import { listKey, type PolledList, Pollers } from './pollers.ts';
+import { RateShares } from './rate-shares.ts';
 import { type Enrolled, Roster } from './roster.ts';
 import { TopicNews } from './topic-news.ts';
 
 type Session = {
+  readonly key: string;
   readonly cluster: ClusterName;
   report: SessionReport;
   /** The consumer's group, and its entry in that group. Null for a producer. */
@@ -54,9 +61,14 @@ const rosterKey = (cluster: string, consumerGroup: string): string => `${cluster
 const sessionKey = (cluster: string, consumerGroup: string, session: string): string =>
   `${rosterKey(cluster, consumerGroup)}/${session}`;
 
+/** SDKs before 0.2.0 ignore shares, and never report rates. Any SDK's first report lacks them too. */
+const takesShares = ({ rates, ordersSeen }: SessionReport): boolean =>
+  rates !== undefined || ordersSeen === null;
+
 export class SessionRegistry {
   readonly gaps: ProducerGaps;
   readonly #context: Pick<Context, 'state' | 'emit' | 'leads'>;
+  readonly #rates: RateShares;
   readonly #sessions = new Map<string, Session>();
   readonly #rosters = new Map<string, Roster>();
   readonly #toRebalance = new Set<Roster>();
@@ -80,6 +92,7 @@ export class SessionRegistry {
     this.#context = context;
     this.#news = new TopicNews(context.state);
     this.gaps = new ProducerGaps(context.state);
+    this.#rates = new RateShares(context.state);
   }
 
   request(requester: Requester, request: SessionRequest, now: Instant): void {
@@ -92,6 +105,17 @@ export class SessionRegistry {
       case 'allocationPoll':
         this.#poll(requester, request, now.monotonicMs);
         return;
+      case 'rateShares': {
+        const client = `library ${request.client}`;
+        const withinMs = request.rates.some(({ isHeldBack }) => isHeldBack) ? 0 : REPORT_LIMITS.holdMs;
+        this.#rates.report(
+          { ...request, client, withinMs },
+          now.monotonicMs,
+          this.#isCollecting(now.monotonicMs),
+        );
+        this.#reply(requester, accepted({ kind: 'rateShares', shares: this.#rates.of(client) }));
+        return;
+      }
       case 'clientList':
         this.#reply(requester, accepted({ kind: 'clientList', list: this.#list(request, now) }));
         return;
@@ -116,12 +140,14 @@ export class SessionRegistry {
 
   /** Called for each command that was applied successfully. */
   applied(command: Command, index: number): void {
+    this.#rates.applied(command);
     if (this.#news.applied(command, index) || command.type.startsWith('consumerGroup.'))
       this.#hasStateChanged = true;
   }
 
   /** The whole state was replaced by a snapshot. */
   restored(): void {
+    this.#rates.applied(null);
     this.#news = new TopicNews(this.#context.state);
   }
 
@@ -149,6 +175,7 @@ export class SessionRegistry {
     this.#used = { clients: 0, bytes: 0 };
     this.#collectsUntilMs = null;
     this.gaps.clear();
+    this.#rates.clear();
   }
 
   figures(): ClientFigures {
@@ -186,6 +213,22 @@ export class SessionRegistry {
     this.#sessions.set(key, session);
     // A producer reports gaps only after an answer has asked for them, and repeats them in its next report.
     this.gaps.take(key, cluster, known === undefined && report.gaps ? { ...report, gaps: [] } : report, now);
+    if (takesShares(report)) {
+      const { consumer, topics, rates = [], holdMs: withinMs, isLeaving } = report;
+      const [kind, names] =
+        consumer === null
+          ? (['topic', topics] as const)
+          : (['consumerGroup', [consumer.consumerGroup]] as const);
+      const client = {
+        client: key,
+        kind,
+        clusters: [cluster],
+        names: isLeaving ? [] : names,
+        rates,
+        withinMs,
+      };
+      this.#rates.report(client, now.monotonicMs, this.#isCollecting(now.monotonicMs));
+    }
     if (session.waiting !== null) this.#send(session.waiting, session, this.#assignmentOf(session, now));
     session.waiting = requester;
     this.#answerIfDue(session, now);
@@ -212,6 +255,7 @@ export class SessionRegistry {
     if (!room.ok) return room;
     const rate = { sinceMs: nowMs, succeeded: measures.succeeded, perSecond: null };
     const session: Session = known ?? {
+      key: sessionKey(cluster, consumer?.consumerGroup ?? '', report.session),
       cluster,
       report,
       place: null,
@@ -285,12 +329,12 @@ export class SessionRegistry {
   }
 
   /**
-   * Whether a new leader is still collecting reports. Without topics no consumer has queues, so a new installation does
-   * not wait.
+   * Whether a new leader is still collecting reports. Without topics and applications no client has queues or shares, so
+   * a new installation does not wait.
    */
   #isCollecting(nowMs: number): boolean {
-    this.#collectsUntilMs ??=
-      nowMs + (this.#context.state().topics.size === 0 ? 0 : SESSION_LIMITS.silenceMs);
+    const { topics, applications } = this.#context.state();
+    this.#collectsUntilMs ??= nowMs + (topics.size + applications.size === 0 ? 0 : SESSION_LIMITS.silenceMs);
     return nowMs < this.#collectsUntilMs;
   }
 
@@ -348,6 +392,10 @@ export class SessionRegistry {
   #sweep(nowMs: number): void {
     if (nowMs - this.#sweptMs > SESSION_LIMITS.stallMs) this.#listensSinceMs = nowMs;
     this.#sweptMs = nowMs;
+    for (const key of this.#rates.tick(nowMs, nowMs < (this.#collectsUntilMs ?? nowMs))) {
+      const session = this.#sessions.get(key);
+      if (session !== undefined) this.#toAnswer.add(session);
+    }
     const hasNews = this.gaps.refresh(nowMs) || this.#hasStateChanged;
     for (const [key, session] of this.#sessions) {
       const { waiting, heardMs, report, place } = session;
@@ -435,7 +483,7 @@ export class SessionRegistry {
     this.#send(waiting, session, assignment);
   }
 
-  #assignmentOf({ cluster, report, place }: Session, { wallMs }: Instant): Result<SessionAssignment> {
+  #assignmentOf({ key, cluster, report, place }: Session, { wallMs }: Instant): Result<SessionAssignment> {
     const consumer = place?.roster.assignmentOf(place.member) ?? accepted(null);
     if (!consumer.ok) return consumer;
     const { routesIndex, problems } = this.#news.of(cluster, report);
@@ -446,8 +494,11 @@ export class SessionRegistry {
       problems: all.slice(0, SESSION_LIMITS.problemsPerSession),
       ...(place === null && this.gaps.areWanted ? { wantsGaps: true } : {}),
     };
-    const wanted = this.#context.state().featureLevel >= GOVERNANCE_LEVEL ? { wantsSlow: true } : {};
-    return accepted({ orders: fingerprint(JSON.stringify(content)), ...content, ...wanted, wallMs });
+    const isUpgraded = this.#context.state().featureLevel >= GOVERNANCE_LEVEL;
+    const shares = takesShares(report) ? this.#rates.of(key) : [];
+    const orders = fingerprint(JSON.stringify(shares.length === 0 ? content : [content, shares]));
+    const wanted = isUpgraded && { wantsSlow: true, ...(takesShares(report) && { shares }) };
+    return accepted({ orders, ...content, ...wanted, wallMs });
   }
 
   #send(requester: Requester, { place }: Session, assignment: Result<SessionAssignment>): void {

@@ -9,7 +9,9 @@ import { must } from '../primitives/assert.ts';
 import type { GroupKey } from '../primitives/identifiers.ts';
 import type { Result } from '../primitives/refusal.ts';
 import { APPLICATION_COMMANDS } from './applications/commands.ts';
+import { LANE_COMMANDS } from './applications/lanes.ts';
 import { NOTIFICATION_COMMANDS } from './applications/notification-commands.ts';
+import { SERVICE_HOST_COMMANDS } from './applications/service-hosts.ts';
 import { type Announced, checkLevels } from './command-rule.ts';
 import { ACCESS_COMMANDS } from './groups/access.ts';
 import { ACCOUNTS_COMMANDS } from './groups/accounts.ts';
@@ -64,6 +66,8 @@ const [first, ...others] = [
   ...QUEUE_CHANGE_COMMANDS,
   ...CONSUMER_GROUP_COMMANDS,
   ...APPLICATION_COMMANDS,
+  ...LANE_COMMANDS,
+  ...SERVICE_HOST_COMMANDS,
   ...NOTIFICATION_COMMANDS,
   ...DRILL_COMMANDS,
   ...ROTATION_COMMANDS,

@@ -13,6 +13,7 @@ import { epoch, NAME_PATTERN, type Term, term } from '../primitives/identifiers.
 import { LIMITS } from '../primitives/limits.ts';
 import { applicationSchema } from './applications/application.ts';
 import { NOTIFICATION_FIELDS } from './applications/notifications.ts';
+import { laneRecordSchema, serviceHostSchema } from './applications/service.ts';
 import { groupAccessSchema } from './groups/access-state.ts';
 import { AS_FOUND_LEVEL, asFoundShape, sealedLoginSchema } from './groups/as-found.ts';
 import { fromSentinelsSchema } from './groups/from-sentinels.ts';
@@ -22,6 +23,7 @@ import { memoryLimitSchema, pendingAlignmentSchema, serverNotesSchema } from './
 import { type GroupSettings, groupSettingsShape } from './groups/settings.ts';
 import { userRecordSchema } from './groups/user-record.ts';
 import { BROKER_SET_FIELDS } from './rocketmq/broker-set-snapshot.ts';
+import { settledLettersSchema } from './rocketmq/broker-set-state.ts';
 import { reportRowSchema, reportSchema, scheduleSchema } from './rotations/report-state.ts';
 import {
   closedIdcSchema,
@@ -557,6 +559,7 @@ const historyChangeSchema = z.strictObject({
     'applicationSet',
     'applicationRemoved',
     'applicationPolicySet',
+    'laneSet',
     'membersChanged',
     'accessSet',
     'fenceLifted',
@@ -679,6 +682,19 @@ export const STATE_FIELDS = {
   /** Whether new topics and consumer groups can only be made by applying an application. */
   requiresApplication: fromLevel(GOVERNANCE_LEVEL, single(z.boolean(), false)),
   ...NOTIFICATION_FIELDS,
+  serviceHosts: fromLevel(
+    GOVERNANCE_LEVEL,
+    valuesBy(serviceHostSchema, ({ address }) => address),
+  ),
+  lanes: fromLevel(
+    GOVERNANCE_LEVEL,
+    valuesBy(laneRecordSchema, ({ group }) => group),
+  ),
+  /** Key: `set/consumerGroup`. */
+  settledLetters: fromLevel(
+    GOVERNANCE_LEVEL,
+    valuesBy(settledLettersSchema, ({ set, consumerGroup }): string => `${set}/${consumerGroup}`),
+  ),
   stops: list(automaticStopSchema),
   /** The IDCs that are evacuated or being evacuated. */
   idcStates: pairs(siteNameSchema, closedIdcSchema),

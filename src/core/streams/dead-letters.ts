@@ -28,11 +28,8 @@ return rows`;
 
 const LEFT_OUT = [...Object.values(DEAD_LETTER_FIELDS), ONLY_FOR_FIELD].map((name) => `${name} = true`);
 
-/**
- * Moves the entry ARGV[1] to the end of the queue KEYS[2], for the consumer group ARGV[2]. It adds before it deletes, so a
- * server that refuses the write keeps the dead letter. Answers 1, or 0 if the entry is gone.
- */
-export const RESEND_SCRIPT = `
+/** Copies the entry ARGV[1] to the end of the queue KEYS[2], for the consumer group ARGV[2]. Answers 0 if it is gone. */
+const COPY = `
 local entry = redis.call('XRANGE', KEYS[1], ARGV[1], ARGV[1])[1]
 if not entry then return 0 end
 local isLeftOut, fields = {${LEFT_OUT.join(', ')}}, {'${ONLY_FOR_FIELD}', ARGV[2]}
@@ -42,5 +39,25 @@ for at = 1, #entry[2], 2 do
     fields[#fields + 1] = entry[2][at + 1]
   end
 end
-redis.call('XADD', KEYS[2], '*', (table.unpack or unpack)(fields))
+redis.call('XADD', KEYS[2], '*', (table.unpack or unpack)(fields))`;
+
+/** Sends an entry of a queue to one consumer group again, and answers 1. */
+export const COPY_SCRIPT = `${COPY}
+return 1`;
+
+/** Moves a dead letter into a queue, and answers 1. It adds before it deletes, so a refused write keeps the letter. */
+export const RESEND_SCRIPT = `${COPY}
 return redis.call('XDEL', KEYS[1], ARGV[1])`;
+
+/** The newest resent and dropped dead letters that a search can tell from acknowledged messages. */
+export const SETTLED_LETTERS_KEPT = 10_000;
+
+/**
+ * Adds ARGV[1] to the sorted set KEYS[1] (`settledLettersKey`), with the server's time as its score, and answers 0. A full
+ * server refuses that, which must not keep an operator from dropping letters.
+ */
+export const NOTE_SETTLED_SCRIPT = `
+local time = redis.call('TIME')
+redis.pcall('ZADD', KEYS[1], time[1] .. string.format('%03d', math.floor(time[2] / 1000)), ARGV[1])
+redis.call('ZREMRANGEBYRANK', KEYS[1], '0', '-${SETTLED_LETTERS_KEPT + 1}')
+return 0`;

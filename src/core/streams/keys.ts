@@ -22,12 +22,25 @@ export function queueOfKey(key: string): { readonly topic: string; readonly queu
  */
 export const ownerKey = (stream: string, consumerGroup: string): string => `${stream}:owner:${consumerGroup}`;
 
+const FAILURE_SLOTS = 64;
+
+/**
+ * The field of the owner's hash that may hold `ENTRY-ID REASON` of an entry's last failed attempt. Entries share a few
+ * fields, so the hash stays small and needs no cleaning. A later failure of another entry may overwrite the reason.
+ */
+export const failureField = (entryId: string): string =>
+  `failure:${[...entryId].reduce((slot, digit) => (31 * slot + digit.charCodeAt(0)) % FAILURE_SLOTS, 0)}`;
+
 /**
  * The Stream of a consumer group's dead letters. Each entry has the message's fields and {@link
  * DEAD_LETTER_FIELDS}.
  */
 export const deadLettersKey = (cluster: string, topic: string, consumerGroup: string): string =>
   `pollux:${cluster}:{${topic}}:dead:${consumerGroup}`;
+
+/** The sorted set of a consumer group's resent and dropped dead letters. A member is `resend ID` or `drop ID`. */
+export const settledLettersKey = (cluster: string, topic: string, consumerGroup: string): string =>
+  `${deadLettersKey(cluster, topic, consumerGroup)}:settled`;
 
 export const DEAD_LETTER_FIELDS = {
   queue: 'deadQueue',

@@ -12,6 +12,7 @@
  *    unread entries were trimmed.
  *  - `start`: the id after which a new group reads. Without it, a claim creates the group at the beginning.
  *  - `lateSuccesses`: how many entries were acknowledged without ownership.
+ *  - `failure:N`: why an attempt has failed; see `failureField`.
  *
  * The delivery count of a pending entry encodes its attempts: 1 when it is fetched, 2n while attempt n runs
  * after a crash, and 2n + 1 after attempt n has failed.
@@ -358,6 +359,10 @@ for index = 4, #ARGV, 2 do
   if not claimed[1] and not call('XRANGE', stream, id, id)[1] then trimmed[#trimmed + 1] = id end
 end
 return trimmed`;
+
+/** Records why attempts have failed. ARGV: pairs of a field (`failureField`) and its value. */
+export const NOTE_FAILURES = `${AS_OWNER}
+return call('HSET', owner, unpack(ARGV, 4))`;
 
 /**
  * Moves a pending entry to the dead letters, whose Stream is KEYS[3]. ARGV: entry, queue, attempts, reason, member, and

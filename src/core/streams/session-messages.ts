@@ -40,6 +40,23 @@ export type GroupGaps = {
   readonly openMs: number | null;
 };
 
+/** How a client uses its share of a rate limit. `name` is a producer's topic, or a consumer's group. */
+export type RateUse = {
+  readonly name: string;
+  readonly perSecond: number;
+  /** Messages had to wait for the share, or were refused, in the last second. */
+  readonly isHeldBack: boolean;
+  /** The share in force, which a new leader lets stand until it has heard from all clients. */
+  readonly share: number;
+};
+
+export type RateShare = {
+  readonly name: string;
+  readonly perSecond: number;
+  /** False if the share only smooths surges. Such a share refuses nothing, and ends when the tier is silent. */
+  readonly isLimit: boolean;
+};
+
 export type ConsumerReport = {
   readonly consumerGroup: string;
   /** A display name. It need not be unique: two instances of one deployment may share it. */
@@ -70,6 +87,8 @@ export type SessionReport = {
    * the field.
    */
   readonly gaps?: readonly GroupGaps[] | undefined;
+  /** One entry for each share that the client has. Like `slow`, it is sent only after an answer with `wantsSlow`. */
+  readonly rates?: readonly RateUse[] | undefined;
   /**
    * The version (`orders`) of the last assignment received. pollux holds its answer for `holdMs`, or until that version
    * changes.
@@ -123,7 +142,9 @@ export type SessionAssignment = {
   readonly problems: readonly Refusal[];
   /** A drill is under way, so a producer should report the times in which its writes went unacknowledged. */
   readonly wantsGaps?: boolean | undefined;
-  /** Every node accepts the count of slow sends or handlers. */
+  /** All shares of rate limits that apply to the client. Without this field, its shares stay as they are. */
+  readonly shares?: readonly RateShare[] | undefined;
+  /** Every node accepts the count of slow sends or handlers, and `rates`. */
   readonly wantsSlow?: boolean | undefined;
   /** The answering node's wall clock, by which a client checks its own clock. */
   readonly wallMs: number;
@@ -140,6 +161,10 @@ export const REPORT_LIMITS = {
   topics: 1_024,
   queueSets: 4_096,
   holdMs: 2_000,
+  /** A client that its share holds back reports this often, so that the share of a dead one soon goes to the others. */
+  heldBackHoldMs: 500,
+  /** More messages a second than any client can send. */
+  perSecond: 1_000_000_000,
   gapGroups: 128,
   gapsPerGroup: 8,
   gapMs: 86_400_000,

@@ -31,12 +31,14 @@ import { CONSUMERS_LEVEL, GOVERNANCE_LEVEL } from '../../core/state/state-parts.
 import { type Catalog, catalogOf } from '../../redis/streams/catalog.ts';
 import type { AlertContext, NodeCalls, QueueChangeOrder, StreamsTask, WatchedSet } from '../ports.ts';
 import { inspectionCalls } from './inspection.ts';
+import { messageCalls } from './messages.ts';
 import { notificationCalls } from './notifications.ts';
 import { backlogOrderOf, declarationsFor, type NodesFor, placesOf, topicsAtSets } from './orders.ts';
 import type { NodeSide } from './ports.ts';
 import { reportCalls } from './report.ts';
 import { samplingCalls } from './sampling.ts';
 import { type RemoteWorker, WorkerThread } from './worker-thread.ts';
+import { writeStopCalls } from './write-stops.ts';
 
 /** How often a leader checks whether its worker has to be started. */
 const WATCH_EVERY_MS = 1_000;
@@ -81,7 +83,13 @@ export class Governance implements GovernancePort {
         ...notificationCalls(side),
         ...inspectionCalls(side),
         ...reportCalls(side),
+        ...messageCalls(side),
+        ...writeStopCalls(side),
       },
+      serviceHosts: (application) =>
+        [...nodeApi.state().serviceHosts.values()].filter(
+          (host) => (application ?? host.application) === host.application,
+        ),
       standing: (known) => this.#standing(known),
       raisedIds: (names) => this.#raisedIds(names),
       watchedSets: () => (this.#leads() ? this.#watchedSets() : null),

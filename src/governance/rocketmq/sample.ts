@@ -1,5 +1,6 @@
 /** Samples the topics, consumer groups and producers of one RocketMQ master. It only reads. */
 import { GOVERNANCE_LIMITS } from '../../core/governance/limits.ts';
+import { countFrom } from '../../core/governance/messages/offset-ranges.ts';
 import { reportGuard, withStability } from '../../core/governance/report-safety.ts';
 import type {
   Aged,
@@ -26,6 +27,7 @@ import {
 } from '../../rocketmq/wire/messages/admin.ts';
 import { readTraffic } from '../sampling/rocketmq-traffic.ts';
 import { askForEach, readExtents, readGroups, readMembers, SYSTEM_GROUP } from './requests.ts';
+import { settledOffsets } from './stored-messages.ts';
 
 /** The internal producer group that every RocketMQ client registers, even one that only consumes. */
 const INNER_PRODUCER = 'CLIENT_INNER_PRODUCER';
@@ -158,6 +160,23 @@ class SetSampler {
     return extents;
   }
 
+  /** Without those that were resent or dropped, which the broker still holds. */
+  async #deadLettersOf(consumerGroup: string): Promise<Result<number>> {
+    const all = await this.#messagesOf(DEAD_LETTER_PREFIX + consumerGroup);
+    const record = this.#task.settledLetters.find((one) => one.consumerGroup === consumerGroup);
+    if (!all.ok || all.value === 0 || record === undefined) return all;
+    const extents = await this.#extentsOf(DEAD_LETTER_PREFIX + consumerGroup);
+    const extent = extents.ok ? extents.value.get(0) : undefined;
+    // The witness reads no message, so it trusts the record.
+    const settled =
+      extent === undefined || this.#ports.countsOnly
+        ? accepted(record.ranges)
+        : await settledOffsets(this.#broker, record, extent);
+    return settled.ok
+      ? accepted(Math.max(0, all.value - countFrom(settled.value, extent?.minOffset ?? 0)))
+      : all;
+  }
+
   async #messagesOf(topic: string): Promise<Result<number>> {
     if (!this.#task.topics.has(topic)) return accepted(0);
     const extents = await this.#extentsOf(topic);
@@ -184,7 +203,7 @@ class SetSampler {
     const expected = [...subscribed, ...declaredTopics, ...(this.#ports.topicsElsewhere.get(name) ?? [])];
     const topics = isBroadcasting ? accepted([]) : await this.#positions(name, expected);
     if (!topics.ok) return topics;
-    const deadLetters = await this.#messagesOf(DEAD_LETTER_PREFIX + name);
+    const deadLetters = await this.#deadLettersOf(name);
     if (!deadLetters.ok) return deadLetters;
     const members = connectionSet.map((client) => ({
       ...{ clientId: client.clientId, version: clientVersionText(client), report: null },

@@ -16,7 +16,7 @@ import {
   timerLagSchema,
   timerMetricsSchema,
 } from '../../rocketmq/wire/messages/admin.ts';
-import { propertiesOf } from '../../rocketmq/wire/messages/stored-properties.ts';
+import { decodeStored } from '../../rocketmq/wire/messages/stored.ts';
 import { SCHEDULE_TOPIC } from '../rocketmq/old-queues.ts';
 import { readExtents } from '../rocketmq/requests.ts';
 
@@ -48,7 +48,7 @@ async function view(
 ): Promise<ReadonlyMap<string, string>> {
   const request = { code: ADMIN_REQUEST.viewMessage, fields: { topic, offset: entry.physicOffset } };
   const stored = entry.physicSize > viewedBytes ? null : await broker.ask(request);
-  return stored?.ok ? propertiesOf(stored.value) : new Map();
+  return (stored?.ok && decodeStored(stored.value)[0]?.properties) || new Map();
 }
 
 /** How late each topic's oldest overdue message is. `isComplete` is false if other topics may have some too. */

@@ -31,7 +31,9 @@ function setsOfRequest(
 ): string[] {
   const isOnAll = application.consumerGroups.length + remove.topics.length > 0;
   return brokerSetsOf(ports.nodeApi.state(), cluster).filter(
-    (set) => isOnAll || application.topics.some(({ queues }) => Object.hasOwn(queues, set)),
+    (set) =>
+      isOnAll ||
+      application.topics.some(({ queues }) => typeof queues === 'number' || Object.hasOwn(queues, set)),
   );
 }
 

@@ -1,5 +1,9 @@
 /** Reads topics and consumer groups of either kind of broker from the state, as an application would declare them. */
-import type { ConsumerGroupOfApplication, TopicOfApplication } from '../../contract/applications.ts';
+import type {
+  ConsumerGroupOfApplication,
+  PlacedTopic,
+  TopicOfApplication,
+} from '../../contract/applications.ts';
 import { clusterName, topicName } from '../../core/primitives/identifiers.ts';
 import type { QueueCounts } from '../../core/primitives/queue-counts.ts';
 import { findTopic } from '../../core/state/queries.ts';
@@ -62,7 +66,7 @@ export function heldTopic(
 export const isFilled = (values: object | undefined): boolean => Object.keys(values ?? {}).length > 0;
 
 /** Defaults are left out, so that an exported file is as short as one that a person would write. */
-export function topicDeclaration({ name, layout, labels, retention, traits }: HeldTopic): TopicOfApplication {
+export function topicDeclaration({ name, layout, labels, retention, traits }: HeldTopic): PlacedTopic {
   const { permission, order, near, attributes } = traits;
   const queues = layout.map(
     ({ group, readQueues, writeQueues }) =>

@@ -23,6 +23,7 @@ import {
   checkSettings,
 } from '../endpoints/rocketmq-groups.ts';
 import { heldTopic } from './declarations.ts';
+import { placed, placementNotes } from './placement.ts';
 import { actionOf, differences, differs, located, type Planning, type Step } from './steps.ts';
 import { topicStep } from './topic-steps.ts';
 
@@ -31,7 +32,7 @@ function consumerGroupStep(
   group: ConsumerGroupOfApplication,
   ownTopics: readonly string[],
 ): Result<Step> {
-  const { labels = {}, retry, maxInFlight, bounds } = group;
+  const { labels = {}, retry, maxInFlight, bounds, limits } = group;
   const named = { cluster, name: consumerGroupName(group.name) };
   const { name } = named;
   const held = findConsumerGroup(state, cluster, name);
@@ -70,7 +71,11 @@ function consumerGroupStep(
       }
     : { type: 'consumerGroup.add', ...named, ...after, author };
   const owned = former?.consumerGroups.find((one) => one.name === name);
-  const fields = differences(held ? { ...before, bounds: owned?.bounds } : { owner }, { ...after, bounds });
+  const fields = differences(held ? { ...before, bounds: owned?.bounds, limits: owned?.limits } : { owner }, {
+    ...after,
+    bounds,
+    limits,
+  });
   const action = actionOf(held !== null, owned !== undefined);
   return accepted({
     change: { kind: 'consumerGroup', name, action, fields, notes: [] },
@@ -150,7 +155,11 @@ function applicationStep(
   const { cluster, former, author } = planning;
   const { name, topics: _topics, consumerGroups: _groups, bounds = {}, ...head } = declaration;
   const owned = (list: 'topics' | 'consumerGroups', kind: Dropped['kind']) => [
-    ...declaration[list].map((one) => ({ name: one.name, bounds: one.bounds ?? {} })),
+    ...declaration[list].map((one) => ({
+      name: one.name,
+      bounds: one.bounds ?? {},
+      ...(one.limits && { limits: one.limits }),
+    })),
     ...(former?.[list] ?? []).filter((one) =>
       dropped.some(({ change }) => change.kind === kind && change.name === one.name),
     ),
@@ -160,13 +169,24 @@ function applicationStep(
     topics: owned('topics', 'topic'),
     consumerGroups: owned('consumerGroups', 'consumerGroup'),
   };
-  const headOf = ({ owner, contact, businessLine, class: serviceClass, webhook, bounds }: Application) => ({
+  const headOf = ({
     owner,
     contact,
     businessLine,
     class: serviceClass,
     webhook,
     bounds,
+    service,
+  }: Application) => ({
+    owner,
+    contact,
+    businessLine,
+    class: serviceClass,
+    webhook,
+    bounds,
+    // An empty section is a change too: it lets the tier remove the rules at the hosts.
+    service: service && 'declared',
+    ...service,
   });
   const fields = differences(former ? headOf(former) : {}, headOf(application)).map((one) =>
     // A plan needs no token, and often ends up in the log of a pipeline.
@@ -208,7 +228,24 @@ function tryAll(state: MetadataState, steps: readonly (readonly [path: string, s
   return accepted(null);
 }
 
-export const isChange = ({ change }: Step): boolean => change.action !== 'update' || change.fields.length > 0;
+/** Plans the topics. A topic is warned about when it gets its place, or when its application changes its class. */
+function topicSteps(planning: Planning, application: ApplicationDeclaration): Result<Step>[] {
+  const { state, cluster, former } = planning;
+  const notesOf = placementNotes(state, cluster, application);
+  const isReclassed = former?.class !== application.class || former.businessLine !== application.businessLine;
+  return application.topics.map((declared) => {
+    const topic = placed(state, cluster, application, declared);
+    const step = topic.ok ? topicStep(planning, topic.value) : topic;
+    if (!topic.ok || !step.ok) return step;
+    const { change } = step.value;
+    const isPlaced = change.action !== 'update' || change.fields.some(({ field }) => field === 'queues');
+    const notes = [...change.notes, ...(isPlaced || isReclassed ? notesOf(topic.value) : [])];
+    return accepted({ ...step.value, change: { ...change, notes } });
+  });
+}
+
+export const isChange = ({ change }: Step): boolean =>
+  change.action !== 'update' || change.fields.length + change.notes.length > 0;
 
 /** The steps in their order. If anything is to be created or changed, the first step stores the application. */
 export function planApplication(
@@ -222,7 +259,7 @@ export function planApplication(
   const planning = { state, cluster: clusterName(cluster), owner: application.owner, former, author };
   const ownTopics = application.topics.map(({ name }) => name);
   const planned = [
-    ...application.topics.map((one, at) => [`topics.${at}`, topicStep(planning, one)] as const),
+    ...topicSteps(planning, application).map((step, at) => [`topics.${at}`, step] as const),
     ...application.consumerGroups.map(
       (one, at) => [`consumerGroups.${at}`, consumerGroupStep(planning, one, ownTopics)] as const,
     ),

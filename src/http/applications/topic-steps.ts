@@ -1,7 +1,7 @@
 /** Plans the commands that make one topic as its application declares it, on Streams or on RocketMQ. */
 
 import { z } from 'zod';
-import type { TopicOfApplication } from '../../contract/applications.ts';
+import type { PlacedTopic } from '../../contract/applications.ts';
 import { newTopicNameSchema, rocketmqAttributesSchema } from '../../contract/rocketmq-topics.ts';
 import { topicDeclarationSchema } from '../../contract/topics.ts';
 import { groupName, topicName } from '../../core/primitives/identifiers.ts';
@@ -33,7 +33,7 @@ const QUEUE_CHANGE_NOTE =
 const ORDER_WARNING =
   'RocketMQ keeps order within each queue only. To keep the order of keys, stop the producers until the backlog is 0 and the change is over.';
 
-const layoutOf = ({ queues }: TopicOfApplication): QueueCounts[] =>
+const layoutOf = ({ queues }: PlacedTopic): QueueCounts[] =>
   Object.entries(queues).map(([group, counts]) => ({
     group,
     ...(typeof counts === 'number' ? { readQueues: counts, writeQueues: counts } : counts),
@@ -55,12 +55,7 @@ function kindOf({ state, cluster }: Planning, layout: readonly QueueCounts[]): R
   return refused('unknownGroup', why, { field: `queues.${unknown}` });
 }
 
-function wantedTopic(
-  planning: Planning,
-  topic: TopicOfApplication,
-  kind: Kind,
-  held: HeldTopic | null,
-): HeldTopic {
+function wantedTopic(planning: Planning, topic: PlacedTopic, kind: Kind, held: HeldTopic | null): HeldTopic {
   const { name, labels = {}, retention, permission, order, near, attributes } = topic;
   const { topicNears } = planning.state;
   const inherited = kind === 'rocketmq' ? (topicNears.get(name) ?? topicNears.get(EVERY_TOPIC)) : undefined;
@@ -151,7 +146,7 @@ const shown = (topic: HeldTopic) => ({
   ...settingsOf(topic),
 });
 
-export function topicStep(planning: Planning, topic: TopicOfApplication): Result<Step> {
+export function topicStep(planning: Planning, topic: PlacedTopic): Result<Step> {
   const { state, cluster, former } = planning;
   const { name } = topic;
   const found = kindOf(planning, layoutOf(topic));
@@ -165,11 +160,18 @@ export function topicStep(planning: Planning, topic: TopicOfApplication): Result
   const checked = checkTopic(planning, wanted, held);
   if (!checked.ok) return checked;
   const owned = former?.topics.find((one) => one.name === name);
-  const after = { ...shown(wanted), bounds: topic.bounds };
+  const { bounds, limits } = topic;
+  if (limits?.stopWritesForMs !== undefined && (kind !== 'rocketmq' || limits.perSecond === undefined))
+    return refused(
+      'invalidRequest',
+      'stopWritesFor needs perSecond, and a topic on RocketMQ. On Streams the SDK keeps to the limit itself.',
+      { field: 'limits.stopWritesForMs' },
+    );
+  const after = { ...shown(wanted), bounds, limits };
   const fields =
     held === null
-      ? differences({ name }, { ...topicDeclaration(wanted), queues: after.queues, bounds: after.bounds })
-      : differences({ ...shown(held), bounds: owned?.bounds }, after);
+      ? differences({ name }, { ...topicDeclaration(wanted), queues: after.queues, bounds, limits })
+      : differences({ ...shown(held), bounds: owned?.bounds, limits: owned?.limits }, after);
   const breaksOrder = kind === 'rocketmq' && wanted.traits.order;
   const notes =
     held === null || isSameLayout(held.layout, wanted.layout)

@@ -8,8 +8,9 @@ import type { Inventory } from '../../core/governance/inventory.ts';
 import { shownWebhook } from '../../core/primitives/applications.ts';
 import { clusterName, consumerGroupName } from '../../core/primitives/identifiers.ts';
 import { accepted, type Result } from '../../core/primitives/refusal.ts';
-import type { Application, Bounds } from '../../core/state/applications/application.ts';
+import type { Application } from '../../core/state/applications/application.ts';
 import { requireApplication } from '../../core/state/applications/commands.ts';
+import type { Owned } from '../../core/state/applications/ownership.ts';
 import { findConsumerGroup } from '../../core/state/queries.ts';
 import { inSlices } from '../../platform/turns.ts';
 import { applySteps } from '../applications/apply.ts';
@@ -36,7 +37,7 @@ function summariser({ nodeApi }: HttpListenerPorts): (application: Application) 
     if (key !== undefined) raised.set(key, [...(raised.get(key) ?? []), alert]);
   }
   const whenQuiet = nodeApi.isCurrent() ? 'healthy' : 'unknown';
-  return ({ topics, consumerGroups, bounds: _bounds, webhook: _webhook, ...head }) => {
+  return ({ topics, consumerGroups, bounds: _bounds, webhook: _webhook, service: _service, ...head }) => {
     const alerts = raised.get(`${head.cluster}/${head.name}`) ?? [];
     const isCritical = alerts.some(({ severity }) => severity === 'critical');
     return {
@@ -64,7 +65,10 @@ const applicationList = serve(ENDPOINTS.applicationList, ({ query, ports }) => {
   return accepted({ applications: listed, requiresApplication });
 });
 
-const ownBounds = (bounds: Bounds) => (isFilled(bounds) ? { bounds } : {});
+const ownSettings = ({ bounds, limits }: Omit<Owned, 'application'>) => ({
+  ...(isFilled(bounds) && { bounds }),
+  ...(isFilled(limits) && { limits }),
+});
 
 const applicationGet = serve(ENDPOINTS.applicationGet, ({ parameters, query, caller, ports }) => {
   const state = ports.nodeApi.state();
@@ -76,14 +80,14 @@ const applicationGet = serve(ENDPOINTS.applicationGet, ({ parameters, query, cal
   const declaration = {
     ...head,
     ...(head.webhook !== undefined && !mayOwn && { webhook: shownWebhook(head.webhook) }),
-    ...ownBounds(bounds),
+    ...ownSettings({ bounds }),
     topics: topics.flatMap((owned) => {
       const topic = heldTopic(state, cluster, sets, owned.name);
-      return topic === null ? [] : { ...topicDeclaration(topic), ...ownBounds(owned.bounds) };
+      return topic === null ? [] : { ...topicDeclaration(topic), ...ownSettings(owned) };
     }),
     consumerGroups: consumerGroups.flatMap((owned) => {
       const group = findConsumerGroup(state, cluster, consumerGroupName(owned.name));
-      return group === null ? [] : { ...consumerGroupDeclaration(group), ...ownBounds(owned.bounds) };
+      return group === null ? [] : { ...consumerGroupDeclaration(group), ...ownSettings(owned) };
     }),
   };
   return accepted({ ...summariser(ports)(found.value), declaration });

@@ -1,13 +1,15 @@
-/** Backlogs come from the governance worker's samples. For dead letters, the node that is asked reads the masters itself. */
+/** Backlogs come from the governance worker's samples. For the dead letters of Streams, the node that is asked reads the masters itself. */
 
 import { ENDPOINTS } from '../../contract/endpoints.ts';
 import type { StreamsPort, Subscription } from '../../core/context/streams-port.ts';
 import { groupsWithUndeclaredStreams } from '../../core/governance/backlogs.ts';
+import type { RocketmqSubscription } from '../../core/governance/messages/views.ts';
 import { accepted, type Result, refused } from '../../core/primitives/refusal.ts';
 import { setsMeantBy } from '../../core/state/rocketmq/broker-set-queries.ts';
 import type { MetadataState } from '../../core/state/state.ts';
 import { CONSUMERS_LEVEL } from '../../core/state/state-parts.ts';
 import { type HttpListenerPorts, readBarrier, requireTopic, serve, serveBody } from '../endpoint.ts';
+import { askForMessages, checkInIdc } from './messages.ts';
 import { listClients } from './sessions.ts';
 
 const checkStreamsLevel = ({ nodeApi }: HttpListenerPorts): Result<null> =>
@@ -46,8 +48,7 @@ async function withSubscription<Value>(
   work: (streams: StreamsPort, of: Subscription) => Promise<Result<Value>>,
 ): Promise<Result<Value>> {
   if (isRocketmqTopic(ports.nodeApi.state(), query.cluster, parameters.topic)) {
-    const instead =
-      'Its dead letters are the topic %DLQ%GROUP, and `mqadmin deleteSubGroup` deletes an abandoned group.';
+    const instead = '`mqadmin deleteSubGroup` deletes an abandoned group.';
     return refused(
       'invalidRequest',
       `This works on Streams only, and ${parameters.topic} is a topic of RocketMQ. ${instead}`,
@@ -83,13 +84,26 @@ async function checkAbandoned(
       );
 }
 
-/** Like `withSubscription`, for work that reads messages. Those do not pass through the witness site. */
-const withMessages: typeof withSubscription = async (call, work) => {
-  const { node, site } = call.ports.nodeApi.status();
-  return call.ports.nodeApi.state().sites.get(site)?.kind === 'witness'
-    ? refused('witnessNode', `${node} is the witness, which does not read messages. Ask a node in an IDC.`)
-    : withSubscription(call, work);
-};
+/** Like `withSubscription`, for work that reads messages. The governance worker does it for a topic of RocketMQ. */
+function withLetters<Value>(
+  call: SubscriptionCall,
+  onStreams: (streams: StreamsPort, of: Subscription) => Promise<Result<Value>>,
+  onRocketmq: (of: RocketmqSubscription) => Promise<Result<Value>>,
+): Promise<Result<Value>> | Result<never> {
+  const { parameters, query, ports } = call;
+  const inIdc = checkInIdc(ports);
+  if (!inIdc.ok) return inIdc;
+  return isRocketmqTopic(ports.nodeApi.state(), query.cluster, parameters.topic)
+    ? onRocketmq({ cluster: query.cluster, topic: parameters.topic, consumerGroup: parameters.consumerGroup })
+    : withSubscription(call, onStreams);
+}
+
+const settle = (action: 'resend' | 'drop', call: SubscriptionCall, ids: readonly string[]) =>
+  withLetters(
+    call,
+    (streams, of) => streams.settle(of, action, ids),
+    (of) => askForMessages(call.ports, 'rocketmqLettersSettle', { ...of, action, ids }),
+  );
 
 export const streamHandlers = {
   backlogList: serve(ENDPOINTS.backlogList, async ({ query, ports }) => {
@@ -119,15 +133,19 @@ export const streamHandlers = {
     }),
   ),
   deadLetterList: serve(ENDPOINTS.deadLetterList, (call) =>
-    withMessages(call, (streams, of) => streams.deadLetters(of, call.query)),
+    withLetters(
+      call,
+      (streams, of) => streams.deadLetters(of, call.query),
+      (of) => askForMessages(call.ports, 'rocketmqLetters', { ...of, ...call.query }),
+    ),
   ),
   deadLetterGet: serve(ENDPOINTS.deadLetterGet, (call) =>
-    withMessages(call, (streams, of) => streams.deadLetter(of, call.parameters.id)),
+    withLetters(
+      call,
+      (streams, of) => streams.deadLetter(of, call.parameters.id),
+      (of) => askForMessages(call.ports, 'rocketmqLetter', { ...of, id: call.parameters.id }),
+    ),
   ),
-  deadLetterResend: serveBody(ENDPOINTS.deadLetterResend, (call) =>
-    withSubscription(call, (streams, of) => streams.settle(of, 'resend', call.body.ids)),
-  ),
-  deadLetterDrop: serveBody(ENDPOINTS.deadLetterDrop, (call) =>
-    withSubscription(call, (streams, of) => streams.settle(of, 'drop', call.body.ids)),
-  ),
+  deadLetterResend: serveBody(ENDPOINTS.deadLetterResend, (call) => settle('resend', call, call.body.ids)),
+  deadLetterDrop: serveBody(ENDPOINTS.deadLetterDrop, (call) => settle('drop', call, call.body.ids)),
 };

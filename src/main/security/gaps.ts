@@ -13,7 +13,7 @@ import { RECOVERY_SETTING } from './token-recovery.ts';
 const listed = (gaps: Readonly<Record<string, string | false>>): SecurityGap[] =>
   Object.entries(gaps).flatMap(([name, message]) => (message === false ? [] : { name, message }));
 
-const secure = (step: string): string => commandLine(`secure ${step}`, [], { config: 'FILE' });
+const WITH_FILE = { config: 'FILE' } as const;
 
 function hasTails({ directory, dataDirectory }: Configuration): boolean {
   const tails = resolve(directory, dataDirectory, 'tails');
@@ -36,21 +36,23 @@ export function configuredGaps(configuration: Configuration): SecurityGap[] {
   const { mode, caFile, clientCertificates = 'require' } = rocketmq?.listenerTls ?? {};
   const needsCertificate = mode === 'enforcing' && caFile !== undefined && clientCertificates === 'require';
   return listed({
-    noTls: tls === undefined && `Tokens and passwords travel unencrypted: ${secure('certificate')}`,
+    noTls:
+      tls === undefined &&
+      `Tokens and passwords travel unencrypted: ${commandLine('secure certificate', [], WITH_FILE)}`,
     plainText:
       tls !== undefined &&
       plain.length > 0 &&
-      `Plain text is still accepted (${plain.join(', ')}): ${secure('enforce-tls')}`,
+      `Plain text is still accepted (${plain.join(', ')}): ${commandLine('secure enforce-tls', [], WITH_FILE)}`,
     openReads:
       !access.readsNeedToken &&
-      `Anybody may read the state and join consumer groups: ${secure('require-tokens')}`,
+      `Anybody may read the state and join consumer groups: ${commandLine('secure require-tokens', [], WITH_FILE)}`,
     openSentinel:
       access.readsNeedToken &&
       sentinel?.users.some(({ password }) => password === undefined) === true &&
-      `Sentinel clients need no login: ${secure('require-tokens')}`,
+      `Sentinel clients need no login: ${commandLine('secure require-tokens', [], WITH_FILE)}`,
     unprovenSessions:
       !access.sessionsNeedSecret &&
-      `Reports of SDKs before 0.2.0 can be forged: ${secure('require-session-secrets')}`,
+      `Reports of SDKs before 0.2.0 can be forged: ${commandLine('secure require-session-secrets', [], WITH_FILE)}`,
     unsignedBrokers:
       listen.rocketmq !== undefined &&
       !needsCertificate &&

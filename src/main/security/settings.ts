@@ -100,3 +100,6 @@ export function signatureSettingsOf(
     requiredFor: new Set(requiredFor.map((signer) => PERMISSION_OF_SIGNER[signer])),
   };
 }
+
+export const serviceFilterOf = ({ governance }: Configuration): AddressFilter =>
+  filterOfRanges('governance.services.allowedRanges', governance.services.allowedRanges);

@@ -55,6 +55,7 @@ const replySchema = z.discriminatedUnion('ok', [
         'orders',
         'sessionOrders',
         'polledShares',
+        'rateShares',
         'clientList',
       ]),
     }),

@@ -2,8 +2,12 @@
 import { z } from 'zod';
 import type { DeadLetter, Subscription } from '../../core/context/streams-port.ts';
 import { accepted, type Result, refused } from '../../core/primitives/refusal.ts';
-import { READ_DEAD_LETTERS_SCRIPT, RESEND_SCRIPT } from '../../core/streams/dead-letters.ts';
-import { DEAD_LETTER_FIELDS, deadLettersKey, streamKey } from '../../core/streams/keys.ts';
+import {
+  NOTE_SETTLED_SCRIPT,
+  READ_DEAD_LETTERS_SCRIPT,
+  RESEND_SCRIPT,
+} from '../../core/streams/dead-letters.ts';
+import { DEAD_LETTER_FIELDS, deadLettersKey, settledLettersKey, streamKey } from '../../core/streams/keys.ts';
 import type { Command } from '../connections.ts';
 import { STREAM_LIMITS } from './limits.ts';
 import {
@@ -129,3 +133,15 @@ export function settleCommand(
   const stream = streamKey(of.topic.cluster, of.topic.name, queue % readQueues);
   return script(RESEND_SCRIPT, [keyOf(of), stream], [entryId, of.consumerGroup]);
 }
+
+/** The command that records what became of a dead letter, for searches. It answers 0. */
+export const noteSettledCommand = (
+  { topic, consumerGroup }: Subscription,
+  action: 'resend' | 'drop',
+  { messageId }: DeadLetter,
+): Command =>
+  script(
+    NOTE_SETTLED_SCRIPT,
+    [settledLettersKey(topic.cluster, topic.name, consumerGroup)],
+    [`${action} ${messageId}`],
+  );

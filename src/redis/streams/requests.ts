@@ -13,7 +13,7 @@ import { commandFor, optionsText } from '../../core/primitives/command-line.ts';
 import type { GroupKey } from '../../core/primitives/identifiers.ts';
 import { accepted, type Refusal, type Result, refused } from '../../core/primitives/refusal.ts';
 import type { Topic } from '../../core/state/state.ts';
-import { deadLettersKey, ownerKey } from '../../core/streams/keys.ts';
+import { deadLettersKey, ownerKey, settledLettersKey } from '../../core/streams/keys.ts';
 import type { Command } from '../connections.ts';
 import { countDeadLetters } from './backlogs.ts';
 import {
@@ -31,6 +31,7 @@ import {
   findDeadLetter,
   inListOrder,
   listDeadLetters,
+  noteSettledCommand,
   partsOfId,
   refuseUnknownDeadLetter,
   settleCommand,
@@ -186,7 +187,15 @@ async function forget(
   // Destroy the consumer group last, so that a retry still finds the queues of an interrupted attempt.
   const changed = await change(
     queues.flatMap(({ session, key }) => [
-      { session, command: ['DEL', ownerKey(key, consumerGroup), deadLetters] },
+      {
+        session,
+        command: [
+          'DEL',
+          ownerKey(key, consumerGroup),
+          deadLetters,
+          settledLettersKey(topic.cluster, topic.name, consumerGroup),
+        ],
+      },
       { session, command: ['XGROUP', 'DESTROY', key, consumerGroup] },
     ]),
   );
@@ -247,12 +256,17 @@ async function settle(
       atMasterOf(visit, of, id, async (session) => {
         const found = await findDeadLetter(session, of, id, { isWhole: false });
         return found.ok
-          ? accepted({ session, command: settleCommand(session, of, action, found.value) })
+          ? accepted(
+              [
+                noteSettledCommand(of, action, found.value),
+                settleCommand(session, of, action, found.value),
+              ].map((command) => ({ session, command })),
+            )
           : found;
       }),
     ),
   );
-  const count = changes.ok ? await change(changes.value) : changes;
+  const count = changes.ok ? await change(changes.value.flat()) : changes;
   return count.ok ? accepted({ count: count.value }) : count;
 }
 

@@ -46,6 +46,7 @@ import {
   getReplicaInfo,
   getSyncStateData,
 } from './commands/controller.ts';
+import { shareRates } from './commands/rates.ts';
 import { queryDataVersion, registerBroker, unregisterBroker } from './commands/registration.ts';
 import {
   getAllTopics,
@@ -67,6 +68,7 @@ export const COMMANDS: ReadonlyMap<number, ListenerCommand> = new Map(
     alterSyncStateSet,
     applyBrokerId,
     assignQueues,
+    shareRates,
     brokerHeartbeat,
     cleanBrokerData,
     deleteKeyValue,

@@ -42,12 +42,14 @@ export const REQUEST = {
   cleanBrokerData: 1011,
   controllerGetNextBrokerId: 1012,
   controllerApplyBrokerId: 1013,
-  /** A request code that pollux adds. Its Java library sends it. */
+  /** The request codes that pollux adds. Its Java library sends them. */
   assignQueues: 29_001,
+  shareRates: 29_002,
 } as const;
 
 /** Requests of the governance worker to brokers. */
 export const ADMIN_REQUEST = {
+  queryMessage: 12,
   updateConsumerOffset: 15,
   updateTopic: 17,
   getAllTopics: 21,
@@ -75,6 +77,7 @@ export const ADMIN_REQUEST = {
   sendMessage: 310,
   queryConsumeQueue: 321,
   getAllProducers: 328,
+  getBrokerEpochCache: REQUEST.getBrokerEpochCache,
 } as const;
 
 export type RequestCode = (typeof REQUEST)[keyof typeof REQUEST];

@@ -92,7 +92,12 @@ export class GroupMember {
       },
       ports,
     );
-    const pool = new HandlerPool(settings, time, times.paceMs);
+    const pool = new HandlerPool(
+      settings,
+      time,
+      times.paceMs,
+      this.#session.pacers.of(settings.consumerGroup),
+    );
     this.#context = {
       settings,
       times,

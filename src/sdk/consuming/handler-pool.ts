@@ -2,6 +2,7 @@
  * Shares one consumer's handler slots and memory among its queues, round robin. It prefetches only as many messages
  * as were recently handled in `paceMs`, so a slow consumer leaves its backlog at the broker.
  */
+import { Pacer } from '../pacer.ts';
 import type { TimePort } from '../ports.ts';
 import type { MemberSettings } from './delivery.ts';
 import { CONSUMER_LIMITS } from './limits.ts';
@@ -67,6 +68,8 @@ export class HandlerPool {
   readonly #maxBytes: number;
   readonly #isLoop: boolean;
   readonly #pace: Pace;
+  readonly #pacer: Pacer;
+  #isWaitingForRate = false;
   readonly #changed = new Set<PooledQueue>();
   readonly #awaitingRoom = new Set<PooledQueue>();
   readonly #awaitingHandler = new Set<PooledQueue>();
@@ -86,7 +89,9 @@ export class HandlerPool {
   #isFilling = false;
   #isTurnPlanned = false;
 
-  constructor(settings: MemberSettings, time: TimePort, paceMs: number) {
+  /** `pacer` has the member's share of its group's rate limit. */
+  constructor(settings: MemberSettings, time: TimePort, paceMs: number, pacer = new Pacer(() => undefined)) {
+    this.#pacer = pacer;
     this.#time = time;
     this.#ownLimit = Math.min(
       settings.maxInFlight ?? CONSUMER_LIMITS.defaultInFlight,
@@ -181,6 +186,7 @@ export class HandlerPool {
 
   handlerBegan(nowMs: number): void {
     this.#running += 1;
+    this.#pacer.take(1);
     this.#sliceFromMs ??= nowMs;
     this.#isSliceOver = nowMs - this.#sliceFromMs >= CONSUMER_LIMITS.timeSliceMs;
     this.#planTurn();
@@ -213,7 +219,21 @@ export class HandlerPool {
   }
 
   #mayBegin(): boolean {
-    return this.#freePlaces() > 0 && !this.#isSliceOver;
+    return this.#freePlaces() > 0 && !this.#isSliceOver && this.#isWithinRate();
+  }
+
+  /** If the share is used up, this plans the turn in which the next handler may start. */
+  #isWithinRate(): boolean {
+    if (this.#pacer.share === null) return true;
+    const waitMs = this.#pacer.waitMs(this.#time.now().monotonicMs);
+    if (waitMs > 0 && !this.#isWaitingForRate) {
+      this.#isWaitingForRate = true;
+      this.#time.after(waitMs, () => {
+        this.#isWaitingForRate = false;
+        this.#planTurn();
+      });
+    }
+    return waitMs === 0;
   }
 
   #freePlaces(): number {

@@ -629,7 +629,12 @@ export class QueueReader implements PooledQueue {
     );
     const notes = jobs
       .filter((_, at) => !areGone[at])
-      .map(({ entryId, attempt }) => ({ entryId, attempts: attempt, isOpen: false }));
+      .map(({ entryId, attempt, outcome }) => ({
+        entryId,
+        attempts: attempt,
+        isOpen: false,
+        reason: outcome.reason,
+      }));
     const trimmed = new Set(notes.length > 0 ? await tenure.store.note(tenure, notes) : []);
     this.#check(tenure);
     this.#work.failed.splice(0, jobs.length);
@@ -639,7 +644,7 @@ export class QueueReader implements PooledQueue {
       return;
     }
     const nowMs = this.#context.time.now().monotonicMs;
-    for (const note of notes)
+    for (const { reason: _, ...note } of notes)
       if (!trimmed.has(note.entryId))
         this.#postponed.add({ ...note, dueMs: nowMs + retryDelayMs(this.#context.retry(), note.attempts) });
   }

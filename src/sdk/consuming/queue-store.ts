@@ -1,11 +1,12 @@
 /** The operations that a consumer runs at one master, and their implementation with the ownership scripts. */
 import { isAscii } from 'node:buffer';
-import { cutKey, ownerKey } from '../../core/streams/keys.ts';
+import { cutKey, failureField, ownerKey } from '../../core/streams/keys.ts';
 import {
   ADOPT,
   CLAIM,
   LIST_PENDING,
   NOTE_ATTEMPTS,
+  NOTE_FAILURES,
   PUT_ASIDE,
   RELEASE,
   RENEW,
@@ -107,7 +108,7 @@ export type QueueStore = {
   pending(hold: Hold, afterId: string): Promise<readonly Pending[]>;
   take(hold: Hold, take: Take): Promise<Taken>;
   /** Records attempts. Returns the ids of entries that were trimmed meanwhile. */
-  note(hold: Hold, notes: readonly Attempts[]): Promise<readonly string[]>;
+  note(hold: Hold, notes: readonly (Attempts & { readonly reason?: string })[]): Promise<readonly string[]>;
   putAside(hold: Hold, letter: DeadLetter): Promise<'putAside' | 'full' | 'trimmed' | 'settled' | 'unable'>;
   release(hold: Hold): Promise<void>;
 };
@@ -165,7 +166,16 @@ export function scriptStore(work: TimedLink, leases: TimedLink, claimant: Claima
     },
     note: async (hold, notes) => {
       const values = notes.flatMap((note) => [note.entryId, deliveryCountOf(note)]);
-      return listOf(await asOwner(NOTE_ATTEMPTS, hold, values)).map(String);
+      const reasons = new Map(
+        notes.flatMap(({ entryId, reason }) =>
+          reason === undefined ? [] : [[failureField(entryId), `${entryId} ${reason}`] as const],
+        ),
+      );
+      const [trimmed] = await Promise.all([
+        asOwner(NOTE_ATTEMPTS, hold, values),
+        reasons.size > 0 && asOwner(NOTE_FAILURES, hold, [...reasons].flat()),
+      ]);
+      return listOf(trimmed).map(String);
     },
     putAside: async (hold, { key, entryId, queue, attempts, reason }) => {
       const values = [entryId, queue, attempts, reason, member, deadLetters, deadLetterBytes];

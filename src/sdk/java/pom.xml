@@ -6,7 +6,7 @@
   <groupId>pollux</groupId>
   <artifactId>pollux-rocketmq</artifactId>
   <version>0.2.0</version>
-  <description>Lets RocketMQ consumers read the queues of their own IDC.</description>
+  <description>Lets RocketMQ consumers read the queues of their own IDC, and holds clients to rate limits.</description>
   <properties>
     <maven.compiler.source>8</maven.compiler.source>
     <maven.compiler.target>8</maven.compiler.target>

@@ -115,7 +115,7 @@ test('a mistake is named with its line and column', () => {
     [`${HEAD}topics:\n  - name: paid`, 'f:5:1: topics: has to be a section with one "NAME:" line'],
     [
       `${HEAD}topics:\n  paid:\nenvironments:\n  test:`,
-      'f:6:3: topics.paid.queues: is missing (environment test)',
+      'f:6:3: topics.paid.queues: is missing; it has to be a number of queues,',
     ],
     [
       `${HEAD}environments:\n  test:\n    nodes: [a:7400]`,

@@ -8,15 +8,16 @@ import { json, startFakeNode } from '../../sdk/fake-node.ts';
 import { runLine } from '../run-against.ts';
 
 const CREATION = { kind: 'application', name: 'shop', action: 'create', fields: [], notes: [] };
+const OWNER = { name: 'team', by: 'team', role: 'owner', expiresWallMs: null };
 const REFUSAL = { code: 'limitReached', message: 'The tier is full.' };
 
 /** Three environments, each on a node of its own. The apply fails in `canary`. */
-async function environments(t: TestContext) {
+async function environments(t: TestContext, scope = ['default/shop']) {
   const directory = mkdtempSync(join(tmpdir(), 'pollux-apply-'));
   t.after(() => rmSync(directory, { recursive: true }));
   const start = async (name: string) => {
     const node = await startFakeNode(({ url: { pathname: path } }) => {
-      if (path.startsWith('/v1/tokens')) return json({ tokens: [] });
+      if (path === '/v1/caller') return json({ token: { ...OWNER, scope }, readsNeedToken: false });
       const isPlan = path.startsWith('/v1/application-plans');
       const outcome = name === 'canary' ? { outcome: 'failed', refusal: REFUSAL } : { outcome: 'done' };
       return json({
@@ -73,5 +74,15 @@ test('the general token goes to no node that only the file names', async (t) => 
       [...new Set(requests.map(({ authorization }) => authorization))].filter(Boolean),
     ),
     [['Bearer general'], [], ['Bearer own']],
+  );
+});
+
+test("the token of another application's owner changes no environment", async (t) => {
+  const { file } = await environments(t, ['default/billing']);
+  const { exit, stdout, stderr } = await runLine(['apply', file]);
+  assert.equal(exit, 1);
+  assert.match(
+    stdout + stderr,
+    /owner of default\/billing\) may not change default\/shop.*no environment was changed/s,
   );
 });

@@ -37,6 +37,7 @@ const EXPECTED: Readonly<Record<Permission, string>> = {
   discover: 'reader client broker owner operator admin',
   read: 'reader owner operator admin',
   plan: 'reader owner operator admin',
+  search: 'reader owner operator admin',
   join: 'client owner admin',
   register: 'broker admin',
   own: 'owner operator admin',
@@ -126,7 +127,7 @@ test('every operation of every listener has a row, and every row an operation', 
   );
   assert.deepEqual(sorted(PERMISSION_OF_CODE.keys()), sorted(ROCKETMQ_COMMANDS.keys()));
   const harmless = Object.entries(ENDPOINTS).filter(([, { permission }]) =>
-    /^(none|discover|read|plan)$/.test(permission),
+    /^(none|discover|read|plan|search)$/.test(permission),
   );
   assert.deepEqual(
     harmless.flatMap(([name, { changes }]) => (changes ? name : [])),

@@ -213,6 +213,19 @@ export const everyBrokerSetCommand: {
     wallMs: 1,
   },
   'rocketmqTopic.noteRemoved': { type: 'rocketmqTopic.noteRemoved', set: BROKER_A, topics: ['TopicA'] },
+  'rocketmqTopic.stopWrites': {
+    type: 'rocketmqTopic.stopWrites',
+    name: 'TopicA',
+    untilWallMs: 2,
+    isExpiry: false,
+    by: 'ann',
+    wallMs: 1,
+  },
+  'rocketmqTopic.noteSettled': {
+    type: 'rocketmqTopic.noteSettled',
+    settled: { set: BROKER_A, consumerGroup: 'billing', ranges: [[0, 2]], lastStoredWallMs: 1 },
+    former: null,
+  },
   'rocketmqTopic.noteOrdered': {
     type: 'rocketmqTopic.noteOrdered',
     set: BROKER_A,

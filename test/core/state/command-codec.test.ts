@@ -403,6 +403,25 @@ const everyCommand: { readonly [Type in Command['type']]: Extract<Command, { typ
   },
   'application.remove': { type: 'application.remove', ...ofBilling },
   'application.setPolicy': { type: 'application.setPolicy', requiresApplication: true, by: 'ann', wallMs: 1 },
+  'application.setRules': {
+    type: 'application.setRules',
+    ...ofBilling,
+    flowRules: { pay: { perSecond: 5 } },
+    breakers: { pay: null },
+  },
+  'lane.set': {
+    type: 'lane.set',
+    group: ORDERS,
+    lane: 'stable',
+    businessLine: 'retail',
+    by: 'ann',
+    wallMs: 1,
+  },
+  'serviceHost.add': {
+    type: 'serviceHost.add',
+    host: { address: '10.1.0.9:8719', application: 'main/shop', hostname: 'pod-1' },
+  },
+  'serviceHost.remove': { type: 'serviceHost.remove', address: '10.1.0.9:8719' },
   'silence.add': {
     type: 'silence.add',
     silence: {

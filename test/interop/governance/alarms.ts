@@ -163,5 +163,6 @@ export async function tryAlarms(ground: Ground, isShort: boolean, progress: Prog
     return { rows: tried.map(({ row }) => row), checks: [...checks, nobodyElseHears(ground, expected)] };
   } finally {
     for (const application of applications) application.stopProducing();
+    await Promise.all(applications.map((application) => application.leave()));
   }
 }

@@ -2,13 +2,19 @@
 import { copyFileSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
+import { must } from '../../../src/core/primitives/assert.ts';
 import { AdminClient } from '../../../src/sdk/admin-client.ts';
 import { ANSWER_TIMEOUT_MS, eventually } from '../../support/eventually.ts';
-import { type Layout, prepareGround as prepareRedis } from '../../support/ground.ts';
+import {
+  type Layout,
+  prepareGround as prepareRedis,
+  type Ground as RedisGround,
+} from '../../support/ground.ts';
 import { runPollux } from '../../support/pollux-process.ts';
 import { createSites, type Sites } from '../../support/sites.ts';
 import { startTier, type Tier } from '../../support/tier.ts';
 import type { Progress } from '../outcome.ts';
+import type { RocketmqGround } from '../rocketmq/ground.ts';
 import type { Jars } from '../rocketmq/jars.ts';
 import { rocketmqTierOf } from '../rocketmq/pollux-tier.ts';
 import { prepareGround as prepareRocketmq } from '../rocketmq/prepare.ts';
@@ -28,14 +34,22 @@ export type GroundOptions = {
   /** Null leaves RocketMQ out. */
   readonly jars: Jars | null;
   readonly hasFailover: boolean;
-  readonly programs: Programs;
+  /** Null for a run that needs no monitoring. */
+  readonly programs: Programs | null;
   readonly keep: boolean;
 };
 
-export type Ground = {
+type Base = {
+  readonly sites: Sites;
   readonly tier: Tier;
-  readonly admin: AdminClient;
   readonly brokers: readonly Brokers[];
+  /** Each is null if its kind is left out. */
+  readonly redis: RedisGround | null;
+  readonly rocketmq: RocketmqGround | null;
+};
+
+export type Ground = Base & {
+  readonly admin: AdminClient;
   readonly receiver: Receiver;
   readonly directory: string;
   /** Starts Prometheus, and an Alertmanager with a route for each team. */
@@ -47,17 +61,18 @@ export type Ground = {
 };
 
 type Closers = (() => unknown)[];
-type Base = { readonly sites: Sites; readonly tier: Tier; readonly brokers: readonly Brokers[] };
 
 async function startNodes(sites: Sites, hasStreams: boolean, closers: Closers): Promise<Base> {
   const machineFor = (site: string, name: string) => sites.host(site, name);
-  const configuration = { governance: { webhooks: { allowedHosts: [sites.callerAddress] } } };
-  if (!hasStreams) return { sites, tier: await startTier({ machineFor, configuration }), brokers: [] };
+  const services = { allowedRanges: [sites.callerAddress.replace(/\d+$/, '0/24')] };
+  const configuration = { governance: { webhooks: { allowedHosts: [sites.callerAddress] }, services } };
+  const empty = { sites, brokers: [], redis: null, rocketmq: null };
+  if (!hasStreams) return { ...empty, tier: await startTier({ machineFor, configuration }) };
   const redis = await prepareRedis({ layout: LAYOUT, machineFor, tier: { machineFor, configuration } });
   closers.push(() =>
     Promise.all(redis.groups.flatMap(({ servers }) => servers.map((one) => one.redis.stop()))),
   );
-  return { sites, tier: redis.tier, brokers: [streamsOf(redis)] };
+  return { ...empty, redis, tier: redis.tier, brokers: [streamsOf(redis)] };
 }
 
 async function startBase(options: GroundOptions, progress: Progress, closers: Closers): Promise<Base> {
@@ -69,21 +84,20 @@ async function startBase(options: GroundOptions, progress: Progress, closers: Cl
     closers.push(() => base.tier.close());
     return base;
   }
-  const others: Brokers[] = [];
+  const started: Base[] = [];
   const rocketmq = await prepareRocketmq(
     jars,
     async (sites, directory) => {
-      const { tier, brokers } = await startNodes(sites, hasStreams, closers);
-      others.push(...brokers);
-      return rocketmqTierOf(tier, directory);
+      const base = await startNodes(sites, hasStreams, closers);
+      started.push(base);
+      return rocketmqTierOf(base.tier, directory);
     },
     progress,
     { keep, planner: (_, sites) => planOf(sites, hasFailover) },
   );
   closers.push(() => rocketmq.close());
-  const { sites, tier } = rocketmq;
-  if (tier.pollux === null) throw new Error('the tier is ours');
-  return { sites, tier: tier.pollux, brokers: [...others, rocketmqOf(rocketmq)] };
+  const base = must(started[0], 'the nodes have started');
+  return { ...base, rocketmq, brokers: [...base.brokers, rocketmqOf(rocketmq)] };
 }
 
 /** Prepares the ground, runs `work` on it, and removes it. */
@@ -97,19 +111,24 @@ export async function withGround<Result>(
     process.once('exit', () => rmSync(directory, { recursive: true, force: true, maxRetries: 3 }));
   const closers: Closers = [];
   try {
-    const { sites, tier, brokers } = await startBase(options, progress, closers);
+    const base = await startBase(options, progress, closers);
+    const { sites, tier, brokers } = base;
     const receiver = await startReceiver(sites.callerAddress);
     closers.push(receiver.close, ...brokers.map(({ close }) => close), () => {
       for (const { logFile } of tier.nodes) copyFileSync(logFile, join(directory, basename(logFile)));
     });
     const host = await sites.host('witness', 'monitoring');
     return await work({
-      tier,
+      ...base,
       admin: new AdminClient({ nodes: tier.urls, token: tier.token, timeoutMs: ANSWER_TIMEOUT_MS }),
-      brokers,
       receiver,
       directory,
-      monitor: (teams) => startMonitoring(options.programs, { host, directory, tier, receiver }, teams),
+      monitor: (teams) =>
+        startMonitoring(
+          must(options.programs ?? undefined, 'Prometheus was found'),
+          { host, directory, tier, receiver },
+          teams,
+        ),
       pollux: (...line) => operate(tier, line),
       elect: async () => {
         const leader = await tier.leader();

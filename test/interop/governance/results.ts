@@ -4,7 +4,12 @@ import Table from 'cli-table3';
 import type { Kind } from './brokers.ts';
 
 /** A row or a check is green if `wrong` is empty. */
-export type Check = { readonly what: string; readonly wrong: readonly string[] };
+export type Check = {
+  readonly what: string;
+  readonly wrong: readonly string[];
+  /** Figures or a plot, which are printed below the tables. */
+  readonly shown?: string;
+};
 
 export type Row = {
   readonly kind: Kind;
@@ -50,5 +55,10 @@ export function textOf({ rows, checks }: Results): string {
     ),
     ...checks.flatMap(({ what, wrong }) => wrong.map((one) => `! ${what}: ${one}`)),
   ];
-  return [...(rows.length > 0 ? [ofRows.toString()] : []), ofChecks.toString(), ...problems].join('\n');
+  return [
+    ...(rows.length > 0 ? [ofRows.toString()] : []),
+    ofChecks.toString(),
+    ...checks.flatMap(({ what, shown }) => (shown === undefined ? [] : `\n${what}\n${shown}`)),
+    ...problems,
+  ].join('\n');
 }

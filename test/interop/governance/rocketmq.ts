@@ -13,7 +13,12 @@ const BYTES = { ordinary: 100, delayed: 8_192, lowLimit: 4_096, defaultLimit: 4_
 export async function planOf(sites: Sites, hasSlave: boolean): Promise<GroundPlan> {
   const settings = { minInSyncReplicas: 1, totalReplicas: 1 };
   const sets: readonly SetPlan[] = [
-    { name: 'set-a', version: 'newest', idcs: hasSlave ? ['idc-a', 'idc-b'] : ['idc-a'], settings },
+    {
+      name: 'set-a',
+      version: 'newest',
+      idcs: hasSlave ? ['idc-a', 'idc-b'] : ['idc-a'],
+      settings: { ...settings, traceTopicEnable: true },
+    },
     {
       name: CARELESS_SET,
       version: 'older',

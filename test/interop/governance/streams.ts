@@ -94,7 +94,7 @@ function startMember(nodes: readonly string[], idc: Idc, topic: string, consumer
   };
 }
 
-async function masterOf(ground: Ground, name: string): Promise<GroundServer> {
+export async function masterOf(ground: Ground, name: string): Promise<GroundServer> {
   const { phase, master } = await ground.group(name);
   const server = ground.groups.flatMap(({ servers }) => servers).find(({ id }) => id === master?.replica);
   if (phase.kind !== 'active' || server === undefined) throw new Error(`${name} has no master`);

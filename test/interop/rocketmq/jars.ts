@@ -56,7 +56,11 @@ const classPathFile = (version: string): string => join(OUTPUT, `${version}.clas
 const classPath = (version: string): string => readFileSync(classPathFile(version), 'utf8').trim();
 
 /** The class path gets the name of the artifact, if one is named, and else that of the version. */
-async function resolveVersion(version: string, artifact?: string): Promise<void> {
+async function resolveVersion(
+  version: string,
+  artifact?: string,
+  group = 'org.apache.rocketmq',
+): Promise<void> {
   const pom = source(artifact === undefined ? 'pom.xml' : 'proxy-pom.xml');
   const name = artifact ?? version;
   const isThere = (): boolean =>
@@ -68,6 +72,7 @@ async function resolveVersion(version: string, artifact?: string): Promise<void>
     () => {
       const options = [
         `-Drocketmq=${version}`,
+        `-Dgroup=${group}`,
         `-Dartifact=${name}`,
         `-Doutput=${OUTPUT}`,
         `-Dmdep.outputFile=${classPathFile(name)}`,
@@ -134,16 +139,29 @@ export const GRPC = {
 } as const;
 export const GRPC_CLASSES = join(OUTPUT, 'grpc-classes');
 
-/** Only the rows of the proxy need these jars, so they fetch them. */
-export async function findGrpcJars(): Promise<Jars> {
-  for (const { artifact, version } of Object.values(GRPC)) await resolveVersion(version, artifact);
-  const file = source('java-grpc/GrpcApplication.java');
-  const options = ['-nowarn', '-proc:none', '-d', GRPC_CLASSES, '-cp', classPath(GRPC.client.artifact)];
+async function compileAgainst(artifact: string, file: string, classes: string): Promise<Jars> {
+  const options = ['-nowarn', '-proc:none', '-d', classes, '-cp', classPath(artifact)];
   await once(
-    'grpc-program',
+    `${artifact}-program`,
     digest([readFileSync(file, 'utf8')]),
-    () => existsSync(GRPC_CLASSES),
+    () => existsSync(classes),
     () => run('javac', [...options, file]),
   );
   return { classPath, directory: OUTPUT };
+}
+
+/** Only the rows of the proxy need these jars, so they fetch them. */
+export async function findGrpcJars(): Promise<Jars> {
+  for (const { artifact, version } of Object.values(GRPC)) await resolveVersion(version, artifact);
+  return compileAgainst(GRPC.client.artifact, source('java-grpc/GrpcApplication.java'), GRPC_CLASSES);
+}
+
+/** Alibaba Sentinel's transport, which brings `sentinel-core` along. */
+export const SENTINEL = { artifact: 'sentinel-transport-simple-http', version: '1.8.9' } as const;
+export const SENTINEL_CLASSES = join(OUTPUT, 'sentinel-classes');
+
+export async function findSentinelJars(): Promise<Jars> {
+  mkdirSync(OUTPUT, { recursive: true });
+  await resolveVersion(SENTINEL.version, SENTINEL.artifact, 'com.alibaba.csp');
+  return compileAgainst(SENTINEL.artifact, source('../governance/protection/Service.java'), SENTINEL_CLASSES);
 }

@@ -1,7 +1,7 @@
 <?xml version="1.0" encoding="UTF-8"?>
 <!--
-  One artifact of RocketMQ with what it needs: the gRPC proxy, or its Java client. They bring different releases of gRPC, so
-  each has a class path of its own. The command (jars.ts) names the artifact.
+  One artifact with what it needs: RocketMQ's gRPC proxy, its Java client, or Alibaba Sentinel. The first two bring different
+  releases of gRPC, so each has a class path of its own. The command (jars.ts) names the artifact.
 -->
 <project xmlns="http://maven.apache.org/POM/4.0.0"
          xmlns:xsi="http://www.w3.org/2001/XMLSchema-instance"
@@ -12,6 +12,7 @@
   <version>1</version>
   <packaging>jar</packaging>
   <properties>
+    <group>org.apache.rocketmq</group>
     <artifact>rocketmq-proxy</artifact>
     <rocketmq>5.5.0</rocketmq>
     <output>target</output>
@@ -19,7 +20,7 @@
   </properties>
   <dependencies>
     <dependency>
-      <groupId>org.apache.rocketmq</groupId>
+      <groupId>${group}</groupId>
       <artifactId>${artifact}</artifactId>
       <version>${rocketmq}</version>
     </dependency>

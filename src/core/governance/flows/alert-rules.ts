@@ -23,8 +23,9 @@ export type Measured = {
 
 export type Rule<Of> = {
   readonly name: OwnerAlertName;
-  readonly bound: keyof Bounds;
-  readonly measure: (of: Of, nowMs: number) => Measured;
+  /** `limit` is the topic's rate limit. */
+  readonly bound: keyof Bounds | 'limit';
+  readonly measure: (of: Of, nowMs: number, bound: number) => Measured;
 };
 
 const { brief, usual, unsettled } = FLOW_LIMITS.confirmMs;
@@ -105,18 +106,14 @@ function consumerGone(flows: GroupFlows): Measured {
 
 function deadLettersFound(flows: GroupFlows): Measured {
   const count = sumOf(flows, (flow) => flow.deadLetters) ?? 0;
-  const { kind, cluster, topic, consumerGroup } = flows.reduce((most, flow) =>
+  const { cluster, topic, consumerGroup } = flows.reduce((most, flow) =>
     flow.deadLetters > most.deadLetters ? flow : most,
   );
-  const advice = (): string =>
-    kind === 'streams'
-      ? `List them with: ${commandLine('topic dead-letters list', [topic, consumerGroup], { cluster })}`
-      : `They are in the topic %DLQ%${consumerGroup}. Find their broker sets with: ${commandLine('topic backlog list', [], { 'consumer-group': consumerGroup, cluster })}`;
   return {
     figure: count,
     confirmMs: 0,
     message: (bound) =>
-      `Consumer group ${consumerGroup} has ${counted(count, 'dead letter')}; the bound is ${bound}. Its handler failed at every attempt. ${advice()}`,
+      `Consumer group ${consumerGroup} has ${counted(count, 'dead letter')}; the bound is ${bound}. Its handler failed at every attempt. List them with: ${commandLine('topic dead-letters list', [topic, consumerGroup], { cluster })}`,
   };
 }
 
@@ -139,6 +136,20 @@ function productionSurge(topic: WatchedTopic): Measured {
     confirmMs: brief,
     message: (bound) =>
       `Production in topic ${topic.topic} has surged from ${rateText(before)} to ${rateText(now)}; the bound is ${rateText(bound)}. List its producers with: ${clientsCommand(topic)}`,
+  };
+}
+
+export const isOverLimit = (perSecond: number, limit: number): boolean =>
+  perSecond > FLOW_LIMITS.overLimitRatio * limit;
+
+/** Producers that keep to the limit run right at it, which must clear the alert. */
+function productionOverLimit(topic: WatchedTopic, _nowMs: number, limit: number): Measured {
+  const { writtenPerSecond: now } = topic;
+  return {
+    figure: now === null || isOverLimit(now, limit) ? now : 0,
+    confirmMs: brief,
+    message: () =>
+      `Topic ${topic.topic} gets ${rateText(now)}; its limit is ${rateText(limit)}. List its producers with: ${clientsCommand(topic)}`,
   };
 }
 
@@ -180,6 +191,7 @@ export const TOPIC_RULES: readonly Rule<WatchedTopic>[] = [
     }),
   },
   { name: 'productionSurge', bound: 'surgePerSecond', measure: productionSurge },
+  { name: 'productionOverLimit', bound: 'limit', measure: productionOverLimit },
   { name: 'queuesUnbalanced', bound: 'imbalance', measure: queuesUnbalanced },
   {
     name: 'delayedOverdue',

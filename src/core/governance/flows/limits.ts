@@ -1,5 +1,7 @@
 /** The times and sizes by which backlogs are judged. `docs/guides/backlogs.md` explains them to owners. */
 export const FLOW_LIMITS = {
+  /** A topic's rate counts as over its limit above this multiple of it. */
+  overLimitRatio: 1.1,
   /** How often the masters' figures are joined and judged. */
   judgeEveryMs: 1_900,
   /** Many topics are judged less often, but at least twice in each step of the history. */

@@ -148,10 +148,13 @@ export class OwnerAlarms {
     const id = alertId(name, subject);
     const before = this.#before.get(id);
     this.#before.delete(id);
-    const bound = this.#boundsOf(owned)[rule.bound];
+    const bound =
+      rule.bound === 'limit' ? (owned.limits?.perSecond ?? null) : this.#boundsOf(owned)[rule.bound];
     if (bound === null) return false;
-    const isOwnBound = (owned.bounds[rule.bound] ?? owned.application.bounds[rule.bound]) !== undefined;
-    const measured = rule.measure(of, this.#nowMs);
+    const isOwnBound =
+      rule.bound === 'limit' ||
+      (owned.bounds[rule.bound] ?? owned.application.bounds[rule.bound]) !== undefined;
+    const measured = rule.measure(of, this.#nowMs, bound);
     const check = { name, subject, measured, bound, samples, isRedundant: isReported && !isOwnBound };
     const alarm = before?.message
       ? whileRaised(before, check, this.#nowMs)

@@ -8,6 +8,7 @@ import {
   textSchema,
   wallMsSchema,
 } from '../state-parts.ts';
+import { serviceSchema } from './service.ts';
 
 /** Null switches the alert off. An absent bound is inherited: from the application, and then from its class. */
 const bound = z.number().min(0).nullable().optional();
@@ -34,6 +35,21 @@ export const boundsSchema = z.strictObject({
 });
 export type Bounds = Replicated<typeof boundsSchema>;
 
+/** `contract/applications.ts` explains the fields. A consumer group has only `perSecond`. */
+const limitsSchema = z.strictObject({
+  perSecond: z.number().min(0).optional(),
+  smoothAbovePerSecond: bound,
+  warmUpMs: z.number().min(0).optional(),
+  stopWritesForMs: z.number().min(0).optional(),
+});
+export type RateLimits = Replicated<typeof limitsSchema>;
+
+const ownedSchema = z.strictObject({
+  name: textSchema,
+  bounds: boundsSchema,
+  limits: limitsSchema.optional(),
+});
+
 export const applicationSchema = z.strictObject({
   cluster: clusterNameSchema,
   name: consumerGroupNameSchema,
@@ -46,8 +62,9 @@ export const applicationSchema = z.strictObject({
   webhook: textSchema.optional(),
   bounds: boundsSchema,
   /** What the application owns. The declarations themselves are in the state's topics and consumer groups. */
-  topics: z.array(z.strictObject({ name: textSchema, bounds: boundsSchema })),
-  consumerGroups: z.array(z.strictObject({ name: textSchema, bounds: boundsSchema })),
+  topics: z.array(ownedSchema),
+  consumerGroups: z.array(ownedSchema),
+  service: serviceSchema.optional(),
   appliedWallMs: wallMsSchema,
 });
 export type Application = Replicated<typeof applicationSchema>;

@@ -6,9 +6,11 @@ import { commandRule } from '../command-rule.ts';
 import type { HistoryChange, MetadataState, MutableMetadata } from '../state.ts';
 import { GOVERNANCE_LEVEL, type Replicated, textSchema, wallMsSchema } from '../state-parts.ts';
 import { addChange } from '../tier/history.ts';
-import { differencesText } from '../tier/patches.ts';
+import { differencesText, patched } from '../tier/patches.ts';
 import { type Application, applicationSchema } from './application.ts';
 import { ownershipOf } from './ownership.ts';
+import { breakerSchema, flowRuleSchema } from './service.ts';
+import { checkService } from './service-checks.ts';
 
 const authorShape = { by: textSchema, wallMs: wallMsSchema };
 type Author = { readonly by: string; readonly wallMs: number };
@@ -70,9 +72,10 @@ function checkCounts(state: MetadataState, application: Application): Result<nul
 
 const boundsByName = (owned: Application['topics']) =>
   Object.fromEntries(
-    owned.flatMap(({ name, bounds }) => [
+    owned.flatMap(({ name, bounds, limits = {} }) => [
       [name, 'owned'],
       [`${name}.bounds`, bounds],
+      [`${name}.limits`, limits],
     ]),
   );
 
@@ -101,17 +104,38 @@ const setSchema = z.strictObject({
   ...authorShape,
 });
 
-function set(store: MutableMetadata, command: Replicated<typeof setSchema>): Result<null> {
+function set(store: MutableMetadata, command: Omit<Replicated<typeof setSchema>, 'type'>): Result<null> {
   const { application } = command;
-  const counted = checkCounts(store, application);
-  const checked = counted.ok ? checkClaims(store, application) : counted;
-  if (!checked.ok) return checked;
+  for (const check of [checkCounts, checkClaims, checkService]) {
+    const checked = check(store, application);
+    if (!checked.ok) return checked;
+  }
   const key = `${application.cluster}/${application.name}`;
   const former = store.applications.get(key);
   store.applications.set(key, application);
   const what = former ? changeText(former, application) : creationText(application);
   if (what !== '') record(store, command, former ? 'applicationSet' : 'applicationAdded', `${key}: ${what}`);
   return accepted(null);
+}
+
+/** Changes the rules of some resources of a service. Null removes a rule. */
+const setRulesSchema = applicationSchema.pick({ cluster: true, name: true }).extend({
+  type: z.literal('application.setRules'),
+  flowRules: z.record(textSchema, flowRuleSchema.nullable()),
+  breakers: z.record(textSchema, breakerSchema.nullable()),
+  ...authorShape,
+});
+
+function setRules(store: MutableMetadata, command: Replicated<typeof setRulesSchema>): Result<null> {
+  const found = requireApplication(store, command.cluster, command.name);
+  if (!found.ok) return found;
+  const { service } = found.value;
+  const flowRules = patched(service?.flowRules ?? {}, command.flowRules);
+  const breakers = patched(service?.breakers ?? {}, command.breakers);
+  return set(store, {
+    ...command,
+    application: { ...found.value, service: { ...service, flowRules, breakers } },
+  });
 }
 
 /** Its topics and consumer groups stay, without an application. */
@@ -152,6 +176,7 @@ const level = { command: GOVERNANCE_LEVEL };
 
 export const APPLICATION_COMMANDS = [
   commandRule(setSchema, set, 'nothing', level),
+  commandRule(setRulesSchema, setRules, 'nothing', level),
   commandRule(removeSchema, remove, 'nothing', level),
   commandRule(setPolicySchema, setPolicy, 'nothing', level),
 ] as const;

@@ -348,8 +348,24 @@ export const declaredTopicSchema = z.strictObject({
   attributes: labelsSchema,
   owner: textSchema,
   labels: labelsSchema,
+  /** While this is set, the brokers refuse writes. The leader removes it once its time has come. */
+  writeStop: z.strictObject({ untilWallMs: wallMsSchema, by: textSchema }).optional(),
 });
 export type DeclaredTopic = Replicated<typeof declaredTopicSchema>;
+
+/** The dead letters that were resent or dropped. A broker cannot delete single messages, so the tier remembers them. */
+export const settledLettersSchema = z.strictObject({
+  set: groupNameSchema,
+  consumerGroup: textSchema,
+  /** Ascending ranges of offsets in the dead-letter queue, each with an exclusive end. */
+  ranges: z
+    .array(z.tuple([countSchema, countSchema]))
+    .min(1)
+    .max(LIMITS.settledLetterRanges),
+  /** When the last letter of these ranges was stored. Another time at its offset shows that the queue was made anew. */
+  lastStoredWallMs: wallMsSchema,
+});
+export type SettledLetters = Replicated<typeof settledLettersSchema>;
 
 /** Bits of a topic's `permission` at brokers and in routes. */
 export const PERMISSION_BITS = { read: 4, write: 2, readWrite: 6 } as const;

@@ -1,6 +1,7 @@
 /** The commands that declare, change and remove RocketMQ topics, and record what the governance worker finds. */
 import { z } from 'zod';
 import { commandLine } from '../../primitives/command-line.ts';
+import { durationText } from '../../primitives/figure-text.ts';
 import type { GroupName } from '../../primitives/identifiers.ts';
 import { LIMITS } from '../../primitives/limits.ts';
 import { accepted, type Result, refused } from '../../primitives/refusal.ts';
@@ -20,6 +21,7 @@ import {
   type DeclaredTopic,
   declaredTopicSchema,
   rocketmqTopicSchema,
+  settledLettersSchema,
   topicNearSchema,
 } from './broker-set-state.ts';
 import { namingDeleteTopic, namingSetTopicNear } from './names.ts';
@@ -141,6 +143,53 @@ function set(store: MutableMetadata, command: Replicated<typeof setSchema>): Res
   return accepted(null);
 }
 
+/** Stops the writes to a declared topic until a time. Null lets them go on. */
+const stopWritesSchema = z.strictObject({
+  type: z.literal('rocketmqTopic.stopWrites'),
+  name: rocketmqTopicSchema,
+  untilWallMs: wallMsSchema.nullable(),
+  /** Only ends a stop whose time has come, so that a longer one that was set meanwhile stays. */
+  isExpiry: z.boolean(),
+  ...authorShape,
+});
+
+function stopWrites(store: MutableMetadata, command: Replicated<typeof stopWritesSchema>): Result<null> {
+  const { name, untilWallMs, by, wallMs } = command;
+  const declared = store.declaredTopics.get(name);
+  if (declared === undefined)
+    return refused('unknownTopic', `No RocketMQ topic ${name} is declared.`, { field: 'topic' });
+  const { writeStop, ...topic } = declared;
+  if (
+    untilWallMs === null &&
+    (writeStop === undefined || (command.isExpiry && writeStop.untilWallMs > wallMs))
+  )
+    return accepted(null);
+  store.declaredTopics.set(name, untilWallMs === null ? topic : { ...topic, writeStop: { untilWallMs, by } });
+  markBrokersChanged(store);
+  const what =
+    untilWallMs === null ? 'writes go on' : `writes are stopped for ${durationText(untilWallMs - wallMs)}`;
+  record(store, command, name, what);
+  return accepted(null);
+}
+
+/** Replaces the record of a dead-letter queue, unless another request has changed it since `former` was read. */
+const noteSettledSchema = z.strictObject({
+  type: z.literal('rocketmqTopic.noteSettled'),
+  settled: settledLettersSchema,
+  former: settledLettersSchema.shape.ranges.nullable(),
+});
+
+function noteSettled(
+  store: MutableMetadata,
+  { settled, former }: Replicated<typeof noteSettledSchema>,
+): Result<null> {
+  const key = `${settled.set}/${settled.consumerGroup}`;
+  if (String(store.settledLetters.get(key)?.ranges ?? null) !== String(former))
+    return refused('busy', 'Another request has changed these dead letters at the same time.');
+  store.settledLetters.set(key, settled);
+  return accepted(null);
+}
+
 /** Takes the topic out of the routes, and has its brokers delete it. */
 const removeSchema = z.strictObject({
   type: z.literal('rocketmqTopic.remove'),
@@ -220,6 +269,8 @@ const level = { command: GOVERNANCE_LEVEL };
 export const DECLARED_TOPIC_COMMANDS = [
   commandRule(addSchema, add, 'nothing', level),
   commandRule(setSchema, set, 'nothing', level),
+  commandRule(stopWritesSchema, stopWrites, 'nothing', level),
+  commandRule(noteSettledSchema, noteSettled, 'nothing', level),
   commandRule(removeSchema, remove, 'nothing', level),
   commandRule(noteRemovedSchema, noteRemoved, 'nothing', level),
   commandRule(noteOrderedSchema, noteOrdered, 'nothing', level),

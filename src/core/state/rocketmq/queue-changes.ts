@@ -45,9 +45,10 @@ const declaredQueues = (layout: Layout): DeclaredTopic['queues'] =>
 /** A declared topic as the master of each set should have it now. */
 export function declarationInForce(
   state: MetadataState,
-  topic: DeclaredTopic,
+  declared: DeclaredTopic,
   set?: GroupName,
 ): DeclaredTopic {
+  const topic = declared.writeStop === undefined ? declared : ({ ...declared, permission: 'read' } as const);
   const change = state.rocketmqQueueChanges.get(topic.name);
   if (change === undefined) return topic;
   // Brokers accept writes for every read queue, so only the permission stops a producer with an outdated route.

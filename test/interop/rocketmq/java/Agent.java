@@ -70,6 +70,10 @@ public final class Agent {
         return "null";
       case "workload":
         return Workload.perform(nameServers, of);
+      case "tracked":
+        return Tracked.perform(nameServers, of);
+      case "flood":
+        return Flood.perform(nameServers, of);
       case "read":
         return Reading.all(nameServers, of[0]);
       case "mqadmin":

@@ -1,0 +1,63 @@
+/** `pollux lane`: keeps the brokers of core applications apart from the others. */
+import { Argument, Command } from 'commander';
+import { LANES, SERVICE_CLASSES } from '../../core/primitives/applications.ts';
+import { DEFAULT_CLUSTER } from '../../core/primitives/command-line.ts';
+import { done, failureOutcome } from '../outcome.ts';
+import { addDefaultSubcommand, type Complete, type Register } from '../register.ts';
+import { oneLine, table } from '../terminal.ts';
+
+const list = (register: Register): Command =>
+  register(
+    new Command('list').description('list the broker groups that are in a lane, with their topics by class'),
+    async ({ client, cluster, paint, progress }) => {
+      const answer = await progress.during(
+        'asking for the lanes',
+        client.call('laneList', { query: cluster === DEFAULT_CLUSTER ? {} : { cluster } }),
+      );
+      if (!answer.ok) return failureOutcome(answer.failure);
+      const rows = answer.value.lanes.map((one) => [
+        `${one.cluster}/${one.group}`,
+        one.lane,
+        one.businessLine || '(any)',
+        ...SERVICE_CLASSES.map((name) => String(one.topics[name] ?? 0)),
+      ]);
+      return done(
+        answer.value,
+        rows.length === 0
+          ? "no broker group is in a lane; 'pollux lane set' puts one there"
+          : table(paint, ['GROUP', 'LANE', 'BUSINESS LINE', ...SERVICE_CLASSES], rows),
+      );
+    },
+  );
+
+const set = (register: Register): Command =>
+  register<{ readonly businessLine?: string }>(
+    new Command('set')
+      .description('put a broker group or broker set into a lane; existing topics stay where they are')
+      .argument('<group>')
+      .addArgument(
+        new Argument('<lane>', 'stable is for classes S1 and S2, standalone for the others').choices([
+          ...LANES,
+          'none',
+        ]),
+      )
+      .option('--business-line <name>', 'only for the applications of this business line'),
+    async (
+      { client, cluster, progress },
+      { positionals: [group = '', word], options: { businessLine = '' } },
+    ) => {
+      const lane = LANES.find((one) => one === word) ?? null;
+      const answer = await progress.during(
+        'setting the lane',
+        client.call('laneSet', { parameters: { group }, query: { cluster }, body: { lane, businessLine } }),
+      );
+      const where =
+        lane === null ? 'in no lane' : `in the lane ${lane}, for ${businessLine || 'any business line'}`;
+      return answer.ok ? done(answer.value, oneLine(`${group} is ${where}`)) : failureOutcome(answer.failure);
+    },
+  );
+
+export const lane: Complete = (command, register) => {
+  addDefaultSubcommand(command, list(register));
+  command.addCommand(set(register));
+};

@@ -1,0 +1,215 @@
+/** `pollux message`: finds messages and tells their lives, and sends one again. */
+import { Command } from 'commander';
+import type { AnswerOf, BodyInputOf } from '../../contract/endpoints.ts';
+import { DEFAULT_CLUSTER } from '../../core/primitives/command-line.ts';
+import { counted } from '../../core/primitives/figure-text.ts';
+import { type Delivery, type MessageLife, SEARCH_LIMITS } from '../../core/primitives/message-life.ts';
+import {
+  DELIVERY_WORDS,
+  deliveryText,
+  NOT_FOUND_TEXT,
+  sentText,
+  storedText,
+} from '../../reports/message-life.ts';
+import type { AdminFailure } from '../../sdk/admin-client.ts';
+import { bodySection } from '../message-body.ts';
+import { type Moment, readMoment } from '../moment-values.ts';
+import { readCount } from '../option-values.ts';
+import { done, EXIT, failureOutcome, type Outcome } from '../outcome.ts';
+import { type Invocation, type Register, subcommands } from '../register.ts';
+import { facts, lineList, oneLine, type Paint, section, table } from '../terminal.ts';
+import { timeText } from '../words.ts';
+import { doneAsFarAsRead } from './backlog.ts';
+
+type Found = Pick<AnswerOf<'messageSearch'>, 'messages' | 'notes' | 'problems'> & {
+  readonly isComplete: boolean;
+};
+
+/** Continues the search until it is over or has `limit` messages. Ctrl-C stops it, because the nodes keep nothing. */
+async function searchAll(
+  { client, cluster, progress, interruption }: Invocation,
+  body: BodyInputOf<'messageSearch'>,
+  limit: number,
+): Promise<Found | { readonly failure: AdminFailure }> {
+  const query = cluster === DEFAULT_CLUSTER ? {} : { cluster };
+  const pages: AnswerOf<'messageSearch'>[] = [];
+  let [count, toldMs] = [0, performance.now()];
+  interruption.say('the search has stopped; a narrower range or --limit gives its results sooner');
+  do {
+    const more = {
+      cursor: pages.at(-1)?.next ?? undefined,
+      limit: Math.min(limit - count, SEARCH_LIMITS.messagesPerAnswer),
+    };
+    const page = await progress.during(
+      'searching',
+      client.call('messageSearch', { query, body: { ...body, ...more } }),
+    );
+    if (!page.ok) return page;
+    pages.push(page.value);
+    count += page.value.messages.length;
+    if (performance.now() - toldMs < PROGRESS_EVERY_MS || page.value.next === null) continue;
+    toldMs = performance.now();
+    progress.note(`searching: ${Math.floor(100 * page.value.progress)}%, ${count} found; Ctrl-C stops`);
+  } while (pages.at(-1)?.next !== null && count < limit);
+  const problems = new Map(
+    pages.flatMap((page) => page.problems.map((problem) => [problem.message, problem] as const)),
+  );
+  return {
+    messages: pages
+      .flatMap(({ messages }) => messages)
+      .sort((one, other) => (one.storedWallMs ?? 0) - (other.storedWallMs ?? 0)),
+    ...{ notes: [...new Set(pages.flatMap(({ notes }) => notes))], problems: [...problems.values()] },
+    isComplete: pages.at(-1)?.next === null,
+  };
+}
+
+const PROGRESS_EVERY_MS = 1_500;
+const BRUSHES = {
+  waiting: 'warning',
+  held: 'warning',
+  retrying: 'warning',
+  dead: 'bad',
+  acknowledged: 'good',
+  skipped: 'quiet',
+  unknown: 'quiet',
+} as const;
+
+const stateText = (paint: Paint, { state }: Delivery): string => paint[BRUSHES[state]](DELIVERY_WORDS[state]);
+const at = (wallMs: number | null): string => (wallMs === null ? '' : `${timeText(wallMs)} `);
+
+function lifeText(paint: Paint, life: MessageLife): string {
+  const { content, deliveries } = life;
+  const head = facts([
+    ['message', `${life.id} in topic ${life.topic}`],
+    ['sent', at(life.sentWallMs) + sentText(life)],
+    ['stored', at(life.storedWallMs) + storedText(life)],
+    ['since then', life.fateText],
+    ...(content === null
+      ? [['contents', "only the topic's owner and operators may read them"] as const]
+      : [['key', content.key ?? '-'] as const, ['properties', content.properties ?? '-'] as const]),
+  ]);
+  const rows = deliveries.map((one) => [one.consumerGroup, stateText(paint, one), deliveryText(one)]);
+  return [
+    `${head}\n`,
+    rows.length === 0 ? '' : `\n${table(paint, ['CONSUMER GROUP', 'THE MESSAGE', 'DETAILS'], rows)}\n`,
+    content === null
+      ? ''
+      : section(paint, ...bodySection(Buffer.from(content.bodyBase64, 'base64'), content.bodyBytes)),
+  ].join('');
+}
+
+/** Up to this many messages are told in full. */
+const TOLD_IN_FULL = 3;
+
+function listText(paint: Paint, messages: readonly MessageLife[]): string {
+  const rows = messages.map((life) => [
+    at(life.storedWallMs).trim() || '-',
+    ...[life.topic, life.id, life.content?.key ?? '-'],
+    life.deliveries.map((one) => `${one.consumerGroup}: ${stateText(paint, one)}`).join(', ') || life.fate,
+  ]);
+  return `${table(paint, ['STORED', 'TOPIC', 'ID', 'KEY', 'STATE'], rows)}\n${counted(messages.length, 'message')}; 'pollux message find ID' tells the life of one`;
+}
+
+const notFound = ({ notes, problems }: Found): Outcome => ({
+  exit: EXIT.refused,
+  json: { error: { code: 'unknownRecord', message: NOT_FOUND_TEXT }, notes, problems },
+  text: lineList([
+    `pollux: ${problems.length > 0 ? 'The message was not found, but not every broker could be searched.' : NOT_FOUND_TEXT}`,
+    ...notes,
+    ...problems.map(({ message }) => message),
+  ]),
+});
+
+type FindOptions = {
+  readonly topic?: string;
+  readonly from?: Moment;
+  readonly until?: Moment;
+  readonly limit: number;
+};
+
+function wallMsOf(moment: Moment | undefined): number | undefined {
+  if (moment === undefined) return undefined;
+  if (typeof moment === 'string') return moment === 'now' ? Date.now() : 0;
+  return Math.max(0, 'agoMs' in moment ? Date.now() - moment.agoMs : moment.wallMs);
+}
+
+const find = (register: Register): Command =>
+  register<FindOptions>(
+    new Command('find')
+      .description('find messages by id, key, trace id or time, and tell what became of them')
+      .argument('[text]', 'an id, a key or a trace id; without it, all messages of the range')
+      .option('--topic <name>', 'search only this topic, which is quicker')
+      .option(
+        '--from <time>',
+        "such as '2h ago', 14:30 or earliest (default: an hour ago, but ids need no range)",
+        (text) => readMoment(text),
+      )
+      .option('--until <time>', 'the end of the range (default: now)', (text) => readMoment(text))
+      .option('--limit <count>', 'stop after this many messages', readCount(1), 20),
+    async (invocation, { positionals: [text], options: { topic, from, until, limit } }) => {
+      const body = { text: text?.trim(), topic, fromWallMs: wallMsOf(from), untilWallMs: wallMsOf(until) };
+      const found = await searchAll(invocation, body, limit);
+      if ('failure' in found) return failureOutcome(found.failure);
+      const { messages, notes, isComplete } = found;
+      if (messages.length === 0) return notFound(found);
+      const { paint } = invocation;
+      const told =
+        messages.length > TOLD_IN_FULL
+          ? listText(paint, messages)
+          : messages.map((life) => lifeText(paint, life)).join('\n');
+      const remarks = [
+        ...notes,
+        ...(isComplete ? [] : ['The search has stopped at --limit; there may be more.']),
+      ];
+      return doneAsFarAsRead(found, [told.trimEnd(), ...remarks.map(oneLine)].join('\n'));
+    },
+  );
+
+const resend = (register: Register): Command =>
+  register<{ readonly topic: string; readonly to: string; readonly from?: Moment }>(
+    new Command('resend')
+      .description('send one message again, to one consumer group only')
+      .argument('<id>')
+      .requiredOption('--topic <name>', "the message's topic")
+      .requiredOption('--to <consumer-group>', 'the group that gets it again')
+      .option(
+        '--from <time>',
+        'where to begin the search, for an id that the application has chosen',
+        (text) => readMoment(text),
+      ),
+    async (invocation, { positionals: [id = ''], options: { topic, to, from } }) => {
+      const found = await searchAll(
+        invocation,
+        { text: id, topic, fromWallMs: wallMsOf(from) },
+        SEARCH_LIMITS.messagesPerAnswer,
+      );
+      if ('failure' in found) return failureOutcome(found.failure);
+      const copies = found.messages.filter((life) => life.id === id);
+      const life = copies.find(({ position }) => position !== null) ?? copies[0];
+      if (life === undefined) return notFound(found);
+      const { cluster, group, queue, position } = life;
+      if (position === null) {
+        const message = `The message is in no queue, so nothing was sent. ${life.fateText}`;
+        return {
+          exit: EXIT.refused,
+          json: { error: { code: 'invalidRequest', message } },
+          text: oneLine(`pollux: ${message}`),
+        };
+      }
+      const request = {
+        parameters: { topic, consumerGroup: to },
+        query: { cluster },
+        body: { id, group, queue, position },
+      };
+      invocation.interruption.say('the copy may have been sent');
+      const answer = await invocation.progress.during(
+        'sending it again',
+        invocation.client.call('messageResend', request),
+      );
+      return answer.ok
+        ? done(answer.value, oneLine(`sent ${id} to ${to} again`))
+        : failureOutcome(answer.failure);
+    },
+  );
+
+export const message = subcommands(find, resend);

@@ -1,0 +1,169 @@
+/** `pollux service`: the hosts, calls and addresses of a service, and changes of its rules between two applies. */
+import { Command, Option } from 'commander';
+import type { BodyInputOf } from '../../contract/endpoints.ts';
+import type { BreakerDeclaration, FlowRuleDeclaration } from '../../contract/service-declaration.ts';
+import { FLOW_BEHAVIOURS } from '../../core/primitives/applications.ts';
+import { commandLine } from '../../core/primitives/command-line.ts';
+import { durationText } from '../../core/primitives/figure-text.ts';
+import { usage } from '../connection.ts';
+import { readCount, readDuration } from '../option-values.ts';
+import { done, failureOutcome, type Outcome } from '../outcome.ts';
+import { type Invocation, type Register, subcommands } from '../register.ts';
+import { lineList, section, table } from '../terminal.ts';
+
+const show = (register: Register): Command =>
+  register(
+    new Command('show')
+      .description("show whether a service's hosts have its rules, and their calls")
+      .argument('<application>'),
+    async ({ client, cluster, paint, progress }, { positionals: [application = ''] }) => {
+      const answer = await progress.during(
+        'asking the hosts',
+        client.call('serviceTraffic', { parameters: { application }, query: { cluster } }),
+      );
+      if (!answer.ok) return failureOutcome(answer.failure);
+      const { hosts, rows, windowMs } = answer.value;
+      if (hosts.length === 0)
+        return done(
+          answer.value,
+          `no host of ${application} has sent a heartbeat; see docs/guides/services.md`,
+        );
+      const ofHosts = hosts.map(({ address, hostname, state, problem }) => [
+        address,
+        hostname,
+        paint[state === 'current' ? 'good' : 'bad'](state),
+        problem ?? '',
+      ]);
+      const ofCalls = rows.map(({ resource, address, passed, blocked, slow, failed }) => [
+        resource,
+        address,
+        ...[passed, blocked, slow, failed].map(String),
+      ]);
+      const calls = section(
+        paint,
+        `CALLS OF THE LAST ${durationText(windowMs)}`,
+        table(paint, ['RESOURCE', 'HOST', 'PASSED', 'BLOCKED', 'SLOW', 'FAILED'], ofCalls),
+      );
+      return done(
+        answer.value,
+        `${table(paint, ['HOST', 'NAME', 'RULES', 'PROBLEM'], ofHosts)}\n${rows.length === 0 ? '' : calls}`,
+      );
+    },
+  );
+
+const resolve = (register: Register): Command =>
+  register<{ readonly caller?: string; readonly idc?: string }>(
+    new Command('resolve')
+      .description('show the addresses that a caller gets, nearest first')
+      .argument('<application>')
+      .option('--caller <application>', 'the calling application; an unknown one counts as not core')
+      .option('--idc <name>', "the caller's IDC"),
+    async (
+      { client, cluster, paint, progress },
+      { positionals: [application = ''], options: { caller, idc } },
+    ) => {
+      const answer = await progress.during(
+        'resolving',
+        client.call('serviceGet', { parameters: { application }, query: { cluster, caller, idc } }),
+      );
+      if (!answer.ok) return failureOutcome(answer.failure);
+      const { lane, addresses } = answer.value;
+      return done(
+        answer.value,
+        table(
+          paint,
+          ['ADDRESS', 'IDC', 'LANE'],
+          addresses.map((one) => [one.address, one.idc, lane]),
+        ),
+      );
+    },
+  );
+
+async function setRules(
+  { client, cluster, progress }: Invocation,
+  application: string,
+  body: BodyInputOf<'serviceRulesSet'>,
+): Promise<Outcome> {
+  const answer = await progress.during(
+    'storing the rule',
+    client.call('serviceRulesSet', { parameters: { application }, query: { cluster }, body }),
+  );
+  const lines = [
+    `the change is stored; '${commandLine('service show', [application], { cluster })}' says which hosts have it`,
+    "put it into the application's file too, or the next apply undoes it",
+  ];
+  return answer.ok ? done(answer.value, lineList(lines)) : failureOutcome(answer.failure);
+}
+
+const ofResource = (name: string, description: string): Command =>
+  new Command(name)
+    .description(description)
+    .argument('<application>')
+    .argument('<resource>')
+    .option('--remove', 'remove the rule');
+
+const readShare = (text: string): number =>
+  text.endsWith('%') ? Number(text.slice(0, -1)) / 100 : Number(text);
+
+type FlowOptions = Pick<FlowRuleDeclaration, 'behaviour'> &
+  Partial<Record<'perSecond' | 'warmUp' | 'maxQueueing', number>> & { readonly remove?: true };
+
+const flowRule = (register: Register): Command =>
+  register<FlowOptions>(
+    ofResource('flow-rule', 'replace the flow rule of a resource')
+      .option('--per-second <count>', 'the calls a second that each host lets pass', readCount(0))
+      .addOption(
+        new Option('--behaviour <kind>', 'what happens to further calls (default: refuse)').choices(
+          FLOW_BEHAVIOURS,
+        ),
+      )
+      .option('--warm-up <duration>', 'the time from a third of the rate to all of it', readDuration)
+      .option('--max-queueing <duration>', 'the longest wait of a call', readDuration),
+    (
+      invocation,
+      {
+        positionals: [application = '', resource = ''],
+        options: { perSecond, behaviour, warmUp, maxQueueing, remove },
+      },
+    ) => {
+      if ((perSecond === undefined) === (remove === undefined))
+        throw usage('give either --per-second or --remove');
+      const rule =
+        perSecond === undefined
+          ? null
+          : { perSecond, behaviour, warmUpMs: warmUp, maxQueueingMs: maxQueueing };
+      return setRules(invocation, application, { flowRules: { [resource]: rule } });
+    },
+  );
+
+type BreakerOptions = Omit<BreakerDeclaration, `${string}Ms`> &
+  Partial<Record<'slowCall' | 'window' | 'openFor', number>> & { readonly remove?: true };
+
+const breaker = (register: Register): Command =>
+  register<BreakerOptions>(
+    ofResource('breaker', 'replace the breaker of a resource')
+      .option('--slow-call <duration>', 'open if too many calls take longer', readDuration)
+      .option('--slow-share <fraction>', 'how many slow calls are too many, such as 0.5 or 50%', readShare)
+      .option('--error-share <fraction>', 'open if more than this fraction of the calls fails', readShare)
+      .option('--errors <count>', 'open if more calls than this fail', readCount(1))
+      .option('--min-calls <count>', 'fewer calls in a window open nothing', readCount(1))
+      .option('--window <duration>', 'calls are counted over this time', readDuration)
+      .option('--open-for <duration>', 'after this time, one call is tried', readDuration),
+    (invocation, { positionals: [application = '', resource = ''], options }) => {
+      const {
+        slowCall: slowCallMs,
+        slowShare,
+        errorShare,
+        errors,
+        minCalls,
+        window: windowMs,
+        openFor: openForMs,
+      } = options;
+      const rule = options.remove
+        ? null
+        : { slowCallMs, slowShare, errorShare, errors, minCalls, windowMs, openForMs };
+      return setRules(invocation, application, { breakers: { [resource]: rule } });
+    },
+  );
+
+export const service = subcommands(show, resolve, flowRule, breaker);

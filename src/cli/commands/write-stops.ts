@@ -1,0 +1,41 @@
+/** `pollux topic stop-writes` and `resume-writes`, for topics on RocketMQ. */
+import { commandLine } from '../../core/primitives/command-line.ts';
+import { durationText } from '../../core/primitives/figure-text.ts';
+import { usage } from '../connection.ts';
+import { readDuration } from '../option-values.ts';
+import { done, failureOutcome, type Outcome } from '../outcome.ts';
+import type { Complete, Invocation } from '../register.ts';
+import { oneLine } from '../terminal.ts';
+
+async function setStop(
+  { client, progress }: Invocation,
+  topic: string,
+  forMs: number,
+  text: string,
+): Promise<Outcome> {
+  const answer = await progress.during(
+    'waiting for the brokers',
+    client.call('writeStopSet', { parameters: { topic }, body: { forMs } }),
+  );
+  return answer.ok ? done(answer.value, oneLine(text)) : failureOutcome(answer.failure);
+}
+
+export const stopWrites: Complete = (command, register) =>
+  register<{ readonly for: number }>(
+    command.argument('<topic>').requiredOption('--for <duration>', 'such as 5m; at most a day', readDuration),
+    (invocation, { positionals: [topic = ''], options: { for: forMs } }) => {
+      if (forMs <= 0) throw usage('--for has to be longer than 0');
+      const text = `the brokers refuse writes to ${topic} for ${durationText(forMs)}; '${commandLine('topic resume-writes', [topic])}' ends that`;
+      return setStop(invocation, topic, forMs, text);
+    },
+  );
+
+export const resumeWrites: Complete = (command, register) =>
+  register(command.argument('<topic>'), (invocation, { positionals: [topic = ''] }) =>
+    setStop(
+      invocation,
+      topic,
+      0,
+      `no stop holds the writes to ${topic}; producers notice that with their next poll for routes`,
+    ),
+  );

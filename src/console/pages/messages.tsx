@@ -1,0 +1,210 @@
+/** One search box for messages, and the life of each that it finds. */
+import { useState } from 'preact/hooks';
+import { commandLine } from '../../core/primitives/command-line.ts';
+import type { Delivery, MessageLife } from '../../core/primitives/message-life.ts';
+import { visibleLines } from '../../core/primitives/visible-text.ts';
+import {
+  DELIVERY_WORDS,
+  deliveryText,
+  NOT_FOUND_TEXT,
+  sentText,
+  storedText,
+} from '../../reports/message-life.ts';
+import { changeQuery, queryValue } from '../navigation.ts';
+import { Action, ActionButton } from '../parts/action.tsx';
+import { Bar, Callout, Card, Facts, PageHead, Select, State, TextField, Time } from '../parts/basics.tsx';
+import { AccountButton } from '../parts/sign-in.tsx';
+import { topicLinkOf } from '../places.ts';
+import { request } from '../tier/client.ts';
+import { atIdcNode, type SearchState, useMessageSearch } from '../tier/message-search.ts';
+import { bytesText, type Tone } from '../words.ts';
+
+const RANGES = [
+  ['', 'Any time for an id, else the last hour'],
+  ['5', 'The last 5 minutes'],
+  ['60', 'The last hour'],
+  ['1440', 'The last day'],
+  ['10080', 'The last week'],
+] as const;
+
+const FATE_TONES: Readonly<Record<MessageLife['fate'], Tone>> = {
+  stored: 'ok',
+  survived: 'ok',
+  cutOff: 'warning',
+  delayed: 'busy',
+  removed: 'quiet',
+};
+const DELIVERY_TONES: Readonly<Record<Delivery['state'], Tone>> = {
+  waiting: 'busy',
+  held: 'busy',
+  retrying: 'warning',
+  dead: 'critical',
+  acknowledged: 'ok',
+  skipped: 'quiet',
+  unknown: 'quiet',
+};
+
+function Resend({
+  life,
+  position,
+  to,
+}: {
+  readonly life: MessageLife;
+  readonly position: string;
+  readonly to: string;
+}) {
+  const { id, topic, cluster, group, queue } = life;
+  const call = {
+    parameters: { topic, consumerGroup: to },
+    query: { cluster },
+    body: { id, group, queue, position },
+  };
+  return (
+    <Action
+      application={null}
+      title={`Send the message to ${to} again`}
+      confirm="Send again"
+      command={commandLine('message resend', [id], { topic, to, cluster })}
+      run={(_origin, token) => atIdcNode((from) => request(from, 'messageResend', call, token))}
+    >
+      <p>
+        Only {to} gets the copy. It has the same id, and comes after the messages that were written since.
+      </p>
+    </Action>
+  );
+}
+
+function Life({ life }: { readonly life: MessageLife }) {
+  const { content, position } = life;
+  const when = (wallMs: number | null) => wallMs !== null && <Time wallMs={wallMs} />;
+  const bytes = Uint8Array.from(atob(content?.bodyBase64 ?? ''), (character) => character.charCodeAt(0));
+  return (
+    <Card title={life.id || 'A message without an id'} aside={<a href={topicLinkOf(life)}>{life.topic}</a>}>
+      <ol class="life">
+        <li>
+          <State tone="ok">Sent</State>
+          <span>
+            {when(life.sentWallMs)} {sentText(life)}
+          </span>
+        </li>
+        <li>
+          <State tone={FATE_TONES[life.fate]}>{life.fate === 'cutOff' ? 'Cut off' : 'Stored'}</State>
+          <span>
+            {when(life.storedWallMs)} {storedText(life)}. {life.fateText}
+          </span>
+        </li>
+        {life.deliveries.map((one) => (
+          <li key={one.consumerGroup}>
+            <State tone={DELIVERY_TONES[one.state]}>{one.consumerGroup}</State>
+            <span>
+              <b>{DELIVERY_WORDS[one.state]}</b> {deliveryText(one)}
+            </span>
+            {position !== null && (
+              <ActionButton opens={() => <Resend life={life} position={position} to={one.consumerGroup} />}>
+                Send again…
+              </ActionButton>
+            )}
+          </li>
+        ))}
+      </ol>
+      {content === null ? (
+        <p class="muted">Only the topic's owner and operators may read its contents.</p>
+      ) : (
+        <details>
+          <summary>
+            Contents, {bytesText(content.bodyBytes)}
+            {bytes.length < content.bodyBytes && '; only their beginning is shown'}
+          </summary>
+          <Facts
+            facts={[
+              ['Key', content.key ?? 'none'],
+              ['Properties', content.properties ?? 'none'],
+            ]}
+          />
+          <pre class="file">{visibleLines(new TextDecoder().decode(bytes))}</pre>
+        </details>
+      )}
+    </Card>
+  );
+}
+
+function Progress({ search, stop }: { readonly search: SearchState; readonly stop: () => void }) {
+  const { phase, progress, messages, failure, isPartial } = search;
+  if (failure?.code === 'unauthorized')
+    return <Callout tone="warning" title="A search needs a token." aside={<AccountButton />} />;
+  if (failure !== null) return <Callout tone="warning" title={failure.message} />;
+  if (phase === 'done' && messages.length === 0)
+    return (
+      <Callout
+        tone="quiet"
+        title={isPartial ? 'Nothing was found, but not every broker could be searched.' : NOT_FOUND_TEXT}
+      />
+    );
+  return (
+    <div class="searching" role="status">
+      <span>
+        {messages.length} found{phase !== 'done' && `, ${Math.floor(100 * progress)}% searched`}
+        {phase === 'stopped' && '; the search has stopped'}
+      </span>
+      {phase === 'running' && <Bar share={progress} />}
+      {phase === 'running' && (
+        <button type="button" onClick={stop}>
+          Stop
+        </button>
+      )}
+    </div>
+  );
+}
+
+export function Messages() {
+  const asked = { text: queryValue('text'), topic: queryValue('topic'), minutes: queryValue('minutes') };
+  const [typed, setTyped] = useState(asked);
+  const [askedWallMs, setAskedWallMs] = useState(Date.now);
+  const { text, topic, minutes } = asked;
+  const fromWallMs = Number(minutes) > 0 ? Math.max(0, askedWallMs - 60_000 * Number(minutes)) : undefined;
+  const body =
+    text + topic + minutes === '' ? null : { text: text || undefined, topic: topic || undefined, fromWallMs };
+  const [search, stop] = useMessageSearch(body, askedWallMs);
+  const submit = (event: Event): void => {
+    event.preventDefault();
+    changeQuery({ ...typed, text: typed.text.trim(), topic: typed.topic.trim() });
+    setAskedWallMs(Date.now());
+  };
+  return (
+    <>
+      <PageHead title="Messages" about="Where a message is, and what each consumer group has done with it." />
+      <form class="fields ends" onSubmit={submit}>
+        <TextField
+          label="Id, key or trace id"
+          hint="Empty for all messages of a time"
+          value={typed.text}
+          onText={(value) => setTyped({ ...typed, text: value })}
+        />
+        <TextField
+          label="Topic"
+          hint="All topics"
+          value={typed.topic}
+          onText={(value) => setTyped({ ...typed, topic: value })}
+        />
+        <Select
+          label="When"
+          value={typed.minutes}
+          choices={RANGES}
+          onChoice={(value) => setTyped({ ...typed, minutes: value })}
+        />
+        <button type="submit" class="main">
+          Find
+        </button>
+      </form>
+      {search && <Progress search={search} stop={stop} />}
+      {search?.notes.map((note) => (
+        <p key={note} class="muted">
+          {note}
+        </p>
+      ))}
+      {search?.messages.map((life, at) => (
+        <Life key={at} life={life} />
+      ))}
+    </>
+  );
+}

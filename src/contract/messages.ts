@@ -1,0 +1,117 @@
+/** Finds messages, tells their lives, and sends one again. */
+import { z } from 'zod';
+import {
+  DELIVERY_STATES,
+  MESSAGE_FATES,
+  type MessageLife,
+  SEARCH_LIMITS,
+} from '../core/primitives/message-life.ts';
+import { type EndpointShape, none, read, write } from './endpoint-shapes.ts';
+import { errorAnswerSchema } from './errors.ts';
+import {
+  brokerNameSchema,
+  clusterQuerySchema,
+  countSchema,
+  knownNameSchema,
+  nameSchema,
+  rocketmqTopicSchema,
+  wallMsSchema,
+} from './scalars.ts';
+
+const unlessUnknown = <Value extends z.ZodType>(value: Value, description: string) =>
+  value.nullable().meta({ description: `${description}; null if that is not known` });
+
+const deliverySchema = z.object({
+  consumerGroup: knownNameSchema,
+  state: z
+    .enum(DELIVERY_STATES)
+    .meta({ description: '`held`: a member has fetched it. `skipped`: it was never meant for this group' }),
+  member: unlessUnknown(z.string(), 'who holds it, or who tried last'),
+  failures: unlessUnknown(countSchema, 'the failed attempts'),
+  reason: unlessUnknown(z.string(), 'why the last attempt failed, for a caller who may read that'),
+  note: z.string().nullable(),
+});
+
+const lifeSchema = z.object({
+  kind: z.enum(['streams', 'rocketmq']),
+  cluster: knownNameSchema,
+  topic: knownNameSchema,
+  id: z.string(),
+  group: knownNameSchema.meta({ description: 'the broker group or broker set' }),
+  queue: countSchema,
+  position: z.string().nullable().meta({ description: 'its entry id or offset; null if it is in no queue' }),
+  sentWallMs: unlessUnknown(wallMsSchema, "by the producer's clock"),
+  storedWallMs: unlessUnknown(wallMsSchema, "by the broker's clock"),
+  application: unlessUnknown(z.string(), "the producer's application, or on RocketMQ its group"),
+  host: unlessUnknown(z.string(), "the producer's host"),
+  broker: unlessUnknown(z.string(), 'the server that stored it'),
+  epoch: unlessUnknown(countSchema, 'the epoch of that master'),
+  fate: z.enum(MESSAGE_FATES).meta({
+    description:
+      '`survived`: a later master has it. `cutOff`: only an old master had it. `removed`: only its dead letter is left',
+  }),
+  fateText: z.string(),
+  deliveries: z.array(deliverySchema),
+  content: z
+    .object({
+      key: z.string().nullable(),
+      properties: z.string().nullable(),
+      bodyBytes: countSchema,
+      bodyBase64: z.string(),
+    })
+    .nullable()
+    .meta({
+      description: `cut to ${SEARCH_LIMITS.shownBytes} bytes; null unless the caller is an operator or owns the topic`,
+    }),
+}) satisfies z.ZodType<MessageLife>;
+
+const textSchema = z.string().min(1).max(SEARCH_LIMITS.textCharacters);
+
+export const messageEndpoints = {
+  messageSearch: {
+    ...read,
+    method: 'POST',
+    path: '/v1/message-searches',
+    summary: 'One step of a search for messages; repeat the request with `cursor` until `next` is null',
+    parameters: none,
+    query: z.strictObject({ cluster: nameSchema.optional() }),
+    body: z.strictObject({
+      text: textSchema
+        .optional()
+        .meta({ description: 'an id, a key or a trace id; without it, all messages of the range' }),
+      topic: rocketmqTopicSchema.optional(),
+      fromWallMs: wallMsSchema
+        .max(8.64e15)
+        .optional()
+        .meta({ description: 'default: an hour before the end of the range' }),
+      untilWallMs: wallMsSchema.max(8.64e15).optional(),
+      limit: z.int().min(1).max(SEARCH_LIMITS.messagesPerAnswer).default(20),
+      cursor: z.string().max(2_048).optional(),
+    }),
+    answer: z.object({
+      messages: z.array(lifeSchema),
+      next: z.string().nullable(),
+      progress: z.number().meta({ description: 'an estimate, from 0 to 1' }),
+      notes: z.array(z.string()).meta({ description: 'what the search cannot know' }),
+      problems: z
+        .array(errorAnswerSchema.shape.error)
+        .meta({ description: 'why some brokers were not searched' }),
+    }),
+  },
+  messageResend: {
+    ...write,
+    path: '/v1/messages/:topic/:consumerGroup/resend',
+    summary: 'Send a message that a search has found to one consumer group again',
+    parameters: z.strictObject({ topic: rocketmqTopicSchema, consumerGroup: brokerNameSchema }),
+    query: clusterQuerySchema,
+    body: z.strictObject({
+      id: z.string().max(SEARCH_LIMITS.shownBytes),
+      group: brokerNameSchema,
+      queue: countSchema,
+      position: z
+        .string()
+        .regex(/^\d{1,15}(?:-\d{1,19})?$/, { error: 'the `position` that a search has given' }),
+    }),
+    answer: z.object({ count: countSchema }),
+  },
+} as const satisfies Record<string, EndpointShape>;

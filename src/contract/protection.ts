@@ -1,0 +1,54 @@
+/** What keeps one application's traffic from others: the lanes of broker groups, and stops of a topic's writes. */
+import { z } from 'zod';
+import { APPLICATION_LIMITS, LANES, SERVICE_CLASSES } from '../core/primitives/applications.ts';
+import { type EndpointShape, none, read, write } from './endpoint-shapes.ts';
+import {
+  brokerNameSchema,
+  clusterQuerySchema,
+  committedSchema,
+  countSchema,
+  knownNameSchema,
+  nameSchema,
+  noteSchema,
+  rocketmqTopicSchema,
+} from './scalars.ts';
+
+export const protectionEndpoints = {
+  laneList: {
+    ...read,
+    parameters: none,
+    path: '/v1/lanes',
+    summary: 'The broker groups and broker sets that are in a lane, with the classes of their topics',
+    query: z.strictObject({ cluster: nameSchema.optional() }),
+    answer: z.object({
+      lanes: z.array(
+        z.object({
+          cluster: knownNameSchema,
+          group: knownNameSchema,
+          lane: z.enum(LANES),
+          businessLine: z.string(),
+          topics: z.partialRecord(z.enum(SERVICE_CLASSES), countSchema),
+        }),
+      ),
+    }),
+  },
+  laneSet: {
+    ...write,
+    method: 'PATCH',
+    path: '/v1/lanes/:group',
+    summary: 'Put a broker group or broker set into a lane, or with null take it out; no topic moves',
+    parameters: z.strictObject({ group: brokerNameSchema }),
+    query: clusterQuerySchema,
+    body: z.strictObject({ lane: z.enum(LANES).nullable(), businessLine: noteSchema.default('') }),
+    answer: committedSchema,
+  },
+  writeStopSet: {
+    ...write,
+    path: '/v1/rocketmq-topics/:topic/write-stop',
+    summary: "Have the brokers refuse writes to an application's topic for a time; 0 lets them go on",
+    parameters: z.strictObject({ topic: rocketmqTopicSchema }),
+    query: none,
+    body: z.strictObject({ forMs: z.int().min(0).max(APPLICATION_LIMITS.longestWriteStopMs) }),
+    answer: committedSchema,
+  },
+} as const satisfies Record<string, EndpointShape>;

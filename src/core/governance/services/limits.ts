@@ -1,0 +1,20 @@
+/** The pace and the bounds of the calls to Alibaba Sentinel clients. */
+export const SERVICE_LIMITS = {
+  /** The leader compares each host's rules this often, as far as `checksPerSecond` allows, and at once after a change. */
+  checkEveryMs: 3_000,
+  checksPerSecond: 100,
+  callsAtOnce: 32,
+  callTimeoutMs: 2_000,
+  answerBytes: 1024 * 1024,
+  /** A host that has not answered for this long is forgotten, until its next heartbeat. */
+  forgetAfterMs: 600_000,
+  /** The time of which calls are shown. They are fetched only while somebody looks, and at most every `trafficEveryMs`. */
+  windowMs: 120_000,
+  trafficEveryMs: 1_000,
+  /** The lines that one call fetches and that are kept of one host, and the rows of an answer. */
+  linesPerCall: 3_000,
+  linesPerHost: 12_000,
+  rows: 500,
+  /** A request for traffic waits this long for the hosts, and then shows what it has. */
+  trafficWaitMs: 3_000,
+} as const;

@@ -1,0 +1,55 @@
+/** A service's rules in the form of Alibaba Sentinel's `FlowRule` and `DegradeRule`. */
+import { FLOW_BEHAVIOURS } from '../../primitives/applications.ts';
+import type { Breaker, FlowRule, Service } from '../../state/applications/service.ts';
+
+export type SentinelRule = Readonly<Record<string, unknown>>;
+export type SentinelRules = Readonly<Record<'flow' | 'degrade', readonly SentinelRule[]>>;
+
+const FLOW_GRADE_QPS = 1;
+const BREAKER_GRADES = { slowShare: 0, errorShare: 1, errors: 2 } as const;
+
+const flowRuleOf = ({
+  perSecond,
+  behaviour = 'refuse',
+  warmUpMs = 10_000,
+  maxQueueingMs = 500,
+}: FlowRule) => ({
+  ...{ grade: FLOW_GRADE_QPS, strategy: 0, clusterMode: false, count: perSecond },
+  controlBehavior: FLOW_BEHAVIOURS.indexOf(behaviour),
+  warmUpPeriodSec: warmUpMs / 1_000,
+  maxQueueingTimeMs: maxQueueingMs,
+});
+
+function degradeRuleOf({ slowCallMs, slowShare = 0.5, errorShare, errors, ...timing }: Breaker) {
+  const { minCalls = 5, windowMs = 1_000, openForMs = 10_000 } = timing;
+  const trigger = slowCallMs !== undefined ? 'slowShare' : errorShare !== undefined ? 'errorShare' : 'errors';
+  return {
+    ...{
+      grade: BREAKER_GRADES[trigger],
+      count: slowCallMs ?? errorShare ?? errors,
+      slowRatioThreshold: slowShare,
+    },
+    ...{ minRequestAmount: minCalls, statIntervalMs: windowMs, timeWindow: openForMs / 1_000 },
+  };
+}
+
+export const sentinelRulesOf = ({ flowRules = {}, breakers = {} }: Service): SentinelRules => ({
+  flow: Object.entries(flowRules).map(([resource, rule]) => ({
+    resource,
+    limitApp: 'default',
+    ...flowRuleOf(rule),
+  })),
+  degrade: Object.entries(breakers).map(([resource, rule]) => ({
+    resource,
+    limitApp: 'default',
+    ...degradeRuleOf(rule),
+  })),
+});
+
+/** A client lists its rules in any order, and with further fields. */
+export function isSameRules(wanted: readonly SentinelRule[], held: readonly SentinelRule[]): boolean {
+  const byResource = new Map(held.map((rule) => [rule['resource'], rule]));
+  const isHeld = (rule: SentinelRule): boolean =>
+    Object.entries(rule).every(([field, value]) => byResource.get(rule['resource'])?.[field] === value);
+  return wanted.length === held.length && wanted.every(isHeld);
+}

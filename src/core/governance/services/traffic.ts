@@ -1,0 +1,84 @@
+/** Turns the metric lines of a service's hosts into what `GET /v1/services/NAME/traffic` answers. */
+import type { Service } from '../../state/applications/service.ts';
+import { SLOW_MS } from '../../streams/session-messages.ts';
+import { SERVICE_LIMITS } from './limits.ts';
+
+type Calls = { passed: number; blocked: number; failed: number; slow: number };
+
+/** One resource of one host in one second. */
+export type MetricLine = Omit<Calls, 'slow'> & {
+  readonly wallMs: number;
+  readonly resource: string;
+  readonly ended: number;
+  readonly meanMs: number;
+};
+
+export type HostTraffic = {
+  readonly address: string;
+  readonly hostname: string;
+  readonly state: 'current' | 'outdated' | 'unreachable';
+  readonly problem: string | null;
+  readonly lines: readonly MetricLine[];
+};
+
+export type TrafficQuery = {
+  readonly application: string;
+  readonly resource?: string | undefined;
+  readonly host?: string | undefined;
+};
+
+const LINE = /^(\d{1,15})\|([^|]{1,500})\|(\d{1,15})\|(\d{1,15})\|(\d{1,15})\|(\d{1,15})\|(\d{1,15})/;
+
+/** Names that begin with two underscores are Sentinel's own, such as its processor load. */
+export const parseMetricLines = (text: string): MetricLine[] =>
+  text.split('\n').flatMap((line) => {
+    const [, time, resource, ...counts] = LINE.exec(line) ?? [];
+    const [passed = 0, blocked = 0, ended = 0, failed = 0, meanMs = 0] = counts.map(Number);
+    return resource === undefined || resource.startsWith('__')
+      ? []
+      : { wallMs: Number(time), resource, passed, blocked, ended, failed, meanMs };
+  });
+
+/** A metric line has an underscore for each bar in a resource's name. */
+const byMetricName = <Rule>(rules: Readonly<Record<string, Rule>> = {}): ReadonlyMap<string, Rule> =>
+  new Map(Object.entries(rules).map(([resource, rule]) => [resource.replaceAll('|', '_'), rule]));
+
+export function trafficOf(service: Service, hosts: readonly HostTraffic[], query: TrafficQuery) {
+  const breakers = byMetricName(service.breakers);
+  const sumsBy = <Key>(lines: readonly MetricLine[], keyOf: (line: MetricLine) => Key): [Key, Calls][] => {
+    const sums = new Map<Key, Calls>();
+    for (const line of lines) {
+      const calls = sums.get(keyOf(line)) ?? { passed: 0, blocked: 0, failed: 0, slow: 0 };
+      sums.set(keyOf(line), calls);
+      for (const count of ['passed', 'blocked', 'failed'] as const) calls[count] += line[count];
+      // Sentinel reports only the mean time of each second.
+      if (line.meanMs > (breakers.get(line.resource)?.slowCallMs ?? SLOW_MS)) calls.slow += line.ended;
+    }
+    return [...sums];
+  };
+  const rows = hosts
+    .flatMap(({ address, lines }) =>
+      sumsBy(lines, (line) => line.resource).map(([resource, calls]) => ({ resource, address, ...calls })),
+    )
+    .sort((one, other) => other.passed + other.blocked - one.passed - one.blocked);
+  const resource = query.resource?.replaceAll('|', '_') ?? rows[0]?.resource;
+  const plotted = hosts.filter(
+    ({ address, state }) => (query.host ?? address) === address && state !== 'unreachable',
+  );
+  const lines = plotted.flatMap((host) => host.lines.filter((line) => line.resource === resource));
+  const seconds = sumsBy(lines, (line) => line.wallMs).map(([wallMs, calls]) => ({ wallMs, ...calls }));
+  const rule = byMetricName(service.flowRules).get(resource ?? '');
+  const limitPerSecond = rule === undefined ? null : rule.perSecond * plotted.length;
+  return {
+    windowMs: SERVICE_LIMITS.windowMs,
+    hosts: hosts.map(({ lines: _, ...host }) => host),
+    rows: rows.slice(0, SERVICE_LIMITS.rows),
+    leftOff: Math.max(0, rows.length - SERVICE_LIMITS.rows),
+    plot:
+      resource === undefined
+        ? null
+        : { resource, limitPerSecond, seconds: seconds.sort((one, other) => one.wallMs - other.wallMs) },
+  };
+}
+
+export type ServiceViews = { serviceTraffic(query: TrafficQuery): Promise<ReturnType<typeof trafficOf>> };

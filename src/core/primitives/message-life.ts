@@ -1,0 +1,72 @@
+/** What a search knows of one message. `contract/messages.ts` explains the fields. This file loads no schema. */
+
+export const MESSAGE_FATES = ['stored', 'survived', 'cutOff', 'delayed', 'removed'] as const;
+export const DELIVERY_STATES = [
+  'waiting',
+  'held',
+  'retrying',
+  'dead',
+  'acknowledged',
+  'skipped',
+  'unknown',
+] as const;
+
+export type Delivery = {
+  readonly consumerGroup: string;
+  readonly state: (typeof DELIVERY_STATES)[number];
+  readonly member: string | null;
+  readonly failures: number | null;
+  readonly reason: string | null;
+  readonly note: string | null;
+};
+
+export type MessageLife = {
+  readonly kind: 'streams' | 'rocketmq';
+  readonly cluster: string;
+  readonly topic: string;
+  readonly id: string;
+  readonly group: string;
+  readonly queue: number;
+  readonly position: string | null;
+  readonly sentWallMs: number | null;
+  readonly storedWallMs: number | null;
+  readonly application: string | null;
+  readonly host: string | null;
+  readonly broker: string | null;
+  readonly epoch: number | null;
+  readonly fate: (typeof MESSAGE_FATES)[number];
+  readonly fateText: string;
+  readonly deliveries: Delivery[];
+  readonly content: {
+    readonly key: string | null;
+    readonly properties: string | null;
+    readonly bodyBytes: number;
+    readonly bodyBase64: string;
+  } | null;
+};
+
+export const SEARCH_LIMITS = {
+  textCharacters: 512,
+  messagesPerAnswer: 50,
+  /** Longer bodies, keys and properties are cut. */
+  shownBytes: 4_096,
+  /** The range of a search that names none, unless an id or an index makes a range unnecessary. */
+  defaultRangeMs: 3_600_000,
+  /** An open range ends this far in the future, for a broker whose clock is ahead. */
+  clockSkewMs: 5_000,
+  /** A request ends after about this time, with a cursor for the next one. */
+  requestMs: 700,
+  searchesAtOnce: 8,
+  /** Pairs of a topic and a broker group that a search without a topic may cover. */
+  places: 500,
+  /** The searches of one node take this fraction of a master's time, after a first burst. */
+  brokerShare: 0.08,
+  burstMs: 50,
+  /** A script blocks the server, so it stops at either bound. */
+  perScript: { entries: 1_000, bytes: 2 * 1024 * 1024, queues: 64 },
+  /** Messages that are fetched at once from a RocketMQ queue, and asked for from its index. */
+  rocketmqBatch: 8,
+  indexResults: 32,
+  /** The consumer groups of one message that are looked at. */
+  consumerGroups: 64,
+} as const;

@@ -1,0 +1,89 @@
+/** The clients that share one limit: the producers of a topic, or the members of a consumer group. */
+import type { RateLimits } from '../state/applications/application.ts';
+import type { RateUse } from '../streams/session-messages.ts';
+import { fairShares } from './fair-shares.ts';
+import { RATE_LIMITS } from './limits.ts';
+import { SurgeGuard, type SurgeTerms } from './surge.ts';
+
+/** At least one of the two is set. */
+export type PoolTerms = { readonly limit: number | null; readonly surge: SurgeTerms | null };
+
+export function termsOf(kind: 'topic' | 'consumerGroup', limits: RateLimits = {}): PoolTerms | null {
+  const { defaultAbovePerSecond, defaultWarmUpMs } = RATE_LIMITS.surge;
+  const {
+    perSecond: limit = null,
+    smoothAbovePerSecond: abovePerSecond = defaultAbovePerSecond,
+    warmUpMs = defaultWarmUpMs,
+  } = limits;
+  const isSmoothed =
+    kind === 'topic' && abovePerSecond !== null && abovePerSecond < (limit ?? Number.POSITIVE_INFINITY);
+  return limit === null && !isSmoothed
+    ? null
+    : { limit, surge: isSmoothed ? { abovePerSecond, warmUpMs } : null };
+}
+
+export type PoolMember = {
+  readonly client: string;
+  use: RateUse | null;
+  /** Without another report by then, the member's share goes to the others. */
+  presentUntilMs: number;
+  share: number;
+};
+
+export class RatePool {
+  readonly members = new Set<PoolMember>();
+  terms: PoolTerms;
+  readonly #guard = new SurgeGuard();
+  #sharedMs = Number.NEGATIVE_INFINITY;
+  #dueMs = Number.NEGATIVE_INFINITY;
+  #secondEndsMs = Number.NEGATIVE_INFINITY;
+
+  constructor(terms: PoolTerms) {
+    this.terms = terms;
+  }
+
+  get total(): number {
+    const { limit, surge } = this.terms;
+    const unlimited = Number.POSITIVE_INFINITY;
+    return Math.min(limit ?? unlimited, surge === null ? unlimited : this.#guard.ceiling(surge));
+  }
+
+  /** Brings the next division forward. The pause between two grows with the pool, which bounds their cost. */
+  hurry(): void {
+    const { shortestMs, perMemberMs } = RATE_LIMITS.divisionPause;
+    this.#dueMs = Math.min(
+      this.#dueMs,
+      this.#sharedMs + Math.max(shortestMs, perMemberMs * this.members.size),
+    );
+  }
+
+  /** Divides the total anew if that is due, and returns the members whose share has changed. */
+  divide(nowMs: number, isCollecting: boolean): PoolMember[] {
+    if (nowMs < this.#dueMs) return [];
+    const present = [...this.members].filter(({ presentUntilMs }) => nowMs < presentUntilMs);
+    const used = present.reduce((sum, { use }) => sum + (use?.perSecond ?? 0), 0);
+    const isHeldBack = present.some(({ use }) => use?.isHeldBack);
+    if (isCollecting) this.#guard.assumeUsual(used);
+    else if (this.terms.surge !== null && nowMs >= this.#secondEndsMs) {
+      this.#guard.advance(this.terms.surge, used, isHeldBack);
+      this.#secondEndsMs = Math.max(this.#secondEndsMs, nowMs - 500) + 1_000;
+    }
+    const { total } = this;
+    const isTight = isHeldBack || used > RATE_LIMITS.surge.saturation * total;
+    const { periodMs, tolerance } = RATE_LIMITS[isTight ? 'tight' : 'roomy'];
+    [this.#sharedMs, this.#dueMs] = [nowMs, nowMs + periodMs];
+    // Clients that have not reported to this leader yet still use their shares.
+    if (isCollecting) return [];
+    const shares = fairShares(
+      total,
+      present.map(({ use }) => use),
+    );
+    return present.filter((member, at) => {
+      const share = shares[at] ?? 0;
+      // Each change costs an early answer and a report.
+      if (Math.abs(share - member.share) <= tolerance * share) return false;
+      member.share = share;
+      return true;
+    });
+  }
+}

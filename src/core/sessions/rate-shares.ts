@@ -1,0 +1,121 @@
+/**
+ * Shares the rate limits of topics and consumer groups among their living clients. The limits are replicated with their
+ * applications. The shares are only in the leader's memory, and a client keeps its last one while no leader answers.
+ */
+import type { RateRequest } from '../context/session-requests.ts';
+import { type Ownership, ownershipOf } from '../state/applications/ownership.ts';
+import type { Command } from '../state/command.ts';
+import type { MetadataState } from '../state/state.ts';
+import { type RateShare, REPORT_LIMITS } from '../streams/session-messages.ts';
+import { RATE_LIMITS, SESSION_LIMITS } from './limits.ts';
+import { type PoolMember, RatePool, termsOf } from './rate-pool.ts';
+
+/** `withinMs` is the time after which the client reports again at the latest. */
+export type RateClient = Omit<RateRequest, 'type'> & { readonly withinMs: number };
+
+type Place = { readonly poolKey: string; readonly pool: RatePool; readonly member: PoolMember };
+type Client = { readonly places: ReadonlyMap<string, Place>; readonly heardMs: number };
+
+export class RateShares {
+  readonly #state: () => MetadataState;
+  readonly #pools = new Map<string, RatePool>();
+  readonly #clients = new Map<string, Client>();
+  readonly #changed = new Set<string>();
+  #ownership: Ownership | null = null;
+  #members = 0;
+
+  constructor(state: () => MetadataState) {
+    this.#state = state;
+  }
+
+  /** Called for each applied command, and with null after a snapshot. A changed limit counts from the next report. */
+  applied(command: Command | null): void {
+    if (command === null || /^application\.|\.remove$|deleteTopic$/.test(command.type))
+      this.#ownership = null;
+  }
+
+  report(client: RateClient, nowMs: number, isCollecting: boolean): void {
+    const former = this.#clients.get(client.client)?.places;
+    const uses = new Map(client.rates.map((use) => [use.name, use]));
+    const places = new Map<string, Place>();
+    for (const name of new Set(client.names)) {
+      const place = this.#placeOf(client, name, former?.get(name));
+      if (place === null) continue;
+      const { pool, member } = place;
+      const use = uses.get(name) ?? null;
+      const isNew = !pool.members.has(member);
+      if (isNew) {
+        this.#members += 1;
+        pool.members.add(member);
+        member.share =
+          use?.share ??
+          pool.total / Math.max(pool.members.size, isCollecting ? RATE_LIMITS.assumedMembers : 0);
+      }
+      if (nowMs >= member.presentUntilMs || (use?.isHeldBack && !member.use?.isHeldBack)) pool.hurry();
+      member.use = use;
+      member.presentUntilMs =
+        nowMs + Math.max(client.withinMs, REPORT_LIMITS.heldBackHoldMs) + RATE_LIMITS.lateMs;
+      places.set(name, place);
+      this.#divide(pool, nowMs, isCollecting);
+    }
+    for (const [name, place] of former ?? []) if (places.get(name) !== place) this.#leave(place);
+    if (places.size === 0) this.#clients.delete(client.client);
+    else this.#clients.set(client.client, { places, heardMs: nowMs });
+  }
+
+  of(client: string): RateShare[] {
+    return [...(this.#clients.get(client)?.places ?? [])].map(([name, { pool, member }]) => ({
+      name,
+      perSecond: member.share,
+      isLimit: pool.terms.limit !== null,
+    }));
+  }
+
+  /** Returns the clients whose shares have changed since the last call. */
+  tick(nowMs: number, isCollecting: boolean): string[] {
+    for (const [key, { places, heardMs }] of this.#clients) {
+      if (nowMs - heardMs < SESSION_LIMITS.silenceMs) continue;
+      this.#clients.delete(key);
+      for (const place of places.values()) this.#leave(place);
+    }
+    for (const pool of this.#pools.values()) this.#divide(pool, nowMs, isCollecting);
+    const changed = [...this.#changed];
+    this.#changed.clear();
+    return changed;
+  }
+
+  clear(): void {
+    for (const kept of [this.#pools, this.#clients, this.#changed]) kept.clear();
+    this.#members = 0;
+  }
+
+  #divide(pool: RatePool, nowMs: number, isCollecting: boolean): void {
+    for (const { client } of pool.divide(nowMs, isCollecting)) this.#changed.add(client);
+  }
+
+  /** Null if no limit applies, or if there is no room for another member. */
+  #placeOf({ client, kind, clusters }: RateClient, name: string, former: Place | undefined): Place | null {
+    this.#ownership ??= ownershipOf(this.#state().applications.values());
+    const ownerOf = kind === 'topic' ? this.#ownership.ofTopic : this.#ownership.ofConsumerGroup;
+    const [owned] = clusters.flatMap((cluster) => ownerOf(cluster, name) ?? []);
+    const terms = owned === undefined ? null : termsOf(kind, owned.limits);
+    if (owned === undefined || terms === null) return null;
+    const poolKey = `${kind} ${owned.application.cluster}/${name}`;
+    const isKnown = former?.poolKey === poolKey;
+    if (!isKnown && this.#members >= RATE_LIMITS.members[terms.limit === null ? 'smoothed' : 'limited'])
+      return null;
+    const pool = this.#pools.get(poolKey) ?? new RatePool(terms);
+    this.#pools.set(poolKey, pool);
+    pool.terms = terms;
+    return isKnown
+      ? former
+      : { poolKey, pool, member: { client, use: null, presentUntilMs: Number.NEGATIVE_INFINITY, share: 0 } };
+  }
+
+  #leave({ poolKey, pool, member }: Place): void {
+    this.#members -= 1;
+    pool.members.delete(member);
+    pool.hurry();
+    if (pool.members.size === 0) this.#pools.delete(poolKey);
+  }
+}

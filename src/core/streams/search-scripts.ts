@@ -1,0 +1,44 @@
+/** The script by which a node looks for messages in Streams. */
+import { SEARCH_LIMITS } from '../primitives/message-life.ts';
+
+const { perScript, shownBytes } = SEARCH_LIMITS;
+
+/**
+ * Scans the Streams KEYS in turn, until its budget or ARGV[7] matches are reached. ARGV: the first and last id of the
+ * range, where to begin in the first Stream, and the id, the key and the part of `properties` of which one has to match;
+ * an empty id matches all. Answers the number of finished Streams, the last id seen in the next one, and for each
+ * match its Stream's position, its id, the size of its body and its fields, cut short.
+ */
+export const SCAN_SCRIPT = `
+local found, entries, bytes, largest = {}, 0, 0, 0
+local function look(position, entry)
+  local fields, size, bodyBytes, isMatch = entry[2], 0, 0, ARGV[4] == ''
+  for at = 1, #fields, 2 do
+    local name, value = fields[at], fields[at + 1]
+    size = size + #value
+    if name == 'body' then bodyBytes = #value
+    elseif name == 'id' then isMatch = isMatch or value == ARGV[4]
+    elseif name == 'key' then isMatch = isMatch or (ARGV[5] ~= '' and value == ARGV[5])
+    elseif name == 'properties' then isMatch = isMatch or (ARGV[6] ~= '' and string.find(value, ARGV[6], 1, true) ~= nil) end
+  end
+  entries, bytes, largest = entries + 1, bytes + size, math.max(largest, size, 1)
+  if not isMatch then return end
+  for at = 2, #fields, 2 do fields[at] = string.sub(fields[at], 1, ${shownBytes}) end
+  found[#found + 1] = {position - 1, entry[1], bodyBytes, fields}
+end
+for position, stream in ipairs(KEYS) do
+  local from = position == 1 and ARGV[3] or ARGV[1]
+  repeat
+    -- The size of an entry shows only once it is read.
+    local count = largest == 0 and 4 or math.min(128, math.ceil(${perScript.bytes / 4} / largest))
+    local chunk = redis.call('XRANGE', stream, from, ARGV[2], 'COUNT', string.format('%.0f', count))
+    for _, entry in ipairs(chunk) do
+      look(position, entry)
+      if #found >= tonumber(ARGV[7]) or entries >= ${perScript.entries} or bytes >= ${perScript.bytes} then
+        return {position - 1, entry[1], found}
+      end
+    end
+    if chunk[1] then from = '(' .. chunk[#chunk][1] end
+  until #chunk < count
+end
+return {#KEYS, '', found}`;

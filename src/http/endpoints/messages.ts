@@ -1,0 +1,42 @@
+/** Finds messages, and sends one again. The governance worker reads the brokers. */
+import { ENDPOINTS } from '../../contract/endpoints.ts';
+import { hasPermission, isLimitedByScope } from '../../core/access/roles.ts';
+import type { MessageViews } from '../../core/governance/messages/views.ts';
+import type { ViewQuery } from '../../core/governance/port.ts';
+import { accepted, type Result, refused } from '../../core/primitives/refusal.ts';
+import { type HttpListenerPorts, serveBody } from '../endpoint.ts';
+
+/** Messages do not pass through the witness site. */
+export function checkInIdc({ nodeApi }: HttpListenerPorts): Result<null> {
+  const { node, site } = nodeApi.status();
+  return nodeApi.state().sites.get(site)?.kind === 'witness'
+    ? refused('witnessNode', `${node} is the witness, which does not read messages. Ask a node in an IDC.`)
+    : accepted(null);
+}
+
+type Answer<Name extends keyof MessageViews> = Awaited<ReturnType<MessageViews[Name]>>;
+
+export async function askForMessages<Name extends keyof MessageViews>(
+  ports: HttpListenerPorts,
+  name: Name,
+  query: ViewQuery<Name>,
+): Promise<Answer<Name>> {
+  const inIdc = checkInIdc(ports);
+  const answer = inIdc.ok ? await ports.governance.view(name, query) : inIdc;
+  // Each of these answers is a result itself.
+  return (answer.ok ? answer.value : answer) as Answer<Name>;
+}
+
+const messageSearch = serveBody(ENDPOINTS.messageSearch, ({ query, body, caller, ports }) => {
+  if ((body.fromWallMs ?? 0) > (body.untilWallMs ?? Number.POSITIVE_INFINITY))
+    return refused('invalidRequest', 'The range ends before it begins.', { field: 'untilWallMs' });
+  const grant = caller !== null && hasPermission(caller.grant.role, 'own') ? caller.grant : null;
+  const readable = grant === null ? [] : isLimitedByScope(grant, 'own') ? grant.scope : 'all';
+  return askForMessages(ports, 'messageSearch', { ...query, ...body, readable });
+});
+
+const messageResend = serveBody(ENDPOINTS.messageResend, ({ parameters, query, body, ports }) =>
+  askForMessages(ports, 'messageResend', { ...query, ...parameters, ...body }),
+);
+
+export const messageHandlers = { messageSearch, messageResend };

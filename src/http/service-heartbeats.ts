@@ -1,0 +1,53 @@
+/** Takes the heartbeats that Alibaba Sentinel clients send to their dashboard, and records each new host. */
+import { isIP } from 'node:net';
+import { z } from 'zod';
+import { DEFAULT_CLUSTER } from '../core/primitives/command-line.ts';
+import { LIMITS } from '../core/primitives/limits.ts';
+import { accepted, type Result, refused } from '../core/primitives/refusal.ts';
+import { type HttpListenerPorts, parsePart, propose } from './endpoint.ts';
+
+export const HEARTBEAT_PATH = '/registry/machine';
+
+const word = z.string().max(LIMITS.textCharacters);
+const heartbeatSchema = z.object({
+  app: word,
+  hostname: word.default(''),
+  ip: z.string().refine((text) => isIP(text) !== 0, { error: 'an IP address' }),
+  port: z.coerce.number().int().min(1).max(65_535),
+  cluster: word.default(DEFAULT_CLUSTER),
+});
+
+/** `form` has the fields of the body and of the query, where a client can name its cluster. */
+export async function takeHeartbeat(
+  ports: HttpListenerPorts,
+  form: URLSearchParams,
+  sender: string,
+): Promise<Result<unknown>> {
+  const { isServiceAddress = () => false, nodeApi } = ports;
+  const foreign = (address: string) =>
+    refused(
+      'notPermitted',
+      `${address} is not in governance.services.allowedRanges of ${nodeApi.status().node}.`,
+    );
+  if (!isServiceAddress(sender)) return foreign(sender);
+  const parsed = parsePart('body', heartbeatSchema, Object.fromEntries(form));
+  if (!parsed.ok) return parsed;
+  const { app, hostname, ip, port, cluster } = parsed.value;
+  if (!isServiceAddress(ip)) return foreign(ip);
+  const { applications, serviceHosts } = nodeApi.state();
+  const address = `${ip.includes(':') ? `[${ip}]` : ip}:${port}`;
+  const known = serviceHosts.get(address);
+  const application = `${cluster}/${app}`;
+  if (applications.get(application)?.service === undefined) {
+    // Another program has got the address of a host, and must not get that host's rules.
+    if (known !== undefined) await propose(ports, { type: 'serviceHost.remove', address });
+    return refused(
+      'unknownApplication',
+      `Cluster ${cluster} has no application ${app} with a section \`service\` in its file.`,
+      { field: 'app' },
+    );
+  }
+  return known?.application === application && known.hostname === hostname
+    ? accepted(null)
+    : propose(ports, { type: 'serviceHost.add', host: { address, application, hostname } });
+}

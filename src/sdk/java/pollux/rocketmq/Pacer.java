@@ -1,0 +1,115 @@
+package pollux.rocketmq;
+
+import java.util.Locale;
+import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.locks.ReentrantLock;
+
+/** A token bucket for one share. It follows src/sdk/pacer.ts, with threads that wait in the order of their arrival. */
+final class Pacer {
+  private static final double SECOND = TimeUnit.SECONDS.toNanos(1);
+  private static final double BURST_SECONDS = 0.2;
+  private static final long WINDOW_NANOS = TimeUnit.MILLISECONDS.toNanos(400);
+  private static final long LONGEST_SLEEP_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
+  /** The first messages wait this long for the tier's first answer. */
+  private static final long FIRST_WAIT_MS = 500;
+
+  private final CountDownLatch isKnown = new CountDownLatch(1);
+  private final ReentrantLock line = new ReentrantLock(true);
+  private final Runnable onHeldBack;
+  /** NaN while no limit applies. */
+  private volatile double perSecond = Double.NaN;
+  private volatile boolean isLimit;
+  private double tokens;
+  private long filledNanos;
+  private long heldBackNanos = System.nanoTime() - (long) SECOND;
+  private long windowNanos;
+  private long passed;
+  private double measured = Double.NaN;
+
+  Pacer(Runnable onHeldBack) {
+    this.onHeldBack = onHeldBack;
+  }
+
+  /** False if the messages may not pass within the time. Smoothing makes even a producer wait that asked to be refused. */
+  boolean pass(int messages, long withinNanos, boolean waits) {
+    long startNanos = System.nanoTime();
+    try {
+      if (!isKnown.await(FIRST_WAIT_MS, TimeUnit.MILLISECONDS)) settle();
+      if (Double.isNaN(perSecond)) return true;
+      if (isLimit && !waits) return tryTake(messages) == 0;
+      if (!line.tryLock(withinNanos, TimeUnit.NANOSECONDS)) return false;
+      try {
+        for (long waitNanos = tryTake(messages); waitNanos > 0; waitNanos = tryTake(messages)) {
+          if (System.nanoTime() - startNanos >= withinNanos) return false;
+          TimeUnit.NANOSECONDS.sleep(waitNanos);
+        }
+        return true;
+      } finally {
+        line.unlock();
+      }
+    } catch (InterruptedException stopping) {
+      Thread.currentThread().interrupt();
+      return false;
+    }
+  }
+
+  /** Returns 0 if the messages have passed, and otherwise the time to wait. */
+  private synchronized long tryTake(int messages) {
+    if (Double.isNaN(perSecond)) return 0;
+    long now = fill();
+    if (tokens >= 1) {
+      tokens -= messages;
+      passed += messages;
+      return 0;
+    }
+    if (!isHeldBack()) onHeldBack.run();
+    heldBackNanos = now;
+    return (long) Math.min(Math.ceil(SECOND * (1 - tokens) / perSecond), LONGEST_SLEEP_NANOS);
+  }
+
+  private long fill() {
+    long now = System.nanoTime();
+    tokens = Math.min(1 + perSecond * BURST_SECONDS, tokens + perSecond * (now - filledNanos) / SECOND);
+    filledNanos = now;
+    return now;
+  }
+
+  synchronized boolean isHeldBack() {
+    return System.nanoTime() - heldBackNanos < SECOND;
+  }
+
+  synchronized void setShare(double share, boolean isLimit) {
+    if (Double.isNaN(perSecond)) {
+      tokens = 1;
+      filledNanos = windowNanos = System.nanoTime();
+      passed = 0;
+      measured = Double.NaN;
+    } else fill();
+    this.perSecond = share;
+    this.isLimit = isLimit;
+    settle();
+  }
+
+  /** Ends the wait for the tier's first answer. */
+  void settle() {
+    isKnown.countDown();
+  }
+
+  /** A limit outlasts the tier. Smoothing does not, because nothing would raise its ceiling any more. */
+  void endSmoothing() {
+    if (!isLimit) setShare(Double.NaN, false);
+  }
+
+  /** The rest of this share's line in a request. */
+  synchronized String use() {
+    if (Double.isNaN(perSecond)) return "";
+    long now = System.nanoTime();
+    if (now - windowNanos >= WINDOW_NANOS) {
+      measured = passed * SECOND / (now - windowNanos);
+      windowNanos = now;
+      passed = 0;
+    }
+    return Double.isNaN(measured) ? "" : String.format(Locale.ROOT, " %.3f %b %.6f", measured, isHeldBack(), perSecond);
+  }
+}

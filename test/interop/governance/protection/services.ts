@@ -1,0 +1,131 @@
+/** A Java service with stock Alibaba Sentinel, whose rules are changed in a real browser. */
+import { join } from 'node:path';
+import { createInterface } from 'node:readline';
+import type { Page } from 'playwright-core';
+import { WarmUp } from '../../../../src/core/sessions/warm-up.ts';
+import { barriersOf, openTab, reads, startBrowser } from '../../../support/browser.ts';
+import { eventually } from '../../../support/eventually.ts';
+import type { Host } from '../../../support/sites.ts';
+import { findSentinelJars, type Jars, SENTINEL, SENTINEL_CLASSES } from '../../rocketmq/jars.ts';
+import { javaLine } from '../../rocketmq/java-process.ts';
+import { settles } from '../checks.ts';
+import type { Ground } from '../ground.ts';
+import type { Check } from '../results.ts';
+import { apply } from './files.ts';
+import { unless } from './finding.ts';
+
+const NAME = 'payments';
+const CURVE = { target: 900, seconds: 10 } as const;
+
+/** The last line that the service has printed of each kind. */
+type Service = { readonly printed: Map<string, readonly number[]>; kill(): void };
+
+function startService({ tier, directory }: Ground, host: Host, jars: Jars): Service {
+  const line = javaLine({
+    ...{ jars, version: SENTINEL.artifact, classes: SENTINEL_CLASSES, main: 'Service', says: '' },
+    parameters: Object.values(CURVE).map(String),
+    home: join(directory, NAME),
+    properties: {
+      'project.name': NAME,
+      'csp.sentinel.dashboard.server': tier.urls.map((url) => new URL(url).host).join(),
+      'csp.sentinel.heartbeat.client.ip': host.address,
+    },
+  });
+  const child = host.spawn(line, { stdio: ['ignore', 'pipe', 'ignore'] });
+  const printed = new Map<string, readonly number[]>();
+  if (child.stdout !== null)
+    createInterface({ input: child.stdout }).on('line', (text) => {
+      const [kind = '', ...numbers] = text.split(' ');
+      printed.set(kind, numbers.map(Number));
+    });
+  return { printed, kill: () => child.kill('SIGKILL') };
+}
+
+/** The service's own count decides. Its breaker lets one call in ten seconds through. */
+const obeys = (what: string, { printed }: Service, perSecond: number): Promise<Check> =>
+  settles(`service: ${what}`, async () => {
+    const [paid = 0, recommended = 0] = printed.get('passed') ?? [];
+    return Math.abs(paid - perSecond) <= 0.1 * perSecond && recommended <= 1
+      ? []
+      : [`${paid} and ${recommended} of 100 calls pass`];
+  });
+
+async function setInConsole(page: Page, token: string, perSecond: number): Promise<void> {
+  await page
+    .getByRole('row', { name: /^pay per second/ })
+    .getByRole('button', { name: 'Change…' })
+    .click();
+  const dialog = page.getByRole('dialog');
+  await dialog.getByLabel('Per second').fill(String(perSecond));
+  const field = dialog.getByLabel('Token, kept');
+  if (await field.isVisible()) await field.fill(token);
+  // The tier may be electing a leader.
+  await eventually('the rule is taken', async () => {
+    if (await dialog.isVisible())
+      await dialog.getByRole('button', { name: 'Set the rule' }).click({ timeout: 5_000 });
+    return !(await dialog.isVisible());
+  });
+}
+
+function curveIsSentinels({ printed }: Service): Check {
+  const curve = new WarmUp(CURVE.target, CURVE.seconds);
+  const ours = Array.from({ length: CURVE.seconds + 2 }, () => {
+    const passed = Math.floor(curve.perSecond);
+    curve.advance(passed);
+    return passed;
+  });
+  return {
+    what: `service: our warm-up curve is that of Sentinel ${SENTINEL.version}`,
+    wrong: unless('ours is', ours, printed.get('curve')),
+  };
+}
+
+async function showsTraffic(page: Page, host: Host): Promise<Check> {
+  const main = page.getByRole('main');
+
+  await reads(
+    main,
+    new RegExp(`limit: 20 a second.* pay ${host.address}:\\d+ [1-9][\\d,]* [1-9].*Has the rules`),
+  );
+
+  return {
+    what: 'service: the console shows its passed and blocked calls under the limit',
+    wrong: await barriersOf(page),
+  };
+}
+
+export async function tryServices(ground: Ground): Promise<Check[]> {
+  const { tier, sites } = ground;
+  const rules = { flowRules: { pay: { perSecond: 50 } }, breakers: { recommend: { errorShare: 0.5 } } };
+  await apply(ground, NAME, { service: rules });
+  const [jars, host] = [await findSentinelJars(), await sites.host('idc-a', NAME)];
+  let service = startService(ground, host, jars);
+  const browser = await startBrowser('198.18.*');
+  try {
+    const dying = await tier.leader();
+    const survivor = tier.nodes.find((node) => node !== dying) ?? dying;
+    const { page, mishaps } = await openTab(browser, `${survivor.httpUrl}/#/applications/default/${NAME}`);
+    const checks = [
+      await obeys('it gets the flow rule and the breaker of its file', service, 50),
+      curveIsSentinels(service),
+    ];
+    await setInConsole(page, tier.token, 20);
+    checks.push(
+      await obeys('it obeys a rule that was changed in the console', service, 20),
+      await showsTraffic(page, host),
+    );
+    await page.screenshot({ path: join(ground.directory, 'service.png'), fullPage: true });
+    service.kill();
+    await dying.kill();
+    service = startService(ground, host, jars);
+    checks.push(
+      await obeys('it has that rule again after its restart, with the leading node dead', service, 20),
+    );
+    await setInConsole(page, tier.token, 70);
+    const last = await obeys('it obeys the next change while that node is dead', service, 70);
+    return [...checks, { ...last, wrong: [...last.wrong, ...mishaps] }];
+  } finally {
+    service.kill();
+    await browser.close();
+  }
+}

@@ -1,0 +1,73 @@
+import assert from 'node:assert/strict';
+import { describe, it } from 'node:test';
+import { SDK_LIMITS } from '../../src/sdk/limits.ts';
+import { Pacer, Pacers } from '../../src/sdk/pacer.ts';
+import { SendQueue, type Turn } from '../../src/sdk/send-queue.ts';
+
+const ignore = (): void => undefined;
+const shareOf = (perSecond: number, isLimit = true) => ({ name: 'paid', perSecond, isLimit });
+
+describe('a pacer', () => {
+  it('lets its share pass, and reports that it is held back', () => {
+    const pacer = new Pacer(ignore);
+    pacer.setShare(shareOf(250), 0);
+    let passed = 0;
+    for (let nowMs = 0; nowMs <= 2_000; nowMs += 10)
+      for (; pacer.waitMs(nowMs) === 0; passed += 1) pacer.take(1);
+    assert.equal(passed, 501);
+    assert.equal(pacer.use(2_000)?.isHeldBack, true);
+  });
+
+  it('keeps a limit without the tier, but ends smoothing', () => {
+    const pacers = new Pacers(ignore);
+    const [limited, smoothed] = [pacers.of('paid'), pacers.of('surging')];
+    pacers.apply([shareOf(5), { ...shareOf(5, false), name: 'surging' }], 0);
+    pacers.withoutTier(SDK_LIMITS.rates.smoothingWithoutTierMs);
+    assert.deepEqual([limited.share, smoothed.share], [shareOf(5), null]);
+  });
+});
+
+describe('the sends that wait', () => {
+  /** A queue whose first message has used up its share. */
+  function exhausted(perSecond: number): SendQueue {
+    const pacer = new Pacer(ignore);
+    const queue = new SendQueue(pacer, performance.now());
+    pacer.setShare(shareOf(perSecond), performance.now());
+    queue.settle();
+    assert.ok(queue.passes(1, performance.now()));
+    return queue;
+  }
+  const turn = (changes: Partial<Turn> = {}): Turn => ({
+    messages: 1,
+    untilMs: Number.POSITIVE_INFINITY,
+    waits: true,
+    signal: undefined,
+    ...changes,
+  });
+
+  it('pass in order, and no later send overtakes them', async () => {
+    const [queue, order]: [SendQueue, number[]] = [exhausted(20), []];
+    const waiting = [1, 2, 3].map((nth) => queue.wait(turn()).then(() => order.push(nth)));
+    assert.equal(queue.passes(1, performance.now() + 60_000), false);
+    await Promise.all(waiting);
+    assert.deepEqual(order, [1, 2, 3]);
+  });
+
+  it('are refused if they may not wait or are late, and end with an abort or the producer', async () => {
+    const queue = exhausted(0.001);
+    for (const changes of [{ waits: false }, { untilMs: performance.now() + 20 }])
+      assert.match(JSON.stringify(await queue.wait(turn(changes))), /rateLimited/);
+    const abort = new AbortController();
+    const ends = [queue.wait(turn({ signal: abort.signal })), queue.wait(turn())];
+    abort.abort();
+    queue.close();
+    assert.deepEqual(await Promise.all(ends), ['aborted', 'closed']);
+  });
+
+  it('are few before the tier has said whether there is a limit', () => {
+    const queue = new SendQueue(new Pacer(ignore), 0);
+    assert.deepEqual([queue.passes(SDK_LIMITS.rates.firstMessages, 1), queue.passes(1, 2)], [true, false]);
+    queue.settle();
+    assert.equal(queue.passes(1, 3), true);
+  });
+});
