@@ -144,7 +144,7 @@ const mayImport = {
     node,
   ],
   'src/console': [
-    '^src/reports/(content|forecast)',
+    '^src/reports/(content|forecast|message-life)',
     ...core('primitives', 'access', 'alerts'),
     '^src/contract/',
     ...npm('preact', '@preact', 'uplot'),

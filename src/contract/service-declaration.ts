@@ -80,4 +80,3 @@ export const serviceSchema = z.strictObject({
     .optional()
     .meta({ description: "the service's addresses, by lane and IDC" }),
 });
-export type ServiceDeclaration = z.output<typeof serviceSchema>;

@@ -22,13 +22,13 @@ import type { Result } from '../core/primitives/refusal.ts';
 import type { Application } from '../core/state/applications/application.ts';
 import type { ServiceHost } from '../core/state/applications/service.ts';
 import type { Command } from '../core/state/command.ts';
+import type { DeclaredTopic } from '../core/state/rocketmq/broker-set-state.ts';
 import type { MetadataState, Topic } from '../core/state/state.ts';
 import type { InspectionCalls } from './node-side/inspection.ts';
 import type { MessageCalls } from './node-side/messages.ts';
 import type { NotificationCalls } from './node-side/notifications.ts';
 import type { ReportCalls } from './node-side/report.ts';
 import type { SamplingCalls } from './node-side/sampling.ts';
-import type { WriteStopCalls } from './node-side/write-stops.ts';
 
 /** A job, and the nodes that may run it, the most suitable first. */
 export type Order<Of extends Job = Job> = { readonly job: Of; readonly nodes: readonly NodeName[] };
@@ -154,3 +154,13 @@ export type JobOutcome = { readonly finding: Result<Finding>; readonly restMs: n
 
 /** Runs a job at any kind of broker. The promise never rejects: a failure is part of the outcome. */
 export type JobRunner = (job: Job) => Promise<JobOutcome>;
+
+export type WriteStop = NonNullable<DeclaredTopic['writeStop']> & {
+  readonly topic: string;
+  readonly cluster: string;
+};
+
+export type WriteStopCalls = {
+  writeStops(): readonly WriteStop[];
+  setsOfTopic(topic: string): readonly SetPlace[];
+};

@@ -9,7 +9,7 @@ import { commandLine } from '../core/primitives/command-line.ts';
 import { visibleText } from '../core/primitives/visible-text.ts';
 import type { Feature, FeaturePorts } from './feature.ts';
 import type { Flows } from './flows.ts';
-import type { WriteStop } from './node-side/write-stops.ts';
+import type { WriteStop } from './ports.ts';
 
 /** After a stop, the rule waits until the last two samples both show the time since. */
 const SETTLE_MS = 2 * GOVERNANCE_LIMITS.samplePeriodMs;

@@ -14,15 +14,8 @@ import { idOf, readMessage, readOptions, readSignal, wrongInput } from './produc
 import { ProducerSession } from './producer-session.ts';
 import { RouteClient, type RouteClientOptions } from './route-client.ts';
 import { type SdkListener, shielded } from './sdk-event.ts';
-import {
-  ABORTED,
-  type Call,
-  CLOSED,
-  type Send,
-  SendAttempts,
-  type SendOutcome,
-  type SendRefusal,
-} from './send-attempts.ts';
+import { type Call, type Send, SendAttempts } from './send-attempts.ts';
+import { ABORTED, CLOSED, type SendOutcome, type SendRefusal } from './send-outcome.ts';
 import type { SendQueue } from './send-queue.ts';
 import { onAbort, unlessAborted } from './signals.ts';
 import type { OutgoingMessage } from './stream-message.ts';

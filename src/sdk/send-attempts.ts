@@ -7,7 +7,7 @@
 import type { RouteAnswer } from '../contract/routes.ts';
 import { nameSchema } from '../contract/scalars.ts';
 import { commandLine } from '../core/primitives/command-line.ts';
-import { type RefusalCode, type Result, refused } from '../core/primitives/refusal.ts';
+import { type Result, refused } from '../core/primitives/refusal.ts';
 import { ORIGIN_FIELD } from '../core/streams/origin.ts';
 import { OUTDATED_ROUTE } from '../core/streams/queue-changes.ts';
 import type { GroupWait } from './gap-meter.ts';
@@ -19,42 +19,10 @@ import type { ProducerSession } from './producer-session.ts';
 import { chooseQueue, groupsAwaited, type QueueChoice } from './queue-choice.ts';
 import type { RouteClient } from './route-client.ts';
 import { RouteNews } from './route-news.ts';
+import { ABORTED, CLOSED, type SendOutcome, type SendRefusal } from './send-outcome.ts';
 import { unlessAborted } from './signals.ts';
-import type { UnknownReason, WriteAttempt, WriteChannel, WriteRequest } from './write-channel.ts';
+import type { WriteAttempt, WriteChannel, WriteRequest } from './write-channel.ts';
 import { needsFence, writeCommand } from './write-command.ts';
-
-/** How a send ended. Switch over `kind`; only `acknowledged` guarantees that the message is stored. */
-export type SendOutcome =
-  /** The message is on as many servers as the group's policy requires. `entryId` is its id in the Redis Stream. */
-  | {
-      readonly kind: 'acknowledged';
-      readonly id: string;
-      readonly group: string;
-      readonly queue: number;
-      readonly epoch: number;
-      /** Empty for a delayed message, which is not in its Stream yet. */
-      readonly entryId: string;
-    }
-  /** It may have been written, at least once; read back, or send again under the same id. */
-  | { readonly kind: 'unknown'; readonly id: string; readonly reason: UnknownReason; readonly detail: string }
-  /** It was certainly not written. */
-  | {
-      readonly kind: 'refused';
-      readonly id: string;
-      readonly code: RefusalCode | 'closed' | 'aborted';
-      readonly message: string;
-      /** Path of the wrong input, such as `body.cents`; in a batch `3.body.cents`. */
-      readonly field?: string;
-      readonly expected?: string;
-    };
-
-export type SendRefusal = Omit<Extract<SendOutcome, { kind: 'refused' }>, 'kind' | 'id'>;
-
-export const CLOSED: SendRefusal = { code: 'closed', message: 'The producer was closed.' };
-export const ABORTED: SendRefusal = {
-  code: 'aborted',
-  message: 'The send was aborted before it was written.',
-};
 
 /** One message on its way. */
 export type Send = {

@@ -1,7 +1,7 @@
 /** The sends to one topic that wait for the producer's share of its rate limit. They pass in order, at equal distances. */
 import { SDK_LIMITS } from './limits.ts';
 import type { Pacer } from './pacer.ts';
-import type { SendRefusal } from './send-attempts.ts';
+import type { SendRefusal } from './send-outcome.ts';
 import { onAbort } from './signals.ts';
 
 /** Null lets the send pass. */

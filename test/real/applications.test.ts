@@ -92,7 +92,10 @@ test('an exported file changes nothing, and is not written without its webhook',
   const text = await pollux('application export shop');
   assert.ok(text.includes(WEBHOOK), text);
   assert.match(await pollux(`apply ${saved(text)}`), /nothing to change/);
-  assert.match(await pollux('application export shop', 1, { POLLUX_TOKEN: '' }), /only its owner or an operator may read/);
+  assert.match(
+    await pollux('application export shop', 1, { POLLUX_TOKEN: '' }),
+    /only its owner or an operator may read/,
+  );
   assert.doesNotMatch(await pollux('application show shop', 0, { POLLUX_TOKEN: '' }), /s3cret/);
 });
 

@@ -68,7 +68,14 @@ async function startInitTier(): Promise<Tier> {
   const hosts = [];
   for (const { site, name } of PLACES) hosts.push(await sites.host(site, name));
   // The bundle of the tests is not beside the unit file that `init` copies.
-  execFileSync(process.execPath, [unbundledEntry, 'init', ...hosts.map(({ address }) => address), '--rocketmq', '--out', out]);
+  execFileSync(process.execPath, [
+    unbundledEntry,
+    'init',
+    ...hosts.map(({ address }) => address),
+    '--rocketmq',
+    '--out',
+    out,
+  ]);
   for (const { name } of hosts) await capture(directory, name);
   const nodes = hosts.map((host) => {
     const { name, site, address } = host;
@@ -124,10 +131,7 @@ after(async () => {
 });
 
 async function allWriteOn(): Promise<void> {
-  const counts = () => [
-    ...load.idcs.map(({ acknowledged }) => acknowledged.size),
-    writer.written.length,
-  ];
+  const counts = () => [...load.idcs.map(({ acknowledged }) => acknowledged.size), writer.written.length];
   const from = counts();
   await eventually('everybody writes', () =>
     counts().every((count, at) => count >= (from[at] ?? 0) + ENOUGH),

@@ -42,7 +42,8 @@ export function startSentinelWriter(
         .catch(() => null);
       const [added, waited] = replies ?? [];
       if (added?.[0] === null) written.push(member);
-      if (added?.[0] === null && waited?.[0] === null && Number(waited?.[1]) >= waitCount) acknowledged.push(member);
+      if (added?.[0] === null && waited?.[0] === null && Number(waited?.[1]) >= waitCount)
+        acknowledged.push(member);
       await new Promise((turn) => setTimeout(turn, 10));
     }
   })();

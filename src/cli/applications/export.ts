@@ -77,7 +77,7 @@ export async function exportFile(
     return refusal(
       'unauthorized',
       `${name} has a webhook, whose URL only its owner or an operator may read; a file without it would remove the webhook`,
-      "give such a token by --token-file FILE, POLLUX_TOKEN_FILE or POLLUX_TOKEN",
+      'give such a token by --token-file FILE, POLLUX_TOKEN_FILE or POLLUX_TOKEN',
     );
   const { owner = before.owner, contact = before.contact, class: serviceClass = before.class } = options;
   const head = { ...before, owner, contact, class: serviceClass };

@@ -1,18 +1,7 @@
 /** The node's side of the stops of RocketMQ topics' writes. */
-import type { DeclaredTopic } from '../../core/state/rocketmq/broker-set-state.ts';
-import type { SetPlace } from '../ports.ts';
+import type { SetPlace, WriteStop, WriteStopCalls } from '../ports.ts';
 import { placesOf } from './orders.ts';
 import type { NodeSide } from './ports.ts';
-
-export type WriteStop = NonNullable<DeclaredTopic['writeStop']> & {
-  readonly topic: string;
-  readonly cluster: string;
-};
-
-export type WriteStopCalls = {
-  writeStops(): readonly WriteStop[];
-  setsOfTopic(topic: string): readonly SetPlace[];
-};
 
 export function writeStopCalls({ nodeApi, nodesFor }: NodeSide): WriteStopCalls {
   const setsOfTopic = (topic: string): SetPlace[] => {

@@ -59,7 +59,8 @@ describe('token add', () => {
 
   test('tokens are limited', () => {
     const ledger = new Ledger().accept(bootstrap);
-    for (let number = 1; number < LIMITS.tokensWithoutRoles; number += 1) ledger.accept(addToken(`t-${number}`));
+    for (let number = 1; number < LIMITS.tokensWithoutRoles; number += 1)
+      ledger.accept(addToken(`t-${number}`));
     ledger.refuse(addToken('one-more'), 'limitReached');
   });
 });
