@@ -125,7 +125,10 @@ function answer({ account }: Client, response: ServerResponse, handler: Handler)
   else if (response.writableLength > 0) account.measure();
 }
 
-/** Serves pipelined requests one at a time. One packet can hold a thousand, whose answers would all wait in memory. */
+/**
+ * Serves pipelined requests one in each turn of the event loop. One packet can hold a thousand, whose answers would all
+ * wait in memory, and would keep the node from sending its heartbeats meanwhile.
+ */
 function answerInTurn(client: Client, response: ServerResponse, handler: Handler): void {
   const { account, usage } = client;
   usage.pipelined += 1;
@@ -133,7 +136,7 @@ function answerInTurn(client: Client, response: ServerResponse, handler: Handler
   else account.measure();
   response.once('socket', (socket: Socket) => {
     usage.pipelined -= 1;
-    if (!socket.destroyed) process.nextTick(answer, client, response, handler);
+    if (!socket.destroyed) setImmediate(answer, client, response, handler);
   });
 }
 
