@@ -74,6 +74,14 @@ const mayImport = {
   'src/reports': [...core('primitives'), '^src/contract/'],
   'src/connections': [...core('primitives', 'routing'), node],
   'src/dialing': [node],
+  'src/kafka': [...core('primitives'), ...npm('@platformatic')],
+  'src/gateway': [
+    ...core('primitives', 'access'),
+    '^src/(sdk|contract)/',
+    '^src/http/refusals',
+    ...npm('fastify', 'prom-client', 'uuid', 'zod'),
+    node,
+  ],
   'src/yaml': [...core('primitives'), ...npm('yaml', 'zod')],
   'src/backup': [
     ...core('primitives', 'state', 'node'),
@@ -112,7 +120,8 @@ const mayImport = {
     '^src/redis/',
     '^src/rocketmq/(wire|client)/',
     '^src/reports/',
-    ...npm('birpc', 'p-limit', 'zod'),
+    '^src/kafka/',
+    ...npm('birpc', 'p-limit', 'zod', '@platformatic'),
     node,
   ],
   'src/platform': [
@@ -128,7 +137,16 @@ const mayImport = {
     dialing,
     ...core('primitives', 'streams'),
     '^src/contract/',
-    ...npm('ioredis', 'node', 'p-limit', 'uuid', '@standard-schema'),
+    '^src/kafka/',
+    ...npm(
+      'ioredis',
+      'node',
+      'p-limit',
+      'uuid',
+      '@standard-schema',
+      '@platformatic',
+      'rocketmq-client-nodejs',
+    ),
     node,
   ],
   'src/cli': [

@@ -8,6 +8,13 @@ set -euo pipefail
 need_node
 need_packages
 need_redis
+case " $* " in *' --move '*)
+  need_tool ip iproute2
+  need_tool nft nftables
+  need_tool javac default-jdk-headless
+  need_tool mvn maven
+  ;;
+esac
 build
 # The demonstration takes the place of this shell, so that a signal reaches it and nothing is left behind.
 exec node "$root/dist/deploy/demo/main.js" "$@"

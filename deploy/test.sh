@@ -36,6 +36,8 @@ usage: deploy/test.sh [--all] [--long [PART...]]
     governance       Every alert to owners, the search for messages, rate limits and services on real Redis and RocketMQ;
                      twenty minutes of traffic that must raise no alert.
                      After a change to src/governance, src/core/governance or deploy/observe.
+    topics           The SDK and the gateway on real Redis, RocketMQ and Kafka, and topics that move between them.
+                     After a change to src/sdk, src/gateway or src/governance/external.
     tools            The API pages, and the tests of developers' commands: test runner, simulator, benchmarks, import rules.
                      After a change to one of them, or to what the package exports.
 
@@ -46,7 +48,7 @@ or with the failed steps and status 1.
 END
 }
 
-known_parts=(planted-bugs simulations faults operations limits both-servers rocketmq nearness governance tools)
+known_parts=(planted-bugs simulations faults operations limits both-servers rocketmq nearness governance topics tools)
 
 refuse() {
   printf '%s\n' "$1" >&2
@@ -220,6 +222,7 @@ run_part() {
       try 'governance: alerts, search, limits and services' interop governance
       try 'governance: no false alert' interop governance --quiet
       ;;
+    topics) try 'topics' interop topics ;;
     tools)
       try 'tools: test files' tests unit --run tools
       try 'tools: API pages' npm run -s docs:api
@@ -235,6 +238,8 @@ need_tools_of_longer_runs() {
   need_file '/usr/lib/python3/dist-packages/redis/__init__.py' python3-redis
   need_tool javac default-jdk-headless
   need_tool mvn maven
+  # For the gateway's examples.
+  if has operations "${named[@]}"; then need_tool curl curl && need_tool go golang-go; fi
   if ! command -v promtool >/dev/null || ! command -v prometheus-alertmanager >/dev/null; then
     # To install the packages would start their servers on this machine.
     step 'unpack Prometheus' unpack_packages "$scratch/prometheus" bookworm prometheus prometheus-alertmanager

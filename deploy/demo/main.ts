@@ -14,6 +14,7 @@ import { readBack } from '../../test/support/read-back.ts';
 import type { Tier } from '../../test/support/tier.ts';
 import { ORDERS, PARCELS, startLightTraffic } from './light-traffic.ts';
 import { startLiveView } from './live-view.ts';
+import { runMove } from './move.ts';
 import { describe, makeReport, type Report, succeeded } from './report.ts';
 import { describeNear, prepareBrokers, runNear } from './rocketmq.ts';
 import { describeRotation, hasRotated, runRotation } from './rotation.ts';
@@ -22,13 +23,15 @@ import { killAndRecover } from './story.ts';
 import { applyApplications, Tour } from './tour.ts';
 import { startTraffic, type Traffic } from './traffic.ts';
 
-const USAGE = `deploy/demo.sh [--drill rotation | --rocketmq] [--once] [--json]
+const USAGE = `deploy/demo.sh [--drill rotation | --rocketmq | --move] [--once] [--json]
   three nodes, two broker groups of three Redis servers, a master killed under traffic;
   also paused consumers, typed and delayed messages, a dead letter, trimming, and a backlog with its cause
   --drill rotation  instead: empty each IDC in turn under traffic, and return into it
   --no-rocketmq     without real RocketMQ brokers; they take part in the drill where a JDK, Maven and root allow it
   --rocketmq        instead: Java producers and consumers on real RocketMQ brokers write and read in their IDC,
                     through failures and an evacuation; it needs a JDK, Maven and root
+  --move            instead: one program's topic moves from Redis to RocketMQ and on to Kafka, with a broker
+                    killed in each step; it needs a JDK, Maven and root, and always ends by itself
   --once            wait for nobody, and end after the report; exit code 0 only if all went well and nothing was lost
   --json            print the report as the last line of standard output
   --help            this text
@@ -116,6 +119,7 @@ const OPTIONS = {
   drill: { type: 'string' },
   'no-rocketmq': { type: 'boolean', default: false },
   rocketmq: { type: 'boolean', default: false },
+  move: { type: 'boolean', default: false },
   once: { type: 'boolean', default: false },
   json: { type: 'boolean', default: false },
   help: { type: 'boolean', default: false },
@@ -126,6 +130,9 @@ function readOptions() {
     const { values } = parseArgs({ options: OPTIONS });
     if (values.rocketmq && (values.drill !== undefined || values['no-rocketmq']))
       return '--rocketmq goes with neither --drill nor --no-rocketmq';
+    if (values.move && (values.rocketmq || values.drill !== undefined || values['no-rocketmq']))
+      return '--move goes only with --once and --json';
+    if (values.move) return { ...values, once: true };
     return (values.drill ?? 'rotation') === 'rotation' ? values : `There is no drill '${values.drill}'`;
   } catch (error) {
     return error instanceof Error ? error.message : String(error);
@@ -144,6 +151,7 @@ async function demonstrate(
   cleanups: Cleanups,
 ): Promise<Shown> {
   const paint = paintFor((options.json ? process.stderr : process.stdout).isTTY === true);
+  if (options.move) return { ...(await runMove()), toTry: '' };
   if (options.rocketmq) {
     const brokers = await prepareBrokers(cleanups);
     if (!options.once) await waitForViewer(polluxOf(brokers), 'the traffic begins');

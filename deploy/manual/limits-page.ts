@@ -59,6 +59,8 @@ const SECTIONS: Readonly<Record<string, Partial<Record<Limit, string>>>> = {
     tierMembers: 'sites',
     clusters: 'clusters',
     operatorTokens: 'tokens',
+    externalClusters: 'external clusters',
+    addressesPerExternalCluster: 'declared addresses of one',
     namesPerScope: 'applications or broker groups in the scope of a token',
     keyValues: 'key-values set over HTTP',
     keyValueCharacters: 'characters in the value of one',

@@ -237,7 +237,13 @@ function* itemsOf<Key extends string, Value>(
 }
 
 /** Returns the topic with those fields blanked that `topic.set` can change, so that the rest can be compared. */
-const fixedPartOf = (topic: Topic | undefined) => ({ ...topic, owner: '', labels: {}, retention: {} });
+const fixedPartOf = (topic: Topic | undefined) => ({
+  ...topic,
+  owner: '',
+  labels: {},
+  retention: {},
+  readers: [],
+});
 
 /**
  * Returns the topic to restore. If the backup predates the trimming of acknowledged messages, trimming stays off for
@@ -248,6 +254,17 @@ function savedTopic({ saved, held }: Sides, topic: Topic, present: Topic | undef
   const retention =
     present === undefined ? { keepAcknowledgedMs: LIMITS.longestRetentionMs } : present.retention;
   return { ...topic, ...(retention && { retention }) };
+}
+
+function* externalClusters({ saved, held, author }: Sides): Generator<Item> {
+  for (const [name, external] of saved.externalClusters)
+    yield {
+      kind: 'external cluster',
+      name,
+      saved: external,
+      held: held.externalClusters.get(name),
+      add: { type: 'externalCluster.set', external, ...author },
+    };
 }
 
 function* topics(sides: Sides): Generator<Item> {
@@ -464,6 +481,7 @@ const ITEM_SOURCES = [
   brakes,
   consumerGroups,
   undeclaredGroups,
+  externalClusters,
   topics,
   configuration,
   applications,

@@ -271,6 +271,11 @@ const SECTIONS: Readonly<Record<string, readonly Entry[]>> = {
       load: async () => (await import('./commands/message.ts')).message,
     },
     {
+      name: 'external-cluster',
+      description: "declare Kafka clusters and RocketMQ's proxies, so that the SDK's topics can live there",
+      load: async () => (await import('./commands/external-cluster.ts')).externalCluster,
+    },
+    {
       name: 'lane',
       description: 'keep the broker groups of core applications apart from the others',
       load: async () => (await import('./commands/lane.ts')).lane,

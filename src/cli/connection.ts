@@ -57,7 +57,7 @@ function fetchOf(io: CliIo, option: string | undefined): typeof fetch {
   }
 }
 
-function nodesOfEnvironment(text: string | undefined): readonly string[] {
+export function nodesOfEnvironment(text: string | undefined): readonly string[] {
   const named = (text ?? '').split(',').filter((part) => part.trim() !== '');
   try {
     return named.length === 0 ? [DEFAULT_NODE] : named.map((part) => readNodeUrl(part.trim()));

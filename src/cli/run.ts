@@ -10,7 +10,7 @@ import { InterruptibleClient, Interruption } from './interruption.ts';
 import { collect, readNodeUrl, readSeconds } from './option-values.ts';
 import { done, EXIT, failed, type Outcome } from './outcome.ts';
 import type { Register } from './register.ts';
-import { serveCommand } from './serve-command.ts';
+import { gatewayCommand, serveCommand } from './serve-command.ts';
 import type { CliIo } from './terminal.ts';
 import { forScreen, oneLine, paintFor, progressOn } from './terminal.ts';
 
@@ -172,7 +172,7 @@ export async function wholeProgram(): Promise<Command> {
   const program = programFor({ stdout: nowhere, stderr: nowhere, version: '' }, false);
   const register: Register = (command) => command.copyInheritedSettings(program);
   await addCommands(program, () => true, register);
-  addOfflineCommands(program, [serveCommand(), completionCommand(() => undefined)]);
+  addOfflineCommands(program, [serveCommand(), gatewayCommand(), completionCommand(() => undefined)]);
   return program;
 }
 

@@ -1,4 +1,4 @@
-/** The options of `pollux serve`. `src/main` adds its action, because the command line never imports the server. */
+/** The options of `pollux serve` and `pollux gateway`. `src/main` adds their actions, because the command line imports no server. */
 import { Command } from 'commander';
 
 export const serveCommand = (): Command =>
@@ -15,3 +15,15 @@ export const serveCommand = (): Command =>
       'accept a weak steeringSecret when creating a new tier, to keep the secret of a former one; use once',
     )
     .option('--auto-declare', 'allow undeclared consumer groups (for development)');
+
+export const gatewayCommand = (): Command =>
+  new Command('gateway')
+    .description('run an HTTP gateway, through which any language sends and consumes messages')
+    .option('--listen <host:port>', 'the address to listen on', '127.0.0.1:7480')
+    .option('--idc <name>', "this gateway's IDC (default: POLLUX_IDC, or by its address)")
+    .option('--certificate-file <file>', 'serve TLS with this certificate; SIGHUP reads it again')
+    .option('--key-file <file>', "the certificate's key")
+    .option(
+      '--brokers-file <file>',
+      "JSON with the SDK's options for the brokers: password, tls, kafka and rocketmq",
+    );

@@ -19,6 +19,7 @@ import { consumerGroupEndpoints } from './consumer-groups.ts';
 import { drillEndpoints } from './drills.ts';
 import { bare, type EndpointShape, none, ofCluster, read, remove, write } from './endpoint-shapes.ts';
 import { tierEventSchema } from './events.ts';
+import { externalClusterEndpoints } from './external-clusters.ts';
 import { flowEndpoints } from './flows.ts';
 import { forcedFailoverEndpoints } from './forced-failover.ts';
 import { groupAccessEndpoints } from './group-access.ts';
@@ -473,6 +474,7 @@ const SHAPES = {
   ...flowEndpoints,
   ...messageEndpoints,
   ...protectionEndpoints,
+  ...externalClusterEndpoints,
   ...serviceEndpoints,
   ...inspectionEndpoints,
   ...weeklyReportEndpoints,

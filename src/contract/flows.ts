@@ -24,7 +24,7 @@ const readerSchema = z.object({ member: z.string(), idc: idcSchema });
 const topicShape = {
   cluster: knownNameSchema,
   topic: knownNameSchema,
-  kind: z.enum(['streams', 'rocketmq']),
+  kind: z.enum(['streams', 'rocketmq', 'kafka']),
   application: z.string().nullable().meta({ description: 'null if no application owns it' }),
   owner: z.string().nullable(),
   businessLine: z.string().nullable(),

@@ -54,7 +54,7 @@ const healthShape = {
 const groupSchema = z.object({
   cluster: knownNameSchema,
   group: knownNameSchema.meta({ description: 'the broker group or broker set' }),
-  kind: z.enum(['streams', 'rocketmq']),
+  kind: z.enum(['streams', 'rocketmq', 'kafka']),
   idc: z.string().nullable().meta({ description: "the master's IDC" }),
   probes: z.array(probeSchema).meta({ description: 'one for each IDC; empty if the group is not probed' }),
   ...healthShape,

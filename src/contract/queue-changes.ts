@@ -22,6 +22,10 @@ const requestSchema = z
       .strictObject({ from: brokerNameSchema.optional(), to: listOf(brokerNameSchema) })
       .optional()
       .meta({ description: 'divides all queues, or those on `from`, among the groups `to`' }),
+    unsafe: z.boolean().default(false).meta({
+      description:
+        'leave an external cluster, or go to one, without waiting for the old brokers; gives up the order of keys',
+    }),
     plan: z.boolean().default(false).meta({ description: 'return the plan, and change nothing' }),
   })
   .refine(({ queues, move }) => (queues === undefined) !== (move === undefined), {

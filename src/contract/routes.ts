@@ -72,6 +72,22 @@ export const routeGroupSchema = z.object({
   write: routeWriteSchema.nullable(),
 });
 
+const externalRouteSchema = z.object({
+  clusters: z.array(
+    z.object({
+      name: knownNameSchema,
+      kind: z.enum(['kafka', 'rocketmq']),
+      /** Kafka's bootstrap brokers, or RocketMQ's gRPC proxies, the nearest first. */
+      addresses: z.array(addressSchema),
+      writable: z.boolean(),
+    }),
+  ),
+  /** The consumer groups that may read at these clusters. One that has come with a move is not new there. */
+  readers: z.array(z.object({ name: knownNameSchema, hasMoved: z.boolean() })),
+  /** During a move: the new groups or cluster, which only the consumer groups in `exceptFor` may read yet. */
+  closed: z.object({ groups: z.array(knownNameSchema), exceptFor: z.array(knownNameSchema) }).nullable(),
+});
+
 export const routeAnswerSchema = z.object({
   topic: knownNameSchema,
   cluster: knownNameSchema,
@@ -81,6 +97,8 @@ export const routeAnswerSchema = z.object({
   permission: permissionSchema,
   order: z.boolean(),
   groups: z.array(routeGroupSchema),
+  /** Only for a topic that is on Kafka or RocketMQ, or is moving there or back. */
+  external: externalRouteSchema.optional(),
 });
 
 /** One broker group of a route. @useDeclaredType */

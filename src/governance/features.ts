@@ -1,6 +1,8 @@
 /** The list of the worker's features, and the tick that drives them. */
 import type { Views } from '../core/governance/port.ts';
 import { ownershipOf } from '../core/state/applications/ownership.ts';
+import { HostedTopics } from './external/hosted-topics.ts';
+import { ExternalWatch } from './external/watch.ts';
 import type { Applications, Feature, FeaturePorts } from './feature.ts';
 import { Flows } from './flows.ts';
 import { Inspection } from './inspection/inspection.ts';
@@ -25,7 +27,9 @@ export class Features {
     const ports = { ...shared, applications: () => this.#applications };
     const readings = new Readings(ports);
     const flows = new Flows(ports, readings);
-    const inspection = new Inspection(ports, flows);
+    const hosted = new HostedTopics(ports);
+    const external = new ExternalWatch(ports, hosted);
+    const inspection = new Inspection(ports, flows, external);
     const report = new Reporter(ports, flows, inspection);
     const notifier = new Notifier(ports);
     const traffic = new TrafficReader(ports);
@@ -39,6 +43,8 @@ export class Features {
       new WriteStops(ports, flows),
       new RulePusher(ports),
       traffic,
+      hosted,
+      external,
     ];
     this.views = {
       ...readings.views,
@@ -47,6 +53,7 @@ export class Features {
       ...report.views,
       ...notifier.views,
       ...traffic.views,
+      ...external.views,
       ...messageViews(ports, findInTail),
     };
   }

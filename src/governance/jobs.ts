@@ -7,6 +7,8 @@ import type { GroupName } from '../core/primitives/identifiers.ts';
 import { accepted, type Result } from '../core/primitives/refusal.ts';
 import { pushTo } from '../core/routing/allocate.ts';
 import type { AdminConnection } from '../rocketmq/client/admin-connection.ts';
+import { EXTERNAL_LIMITS } from './external/port.ts';
+import { sampleExternal } from './external/watch.ts';
 import { runProbes } from './inspection/probe-round.ts';
 import { connectorOf, type JobPorts } from './job-ports.ts';
 import type { JobOutcome } from './ports.ts';
@@ -89,6 +91,12 @@ async function changeQueues(
 
 async function readQueues(ports: JobPorts, job: Extract<Job, { kind: 'queues' }>): Promise<JobOutcome> {
   const { node, results, clock } = ports;
+  const [external] = await node.externalTasks(job.group);
+  if (external !== undefined)
+    return {
+      finding: await sampleExternal(ports, external),
+      restMs: external.topics.length * EXTERNAL_LIMITS.restMsPerTopic,
+    };
   const task = await node.streamsTask(job.group, await node.topicsAt(job.group), false);
   if (!task.ok) return { finding: task, restMs: 0 };
   const before = results().lastFinding(job)?.value ?? null;

@@ -24,6 +24,7 @@ import type { ServiceHost } from '../core/state/applications/service.ts';
 import type { Command } from '../core/state/command.ts';
 import type { DeclaredTopic } from '../core/state/rocketmq/broker-set-state.ts';
 import type { MetadataState, Topic } from '../core/state/state.ts';
+import type { ExternalCalls } from './node-side/external.ts';
 import type { InspectionCalls } from './node-side/inspection.ts';
 import type { MessageCalls } from './node-side/messages.ts';
 import type { NotificationCalls } from './node-side/notifications.ts';
@@ -67,6 +68,7 @@ export type NodeCalls = SamplingCalls &
   InspectionCalls &
   MessageCalls &
   WriteStopCalls &
+  ExternalCalls &
   ReportCalls & {
     /** `applications` is null if they have not changed since the `revision` that the worker passes as `known`. */
     standing(known: number | null): {

@@ -22,6 +22,7 @@ import {
 } from './endpoints/broker-sets.ts';
 import { checks } from './endpoints/checks.ts';
 import { consumerGroupHandlers } from './endpoints/consumer-groups.ts';
+import { externalClusterHandlers } from './endpoints/external-clusters.ts';
 import { flowHandlers } from './endpoints/flows.ts';
 import { failoverPlan, replicaRelease } from './endpoints/forced-failover.ts';
 import { groupAccessSet } from './endpoints/group-access.ts';
@@ -148,6 +149,7 @@ export const SERVED_ENDPOINTS: Readonly<
   ...flowHandlers,
   ...messageHandlers,
   ...protectionHandlers,
+  ...externalClusterHandlers,
   ...serviceHandlers,
   ...notificationHandlers,
   ...applicationHandlers,

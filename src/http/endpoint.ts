@@ -325,6 +325,14 @@ export function requireTopic(state: MetadataState, cluster: string, name: string
     : accepted(topic);
 }
 
+/** For what works on Streams only. A topic that is moving still has its Streams. */
+export function requireStreamsTopic(state: MetadataState, cluster: string, name: string): Result<Topic> {
+  const topic = requireTopic(state, cluster, name);
+  if (!topic.ok || topic.value.queues.some(({ group }) => state.groups.has(group))) return topic;
+  const why = `This works on Streams only, and ${name} is on an external cluster. \`pollux flows\` shows its backlogs and counts its dead letters.`;
+  return refused('invalidRequest', why, { field: 'topic' });
+}
+
 /** Refuses a name that is no IDC. `field` is its path in the request. */
 export function requireIdc(state: MetadataState, idc: string, field: string): Result<null> {
   const idcs = [...state.sites.values()]

@@ -88,17 +88,13 @@ type HttpError = {
 };
 
 /** An error of Fastify or Node as a refusal; null for a bug of this node. */
-export function refusalOfError(error: HttpError): Refusal | null {
+export function refusalOfError(error: HttpError, bodyBytes: number = LIMITS.httpBodyBytes): Refusal | null {
   switch (error.code) {
     case 'FST_ERR_CTP_BODY_TOO_LARGE':
-      return refused(
-        'bodyTooLarge',
-        `The body is larger than ${LIMITS.httpBodyBytes} bytes; nothing was read of it.`,
-        {
-          field: 'body',
-          expected: `at most ${LIMITS.httpBodyBytes} bytes`,
-        },
-      ).refusal;
+      return refused('bodyTooLarge', `The body is larger than ${bodyBytes} bytes; nothing was read of it.`, {
+        field: 'body',
+        expected: `at most ${bodyBytes} bytes`,
+      }).refusal;
     case 'FST_ERR_CTP_INVALID_MEDIA_TYPE':
     case 'FST_ERR_CTP_INVALID_TYPE':
     case 'FST_ERR_CTP_EMPTY_TYPE':

@@ -1,7 +1,8 @@
 #!/usr/bin/env node
+import type { Command } from 'commander';
 import { EXIT } from '../cli/outcome.ts';
 import { runCli } from '../cli/run.ts';
-import { serveCommand } from '../cli/serve-command.ts';
+import { gatewayCommand, serveCommand } from '../cli/serve-command.ts';
 import { fetchThrough } from '../dialing/fetch.ts';
 import { resolver } from '../dialing/resolver.ts';
 /**
@@ -18,6 +19,11 @@ const serve = serveCommand().action(async (options: ServeOptions & { readonly ch
   if (options.check !== true) process.on('SIGHUP', () => undefined);
   const { checkOnly, serveNode } = await import('./serve.ts');
   process.exitCode = await (options.check === true ? checkOnly(options) : serveNode(options));
+});
+
+const gateway = gatewayCommand().action(async (_options, command: Command) => {
+  const { runGateway } = await import('./gateway.ts');
+  process.exitCode = await runGateway(command.optsWithGlobals());
 });
 
 // `fetch` parses HTTP in WebAssembly. Optimising that parser takes more processor time than a whole command.
@@ -58,7 +64,7 @@ process.exitCode = await runCli(
     onInterrupt,
     recoverNode: async (order) => (await import('./recover.ts')).recoverNode(order),
   },
-  [serve],
+  [serve, gateway],
 );
 
 // `status` leaves requests to frozen nodes pending, and `fetch` cannot cancel a connection attempt, so exit

@@ -1,10 +1,11 @@
 /** The public consumer: it checks the options, and runs a member of `consuming/` on real clocks and sockets. */
 import { accepted, type Refusal, type Result, refused } from '../core/primitives/refusal.ts';
 import type { Queue } from '../core/streams/session-messages.ts';
-import type { MemberSettings } from './consuming/delivery.ts';
+import { DEMAND, type Demand, type MemberSettings } from './consuming/delivery.ts';
 import { GroupMember } from './consuming/group-member.ts';
 import { type LoopDelivery, MessageLoop } from './consuming/message-loop.ts';
 import { type ConsumerInit, checkOptions } from './consuming/options.ts';
+import { openSource } from './external/sources.ts';
 import { systemStandbys } from './lease-standby.ts';
 import { RouteClient } from './route-client.ts';
 import { type SdkListener, shielded } from './sdk-event.ts';
@@ -96,12 +97,21 @@ export class Consumer<Value = unknown> {
     const checked = checkOptions(options);
     if (!checked.ok) return checked;
     if (this.#member !== null || this.#isClosed || options.signal?.aborted) return accepted(null);
-    const settings = { ...checked.value, ...reading, cluster, idc: idc.value, onEvent: this.#onEvent };
+    const demand: Demand | undefined = Reflect.get(options, DEMAND);
+    const settings = {
+      ...checked.value,
+      ...reading,
+      demand,
+      cluster,
+      idc: idc.value,
+      onEvent: this.#onEvent,
+    };
     this.#member = new GroupMember(settings, {
       time: systemTime(),
       tier: systemTier(options, this.#routes),
       openLink: systemLinks(options),
       openStandby: systemStandbys(options),
+      openSource: (place) => openSource(place, options),
       allocate: (topic) => this.#allocate(topic, settings),
     });
     if (options.signal != null) this.#leaveSignal = onAbort(options.signal, () => void this.close());

@@ -8,6 +8,7 @@ import type { ConnectionOptions } from 'node:tls';
 import type { StandardSchemaV1 } from '@standard-schema/spec';
 import { must } from '../core/primitives/assert.ts';
 import type { Refusal, Result } from '../core/primitives/refusal.ts';
+import type { ExternalOptions } from './external/port.ts';
 import { pause, SDK_LIMITS } from './limits.ts';
 import { parseBody } from './message-schema.ts';
 import { idOf, readMessage, readOptions, readSignal, wrongInput } from './producer-input.ts';
@@ -40,38 +41,39 @@ export type SendOptions = {
 };
 
 /** What a {@link Producer} is made with. */
-export type ProducerOptions<Schemas extends TopicSchemas = Record<never, never>> = RouteClientOptions & {
-  /** Shown by `pollux topic clients`; by default the name of the npm package, or of the script. */
-  readonly application?: string;
-  /** A schema for each topic with typed messages. Their bodies are checked against it, and sent as JSON. */
-  readonly schemas?: Schemas;
-  /** `ready` waits while this many messages are under way; default 1,000. */
-  readonly highWaterMark?: number;
-  /** Aborting this signal closes the producer, as `close` does. */
-  readonly signal?: AbortSignal;
-  /** The password of the Redis user `default`. Omit it if that user needs none. */
-  readonly password?: string;
-  /** TLS options for the connections to the brokers. Without them, TLS is off. */
-  readonly tls?: ConnectionOptions;
-  /** The time limit of one send, including all its attempts; default 10 s. */
-  readonly sendTimeoutMs?: number;
-  /** Longest that one WAIT blocks the connection; default 500 ms. Shorter than `sendTimeoutMs`. */
-  readonly waitRoundMs?: number;
-  /**
-   * Whether a message with an unknown outcome is sent again under the same id. Consumers may then see it twice.
-   * Default true.
-   */
-  readonly retryUnknown?: boolean;
-  /**
-   * What a send does beyond this producer's share of the topic's rate limit: `wait` for its turn, within
-   * `sendTimeoutMs`, or end as `refused` with the code `rateLimited`. Default `wait`.
-   */
-  readonly whenLimited?: 'wait' | 'refuse';
-  /** How often the routes in use are asked for again, so that traffic returns to a near group; default 2 s. */
-  readonly routePollMs?: number;
-  /** Receives events about connections, routes, retries and problems. Without it, problems go to standard error. */
-  readonly onEvent?: SdkListener;
-};
+export type ProducerOptions<Schemas extends TopicSchemas = Record<never, never>> = RouteClientOptions &
+  ExternalOptions & {
+    /** Shown by `pollux topic clients`; by default the name of the npm package, or of the script. */
+    readonly application?: string;
+    /** A schema for each topic with typed messages. Their bodies are checked against it, and sent as JSON. */
+    readonly schemas?: Schemas;
+    /** `ready` waits while this many messages are under way; default 1,000. */
+    readonly highWaterMark?: number;
+    /** Aborting this signal closes the producer, as `close` does. */
+    readonly signal?: AbortSignal;
+    /** The password of the Redis user `default`. Omit it if that user needs none. */
+    readonly password?: string;
+    /** TLS options for the connections to the brokers. Without them, TLS is off. */
+    readonly tls?: ConnectionOptions;
+    /** The time limit of one send, including all its attempts; default 10 s. */
+    readonly sendTimeoutMs?: number;
+    /** Longest that one WAIT blocks the connection; default 500 ms. Shorter than `sendTimeoutMs`. */
+    readonly waitRoundMs?: number;
+    /**
+     * Whether a message with an unknown outcome is sent again under the same id. Consumers may then see it twice.
+     * Default true.
+     */
+    readonly retryUnknown?: boolean;
+    /**
+     * What a send does beyond this producer's share of the topic's rate limit: `wait` for its turn, within
+     * `sendTimeoutMs`, or end as `refused` with the code `rateLimited`. Default `wait`.
+     */
+    readonly whenLimited?: 'wait' | 'refuse';
+    /** How often the routes in use are asked for again, so that traffic returns to a near group; default 2 s. */
+    readonly routePollMs?: number;
+    /** Receives events about connections, routes, retries and problems. Without it, problems go to standard error. */
+    readonly onEvent?: SdkListener;
+  };
 
 const CLOSE_TIMEOUT_MS = 5_000;
 
@@ -127,6 +129,7 @@ export class Producer<Schemas extends TopicSchemas = Record<never, never>> {
       password: options.password ?? '',
       tls: options.tls || null,
       retryUnknown: options.retryUnknown ?? true,
+      external: options,
       onEvent: this.#onEvent,
       closing: this.#closing.signal,
     });

@@ -10,6 +10,8 @@ import { commandLine } from '../core/primitives/command-line.ts';
 import { type Result, refused } from '../core/primitives/refusal.ts';
 import { ORIGIN_FIELD } from '../core/streams/origin.ts';
 import { OUTDATED_ROUTE } from '../core/streams/queue-changes.ts';
+import { type ExternalOptions, outgoingOf, type RouteCluster } from './external/port.ts';
+import { ExternalWriters } from './external/writers.ts';
 import type { GroupWait } from './gap-meter.ts';
 import { type ChannelPoolSettings, GroupChannels } from './group-channels.ts';
 import { backoffMs, SDK_LIMITS } from './limits.ts';
@@ -49,6 +51,7 @@ export type Call = {
 
 type Settings = ChannelPoolSettings & {
   readonly retryUnknown: boolean;
+  readonly external: ExternalOptions;
   readonly routePollMs: number;
   readonly closing: AbortSignal;
 };
@@ -63,6 +66,7 @@ export class SendAttempts {
   readonly #session: ProducerSession;
   readonly #settings: Settings;
   readonly #channels: GroupChannels;
+  readonly #external: ExternalWriters;
   readonly #news: RouteNews;
   readonly #topicsInUse = new Set<string>();
   /**
@@ -80,11 +84,13 @@ export class SendAttempts {
     this.#session = session;
     this.#settings = settings;
     this.#channels = new GroupChannels(settings);
+    this.#external = new ExternalWriters(settings.external);
     this.#news = new RouteNews(routes, (route) => this.#learn(route), settings.closing);
     const poll = setInterval(() => this.#pollRoutes(), settings.routePollMs).unref();
     settings.closing.addEventListener('abort', () => {
       clearInterval(poll);
       this.#channels.close();
+      this.#external.close();
     });
   }
 
@@ -139,6 +145,8 @@ export class SendAttempts {
 
   /** Makes one attempt for each message. Those for one broker group use one connection, so that they share a WAIT. */
   #attempt(call: Call, sends: readonly Send[], route: RouteAnswer): Promise<unknown> {
+    const cluster = route.external?.clusters.find(({ writable }) => writable);
+    if (cluster !== undefined) return this.#attemptExternal(call, sends, route, cluster);
     const obstacle = sends.some(({ message }) => message.delayMs > 0) ? this.#session.delayRefusal : null;
     const { origin } = this.#session;
     const channels: WriteChannel[] = [];
@@ -168,6 +176,40 @@ export class SendAttempts {
       writes.push(this.#write(call, send, channel, queue, command));
     }
     return (writes.length === 1 && writes[0]) || Promise.all(writes);
+  }
+
+  async #attemptExternal(
+    call: Call,
+    sends: readonly Send[],
+    route: RouteAnswer,
+    cluster: RouteCluster,
+  ): Promise<void> {
+    const writer = this.#external.of(cluster, route);
+    const late = new AbortController();
+    const timer = setTimeout(() => late.abort(), Math.max(0, call.deadlineMs - performance.now()));
+    const writes = writer.write(sends.map(({ id, message }) => outgoingOf(id, message)));
+    const attempts = await unlessAborted(Promise.all(writes), [
+      late.signal,
+      this.#settings.closing,
+      call.signal,
+    ]);
+    clearTimeout(timer);
+    for (const [at, send] of sends.entries()) {
+      const { id } = send;
+      const attempt = attempts?.[at] ?? {
+        kind: 'unknown',
+        detail: `${cluster.name} has not answered in time`,
+      };
+      if (attempt.kind === 'acknowledged') {
+        send.outcome = { ...attempt, id, group: cluster.name, epoch: 0 };
+        send.next = 'never';
+      } else if (attempt.kind === 'refused') refuse(send, attempt.refusal, attempt.mayPass);
+      else
+        this.#judge(call, send, cluster.name, {
+          ...attempt,
+          reason: attempts === null ? 'timedOut' : 'connectionLost',
+        });
+    }
   }
 
   #choose({ turn, full }: Call, { message: { key } }: Send, route: RouteAnswer): Result<QueueChoice> {

@@ -1,5 +1,5 @@
 /**
- * `npm run -s interop -- sentinel|rocketmq|governance`: unmodified clients and servers of other people at our listeners while faults are
+ * `npm run -s interop -- sentinel|rocketmq|governance|topics`: unmodified clients and servers of other people at our listeners while faults are
  * tried. Exit code 0 where every row is green, 1 where one is not, 2 for a command line that is none, 3 where something is
  * missing here to try them all (1 in continuous integration, which has to have everything). Progress goes to standard
  * error.
@@ -8,11 +8,13 @@ import { GOVERNANCE_INTEROP } from './governance/command.ts';
 import type { InteropCommand, Outcome } from './outcome.ts';
 import { ROCKETMQ_INTEROP } from './rocketmq/command.ts';
 import { SENTINEL_INTEROP } from './sentinel/command.ts';
+import { TOPICS_INTEROP } from './topics/command.ts';
 
 const COMMANDS: Readonly<Record<string, InteropCommand>> = {
   sentinel: SENTINEL_INTEROP,
   rocketmq: ROCKETMQ_INTEROP,
   governance: GOVERNANCE_INTEROP,
+  topics: TOPICS_INTEROP,
 };
 const EXIT_RED = 1;
 const EXIT_USAGE = 2;

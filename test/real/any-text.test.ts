@@ -87,7 +87,7 @@ const NOT_SHOWN: readonly RegExp[] = [
   /^tokenAdd\.body\.scope\./,
   // `message-search.test.ts` shows such texts in messages and in a service's rules.
   /^message\w+\.|^service\w+\.|^application\w+\.body\.application\.service\./,
-  /^writeStopSet\./,
+  /^writeStopSet\.|^externalClusterSet\./,
   // Filters.
   /^(applicationList|flowList|topicRateList|weeklyReport)\.query\./,
   // These succeed only where a real master takes the change, and need names that brokers have registered.

@@ -95,6 +95,8 @@ describe('the installed package', () => {
       assert.ok(files.includes('./dist/src/main/pollux.js'));
       assert.ok(files.includes('./dist/types/sdk/index.d.ts'));
       assert.ok(files.includes('./docs/start/sentinel.md'));
+      // The next tests use Redis alone, without the clients of Kafka and RocketMQ.
+      assert.doesNotMatch(await run(folder, 'ls', 'node_modules'), /platformatic|rocketmq/);
       assert.deepEqual(
         files.filter((file) => /\.map$|[^d]\.ts$|tsbuildinfo|\/test\/|\/demo\//.test(file)),
         [],

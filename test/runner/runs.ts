@@ -89,6 +89,7 @@ const LONG = {
     'evacuation',
     'first-start',
     'fleet',
+    'gateway-examples',
     'http-brokers',
     'identity',
     'links',

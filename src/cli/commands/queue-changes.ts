@@ -21,7 +21,7 @@ const POLL_MS = 500;
 const REPEAT_MS = 5_000;
 
 export type ChangeOptions = { readonly plan?: true; readonly wait: boolean; readonly waitSeconds: number };
-type QueueRequest = Omit<AdminRequest<'queueChangeBegin'>['body'], 'plan'>;
+type QueueRequest = Omit<NonNullable<AdminRequest<'queueChangeBegin'>['body']>, 'plan'>;
 type Goal = Pick<QueueChangePlan, 'topic' | 'to'>;
 
 const withWaiting = (command: Command): Command =>
@@ -167,10 +167,16 @@ export async function changeQueues(
     }
     begun.push(answer.value);
   }
-  return follow(invocation, begun, { plans: begun }, options);
+  // An unsafe move ends only when the old brokers are back.
+  return follow(
+    invocation,
+    begun,
+    { plans: begun },
+    { ...options, wait: options.wait && request.unsafe !== true },
+  );
 }
 
-type MoveOptions = ChangeOptions & { readonly to: string[]; readonly from?: string };
+type MoveOptions = ChangeOptions & { readonly to: string[]; readonly from?: string; readonly unsafe?: true };
 
 const withTargets = (command: Command): Command =>
   withChangeOptions(
@@ -184,11 +190,22 @@ const withTargets = (command: Command): Command =>
 export const topicMove = (register: Register): Command =>
   register<MoveOptions>(
     withTargets(new Command('move'))
-      .description('move the queues of a topic to other broker groups; no message is left unread')
+      .description(
+        'move the queues of a topic to other broker groups, or to an external cluster; no message is left unread',
+      )
       .argument('<topic>')
-      .option('--from <group>', 'only the queues on this group'),
+      .option('--from <group>', 'only the queues on this group')
+      .option(
+        '--unsafe',
+        'the old brokers are down: go to the new ones at once, and give up the order of keys',
+      ),
     (invocation, { positionals, options }) =>
-      changeQueues(invocation, positionals, { move: { from: options.from, to: options.to } }, options),
+      changeQueues(
+        invocation,
+        positionals,
+        { move: { from: options.from, to: options.to }, unsafe: options.unsafe },
+        options,
+      ),
   );
 
 async function drainSet(invocation: Invocation, from: string, options: MoveOptions): Promise<Outcome> {

@@ -74,5 +74,21 @@ function routeText(paint: Paint, route: RouteAnswer): string {
       ],
     ),
   );
-  return `${head}\n${section(paint, 'BROKER GROUPS, nearest first', groups)}`;
+  const external = (route.external?.clusters ?? []).map(({ name, kind, writable, addresses }) => [
+    name,
+    kind,
+    writable ? paint.good('yes') : paint.bad('no'),
+    addresses.join(' '),
+  ]);
+  return [
+    `${head}\n`,
+    route.groups.length === 0 ? '' : section(paint, 'BROKER GROUPS, nearest first', groups),
+    external.length === 0
+      ? ''
+      : section(
+          paint,
+          'EXTERNAL CLUSTERS',
+          table(paint, ['NAME', 'KIND', 'WRITABLE', 'ADDRESSES, nearest first'], external),
+        ),
+  ].join('');
 }

@@ -706,6 +706,16 @@ export const ALERTS = {
     page: 'guides/inspection.md',
     recheckMs: SERVER_CHECK_MS,
   },
+  externalClusterDegraded: {
+    severity: 'warning',
+    subjects: ['group'],
+    meaning:
+      "An address of an external cluster does not answer, Kafka's partitions lack replicas, or a topic could not be made there",
+    remedy:
+      'Start the broker or the proxy that the alert names. `pollux external-cluster list` checks again. The tier repairs none of this.',
+    page: 'guides/kafka-and-rocketmq.md',
+    recheckMs: SAMPLING_MS,
+  },
   webhookFails: {
     severity: 'warning',
     subjects: ['application'],

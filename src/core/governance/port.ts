@@ -2,6 +2,7 @@
 import type { Reposition, Repositioned } from '../context/reposition.ts';
 import type { BrokerAnswer } from '../context/rocketmq-port.ts';
 import type { ClientList } from '../context/session-requests.ts';
+import type { GroupKey } from '../primitives/identifiers.ts';
 import type { Refusal, Result } from '../primitives/refusal.ts';
 import type { FlowViews } from './flows/views.ts';
 import type { InspectionViews } from './inspection/views.ts';
@@ -53,7 +54,13 @@ export type SampledClients = Pick<ClientList, 'clients' | 'leftOff' | 'undeclare
 };
 
 /** The requests that the worker's features answer, mostly from memory. Each is a function of one query. */
+export type ExternalViews = {
+  /** What is wrong with each of these external clusters. */
+  externalProblems(query: { readonly keys: readonly GroupKey[] }): Promise<string[][]>;
+};
+
 export type Views = NotificationViews &
+  ExternalViews &
   FlowViews &
   InspectionViews &
   ReportViews &

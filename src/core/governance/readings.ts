@@ -43,7 +43,7 @@ export type TopicReading = {
 };
 
 export type Reading = {
-  readonly kind: 'streams' | 'rocketmq';
+  readonly kind: 'streams' | 'rocketmq' | 'kafka';
   readonly cluster: string;
   /** The name of the broker group or broker set. */
   readonly group: string;

@@ -20,6 +20,7 @@ function streamConsumer(
   { topic, queues: streams }: QueuesSample['topics'][number],
   { name, deadLetters }: QueuesSample['topics'][number]['consumerGroups'][number],
   { sessions, paused }: StreamConsumers,
+  isExternal: boolean,
 ): ConsumerReading {
   const listed = sessions?.get(name) ?? [];
   const members = new Map<string, Reader>(listed.map(({ member, idc }) => [member, { member, idc }]));
@@ -40,7 +41,7 @@ function streamConsumer(
     const names = seen?.length ? seen : (holders.get(queue) ?? (sessions && seen));
     return { queue, backlog, oldestAgeMs, readers: names?.map(readerOf) ?? null };
   });
-  const isKnown = members.size > 0 || queues.every(({ readers }) => readers !== null);
+  const isKnown = isExternal || members.size > 0 || queues.every(({ readers }) => readers !== null);
   return {
     consumerGroup: name,
     members: sessions !== null && isKnown ? [...members.values()] : null,
@@ -63,7 +64,9 @@ export const streamTopics = (
       overdueMs,
       meanBytes,
       queues: queues.map(({ queue, written }) => ({ queue, written })),
-      consumers: consumerGroups.map((one) => streamConsumer(group, sampled, one, consumers)),
+      consumers: consumerGroups.map((one) =>
+        streamConsumer(group, sampled, one, consumers, sample.external !== undefined),
+      ),
     };
   });
 

@@ -12,7 +12,7 @@ import { probeJobSchema, probeRoundSchema } from './inspection/probes.ts';
 export const jobSchema = z.discriminatedUnion('kind', [
   /** Samples these topics at the master of a Redis group. Without topics, it samples the undeclared Streams. */
   z.object({ kind: z.literal('streams'), group: groupKeySchema, topics: z.array(z.string()) }),
-  /** Reads all queues at the master of a Redis group. Unlike `streams`, it is periodic, and its result is shared. */
+  /** Reads all queues at the master of a Redis group, or at an external cluster. Unlike `streams`, it is periodic, and its result is shared. */
   z.object({ kind: z.literal('queues'), group: groupKeySchema }),
   /** Lists the consumers of a cluster's Streams that have a session with the leader. */
   z.object({ kind: z.literal('members'), cluster: clusterNameSchema }),
@@ -98,6 +98,8 @@ const trafficShape = {
 
 const queuesSampleSchema = z.object({
   kind: z.literal('queues'),
+  /** The kind of the external cluster, if the sample is not of Streams. */
+  external: z.enum(['kafka', 'rocketmq']).optional(),
   master: z.string(),
   idc: siteNameSchema.nullable(),
   topics: z.array(

@@ -171,6 +171,8 @@ export const LIMITS = {
   /** Concurrent full resyncs of returning servers, over all groups. */
   resyncsAtOnce: 8,
   topics: 100_000,
+  externalClusters: 64,
+  addressesPerExternalCluster: 32,
   queuesPerTopic: 1_024,
   consumerGroups: 20_000,
   membersPerConsumerGroup: 10_000,

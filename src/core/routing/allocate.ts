@@ -221,6 +221,8 @@ const byRank = (left: QueueSlot, right: QueueSlot): number => left.rank - right.
 export function queuesToAllocate(state: MetadataState, topic: Topic): readonly AllocatableQueue[] {
   if (topic.permission === 'write') return [];
   return topic.queues.flatMap(({ group: key, readQueues }) => {
+    // The brokers of an external cluster share its queues out themselves.
+    if (state.externalClusters.has(key)) return [];
     const group = must(state.groups.get(key), 'a group that carries topics cannot be removed');
     const idc = standsIn(group);
     return Array.from({ length: readQueues }, (_, queue) => ({ group: group.name, queue, idc }));

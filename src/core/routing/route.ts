@@ -1,7 +1,7 @@
 /**
  * The route of a topic as seen from an IDC: its broker groups, nearest first, with what a client needs to read
  * and to write. A pure function of the replicated state, so that any node gives the same answer at the same log
- * index. Invariant: a route lists at least one group; what cannot be answered is refused.
+ * index. Invariant: a route lists at least one group or external cluster; what cannot be answered is refused.
  */
 import { must, unreachable } from '../primitives/assert.ts';
 import type {
@@ -16,6 +16,7 @@ import { accepted, type Result, refused } from '../primitives/refusal.ts';
 import { isAnnounced } from '../state/groups/server-notes.ts';
 import { acknowledgingCount, activeSyncSet, isCaughtUp, isMasterHidden } from '../state/queries.ts';
 import type { BrokerGroup, MetadataState, Replica, Topic, TopicQueues, WritePolicy } from '../state/state.ts';
+import { type ExternalRoute, externalRouteOf } from './external-route.ts';
 
 /** How a write to the group is acknowledged: user `w-<syncSetVersion>` and `WAIT waitCount` on one connection. */
 export type WriteTerms = {
@@ -126,6 +127,7 @@ export type Route = {
    * writable one.
    */
   readonly groups: readonly RouteGroup[];
+  readonly external?: ExternalRoute;
 };
 
 /**
@@ -153,11 +155,13 @@ export function routeOf(state: MetadataState, query: RouteQuery, at: RouteMoment
   if (query.idc !== null && state.sites.get(query.idc)?.kind !== 'idc')
     return refuseUnknownIdc(state, query.idc);
 
+  const external = externalRouteOf(state, topic, query.idc);
   const groups = topic.queues
+    .filter(({ group }) => !state.externalClusters.has(group))
     .map((queues) => routeGroupOf(state, topic, queues, query.idc))
     .filter((group) => topic.near === 'prefer' || query.idc === null || group.near)
     .sort(nearestFirst);
-  if (groups.length === 0) return refuseNoGroup(topic, query.idc);
+  if (groups.length === 0 && external === null) return refuseNoGroup(topic, query.idc);
   return accepted({
     cluster: topic.cluster,
     topic: topic.name,
@@ -171,6 +175,7 @@ export function routeOf(state: MetadataState, query: RouteQuery, at: RouteMoment
     permission: topic.permission,
     order: topic.order,
     groups,
+    ...(external && { external }),
   });
 }
 

@@ -36,6 +36,7 @@ const SHARE_OF: Readonly<Record<FieldName, StateShare | null>> = {
   applications: 'topicBytes',
   serviceHosts: 'topicBytes',
   lanes: 'groupBytes',
+  externalClusters: 'groupBytes',
   settledLetters: 'topicBytes',
   silences: 'topicBytes',
   notices: 'topicBytes',

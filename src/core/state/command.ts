@@ -33,6 +33,7 @@ import { DRILL_COMMANDS } from './site-moves/drills.ts';
 import type { MutableMetadata } from './state.ts';
 import type { Replicated } from './state-parts.ts';
 import { CONSUMER_GROUP_COMMANDS } from './tier/consumer-groups.ts';
+import { EXTERNAL_CLUSTER_COMMANDS } from './tier/external-clusters.ts';
 import { HISTORY_COMMANDS } from './tier/history-commands.ts';
 import { MEMBER_COMMANDS } from './tier/members.ts';
 import { RESTORE_COMMANDS } from './tier/restore.ts';
@@ -66,6 +67,7 @@ const [first, ...others] = [
   ...QUEUE_CHANGE_COMMANDS,
   ...CONSUMER_GROUP_COMMANDS,
   ...APPLICATION_COMMANDS,
+  ...EXTERNAL_CLUSTER_COMMANDS,
   ...LANE_COMMANDS,
   ...SERVICE_HOST_COMMANDS,
   ...NOTIFICATION_COMMANDS,

@@ -442,8 +442,25 @@ const queueChangeSchema = z.strictObject({
   sinceIndex: countSchema,
   /** Set if the change is aborted. Once it is `returning`, it runs in reverse, and `to` is the original layout. */
   abort: z.enum(['requested', 'returning']).optional(),
+  /** The rest is for a move to or from an external cluster. An unsafe one does not wait for the old side to close. */
+  isUnsafe: z.literal(true).optional(),
+  /** The consumer groups that have finished the old queues, and what the leader waits for. */
+  passed: z.array(z.string()).optional(),
+  waitsFor: z.array(detailSchema).optional(),
 });
 export type QueueChange = Replicated<typeof queueChangeSchema>;
+
+/** See `tier/external-clusters.ts`. */
+export const externalClusterSchema = z.strictObject({
+  key: groupKeySchema,
+  kind: z.enum(['kafka', 'rocketmq']),
+  brokerSet: groupNameSchema.optional(),
+  addresses: z.array(z.strictObject({ idc: siteNameSchema, address: addressSchema })).min(1),
+});
+export type ExternalCluster = Replicated<typeof externalClusterSchema>;
+
+/** The consumer groups that exist at a topic's external cluster. One that has come with a move is not new there. */
+export const readersSchema = z.array(z.strictObject({ name: z.string(), hasMoved: z.boolean() }));
 
 export const topicSchema = z.strictObject({
   cluster: clusterNameSchema,
@@ -459,6 +476,7 @@ export const topicSchema = z.strictObject({
   labels: labelsSchema,
   retention: retentionSchema.optional(),
   change: queueChangeSchema.optional(),
+  readers: readersSchema.optional(),
 });
 export type Topic = Replicated<typeof topicSchema>;
 export type TopicQueues = Topic['queues'][number];
@@ -560,6 +578,7 @@ const historyChangeSchema = z.strictObject({
     'applicationRemoved',
     'applicationPolicySet',
     'laneSet',
+    'externalClusterSet',
     'membersChanged',
     'accessSet',
     'fenceLifted',
@@ -685,6 +704,10 @@ export const STATE_FIELDS = {
   serviceHosts: fromLevel(
     GOVERNANCE_LEVEL,
     valuesBy(serviceHostSchema, ({ address }) => address),
+  ),
+  externalClusters: fromLevel(
+    GOVERNANCE_LEVEL,
+    valuesBy(externalClusterSchema, ({ key }) => key),
   ),
   lanes: fromLevel(
     GOVERNANCE_LEVEL,

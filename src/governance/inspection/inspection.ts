@@ -8,6 +8,7 @@ import { type InspectedGroup, targetKey } from '../../core/governance/inspection
 import type { InspectionViews } from '../../core/governance/inspection/views.ts';
 import { GOVERNANCE_LIMITS } from '../../core/governance/limits.ts';
 import { clusterName, groupKey, groupName } from '../../core/primitives/identifiers.ts';
+import type { ExternalWatch } from '../external/watch.ts';
 import type { Feature, FeaturePorts } from '../feature.ts';
 import type { Flows } from '../flows.ts';
 import type { InspectionPlan } from '../node-side/inspection.ts';
@@ -26,6 +27,7 @@ export class Inspection implements Feature {
   };
   readonly #ports: FeaturePorts;
   readonly #flows: Pick<Flows, 'masterRates'>;
+  readonly #external: Pick<ExternalWatch, 'answering'>;
   readonly #startedMs: number;
   /** The newest round that is recorded, by IDC. */
   readonly #recorded = new Map<string, number>();
@@ -33,7 +35,12 @@ export class Inspection implements Feature {
   #groups = new Map<string, { readonly group: InspectedGroup; readonly record: GroupRecord }>();
   #plannedMs = Number.NEGATIVE_INFINITY;
 
-  constructor(ports: FeaturePorts, flows: Pick<Flows, 'masterRates'>) {
+  constructor(
+    ports: FeaturePorts,
+    flows: Pick<Flows, 'masterRates'>,
+    external: Pick<ExternalWatch, 'answering'>,
+  ) {
+    this.#external = external;
     this.#ports = ports;
     this.#flows = flows;
     this.#startedMs = this.#nowMs();
@@ -63,8 +70,13 @@ export class Inspection implements Feature {
     this.#plannedMs = this.#nowMs();
     this.#idcs = isOn ? idcs : [];
     this.#groups = new Map(
-      groups.map((group) => {
-        const key = targetKey(group);
+      groups.map((planned) => {
+        const key = targetKey(planned);
+        const present =
+          planned.kind === 'kafka'
+            ? this.#external.answering(groupKey(clusterName(planned.cluster), groupName(planned.group)))
+            : planned.brokers.present;
+        const group = { ...planned, brokers: { ...planned.brokers, present } };
         return [key, { group, record: this.#groups.get(key)?.record ?? new GroupRecord() }];
       }),
     );
@@ -100,7 +112,7 @@ export class Inspection implements Feature {
       this.#recorded.size < this.#idcs.length && judging.nowMs - this.#startedMs < judging.freshMs;
     const alerts = [...this.#groups.values()].flatMap(({ group, record }): AlertFinding[] => {
       const key = groupKey(clusterName(group.cluster), groupName(group.group));
-      const subject = group.kind === 'streams' ? aboutGroup(key) : aboutBrokerSet(key);
+      const subject = group.kind === 'rocketmq' ? aboutBrokerSet(key) : aboutGroup(key);
       const forMs = raisedIds.has(alertId('probeFails', subject)) ? 0 : INSPECTION_LIMITS.failingMs;
       const failures = this.#idcs.flatMap(({ idc }) => {
         const error = record.lastingError(idc, forMs, judging);

@@ -8,6 +8,7 @@ import type { Job } from '../../core/governance/samples.ts';
 import type { GroupKey } from '../../core/primitives/identifiers.ts';
 import { accepted, type Result, refused } from '../../core/primitives/refusal.ts';
 import { MasterSession } from '../../redis/streams/master-session.ts';
+import { probeKafka } from '../external/kafka.ts';
 import { connectorOf, type JobPorts } from '../job-ports.ts';
 import type { ProbeTask } from '../node-side/inspection.ts';
 import type { JobOutcome } from '../ports.ts';
@@ -41,6 +42,15 @@ const targetsOf = (ports: JobPorts, task: ProbeTask): Target[] => [
       run: (attempt) => atGroup(ports, task, key, attempt),
     }),
   ),
+  ...task.kafka.map((external): Target => {
+    const [cluster = '', group = ''] = external.key.split('/');
+    return {
+      kind: 'kafka',
+      cluster,
+      group,
+      run: (attempt) => probeKafka(external, (step) => attempt.timed(step)),
+    };
+  }),
   ...task.sets.map(
     ({ cluster, group, masterAddress }): Target => ({
       ...{ kind: 'rocketmq', cluster, group },

@@ -30,6 +30,7 @@ import { idcOfSet, setsMeantBy } from '../../core/state/rocketmq/broker-set-quer
 import { CONSUMERS_LEVEL, GOVERNANCE_LEVEL } from '../../core/state/state-parts.ts';
 import { type Catalog, catalogOf } from '../../redis/streams/catalog.ts';
 import type { AlertContext, NodeCalls, QueueChangeOrder, StreamsTask, WatchedSet } from '../ports.ts';
+import { externalCalls } from './external.ts';
 import { inspectionCalls } from './inspection.ts';
 import { messageCalls } from './messages.ts';
 import { notificationCalls } from './notifications.ts';
@@ -85,6 +86,7 @@ export class Governance implements GovernancePort {
         ...reportCalls(side),
         ...messageCalls(side),
         ...writeStopCalls(side),
+        ...externalCalls(side),
       },
       serviceHosts: (application) =>
         [...nodeApi.state().serviceHosts.values()].filter(
@@ -118,8 +120,9 @@ export class Governance implements GovernancePort {
     });
     // A tier that only watches caches has no periodic jobs, so its worker starts only when a request needs it.
     const watch = (): void => {
-      const { namedSets, topics, applications } = nodeApi.state();
-      if (this.#leads() && namedSets.size + topics.size + applications.size > 0) this.#worker.started();
+      const { namedSets, topics, applications, externalClusters } = nodeApi.state();
+      if (this.#leads() && namedSets.size + topics.size + applications.size + externalClusters.size > 0)
+        this.#worker.started();
     };
     this.#watch = setInterval(watch, WATCH_EVERY_MS).unref();
   }

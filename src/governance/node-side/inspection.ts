@@ -8,7 +8,7 @@ import { accepted, type Result } from '../../core/primitives/refusal.ts';
 import { type Steps, VALUE_WORK_BYTES } from '../../core/primitives/steps.ts';
 import { masterOfCurrentEpoch, standsIn } from '../../core/routing/route.ts';
 import { idcOfSet } from '../../core/state/rocketmq/broker-set-queries.ts';
-import type { BrokerGroup, MetadataState } from '../../core/state/state.ts';
+import type { BrokerGroup, ExternalCluster, MetadataState } from '../../core/state/state.ts';
 import { GOVERNANCE_LEVEL } from '../../core/state/state-parts.ts';
 import type { NodeSide } from './ports.ts';
 
@@ -32,6 +32,7 @@ export type ProbeTask = {
   readonly state: Pick<MetadataState, 'tierId' | 'featureLevel'>;
   /** The groups that may be written to. */
   readonly groups: readonly Pick<BrokerGroup, 'key' | 'cluster' | 'name'>[];
+  readonly kafka: readonly ExternalCluster[];
   readonly sets: readonly {
     readonly cluster: string;
     readonly group: string;
@@ -51,12 +52,17 @@ export type InspectionCalls = {
 const groupsWithTopics = ({ nodeApi, catalog }: NodeSide): BrokerGroup[] =>
   [...catalog.topicsByGroup().keys()].flatMap((key) => nodeApi.state().groups.get(key) ?? []);
 
+const kafkaWithTopics = ({ nodeApi, catalog }: NodeSide): ExternalCluster[] =>
+  [...nodeApi.state().externalClusters.values()].filter(
+    ({ key, kind }) => kind === 'kafka' && catalog.topicsByExternal().has(key),
+  );
+
 const mayProbe = ({ watchOnly, kind }: BrokerGroup): boolean => !watchOnly && kind !== 'http';
 
 function* probedSets(side: NodeSide, probesAllSets: boolean): Steps<ReadonlySet<string>> {
-  const { namedSets, declaredTopics, applications } = side.nodeApi.state();
+  const { namedSets, declaredTopics, applications, externalClusters } = side.nodeApi.state();
   if (probesAllSets || namedSets.size === 0) return new Set(namedSets.keys());
-  const sets = new Set<string>();
+  const sets = new Set<string>([...externalClusters.values()].flatMap(({ brokerSet }) => brokerSet ?? []));
   for (const { queues } of [...declaredTopics.values()]) {
     yield VALUE_WORK_BYTES;
     for (const { set } of queues) sets.add(set);
@@ -124,6 +130,12 @@ function* planOf(side: NodeSide, probesAllSets: boolean): Steps<InspectionPlan> 
       isKnownDown: !hasMaster || !addresses.has(0) || explained.has(groupKey(cluster, name)),
     });
   }
+  for (const { key, addresses } of kafkaWithTopics(side)) {
+    const [cluster = '', group = ''] = key.split('/');
+    // Only the worker knows how many of them answer.
+    const brokers = { present: 0, expected: addresses.length };
+    groups.push({ kind: 'kafka', cluster, group, idc: null, brokers, isProbed: true, isKnownDown: false });
+  }
   return { idcs: idcsOf(side), groups };
 }
 
@@ -142,6 +154,7 @@ export const inspectionCalls = (side: NodeSide): InspectionCalls => ({
     return accepted({
       state: { tierId, featureLevel },
       groups: groups.map(({ key, cluster, name }) => ({ key, cluster, name })),
+      kafka: kafkaWithTopics(side),
       sets: [...namedSets.values()]
         .filter(({ name }) => probed.has(name))
         .map(({ cluster, name, addresses }) => ({

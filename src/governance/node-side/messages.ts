@@ -8,6 +8,7 @@ import type { SettledLetters } from '../../core/state/rocketmq/broker-set-state.
 import { DEAD_LETTER_PREFIX, isSystemTopic, RETRY_PREFIX } from '../../core/state/rocketmq/topic-queries.ts';
 import type { MetadataState } from '../../core/state/state.ts';
 import { GOVERNANCE_LEVEL } from '../../core/state/state-parts.ts';
+import { externalsOf } from '../../core/state/tier/external-clusters.ts';
 import { managedGroupsOf } from '../../redis/streams/catalog.ts';
 import type { NodeSide } from './ports.ts';
 
@@ -52,7 +53,7 @@ function* placesIn(state: MetadataState, { cluster, topic }: Where): Generator<P
   let isOfStreams = false;
   for (const one of state.topics.values()) {
     if ((cluster ?? one.cluster) !== one.cluster || (topic ?? one.name) !== one.name) continue;
-    isOfStreams = true;
+    isOfStreams ||= externalsOf(state, one.queues).length === 0;
     for (const key of managedGroupsOf(state, one))
       yield {
         kind: 'streams',
@@ -84,7 +85,7 @@ function listPlaces(state: MetadataState, where: Where): Result<Place[]> {
   return places.length === 0 && where.topic !== undefined
     ? refused(
         'unknownTopic',
-        `No managed broker has a topic ${where.topic}; \`pollux topic list\` shows all.`,
+        `No broker group or broker set has a topic ${where.topic}, and Kafka is not searched; \`pollux topic list\` shows all.`,
         { field: 'topic' },
       )
     : accepted(places.sort((one, other) => (placeKey(one) < placeKey(other) ? -1 : 1)));

@@ -3,7 +3,14 @@
 import { groupsWithUndeclaredStreams } from '../../core/governance/backlogs.ts';
 import type { Declaration } from '../../core/governance/consumer-groups.ts';
 import type { Job, SessionMember } from '../../core/governance/samples.ts';
-import type { ClusterName, GroupKey, GroupName, NodeName } from '../../core/primitives/identifiers.ts';
+import {
+  type ClusterName,
+  clusterName,
+  type GroupKey,
+  type GroupName,
+  groupName,
+  type NodeName,
+} from '../../core/primitives/identifiers.ts';
 import { accepted, type Result, refused } from '../../core/primitives/refusal.ts';
 import { type Steps, VALUE_WORK_BYTES } from '../../core/primitives/steps.ts';
 import { standsIn } from '../../core/routing/route.ts';
@@ -66,6 +73,16 @@ function* samplingPlan({ nodeApi, catalog, nodesFor }: NodeSide): Steps<Sampling
       queues += queueCountOn(topic, key) * Math.max(1, catalog.declaredFor(topic).length);
       yield VALUE_WORK_BYTES;
     }
+  }
+  for (const key of catalog.topicsByExternal().keys()) {
+    const [cluster = '', group = ''] = key.split('/');
+    const idc = state.externalClusters.get(key)?.addresses[0]?.idc ?? null;
+    masters.push({
+      cluster: clusterName(cluster),
+      group: groupName(group),
+      job: { kind: 'queues', group: key },
+      nodes: nodesOf.get(idc) ?? [],
+    });
   }
   for (const { cluster, name: set } of [...state.namedSets.values()]) {
     yield VALUE_WORK_BYTES;

@@ -100,7 +100,11 @@ export class Readings implements Feature {
       const { value: sample } = found;
       const place = { cluster, group, idc: sample.idc, master: sample.master ?? '', atMs };
       return sample.kind === 'queues'
-        ? { kind: 'streams', ...place, topics: streamTopics(group, sample, consumersOf(cluster)) }
+        ? {
+            kind: sample.external ?? 'streams',
+            ...place,
+            topics: streamTopics(group, sample, consumersOf(cluster)),
+          }
         : { kind: 'rocketmq', ...place, topics: rocketmqTopics(sample, groupsOf(cluster)) };
     });
   }

@@ -42,7 +42,9 @@ const layoutOf = ({ queues }: PlacedTopic): QueueCounts[] =>
 /** The kind of broker follows from the names of the broker groups or broker sets. */
 function kindOf({ state, cluster }: Planning, layout: readonly QueueCounts[]): Result<Kind> {
   const sets = brokerSetsOf(state, cluster);
-  const isGroup = (name: string): boolean => state.groups.has(keyOf({ cluster }, name));
+  // A topic on an external cluster is declared and moved as one on broker groups is.
+  const isGroup = (name: string): boolean =>
+    [state.groups, state.externalClusters].some((all) => all.has(keyOf({ cluster }, name)));
   const names = groupsOf(layout);
   if (names.every(isGroup)) return accepted('streams');
   if (names.every((name) => sets.includes(name))) return accepted('rocketmq');
@@ -82,9 +84,13 @@ function checkTopic({ state, cluster }: Planning, wanted: HeldTopic, held: HeldT
     });
   if (held === null) return accepted(null);
   if (held.kind !== kind)
-    return refused('invalidRequest', `${name} cannot move from Redis Streams to RocketMQ.`, {
-      field: 'queues',
-    });
+    return refused(
+      'invalidRequest',
+      `${name} can move to RocketMQ only behind its proxies. Declare them with \`pollux external-cluster set\`, and name that cluster.`,
+      {
+        field: 'queues',
+      },
+    );
   const sets = brokerSetsOf(state, cluster);
   const foreign = kind === 'rocketmq' ? groupsOf(held.layout).find((set) => !sets.includes(set)) : undefined;
   if (foreign !== undefined) {

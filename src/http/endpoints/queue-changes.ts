@@ -9,11 +9,12 @@ import {
   layoutAfter,
   type QueueRequest,
 } from '../../core/primitives/queue-counts.ts';
-import { accepted, type Result } from '../../core/primitives/refusal.ts';
+import { accepted, type Result, refused } from '../../core/primitives/refusal.ts';
 import { checkLevel } from '../../core/state/command.ts';
 import type { DeclaredTopic } from '../../core/state/rocketmq/broker-set-state.ts';
 import { requireRocketmqTopic } from '../../core/state/rocketmq/topic-queries.ts';
 import type { Topic } from '../../core/state/state.ts';
+import { externalsOf } from '../../core/state/tier/external-clusters.ts';
 import { beginningOf, declaredQueuesOf, needsCut } from '../../core/state/tier/topic-changes.ts';
 import {
   type HttpListenerPorts,
@@ -24,6 +25,7 @@ import {
   serve,
   serveBody,
 } from '../endpoint.ts';
+import { notesOfMove } from './external-clusters.ts';
 import { abortOnRocketmq, beginOnRocketmq, progressOnRocketmq } from './rocketmq-queue-changes.ts';
 import { listClients } from './sessions.ts';
 import { currentStreams } from './streams.ts';
@@ -113,6 +115,10 @@ const queueChangeBegin = serveBody(ENDPOINTS.queueChangeBegin, async (call) => {
   const found = await currentTopic(call);
   if (!found.ok) return found;
   const topic = found.value;
+  if (!isOnStreams(topic) && body.unsafe)
+    return refused('invalidRequest', 'Only a move to or from an external cluster can be unsafe.', {
+      field: 'unsafe',
+    });
   if (!isOnStreams(topic)) return beginOnRocketmq(call, topic, requestOf(body, groupName), body.plan);
   const request = requestOf(body, (name) => keyOf(query, name));
   const after = layoutAfter(declaredQueuesOf(topic), request);
@@ -124,15 +130,22 @@ const queueChangeBegin = serveBody(ENDPOINTS.queueChangeBegin, async (call) => {
     cluster: topic.cluster,
     name: topic.name,
     to,
+    ...(body.unsafe && { isUnsafe: true }),
     by,
     wallMs: ports.clock.now().wallMs,
   } as const;
-  const level = checkLevel(command, ports.nodeApi.state().featureLevel);
-  const possible = level.ok ? beginningOf(ports.nodeApi.state(), topic, to) : level;
-  if (!possible.ok) return possible;
-  if (isSameLayout(topic.queues, to))
+  const state = ports.nodeApi.state();
+  const level = checkLevel(command, state.featureLevel);
+  if (level.ok && topic.change === undefined && isSameLayout(topic.queues, to))
     return { ...accepted({ ...layouts, isBegun: false, notes: [], warnings: [] }), lookedOnly: true };
-  const plan = { ...layouts, notes: notesOf(topic, to), warnings: await warningsOf(ports, topic, to) };
+  const possible = level.ok ? beginningOf(state, topic, to, body.unsafe) : level;
+  if (!possible.ok) return possible;
+  const ofMove =
+    externalsOf(state, possible.value.queues).length === 0
+      ? null
+      : notesOfMove(state, topic, to, body.unsafe);
+  const warnings = [...(ofMove?.warnings ?? []), ...(await warningsOf(ports, topic, to))];
+  const plan = { ...layouts, notes: ofMove?.notes ?? notesOf(topic, to), warnings };
   if (body.plan) return { ...accepted({ ...plan, isBegun: false }), lookedOnly: true };
   const committed = await propose(ports, command);
   return committed.ok ? accepted({ ...plan, isBegun: true }) : committed;
@@ -153,7 +166,8 @@ const queueChangeGet = serve(ENDPOINTS.queueChangeGet, async (call) => {
   const queues = queuesView(declaredQueuesOf(topic));
   if (change === undefined) return accepted({ queues, change: null });
   const { phase, abort } = change;
-  const obstacles = await obstaclesAt(call.ports, topic);
+  const isMove = externalsOf(call.ports.nodeApi.state(), topic.queues).length > 0;
+  const obstacles = isMove ? (change.waitsFor ?? []) : await obstaclesAt(call.ports, topic);
   const otherwise =
     phase === 'draining'
       ? 'the remaining producers get time to fetch the new route'

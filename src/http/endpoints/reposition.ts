@@ -10,7 +10,7 @@ import { setsMeantBy } from '../../core/state/rocketmq/broker-set-queries.ts';
 import { RETRY_PREFIX } from '../../core/state/rocketmq/topic-queries.ts';
 import type { MetadataState, Topic } from '../../core/state/state.ts';
 import { GOVERNANCE_LEVEL } from '../../core/state/state-parts.ts';
-import { type HttpListenerPorts, propose, readBarrier, requireTopic, serveBody } from '../endpoint.ts';
+import { type HttpListenerPorts, propose, readBarrier, requireStreamsTopic, serveBody } from '../endpoint.ts';
 import { currentStreams } from './streams.ts';
 
 type Body = z.output<typeof ENDPOINTS.consumerGroupRewind.body>;
@@ -72,8 +72,9 @@ function byKind(state: MetadataState, cluster: string, names: readonly string[])
   const sets = new Set(setsMeantBy(state, cluster).map(({ name }) => name));
   const topics: ByKind = { streams: [], rocketmq: [] };
   for (const name of new Set(names)) {
-    const topic = requireTopic(state, cluster, name);
+    const topic = requireStreamsTopic(state, cluster, name);
     if (topic.ok) topics.streams.push(topic.value);
+    else if (topic.refusal.code !== 'unknownTopic') return topic;
     else if (!state.topicQueues.get(name)?.some((place) => sets.has(place.name))) return topic;
     else if (state.staticTopics.has(name))
       return refused('invalidRequest', `${name} is a static topic; use mqadmin resetOffsetByTime for it.`);

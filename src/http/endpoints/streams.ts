@@ -8,7 +8,14 @@ import { accepted, type Result, refused } from '../../core/primitives/refusal.ts
 import { setsMeantBy } from '../../core/state/rocketmq/broker-set-queries.ts';
 import type { MetadataState } from '../../core/state/state.ts';
 import { CONSUMERS_LEVEL } from '../../core/state/state-parts.ts';
-import { type HttpListenerPorts, readBarrier, requireTopic, serve, serveBody } from '../endpoint.ts';
+import {
+  type HttpListenerPorts,
+  readBarrier,
+  requireStreamsTopic,
+  requireTopic,
+  serve,
+  serveBody,
+} from '../endpoint.ts';
 import { askForMessages, checkInIdc } from './messages.ts';
 import { listClients } from './sessions.ts';
 
@@ -57,7 +64,7 @@ async function withSubscription<Value>(
   }
   const streams = await currentStreams(ports);
   if (!streams.ok) return streams;
-  const topic = requireTopic(ports.nodeApi.state(), query.cluster, parameters.topic);
+  const topic = requireStreamsTopic(ports.nodeApi.state(), query.cluster, parameters.topic);
   return topic.ok
     ? work(streams.value, { topic: topic.value, consumerGroup: parameters.consumerGroup })
     : topic;
@@ -117,7 +124,7 @@ export const streamHandlers = {
     if (isOfRocketmq) return ports.governance.backlogs(query);
     const checked = current.ok ? checkStreamsLevel(ports) : current;
     if (!checked.ok) return checked;
-    const known = topic === undefined ? checked : requireTopic(state, cluster, topic);
+    const known = topic === undefined ? checked : requireStreamsTopic(state, cluster, topic);
     if (groupsWithUndeclaredStreams(state, ports.nodeApi.alerts(), cluster).length === 0) {
       if (!known.ok) return known;
       if (state.topics.size === 0) return accepted({ backlogs: [], next: null, problems: [] });

@@ -9,6 +9,7 @@ import { accepted, type Result } from '../../core/primitives/refusal.ts';
 import { pushTo } from '../../core/routing/allocate.ts';
 import { isManagedRedis, topicKey } from '../../core/state/queries.ts';
 import type { MetadataState, Topic } from '../../core/state/state.ts';
+import { externalsOf } from '../../core/state/tier/external-clusters.ts';
 import { streamKey } from '../../core/streams/keys.ts';
 import { allOf, entryIdReply, integerReply, type MasterSession, textReply } from './master-session.ts';
 
@@ -71,8 +72,10 @@ function indexOf<Value, Key>(
 
 export type Catalog = {
   topicsByGroup(): ReadonlyMap<GroupKey, readonly Topic[]>;
+  topicsByExternal(): ReadonlyMap<GroupKey, readonly Topic[]>;
   /** The consumer groups that are declared with this topic. */
   declaredFor(topic: Topic): readonly string[];
+  /** Without those that move to or from an external cluster. */
   changingTopics(): readonly Topic[];
 };
 
@@ -85,14 +88,20 @@ export function catalogOf(state: () => MetadataState): Catalog {
   const byChange = indexOf(
     state,
     ({ topics }) => topics,
-    ({ change }) => (change === undefined ? [] : ['changing']),
+    ({ change, queues }) =>
+      change === undefined || externalsOf(state(), queues).length > 0 ? [] : ['changing'],
   );
   return {
     changingTopics: () => byChange().get('changing') ?? [],
     topicsByGroup: indexOf(
       state,
       ({ topics }) => topics,
-      ({ queues }) => queues.map(({ group }) => group),
+      ({ queues }) => queues.map(({ group }) => group).filter((key) => !state().externalClusters.has(key)),
+    ),
+    topicsByExternal: indexOf(
+      state,
+      ({ topics }) => topics,
+      ({ queues }) => externalsOf(state(), queues),
     ),
     declaredFor: (topic) =>
       (declared().get(topicKey(topic.cluster, topic.name)) ?? []).map(({ name }) => name),

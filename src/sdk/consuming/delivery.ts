@@ -33,6 +33,14 @@ export type Handler<Value = unknown> = (message: Delivery<Value>) => void | Prom
 /** Where a new consumer group begins: at the oldest message kept (`earliest`, or `first`), at the next one, or at a time. */
 export type StartFrom = 'earliest' | 'first' | 'latest' | Date;
 
+/** The key of a consumer's option for its `Demand`. It is no part of the public interface. */
+export const DEMAND = Symbol('demand');
+export type Demand = {
+  isOpen(): boolean;
+  /** Set by the consumer, and called whenever `isOpen` may have become true. */
+  onOpen: () => void;
+};
+
 /** The options of a consumer after they were checked. */
 export type MemberSettings = {
   readonly cluster: string;
@@ -54,5 +62,7 @@ export type MemberSettings = {
   readonly handlerTimeoutMs?: number | undefined;
   readonly maxPrefetch?: number | undefined;
   readonly maxBufferedBytes?: number | undefined;
+  /** Given by the gateway, which starts a handler only for a caller that waits. */
+  readonly demand?: Demand | undefined;
   readonly times?: Partial<ConsumerTimes>;
 };

@@ -16,9 +16,11 @@ import {
   type SessionAssignment,
   setsOf,
 } from '../../core/streams/session-messages.ts';
+import { isOpenFor, type OpenSource } from '../external/port.ts';
 import type { LeaseStandby, OpenBrokerLink, TierPort, TimePort } from '../ports.ts';
 import { Session } from '../session.ts';
 import type { MemberSettings } from './delivery.ts';
+import { ExternalReaders } from './external-readers.ts';
 import { GroupStart } from './group-start.ts';
 import { HandlerPool } from './handler-pool.ts';
 import { CONSUMER_TIMES } from './limits.ts';
@@ -33,6 +35,8 @@ type MemberPorts = {
   readonly openLink: OpenBrokerLink;
   /** Opens the thread that renews leases. Without it, no lease is renewed while the event loop is blocked. */
   readonly openStandby?: () => LeaseStandby;
+  /** Connects to a topic at an external cluster. Without it, only Streams are read. */
+  readonly openSource?: OpenSource;
   /** Fetches this member's queues of a topic. Used only if the pollux nodes are too old to support sessions. */
   readonly allocate?: (topic: string) => Promise<Result<readonly Queue[]>>;
 };
@@ -53,6 +57,7 @@ export class GroupMember {
   readonly #routeSleepers: ReadonlyMap<string, Sleeper>;
   readonly #closeSleeper: Sleeper;
   readonly #groupStart: GroupStart;
+  readonly #external: ExternalReaders;
   #assignment: ConsumerAssignment = {
     queues: [],
     isPaused: false,
@@ -111,6 +116,7 @@ export class GroupMember {
       tell,
     };
     this.#groupStart = new GroupStart(this.#context, () => this.#planAdjustment());
+    this.#external = new ExternalReaders(this.#context, ports.openSource);
   }
 
   /** Starts the session and the refreshing of routes. Further calls do nothing. */
@@ -129,9 +135,11 @@ export class GroupMember {
 
   async #close(timeoutMs: number): Promise<void> {
     this.#groupStart.close();
+    const external = this.#external.close(timeoutMs);
     const readers = [...this.#readers.values()];
     for (const reader of readers) reader.assign([], 'stopping');
     if (readers.some(({ isEmpty }) => !isEmpty)) await this.#closeSleeper.sleep(timeoutMs);
+    await external;
     if (this.#context.pool.running > 0) {
       const message = 'The consumer was closed before the handler ended, so the message comes again.';
       this.#context.tell({ code: 'timedOut', message });
@@ -150,7 +158,7 @@ export class GroupMember {
       member: this.#settings.member,
       allocationRule: ALLOCATION_RULE,
       assigned: this.#assignment.queues,
-      held: setsOf([...this.#readers.values()].flatMap((reader) => reader.held())),
+      held: setsOf([...this.#readers.values(), this.#external].flatMap((reader) => reader.held())),
       runningHandlers: this.#context.pool.running + this.#context.pool.givenUp,
     };
   }
@@ -284,9 +292,17 @@ export class GroupMember {
     for (const place of queuesIn(this.#assignment.queues)) {
       const route = this.#routes.get(place.topic);
       // The route of a topic with `near: strict` leaves out the broker groups of other IDCs.
-      if (route?.groups.some(({ group }) => group === place.group) && readable.has(route.topic))
+      const isListed = route?.groups.some(({ group }) => group === place.group);
+      if (
+        route !== undefined &&
+        isListed &&
+        readable.has(route.topic) &&
+        isOpenFor(route, place.group, this.#settings.consumerGroup)
+      )
         groups.get(place.group)?.wanted.push({ ...place, isOrdered: route.order });
     }
+    if (this.#toldQueues !== null && this.#closing === null)
+      this.#external.follow(this.#assignment.isPaused ? [] : [...this.#routes.values()]);
     for (const group of new Set([...groups.keys(), ...this.#readers.keys()])) {
       const reader = this.#readerOf(group);
       const { shown, wanted = [] } = groups.get(group) ?? {};

@@ -69,6 +69,7 @@ export class HandlerPool {
   readonly #isLoop: boolean;
   readonly #pace: Pace;
   readonly #pacer: Pacer;
+  readonly #demand: MemberSettings['demand'];
   #isWaitingForRate = false;
   readonly #changed = new Set<PooledQueue>();
   readonly #awaitingRoom = new Set<PooledQueue>();
@@ -92,6 +93,8 @@ export class HandlerPool {
   /** `pacer` has the member's share of its group's rate limit. */
   constructor(settings: MemberSettings, time: TimePort, paceMs: number, pacer = new Pacer(() => undefined)) {
     this.#pacer = pacer;
+    this.#demand = settings.demand;
+    if (this.#demand !== undefined) this.#demand.onOpen = () => this.#planTurn();
     this.#time = time;
     this.#ownLimit = Math.min(
       settings.maxInFlight ?? CONSUMER_LIMITS.defaultInFlight,
@@ -219,7 +222,9 @@ export class HandlerPool {
   }
 
   #mayBegin(): boolean {
-    return this.#freePlaces() > 0 && !this.#isSliceOver && this.#isWithinRate();
+    return (
+      this.#freePlaces() > 0 && !this.#isSliceOver && this.#demand?.isOpen() !== false && this.#isWithinRate()
+    );
   }
 
   /** If the share is used up, this plans the turn in which the next handler may start. */

@@ -6,6 +6,7 @@ import { nameSchema } from '../../contract/scalars.ts';
 import { LIMITS } from '../../core/primitives/limits.ts';
 import { accepted, type Result, refused } from '../../core/primitives/refusal.ts';
 import { REPORT_LIMITS } from '../../core/streams/session-messages.ts';
+import type { ExternalOptions } from '../external/port.ts';
 import { SDK_LIMITS } from '../limits.ts';
 import { isSchema } from '../message-schema.ts';
 import { wrongInput } from '../producer-input.ts';
@@ -16,53 +17,54 @@ import type { Handler, MemberSettings, StartFrom } from './delivery.ts';
 import { CONSUMER_TIMES } from './limits.ts';
 
 /** What `new Consumer` takes. */
-export type ConsumerInit<Value = unknown> = RouteClientOptions & {
-  /** The topic to read. Give either this or `topics`. */
-  readonly topic?: string;
-  /** The topics to read, instead of `topic`. They share the connections and the handlers. */
-  readonly topics?: readonly string[];
-  /** Members of one consumer group share the messages of a topic; each group gets all of them. */
-  readonly consumerGroup: string;
-  /** Names this consumer to operators; default: the host name. Several consumers may share a name. */
-  readonly member?: string;
-  /** Shown by `pollux topic clients`; default: the name of the package or script. */
-  readonly application?: string;
-  /** All members of the consumer group, this one included. Used only until an upgrade of pollux is finished. */
-  readonly members?: readonly Member[];
-  /** Resolves when the message has been handled. Omit it to read with `for await`. */
-  readonly handler?: Handler<Value>;
-  /** Any Standard Schema. It checks the JSON body, and its output is `message.value`. */
-  readonly schema?: StandardSchemaV1<unknown, Value>;
-  /** Aborting this signal closes the consumer. */
-  readonly signal?: AbortSignal;
-  /** A Redis user of your own. Default: the user that pollux creates for clients, with the password of `default`. */
-  readonly username?: string;
-  readonly password?: string;
-  /** TLS options for the connections to the brokers. Without them, TLS is off. */
-  readonly tls?: ConnectionOptions;
-  /** Where a consumer group that never existed begins; default `earliest`. */
-  readonly startFrom?: StartFrom;
-  /** Handlers that run at once; default 64. Messages of an ordered topic run one after the other for each queue. */
-  readonly maxInFlight?: number;
-  /**
-   * After this time a handler's signal is aborted, and its attempt has failed. Default: no limit. It also limits how
-   * long a queue's hand-over waits for a handler, and how long the lease is kept while the event loop is blocked. The
-   * default for these two is 60 s.
-   */
-  readonly handlerTimeoutMs?: number;
-  /** Most messages that are fetched ahead of the handlers; default 4,096. */
-  readonly maxPrefetch?: number;
-  /** Fetching pauses while the running and prefetched messages total this many bytes; default 32 MiB. */
-  readonly maxBufferedBytes?: number;
-  /** The longest time for which one read blocks at the broker; default 1 s. */
-  readonly blockMs?: number;
-  /** How often the route is refreshed; default 2 s. It is also refreshed as soon as pollux reports a change. */
-  readonly refreshMs?: number;
-  /** Messages that a consumer of an earlier release leaves pending for this long are taken over; default 30 s. */
-  readonly claimIdleMs?: number;
-  /** Receives events about connections, queues and failures. Without it, failures go to standard error. */
-  readonly onEvent?: SdkListener;
-};
+export type ConsumerInit<Value = unknown> = RouteClientOptions &
+  ExternalOptions & {
+    /** The topic to read. Give either this or `topics`. */
+    readonly topic?: string;
+    /** The topics to read, instead of `topic`. They share the connections and the handlers. */
+    readonly topics?: readonly string[];
+    /** Members of one consumer group share the messages of a topic; each group gets all of them. */
+    readonly consumerGroup: string;
+    /** Names this consumer to operators; default: the host name. Several consumers may share a name. */
+    readonly member?: string;
+    /** Shown by `pollux topic clients`; default: the name of the package or script. */
+    readonly application?: string;
+    /** All members of the consumer group, this one included. Used only until an upgrade of pollux is finished. */
+    readonly members?: readonly Member[];
+    /** Resolves when the message has been handled. Omit it to read with `for await`. */
+    readonly handler?: Handler<Value>;
+    /** Any Standard Schema. It checks the JSON body, and its output is `message.value`. */
+    readonly schema?: StandardSchemaV1<unknown, Value>;
+    /** Aborting this signal closes the consumer. */
+    readonly signal?: AbortSignal;
+    /** A Redis user of your own. Default: the user that pollux creates for clients, with the password of `default`. */
+    readonly username?: string;
+    readonly password?: string;
+    /** TLS options for the connections to the brokers. Without them, TLS is off. */
+    readonly tls?: ConnectionOptions;
+    /** Where a consumer group that never existed begins; default `earliest`. */
+    readonly startFrom?: StartFrom;
+    /** Handlers that run at once; default 64. Messages of an ordered topic run one after the other for each queue. */
+    readonly maxInFlight?: number;
+    /**
+     * After this time a handler's signal is aborted, and its attempt has failed. Default: no limit. It also limits how
+     * long a queue's hand-over waits for a handler, and how long the lease is kept while the event loop is blocked. The
+     * default for these two is 60 s.
+     */
+    readonly handlerTimeoutMs?: number;
+    /** Most messages that are fetched ahead of the handlers; default 4,096. */
+    readonly maxPrefetch?: number;
+    /** Fetching pauses while the running and prefetched messages total this many bytes; default 32 MiB. */
+    readonly maxBufferedBytes?: number;
+    /** The longest time for which one read blocks at the broker; default 1 s. */
+    readonly blockMs?: number;
+    /** How often the route is refreshed; default 2 s. It is also refreshed as soon as pollux reports a change. */
+    readonly refreshMs?: number;
+    /** Messages that a consumer of an earlier release leaves pending for this long are taken over; default 30 s. */
+    readonly claimIdleMs?: number;
+    /** Receives events about connections, queues and failures. Without it, failures go to standard error. */
+    readonly onEvent?: SdkListener;
+  };
 
 /** The options of a named member that reads one topic with a handler. */
 export type ConsumerOptions<Value = unknown> = ConsumerInit<Value> & {
@@ -79,6 +81,7 @@ const TEXT: Rule = [
   'a text',
   (value) => typeof value === 'string' || typeof value === 'number' || Buffer.isBuffer(value),
 ];
+const OBJECT: Rule = ["an object with that client's options", (value) => typeof value === 'object'];
 const FUNCTION: Rule = ['a function', (value) => typeof value === 'function'];
 
 /** Numbers often come from the environment, as text. */
@@ -127,6 +130,8 @@ const RULES: Readonly<Record<Exclude<keyof ConsumerInit, keyof RouteClientOption
   refreshMs: numberFrom(0),
   claimIdleMs: numberFrom(0),
   onEvent: FUNCTION,
+  kafka: OBJECT,
+  rocketmq: OBJECT,
 };
 
 /** Rounds down, and caps the value so that timers and Redis accept even Infinity. */

@@ -409,6 +409,27 @@ const everyCommand: { readonly [Type in Command['type']]: Extract<Command, { typ
     flowRules: { pay: { perSecond: 5 } },
     breakers: { pay: null },
   },
+  'externalCluster.set': {
+    type: 'externalCluster.set',
+    external: { key: ORDERS, kind: 'kafka', addresses: [{ idc: siteName('idc-a'), address: 'kafka:9092' }] },
+    by: 'ann',
+    wallMs: 1,
+  },
+  'externalCluster.remove': { type: 'externalCluster.remove', key: ORDERS, by: 'ann', wallMs: 1 },
+  'topic.setReaders': {
+    type: 'topic.setReaders',
+    cluster: ofBilling.cluster,
+    name: topicName('paid'),
+    readers: [{ name: 'billing', hasMoved: true }],
+  },
+  'queueChange.note': {
+    type: 'queueChange.note',
+    cluster: ofBilling.cluster,
+    name: topicName('paid'),
+    sinceIndex: 7,
+    passed: ['billing'],
+    waitsFor: ['audit'],
+  },
   'lane.set': {
     type: 'lane.set',
     group: ORDERS,

@@ -165,3 +165,11 @@ export async function findSentinelJars(): Promise<Jars> {
   await resolveVersion(SENTINEL.version, SENTINEL.artifact, 'com.alibaba.csp');
   return compileAgainst(SENTINEL.artifact, source('../governance/protection/Service.java'), SENTINEL_CLASSES);
 }
+
+/** The newest release that the SDK's Kafka client speaks to. */
+export const KAFKA = { artifact: 'kafka_2.13', version: '4.1.2' } as const;
+
+export async function findKafkaJars(): Promise<Jars> {
+  await resolveVersion(KAFKA.version, KAFKA.artifact, 'org.apache.kafka');
+  return { classPath, directory: OUTPUT };
+}

@@ -27,6 +27,8 @@ export const FLOW_LIMITS = {
     streams: { inFlightMs: 5_000, outageMs: 12_000, graceMs: 20_000 },
     /** Stock clients commit offsets every 5 s, rebalance every 20 s, and ask for routes every 30 s. */
     rocketmq: { inFlightMs: 10_000, outageMs: 25_000, graceMs: 50_000 },
+    /** Kafka takes 9 s to miss a broker, and a group 10 s to miss one of the SDK's members. */
+    kafka: { inFlightMs: 5_000, outageMs: 25_000, graceMs: 30_000 },
   },
   /** The backlog that a pause or a failover left raises no alert if it will be gone within this time of the event. */
   recoveryMs: 900_000,

@@ -29,7 +29,11 @@ export const probeRoundSchema = z.object({
   probes: z.array(probeSchema),
 });
 
-type Target = { readonly kind: 'streams' | 'rocketmq'; readonly cluster: string; readonly group: string };
+type Target = {
+  readonly kind: 'streams' | 'rocketmq' | 'kafka';
+  readonly cluster: string;
+  readonly group: string;
+};
 
 /** A Redis group and a broker set may have the same name. */
 export const targetKey = ({ kind, cluster, group }: Target): string => `${kind} ${cluster}/${group}`;

@@ -164,7 +164,7 @@ function checkDeclaration(store: MetadataState, command: GroupAdd): Result<null>
       expected: groupKey(command.cluster, command.name),
     });
   }
-  if (store.groups.has(command.key)) {
+  if (store.groups.has(command.key) || store.externalClusters.has(command.key)) {
     return refused('duplicateName', `Broker group ${command.key} is declared already.`, {
       field: 'name',
       expected: 'an unused name',

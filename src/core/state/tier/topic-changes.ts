@@ -1,11 +1,12 @@
 /**
  * A change of a topic's queues on Streams. The topic lists its old and its new queues for reading until the change ends.
- * `redis/streams/changes` does the work of each phase at the leader, and proposes the next one.
+ * `redis/streams/changes` does the work of each phase at the leader, and proposes the next one. For a move to or from an
+ * external cluster, `governance/external` does.
  */
 import { z } from 'zod';
 import { unreachable } from '../../primitives/assert.ts';
 import { commandFor } from '../../primitives/command-line.ts';
-import { countsOn, groupsOf, haveSame, layoutText } from '../../primitives/queue-counts.ts';
+import { countsOn, groupsOf, haveSame, isSameLayout, layoutText } from '../../primitives/queue-counts.ts';
 import { accepted, type Result, refused } from '../../primitives/refusal.ts';
 import { commandRule } from '../command-rule.ts';
 import { isManagedRedis, topicKey } from '../queries.ts';
@@ -19,12 +20,14 @@ import {
 import {
   clusterNameSchema,
   countSchema,
+  detailSchema,
   GOVERNANCE_LEVEL,
   type Replicated,
   textSchema,
   topicNameSchema,
   wallMsSchema,
 } from '../state-parts.ts';
+import { checkExternal, externalsOf } from './external-clusters.ts';
 import { addChange } from './history.ts';
 import { checkQueues } from './topics.ts';
 
@@ -59,15 +62,55 @@ export function withChange(topic: Topic, change: QueueChange): Topic {
 export const withChangeBegunAnew = (topic: Topic): Topic =>
   topic.change === undefined
     ? topic
-    : withChange(topic, { ...topic.change, phase: 'preparing', sinceIndex: 0, abort: undefined });
+    : withChange(topic, {
+        ...topic.change,
+        phase: 'preparing',
+        sinceIndex: 0,
+        abort: undefined,
+        passed: undefined,
+      });
 
 const withoutChange = ({ change: _, ...topic }: Topic, queues: Topic['queues']): Topic => ({
   ...topic,
   queues,
 });
 
+/** What holds if either side of a change is an external cluster. */
+function checkMove(state: MetadataState, topic: Topic, { from, to, isUnsafe }: QueueChange): Result<null> {
+  const [[source], [target]] = [externalsOf(state, from), externalsOf(state, to)];
+  const invalid = (why: string) => refused('invalidRequest', why, { field: 'queues' });
+  if (source === undefined && target === undefined)
+    return isUnsafe
+      ? invalid(
+          'Only a move to or from an external cluster can be unsafe. Broker groups fail over by themselves.',
+        )
+      : accepted(null);
+  if (source === target)
+    return invalid(`The queues of a topic on ${source} are fixed. Move it elsewhere to change their number.`);
+  if (
+    [source, target].every((key) => key !== undefined && state.externalClusters.get(key)?.kind === 'rocketmq')
+  )
+    return invalid(
+      "A topic's name is the same on all RocketMQ broker sets of a tier, so it cannot be on two at once. Move it by way of Streams or Kafka.",
+    );
+  return checkExternal(state, topic, to);
+}
+
 /** The topic in the first phase of a change, or why it cannot begin. The preview of a change calls this too. */
-export function beginningOf(state: MetadataState, topic: Topic, to: Topic['queues']): Result<Topic> {
+export function beginningOf(
+  state: MetadataState,
+  topic: Topic,
+  to: Topic['queues'],
+  isUnsafe = false,
+): Result<Topic> {
+  // The old side has failed during a move, and the operator stops waiting for it.
+  if (
+    isUnsafe &&
+    topic.change !== undefined &&
+    isSameLayout(topic.change.to, to) &&
+    externalsOf(state, topic.queues).length > 0
+  )
+    return accepted({ ...topic, change: { ...topic.change, isUnsafe } });
   if (topic.change !== undefined)
     return refused(
       'busy',
@@ -75,10 +118,21 @@ export function beginningOf(state: MetadataState, topic: Topic, to: Topic['queue
     );
   // A topic may have been declared with write queues that nobody reads. Their messages have to be read too.
   const from = topic.queues.map((one) => ({ ...one, readQueues: Math.max(one.readQueues, one.writeQueues) }));
-  const begun = withChange(topic, { from, to, phase: 'preparing', sinceIndex: state.appliedIndex });
+  const change = {
+    from,
+    to,
+    phase: 'preparing',
+    sinceIndex: state.appliedIndex,
+    ...(isUnsafe && { isUnsafe }),
+  } as const;
+  const begun = withChange(topic, change);
   const checked = checkQueues(state, begun);
   if (!checked.ok) return { ok: false, refusal: { ...checked.refusal, field: 'queues' } };
-  const unmanaged = groupsOf(from, to).find((key) => !isManagedRedis(state, key));
+  const move = checkMove(state, topic, change);
+  if (!move.ok) return move;
+  const unmanaged = groupsOf(from, to).find(
+    (key) => !isManagedRedis(state, key) && !state.externalClusters.has(key),
+  );
   return unmanaged === undefined
     ? accepted(begun)
     : refused(
@@ -122,15 +176,20 @@ const beginSchema = z.strictObject({
   type: z.literal('queueChange.begin'),
   ...ofTopic,
   to: queueLayoutSchema,
+  isUnsafe: z.boolean().optional(),
   ...author,
 });
 
 function begin(store: MutableMetadata, command: Replicated<typeof beginSchema>): Result<null> {
   const found = requireTopic(store, command);
   if (!found.ok) return found;
-  const begun = beginningOf(store, found.value, command.to);
+  const begun = beginningOf(store, found.value, command.to, command.isUnsafe);
   if (!begun.ok) return begun;
-  record(store, command, `queues change from ${layoutText(found.value.queues)} to ${layoutText(command.to)}`);
+  record(
+    store,
+    command,
+    `queues change from ${layoutText(found.value.queues)} to ${layoutText(command.to)}${command.isUnsafe ? ', unsafely' : ''}`,
+  );
   return save(store, begun.value);
 }
 
@@ -184,7 +243,15 @@ function advance(store: MutableMetadata, command: Replicated<typeof advanceSchem
     case 'preparing':
     case 'sealing':
     case 'draining':
-      return save(store, withChange(topic, { ...change, phase: command.to, sinceIndex }));
+      return save(
+        store,
+        withChange(topic, {
+          ...change,
+          phase: command.to,
+          sinceIndex,
+          ...(change.waitsFor && { waitsFor: [] }),
+        }),
+      );
     case 'reversed':
       return save(
         store,
@@ -204,10 +271,30 @@ function advance(store: MutableMetadata, command: Replicated<typeof advanceSchem
   }
 }
 
+/** Records how far a move to or from an external cluster has come within its phase. */
+const noteSchema = z.strictObject({
+  type: z.literal('queueChange.note'),
+  ...ofTopic,
+  sinceIndex: countSchema,
+  passed: z.array(z.string()),
+  waitsFor: z.array(detailSchema),
+});
+
+function note(store: MutableMetadata, command: Replicated<typeof noteSchema>): Result<null> {
+  const { sinceIndex, passed, waitsFor } = command;
+  const found = requireTopic(store, command);
+  if (!found.ok) return found;
+  const { change } = found.value;
+  return change?.sinceIndex === sinceIndex
+    ? save(store, { ...found.value, change: { ...change, passed, waitsFor } })
+    : refused('stale', `The change of the queues of ${command.name} is no longer in that phase.`);
+}
+
 const level = { command: GOVERNANCE_LEVEL };
 
 export const QUEUE_CHANGE_COMMANDS = [
   commandRule(beginSchema, begin, 'routes', level),
   commandRule(abortSchema, abort, 'routes', level),
   commandRule(advanceSchema, advance, 'routes', level),
+  commandRule(noteSchema, note, 'routes', level),
 ] as const;

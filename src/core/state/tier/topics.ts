@@ -11,6 +11,7 @@ import { topicKey } from '../queries.ts';
 import {
   type MetadataState,
   type MutableMetadata,
+  readersSchema,
   retentionSchema,
   type Topic,
   topicSchema,
@@ -24,6 +25,7 @@ import {
   topicNameSchema,
   wallMsSchema,
 } from '../state-parts.ts';
+import { checkExternal } from './external-clusters.ts';
 import { addChange } from './history.ts';
 import { differencesText, labelsPatchSchema, patched, unlessEmpty } from './patches.ts';
 
@@ -58,8 +60,8 @@ export function checkQueues(store: MetadataState, topic: Topic): Result<null> {
   let writeQueues = 0;
   for (const [position, queues] of topic.queues.entries()) {
     const field = `topic.queues.${position}.group`;
-    const group = store.groups.get(queues.group);
-    if (group === undefined || group.cluster !== topic.cluster) {
+    const group = store.groups.get(queues.group) ?? store.externalClusters.get(queues.group);
+    if (group === undefined || !group.key.startsWith(`${topic.cluster}/`)) {
       return refused('unknownGroup', `Cluster ${topic.cluster} has no broker group ${queues.group}.`, {
         field,
       });
@@ -89,6 +91,8 @@ export function topicAdd(store: MutableMetadata, { topic }: TopicAdd): Result<nu
     return refused('invalidRequest', 'Each broker group needs a write queue.', { field: 'topic.queues' });
   const queues = checkQueues(store, topic);
   if (!queues.ok) return queues;
+  const external = topic.change === undefined ? checkExternal(store, topic, topic.queues) : accepted(null);
+  if (!external.ok) return external;
   const attributes = checkLabels(topic.attributes, 'topic.attributes');
   if (!attributes.ok) return attributes;
   const labels = checkLabels(topic.labels, 'topic.labels');
@@ -138,6 +142,8 @@ function topicSet(store: MutableMetadata, command: Replicated<typeof topicSetSch
   if (!labelled.ok) return labelled;
   const retention = unlessEmpty(patched(topic.retention ?? {}, command.retention));
   const changed = patched(topic, { owner, labels, retention });
+  const external = checkExternal(store, changed, topic.change?.to ?? topic.queues);
+  if (!external.ok) return external;
   const differences = differencesText(topic, changed);
   if (differences === '') return accepted(null);
   store.topics.set(key, changed);
@@ -151,9 +157,31 @@ function topicSet(store: MutableMetadata, command: Replicated<typeof topicSetSch
   return accepted(null);
 }
 
+/** The leader has created these consumer groups at the topic's external cluster. */
+const setReadersSchema = topicRemoveSchema.extend({
+  type: z.literal('topic.setReaders'),
+  readers: readersSchema,
+});
+
+function setReaders(
+  store: MutableMetadata,
+  { cluster, name, readers }: Replicated<typeof setReadersSchema>,
+): Result<null> {
+  const key = topicKey(cluster, name);
+  const topic = store.topics.get(key);
+  if (topic === undefined) return refused('unknownTopic', `No topic ${key} is declared.`);
+  store.topics.set(key, { ...topic, readers });
+  return accepted(null);
+}
+
 export const TOPIC_COMMANDS = [
+  commandRule(setReadersSchema, setReaders, 'routes', { command: GOVERNANCE_LEVEL }),
   commandRule(topicAddSchema, topicAdd, 'routes', {
-    fields: { 'topic.retention': CONSUMERS_LEVEL, 'topic.change': GOVERNANCE_LEVEL },
+    fields: {
+      'topic.retention': CONSUMERS_LEVEL,
+      'topic.change': GOVERNANCE_LEVEL,
+      'topic.readers': GOVERNANCE_LEVEL,
+    },
   }),
   commandRule(topicRemoveSchema, topicRemove, 'routes'),
   commandRule(topicSetSchema, topicSet, 'nothing', { command: CONSUMERS_LEVEL }),

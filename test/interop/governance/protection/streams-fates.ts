@@ -1,4 +1,5 @@
 /** What only Streams can tell: a write beyond the cut of a failover, a group that began later, and a trimmed entry. */
+import { setTimeout as sleep } from 'node:timers/promises';
 import { DEFAULT_CLUSTER } from '../../../../src/core/primitives/command-line.ts';
 import { streamKey } from '../../../../src/core/streams/keys.ts';
 import { Consumer, Producer } from '../../../../src/sdk/index.ts';
@@ -14,6 +15,7 @@ import type { Tracker } from './tracking.ts';
 
 const [TOPIC, GROUP] = ['fates', 'orders-b'];
 const STREAM = streamKey(DEFAULT_CLUSTER, TOPIC, 0);
+const AWAY_MS = 4_000;
 const onEvent = (): void => undefined;
 
 /** The master takes a write that its slave never gets, and is then cut off from everybody. Returns the message's id. */
@@ -40,6 +42,8 @@ async function writeBeyondTheCut({ sites, tier }: Ground, redis: RedisGround): P
   await producer.close();
   if (outcome.kind !== 'unknown') throw new Error(`the send ended as ${outcome.kind}`);
   await eventually(`${GROUP} has a new master`, async () => (await masterOf(redis, GROUP)) !== master);
+  // A master that returns while its first fence is still under way is fenced before a probe has seen its writes.
+  await sleep(AWAY_MS);
   await sites.heal();
   return outcome.id;
 }

@@ -1,18 +1,17 @@
 /** RocketMQ's proxy in cluster mode, which asks the tier for routes, and an application of its gRPC client for Java. */
 
 import { once } from 'node:events';
-import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { streamEndpoints } from '../../../../src/contract/streams.ts';
 import { eventually } from '../../../support/eventually.ts';
 import { CLIENT_IDC, CLUSTER, type GroundPlan, type RocketmqGround } from '../ground.ts';
 import { findGrpcJars, GRPC, GRPC_CLASSES } from '../jars.ts';
-import { JavaProcess, javaLine } from '../java-process.ts';
+import { javaLine } from '../java-process.ts';
 import { pollux, popGround } from '../near/ground.ts';
+import { PROXY_PORT, proxyAt } from '../proxy.ts';
 import type { Findings, Row } from '../row.ts';
 
-const PORT = 8_081;
 const COUNT = 50;
 const RETRY_SOON = '{"type":"CUSTOMIZED","customizedRetryPolicy":{"next":[1000,1000,1000]}}';
 
@@ -59,19 +58,8 @@ async function withApplication(
   const jars = await findGrpcJars();
   await makeTopicAndGroup(ground, name);
   const host = await ground.sites.host(CLIENT_IDC, name);
-  const [home, file] = [join(ground.directory, `${name}-home`), join(ground.directory, `${name}.json`)];
-  const settings = {
-    rocketMQClusterName: CLUSTER,
-    grpcServerPort: PORT,
-    topicRouteServiceCacheRefreshSeconds: 1,
-  };
-  writeFileSync(file, JSON.stringify(settings));
-  const proxy = new JavaProcess(host, {
-    ...{ jars, home, version: GRPC.proxy.artifact, main: 'org.apache.rocketmq.proxy.ProxyStartup' },
-    properties: { 'rocketmq.zone': CLIENT_IDC },
-    parameters: ['-pc', file, '-n', ground.nameServers],
-    says: 'startup successfully',
-  });
+  const home = join(ground.directory, `${name}-home`);
+  const proxy = proxyAt(ground, host, jars);
   try {
     await proxy.start();
     const program = {
@@ -81,7 +69,11 @@ async function withApplication(
       classes: GRPC_CLASSES,
       main: 'GrpcApplication',
     };
-    const line = javaLine({ ...program, parameters: [`${host.address}:${PORT}`, name, name], says: '' });
+    const line = javaLine({
+      ...program,
+      parameters: [`${host.address}:${PROXY_PORT}`, name, name],
+      says: '',
+    });
     const child = host.spawn(line, { stdio: ['ignore', 'pipe', 'pipe'] });
     const gone = once(child, 'exit');
     const application: Application = { sent: [], got: new Map(), lastProblem: 'none' };

@@ -1,0 +1,95 @@
+/** `pollux external-cluster`: Kafka clusters, and RocketMQ broker sets behind their gRPC proxies. */
+import { Argument, Command, InvalidArgumentError } from 'commander';
+import { commandLine } from '../../core/primitives/command-line.ts';
+import { collect } from '../option-values.ts';
+import { done, failureOutcome } from '../outcome.ts';
+import { addDefaultSubcommand, type Complete, type Register } from '../register.ts';
+import { lineList, oneLine, table } from '../terminal.ts';
+
+type Placed = { readonly idc: string; readonly address: string };
+
+function readPlaced(text: string): Placed {
+  const [, address, idc] = /^(.+)@([^@]+)$/.exec(text.trim()) ?? [];
+  if (address === undefined || idc === undefined)
+    throw new InvalidArgumentError('Write HOST:PORT@IDC, such as 10.1.0.5:9092@idc-a.');
+  return { idc, address };
+}
+
+const list = (register: Register): Command =>
+  register(
+    new Command('list').description('list the external clusters, and check each from the node that answers'),
+    async ({ client, cluster, paint, progress }) => {
+      const answer = await progress.during(
+        'checking the clusters',
+        client.call('externalClusterList', { query: { cluster } }),
+      );
+      if (!answer.ok) return failureOutcome(answer.failure);
+      const { externalClusters } = answer.value;
+      if (externalClusters.length === 0)
+        return done(
+          answer.value,
+          "no external cluster is declared; 'pollux external-cluster set' declares one",
+        );
+      const rows = externalClusters.map(({ name, kind, brokerSet, addresses, topics, problems }) => [
+        name,
+        brokerSet === null ? kind : `${kind} (${brokerSet})`,
+        addresses.map(({ address, idc }) => `${address}@${idc}`).join(' '),
+        String(topics),
+        problems.length === 0 ? paint.good('ok') : paint.bad('degraded'),
+      ]);
+      const problems = externalClusters.flatMap(({ name, problems }) =>
+        problems.map((problem) => `${name}: ${problem}`),
+      );
+      return done(
+        answer.value,
+        `${table(paint, ['NAME', 'KIND', 'ADDRESSES', 'TOPICS', 'STATE'], rows)}\n${lineList(problems)}`.trimEnd(),
+      );
+    },
+  );
+
+const set = (register: Register): Command =>
+  register<{ readonly address: Placed[]; readonly brokerSet?: string }>(
+    new Command('set')
+      .description('declare an external cluster, or replace its addresses')
+      .argument('<name>')
+      .addArgument(new Argument('<kind>').choices(['kafka', 'rocketmq']))
+      .requiredOption(
+        '--address <host:port@idc>',
+        "one of Kafka's brokers, or of RocketMQ's gRPC proxies; repeatable",
+        collect(readPlaced),
+      )
+      .option('--broker-set <name>', 'RocketMQ: the broker set that stores the topics'),
+    async (
+      { client, cluster, progress },
+      { positionals: [name = '', word], options: { address: addresses, brokerSet } },
+    ) => {
+      const body = { name, kind: word === 'kafka' ? 'kafka' : 'rocketmq', addresses, brokerSet } as const;
+      const answer = await progress.during(
+        `declaring ${name}`,
+        client.call('externalClusterSet', { query: { cluster }, body }),
+      );
+      const next = `'${commandLine('external-cluster list', [], { cluster })}' checks it`;
+      return answer.ok
+        ? done(answer.value, oneLine(`${name} is declared; ${next}`))
+        : failureOutcome(answer.failure);
+    },
+  );
+
+const remove = (register: Register): Command =>
+  register(
+    new Command('remove').description('forget an external cluster that carries no topic').argument('<name>'),
+    async ({ client, cluster, progress }, { positionals: [name = ''] }) => {
+      const answer = await progress.during(
+        `removing ${name}`,
+        client.call('externalClusterRemove', { parameters: { name }, query: { cluster } }),
+      );
+      return answer.ok
+        ? done(answer.value, oneLine(`${name} is removed; its brokers keep their data`))
+        : failureOutcome(answer.failure);
+    },
+  );
+
+export const externalCluster: Complete = (command, register) => {
+  addDefaultSubcommand(command, list(register));
+  command.addCommand(set(register)).addCommand(remove(register));
+};

@@ -1,0 +1,70 @@
+/** Kafka clusters, and RocketMQ broker sets behind their gRPC proxies, as places for the topics of the SDK. */
+import { z } from 'zod';
+import { LIMITS } from '../core/primitives/limits.ts';
+import { type EndpointShape, ofCluster, read, remove, write } from './endpoint-shapes.ts';
+import {
+  addressSchema,
+  brokerNameSchema,
+  clusterQuerySchema,
+  committedSchema,
+  countSchema,
+  knownNameSchema,
+  nameSchema,
+} from './scalars.ts';
+
+const kindSchema = z.enum(['kafka', 'rocketmq']);
+
+const declarationSchema = z
+  .strictObject({
+    name: nameSchema,
+    kind: kindSchema,
+    brokerSet: brokerNameSchema
+      .optional()
+      .meta({ description: 'only for RocketMQ: the set that stores the topics' }),
+    addresses: z
+      .array(z.strictObject({ idc: nameSchema, address: addressSchema }))
+      .min(1)
+      .max(LIMITS.addressesPerExternalCluster)
+      .meta({ description: "Kafka's bootstrap brokers, or RocketMQ's gRPC proxies" }),
+  })
+  .refine(({ kind, brokerSet }) => (kind === 'rocketmq') === (brokerSet !== undefined), {
+    error: 'a broker set for RocketMQ, and none for Kafka',
+    path: ['brokerSet'],
+  });
+
+const answerSchema = z.object({
+  name: knownNameSchema,
+  kind: kindSchema,
+  brokerSet: knownNameSchema.nullable(),
+  addresses: z.array(z.object({ idc: knownNameSchema, address: z.string() })),
+  topics: countSchema,
+  problems: z
+    .array(z.string())
+    .meta({ description: 'addresses that do not answer this node, and partitions that lack replicas' }),
+});
+
+export const externalClusterEndpoints = {
+  externalClusterList: {
+    ...read,
+    ...ofCluster,
+    path: '/v1/external-clusters',
+    summary: 'The external clusters, with what is wrong with each',
+    answer: z.object({ externalClusters: z.array(answerSchema) }),
+  },
+  externalClusterSet: {
+    ...write,
+    ...ofCluster,
+    path: '/v1/external-clusters',
+    summary: 'Declare an external cluster, or replace its addresses',
+    body: declarationSchema,
+    answer: committedSchema,
+  },
+  externalClusterRemove: {
+    ...remove,
+    path: '/v1/external-clusters/:name',
+    summary: 'Forget an external cluster that carries no topic',
+    parameters: z.strictObject({ name: nameSchema }),
+    query: clusterQuerySchema,
+    answer: committedSchema,
+  },
+} as const satisfies Record<string, EndpointShape>;

@@ -1,0 +1,84 @@
+/** Checks callers' tokens at the tier. The gateway has the brokers' passwords, so it has to enforce the roles itself. */
+import type { ConnectionOptions } from 'node:tls';
+import { type Grant, grantText, hasExpired, hasPermission, rolesText } from '../core/access/roles.ts';
+import { accepted, type Result, refused } from '../core/primitives/refusal.ts';
+import { AdminClient } from '../sdk/admin-client.ts';
+import { GATEWAY_LIMITS } from './limits.ts';
+
+export type Caller = Grant & { readonly name: string; readonly token: string };
+export type TierAccess = {
+  readonly nodes: readonly string[];
+  readonly nodeTls?: ConnectionOptions | undefined;
+};
+
+const BEARER = /^Bearer +([\x21-\x7e]{1,512})$/i;
+const CHECK_TIMEOUT_MS = 2_000;
+
+export class Callers {
+  readonly #tier: TierAccess;
+  readonly #known = new Map<string, { readonly caller: Caller; readonly confirmedMs: number }>();
+  readonly #checks = new Map<string, Promise<Result<Caller>>>();
+
+  constructor(tier: TierAccess) {
+    this.#tier = tier;
+  }
+
+  /** A known token is checked again in the background, so that no request waits for the tier. */
+  async of(authorization: string | undefined): Promise<Result<Caller>> {
+    const token = BEARER.exec(authorization ?? '')?.[1];
+    if (token === undefined)
+      return refused('unauthorized', 'This needs a token of the tier. Send `Authorization: Bearer <token>`.');
+    const { fresh, withoutTier } = GATEWAY_LIMITS.tokenMs;
+    const known = this.#known.get(token);
+    const ageMs = performance.now() - (known?.confirmedMs ?? Number.NEGATIVE_INFINITY);
+    if (known === undefined || ageMs > withoutTier || hasExpired(known.caller, Date.now()))
+      return this.#check(token);
+    if (ageMs < fresh) return accepted(known.caller);
+    const checking = this.#check(token);
+    // After a quiet time the token may have been revoked long ago, so the request waits for a tier that answers.
+    const quick =
+      ageMs < 2 * fresh
+        ? null
+        : await Promise.race([
+            checking,
+            new Promise<null>((resolve) => setTimeout(resolve, CHECK_TIMEOUT_MS / 4, null)),
+          ]);
+    return quick !== null && !this.#known.has(token) ? quick : accepted(known.caller);
+  }
+
+  #check(token: string): Promise<Result<Caller>> {
+    const underWay = this.#checks.get(token);
+    if (underWay !== undefined) return underWay;
+    if (!this.#known.has(token) && this.#checks.size >= GATEWAY_LIMITS.tokenChecksAtOnce)
+      return Promise.resolve(
+        refused('overloaded', 'Too many unknown tokens are being checked. Try again shortly.'),
+      );
+    const check = this.#ask(token).finally(() => this.#checks.delete(token));
+    this.#checks.set(token, check);
+    return check;
+  }
+
+  async #ask(token: string): Promise<Result<Caller>> {
+    const answer = await new AdminClient({ ...this.#tier, token, timeoutMs: CHECK_TIMEOUT_MS }).call(
+      'caller',
+      {},
+    );
+    const refusal = !answer.ok && answer.failure.kind === 'refused' ? answer.failure.refusal : null;
+    if (!answer.ok && refusal?.code !== 'unauthorized')
+      return refused('noLeader', 'No node of the tier has confirmed the token. Try again shortly.');
+    this.#known.delete(token);
+    const grant = answer.ok ? answer.value.token : null;
+    if (grant === null)
+      return refused('unauthorized', refusal?.message ?? 'The tier does not know the token.');
+    if (!hasPermission(grant.role, 'join'))
+      return refused(
+        'notPermitted',
+        `The token ${grant.name} (${grantText(grant)}) may not send or consume. That needs the role ${rolesText('join')}.`,
+      );
+    const [oldest = ''] = this.#known.keys();
+    if (this.#known.size >= GATEWAY_LIMITS.tokens) this.#known.delete(oldest);
+    const caller = { ...grant, token };
+    this.#known.set(token, { caller, confirmedMs: performance.now() });
+    return accepted(caller);
+  }
+}

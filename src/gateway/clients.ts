@@ -1,0 +1,101 @@
+/** The gateway's producers and subscriptions. They use their callers' own tokens, so the tier checks scopes and lists each application. */
+import { hostname } from 'node:os';
+import { accepted, type Result, refused } from '../core/primitives/refusal.ts';
+import { Producer, type ProducerOptions } from '../sdk/producer.ts';
+import type { SdkEvent } from '../sdk/sdk-event.ts';
+import type { Caller } from './callers.ts';
+import { GATEWAY_LIMITS } from './limits.ts';
+import { Subscription } from './subscription.ts';
+
+export type ClientOptions = Pick<
+  ProducerOptions,
+  'nodes' | 'nodeTls' | 'cluster' | 'idc' | 'password' | 'tls' | 'kafka' | 'rocketmq'
+>;
+export type Reading = { readonly topic: string; readonly consumerGroup: string };
+
+const FULL = refused(
+  'overloaded',
+  `This gateway has ${GATEWAY_LIMITS.clients} producers and subscriptions already. Start another.`,
+);
+
+export class Clients {
+  readonly #options: ClientOptions;
+  readonly #onEvent: (event: SdkEvent) => void;
+  readonly #producers = new Map<string, { readonly producer: Producer; usedMs: number }>();
+  readonly #subscriptions = new Map<string, Subscription>();
+  readonly #sweep = setInterval(() => this.#closeIdle(), 1_000);
+
+  constructor(options: ClientOptions, onEvent: (event: SdkEvent) => void) {
+    this.#options = options;
+    this.#onEvent = onEvent;
+  }
+
+  /** The messages that callers hold. */
+  get held(): number {
+    return [...this.#subscriptions.values()].reduce((sum, { held }) => sum + held, 0);
+  }
+
+  producerOf(caller: Caller): Result<Producer> {
+    const known = this.#producers.get(caller.token);
+    if (known === undefined && this.#isFull()) return FULL;
+    const kept = known ?? {
+      producer: new Producer({ ...this.#optionsOf(caller), onEvent: this.#onEvent }),
+      usedMs: 0,
+    };
+    kept.usedMs = performance.now();
+    this.#producers.set(caller.token, kept);
+    return accepted(kept.producer);
+  }
+
+  find({ token }: Caller, { topic, consumerGroup }: Reading): Subscription | undefined {
+    return this.#subscriptions.get(`${topic} ${consumerGroup} ${token}`);
+  }
+
+  subscribe(caller: Caller, reading: Reading): Result<Subscription> {
+    const known = this.find(caller, reading);
+    if (known === undefined && this.#isFull()) return FULL;
+    const member = `gateway-${hostname()
+      .replace(/[^\w.-]/g, '-')
+      .slice(0, 64)}`;
+    const subscription =
+      known ?? new Subscription({ ...this.#optionsOf(caller), ...reading, member }, this.#onEvent);
+    this.#subscriptions.set(`${reading.topic} ${reading.consumerGroup} ${caller.token}`, subscription);
+    return accepted(subscription);
+  }
+
+  /** Sends that are under way end first, and callers may answer for the messages that they hold. */
+  async close(): Promise<void> {
+    clearInterval(this.#sweep);
+    const { drainMs } = GATEWAY_LIMITS;
+    await Promise.all(
+      [...[...this.#producers.values()].map(({ producer }) => producer), ...this.#subscriptions.values()].map(
+        (client) => client.close(drainMs),
+      ),
+    );
+  }
+
+  #isFull(): boolean {
+    return this.#producers.size + this.#subscriptions.size >= GATEWAY_LIMITS.clients;
+  }
+
+  #optionsOf({ token, name, scope }: Caller) {
+    const prefix = `${this.#options.cluster}/`;
+    return {
+      ...this.#options,
+      token,
+      application: scope.find((key) => key.startsWith(prefix))?.slice(prefix.length) ?? name,
+    };
+  }
+
+  #closeIdle(): void {
+    for (const [key, { producer, usedMs }] of this.#producers)
+      if (performance.now() - usedMs > GATEWAY_LIMITS.producerIdleMs && this.#producers.delete(key))
+        void producer.close();
+    for (const [key, subscription] of this.#subscriptions) {
+      const isOver =
+        subscription.idleMs > GATEWAY_LIMITS.subscriptionIdleMs ||
+        (subscription.refusal !== null && subscription.held === 0);
+      if (isOver && this.#subscriptions.delete(key)) void subscription.close(0);
+    }
+  }
+}

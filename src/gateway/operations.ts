@@ -1,0 +1,142 @@
+/** The gateway's HTTP interface, from which its validation and its OpenAPI description follow. */
+import { z } from 'zod';
+import { errorAnswerSchema } from '../contract/errors.ts';
+import { nameSchema } from '../contract/scalars.ts';
+import { GATEWAY_LIMITS } from './limits.ts';
+
+const { messagesPerRequest, longestWaitMs, leaseMs } = GATEWAY_LIMITS;
+
+export const parametersSchema = z.strictObject({ topic: nameSchema, consumerGroup: nameSchema.optional() });
+
+const outgoingSchema = z
+  .strictObject({
+    body: z.string().optional().meta({ description: 'a text, which is stored as UTF-8' }),
+    bodyBase64: z.base64().optional().meta({ description: 'bytes, instead of `body`' }),
+    key: z.string().optional(),
+    properties: z.record(z.string(), z.string()).optional(),
+    id: z
+      .string()
+      .min(1)
+      .optional()
+      .meta({ description: 'give one if you retry, so that consumers can drop repeats' }),
+    delayMs: z.int().min(0).optional(),
+  })
+  .refine(({ body, bodyBase64 }) => (body === undefined) !== (bodyBase64 === undefined), {
+    error: 'either `body` or `bodyBase64`',
+    path: ['body'],
+  });
+export type Outgoing = z.output<typeof outgoingSchema>;
+
+export const sendSchemas = {
+  one: outgoingSchema,
+  many: z.strictObject({ messages: z.array(outgoingSchema).min(1).max(messagesPerRequest) }),
+};
+
+const outcomeSchema = z.looseObject({
+  kind: z
+    .enum(['acknowledged', 'unknown', 'refused'])
+    .meta({ description: 'only `acknowledged` means that the message is stored' }),
+  id: z.string(),
+  code: z.string().optional().meta({ description: "the SDK's code of a refusal" }),
+  message: z.string().optional(),
+});
+
+const receivedSchema = z.object({
+  receipt: z.string().meta({ description: 'valid only at the gateway that gave it' }),
+  id: z.string(),
+  key: z.string().nullable(),
+  body: z.string().optional().meta({ description: 'if the body is UTF-8' }),
+  bodyBase64: z.string().optional().meta({ description: 'otherwise' }),
+  properties: z.record(z.string(), z.string()),
+  bornWallMs: z.number(),
+  attempt: z.int(),
+});
+export type Received = z.output<typeof receivedSchema>;
+
+const lease = z
+  .int()
+  .min(leaseMs.least)
+  .max(leaseMs.most)
+  .default(leaseMs.usual)
+  .meta({ description: 'without an answer in this time, the attempt has failed' });
+const receipts = z.array(z.string().max(64)).min(1).max(messagesPerRequest);
+const counted = z.object({ count: z.int() });
+const ofGroup = '/v1/topics/:topic/consumer-groups/:consumerGroup';
+
+export const OPERATIONS = {
+  send: {
+    path: '/v1/topics/:topic/messages',
+    summary: 'Send one message, or many; the status is 200 only if all are acknowledged',
+    body: z.union([sendSchemas.one, sendSchemas.many]),
+    answer: z.union([outcomeSchema, z.object({ outcomes: z.array(outcomeSchema) })]),
+  },
+  receive: {
+    path: `${ofGroup}/receive`,
+    summary: 'Wait for messages, and hold them under a lease',
+    body: z.strictObject({
+      max: z.int().min(1).max(messagesPerRequest).default(1),
+      waitMs: z.int().min(0).max(longestWaitMs).default(20_000),
+      leaseMs: lease,
+    }),
+    answer: z.object({ messages: z.array(receivedSchema) }),
+  },
+  acknowledge: {
+    path: `${ofGroup}/acknowledge`,
+    summary: 'These messages are handled',
+    body: z.strictObject({ receipts }),
+    answer: counted,
+  },
+  giveBack: {
+    path: `${ofGroup}/give-back`,
+    summary: "These attempts have failed; the group's policy retries them, or makes dead letters",
+    body: z.strictObject({ receipts, reason: z.string().max(1_000).default('the caller gave it back') }),
+    answer: counted,
+  },
+  extend: {
+    path: `${ofGroup}/extend`,
+    summary: 'Begin the leases of these messages anew',
+    body: z.strictObject({ receipts, leaseMs: lease }),
+    answer: counted,
+  },
+} as const;
+
+const jsonOf = (schema: z.ZodType, io: 'input' | 'output') => ({
+  'application/json': { schema: z.toJSONSchema(schema, { io }) },
+});
+
+export function openApiOf(version: string) {
+  const paths = Object.entries(OPERATIONS).map(([operationId, { path, summary, body, answer }]) => {
+    const inPath = [...path.matchAll(/:(\w+)/g)].map(([, name]) => ({
+      name,
+      in: 'path',
+      required: true,
+      schema: { type: 'string' },
+    }));
+    const responses = {
+      200: { description: 'done', content: jsonOf(answer, 'output') },
+      default: {
+        description: 'a refusal, or the outcomes of a send',
+        content: jsonOf(z.union([errorAnswerSchema, answer]), 'output'),
+      },
+    };
+    return [
+      path.replaceAll(/:(\w+)/g, '{$1}'),
+      {
+        post: {
+          operationId,
+          summary,
+          parameters: inPath,
+          requestBody: { content: jsonOf(body, 'input') },
+          responses,
+        },
+      },
+    ];
+  });
+  return {
+    ...{ openapi: '3.1.0', info: { title: 'pollux gateway', version }, paths: Object.fromEntries(paths) },
+    ...{
+      security: [{ token: [] }],
+      components: { securitySchemes: { token: { type: 'http', scheme: 'bearer' } } },
+    },
+  };
+}

@@ -1,0 +1,151 @@
+/**
+ * One consumer of the SDK, whose handler hands each message to a caller that waits, and ends with that caller's answer.
+ * So order, attempts, dead letters, pauses and limits are the SDK's, and a gateway that dies is a consumer that died.
+ */
+import { isUtf8 } from 'node:buffer';
+import { randomUUID } from 'node:crypto';
+import { accepted, type Refusal, type Result, refused } from '../core/primitives/refusal.ts';
+import { Consumer } from '../sdk/consumer.ts';
+import { DEMAND, type Delivery, type Demand } from '../sdk/consuming/delivery.ts';
+import type { ConsumerInit } from '../sdk/consuming/options.ts';
+import type { SdkEvent } from '../sdk/sdk-event.ts';
+import { GATEWAY_LIMITS } from './limits.ts';
+import type { Received } from './operations.ts';
+
+export type Wish = { readonly max: number; readonly waitMs: number; readonly leaseMs: number };
+
+type Poll = Wish & { readonly messages: Received[]; bytes: number; end(refusal?: Refusal): void };
+type Lease = { timer: NodeJS.Timeout; settle(error: Error | null): void };
+
+/** Refusals of the tier that no waiting will end. */
+const LASTING: ReadonlySet<string> = new Set([
+  'unknownTopic',
+  'unknownConsumerGroup',
+  'notPermitted',
+  'unauthorized',
+  'invalidRequest',
+  'notRunning',
+]);
+
+const expiry = (): Error => new Error('The caller did not answer within its lease.');
+
+export class Subscription {
+  readonly #consumer: Consumer;
+  readonly #polls = new Set<Poll>();
+  readonly #leases = new Map<string, Lease>();
+  readonly #demand: Demand = { isOpen: () => this.#polls.size > 0, onOpen: () => undefined };
+  #usedMs = performance.now();
+  /** Set once the tier has refused this consumer. Its owner then replaces the subscription. */
+  refusal: Refusal | null = null;
+
+  constructor(options: ConsumerInit, onEvent: (event: SdkEvent) => void) {
+    const own = {
+      maxInFlight: GATEWAY_LIMITS.leasesPerSubscription,
+      handler: (delivery: Delivery) => this.#handOut(delivery),
+      [DEMAND]: this.#demand,
+    };
+    this.#consumer = new Consumer({
+      ...options,
+      ...own,
+      onEvent: (event) => {
+        onEvent(event);
+        if ((event.type === 'problem' || event.type === 'nodesRefused') && LASTING.has(event.code))
+          this.#refuse({ code: event.code as Refusal['code'], message: event.detail });
+      },
+    });
+    this.#consumer.start();
+  }
+
+  get held(): number {
+    return this.#leases.size;
+  }
+
+  get idleMs(): number {
+    return this.#polls.size + this.#leases.size > 0 ? 0 : performance.now() - this.#usedMs;
+  }
+
+  /** `onGone` registers what to do if the caller hangs up. */
+  receive(wish: Wish, onGone: (end: () => void) => void): Promise<Result<Received[]>> {
+    if (this.refusal !== null) return Promise.resolve({ ok: false, refusal: this.refusal });
+    if (this.#polls.size >= GATEWAY_LIMITS.pollsPerSubscription)
+      return Promise.resolve(
+        refused('overloaded', `${this.#polls.size} callers wait for this consumer group already.`),
+      );
+    return new Promise((resolve) => {
+      const end: Poll['end'] = (refusal) => {
+        clearTimeout(timer);
+        this.#polls.delete(poll);
+        this.#usedMs = performance.now();
+        resolve(
+          refusal === undefined || poll.messages.length > 0
+            ? accepted(poll.messages)
+            : { ok: false, refusal },
+        );
+      };
+      const poll: Poll = { ...wish, messages: [], bytes: 0, end };
+      this.#polls.add(poll);
+      // Before the timer, so that a poll that does not wait still gets what has been fetched.
+      this.#demand.onOpen();
+      const timer = setTimeout(end, wish.waitMs);
+      onGone(() => end());
+    });
+  }
+
+  /** With an error, the attempts have failed. Returns how many receipts were valid. */
+  settle(receipts: readonly string[], error: Error | null): number {
+    return this.#forEach(receipts, (lease) => lease.settle(error));
+  }
+
+  extend(receipts: readonly string[], leaseMs: number): number {
+    return this.#forEach(receipts, (lease) => {
+      clearTimeout(lease.timer);
+      lease.timer = setTimeout(() => lease.settle(expiry()), leaseMs);
+    });
+  }
+
+  /** Callers may still answer for `timeoutMs`. What they hold after that comes again, and its attempt does not count. */
+  close(timeoutMs: number): Promise<void> {
+    for (const poll of this.#polls) poll.end();
+    return this.#consumer.close(timeoutMs);
+  }
+
+  #forEach(receipts: readonly string[], act: (lease: Lease) => void): number {
+    const leases = [...new Set(receipts)].flatMap((receipt) => this.#leases.get(receipt) ?? []);
+    for (const lease of leases) act(lease);
+    this.#usedMs = performance.now();
+    return leases.length;
+  }
+
+  #refuse(refusal: Refusal): void {
+    this.refusal = refusal;
+    for (const poll of this.#polls) poll.end(refusal);
+  }
+
+  #handOut({ id, key, body, properties, bornWallMs, attempt, signal }: Delivery): Promise<void> {
+    const [poll] = this.#polls;
+    if (poll === undefined) throw new Error('No caller was waiting for the message.');
+    const receipt = randomUUID();
+    const content = isUtf8(body) ? { body: body.toString() } : { bodyBase64: body.toString('base64') };
+    poll.bytes += body.length;
+    // The messages that are ready in this turn join the same answer.
+    if (poll.messages.push({ receipt, id, key, ...content, properties, bornWallMs, attempt }) === 1)
+      setImmediate(() => poll.end());
+    if (poll.messages.length >= poll.max || poll.bytes >= GATEWAY_LIMITS.answerBytes) poll.end();
+    return new Promise((resolve, reject) => {
+      const onAbort = (): void =>
+        lease.settle(Object.assign(new Error('The gateway has lost the message.'), { name: 'AbortError' }));
+      const lease: Lease = {
+        timer: setTimeout(() => lease.settle(expiry()), poll.leaseMs),
+        settle: (error) => {
+          clearTimeout(lease.timer);
+          signal.removeEventListener('abort', onAbort);
+          this.#leases.delete(receipt);
+          if (error === null) resolve();
+          else reject(error);
+        },
+      };
+      signal.addEventListener('abort', onAbort);
+      this.#leases.set(receipt, lease);
+    });
+  }
+}

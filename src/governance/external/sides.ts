@@ -1,0 +1,216 @@
+/** One side of a move, which is an external cluster or some broker groups of Streams, behind one interface. */
+import { z } from 'zod';
+import { must } from '../../core/primitives/assert.ts';
+import { commandFor } from '../../core/primitives/command-line.ts';
+import type { GroupKey } from '../../core/primitives/identifiers.ts';
+import { accepted, type Result, refused } from '../../core/primitives/refusal.ts';
+import type { ExternalCluster, Topic } from '../../core/state/state.ts';
+import { delayedKey } from '../../core/streams/delayed.ts';
+import { HIGHEST_ENTRY_ID } from '../../core/streams/entry-ids.ts';
+import { ROUTE_TRUSTED_MS } from '../../core/streams/queue-changes.ts';
+import { TRIM_SCRIPT } from '../../core/streams/trimming.ts';
+import { consumerGroupsOn } from '../../redis/streams/catalog.ts';
+import { confirm, seal } from '../../redis/streams/changes/cuts.ts';
+import {
+  type ChangingTopic,
+  type Master,
+  mastersOf,
+  obstaclesOf,
+  type SessionOf,
+  streamKeysOn,
+  surveyOf,
+} from '../../redis/streams/changes/survey.ts';
+import { allOf, type MasterSession, script, textReply } from '../../redis/streams/master-session.ts';
+import type { FeaturePorts } from '../feature.ts';
+import type { HostedTask } from '../node-side/external.ts';
+import { openMaster } from '../streams.ts';
+import { kafkaBroker } from './kafka.ts';
+import type { ExternalBroker, HostedTopic } from './port.ts';
+import { rocketmqBroker } from './rocketmq.ts';
+
+type Ports = Pick<FeaturePorts, 'node' | 'brokers'>;
+
+/** `unfinished` are the consumer groups with messages left. `obstacles` says why the topic cannot leave, for operators. */
+export type Rest = { readonly unfinished: readonly string[]; readonly obstacles: readonly string[] };
+
+export type Side = {
+  /** Makes the side ready for producers and for all declared consumer groups. */
+  open(): Promise<Result<unknown>>;
+  /** Makes the brokers refuse writes. */
+  close(): Promise<Result<unknown>>;
+  rest(): Promise<Result<Rest>>;
+  /** How long a closed side has to look finished before it is. */
+  readonly settleMs: number;
+  /** Frees what the finished side holds. */
+  clear(): Promise<Result<unknown>>;
+};
+
+export const brokerOf = (external: ExternalCluster, { node, brokers }: Ports): ExternalBroker =>
+  external.kind === 'kafka' ? kafkaBroker(external) : rocketmqBroker(external, node, brokers);
+
+export const hostedOn = (key: GroupKey, topic: Topic, readers: readonly string[]): HostedTopic => ({
+  ...{ name: topic.name, isOrdered: topic.order, readers },
+  queues: topic.queues.find(({ group }) => group === key)?.readQueues ?? 0,
+});
+
+function externalSide(ports: Ports, external: ExternalCluster, { topic, declared }: HostedTask): Side {
+  const broker = brokerOf(external, ports);
+  const hosted = hostedOn(external.key, topic, declared);
+  const name = external.key.slice(external.key.indexOf('/') + 1);
+  const rest: Side['rest'] = async () => {
+    // Delayed messages first, or one that becomes due in between would be missed.
+    const delayed = await broker.delayed(hosted);
+    const sampled = delayed.ok ? await broker.sample(hosted, false) : delayed;
+    const sessions =
+      broker.settleMs(hosted) > 0 ? await ports.node.sessionMembers(topic.cluster) : accepted(null);
+    if (!delayed.ok) return delayed;
+    if (!sampled.ok) return sampled;
+    if (!sessions.ok) return sessions;
+    const { queues } = sampled.value;
+    const holding = (sessions.value?.members ?? []).filter(({ held }) =>
+      held.some((set) => set.topic === topic.name && set.group === name),
+    );
+    const behind = queues.flatMap(({ positions }) => positions.filter(({ backlog }) => backlog > 0));
+    const unfinished = declared.filter((group) =>
+      [...behind, ...holding].some(({ consumerGroup }) => consumerGroup === group),
+    );
+    const lacksReaders = declared.length === 0 && queues.some(({ written }) => written > 0);
+    return accepted({
+      unfinished,
+      obstacles: [
+        ...(lacksReaders
+          ? ['the old queues hold messages, and no consumer group is declared with the topic']
+          : []),
+        ...unfinished.map((group) => `${group} has not finished the old queues on ${name}`),
+        ...delayed.value,
+      ],
+    });
+  };
+  return {
+    open: async () => {
+      const made = await broker.provision(hosted);
+      return made.ok ? broker.setWritable(hosted, true) : made;
+    },
+    close: () => broker.setWritable(hosted, false),
+    rest,
+    settleMs: broker.settleMs(hosted),
+    // These brokers have their own retention.
+    clear: async () => accepted(null),
+  };
+}
+
+const SCANNED_AT_ONCE = 1_000;
+
+async function hasDelayed(session: MasterSession, { cluster, name }: Topic): Promise<Result<boolean>> {
+  const reply = z.tuple([textReply, z.array(z.unknown())]);
+  let cursor = '0';
+  do {
+    const page = await session.ask(
+      ['ZSCAN', delayedKey(cluster), cursor, 'MATCH', `*{${name}}*`, 'COUNT', String(SCANNED_AT_ONCE)],
+      reply,
+    );
+    if (!page.ok || page.value[1].length > 0) return page.ok ? accepted(true) : page;
+    [cursor] = page.value;
+  } while (cursor !== '0');
+  return accepted(false);
+}
+
+/** A consumer group that the topic's declarations do not name would be left behind. */
+function checkDeclared(topic: Topic, masters: readonly Master[], declared: readonly string[]): Result<null> {
+  const name = consumerGroupsOn(masters.flatMap(({ streams }) => streams)).find(
+    (one) => !declared.includes(one),
+  );
+  if (name === undefined) return accepted(null);
+  const command = commandFor({ cluster: topic.cluster, name }, 'consumer-group set', { topic: topic.name });
+  return refused(
+    'unknownConsumerGroup',
+    `${name} reads the topic, but is not declared with it. Run this, with --topic for each of its other topics too: ${command}`,
+  );
+}
+
+/** Creates the groups at the first entry, whatever `startFrom` their code sets. */
+async function createGroups(
+  topic: Topic,
+  { session, streams }: Master,
+  declared: readonly string[],
+): Promise<Result<unknown>> {
+  const made = await allOf(
+    streamKeysOn(topic, session.group.key).flatMap((key) => {
+      const present = consumerGroupsOn(streams.filter((stream) => stream.key === key));
+      return declared
+        .filter((name) => !present.includes(name))
+        .map((name) => session.ask(['XGROUP', 'CREATE', key, name, '0', 'MKSTREAM'], textReply));
+    }),
+  );
+  return made.ok ? confirm(session) : made;
+}
+
+function streamsSide({ node, brokers }: Ports, queues: Topic['queues'], task: HostedTask): Side {
+  const { declared, tierId } = task;
+  const change = must(task.topic.change, 'only a moving topic has a side on Streams');
+  // The route carries the order between the sides, so no cut is kept beside the Streams.
+  const topic: ChangingTopic = { ...task.topic, queues, order: false, change };
+  const withMasters = async <Value>(
+    work: (masters: Master[], sessionOf: SessionOf) => Promise<Result<Value>>,
+  ): Promise<Result<Value>> => {
+    const sessions = new Map<GroupKey, Result<MasterSession>>();
+    for (const { group } of queues) {
+      const ofGroup = await node.streamsTask(group, [], false);
+      const opened = ofGroup.ok ? await openMaster(brokers, group, ofGroup.value) : ofGroup;
+      const looked = opened.ok ? await opened.value.session.look({ createsKeys: true }) : opened;
+      if (opened.ok && !looked.ok) opened.value.session.close();
+      sessions.set(group, !looked.ok ? looked : opened.ok ? accepted(opened.value.session) : opened);
+    }
+    const sessionOf: SessionOf = async (key) => must(sessions.get(key), 'every group has been dialled');
+    try {
+      const masters = await mastersOf(topic, sessionOf);
+      return masters.ok ? await work(masters.value, sessionOf) : masters;
+    } finally {
+      for (const session of sessions.values()) if (session.ok) session.value.close();
+    }
+  };
+  const trim = ({ session, streams }: Master) =>
+    allOf(
+      streams.map(({ key }) =>
+        session.ask(script(TRIM_SCRIPT, [key], [HIGHEST_ENTRY_ID, ...declared]), z.unknown()),
+      ),
+    );
+  return {
+    open: () =>
+      withMasters(async (masters) => {
+        if (queues === change.to)
+          return allOf(masters.map((master) => createGroups(topic, master, declared)));
+        return checkDeclared(topic, masters, declared);
+      }),
+    close: () =>
+      withMasters((masters) =>
+        allOf(
+          masters.map(({ session }) =>
+            seal(session, topic, { tierId, index: change.sinceIndex }, { isCut: false }),
+          ),
+        ),
+      ),
+    rest: () =>
+      withMasters(async (masters, sessionOf) => {
+        const delayed = await allOf(masters.map(({ session }) => hasDelayed(session, topic)));
+        const survey = delayed.ok ? await surveyOf(topic, declared, sessionOf) : delayed;
+        if (!survey.ok) return survey;
+        const ofDelays =
+          delayed.ok && delayed.value.includes(true)
+            ? ['delayed messages for the old queues are not due yet']
+            : [];
+        return accepted({
+          unfinished: survey.value.queues.flatMap(({ unfinished }) => unfinished),
+          obstacles: [...obstaclesOf(topic, survey.value), ...ofDelays],
+        });
+      }),
+    // Without order, a producer trusts its route for some seconds and does not check the fence.
+    settleMs: task.topic.order ? 0 : 2 * ROUTE_TRUSTED_MS,
+    clear: () => withMasters((masters) => allOf(masters.map(trim))),
+  };
+}
+
+export function sideOf(ports: Ports, task: HostedTask, queues: Topic['queues']): Side {
+  const external = task.externals.find(({ key }) => key === queues[0]?.group);
+  return external === undefined ? streamsSide(ports, queues, task) : externalSide(ports, external, task);
+}

@@ -1,0 +1,79 @@
+/** External clusters: list, declare, remove; and what the plan of a move to or from one says. */
+import { ENDPOINTS } from '../../contract/endpoints.ts';
+import { groupName, siteName } from '../../core/primitives/identifiers.ts';
+import { groupsOf } from '../../core/primitives/queue-counts.ts';
+import { accepted, refused } from '../../core/primitives/refusal.ts';
+import type { MetadataState, Topic } from '../../core/state/state.ts';
+import { externalsOf } from '../../core/state/tier/external-clusters.ts';
+import { keyOf, keyParts, propose, serve, serveBody } from '../endpoint.ts';
+
+const externalClusterList = serve(ENDPOINTS.externalClusterList, async ({ query, ports }) => {
+  const state = ports.nodeApi.state();
+  const declared = [...state.externalClusters.values()].filter(
+    ({ key }) => keyParts(key).cluster === query.cluster,
+  );
+  const health =
+    declared.length === 0
+      ? accepted(null)
+      : await ports.governance.view('externalProblems', { keys: declared.map(({ key }) => key) });
+  if (!health.ok) return health;
+  const externalClusters = declared.map(({ key, kind, brokerSet = null, addresses }, at) => ({
+    ...{ name: keyParts(key).group, kind, brokerSet, addresses: [...addresses] },
+    topics: [...state.topics.values()].filter(({ queues }) => groupsOf(queues).includes(key)).length,
+    problems: health.value?.[at] ?? [],
+  }));
+  return accepted({ externalClusters });
+});
+
+const externalClusterSet = serveBody(ENDPOINTS.externalClusterSet, ({ query, body, by, ports }) => {
+  const brokerSet = body.brokerSet === undefined ? undefined : groupName(body.brokerSet);
+  if (brokerSet !== undefined && !ports.nodeApi.state().namedSets.has(brokerSet))
+    return refused(
+      'unknownBrokerSet',
+      `No broker of a set ${brokerSet} has registered; \`pollux status\` shows all sets.`,
+      { field: 'brokerSet' },
+    );
+  const addresses = body.addresses.map(({ idc, address }) => ({ idc: siteName(idc), address }));
+  const external = {
+    key: keyOf(query, body.name),
+    kind: body.kind,
+    addresses,
+    ...(brokerSet && { brokerSet }),
+  };
+  return propose(ports, { type: 'externalCluster.set', external, by, wallMs: ports.clock.now().wallMs });
+});
+
+const externalClusterRemove = serve(ENDPOINTS.externalClusterRemove, ({ parameters, query, by, ports }) =>
+  propose(ports, {
+    type: 'externalCluster.remove',
+    key: keyOf(query, parameters.name),
+    by,
+    wallMs: ports.clock.now().wallMs,
+  }),
+);
+
+export function notesOfMove(state: MetadataState, topic: Topic, to: Topic['queues'], isUnsafe: boolean) {
+  const [target] = externalsOf(state, to).map((key) => state.externalClusters.get(key));
+  const ofOrder = topic.order
+    ? 'Producers wait while the old brokers close the topic. A consumer group reads the new queues once it has finished the old ones.'
+    : 'Producers wait while the old brokers close the topic. Consumers read old and new queues side by side.';
+  const ofTarget = {
+    kafka:
+      'Applications need the package @platformatic/kafka, and their delayed messages are refused from then on.',
+    rocketmq: `Applications need the package rocketmq-client-nodejs${topic.order ? ', and their delayed messages with a key are refused from then on' : ''}.`,
+  };
+  return {
+    notes: [
+      isUnsafe
+        ? 'Producers and consumers go to the new queues at once. What waits in the old ones is read when their brokers are back.'
+        : ofOrder,
+      'Only the SDK of 0.2.0 and the gateway follow the topic, and only for the consumer groups that are declared with it.',
+    ],
+    warnings: [
+      ...(isUnsafe ? ['The order of keys is given up.'] : []),
+      ...(target === undefined ? [] : [ofTarget[target.kind]]),
+    ],
+  };
+}
+
+export const externalClusterHandlers = { externalClusterList, externalClusterSet, externalClusterRemove };

@@ -1,0 +1,99 @@
+/** What producers and consumers need of Kafka's and RocketMQ's own clients. */
+import type { RouteAnswer } from '../../contract/routes.ts';
+import type { Refusal, Result } from '../../core/primitives/refusal.ts';
+import type { CheckedMessage } from '../producer-input.ts';
+import { decodeProperties, type ReceivedMessage } from '../stream-message.ts';
+
+/** Options that are handed to the clients of external clusters. */
+export type ExternalOptions = {
+  /** Connection options of `@platformatic/kafka`, such as `tls` and `sasl`. */
+  readonly kafka?: Readonly<Record<string, unknown>>;
+  /** Options of `rocketmq-client-nodejs`, such as `sslEnabled` and `sessionCredentials`. */
+  readonly rocketmq?: Readonly<Record<string, unknown>>;
+};
+
+export const EXTERNAL_LIMITS = {
+  requestTimeoutMs: 3_000,
+  /** A batch for Kafka stays below the broker's default limit, unless it is one larger message. */
+  kafkaBatchBytes: 900_000,
+  /** An allowance for the key, the id and the framing of a record. */
+  recordBytes: 400,
+  kafkaCommitMs: 100,
+  kafkaSessionMs: 10_000,
+  /** A message of RocketMQ returns after this time, unless its consumer extends that. */
+  invisibleMs: 20_000,
+  /** The shortest long poll that RocketMQ's proxy accepts, and its largest batch. */
+  pollMs: 5_000,
+  popBatch: 32,
+  reopenPauseMs: { first: 200, longest: 5_000 },
+} as const;
+
+export type RouteCluster = NonNullable<RouteAnswer['external']>['clusters'][number];
+
+/** During a move, a consumer group reads the new queues only once the route allows it. */
+export function isOpenFor({ external }: RouteAnswer, group: string, consumerGroup: string): boolean {
+  const closed = external?.closed;
+  return !closed?.groups.includes(group) || closed.exceptFor.includes(consumerGroup);
+}
+
+export type Outgoing = Pick<ReceivedMessage, 'id' | 'key' | 'body' | 'properties'> & {
+  readonly delayMs: number;
+};
+
+export function outgoingOf(id: string, { key, delayMs, encoded: { fields } }: CheckedMessage): Outgoing {
+  const fieldOf = (name: string) => fields.find((_, at) => at % 2 === 1 && fields[at - 1] === name);
+  const [body = '', properties] = [fieldOf('body'), fieldOf('properties')];
+  return {
+    ...{ id, key: key ?? null, delayMs, body: typeof body === 'string' ? Buffer.from(body) : body },
+    properties: (properties !== undefined && decodeProperties(Buffer.from(properties))) || {},
+  };
+}
+
+export type ExternalAttempt =
+  | { readonly kind: 'acknowledged'; readonly queue: number; readonly entryId: string }
+  /** Nothing was written. With `mayPass`, a later attempt or a newer route may succeed. */
+  | { readonly kind: 'refused'; readonly refusal: Refusal; readonly mayPass: boolean }
+  | { readonly kind: 'unknown'; readonly detail: string };
+
+export const refusedAttempt = (refusal: Refusal, mayPass: boolean): ExternalAttempt => ({
+  kind: 'refused',
+  refusal,
+  mayPass,
+});
+
+/** One topic at one cluster. */
+export type Place = { readonly cluster: RouteCluster; readonly topic: string; readonly isOrdered: boolean };
+
+export type Writer = {
+  /** Keeps the order of these messages' keys. No promise rejects. */
+  write(messages: readonly Outgoing[]): Promise<ExternalAttempt>[];
+  close(): void;
+};
+
+export type Fetched = {
+  readonly message: ReceivedMessage;
+  readonly queue: number;
+  readonly entryId: string;
+  /** The deliveries that the broker has counted before this one. */
+  readonly earlierAttempts: number;
+  /** On an ordered topic, the messages of one lane are handled one after the other. */
+  readonly lane: string;
+  /** True once the broker gives the message to another member, or to this one again. */
+  isLost(): boolean;
+  acknowledge(): void;
+  /** Rejects unless the dead letter is stored. */
+  putAside(reason: string, attempts: number): Promise<void>;
+};
+
+export type Source = {
+  /** How many messages to hold for each handler. */
+  readonly aheadPerHandler: number;
+  /** Waits for messages. After a rejection the source is closed, and another is opened. */
+  fetch(count: number): Promise<Fetched[]>;
+  /** The queues that this member reads or holds messages of. */
+  held(): readonly number[];
+  /** Records the acknowledgements, and gives the other messages back. Never rejects. */
+  close(): Promise<void>;
+};
+
+export type OpenSource = (place: Place & { readonly consumerGroup: string }) => Promise<Result<Source>>;

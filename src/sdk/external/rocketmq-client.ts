@@ -1,0 +1,144 @@
+/** Loads RocketMQ's client for its gRPC proxy, which is an optional peer, starts and stops it, and converts messages. */
+import { createHash } from 'node:crypto';
+import type { MessageOptions, MessageView, Producer, SimpleConsumer } from 'rocketmq-client-nodejs';
+import { accepted, type Result, refused } from '../../core/primitives/refusal.ts';
+import { pause } from '../limits.ts';
+import { describeError } from '../sdk-event.ts';
+import { decodeProperties, type ReceivedMessage } from '../stream-message.ts';
+import { EXTERNAL_LIMITS, type ExternalOptions, type Outgoing, type Place } from './port.ts';
+
+export type RocketmqLibrary = typeof import('rocketmq-client-nodejs');
+type Client = Producer | SimpleConsumer;
+
+const ignore = (): void => undefined;
+
+export async function loadRocketmq(): Promise<Result<RocketmqLibrary>> {
+  // A bundler must not demand the package from applications that use no RocketMQ.
+  const name = 'rocketmq-client-nodejs';
+  try {
+    const loaded = await import(name);
+    return accepted(loaded.default ?? loaded);
+  } catch (error) {
+    return refused(
+      'notRunning',
+      `A topic on RocketMQ needs the package ${name}. Run: npm install ${name} (${describeError(error)})`,
+    );
+  }
+}
+
+/** Without a logger, the client writes files into the home directory. */
+export const clientOptionsOf = (endpoints: string, { rocketmq }: ExternalOptions) => ({
+  ...{
+    namespace: '',
+    requestTimeout: EXTERNAL_LIMITS.requestTimeoutMs,
+    logger: { info: ignore, warn: ignore, error: ignore },
+  },
+  ...rocketmq,
+  endpoints,
+});
+
+/**
+ * The client removes all listeners from a telemetry stream that may still fail, which would end the process. It also
+ * opens a new stream a second after each failure, even after its shutdown.
+ */
+function guardStreams(client: Client, isStopped: () => boolean): void {
+  const create = client.createTelemetryStream.bind(client);
+  let last: ReturnType<typeof create> | undefined;
+  client.createTelemetryStream = (endpoints) => {
+    if (isStopped() && last !== undefined) return last;
+    const stream = create(endpoints).on('error', ignore);
+    const removeAll = stream.removeAllListeners.bind(stream);
+    stream.removeAllListeners = () => removeAll().on('error', ignore);
+    last = stream;
+    return stream;
+  };
+}
+
+export type Started<Of extends Client> = { readonly client: Of; stop(): Promise<void> };
+
+/** Starts a client at the first proxy that answers, and so at the nearest. */
+export async function startClient<Of extends Client>(
+  { cluster }: Place,
+  create: (address: string) => Of,
+): Promise<Result<Started<Of>>> {
+  let failure = '';
+  for (const address of cluster.addresses) {
+    let isStopped = false;
+    const client = create(address);
+    guardStreams(client, () => isStopped);
+    const stop = async (): Promise<void> => {
+      isStopped = true;
+      // The shutdown gives up if the proxy does not take its farewell, and would leave the connections open.
+      await client.shutdown().catch(() => client.getRpcClientManager().close());
+    };
+    const over = new AbortController();
+    const startup = client.startup().then(() => '', describeError);
+    failure = await Promise.race([
+      startup,
+      pause(3 * EXTERNAL_LIMITS.requestTimeoutMs, over.signal).then(() => 'no answer'),
+    ]);
+    over.abort();
+    if (failure === '') return accepted({ client, stop });
+    void stop().then(() => startup.then(stop));
+  }
+  return refused(
+    'brokerUnreachable',
+    `No proxy of ${cluster.name} serves the topic. The last one says: ${failure}`,
+  );
+}
+
+/** Holds the id, the key, and the properties that RocketMQ would refuse, drop or take for its own. */
+const OWN_PROPERTY = 'pollux';
+const MORE_PREFIX = '+';
+const isPlainName = (text: string): boolean => /^[a-z][\w.-]{0,63}$/.test(text) && text !== OWN_PROPERTY;
+const isPlainValue = (text: string): boolean => /^[^\p{Cc}]+$/u.test(text) && text.trim() !== '';
+const isPlainKey = (text: string | null): text is string => text !== null && /^[\w.:-]{1,64}$/.test(text);
+
+export function rocketmqMessageOf(
+  { topic, isOrdered }: Place,
+  { id, key, body, properties, delayMs }: Outgoing,
+): MessageOptions {
+  const all = Object.entries(properties);
+  const plain = all.filter(([name, value]) => isPlainName(name) && isPlainValue(value));
+  const more = all
+    .filter((entry) => !plain.includes(entry))
+    .map(([name, value]) => [MORE_PREFIX + name, value]);
+  // RocketMQ refuses an empty body.
+  const own = {
+    id,
+    ...(key !== null && { key }),
+    ...(body.length === 0 && { isEmpty: 'true' }),
+    ...Object.fromEntries(more),
+  };
+  return {
+    ...{ topic, body: body.length === 0 ? Buffer.from(' ') : body, keys: [id, key].filter(isPlainKey) },
+    properties: new Map([...plain, [OWN_PROPERTY, JSON.stringify(own)]]),
+    ...(delayMs > 0 && { delay: delayMs }),
+    ...(isOrdered &&
+      key !== null && { messageGroup: isPlainKey(key) ? key : createHash('sha1').update(key).digest('hex') }),
+  };
+}
+
+export function messageOf({
+  messageId,
+  keys,
+  messageGroup,
+  body,
+  properties,
+  bornTimestamp,
+}: MessageView): ReceivedMessage {
+  const own = decodeProperties(Buffer.from(properties.get(OWN_PROPERTY) ?? '{}')) ?? {};
+  const { id, key = null, isEmpty } = own;
+  const more = Object.entries(own).flatMap(([name, value]) =>
+    name.startsWith(MORE_PREFIX) ? [[name.slice(1), value] as const] : [],
+  );
+  // Brokers add properties of their own, so a message of the SDK keeps only those that it can have sent.
+  const plain = [...properties].filter(([name]) => id === undefined || isPlainName(name));
+  return {
+    id: id ?? messageId,
+    key: id === undefined ? messageGroup || keys[0] || null : key,
+    body: isEmpty === undefined ? body : Buffer.alloc(0),
+    properties: Object.fromEntries([...plain, ...more]),
+    bornWallMs: bornTimestamp?.getTime() ?? 0,
+  };
+}

@@ -1,0 +1,149 @@
+/**
+ * Reads one topic through RocketMQ's gRPC proxy. The broker hides a fetched message for a while, and gives it out again
+ * unless it is acknowledged. So the source keeps extending that time for the messages that it holds.
+ */
+import { createRequire } from 'node:module';
+import type { MessageView, SimpleConsumer } from 'rocketmq-client-nodejs';
+import { accepted } from '../../core/primitives/refusal.ts';
+import { EXTERNAL_LIMITS, type ExternalOptions, type Fetched, type OpenSource, type Source } from './port.ts';
+import {
+  clientOptionsOf,
+  loadRocketmq,
+  messageOf,
+  type RocketmqLibrary,
+  type Started,
+  startClient,
+} from './rocketmq-client.ts';
+
+type Place = Parameters<OpenSource>[0];
+type Utilities = typeof import('rocketmq-client-nodejs/dist/util/index.js');
+type Messages = typeof import('rocketmq-client-nodejs/proto/apache/rocketmq/v2/service_pb.js');
+
+/** Each extension replaces a message's receipt, so the requests about one message take turns. */
+type Held = { readonly view: MessageView; turn: Promise<unknown>; extendedMs: number };
+
+const { invisibleMs, pollMs, popBatch } = EXTERNAL_LIMITS;
+const GIVE_BACK_MS = 100;
+const ignore = (): void => undefined;
+
+class RocketmqSource implements Source {
+  readonly aheadPerHandler = 2;
+  readonly #library: RocketmqLibrary;
+  readonly #place: Place;
+  readonly #started: Started<SimpleConsumer>;
+  readonly #held = new Set<Held>();
+  readonly #requests = new Set<Promise<unknown>>();
+  readonly #timer = setInterval(() => this.#extend(), invisibleMs / 10);
+  #polling: Promise<unknown> = Promise.resolve();
+  #isClosed = false;
+
+  constructor(library: RocketmqLibrary, place: Place, started: Started<SimpleConsumer>) {
+    this.#library = library;
+    this.#place = place;
+    this.#started = started;
+  }
+
+  fetch(count: number): Promise<Fetched[]> {
+    const polling = this.#started.client.receive(Math.min(count, popBatch), invisibleMs).then((views) => {
+      const fetched = views.map((view) => this.#take(view));
+      if (this.#isClosed) this.#giveBack();
+      return fetched;
+    });
+    this.#polling = polling.catch(ignore);
+    return polling;
+  }
+
+  /** A consumer of the proxy holds no queue. The first stands for all, as long as it has messages. */
+  held(): readonly number[] {
+    return this.#held.size + this.#requests.size > 0 ? [0] : [];
+  }
+
+  async close(): Promise<void> {
+    this.#isClosed = true;
+    clearInterval(this.#timer);
+    this.#giveBack();
+    await Promise.all(this.#requests);
+    // A long poll cannot be cancelled, and what it still brings has to be given back too.
+    void this.#polling.then(() => Promise.all(this.#requests)).then(() => this.#started.stop());
+  }
+
+  #inTurn(held: Held, request: (client: SimpleConsumer) => Promise<unknown>): Promise<unknown> {
+    const done = held.turn.then(() => request(this.#started.client));
+    // A request that fails only makes the message come again.
+    const turn = done.catch(ignore).finally(() => this.#requests.delete(turn));
+    held.turn = turn;
+    this.#requests.add(turn);
+    return done;
+  }
+
+  #hideFor(held: Held, durationMs: number): void {
+    held.extendedMs = performance.now();
+    this.#inTurn(held, (client) => client.changeInvisibleDuration(held.view, durationMs)).catch(ignore);
+  }
+
+  #extend(): void {
+    for (const held of this.#held)
+      if (performance.now() - held.extendedMs > invisibleMs / 3) this.#hideFor(held, invisibleMs);
+  }
+
+  #giveBack(): void {
+    for (const held of this.#held) this.#hideFor(held, GIVE_BACK_MS);
+    this.#held.clear();
+  }
+
+  #take(view: MessageView): Fetched {
+    const held: Held = { view, turn: Promise.resolve(), extendedMs: performance.now() };
+    this.#held.add(held);
+    const message = messageOf(view);
+    return {
+      ...{ message, queue: 0, entryId: String(view.offset ?? ''), lane: view.messageGroup || message.id },
+      earlierAttempts: Math.max(0, (view.deliveryAttempt ?? 1) - 1),
+      isLost: () => !this.#held.has(held),
+      acknowledge: () => {
+        if (this.#held.delete(held)) this.#inTurn(held, (client) => client.ack(view)).catch(ignore);
+      },
+      putAside: async (_reason, attempts) => {
+        await this.#inTurn(held, (client) => this.#forward(client, view, attempts));
+        this.#held.delete(held);
+      },
+    };
+  }
+
+  /** The client offers this request only to its own push consumer. */
+  async #forward(client: SimpleConsumer, view: MessageView, attempts: number): Promise<void> {
+    const { StatusChecker } = this.#library;
+    const { createResource }: Utilities = createRequire(import.meta.url)(
+      'rocketmq-client-nodejs/dist/util/index.js',
+    );
+    const messages: Messages = createRequire(import.meta.url)(
+      'rocketmq-client-nodejs/proto/apache/rocketmq/v2/service_pb.js',
+    );
+    const request = new messages.ForwardMessageToDeadLetterQueueRequest()
+      .setGroup(createResource(this.#place.consumerGroup))
+      .setTopic(createResource(view.topic))
+      .setReceiptHandle(view.receiptHandle)
+      .setMessageId(view.messageId)
+      .setDeliveryAttempt(attempts)
+      .setMaxDeliveryAttempts(attempts);
+    const answer = await client
+      .getRpcClientManager()
+      .forwardMessageToDeadLetterQueue(view.endpoints, request, EXTERNAL_LIMITS.requestTimeoutMs);
+    StatusChecker.check(answer.getStatus()?.toObject());
+  }
+}
+
+export async function openRocketmqSource(place: Place, options: ExternalOptions): ReturnType<OpenSource> {
+  const library = await loadRocketmq();
+  if (!library.ok) return library;
+  const reading = {
+    consumerGroup: place.consumerGroup,
+    subscriptions: new Map([[place.topic, '*']]),
+    awaitDuration: pollMs,
+    maxRetryAttempts: 1,
+  };
+  const started = await startClient(
+    place,
+    (address) => new library.value.SimpleConsumer({ ...clientOptionsOf(address, options), ...reading }),
+  );
+  return started.ok ? accepted(new RocketmqSource(library.value, place, started.value)) : started;
+}

@@ -1,0 +1,10 @@
+/** Opens the source for the kind of a cluster. */
+import { openKafkaSource } from './kafka-source.ts';
+import type { ExternalOptions, OpenSource } from './port.ts';
+import { openRocketmqSource } from './rocketmq-source.ts';
+
+export const openSource = (
+  place: Parameters<OpenSource>[0],
+  options: ExternalOptions,
+): ReturnType<OpenSource> =>
+  place.cluster.kind === 'kafka' ? openKafkaSource(place, options) : openRocketmqSource(place, options);

@@ -1,0 +1,37 @@
+/** A producer's writers, one for each topic and external cluster in use. */
+import type { RouteAnswer } from '../../contract/routes.ts';
+import { SDK_LIMITS } from '../limits.ts';
+import { KafkaWriter } from './kafka-writer.ts';
+import type { ExternalOptions, RouteCluster, Writer } from './port.ts';
+import { RocketmqWriter } from './rocketmq-writer.ts';
+
+export class ExternalWriters {
+  readonly #options: ExternalOptions;
+  readonly #byTopic = new Map<string, { readonly terms: string; readonly writer: Writer }>();
+
+  constructor(options: ExternalOptions) {
+    this.#options = options;
+  }
+
+  of(cluster: RouteCluster, { topic, order: isOrdered }: RouteAnswer): Writer {
+    const terms = `${cluster.name} ${cluster.addresses}`;
+    const known = this.#byTopic.get(topic);
+    if (known?.terms === terms) return known.writer;
+    const [oldest = topic] = this.#byTopic.keys();
+    const replaced = known !== undefined || this.#byTopic.size < SDK_LIMITS.topicsPerClient ? topic : oldest;
+    this.#byTopic.get(replaced)?.writer.close();
+    this.#byTopic.delete(replaced);
+    const place = { cluster, topic, isOrdered };
+    const writer =
+      cluster.kind === 'kafka'
+        ? new KafkaWriter(place, this.#options)
+        : new RocketmqWriter(place, this.#options);
+    this.#byTopic.set(topic, { terms, writer });
+    return writer;
+  }
+
+  close(): void {
+    for (const { writer } of this.#byTopic.values()) writer.close();
+    this.#byTopic.clear();
+  }
+}

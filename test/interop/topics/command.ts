@@ -1,0 +1,121 @@
+/** `npm run -s interop -- topics`: the SDK and the gateway on Redis, RocketMQ and Kafka, and topics that move between them. */
+import { parseArgs } from 'node:util';
+import Table from 'cli-table3';
+import { startGateway } from '../../support/gateway.ts';
+import { taken } from '../../support/ground.ts';
+import { whyNoSites } from '../../support/sites.ts';
+import { settles } from '../governance/checks.ts';
+import { type Check, textOf } from '../governance/results.ts';
+import type { InteropCommand, Outcome, Progress } from '../outcome.ts';
+import { findJars } from '../rocketmq/jars.ts';
+import { gatewayAccess, sdkAccess } from './access.ts';
+import { ROWS, Stage } from './cells.ts';
+import { type Ground, KINDS, PLACES, withGround } from './ground.ts';
+import { moveWithKills, roundTrip } from './moves.ts';
+import { compareSpeeds } from './speeds.ts';
+
+/** Returns what is wrong in each row. */
+async function tryColumn(stage: Stage, progress: Progress): Promise<(string | null)[]> {
+  const wrong: (string | null)[] = [];
+  await stage.declare();
+  stage.start();
+  for (const [what, check] of ROWS) {
+    wrong.push(
+      await check(stage).then(
+        () => null,
+        (error: unknown) => `${stage.plain}, ${what}: ${String(error).slice(0, 900)}`,
+      ),
+    );
+    if (wrong.at(-1) !== null) progress(`! ${wrong.at(-1)}`);
+  }
+  await stage.stop();
+  progress(`${stage.plain}: done`);
+  return wrong;
+}
+
+async function tryTable(ground: Ground, progress: Progress): Promise<Check[]> {
+  const { tier, admin } = ground.redis;
+  const gateway = await startGateway(tier);
+  const accesses = [sdkAccess(tier), gatewayAccess(gateway.url, tier.token)];
+  const stages = accesses.flatMap((access) => KINDS.map((kind) => new Stage(ground, kind, access)));
+  const columns = await Promise.all(stages.map((stage) => tryColumn(stage, progress))).finally(() =>
+    Promise.all([gateway.process.kill(), ...accesses.map(({ close }) => close())]),
+  );
+  const table = new Table({
+    head: ['', ...stages.map(({ kind, access }) => `${kind}\n${access.name}`)],
+    style: { head: [], border: [], compact: true },
+  });
+  for (const [at, [what]] of ROWS.entries())
+    table.push([
+      what,
+      ...columns.map((column, nth) =>
+        what.endsWith('SDK') && stages[nth]?.access.name === 'gateway'
+          ? '-'
+          : column[at] === null
+            ? 'green'
+            : 'RED',
+      ),
+    ]);
+  const probed = await settles('probe messages from both IDCs reach Kafka', async () => {
+    const found = taken(await admin.call('inspectionGet', { query: {} }), 'the inspection').groups.find(
+      ({ group }) => group === PLACES.kafka,
+    );
+    return found?.probes.filter(({ tookMs }) => tookMs !== null).length === 2 && found.brokers.present === 3
+      ? []
+      : [JSON.stringify(found)];
+  });
+  return [
+    {
+      what: 'each kind of broker gives what the manual says',
+      wrong: columns.flat().filter((one) => one !== null),
+      shown: table.toString(),
+    },
+    probed,
+  ];
+}
+
+/** In this order, because `move` leaves brokers dead. `speed` runs only if it is named. */
+const PARTS = {
+  speed: compareSpeeds,
+  table: tryTable,
+  'round-trip': roundTrip,
+  move: moveWithKills,
+} as const;
+const NAMES = Object.keys(PARTS);
+
+const USAGE = `usage: npm run -s interop -- topics [OPTIONS]
+  --part PART   ${NAMES.join(', ')}; may be repeated (default: all but speed)
+  --keep        all logs stay on this machine
+  --json        one object as the last line
+`;
+
+async function run(parameters: readonly string[], progress: Progress): Promise<Outcome> {
+  const flag = { type: 'boolean', default: false } as const;
+  const options = { part: { type: 'string', multiple: true }, keep: flag, json: flag } as const;
+  let call: ReturnType<typeof parseArgs<{ options: typeof options }>>['values'];
+  try {
+    call = parseArgs({ args: [...parameters], options }).values;
+  } catch (error) {
+    return { kind: 'usage', problem: String(error) };
+  }
+  const { part: named = NAMES.slice(1), keep, json } = call;
+  if (named.some((name) => !NAMES.includes(name)))
+    return { kind: 'usage', problem: `--part takes ${NAMES.join(', ')}` };
+  const why = await whyNoSites();
+  const jars = why === null ? await findJars(() => undefined) : { why };
+  if ('why' in jars) return { kind: 'impossible', why: [jars.why] };
+  const checks: Check[] = [];
+  await withGround(jars, keep, progress, async (ground) => {
+    for (const [name, work] of Object.entries(PARTS))
+      if (named.includes(name))
+        checks.push(
+          ...(await work(ground, progress).catch((error: unknown) => [
+            { what: `${name}: the run ends`, wrong: [String(error)] },
+          ])),
+        );
+  });
+  process.stdout.write(`${json ? JSON.stringify({ checks }) : textOf({ rows: [], checks })}\n`);
+  return { kind: checks.every(({ wrong }) => wrong.length === 0) ? 'green' : 'red' };
+}
+
+export const TOPICS_INTEROP: InteropCommand = { usage: USAGE, run };

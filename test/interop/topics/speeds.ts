@@ -1,0 +1,142 @@
+/** Sends a second with 64 callers: the SDK beside each broker's own client, and the gateway beside the SDK. They take turns. */
+import { readFileSync } from 'node:fs';
+import { Agent, request } from 'node:http';
+import { Producer as KafkaProducer } from '@platformatic/kafka';
+import Table from 'cli-table3';
+import { Producer as RocketmqProducer } from 'rocketmq-client-nodejs';
+import { Producer } from '../../../src/sdk/index.ts';
+import { median, percentile } from '../../bench/samples.ts';
+import { startGateway } from '../../support/gateway.ts';
+import type { Check } from '../governance/results.ts';
+import type { Progress } from '../outcome.ts';
+import { type Ground, KINDS, PLACES } from './ground.ts';
+
+const [CALLERS, ROUNDS, ROUND_MS] = [64, 4, 2_500];
+const BODY = 'x'.repeat(100);
+const ignore = (): void => undefined;
+
+type Speed = { readonly perSecond: number; readonly p99Ms: number };
+type Send = () => Promise<unknown>;
+
+async function timed(send: Send): Promise<Speed> {
+  const [durationsMs, fromMs]: [number[], number] = [[], performance.now()];
+  const caller = async (): Promise<void> => {
+    for (let sentMs = fromMs; sentMs - fromMs < ROUND_MS; sentMs = performance.now()) {
+      await send();
+      durationsMs.push(performance.now() - sentMs);
+    }
+  };
+  await Promise.all(Array.from({ length: CALLERS }, caller));
+  return {
+    perSecond: (1_000 * durationsMs.length) / (performance.now() - fromMs),
+    p99Ms: percentile(durationsMs, 0.99),
+  };
+}
+
+/** The first round warms up. Returns the cells of one row. */
+async function compare(ours: Send, peer: Send): Promise<string[]> {
+  const rounds: (readonly [Speed, Speed])[] = [];
+  for (let round = 0; round <= ROUNDS; round += 1)
+    rounds.push([await timed(ours), await timed(peer)] as const);
+  const [own = 0, other = 0] = [0, 1].map((at) =>
+    median(rounds.slice(1).map((pair) => pair[at]?.perSecond ?? 0)),
+  );
+  return [
+    own.toFixed(0),
+    median(rounds.slice(1).map(([{ p99Ms }]) => p99Ms)).toFixed(0),
+    other.toFixed(0),
+    (own / other).toFixed(2),
+  ];
+}
+
+const throughGateway =
+  (url: string, token: string, agent: Agent): Send =>
+  () =>
+    new Promise((resolve, reject) => {
+      request(
+        `${url}/v1/topics/speed-streams/messages`,
+        { method: 'POST', agent, headers: { authorization: `Bearer ${token}` } },
+        (response) =>
+          response
+            .resume()
+            .once(
+              'end',
+              response.statusCode === 200
+                ? resolve
+                : () => reject(new Error(`status ${response.statusCode}`)),
+            ),
+      )
+        .once('error', reject)
+        .end(JSON.stringify({ body: BODY }));
+    });
+
+export async function compareSpeeds(
+  { redis: { tier }, kafka, proxyAddress, apply }: Ground,
+  progress: Progress,
+): Promise<Check[]> {
+  await apply('speed', {
+    topics: Object.fromEntries(
+      KINDS.map((kind) => [
+        `speed-${kind}`,
+        { queues: { [PLACES[kind]]: 4 }, limits: { smoothAbovePerSecond: 'off' } },
+      ]),
+    ),
+  });
+  const sdk = new Producer({ nodes: tier.urls, idc: 'idc-a', sendTimeoutMs: 30_000 });
+  const bySdk =
+    (kind: string): Send =>
+    async () => {
+      const outcome = await sdk.send(`speed-${kind}`, { body: BODY });
+      if (outcome.kind !== 'acknowledged') throw new Error(JSON.stringify(outcome));
+    };
+  for (const kind of KINDS) await bySdk(kind)();
+  const [gateway, agent] = [await startGateway(tier), new Agent({ keepAlive: true })];
+  const ownKafka = new KafkaProducer({
+    clientId: 'peer',
+    bootstrapBrokers: kafka.brokers.map(({ address }) => address),
+  });
+  const ownRocketmq = new RocketmqProducer({
+    endpoints: proxyAddress,
+    namespace: '',
+    topic: 'speed-rocketmq',
+    logger: { info: ignore, warn: ignore, error: ignore },
+  });
+  await ownRocketmq.startup();
+  const body = Buffer.from(BODY);
+  const pairs = [
+    ['the gateway on Redis', 'the SDK', throughGateway(gateway.url, tier.token, agent), bySdk('streams')],
+    [
+      'the SDK on Kafka',
+      '@platformatic/kafka',
+      bySdk('kafka'),
+      () => ownKafka.send({ messages: [{ topic: 'speed-kafka', value: body }], acks: -1 }),
+    ],
+    [
+      'the SDK on RocketMQ',
+      'rocketmq-client-nodejs',
+      bySdk('rocketmq'),
+      () => ownRocketmq.send({ topic: 'speed-rocketmq', body }),
+    ],
+  ] as const;
+  const table = new Table({
+    head: ['ours', 'peer', 'ours, a second', 'p99, ms', 'peer, a second', 'ratio'],
+    style: { head: [], border: [], compact: true },
+  });
+  try {
+    for (const [what, peer, ours, theirs] of pairs) {
+      progress(`measuring ${what}`);
+      table.push([what, peer, ...(await compare(ours, theirs))]);
+    }
+    const peak = /VmHWM:\s*(\d+)/.exec(readFileSync(`/proc/${gateway.process.pid}/status`, 'utf8'))?.[1];
+    return [
+      {
+        what: `sends of ${CALLERS} callers are measured`,
+        wrong: [],
+        shown: `${table.toString()}\nthe gateway's peak memory: ${Math.round(Number(peak) / 1_024)} MB`,
+      },
+    ];
+  } finally {
+    agent.destroy();
+    await Promise.all([sdk.close(), ownKafka.close(), gateway.process.kill()]);
+  }
+}

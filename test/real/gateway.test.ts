@@ -1,0 +1,213 @@
+/** `pollux gateway` on Redis Streams: its death and its stop under traffic, leases, refusals, and TLS. */
+import assert from 'node:assert/strict';
+import { readFileSync } from 'node:fs';
+import { get } from 'node:https';
+import { join } from 'node:path';
+import { after, before, test } from 'node:test';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { GATEWAY_LIMITS } from '../../src/gateway/limits.ts';
+import { issue } from '../support/certificates.ts';
+import { eventually } from '../support/eventually.ts';
+import { post, type RunningGateway, receive, startGateway } from '../support/gateway.ts';
+import { type Ground, prepareGround, taken } from '../support/ground.ts';
+import { runPollux } from '../support/pollux-process.ts';
+
+const TOPICS = ['killed', 'stopped', 'leased', 'refused'];
+const TOKENS = {
+  shop: ['client', 'default/shop'],
+  other: ['client', 'default/other'],
+  revoked: ['client', '*'],
+  viewer: ['reader'],
+} as const;
+const tokenOf = (name: string): string => `the-token-of-${name}-in-the-gateway-test`;
+const SHOP = tokenOf('shop');
+
+let ground: Ground;
+let gateway: RunningGateway;
+
+const sendUrl = ({ url }: RunningGateway, topic: string): string => `${url}/v1/topics/${topic}/messages`;
+const groupUrl = ({ url }: RunningGateway, topic: string): string =>
+  `${url}/v1/topics/${topic}/consumer-groups/${topic}`;
+const receiveOne = (at: RunningGateway, topic: string, leaseMs = 30_000) =>
+  eventually(
+    `a message of ${topic} comes`,
+    async () => (await receive(groupUrl(at, topic), SHOP, { waitMs: 1_000, leaseMs }))[0] ?? null,
+  );
+
+before(async () => {
+  ground = await prepareGround({ layout: [{ group: 'orders-a', sites: ['idc-a', 'idc-b'] }] });
+  const application = {
+    ...({ name: 'shop', owner: 'team-shop', contact: '#shop', class: 'S4' } as const),
+    topics: TOPICS.map((name) => ({ name, queues: { 'orders-a': 4 } })),
+    consumerGroups: TOPICS.map((name) => ({ name, topics: [name], retry: { firstRetryMs: 50 } })),
+  };
+  taken(await ground.admin.call('applicationApply', { body: { application } }), 'the apply');
+  for (const [name, [role, ...scope]] of Object.entries(TOKENS))
+    taken(await ground.admin.call('tokenAdd', { body: { name, token: tokenOf(name), role, scope } }), name);
+  gateway = await startGateway(ground.tier);
+});
+after(async () => {
+  await gateway?.process.kill();
+  await ground?.close();
+});
+
+test('a gateway that is killed under traffic loses nothing, and what its callers held comes again at another', async () => {
+  const doomed = await startGateway(ground.tier);
+  const [acknowledged, handled] = [new Set<string>(), new Set<string>()];
+  const state = { at: doomed, isSending: true, isReading: true, sent: 0 };
+  const sender = async (): Promise<void> => {
+    for (; state.isSending; await sleep(10)) {
+      state.sent += 1;
+      const id = `m${state.sent}`;
+      if (
+        (await post(sendUrl(state.at, 'killed'), SHOP, { id, body: 'x' }).catch(() => null))?.status === 200
+      )
+        acknowledged.add(id);
+    }
+  };
+  const readOnce = async (url: string): Promise<void> => {
+    const messages = await receive(url, SHOP, { max: 10, waitMs: 500 });
+    if (messages.length === 0) return;
+    for (const { id } of messages) handled.add(id);
+    await post(`${url}/acknowledge`, SHOP, { receipts: messages.map(({ receipt }) => receipt) });
+  };
+  const senders = Promise.all([sender(), sender(), sender()]);
+  const held = await receiveOne(doomed, 'killed');
+  const reader = (async () => {
+    while (state.isReading) await readOnce(groupUrl(state.at, 'killed')).catch(() => sleep(50));
+  })();
+  try {
+    await eventually('messages flow', () => handled.size > 200);
+    await doomed.process.kill();
+    state.at = gateway;
+    const before = acknowledged.size;
+    await eventually('sends go on', () => acknowledged.size > before + 100);
+    assert.equal(
+      (await post(`${groupUrl(gateway, 'killed')}/acknowledge`, SHOP, { receipts: [held.receipt] })).status,
+      409,
+    );
+    state.isSending = false;
+    await senders;
+    await eventually('every acknowledged message is handled', () =>
+      [...acknowledged, held.id].every((id) => handled.has(id)),
+    );
+  } finally {
+    Object.assign(state, { isSending: false, isReading: false });
+    await Promise.all([senders, reader, doomed.process.kill()]);
+  }
+});
+
+test('a gateway that stops refuses new work, takes the last acknowledgement, and ends with 0', async (t) => {
+  const stopping = await startGateway(ground.tier);
+  t.after(() => stopping.process.kill());
+  await post(sendUrl(stopping, 'stopped'), SHOP, {
+    messages: ['first', 'second'].map((id) => ({ id, key: 'k', body: 'x' })),
+  });
+  const held = await receiveOne(stopping, 'stopped');
+  process.kill(stopping.process.pid, 'SIGTERM');
+  await eventually(
+    'it says that it stops',
+    async () => (await fetch(`${stopping.url}/healthz`)).status === 503,
+  );
+  assert.equal((await post(sendUrl(stopping, 'stopped'), SHOP, { body: 'late' })).status, 503);
+  assert.equal(
+    (await post(`${groupUrl(stopping, 'stopped')}/acknowledge`, SHOP, { receipts: [held.receipt] })).status,
+    200,
+  );
+  assert.equal((await stopping.process.ended).code, 0);
+  const { id, attempt } = await receiveOne(gateway, 'stopped');
+  assert.deepEqual([held.id, id, attempt], ['first', 'second', 1]);
+});
+
+test('a lease that ends is a failed attempt, and an extended one is not', async () => {
+  const url = groupUrl(gateway, 'leased');
+  await post(sendUrl(gateway, 'leased'), SHOP, { body: 'x' });
+  await receiveOne(gateway, 'leased', 1_000);
+  const { receipt, attempt } = await receiveOne(gateway, 'leased', 5_000);
+  assert.equal((await post(`${url}/extend`, SHOP, { receipts: [receipt], leaseMs: 60_000 })).status, 200);
+  assert.deepEqual([attempt, await receive(url, SHOP, { waitMs: 6_000 })], [2, []]);
+  assert.deepEqual((await post(`${url}/acknowledge`, SHOP, { receipts: [receipt] })).json, { count: 1 });
+});
+
+test('oversized, malformed and unauthorised requests get a refusal that names the cause', async () => {
+  const [send, take] = [sendUrl(gateway, 'refused'), `${groupUrl(gateway, 'refused')}/receive`];
+  const cases = [
+    [send, '', '{"body":"x"}', 401, /needs a token/],
+    [send, 'not-a-token-of-this-tier', '{"body":"x"}', 401, /not known/],
+    [send, tokenOf('viewer'), '{"body":"x"}', 403, /may not send/],
+    [take, tokenOf('other'), '{}', 403, /consumer group default\/refused/],
+    [send, SHOP, '{"body":', 400, /not JSON/],
+    [send, SHOP, '{"body":{"cents":5}}', 400, /"field":"body"/],
+    [send, SHOP, '{"bdoy":"x"}', 400, /bdoy/],
+    [send, SHOP, '{"messages":[{"body":"x"},{"bodyBase64":"?"}]}', 400, /messages\.1\.bodyBase64/],
+    [send, SHOP, JSON.stringify({ body: 'x'.repeat(2_000_000) }), 413, /at most 1048576 bytes/],
+    [send, SHOP, JSON.stringify({ body: 'x'.repeat(GATEWAY_LIMITS.bodyBytes) }), 413, /larger than/],
+    [sendUrl(gateway, 'typo'), SHOP, '{"body":"x"}', 404, /unknownTopic/],
+    [sendUrl(gateway, '%zz'), SHOP, '{"body":"x"}', 400, /percent-encoded/],
+    [take, SHOP, '{"waitMs":999999}', 400, /waitMs/],
+    [
+      `${gateway.url}/v1/topics/refused/consumer-groups/typo/receive`,
+      ground.tier.token,
+      '{}',
+      404,
+      /unknownConsumerGroup/,
+    ],
+    [`${gateway.url}/v2`, SHOP, '{}', 404, /openapi\.json/],
+  ] as const;
+  for (const [url, token, body, status, wanted] of cases) {
+    const beganMs = performance.now();
+    const response = await fetch(url, {
+      method: 'POST',
+      body,
+      headers: { authorization: `Bearer ${token}` },
+    });
+    const text = await response.text();
+    assert.deepEqual(
+      [response.status, wanted.test(text)],
+      [status, true],
+      `${url} ${body.slice(0, 60)}: ${text}`,
+    );
+    assert.ok(performance.now() - beganMs < 10_000, `${url} was refused only after a wait`);
+  }
+  assert.match(
+    await (await fetch(`${gateway.url}/openapi.json`)).text(),
+    /"\/v1\/topics\/\{topic\}\/messages"/,
+  );
+});
+
+test('a revoked token stops working', async () => {
+  const send = () => post(sendUrl(gateway, 'refused'), tokenOf('revoked'), { body: 'x' });
+  assert.equal((await send()).status, 200);
+  taken(await ground.admin.call('tokenRevoke', { parameters: { name: 'revoked' } }), 'the revocation');
+  await eventually('it is refused', async () => (await send()).status === 401 || sleep(500, false));
+});
+
+test('it serves TLS, and names what is wrong with its options', async (t) => {
+  const { directory } = ground.tier;
+  issue(directory, 'ca');
+  issue(directory, 'node', 'ca');
+  const files = [
+    '--certificate-file',
+    join(directory, 'node.pem'),
+    '--key-file',
+    join(directory, 'node.key'),
+  ];
+  const secure = await startGateway(ground.tier, ...files);
+  t.after(() => secure.process.kill());
+  const status = await new Promise((resolve, reject) => {
+    get(
+      `${secure.url}/healthz`,
+      { ca: readFileSync(join(directory, 'ca.pem')), servername: 'node' },
+      (response) => resolve(response.resume().statusCode),
+    ).once('error', reject);
+  });
+  assert.equal(status, 200);
+  for (const [options, wanted] of [
+    [files.slice(0, 2), /needs both/],
+    [['--listen', new URL(secure.url).host], /EADDRINUSE/],
+    [['--brokers-file', join(directory, 'node.key')], /node\.key is not JSON\n$/],
+  ] as const) {
+    const { code, stderr } = await runPollux(['gateway', ...options]);
+    assert.deepEqual([code, wanted.test(stderr)], [2, true], stderr);
+  }
+});
