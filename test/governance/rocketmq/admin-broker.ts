@@ -44,16 +44,18 @@ const byQueue = (rows: readonly (readonly [queue: object, value: object])[]): st
 const ofQueue = (key: string, queueId: number | string): string =>
   Number(queueId) === 0 ? key : `${key}/${queueId}`;
 
-/** A message with an empty header, the body `b` and the topic `t`. */
+/** A message whose header has only its size, with the body `b` and the topic `t`. */
 function storedMessage(properties: Record<string, string>): Buffer {
   const text = Object.entries(properties)
     .map((pair) => pair.join('\u0001'))
     .join('\u0002');
-  return Buffer.concat([
+  const stored = Buffer.concat([
     Buffer.alloc(84),
     Buffer.from([0, 0, 0, 1, 98, 1, 116, 0, text.length]),
     Buffer.from(text),
   ]);
+  stored.writeUInt32BE(stored.length);
+  return stored;
 }
 
 export class AdminBroker {

@@ -26,6 +26,7 @@ export function workerParts(
       nodesFor: () => [self],
       current: async () => accepted(null),
     }),
+    externalTasks: () => [],
     setTask: (set: GroupName) => inSlices(setTaskOf(nodeApi.state(), set, 0)),
     streamsTask: (group: GroupKey, names: readonly string[]) => {
       const topics = (catalog.topicsByGroup().get(group) ?? [])

@@ -26,7 +26,13 @@ const on = (group: string, count = 2) => ({ group, readQueues: count, writeQueue
 async function open() {
   const node = fakeNode();
   node.store.featureLevel = GOVERNANCE_LEVEL;
-  node.answer = () => accepted({ kind: 'current', index: node.store.appliedIndex });
+  const list = { isComplete: true, isDealt: true, clients: [], leftOff: 0, undeclared: [] };
+  node.answer = ({ type }) =>
+    accepted(
+      type === 'clientList'
+        ? { kind: 'clientList', list }
+        : { kind: 'current', index: node.store.appliedIndex },
+    );
   const listener = await openListener(node);
   await listener.ask(ENDPOINTS.externalClusterSet, PATH, { body: EVENTS });
   await listener.fetch('/v1/topics', { body: { name: 'paid', order: true, queues: [on('orders-a')] } });
