@@ -148,8 +148,10 @@ export class Authorization {
     request: RequestHead & UnparsedRequest,
   ): Result<null> {
     const proven = permission === 'join' ? checkSession(request, this.#access) : ADMITTED;
-    if (caller === null || this.isOpen(permission)) return proven;
-    const role = checkRole(caller.token.id, caller.grant, permission);
+    const isOpen = this.isOpen(permission);
+    // A token's scope binds its session even where sessions need no token, because a gateway relies on that refusal.
+    if (caller === null || (isOpen && name !== 'clientSession')) return proven;
+    const role = isOpen ? ADMITTED : checkRole(caller.token.id, caller.grant, permission);
     const scope = role.ok ? checkScope(name, permission, caller, request, this.#ports.nodeApi.state()) : role;
     return scope.ok ? proven : scope;
   }
