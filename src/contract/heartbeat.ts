@@ -8,9 +8,23 @@
 import { z } from 'zod';
 import { LIMITS } from '../core/primitives/limits.ts';
 import { serverReportSchema } from './evidence.ts';
-import { addressSchema, epochSchema, knownNameSchema, millisecondsSchema, nameSchema } from './scalars.ts';
+import {
+  addressSchema,
+  countSchema,
+  epochSchema,
+  knownNameSchema,
+  millisecondsSchema,
+  nameSchema,
+  offsetSchema,
+} from './scalars.ts';
+
+const truncation = { lineage: z.string().min(1).max(LIMITS.opaqueCharacters), offset: offsetSchema };
 
 export const heartbeatRequestSchema = z.strictObject({
+  /** A broker of protocol 2 obeys `history`, `acknowledge`, `pauseMs` and `leaseMs`, and reports `kept`. */
+  protocol: z.literal([1, 2]).optional(),
+  /** The broker's previous lineage, and the length of its log when it took the present one, after truncating. */
+  kept: z.strictObject(truncation).nullable().optional(),
   group: nameSchema,
   replica: nameSchema,
   report: serverReportSchema,
@@ -26,8 +40,22 @@ export const heartbeatAnswerSchema = z.object({
   role: z.enum(['master', 'slave', 'fenced']),
   epoch: epochSchema,
   follow: z.object({ replica: knownNameSchema, address: addressSchema }).nullable(),
-  /** For a master: the servers that it must allow to replicate from it. Empty for other roles. */
+  /** The replicas that may replicate from this broker. A slave gets some while they catch up from it. */
   accept: z.array(knownNameSchema),
+  /** For a slave: the lineage to take, and the offset up to which a log of each earlier lineage may be kept. */
+  history: z
+    .object({ lineage: z.string(), keep: z.array(z.object(truncation)) })
+    .nullable()
+    .optional(),
+  /** For a master: a write is acknowledged once `count` of the replicas in `from` hold it. */
+  acknowledge: z
+    .object({ count: countSchema, from: z.array(knownNameSchema) })
+    .nullable()
+    .optional(),
+  /** For a master: it appends no write for this long, or until its next orders. */
+  pauseMs: millisecondsSchema.optional(),
+  /** How long after sending this heartbeat a master may acknowledge with a `count` of 0. Null: no limit. */
+  leaseMs: millisecondsSchema.nullable().optional(),
   nextHeartbeatMs: millisecondsSchema,
 });
 

@@ -47,6 +47,8 @@ export const routeWriteSchema = z.object({
 
 export const routeGroupSchema = z.object({
   group: knownNameSchema,
+  /** `http` for brokers that register by heartbeat; absent for Redis. */
+  kind: z.string().optional(),
   epoch: epochSchema,
   /** IDC of the master, or of the last one while the group has none; null before the first epoch. */
   idc: knownNameSchema.nullable(),

@@ -325,7 +325,7 @@ function openBrokers(
   readonly rocketmq: BrokerClient;
 } {
   const ports = { ...parts, timers: systemTimers };
-  const heartbeats = new HttpBrokers(ports);
+  const heartbeats = new HttpBrokers({ ...ports, committed: (key) => state().groups.get(key) ?? null });
   const drivers = new Map<BrokerKind, DriverPort>([['http', heartbeats]]);
   const redis = redisSettingsOf(configuration, secret, parts.logger);
   // The witness stores no data of applications.

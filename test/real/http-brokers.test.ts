@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import type { GroupDetail } from '../../src/contract/groups.ts';
+import type { HistoryRecordAnswer } from '../../src/contract/history.ts';
 import { eventually } from '../support/eventually.ts';
 import { isWhole } from '../support/ground.ts';
 import { HttpBroker } from '../support/http-broker.ts';
@@ -76,6 +77,12 @@ test('the master falls silent: a slave is told to be master with the higher epoc
   assert.equal(next.epoch, 2);
   assert.equal(next.offset, 1_000n);
   await eventually('its epoch is active', async () => (await detail()).phase.kind === 'active');
+
+  // These brokers speak protocol 1, so nobody can say whether the new master kept entries of its own.
+  const { records } = (await tier.call('GET', `/v1/history?group=${GROUP}`)).body as {
+    records: HistoryRecordAnswer[];
+  };
+  assert.equal(records.find(({ to }) => to === next.id)?.loss.predictedBytes, null);
 
   // It never heard of it, and still takes itself for the master.
   assert.equal(old.role, 'master');

@@ -136,7 +136,11 @@ export async function prepareGround(options: GroundOptions): Promise<Ground> {
 }
 
 /** Runs a command line of `pollux` as the tier's operator. It has to succeed; returns its standard output. */
-export async function operate({ tier }: Ground, line: string, ...paths: readonly string[]): Promise<string> {
+export async function operate(
+  { tier }: Pick<Ground, 'tier'>,
+  line: string,
+  ...paths: readonly string[]
+): Promise<string> {
   const { code, stdout, stderr } = await runPollux([...line.split(' '), ...paths], environmentOf(tier));
   if (code !== 0) throw new Error(`'pollux ${line}' ended with ${code}: ${stdout}${stderr}`);
   return stdout;

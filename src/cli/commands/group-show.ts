@@ -61,7 +61,7 @@ function headText(paint: Paint, group: GroupDetail): string {
     ['epoch', String(group.epoch)],
     ['master', masterText(group)],
     ['policy', `${policy}, on shortage ${onShortage}`],
-    ['time fence', group.kind === 'redis' ? timeFenceText(timeFenceSeconds) : '-'],
+    ['time fence', timeFenceText(timeFenceSeconds)],
     [
       'sync set',
       newest === undefined

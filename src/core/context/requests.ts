@@ -6,11 +6,12 @@
 import { z } from 'zod';
 import { replicaRefSchema, type ServerReport, serverReportSchema } from '../detection/evidence.ts';
 import { type Message, millisecondsSchema, unchecked } from '../detection/message-parts.ts';
-import type { Epoch, GroupKey, ReplicaId, SiteName } from '../primitives/identifiers.ts';
+import type { Epoch, GroupKey, Lineage, ReplicaId, SiteName } from '../primitives/identifiers.ts';
 import { LIMITS } from '../primitives/limits.ts';
 import { accepted, type RefusalCode, type Result, refused } from '../primitives/refusal.ts';
 import type { Inspection } from '../promotion/control.ts';
 import type { SurvivalRow } from '../promotion/predict.ts';
+import { type Truncation, truncationSchema } from '../promotion/truncation.ts';
 import type { Command } from '../state/command.ts';
 import { checkCommand } from '../state/command-codec.ts';
 import { groupLoginSchema } from '../state/groups/access-state.ts';
@@ -135,6 +136,8 @@ const heartbeatSchema = replicaRefSchema.extend({
   report: serverReportSchema,
   /** The newest instructions that the broker has carried out. The reply is held back until there are newer ones. */
   ordersSeen: z.string().nullable(),
+  /** What the broker kept when it took its lineage; null if it reports nothing. Absent in heartbeat protocol 1. */
+  kept: truncationSchema.nullable().optional(),
   holdMs: millisecondsSchema,
 });
 export type Heartbeat = Message<typeof heartbeatSchema>;
@@ -145,8 +148,16 @@ export type HeartbeatOrders = {
   readonly role: 'master' | 'slave' | 'fenced';
   readonly epoch: Epoch;
   readonly follow: { readonly replica: ReplicaId; readonly address: string } | null;
-  /** Replicas whose replication this master has to accept; empty for others. */
+  /** The replicas that may replicate from this broker. */
   readonly accept: readonly ReplicaId[];
+  /** For a slave: the lineage to take, and what a log of each earlier lineage may keep. */
+  readonly history: { readonly lineage: Lineage; readonly keep: readonly Truncation[] } | null;
+  /** For a master: how many of which replicas must hold a write before it is acknowledged. */
+  readonly acknowledge: { readonly count: number; readonly from: readonly ReplicaId[] } | null;
+  /** For a master: how long it appends no write, for a planned move. */
+  readonly pauseMs: number;
+  /** How long after sending this heartbeat a master may acknowledge writes that need no replica. Null: no limit. */
+  readonly leaseMs: number | null;
   readonly nextHeartbeatMs: number;
 };
 

@@ -136,6 +136,8 @@ export const serverReportSchema = z.object({
   traits: serverTraitsSchema.optional(),
   /** The epoch that the server itself claims, for kinds of broker that know one (HTTP). Null for Redis. */
   epoch: z.number().nullable(),
+  /** The broker speaks heartbeat protocol 1, which cannot report a truncation, so its offset proves nothing. */
+  mayNotTruncate: z.literal(true).optional(),
   /**
    * What the server holds, to help an operator choose between servers. Only from a slave that has no link to a master
    * and is not loading. Nodes of 793f217 send none.

@@ -205,6 +205,7 @@ function predictedLossBytes(
     case 'proven':
       return 0n;
     case 'restarted':
+    case 'unverified':
       return null;
     case 'async':
       return worstCaseBytes(context, group, run, choice.cut);

@@ -124,6 +124,7 @@ function wouldBlock(group: BrokerGroup, master: ReplicaId, followers: readonly S
 
 const LOSS = {
   proven: 'no acknowledged write is lost',
+  unverified: 'the loss is unknown, because brokers of heartbeat protocol 1 report no truncation',
   async: 'the policy promises nothing: writes that only the master holds are lost',
   restarted: 'the servers are back with their disks; only writes that reached no disk are lost',
   unsafe: 'acknowledged writes may be lost',

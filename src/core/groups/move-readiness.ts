@@ -44,8 +44,11 @@ const evidenceOf = (
 ): ReplicaEvidence | null =>
   replica === null ? null : context.evidenceStore.of({ group: group.key, replica });
 
-const overdueAfterMs = (context: Context, { answerMs }: ReplicaEvidence): number =>
-  MISSED_PROBES * (context.options.probeIntervalMs + (answerMs ?? 0));
+/** A self-registering broker is not probed. It sends three heartbeats in each detection time. */
+const overdueAfterMs = (context: Context, group: BrokerGroup, { answerMs }: ReplicaEvidence): number =>
+  group.kind === 'http'
+    ? group.detectionMs
+    : MISSED_PROBES * (context.options.probeIntervalMs + (answerMs ?? 0));
 
 export const followsNow = ({ follows }: ServerReport, master: Replica): boolean =>
   follows?.linkUp === true && !follows.syncing && follows.address === master.endpoints.replication;
@@ -68,7 +71,7 @@ export function hasDroppedOut(context: Context, group: BrokerGroup, id: ReplicaI
   const sinceMs = Math.max(evidence.heardAtMs, context.stalledUntilMs ?? 0);
   return (
     hasEnded(context, group, id) ||
-    master.atMs - master.answerMs - sinceMs > overdueAfterMs(context, evidence)
+    master.atMs - master.answerMs - sinceMs > overdueAfterMs(context, group, evidence)
   );
 }
 
@@ -101,7 +104,7 @@ export function currentOffset(
   if (evidence?.answered == null) return null;
   const { atMs, answerMs, report } = evidence.answered;
   const isCurrent =
-    atMs - answerMs >= startedMs && now.monotonicMs - atMs <= overdueAfterMs(context, evidence);
+    atMs - answerMs >= startedMs && now.monotonicMs - atMs <= overdueAfterMs(context, group, evidence);
   return isCurrent ? { atMs, offset: report.offset } : null;
 }
 

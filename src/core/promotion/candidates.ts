@@ -500,6 +500,11 @@ function force(input: CandidateInput, phase: Fencing, judged: Judged): Choice {
   return read === null ? decline(input, judged) : promote(input, judged, read, 'unsafe');
 }
 
+function groundOf({ syncSets }: BrokerGroup, { counted }: Coverage): Ground {
+  if (syncSets.every(promisesNothing)) return 'async';
+  return counted.some(({ report }) => report.mayNotTruncate === true) ? 'unverified' : 'proven';
+}
+
 /** Whether to wait for unread servers that could lead to a better choice, although `best` could be promoted already. */
 function waitsForMore(input: CandidateInput, phase: Fencing, best: CountedRead, ground: Ground): boolean {
   const { group, avoided, collectionOver } = input;
@@ -536,7 +541,7 @@ export function chooseCandidate(given: CandidateInput): Choice {
     return force(input, phase, overruled);
   }
   if (judged.best !== null && judged.shortfall === null) {
-    const ground = group.syncSets.some((set) => !promisesNothing(set)) ? 'proven' : 'async';
+    const ground = groundOf(group, judged.coverage);
     if (!waitsForMore(input, phase, judged.best, ground))
       return (
         (ground === 'async' ? resume(input, phase, judged) : null) ??

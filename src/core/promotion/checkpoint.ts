@@ -114,13 +114,17 @@ export function nextCheckpoint(
   reads: readonly ServerRead[],
 ): Checkpoint | undefined {
   const master = reads.find(({ replica }) => replica === epochRecord.master);
-  if (master?.report.disk === undefined) return undefined;
-  const { keys, unsavedChanges, appendOnlyFile } = master.report.disk;
+  if (master === undefined) return undefined;
+  const { disk, epoch, mayNotTruncate } = master.report;
+  // A broker of heartbeat protocol 2 reports only what is on its disk, so its offset is all that a checkpoint needs.
+  if (disk === undefined && (epoch === null || mayNotTruncate === true)) return undefined;
+  const { keys = 0, unsavedChanges = 0, appendOnlyFile } = disk ?? {};
   const isSameEpoch = before?.epoch === epochRecord.epoch;
   // Reports that other nodes pass on may be older than the last one.
   if (isSameEpoch && master.report.offset < before.offset) return before;
   const isUnchanged =
     isSameEpoch &&
+    disk !== undefined &&
     keys === before.keys &&
     (unsavedChanges === 0 || unsavedChanges === before.unsavedChanges) &&
     appendOnlyFile?.bytes === seenFileOf(before, master)?.bytes;

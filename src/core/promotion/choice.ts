@@ -42,8 +42,9 @@ export type CandidateInput = {
 /**
  * Why a promotion is allowed. `proven`: the candidate holds every acknowledged write. `async`: the policy promised
  * nothing. `restarted`: no restarted server has more on its disk. `unsafe`: an operator accepted a loss.
+ * `unverified`: the offsets would be a proof, but a broker cannot report that it truncated its log.
  */
-export type Ground = 'proven' | 'async' | 'restarted' | 'unsafe';
+export type Ground = 'proven' | 'unverified' | 'async' | 'restarted' | 'unsafe';
 
 export type Choice =
   | {

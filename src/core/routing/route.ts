@@ -92,6 +92,8 @@ type RouteSlave = RouteReplica & { readonly readable: boolean };
 
 type RouteGroup = {
   readonly group: GroupName;
+  /** Set for brokers that register by heartbeat, whose own protocol pollux does not know. */
+  readonly kind?: 'http';
   readonly epoch: Epoch;
   /** The IDC of the master, or during a failover of the last or next master. Null before the first epoch. */
   readonly idc: SiteName | null;
@@ -191,6 +193,7 @@ function routeGroupOf(
   const site = standsIn(group);
   return {
     group: group.name,
+    ...(group.kind === 'http' && { kind: group.kind }),
     epoch: group.epoch,
     idc: site,
     near: idc !== null && site === idc,

@@ -353,6 +353,14 @@ function newEpoch(
   const next = must(serverOf(scene.view, choice.candidate), 'the candidate was read');
   const begins = planEpoch(scene.group, choice, reads);
   const waitsMs = begins.short && !begins.degraded ? ESTIMATES_MS.joining : 0;
+  if (choice.ground === 'unverified') {
+    const said =
+      'The slave with the most data takes over. The loss is unknown, because brokers of heartbeat protocol 1 report no truncation.';
+    return succeed(scene, next, said, {
+      pauseMs: pauseMs + waitsMs,
+      loss: { kind: 'possible', bytes: null },
+    });
+  }
   const isProven = choice.ground === 'proven';
   const loss: Loss = isProven ? NO_LOSS : { kind: 'possible', bytes: bytesAtStake(scene, choice.cut) };
   const said = isProven

@@ -12,10 +12,19 @@ import type { WatchTarget } from '../../core/context/effects.ts';
 import type { Heartbeat, HeartbeatOrders } from '../../core/context/requests.ts';
 import type { ServerReport } from '../../core/detection/evidence.ts';
 import type { TimerPort } from '../../core/node/ports.ts';
-import type { Epoch, Incarnation, ReplicaId } from '../../core/primitives/identifiers.ts';
+import type { Incarnation } from '../../core/primitives/identifiers.ts';
 import { LIMITS } from '../../core/primitives/limits.ts';
 import type { ControlAction, ControlOutcome } from '../../core/promotion/control.ts';
-import type { FileAction } from '../../core/state/groups/control-by-file.ts';
+import { UNTRUNCATED } from '../../core/promotion/truncation.ts';
+import {
+  fencedAt,
+  type GroupView,
+  leaseOf,
+  type OrderAction,
+  type OrderedState,
+  orderedState,
+  stateReported,
+} from './orders.ts';
 
 type Failed = Extract<ControlOutcome, { kind: 'failed' }>;
 
@@ -25,6 +34,12 @@ const mismatch = (detail: string): Failed => ({ kind: 'failed', reason: 'mismatc
 function refuseBefore(action: ControlAction, report: ServerReport): Failed | null {
   if ('expectedIncarnation' in action && action.expectedIncarnation !== report.incarnation) {
     return mismatch(`it is incarnation ${report.incarnation}, expected ${action.expectedIncarnation}`);
+  }
+  // Such a broker must not get the next lineage either: its `kept` would then fit, although its log is still wrong.
+  if (action.kind === 'attach' && report.lineage === UNTRUNCATED) {
+    const detail =
+      'it took a new lineage, but its `kept` does not show that it truncated its log first, so it needs an empty log';
+    return { kind: 'failed', reason: 'refused', detail };
   }
   if (action.kind === 'promote' && report.offset < action.minimumOffset) {
     return mismatch(`its offset is ${report.offset}, expected at least ${action.minimumOffset}`);
@@ -96,65 +111,6 @@ function parseOrdersText(text: string | null): OrdersId | null {
 const isNewer = (one: OrdersId, other: OrdersId | null): boolean =>
   other === null || one.term > other.term || (one.term === other.term && one.steerId > other.steerId);
 
-/** The role that a broker is told to take: a heartbeat's answer without its id and without `nextHeartbeatMs`. */
-type OrderedState = Omit<HeartbeatOrders, 'orders' | 'nextHeartbeatMs'>;
-
-const FENCED = { role: 'fenced', follow: null, accept: [] } as const;
-
-const fencedAt = (epoch: Epoch): OrderedState => ({ ...FENCED, epoch });
-
-type OrderContext = {
-  /** Highest known epoch of the group. */
-  readonly epoch: Epoch;
-  /** Finds the group's server with this address; null if there is none. */
-  readonly replicaAt: (address: string) => ReplicaId | null;
-  /** The last orders that this node gave the broker; null if it gave none. */
-  readonly current: OrderedState | null;
-  readonly report: ServerReport;
-};
-
-/** The state that an action asks for, or the reason why this kind of broker cannot carry it out. */
-function orderedState(action: OrderAction, context: OrderContext): OrderedState | string {
-  switch (action.kind) {
-    case 'revoke':
-      return fencedAt(context.epoch);
-    case 'promote':
-      return { role: 'master', epoch: action.epoch, follow: null, accept: action.members };
-    case 'grant':
-      return { ...(context.current ?? stateReported(context)), accept: action.members };
-    case 'attach': {
-      const replica = context.replicaAt(action.masterAddress);
-      return replica === null
-        ? `no replica of the group is reached at ${action.masterAddress}`
-        : {
-            role: 'slave',
-            epoch: context.epoch,
-            follow: { replica, address: action.masterAddress },
-            accept: context.current?.accept ?? [],
-          };
-    }
-    case 'pauseWrites':
-    case 'resumeWrites':
-      return 'brokers that register themselves cannot pause writes';
-    default:
-      return action satisfies never;
-  }
-}
-
-/** The broker's reported role in the form of orders, for a broker that has no orders from this node. */
-function stateReported(context: Pick<OrderContext, 'epoch' | 'replicaAt' | 'report'>): OrderedState {
-  const { report } = context;
-  if (report.role === 'master') return { role: 'master', epoch: context.epoch, follow: null, accept: [] };
-  const followed = report.follows === null ? null : context.replicaAt(report.follows.address);
-  if (report.follows === null || followed === null) return fencedAt(context.epoch);
-  return {
-    role: 'slave',
-    epoch: context.epoch,
-    follow: { replica: followed, address: report.follows.address },
-    accept: [],
-  };
-}
-
 /**
  * A broker has to send its next heartbeat within this fraction of the detection time, including the time for which its
  * answer was held.
@@ -162,12 +118,6 @@ function stateReported(context: Pick<OrderContext, 'epoch' | 'replicaAt' | 'repo
 const HEARD_WITHIN_DETECTION = 1 / 3;
 
 type Orders = { readonly id: OrdersId; readonly incarnation: Incarnation; readonly state: OrderedState };
-
-type OrderAction = Exclude<
-  ControlAction,
-  | FileAction
-  | { kind: 'identify' | 'take' | 'inspect' | 'align' | 'check' | 'keepTail' | 'release' | 'upkeep' }
->;
 
 type UnderWay = {
   readonly id: OrdersId;
@@ -185,7 +135,7 @@ type Held = {
 type BrokerContext = {
   readonly nowMs: () => number;
   readonly timers: TimerPort;
-  readonly group: () => Pick<OrderContext, 'epoch' | 'replicaAt'>;
+  readonly group: () => GroupView;
 };
 
 export class HttpBroker {
@@ -197,7 +147,7 @@ export class HttpBroker {
    */
   heardMs: number;
   silenceToldMs: number | null = null;
-  report: ServerReport | null = null;
+  #heartbeat: Heartbeat | null = null;
   #orders: Orders | null = null;
   #underWay: UnderWay | null = null;
   #held: Held[] = [];
@@ -209,6 +159,10 @@ export class HttpBroker {
     this.heardMs = context.nowMs();
   }
 
+  get report(): ServerReport | null {
+    return this.#heartbeat?.report ?? null;
+  }
+
   get #heardWithinMs(): number {
     return Math.floor(this.target.detectionMs * HEARD_WITHIN_DETECTION);
   }
@@ -217,10 +171,10 @@ export class HttpBroker {
   note(heartbeat: Heartbeat): void {
     this.heardMs = this.#context.nowMs();
     this.silenceToldMs = null;
-    this.report = heartbeat.report;
+    this.#heartbeat = heartbeat;
     for (const notify of this.#nextHeard) notify(heartbeat.report);
     this.#nextHeard.clear();
-    this.#placeOrders(heartbeat.report);
+    this.#placeOrders(heartbeat);
     this.#judge(heartbeat);
   }
 
@@ -261,7 +215,7 @@ export class HttpBroker {
   order(id: OrdersId, action: OrderAction): Promise<ControlOutcome> {
     return new Promise((settle) => {
       this.#underWay = { id, action, settle };
-      if (this.report !== null) this.#placeOrders(this.report);
+      if (this.#heartbeat !== null) this.#placeOrders(this.#heartbeat);
     });
   }
 
@@ -285,7 +239,8 @@ export class HttpBroker {
   /**
    * Creates the orders of the current action for the broker's current process, and answers held heartbeats with them.
    */
-  #placeOrders(report: ServerReport): void {
+  #placeOrders(newest: Heartbeat): void {
+    const { report } = newest;
     const underWay = this.#underWay;
     if (underWay === null) return;
     const placed = this.#orders;
@@ -298,8 +253,10 @@ export class HttpBroker {
       this.abandon(refusal);
       return;
     }
-    const current = placed?.incarnation === report.incarnation ? placed.state : null;
-    const state = orderedState(underWay.action, { ...this.#context.group(), current, report });
+    // Orders from an earlier term of this node are outdated: another leader may have changed the role since.
+    const isCurrent = placed?.incarnation === report.incarnation && placed.id.term === underWay.id.term;
+    const current = isCurrent ? placed.state : null;
+    const state = orderedState(underWay.action, { ...this.#context.group(), current, heartbeat: newest });
     if (typeof state === 'string') {
       this.abandon({ kind: 'failed', reason: 'refused', detail: state });
       return;
@@ -336,14 +293,14 @@ export class HttpBroker {
     news: Pick<Orders, 'id' | 'state'> | null,
     nextHeartbeatMs: number,
   ): HeartbeatOrders {
-    if (news !== null) return { ...news.state, orders: ordersText(news.id), nextHeartbeatMs: 0 };
+    const group = this.#context.group();
+    const leaseMs = leaseOf(group);
+    if (news !== null) return { ...news.state, orders: ordersText(news.id), leaseMs, nextHeartbeatMs: 0 };
     const seen = parseOrdersText(heartbeat.ordersSeen) ?? BOOT_ORDERS;
     const orders = this.#orders;
     const isCurrent = orders !== null && orders.id.term === seen.term && orders.id.steerId === seen.steerId;
-    const state = isCurrent
-      ? orders.state
-      : stateReported({ ...this.#context.group(), report: heartbeat.report });
-    return { ...state, orders: ordersText(seen), nextHeartbeatMs };
+    const state = isCurrent ? orders.state : stateReported(group, heartbeat.report);
+    return { ...state, orders: ordersText(seen), leaseMs, nextHeartbeatMs };
   }
 
   /**

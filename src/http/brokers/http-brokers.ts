@@ -17,9 +17,15 @@ import type {
   ControlResult,
   Inspection,
 } from '../../core/promotion/control.ts';
+import { asUntruncated, hasTruncated } from '../../core/promotion/truncation.ts';
 import { HttpBroker } from './http-broker.ts';
+import type { CommittedGroup } from './orders.ts';
 
-type HttpBrokersPorts = { readonly clock: ClockPort; readonly timers: TimerPort };
+type HttpBrokersPorts = {
+  readonly clock: ClockPort;
+  readonly timers: TimerPort;
+  readonly committed: (group: GroupKey) => CommittedGroup | null;
+};
 
 /**
  * The interval of the check for brokers whose heartbeats have stopped, which is also the delay that it adds to
@@ -43,6 +49,7 @@ const replicaKey = (ref: ReplicaRef): string => `${ref.group}#${ref.replica}`;
 export class HttpBrokers implements DriverPort {
   readonly #clock: ClockPort;
   readonly #timers: TimerPort;
+  readonly #committed: HttpBrokersPorts['committed'];
   #brokers = new Map<string, HttpBroker>();
   #brokersOfGroup = new Map<GroupKey, HttpBroker[]>();
   /** Highest known epoch of each group, from promotions ordered here and from brokers' reports. */
@@ -55,7 +62,8 @@ export class HttpBrokers implements DriverPort {
   #cancelCheck: () => void;
   #closed = false;
 
-  constructor({ clock, timers }: HttpBrokersPorts) {
+  constructor({ clock, timers, committed }: HttpBrokersPorts) {
+    this.#committed = committed;
     this.#clock = clock;
     this.#timers = timers;
     this.#cancelCheck = timers.after(SILENCE_CHECK_MS, () => this.#checkSilence());
@@ -91,11 +99,12 @@ export class HttpBrokers implements DriverPort {
     const broker = this.#brokers.get(replicaKey(heartbeat));
     if (broker === undefined) return;
     this.#learnEpoch(heartbeat.group, heartbeat.report.epoch);
-    broker.note(heartbeat);
+    const report = this.#checkedReport(heartbeat);
+    broker.note({ ...heartbeat, report });
     this.#handler({
       ref: { group: heartbeat.group, replica: heartbeat.replica },
       fresh: false,
-      outcome: answered(heartbeat.report),
+      outcome: answered(report),
     });
   }
 
@@ -146,13 +155,22 @@ export class HttpBrokers implements DriverPort {
     this.#brokers.clear();
   }
 
+  #checkedReport({ group, replica, report, kept }: Heartbeat): ServerReport {
+    if (kept === undefined) return { ...report, mayNotTruncate: true };
+    const epochs = this.#committed(group)?.reigns ?? [];
+    return hasTruncated(epochs, replica, report, kept) ? report : asUntruncated(report);
+  }
+
   #newBroker(target: WatchTarget): HttpBroker {
     return new HttpBroker(target, {
       nowMs: () => this.#clock.now().monotonicMs,
       timers: this.#timers,
       group: () => ({
         epoch: this.#epochs.get(target.group) ?? epoch(0),
+        committed: this.#committed(target.group),
         replicaAt: (address) => this.#replicaAt(target.group, address),
+        reportOf: (replica) =>
+          this.#brokers.get(replicaKey({ group: target.group, replica }))?.report ?? null,
       }),
     });
   }

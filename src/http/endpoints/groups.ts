@@ -112,6 +112,7 @@ const reportView = ({
   disk: _inFailoverPlans,
   diskFailure: _inAlerts,
   traits: _forTheLeader,
+  mayNotTruncate: _inFailovers,
   ...report
 }: ServerReport): ServerReportAnswer => ({
   ...report,

@@ -29,12 +29,12 @@ const target = (name: string) => ({
 });
 
 let time = new ManualTime();
-let driver: HttpBrokers = new HttpBrokers({ clock: time, timers: time });
+let driver: HttpBrokers = new HttpBrokers({ clock: time, timers: time, committed: () => null });
 let observations: Observation[] = [];
 let nextControlId = 1;
 beforeEach(() => {
   time = new ManualTime();
-  driver = new HttpBrokers({ clock: time, timers: time });
+  driver = new HttpBrokers({ clock: time, timers: time, committed: () => null });
   observations = [];
   driver.onObservation((observation) => observations.push(observation));
   driver.watch([target('one'), target('two')]);
@@ -259,6 +259,22 @@ describe('control brokers that register themselves', () => {
     assert.deepEqual([carriesOn.orders, carriesOn.role, carriesOn.epoch], ['4.17', 'master', 3]);
     one.ordersSeen = 'nonsense';
     assert.equal((await one.send()).role, 'fenced');
+  });
+
+  it('does not build a grant on its own orders of an earlier term', async () => {
+    const one = new Broker('one');
+    await Promise.all([control('one', revoke), one.run()]);
+    one.ordersSeen = '2.1';
+    one.report = { ...one.report, role: 'master', epoch: 1 };
+    await one.run();
+    const grant = {
+      kind: 'grant',
+      expectedIncarnation: one.report.incarnation,
+      members: [],
+      producer: null,
+    } as const;
+    const [, orders] = await Promise.all([control('one', grant, 3), one.run()]);
+    assert.deepEqual([orders.role, orders.epoch], ['master', 1]);
   });
 
   it('refuses what this kind of broker cannot do, and bounds what waits', async () => {

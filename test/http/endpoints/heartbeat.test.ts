@@ -23,6 +23,10 @@ describe('POST /v1/brokers/heartbeat', () => {
       epoch: epoch(2),
       follow: { replica: replicaId('orders-a-2'), address: '127.0.0.1:7102' },
       accept: [],
+      history: null,
+      acknowledge: null,
+      pauseMs: 0,
+      leaseMs: 3_000,
       nextHeartbeatMs: 200,
     } as const;
     node.answer = () => accepted({ kind: 'orders', orders });
@@ -62,6 +66,13 @@ describe('POST /v1/brokers/heartbeat', () => {
       'holdMs',
     );
     assert.equal(node.submitted.length, 0);
+  });
+
+  it('refuses `kept` without protocol 2, and protocol 2 while an older node could lead', async () => {
+    const { refusal, node } = await openListener();
+    node.store.featureLevel = 1;
+    await refusal('invalidRequest', path, { body: { ...body, kept: null } });
+    await refusal('upgradeUnfinished', path, { body: { ...body, protocol: 2 } });
   });
 
   it('passes the refusal of an unknown replica on', async () => {

@@ -88,6 +88,7 @@ function holdingsText(group: BrokerGroup, read: ServerRead): string {
   const server = `${replica} (${membershipOf(group, replica)})`;
   const keys = keysOf(read);
   if (report.loading) return `${server} is still loading its data`;
+  if (group.kind === 'http') return `${server} has a log of ${report.offset} bytes`;
   if (keys === null) return `${server} does not say how many keys it holds`;
   if (report.holds === undefined) return `${server} holds ${keys} keys`;
   const { lastSave } = report.holds;
