@@ -6,6 +6,8 @@ export const GATEWAY_LIMITS = {
   /** An answer takes no further message once its bodies have this size. */
   answerBytes: 4 * 1024 * 1024,
   requestMs: 60_000,
+  /** How long the rest of an oversized body is read and dropped before the refusal. */
+  discardMs: 2_000,
   connections: 10_000,
   longestWaitMs: 30_000,
   leaseMs: { least: 1_000, usual: 30_000, most: 3_600_000 },

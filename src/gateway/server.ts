@@ -1,5 +1,6 @@
 /** The gateway's HTTP server. It keeps nothing that its death could lose. */
 import type { Server as TlsServer } from 'node:https';
+import { finished } from 'node:stream/promises';
 import type { SecureContextOptions } from 'node:tls';
 import Fastify, {
   type FastifyError,
@@ -71,6 +72,13 @@ const messageOf = (
   ...(trace['traceparent'] !== undefined && { trace }),
 });
 
+/** A client that is still sending when the connection closes sees a reset instead of the refusal. */
+async function discardBody({ raw }: FastifyRequest): Promise<void> {
+  if (raw.complete) return;
+  const signal = AbortSignal.timeout(GATEWAY_LIMITS.discardMs);
+  await finished(raw.resume(), { signal }).catch(() => undefined);
+}
+
 export class Gateway {
   readonly #server: FastifyInstance;
   readonly #callers: Callers;
@@ -112,7 +120,10 @@ export class Gateway {
     server.addContentTypeParser('*', { parseAs: 'string' }, (request, text: string, done) =>
       text === '' ? done(null, {}) : parseJson(request, text, done),
     );
-    server.setErrorHandler((error: FastifyError, _, reply) => this.#fail(reply, error, onBug));
+    server.setErrorHandler(async (error: FastifyError, request, reply) => {
+      await discardBody(request);
+      return this.#fail(reply, error, onBug);
+    });
     server.setNotFoundHandler((_, reply) =>
       this.#refuse(
         reply,
