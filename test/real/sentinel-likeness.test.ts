@@ -270,11 +270,14 @@ for (const protocol of [2, 3] as const) {
   describe(`RESP${protocol}: the listener answers as a Sentinel does`, () => {
     for (const words of ALIKE) {
       test(words.join(' '), async () => {
+        // The listener checks the permission of a change before its arguments, as a Sentinel with ACL does.
+        const isChange = /^(SENTINEL (FAILOVER|MONITOR|REMOVE|SET)|CLIENT PAUSE) /.test(words.join(' '));
+        const login = isChange ? [['AUTH', ground.tier.token]] : [];
         const [real, listener] = await Promise.all([
           exchange(sentinelPort, [...opened, words]),
-          exchange(listenerPort, [...opened, words]),
+          exchange(listenerPort, [...login, ...opened, words]),
         ]);
-        assert.deepEqual(comparable(listener), comparable(real));
+        assert.deepEqual(comparable(listener), comparable(isChange ? `+OK\r\n${real}` : real));
       });
     }
 

@@ -135,10 +135,15 @@ export function openApiBreaks({ old, now }: Pair): string[] {
   return [...problems, ...schemaBreaks(pair, 'answered', 'refusal')];
 }
 
+/** In OpenAPI, an empty requirement among the alternatives allows callers without a token. */
+function needsToken(operation: unknown): boolean {
+  const alternatives = at(operation, 'security');
+  return Array.isArray(alternatives) && alternatives.every((one) => Object.keys(one).length > 0);
+}
+
 function operationBreaks({ old, now }: Pair, where: string): string[] {
   const problems = parameterBreaks({ old, now }, where);
-  if (at(now, 'security') !== undefined && at(old, 'security') === undefined)
-    problems.push(`${where}: needs a token now`);
+  if (needsToken(now) && !needsToken(old)) problems.push(`${where}: needs a token now`);
   const body = ['requestBody', 'content', 'application/json', 'schema'];
   const [former, later] = [at(old, ...body), at(now, ...body)];
   if (former !== undefined)

@@ -204,8 +204,8 @@ function predictedLossBytes(
   switch (choice.ground) {
     case 'proven':
       return 0n;
-    case 'restarted':
     case 'unverified':
+    case 'restarted':
       return null;
     case 'async':
       return worstCaseBytes(context, group, run, choice.cut);

@@ -129,25 +129,25 @@ const replay = (store: MutableMetadata, log: readonly Uint8Array[], from: number
 test('any walk keeps every promise of the state, and a snapshot with the rest of the log equals the whole log', () => {
   const accepted = new Map<string, number>();
   const outcomes = new Set<string>();
-  fc.assert(
-    fc.property(intents, fc.double({ min: 0, max: 1, noNaN: true }), (steps, share) => {
-      const whole = createMetadata();
-      const log = walk(whole, steps);
-      for (const group of whole.groups.values())
-        accepted.set(group.name, Math.max(group.epoch, accepted.get(group.name) ?? 0));
-      for (const { outcome } of whole.drills) outcomes.add(outcome);
-      const cut = Math.floor(share * log.length);
-      assertBudgetHolds(log, cut);
-      const snapshot = encodeSnapshot(replay(createMetadata(), log.slice(0, cut), 0));
-      const restored = restoreSnapshot(snapshot);
-      assert.equal(text(encodeSnapshot(restored)), text(snapshot));
-      assert.equal(text(encodeSnapshot(replay(restored, log, cut))), text(encodeSnapshot(whole)));
-    }),
-    { numRuns: 60 },
-  );
+  const property = fc.property(intents, fc.double({ min: 0, max: 1, noNaN: true }), (steps, share) => {
+    const whole = createMetadata();
+    const log = walk(whole, steps);
+    for (const group of whole.groups.values())
+      accepted.set(group.name, Math.max(group.epoch, accepted.get(group.name) ?? 0));
+    for (const { outcome } of whole.drills) outcomes.add(outcome);
+    const cut = Math.floor(share * log.length);
+    assertBudgetHolds(log, cut);
+    const snapshot = encodeSnapshot(replay(createMetadata(), log.slice(0, cut), 0));
+    const restored = restoreSnapshot(snapshot);
+    assert.equal(text(encodeSnapshot(restored)), text(snapshot));
+    assert.equal(text(encodeSnapshot(replay(restored, log, cut))), text(encodeSnapshot(whole)));
+  });
+  const isFarEnough = (): boolean =>
+    Math.max(...accepted.values()) >= 3 && outcomes.has('completed') && outcomes.has('aborted');
+  // The walks are random, and one batch of them may miss a rare outcome.
+  for (let batch = 0; batch < 8 && !isFarEnough(); batch += 1) fc.assert(property, { numRuns: 60 });
   // A walk that never gets anywhere would prove nothing.
-  assert.ok(Math.max(...accepted.values()) >= 3, `highest epoch ${[...accepted.values()]}`);
-  assert.ok(outcomes.has('completed') && outcomes.has('aborted'), [...outcomes].join());
+  assert.ok(isFarEnough(), `epochs ${[...accepted.values()]}, drills ${[...outcomes]}`);
 });
 
 test('a snapshot holds the state of its first slice, whatever is applied between the others', () => {

@@ -141,7 +141,7 @@ test('a move that holds writes for longer than allowed pauses it', () => {
 });
 
 test('a producer that reports an hour counts only for the age of the rotation, and is named if that pauses it', () => {
-  const tier = holding(terms({ idcs: [IDC_B], holdMs: 60_000, guards: { stallMs: 5_000 } }));
+  const tier = holding(terms({ holdMs: 60_000, guards: { stallMs: 5_000 } }));
   const gaps = [{ group: tier.group.name, ended: [{ durationMs: 3_600_000, endedMsAgo: 0 }], openMs: 0 }];
   const claim = (session: string): void => {
     for (const sequence of [1, 2]) {
