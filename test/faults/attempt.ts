@@ -38,7 +38,7 @@ export type Row = {
   readonly wrong: readonly string[];
 };
 
-const messageOf = (error: unknown): string => (error instanceof Error ? error.message : String(error));
+export const messageOf = (error: unknown): string => (error instanceof Error ? error.message : String(error));
 
 /** The first master reigns, everything is there, and both IDCs write. */
 async function begin(scene: Scene): Promise<void> {

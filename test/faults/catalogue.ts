@@ -24,8 +24,11 @@ import { STATUS } from './catalogue/status.ts';
 import { UNLIKE_NODES } from './catalogue/unlike-nodes.ts';
 import { USERS } from './catalogue/users.ts';
 import type { Fault } from './fault.ts';
+import { LOG_FAULTS, type LogFault } from './heartbeats/log-faults.ts';
 
-export const FAMILIES: Readonly<Record<string, readonly Fault[]>> = {
+export type AnyFault = Fault | LogFault;
+
+export const FAMILIES: Readonly<Record<string, readonly AnyFault[]>> = {
   servers: SERVERS,
   masters: MASTERS,
   settings: SETTINGS,
@@ -46,9 +49,10 @@ export const FAMILIES: Readonly<Record<string, readonly Fault[]>> = {
   status: STATUS,
   adoption: ADOPTION,
   crashes: CRASHES,
+  heartbeats: LOG_FAULTS,
 };
 
-export const FAULTS: readonly Fault[] = Object.values(FAMILIES).flat();
+export const FAULTS: readonly AnyFault[] = Object.values(FAMILIES).flat();
 
 /** Tried only where they are named: their rows have to be red. */
 export const PLANTED_FAULTS: readonly Fault[] = PLANTED;

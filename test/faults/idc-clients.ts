@@ -22,16 +22,20 @@ export type IdcClients = {
   close(): Promise<void>;
 };
 
+/** A file in `processes/`. */
+type Program = 'idc-client' | 'log-writer';
+
 export async function startClients(
   nodes: readonly string[],
   hostOf: (idc: Idc) => Promise<Host>,
   prefix: readonly string[] = [],
+  program: Program = 'idc-client',
 ): Promise<IdcClients> {
   const handled = new Set<string>();
   const started: { client: IdcClient; child: ChildProcess }[] = [];
   for (const idc of IDCS) {
     const client: IdcClient = { idc, acknowledged: [], unknown: 0, refused: 0 };
-    const child = start(await hostOf(idc), { nodes, idc, topic: TOPIC }, prefix);
+    const child = start(await hostOf(idc), { nodes, idc, topic: TOPIC }, prefix, program);
     child.on('message', (message) => {
       const news = clientNewsSchema.parse(message);
       client.acknowledged.push(...news.acknowledged);
@@ -60,9 +64,9 @@ export async function startClients(
   };
 }
 
-function start(host: Host, task: ClientTask, prefix: readonly string[]): ChildProcess {
+function start(host: Host, task: ClientTask, prefix: readonly string[], program: Program): ChildProcess {
   const extension = extname(import.meta.filename);
-  const file = resolve(import.meta.dirname, `processes/idc-client${extension}`);
+  const file = resolve(import.meta.dirname, `processes/${program}${extension}`);
   const importing = extension === '.ts' ? ['--import', 'tsx'] : [];
   return host.spawn([...prefix, process.execPath, ...importing, file, JSON.stringify(task)], {
     stdio: ['ignore', 'inherit', 'inherit', 'ipc'],

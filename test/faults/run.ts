@@ -6,9 +6,8 @@
 import { parseArgs } from 'node:util';
 import { whyNoSites } from '../support/sites.ts';
 import type { Row } from './attempt.ts';
-import { FAMILIES, FAULTS, PLANTED_FAULTS } from './catalogue.ts';
+import { type AnyFault, FAMILIES, FAULTS, PLANTED_FAULTS } from './catalogue.ts';
 import { describeOutage, runOutage } from './consumers/outage.ts';
-import type { Fault } from './fault.ts';
 import { CI_FAULTS, SERVER_FAMILIES } from './selections.ts';
 import { tableOf } from './table.ts';
 import { tryFaults } from './try-faults.ts';
@@ -60,12 +59,12 @@ function parseCall() {
   }
 }
 
-function chosen(only: readonly string[], shard: string | undefined): readonly Fault[] {
+function chosen(only: readonly string[], shard: string | undefined): readonly AnyFault[] {
   const unknown = only.filter(
     (word) => ![...FAULTS, ...PLANTED_FAULTS].some(({ name }) => name === word) && !(word in FAMILIES),
   );
   if (unknown.length > 0) usage(`there is no fault ${unknown.join(', ')}`);
-  const isNamed = (fault: Fault): boolean =>
+  const isNamed = (fault: AnyFault): boolean =>
     only.some((word) => fault.name === word || FAMILIES[word]?.includes(fault) === true);
   if (shard === undefined) return only.length === 0 ? FAULTS : [...FAULTS, ...PLANTED_FAULTS].filter(isNamed);
   const [position = 0, count = 0] = shard.split('/').map(Number);

@@ -1,7 +1,9 @@
 /** Tries faults, those that need the same ground one after the other on it, and makes a new one after a red row. */
-import { attempt, type Row } from './attempt.ts';
+import { attempt, messageOf, type Row } from './attempt.ts';
+import type { AnyFault } from './catalogue.ts';
 import type { Fault, GroundSpec } from './fault.ts';
 import { type FaultGround, prepareFaultGround } from './fault-ground.ts';
+import { tryLogFaults } from './heartbeats/try-log-faults.ts';
 
 /** A crash that missed its phase is tried again that often; it never counts as green. */
 const TRIES = 4;
@@ -11,24 +13,27 @@ const FAULTS_PER_GROUND = 12;
 const keyOf = ({ layout, policy, onShortage, special, redisConfig = [] }: GroundSpec): string =>
   [layout, policy, onShortage, special, ...redisConfig].join(' ');
 
-const messageOf = (error: unknown): string => (error instanceof Error ? error.message : String(error));
-
 /** Lanes side by side, each with a ground of its own. */
 export async function tryFaults(
-  faults: readonly Fault[],
+  faults: readonly AnyFault[],
   lanes: number,
   progress: (line: string) => void,
 ): Promise<Row[]> {
   const rows = new Map<string, Row>();
-  const batches = batchesOf(faults);
+  const done = (row: Row): void => {
+    rows.set(row.fault, row);
+    progress(`${rows.size} of ${faults.length}: ${lineOf(row)}`);
+  };
+  const batches = batchesOf(faults.filter((fault) => 'run' in fault));
   const lane = async (): Promise<void> => {
     for (let batch = batches.shift(); batch !== undefined; batch = batches.shift())
-      await tryBatch(batch, progress, (row) => {
-        rows.set(row.fault, row);
-        progress(`${rows.size} of ${faults.length}: ${lineOf(row)}`);
-      });
+      await tryBatch(batch, progress, done);
   };
   await Promise.all(Array.from({ length: lanes }, lane));
+  await tryLogFaults(
+    faults.filter((fault) => 'strike' in fault),
+    done,
+  );
   return faults.flatMap(({ name }) => rows.get(name) ?? []);
 }
 

@@ -6,7 +6,7 @@
 
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
-import { FAULTS } from '../faults/catalogue.ts';
+import { PARTITIONS } from '../faults/catalogue/partitions.ts';
 import type { Fault } from '../faults/fault.ts';
 import { tryFaults } from '../faults/try-faults.ts';
 import { eventually } from '../support/eventually.ts';
@@ -125,7 +125,7 @@ test(`an IDC is cut off with its master: the other one takes over, nothing is lo
     assert.equal(process.env['CI'], undefined, 'continuous integration has to be where networks can be cut');
     return;
   }
-  const faults = FAULTS.filter(({ name }) => name === 'idc-a-cut-off').map(
+  const faults = PARTITIONS.filter(({ name }) => name === 'idc-a-cut-off').map(
     (fault): Fault => ({ ...fault, special: 'patient' }),
   );
   const rows = await tryFaults(faults, 1, (line) => process.stdout.write(`${line}\n`));

@@ -167,6 +167,7 @@ function checksOf(
   ofIdcs: readonly Finding[],
 ): Check[] {
   const asked = counted(nodes.length, 'node');
+  const brokers = nodes[0]?.brokers ?? 0;
   const check = (name: string, passed: string, findings: readonly Finding[] = []): Check => ({
     name,
     passed,
@@ -183,7 +184,11 @@ function checksOf(
     check('clocks', 'those of nodes and Redis servers agree'),
     check('disks', `enough space on ${asked}, and no slow writes`, nodes.flatMap(spaceFindings)),
     check('open files', `enough on ${asked}`, nodes.flatMap(openFileFindings)),
-    check('brokers', `each of ${asked} reaches all ${nodes[0]?.brokers ?? 0}`, nodes.flatMap(reachFindings)),
+    check(
+      'brokers',
+      brokers === 0 ? 'the nodes connect to none' : `each of ${asked} reaches all ${brokers}`,
+      nodes.flatMap(reachFindings),
+    ),
     check('broker settings', 'none was found that breaks a promise'),
     check('loss of an IDC', 'every group recovers by itself, without loss', ofIdcs),
     check(

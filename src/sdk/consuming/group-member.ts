@@ -222,7 +222,9 @@ export class GroupMember {
     const answer = await this.#ports.tier.route(topic);
     if (!answer.ok) return answer.refusal;
     if (this.#isClosed) return null;
-    const route = answer.value;
+    // Without its group in the route, a queue gets no connection.
+    const foreign = answer.value.groups.find(({ kind }) => kind !== undefined);
+    const route = { ...answer.value, groups: answer.value.groups.filter(({ kind }) => kind === undefined) };
     const before = this.#routes.get(topic);
     this.#routes.set(topic, route);
     if (JSON.stringify(before) !== JSON.stringify(route)) this.#planAdjustment();
@@ -235,6 +237,13 @@ export class GroupMember {
       };
     const refusal = this.#hasSessions ? null : await this.#allocate(topic);
     if (refusal !== null) return refusal;
+    if (foreign !== undefined)
+      return {
+        code: 'invalidRequest',
+        message:
+          `The SDK cannot read topic ${topic} in broker group ${foreign.group}, whose brokers register by heartbeat and speak a ` +
+          "protocol of their own. Read with that broker's client.",
+      };
     const waiting = this.#assignment.queues.find((set) => {
       if (set.topic !== topic) return false;
       const shown = route.groups.find(({ group }) => group === set.group);
