@@ -84,6 +84,11 @@ const numbered = (prefix: string, count: number): Letter[] =>
   Array.from({ length: count }, (_, nth) => ({ id: `${prefix}${nth}`, body: Buffer.from('x') }));
 
 async function isIntact(stage: Stage): Promise<void> {
+  // A broker's first write loads its classes, and may outlast the timeout of a send on a busy machine.
+  await eventually('a first message is acknowledged', async () => {
+    await stage.send(stage.plain, numbered('first-', 1));
+    return true;
+  });
   const properties = {
     tenant: 'acme',
     TAGS: 'a system name',
