@@ -147,6 +147,11 @@ export class HttpBroker {
    */
   heardMs: number;
   silenceToldMs: number | null = null;
+  /**
+   * The lineage and `kept` that showed a missing truncation. The verdict is remembered, because the epoch records that
+   * show it are dropped when the group resumes after a restart.
+   */
+  refutedClaim: string | null = null;
   #heartbeat: Heartbeat | null = null;
   #orders: Orders | null = null;
   #underWay: UnderWay | null = null;

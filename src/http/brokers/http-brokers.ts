@@ -99,7 +99,7 @@ export class HttpBrokers implements DriverPort {
     const broker = this.#brokers.get(replicaKey(heartbeat));
     if (broker === undefined) return;
     this.#learnEpoch(heartbeat.group, heartbeat.report.epoch);
-    const report = this.#checkedReport(heartbeat);
+    const report = this.#checkedReport(broker, heartbeat);
     broker.note({ ...heartbeat, report });
     this.#handler({
       ref: { group: heartbeat.group, replica: heartbeat.replica },
@@ -155,10 +155,12 @@ export class HttpBrokers implements DriverPort {
     this.#brokers.clear();
   }
 
-  #checkedReport({ group, replica, report, kept }: Heartbeat): ServerReport {
+  #checkedReport(broker: HttpBroker, { group, replica, report, kept }: Heartbeat): ServerReport {
     if (kept === undefined) return { ...report, mayNotTruncate: true };
     const epochs = this.#committed(group)?.reigns ?? [];
-    return hasTruncated(epochs, replica, report, kept) ? report : asUntruncated(report);
+    const claim = `${report.lineage} ${kept?.lineage} ${kept?.offset}`;
+    if (!hasTruncated(epochs, replica, report, kept)) broker.refutedClaim = claim;
+    return claim === broker.refutedClaim ? asUntruncated(report) : report;
   }
 
   #newBroker(target: WatchTarget): HttpBroker {

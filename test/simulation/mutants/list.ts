@@ -8,6 +8,7 @@ import { CONSUMER_MUTANTS } from './consumer-mutants.ts';
 import { DETECTION_MUTANTS } from './detection-mutants.ts';
 import { DISCOVERY_MUTANTS } from './discovery-mutants.ts';
 import { FAILOVER_MUTANTS } from './failover-mutants.ts';
+import { HEARTBEAT_MUTANTS } from './heartbeat-mutants.ts';
 import { IDENTITY_MUTANTS } from './identity-mutants.ts';
 import { LINK_MUTANTS } from './link-mutants.ts';
 import { MEMBER_MUTANTS } from './member-mutants.ts';
@@ -37,4 +38,5 @@ export const MUTANTS: readonly Mutant[] = [
   ...SERVER_CHANGE_MUTANTS,
   ...LINK_MUTANTS,
   ...CONSUMER_MUTANTS,
+  ...HEARTBEAT_MUTANTS,
 ];

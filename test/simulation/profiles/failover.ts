@@ -4,6 +4,7 @@
  * an operator accepted its loss.
  */
 import { inspect } from 'node:util';
+import type { ClientRequest } from '../../../src/core/context/requests.ts';
 import { must } from '../../../src/core/primitives/assert.ts';
 import {
   clusterName,
@@ -42,6 +43,7 @@ import { timeFence } from '../oracles/brokers/time-fence.ts';
 import { demandUnproven, unknownServersLeftAlone } from '../oracles/brokers/unknown-servers.ts';
 import { consensusOracles } from '../oracles/consensus-oracles.ts';
 import type { Oracle } from '../oracles/oracle.ts';
+import { insist } from '../world/insist.ts';
 import type { TierSize } from '../world/places.ts';
 import { Violation } from '../world/violation.ts';
 import { World } from '../world/world.ts';
@@ -167,24 +169,8 @@ export class Life {
     this.strikes.happened(moments[phase], key);
   }
 
-  /** Asks any node until it is done. */
-  /** Until it is taken; `refused` may answer a refusal with something else. */
-  insist(
-    request: Parameters<World['nodes'][number]['request']>[0],
-    done: () => void,
-    refused: (refusal: Refusal) => boolean = () => false,
-  ): void {
-    const again = (): void => this.world.at(LOOK_MS, () => this.insist(request, done, refused));
-    const { nodes } = this.world;
-    const node = must(nodes[Math.floor(this.world.nowMs) % nodes.length], 'a node');
-    const taken = node.request(request, (reply) => {
-      if (reply?.ok === true || reply?.refusal.code === 'duplicateName') done();
-      else {
-        if (reply !== null) this.world.note(`${request.type} refused: ${reply.refusal.message}`);
-        if (reply === null || !refused(reply.refusal)) again();
-      }
-    });
-    if (!taken) again();
+  insist(request: ClientRequest, done: () => void, refused?: (refusal: Refusal) => boolean): void {
+    insist(this.world, request, done, refused);
   }
 
   #finishUpgrade(): void {

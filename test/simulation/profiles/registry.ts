@@ -6,6 +6,7 @@ import { consensus } from './consensus.ts';
 import { consumers, queueChanges } from './consumers.ts';
 import { detection } from './detection.ts';
 import { failover } from './failover.ts';
+import { heartbeats } from './heartbeats.ts';
 import { members } from './members.ts';
 import type { Profile } from './profile.ts';
 import { renamedCommands } from './renamed-commands.ts';
@@ -15,7 +16,8 @@ import { serverClocks } from './server-clocks.ts';
 import { unlikeNodes } from './unlike-nodes.ts';
 
 const PROFILES: readonly { readonly profile: Profile; readonly weight: number }[] = [
-  { profile: consensus, weight: 2.15625 },
+  { profile: consensus, weight: 2.03125 },
+  { profile: heartbeats, weight: 0.125 },
   { profile: members, weight: 0.5 },
   { profile: queueChanges, weight: 0.0625 },
   { profile: rotations, weight: 0.03125 },

@@ -6,7 +6,7 @@
 import type { ClockPort, DriverPort } from '../../../src/core/node/ports.ts';
 import type { NodeName, SiteName } from '../../../src/core/primitives/identifiers.ts';
 import type { SeededRandom } from '../../../src/core/primitives/seeded-random.ts';
-import type { BrokerKind } from '../../../src/core/state/state.ts';
+import type { BrokerKind, MetadataState } from '../../../src/core/state/state.ts';
 
 export type TimerHandle = { readonly id: number };
 
@@ -24,6 +24,7 @@ export type NodeEnvironment = {
   /** Run by this node's own clock. */
   readonly timers: Timers;
   readonly random: SeededRandom;
+  state(): MetadataState;
   /** Whether something from this node gets to the servers of a site now. */
   reaches(site: SiteName): boolean;
   /** Whether something from the servers of a site gets to this node now. */

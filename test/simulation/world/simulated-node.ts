@@ -12,6 +12,7 @@ import type { NodeName, SiteName } from '../../../src/core/primitives/identifier
 import { refused } from '../../../src/core/primitives/refusal.ts';
 import { type SeededRandom, seededRandom } from '../../../src/core/primitives/seeded-random.ts';
 import type { BrokerKind } from '../../../src/core/state/state.ts';
+import { HttpBrokers } from '../../../src/http/brokers/http-brokers.ts';
 import { createStallDetector, STALL_LIMITS } from '../../../src/platform/clock.ts';
 import { DiskWriter } from './disk-writer.ts';
 import type { NodeEnvironment } from './environment.ts';
@@ -161,7 +162,7 @@ export class SimulatedNode {
     const timers = new NodeTimers(this.#world, this.clock, process);
     const takingPart = new TakingPart(this.#world, this, timers);
     const drivers: ReadonlyMap<BrokerKind, DriverPort> =
-      this.#world.options.drivers?.(this.#environment(process)) ?? new Map();
+      this.#world.options.drivers?.(this.#environment(process, loop)) ?? new Map();
     const ends = { waiting: new Map(), nextRequestId: 1, awaitsDisk: false };
     const life: Life = { loop, process, takingPart, drivers, ...ends };
     this.#life = life;
@@ -313,7 +314,7 @@ export class SimulatedNode {
     }, this.#random.next() * tickIntervalMs);
   }
 
-  #environment(process: Process): NodeEnvironment {
+  #environment(process: Process, loop: NodeLoop): NodeEnvironment {
     const { network } = this.#world;
     return {
       node: this.name,
@@ -321,6 +322,7 @@ export class SimulatedNode {
       clock: this.clock,
       timers: new NodeTimers(this.#world, this.clock, process),
       random: seededRandom(this.#random.integer(0, 2 ** 31)),
+      state: () => loop.state(),
       reaches: (site) => network.carries(this.name, site),
       isReachedFrom: (site) => network.carries(site, this.name),
       arrive: (run, connection = 'servers') => process.arrive(connection, run),
@@ -419,6 +421,8 @@ export class SimulatedNode {
         effect.snapshot.data.fill(0);
         return;
       case 'heartbeat':
+        this.#heartbeat(life, effect);
+        return;
       case 'askBroker':
         return;
       default:
@@ -430,6 +434,17 @@ export class SimulatedNode {
     this.#world.at(this.#random.next() * longestMs, () =>
       life.process.arrive('turn', () => this.#step(life, input)),
     );
+  }
+
+  #heartbeat(life: Life, { heartbeatId, heartbeat }: Extract<NodeEffect, { kind: 'heartbeat' }>): void {
+    const driver = life.drivers.get('http');
+    if (!(driver instanceof HttpBrokers)) return;
+    if (heartbeatId === null) driver.note(heartbeat);
+    else
+      driver.hold(heartbeat).then(
+        (orders) => this.#inputOf(life, { kind: 'heartbeatAnswered', heartbeatId, orders }),
+        (error: unknown) => this.#world.fail(error),
+      );
   }
 
   #probe(life: Life, { broker, probeId, target, timeoutMs }: Extract<NodeEffect, { kind: 'probe' }>): void {
