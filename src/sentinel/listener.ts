@@ -163,6 +163,7 @@ const noticesOf = (
   { nodeApi, options }: ListenerView,
 ): SwitchNotices =>
   new SwitchNotices({
+    isLeader: () => nodeApi.status().role === 'leader',
     detectorsNow: () => {
       const detectors = [...connections.values()].filter(({ session }) => isDetector(session));
       return (publication) =>

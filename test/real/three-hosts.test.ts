@@ -149,17 +149,16 @@ async function applicationsWork(): Promise<void> {
       before: numbers.length,
     })),
   );
+  const ended = () => clients.filter(({ numbers }) => numbers.includes('ended')).map(({ name }) => name);
   await eventually('every client writes', () => {
+    if (ended().length > 0) return true;
     assert.deepEqual(
       clients.filter(({ numbers, before }) => numbers.length < before + 2).map(({ name }) => name),
       [],
     );
     return true;
   });
-  assert.deepEqual(
-    clients.filter(({ numbers }) => numbers.includes('ended')).map(({ name }) => name),
-    [],
-  );
+  assert.deepEqual(ended(), [], 'no client has ended');
 }
 
 const sentinelsKnowAll = (): Promise<unknown> =>

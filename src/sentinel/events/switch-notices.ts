@@ -4,7 +4,8 @@
  * 50 ms after it has lost its connection.
  *
  * A Sentinel announces a switch first, and disconnects the old master's clients seconds later. pollux has to fence the
- * old master first. So detectors get the event at a moment at which their client is not reconnecting.
+ * old master first. So detectors get the event at a moment at which their client is not reconnecting. ioredis takes the
+ * event of any master for its own, so the clients of other groups count too.
  */
 import type { GroupKey } from '../../core/primitives/identifiers.ts';
 import { findReplica } from '../../core/state/queries.ts';
@@ -23,6 +24,7 @@ export const isDetector = ({ channels, patterns, hasQueried }: Session): boolean
   !hasQueried && patterns.size === 0 && channels.size === 1 && channels.has(SWITCH_CHANNEL);
 
 type Ports = {
+  readonly isLeader: () => boolean;
   /** Returns a function that publishes to the detectors which are subscribed now. */
   readonly detectorsNow: () => (publication: Publication) => void;
   /** Whether the server has closed its connections. A frozen or unreachable one has not. */
@@ -40,13 +42,19 @@ export class SwitchNotices {
   readonly #ports: Ports;
   /** The masters that were announced ahead of their promotion. */
   readonly #announced = new Map<GroupKey, Replica>();
-  readonly #delayed = new Map<GroupKey, { readonly timer: NodeJS.Timeout; readonly send: () => void }>();
+  readonly #delayed = new Map<GroupKey, () => void>();
+  /** Runs while the clients of any group may be reconnecting. */
+  #reconnecting: NodeJS.Timeout | null = null;
 
   constructor(ports: Ports) {
     this.#ports = ports;
   }
 
-  /** A planned move is announced as it begins, and announced again only if another server becomes the master. */
+  /**
+   * The leader announces a planned move as it begins, and again only if another server becomes the master. A follower may
+   * learn of the move after the clients were disconnected, so it announces the move afterwards, as it does a failover. So
+   * does the leader with a move that closely follows another one.
+   */
   follow(masterName: string, before: BrokerGroup, after: BrokerGroup): void {
     const { key } = after;
     const isOver = after.phase.kind === 'active';
@@ -54,15 +62,21 @@ export class SwitchNotices {
     const to = isOver ? lastMaster(after) : plannedMaster(after);
     if (to === null) return;
     if (isOver) this.#announced.delete(key);
-    else this.#announced.set(key, to);
+    else {
+      const isInTime = this.#announced.has(key) || (this.#reconnecting === null && this.#ports.isLeader());
+      this.#awaitReconnects();
+      if (!isInTime) return;
+      this.#announced.set(key, to);
+    }
     if (from.id === to.id) return;
     this.#sendDelayed(key);
     const publish = this.#ports.detectorsNow();
     const send = (): void =>
       publish({ channel: SWITCH_CHANNEL, payload: switchText(masterName, from, to), masterName });
-    if (isOver && this.#ports.hasClosedConnections(key, from))
-      this.#delayed.set(key, { timer: setTimeout(() => this.#sendDelayed(key), RECONNECTED_AFTER_MS), send });
-    else send();
+    if (isOver && this.#ports.hasClosedConnections(key, from)) {
+      this.#delayed.set(key, send);
+      this.#awaitReconnects();
+    } else send();
   }
 
   forget(key: GroupKey): void {
@@ -70,13 +84,19 @@ export class SwitchNotices {
   }
 
   stop(): void {
-    for (const { timer } of this.#delayed.values()) clearTimeout(timer);
+    clearTimeout(this.#reconnecting ?? undefined);
+  }
+
+  #awaitReconnects(): void {
+    this.stop();
+    this.#reconnecting = setTimeout(() => {
+      this.#reconnecting = null;
+      for (const key of this.#delayed.keys()) this.#sendDelayed(key);
+    }, RECONNECTED_AFTER_MS);
   }
 
   #sendDelayed(key: GroupKey): void {
-    const delayed = this.#delayed.get(key);
+    this.#delayed.get(key)?.();
     this.#delayed.delete(key);
-    clearTimeout(delayed?.timer);
-    delayed?.send();
   }
 }

@@ -1,12 +1,17 @@
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
-import type { ReplicaId } from '../../../src/core/primitives/identifiers.ts';
+import {
+  clusterName,
+  groupKey,
+  groupName,
+  type ReplicaId,
+} from '../../../src/core/primitives/identifiers.ts';
 import type { BrokerGroup } from '../../../src/core/state/state.ts';
 import { RECONNECTED_AFTER_MS, SwitchNotices } from '../../../src/sentinel/events/switch-notices.ts';
 import { first, groupWith, NAME, second, third } from './group-life.ts';
 
 /** `step` gives the next state of the group, and returns the moves that were announced, as `FROM>TO` by server id. */
-function noticed(t: TestContext, hasClosedConnections: boolean) {
+function noticed(t: TestContext, hasClosedConnections: boolean, isLeader = true) {
   t.mock.timers.enable({ apis: ['setTimeout'] });
   const life = groupWith();
   let known = life.group();
@@ -14,6 +19,7 @@ function noticed(t: TestContext, hasClosedConnections: boolean) {
     known.replicas.find(({ endpoints }) => endpoints.client.endsWith(`:${port}`))?.id;
   const told: string[] = [];
   const notices = new SwitchNotices({
+    isLeader: () => isLeader,
     hasClosedConnections: () => hasClosedConnections,
     detectorsNow:
       () =>
@@ -30,7 +36,7 @@ function noticed(t: TestContext, hasClosedConnections: boolean) {
     assert.ok(group.phase.kind === 'fencing');
     return { ...group, phase: { ...group.phase, preferred } };
   };
-  return { ...life, step, planned, told };
+  return { ...life, step, planned, told, notices };
 }
 
 test('a planned move is announced once, as it begins', (t) => {
@@ -56,6 +62,32 @@ test('the successor of a frozen master is announced at once', (t) => {
 test('the successor of a dead master is announced once its clients have reconnected', (t) => {
   const { step, fence, promote, activate, told } = noticed(t, true);
   assert.deepEqual([step(fence('masterLost')), step(promote(second, [third])), step(activate())].flat(), []);
+  t.mock.timers.tick(RECONNECTED_AFTER_MS);
+  assert.deepEqual(told, [`${first}>${second}`]);
+});
+
+test('moves that closely follow another one are announced once all clients have reconnected', (t) => {
+  const { step, planned, promote, activate, told, notices, group } = noticed(t, true);
+  const [key, before, fencing] = [
+    groupKey(clusterName('main'), groupName('other')),
+    group(),
+    planned(second),
+  ];
+  const beginOtherMove = (): void => notices.follow('other', { ...before, key }, { ...fencing, key });
+  beginOtherMove();
+  assert.equal(told.splice(0).length, 1);
+  assert.deepEqual([step(fencing), step(promote(second, [third])), step(activate())].flat(), []);
+  t.mock.timers.tick(RECONNECTED_AFTER_MS - 1);
+  beginOtherMove();
+  t.mock.timers.tick(RECONNECTED_AFTER_MS - 1);
+  assert.deepEqual(told, []);
+  t.mock.timers.tick(1);
+  assert.deepEqual(told, [`${first}>${second}`]);
+});
+
+test('a follower announces a planned move once its clients have reconnected', (t) => {
+  const { step, planned, promote, activate, told } = noticed(t, true, false);
+  assert.deepEqual([step(planned(second)), step(promote(second, [third])), step(activate())].flat(), []);
   t.mock.timers.tick(RECONNECTED_AFTER_MS);
   assert.deepEqual(told, [`${first}>${second}`]);
 });
