@@ -77,6 +77,8 @@ const NOT_SHOWN: readonly RegExp[] = [
   // Compared, and forgotten.
   /^(heartbeat|clientSession)\.body\.ordersSeen$/,
   /^restore\.body\.tierId$/,
+  // It becomes `report.secondLineage`, which is tried.
+  /^heartbeat\.body\.kept\.lineage$/,
   // What is searched for, and names that have to be known already.
   /\.query\.search$|^pulseGroups\.query\.idc$|^whatIf\.query\.|^scheduleSet\.body\.timeZone$/,
   // The name of a topic that has to be known already, and where a page begins.

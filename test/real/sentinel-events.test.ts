@@ -366,10 +366,14 @@ describe('events of a failover, compared with those of real Sentinels', () => {
     compareAll('returned', 'killed', fromMs);
   });
 
-  it('is the same in both protocols', () => {
+  it('is the same in both protocols', async () => {
     for (const vantage of [...there.observerReports, ...here.observerReports]) {
       for (const group of GROUPS) {
-        const [two, three] = ([2, 3] as const).map((protocol) => heardOf(vantage, group, 0, protocol));
+        // Each protocol has its own connection, and one may get the last events later.
+        const [two, three] = await eventually('both subscribers have as many events', () => {
+          const both = ([2, 3] as const).map((protocol) => heardOf(vantage, group, 0, protocol));
+          return both[0]?.length === both[1]?.length && both;
+        });
         assert.ok(two !== undefined && three !== undefined && two.length > 0);
         assert.deepEqual(three.map(wordsOf), two.map(wordsOf), vantage.name);
         assert.ok(two.every(({ frame }) => frame === '*4'));

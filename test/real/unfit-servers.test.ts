@@ -35,14 +35,18 @@ after(async () => {
   await Promise.all(opened.map((server) => server.stop()));
 });
 
+/** Asks again if leadership moves during the preflight, as it does soon after a witness has been elected. */
 const declare = (clients: readonly string[], more: object = {}) =>
-  tier.call('POST', '/v1/groups', {
-    name: 'orders',
-    replicas: clients.map((client, position) => ({
-      site: position % 2 === 0 ? 'idc-a' : 'idc-b',
-      endpoints: { client },
-    })),
-    ...more,
+  eventually('a leader has answered', async () => {
+    const answer = await tier.call('POST', '/v1/groups', {
+      name: 'orders',
+      replicas: clients.map((client, position) => ({
+        site: position % 2 === 0 ? 'idc-a' : 'idc-b',
+        endpoints: { client },
+      })),
+      ...more,
+    });
+    return (answer.body as Partial<Refused>).error?.code !== 'notLeader' && answer;
   });
 
 type Refused = {

@@ -13,6 +13,7 @@ import { refused } from '../../../src/core/primitives/refusal.ts';
 import { type SeededRandom, seededRandom } from '../../../src/core/primitives/seeded-random.ts';
 import type { BrokerKind } from '../../../src/core/state/state.ts';
 import { HttpBrokers } from '../../../src/http/brokers/http-brokers.ts';
+import { hasNeverTakenPart } from '../../../src/main/join-gate.ts';
 import { createStallDetector, STALL_LIMITS } from '../../../src/platform/clock.ts';
 import { DiskWriter } from './disk-writer.ts';
 import type { NodeEnvironment } from './environment.ts';
@@ -171,7 +172,8 @@ export class SimulatedNode {
     for (const driver of drivers.values())
       driver.onObservation((observation) => this.#inputOf(life, { kind: 'observed', observation }));
     this.#startTimers(life, timers);
-    if (this.#awaitsAdmission) takingPart.wait(this.#random.integer(1, 2 ** 40));
+    if (this.#awaitsAdmission && hasNeverTakenPart(restored))
+      takingPart.wait(this.#random.integer(1, 2 ** 40));
     if (this.#world.options.areNodesMarked === true) takingPart.keepMark();
   }
 
