@@ -11,6 +11,7 @@ export { Consumer } from './consumer.ts';
 export type { Delivery, Handler, StartFrom } from './consuming/delivery.ts';
 export type { LoopDelivery } from './consuming/message-loop.ts';
 export type { ConsumerInit, ConsumerOptions } from './consuming/options.ts';
+export type { ExternalOptions } from './external/port.ts';
 export type { NodeAccess } from './node-http.ts';
 export {
   type BodyOf,

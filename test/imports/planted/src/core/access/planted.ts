@@ -1,3 +1,3 @@
-// caught by: core-primitives-imports
+// caught by: core-access-imports
 import type { Thing } from '../state/thing.ts';
 export type Planted = Thing;
