@@ -5,6 +5,7 @@
  */
 import type { RouteAnswer, RouteGroup } from '../contract/routes.ts';
 import { accepted, type Result, refused } from '../core/primitives/refusal.ts';
+import { heartbeatGroupRefusal, isHeartbeatGroup } from './heartbeat-groups.ts';
 
 export type QueueChoice = { readonly group: RouteGroup; readonly queue: number };
 
@@ -18,8 +19,8 @@ export type ChoiceInput = {
 };
 
 /**
- * Chooses a message's broker group and queue. Refuses with notPermitted, or with noWritableGroup, which is transient
- * during a failover.
+ * Chooses a message's broker group and queue. Refuses with notPermitted, with invalidRequest if only brokers that
+ * register by heartbeat could take the message, or with noWritableGroup, which is transient during a failover.
  */
 export function chooseQueue({ route, key, turn, avoided }: ChoiceInput): Result<QueueChoice> {
   if (route.permission === 'read')
@@ -40,14 +41,16 @@ export function chooseQueue({ route, key, turn, avoided }: ChoiceInput): Result<
   if (route.order && key !== undefined) return chooseOrdered(route, key);
   const candidates = avoided.size === 0 ? usualCandidatesOf(route) : candidatesOf(route, avoided);
   const choice = pick(candidates, key === undefined ? turn : hashOf(key));
-  if (choice === null)
-    return refused('noWritableGroup', `No broker group of topic ${route.topic} takes writes now.`);
-  return accepted(choice);
+  if (choice !== null) return accepted(choice);
+  const [first] = route.groups;
+  if (first !== undefined && route.groups.every(isHeartbeatGroup))
+    return { ok: false, refusal: heartbeatGroupRefusal('write to', route.topic, first.group) };
+  return refused('noWritableGroup', `No broker group of topic ${route.topic} takes writes now.`);
 }
 
 function candidatesOf(route: RouteAnswer, avoided: ReadonlySet<string>): readonly RouteGroup[] {
   const writable = route.groups.filter(
-    (group) => group.writable && group.master !== null && group.write !== null,
+    (group) => group.writable && group.master !== null && group.write !== null && !isHeartbeatGroup(group),
   );
   const near = writable.filter((group) => group.near);
   const tried = (groups: readonly RouteGroup[]) => groups.filter((group) => !avoided.has(group.group));
@@ -80,6 +83,8 @@ function queueOfKey(route: RouteAnswer, key: string): QueueChoice | null {
 
 function chooseOrdered(route: RouteAnswer, key: string): Result<QueueChoice> {
   const choice = queueOfKey(route, key);
+  if (choice !== null && isHeartbeatGroup(choice.group))
+    return { ok: false, refusal: heartbeatGroupRefusal('write to', route.topic, choice.group.group) };
   if (choice?.group.writable === true) return accepted(choice);
   if (choice === null)
     return refused(

@@ -213,13 +213,6 @@ export class SendAttempts {
   }
 
   #choose({ turn, full }: Call, { message: { key } }: Send, route: RouteAnswer): Result<QueueChoice> {
-    const foreign = route.groups.find(({ kind }) => kind !== undefined);
-    if (foreign !== undefined)
-      return refused(
-        'invalidRequest',
-        `The SDK cannot write to topic ${route.topic}: the brokers of its group ${foreign.group} register by heartbeat, ` +
-          "and speak a protocol of their own. Send to the master that the route names, with that broker's client.",
-      );
     const failed = this.#channels.recentlyFailed();
     if (full === null) return chooseQueue({ route, key, turn, avoided: failed });
     for (const avoided of [new Set([...failed, ...full.keys()]), new Set(full.keys())]) {

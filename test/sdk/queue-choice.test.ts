@@ -59,6 +59,24 @@ test('a key of an ordered topic has one queue, from whichever IDC it is written,
   assert.equal(chosen(routeAnswer(1, [near('a'), far('b', null)], { order: true }), ofB), 'noWritableGroup');
 });
 
+test('a group that registers by heartbeat is left out, and refuses what only it could take', () => {
+  const logs = { ...near('b'), kind: 'http' };
+  assert.deepEqual(
+    [0, 1, 2].map((turn) => chosen(routeAnswer(1, [far('a'), logs]), undefined, turn)),
+    ['a0', 'a1', 'a0'],
+  );
+  assert.equal(chosen(routeAnswer(1, [near('a', null), logs])), 'noWritableGroup');
+  assert.equal(chosen(routeAnswer(1, [logs])), 'invalidRequest');
+  // A key of an ordered topic keeps its queue, whichever client writes it.
+  const keys = Array.from({ length: 50 }, (_, number) => `key-${number}`);
+  const ordered = (second: RouteGroup) =>
+    keys.map((key) => chosen(routeAnswer(1, [near('a'), second], { order: true }), key));
+  assert.deepEqual(
+    ordered(logs),
+    ordered(near('b')).map((queue) => (queue.startsWith('b') ? 'invalidRequest' : queue)),
+  );
+});
+
 test('a strict topic is not written from an unknown IDC', () => {
   assert.equal(chosen(routeAnswer(1, [far('a')], { near: 'strict' })), 'noWritableGroup');
   assert.equal(chosen(routeAnswer(1, [near('a')], { near: 'strict' })), 'a0');

@@ -3,6 +3,7 @@
  * are, and hands both to a reader for each broker group. All its I/O goes through the interfaces of `ports.ts`, so that
  * the simulator can run it.
  */
+
 import type { RouteAnswer, RouteGroup } from '../../contract/routes.ts';
 import { pauseMs } from '../../core/primitives/instant.ts';
 import type { Refusal, Result } from '../../core/primitives/refusal.ts';
@@ -17,6 +18,7 @@ import {
   setsOf,
 } from '../../core/streams/session-messages.ts';
 import { isOpenFor, type OpenSource } from '../external/port.ts';
+import { heartbeatGroupRefusal, isHeartbeatGroup } from '../heartbeat-groups.ts';
 import type { LeaseStandby, OpenBrokerLink, TierPort, TimePort } from '../ports.ts';
 import { Session } from '../session.ts';
 import type { MemberSettings } from './delivery.ts';
@@ -223,8 +225,11 @@ export class GroupMember {
     if (!answer.ok) return answer.refusal;
     if (this.#isClosed) return null;
     // Without its group in the route, a queue gets no connection.
-    const foreign = answer.value.groups.find(({ kind }) => kind !== undefined);
-    const route = { ...answer.value, groups: answer.value.groups.filter(({ kind }) => kind === undefined) };
+    const unreadable = answer.value.groups.find(isHeartbeatGroup);
+    const route = {
+      ...answer.value,
+      groups: answer.value.groups.filter((group) => !isHeartbeatGroup(group)),
+    };
     const before = this.#routes.get(topic);
     this.#routes.set(topic, route);
     if (JSON.stringify(before) !== JSON.stringify(route)) this.#planAdjustment();
@@ -237,13 +242,7 @@ export class GroupMember {
       };
     const refusal = this.#hasSessions ? null : await this.#allocate(topic);
     if (refusal !== null) return refusal;
-    if (foreign !== undefined)
-      return {
-        code: 'invalidRequest',
-        message:
-          `The SDK cannot read topic ${topic} in broker group ${foreign.group}, whose brokers register by heartbeat and speak a ` +
-          "protocol of their own. Read with that broker's client.",
-      };
+    if (unreadable !== undefined) return heartbeatGroupRefusal('read', topic, unreadable.group);
     const waiting = this.#assignment.queues.find((set) => {
       if (set.topic !== topic) return false;
       const shown = route.groups.find(({ group }) => group === set.group);
