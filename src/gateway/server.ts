@@ -121,7 +121,7 @@ export class Gateway {
       text === '' ? done(null, {}) : parseJson(request, text, done),
     );
     server.setErrorHandler(async (error: FastifyError, request, reply) => {
-      await discardBody(request);
+      if (error.statusCode === 413) await discardBody(request);
       return this.#fail(reply, error, onBug);
     });
     server.setNotFoundHandler((_, reply) =>
