@@ -2,7 +2,7 @@
 import type { ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { extname, resolve } from 'node:path';
-import { WAIT_LIMIT_MS } from '../support/eventually.ts';
+import { eventually, WAIT_LIMIT_MS } from '../support/eventually.ts';
 import { IDCS, type Idc, TOPIC } from '../support/ground.ts';
 import type { Host } from '../support/sites.ts';
 import { type Acknowledgement, type ClientTask, clientNewsSchema, monotonicMs } from './client-messages.ts';
@@ -71,6 +71,22 @@ function start(host: Host, task: ClientTask, prefix: readonly string[], program:
   return host.spawn([...prefix, process.execPath, ...importing, file, JSON.stringify(task)], {
     stdio: ['ignore', 'inherit', 'inherit', 'ipc'],
   });
+}
+
+/** Waits until the application of each named IDC has had `count` more writes acknowledged. */
+export async function moreAcknowledged(
+  { each }: IdcClients,
+  count: number,
+  idcs: readonly Idc[] = IDCS,
+  withinMs = WAIT_LIMIT_MS,
+): Promise<void> {
+  const clients = each.filter(({ idc }) => idcs.includes(idc));
+  const before = clients.map(({ acknowledged }) => acknowledged.length);
+  await eventually(
+    `${count} more acknowledged writes at ${idcs.join(' and ')}`,
+    () => clients.every(({ acknowledged }, at) => acknowledged.length >= (before[at] ?? 0) + count),
+    withinMs,
+  );
 }
 
 /** Longest time without an acknowledgement between two moments, in milliseconds. */

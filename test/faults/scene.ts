@@ -1,10 +1,12 @@
 /** A ground as a fault sees it: who is who, what can be done to it, and what can be waited for. */
+
 import { existsSync, readFileSync } from 'node:fs';
 import { type GroupDetail, groupDetailSchema } from '../../src/contract/groups.ts';
 import { eventually, WAIT_LIMIT_MS } from '../support/eventually.ts';
 import { type GroundServer, type Idc, isWhole } from '../support/ground.ts';
 import type { TierNode } from '../support/tier.ts';
 import { type FaultGround, GROUP } from './fault-ground.ts';
+import { moreAcknowledged } from './idc-clients.ts';
 
 export type Site = Idc | 'witness';
 
@@ -110,18 +112,8 @@ export class Scene {
   }
 
   /** That many more acknowledged writes, in each of these IDCs. */
-  async acknowledges(
-    count = 30,
-    idcs: readonly Idc[] = ['idc-a', 'idc-b'],
-    withinMs = WAIT_LIMIT_MS,
-  ): Promise<void> {
-    const clients = this.ground.clients.each.filter(({ idc }) => idcs.includes(idc));
-    const before = clients.map(({ acknowledged }) => acknowledged.length);
-    await eventually(
-      `${count} more acknowledged writes at ${idcs.join(' and ')}`,
-      () => clients.every(({ acknowledged }, at) => acknowledged.length >= (before[at] ?? 0) + count),
-      withinMs,
-    );
+  acknowledges(count = 30, idcs?: readonly Idc[], withinMs?: number): Promise<void> {
+    return moreAcknowledged(this.ground.clients, count, idcs, withinMs);
   }
 
   /** How many writes an IDC's applications have had acknowledged so far. */

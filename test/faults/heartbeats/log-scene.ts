@@ -2,11 +2,11 @@
 import { type GroupDetail, groupDetailSchema } from '../../../src/contract/groups.ts';
 import { eventually } from '../../support/eventually.ts';
 import { type ExampleBroker, LOG_GROUP, startExampleBrokers } from '../../support/example-brokers.ts';
-import { IDCS, type Idc, isWhole } from '../../support/ground.ts';
+import { type Idc, isWhole } from '../../support/ground.ts';
 import { createSites, type Sites } from '../../support/sites.ts';
 import { startTier, type Tier } from '../../support/tier.ts';
 import { clientHost } from '../fault-ground.ts';
-import { type IdcClients, startClients } from '../idc-clients.ts';
+import { type IdcClients, moreAcknowledged, startClients } from '../idc-clients.ts';
 
 /** So many writes in an IDC say that the group takes writes. */
 const ENOUGH = 20;
@@ -56,12 +56,8 @@ export class LogScene {
     await eventually('the group is whole', async () => isWhole(await this.group()));
   }
 
-  async acknowledges(idcs: readonly Idc[] = IDCS): Promise<void> {
-    const clients = this.clients.each.filter(({ idc }) => idcs.includes(idc));
-    const wanted = clients.map(({ acknowledged }) => acknowledged.length + ENOUGH);
-    await eventually(`more acknowledged writes at ${idcs.join(' and ')}`, () =>
-      clients.every(({ acknowledged }, position) => acknowledged.length >= (wanted[position] ?? 0)),
-    );
+  acknowledges(idcs?: readonly Idc[]): Promise<void> {
+    return moreAcknowledged(this.clients, ENOUGH, idcs);
   }
 
   async close(): Promise<void> {
