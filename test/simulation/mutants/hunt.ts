@@ -4,8 +4,11 @@ import path from 'node:path';
 import { z } from 'zod';
 import { repositoryRoot } from '../../support/repository.ts';
 
-/** A planted bug may also make a run hang. No oracle has reported a violation then, so it does not count as caught. */
-const TIMEOUT_MS = 900_000;
+/**
+ * A planted bug may also make a run loop for ever. No oracle has reported a violation then, so it does not count as
+ * caught. The limit is on processor time, because the hunt may wait for long behind tests of a higher priority.
+ */
+const MAX_CPU_SECONDS = 900;
 
 const summarySchema = z.looseObject({
   seeds: z.int(),
@@ -24,8 +27,8 @@ export type Hunt =
 
 async function lives(directory: string, line: readonly string[]): Promise<Hunt> {
   const entry = path.join(directory, 'test', 'simulation', 'run.js');
-  const child = spawn(process.execPath, [entry, ...line, '--json'], { stdio: ['ignore', 'pipe', 'pipe'] });
-  const timer = setTimeout(() => child.kill('SIGKILL'), TIMEOUT_MS);
+  const limited = [`--cpu=${MAX_CPU_SECONDS}`, process.execPath, entry, ...line, '--json'];
+  const child = spawn('prlimit', limited, { stdio: ['ignore', 'pipe', 'pipe'] });
   let output = '';
   let errors = '';
   child.stdout.on('data', (chunk) => {
@@ -35,7 +38,6 @@ async function lives(directory: string, line: readonly string[]): Promise<Hunt> 
     errors = (errors + String(chunk)).slice(-2_000);
   });
   await new Promise((resolve) => child.once('close', resolve));
-  clearTimeout(timer);
   const last = output.trim().split('\n').at(-1) ?? '';
   const summary = last.startsWith('{') ? summarySchema.safeParse(JSON.parse(last)) : null;
   if (summary?.success !== true)
