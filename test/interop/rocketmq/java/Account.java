@@ -2,7 +2,7 @@ import org.apache.rocketmq.acl.common.AclClientRPCHook;
 import org.apache.rocketmq.acl.common.SessionCredentials;
 import org.apache.rocketmq.remoting.RPCHook;
 
-/** The account with which producers and consumers sign: the property agent.account, as ACCESS-KEY:SECRET-KEY. */
+/** The account with which the clients sign: the property agent.account, as ACCESS-KEY:SECRET-KEY. */
 final class Account {
   private Account() {}
 

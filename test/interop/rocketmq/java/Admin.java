@@ -36,7 +36,7 @@ final class Admin {
   private static synchronized DefaultMQAdminExt at(String nameServers) throws Exception {
     DefaultMQAdminExt known = STARTED.get(nameServers);
     if (known != null) return known;
-    DefaultMQAdminExt admin = new DefaultMQAdminExt(TIMEOUT_MS);
+    DefaultMQAdminExt admin = new DefaultMQAdminExt(Account.hook(), TIMEOUT_MS);
     admin.setInstanceName("looks-" + STARTED.size());
     admin.setNamesrvAddr(nameServers);
     admin.start();

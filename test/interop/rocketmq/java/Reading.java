@@ -20,7 +20,7 @@ final class Reading {
   /** The numbers of each producer's messages, as ranges: {"producer": [[first, last], ...]}. */
   @SuppressWarnings("deprecation")
   static String all(String nameServers, String topic) throws Exception {
-    DefaultMQPullConsumer consumer = new DefaultMQPullConsumer("reads-" + topic);
+    DefaultMQPullConsumer consumer = new DefaultMQPullConsumer("reads-" + topic, Account.hook());
     consumer.setNamesrvAddr(nameServers);
     consumer.start();
     Map<String, TreeSet<Long>> found = new TreeMap<>();
