@@ -44,8 +44,9 @@ export function keepsTail(
   replica: ReplicaId,
   now: Instant,
 ): boolean {
-  const report = context.evidenceStore.of({ group: group.key, replica })?.answered?.report;
-  if (group.kind !== 'redis' || report === undefined) return false;
+  // Another node may see the server return first. The leader's own last report is then from before the writes.
+  const report = context.freshReport(group, replica, now);
+  if (group.kind !== 'redis' || report === null) return false;
   const epochRecord = cutOffBy(group, replica, report);
   if (epochRecord === null || tailsTriedOf(run).get(replica) === report.incarnation) return false;
   const { incarnation: expectedIncarnation, lineage } = report;

@@ -57,6 +57,22 @@ test('a master that came back as another process has no tail to ask for', () => 
   assert.equal(tier.lastRecord.tail, null);
 });
 
+test('the tail is kept when only the other nodes have seen the master return', () => {
+  const tier = adoptedGroup();
+  const master = tier.servers.of(M);
+  for (const id of [A2, B1]) tier.servers.of(id).lags = true;
+  // The leader's last report is from before the write.
+  master.unreachableFrom.add(tier.leader);
+  tier.servers.write();
+  master.state = 'hung';
+  tier.until(() => tier.phase() === 'active 2', 'a new epoch', 4_000);
+  for (const id of [A2, B1]) tier.servers.of(id).lags = false;
+  tier.tier.run(500);
+  master.state = 'up';
+  tier.until(() => master.follows !== null, 'the old master follows', 10_000);
+  assert.equal(tier.lastRecord.tail?.replica, M);
+});
+
 test('a witness that leads has a node in an IDC read and store the tail', () => {
   const [{ node: a }, { node: b }, { node: witness }] = PLACES;
   const asked: string[] = [];
