@@ -5,6 +5,7 @@
  */
 import { request } from 'node:http';
 import { eventually } from '../../support/eventually.ts';
+import type { Cut } from '../../support/sites.ts';
 import type { TierNode } from '../../support/tier.ts';
 import { armCrash } from '../crash-trigger.ts';
 import { type Fault, MissedError } from '../fault.ts';
@@ -55,7 +56,23 @@ export const CRASHES: readonly Fault[] = STEPS.flatMap((step) =>
 /** The phase has to come by then, or the crash was missed. */
 const CRASH_WITHIN_MS = 30_000;
 
+/**
+ * The witness stays the leader only while it knows that the IDCs' nodes cannot reach each other. The caller heals the cut
+ * once the witness is dead, because those two nodes are then the only majority.
+ */
+async function cutUntilWitnessLeads(scene: Scene): Promise<Cut> {
+  const { sites, tier } = scene.ground;
+  const witness = scene.nodeAt('witness');
+  const cut = await sites.cut([scene.nodeAt('idc-a').name], [scene.nodeAt('idc-b').name]);
+  await eventually('the witness reports the cut, and leads', async () => {
+    const { body } = await tier.call('GET', '/v1/status', undefined, witness);
+    return JSON.stringify(body).includes('nodeLinkCut') && (await scene.leader()).name === witness.name;
+  });
+  return cut;
+}
+
 async function crash(scene: Scene, step: Step, site: Site): Promise<void> {
+  const cut = site === 'witness' ? await cutUntilWitnessLeads(scene) : null;
   const leader = await scene.leads(site);
   await scene.whole();
   await scene.acknowledges();
@@ -67,6 +84,7 @@ async function crash(scene: Scene, step: Step, site: Site): Promise<void> {
       const trigger = armCrash(leader.configFile, step.lines(master.id));
       await master.redis.kill();
       await dies(leader, trigger);
+      await cut?.heal();
       await scene.failsOver(epoch);
       await scene.acknowledges();
       await master.redis.start();
@@ -77,6 +95,7 @@ async function crash(scene: Scene, step: Step, site: Site): Promise<void> {
       const trigger = armCrash(leader.configFile, step.lines(master.id));
       await master.redis.start();
       await dies(leader, trigger);
+      await cut?.heal();
       await scene.acknowledges();
     }
   } finally {
