@@ -8,6 +8,7 @@ import type { NodeName } from '../primitives/identifiers.ts';
 import type { Instant } from '../primitives/instant.ts';
 import { runningRotation } from '../state/rotations/report-queries.ts';
 import { runningDrill, stateOfIdc } from '../state/site-moves/drill-queries.ts';
+import type { BrokerGroup } from '../state/state.ts';
 import type { NodeHealth, NodesView } from './node-health.ts';
 
 /**
@@ -24,10 +25,15 @@ type Situation = {
   readonly outvotedBy: (node: NodeName) => readonly NodeName[];
 };
 
+/** A server that runs a script creates no user for a new term, so a successor could not kill the script. */
+const masterRunsScript = ({ evidenceStore }: Context, { key, master }: BrokerGroup): boolean =>
+  master !== null && evidenceStore.of({ group: key, replica: master })?.unable?.cause === 'script';
+
 function isCalm(context: Context, now: Instant): boolean {
   const state = context.state();
   if (now.monotonicMs - context.leadingSinceMs < CALM_MS) return false;
   if (runningDrill(state) !== null || runningRotation(state) !== null) return false;
+  if ([...state.groups.values()].some((group) => masterRunsScript(context, group))) return false;
   return [...context.runs.values()].every(
     ({ move, phaseSinceMs }) => move === null && now.monotonicMs - phaseSinceMs >= CALM_MS,
   );
