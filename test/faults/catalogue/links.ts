@@ -66,8 +66,13 @@ const sourceOfReaderPromoted: Fault = {
         async () => (await admin.call('switchover', { parameters, body: { to: source.id } })).ok,
       );
       const master = await scene.failsOver(epoch);
-      const port = await eventually('the reader is linked again', async () => (await linkedPort()) || null);
-      if (port === master.redis.port) throw new Error('the reader replicates from the master');
+      // The master's own list decides, because the reader reports its old link until it notices the disconnect.
+      const atMaster = master.redis.client();
+      const upstream = await eventually('the reader is linked again', async () => {
+        if ((await atMaster.info('replication')).includes(`,port=${reader.port},`)) return 'master';
+        return ![0, master.redis.port].includes(await linkedPort()) && 'slave';
+      });
+      if (upstream === 'master') throw new Error('the reader replicates from the master');
     } finally {
       await reader.stop();
     }
