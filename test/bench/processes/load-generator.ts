@@ -83,10 +83,10 @@ answerQuestions(question, async ({ port, path, connections, warmupMs, durationMs
   const startedMs = performance.now();
   counts.isCounting = true;
   await pause(durationMs);
-  counts.isCounting = false;
-  const elapsedMs = performance.now() - startedMs;
+  // The window stays open until each connection has its last answer: a short one could otherwise end without any.
   counts.isOver = true;
   await Promise.all(driven);
+  const elapsedMs = performance.now() - startedMs;
   const { answered, failed, latenciesMs } = counts;
   const p50Ms = percentile(latenciesMs, 0.5);
   return { answered, failed, elapsedMs, p50Ms, p99Ms: percentile(latenciesMs, 0.99) };
