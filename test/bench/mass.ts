@@ -10,7 +10,7 @@ import type { Benchmark, Outcome, Progress, Size } from './benchmark.ts';
 import { median, percentile, rounded } from './samples.ts';
 import { inBatches } from './writing/batches.ts';
 import { type PolluxSystem, startPolluxSystem } from './writing/pollux-system.ts';
-import { startWriter, type Writer, writesAgain } from './writing/round.ts';
+import { NeverWroteAgain, startWriter, type Writer, writesAgain } from './writing/round.ts';
 import { DOWN_AFTER_MS, startSentinelSystem } from './writing/sentinel-system.ts';
 import { REDIS_CONFIG, readBack, type System } from './writing/system.ts';
 
@@ -149,10 +149,9 @@ const describe = (rounds: readonly MassRound[]) => ({
   wholeAfterMs: rounded(median(rounds.map(({ wholeAfterMs }) => wholeAfterMs))),
 });
 
-function outcomeOf(
-  results: { readonly one: MassRound[]; readonly pollux: MassRound[]; readonly sentinel: MassRound[] },
-  groups: number,
-): Outcome {
+type Rounds = Readonly<Record<'one' | 'pollux' | 'sentinel', MassRound[]>>;
+
+function outcomeOf(results: Rounds, groups: number, unfinishedSentinelRounds: number): Outcome {
   const figure = median(results.pollux.map(lastOf));
   const peer = median(results.sentinel.map(lastOf));
   const one = median(results.one.map(lastOf));
@@ -176,15 +175,16 @@ function outcomeOf(
       oneGroupMs: rounded(one),
       resyncsAtOnce,
       pollux: describe(results.pollux),
-      sentinel: describe(results.sentinel),
+      sentinel: { ...describe(results.sentinel), neverWroteAgain: unfinishedSentinelRounds },
     },
   };
 }
 
 async function measure(size: Size, progress: Progress): Promise<Outcome> {
   const { groups, halves, rounds } = SIZES[size];
-  const results = { one: [] as MassRound[], pollux: [] as MassRound[], sentinel: [] as MassRound[] };
-  const block = async (name: keyof typeof results, count: number): Promise<void> => {
+  const results: Rounds = { one: [], pollux: [], sentinel: [] };
+  let unfinishedSentinelRounds = 0;
+  const block = async (name: keyof Rounds, count: number): Promise<void> => {
     const sited = await startSited(name === 'sentinel' ? 'sentinel' : 'pollux', count);
     try {
       progress(`${name}: ${count} groups are whole`);
@@ -196,6 +196,11 @@ async function measure(size: Size, progress: Progress): Promise<Outcome> {
             `whole ${Math.round(round.wholeAfterMs)} ms after the IDC was back`,
         );
       }
+    } catch (error) {
+      // Under Sentinel a writer sometimes never resumes. That is a result, and it ends only this block.
+      if (name !== 'sentinel' || !(error instanceof NeverWroteAgain)) throw error;
+      unfinishedSentinelRounds += 1;
+      progress(`${name}: ${error.message}`);
     } finally {
       await sited.close();
     }
@@ -206,7 +211,7 @@ async function measure(size: Size, progress: Progress): Promise<Outcome> {
     await block('pollux', groups);
     await block('sentinel', groups);
   }
-  return outcomeOf(results, groups);
+  return outcomeOf(results, groups, unfinishedSentinelRounds);
 }
 
 export const mass: Benchmark = {

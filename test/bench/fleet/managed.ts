@@ -2,11 +2,12 @@
 import pLimit from 'p-limit';
 import type { GroupDetail } from '../../../src/contract/groups.ts';
 import { must } from '../../../src/core/primitives/assert.ts';
-import { type AdminAnswer, AdminClient } from '../../../src/sdk/admin-client.ts';
+import { AdminClient } from '../../../src/sdk/admin-client.ts';
 import { ANSWER_TIMEOUT_MS, eventually } from '../../support/eventually.ts';
 import { isWhole, QUEUES_PER_GROUP, taken } from '../../support/ground.ts';
 import { logLinesOf } from '../../support/node-output.ts';
 import { startTier, type Tier, type TierNode, type TierOptions } from '../../support/tier.ts';
+import { addOnce } from '../add-once.ts';
 import type { Progress } from '../benchmark.ts';
 import { concurrently, type Group, positions } from './servers.ts';
 
@@ -43,17 +44,6 @@ export const groupWhen = (
 
 export const wholeGroup = (admin: AdminClient, { name }: Group): Promise<GroupDetail> =>
   groupWhen(admin, name, 'is whole', isWhole);
-
-type Call = () => Promise<AdminAnswer<unknown>>;
-
-/** A busy tier may refuse a request for now, or carry it out after its caller has given up. */
-async function addOnce(what: string, add: Call, get: Call): Promise<void> {
-  await eventually(what, async () => {
-    const added = await add();
-    if (!added.ok && !(await get()).ok) taken(added, what);
-    return true;
-  });
-}
 
 function declare(admin: AdminClient, { name, first, servers }: Group): Promise<void> {
   const body = {

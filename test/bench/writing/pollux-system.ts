@@ -6,6 +6,7 @@ import { isWhole, taken } from '../../support/ground.ts';
 import { LOOPBACK, type Machine } from '../../support/machine.ts';
 import { type RedisServer, startRedis } from '../../support/redis-server.ts';
 import { startTier, type Tier, type TierOptions, trustOf } from '../../support/tier.ts';
+import { addOnce } from '../add-once.ts';
 import { inBatches } from './batches.ts';
 import { type GroupLayout, nearestFirst, type PlacedServer, type System } from './system.ts';
 
@@ -42,25 +43,25 @@ async function startServers(
 }
 
 async function declare(admin: AdminClient, { name, servers }: Group): Promise<void> {
-  taken(
-    await admin.call('groupAdd', {
-      body: {
-        name,
-        replicas: servers.map(({ id, site, redis }) => ({ id, site, endpoints: { client: redis.address } })),
-        preferredMaster: servers[0]?.id ?? null,
-        policy: 'cross-idc',
-        onShortage: 'degrade',
-        // A master is lost again within the minute for which a group is left alone after a failover.
-        cooldownMs: 0,
-      },
-    }),
+  const body = {
+    name,
+    replicas: servers.map(({ id, site, redis }) => ({ id, site, endpoints: { client: redis.address } })),
+    preferredMaster: servers[0]?.id ?? null,
+    policy: 'cross-idc',
+    onShortage: 'degrade',
+    // A master is lost again within the minute for which a group is left alone after a failover.
+    cooldownMs: 0,
+  } as const;
+  await addOnce(
     `group add ${name}`,
+    () => admin.call('groupAdd', { body }),
+    () => admin.call('groupGet', { parameters: { group: name } }),
   );
-  taken(
-    await admin.call('topicAdd', {
-      body: { name, queues: [{ group: name, readQueues: QUEUES, writeQueues: QUEUES }] },
-    }),
+  const queues = [{ group: name, readQueues: QUEUES, writeQueues: QUEUES }];
+  await addOnce(
     `topic add ${name}`,
+    () => admin.call('topicAdd', { body: { name, queues } }),
+    () => admin.call('topicGet', { parameters: { topic: name } }),
   );
 }
 
