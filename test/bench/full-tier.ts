@@ -107,8 +107,16 @@ export async function takeSnapshots(tier: Tier, leader: TierNode): Promise<void>
   const before = running.map((node) => timesLogged(node, 'snapshot.taken'));
   for (let number = 0; number < 1.2 * ENTRIES_BEFORE_SNAPSHOT; number += 1) {
     const pair = { key: 'key-1', value: String(number % 10) };
-    const { status, body } = await tier.call('POST', '/v1/key-values', pair, leader);
-    if (status >= 300) throw new Error(`a key-value was refused: ${JSON.stringify(body)}`);
+    // On a slow machine a snapshot can cost an election. The callers count elections, so the write is retried.
+    await eventually(
+      'a key-value is committed',
+      async () => {
+        const { status, body } = await tier.call('POST', '/v1/key-values', pair, leader);
+        if (status >= 300) throw new Error(`it was refused: ${JSON.stringify(body)}`);
+        return true;
+      },
+      LONG_TIMEOUT_MS,
+    );
   }
   const haveAll = (): boolean =>
     running.every((node, nth) => timesLogged(node, 'snapshot.taken') > (before[nth] ?? 0));
