@@ -202,8 +202,11 @@ ${table(
 A group counts at least ${shown('groupReservedBytes')}, and a registered broker ${shown('registrationReservedBytes')}, which reserves room for their failovers. A key-value
 counts 128 bytes more than its key and value. A control character counts six bytes.
 
-Give a node with a full state 1 GB of memory, or 2 GB if it may have to load the leader's snapshot while it holds its own state.
-The heap of the governance worker comes on top, and is limited to 512 MB.
+A node with a full state peaks at about 1 GB. Give it 1.5 GB of memory, or 2 GB if it may have to load the leader's snapshot while
+it holds its own state. The heap of the governance worker comes on top, and is limited to 512 MB.
+
+On a slow machine, a restart or a snapshot of a full state can cost an election at the default \`consensus.electionTimeoutMs\`.
+With 3,000 ms it cost none on the same machine.
 
 ## When a share is full
 
