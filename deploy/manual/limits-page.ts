@@ -206,7 +206,7 @@ A node with a full state peaks at about 1 GB. Give it 1.5 GB of memory, or 2 GB 
 it holds its own state. The heap of the governance worker comes on top, and is limited to 512 MB.
 
 On a slow machine, a restart or a snapshot of a full state can cost an election at the default \`consensus.electionTimeoutMs\`.
-With 3,000 ms it cost none on the same machine.
+Raise it to 3,000 ms there; the election after a leader fails then takes longer.
 
 ## When a share is full
 
