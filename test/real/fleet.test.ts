@@ -211,13 +211,14 @@ test('ioredis clients with failoverDetector survive planned moves and killed mas
     if (turn % 4 === 3) await former.kill();
     else await pollux('group switchover orders');
     await reconnected;
+    // Before any assertion, because the later cases need this server.
+    if (!former.isRunning()) await former.start();
     assert.deepEqual(
       clients.map(({ status }) => status).filter((status) => status === 'end'),
       [],
       `turn ${turn}`,
     );
     await eventually('all clients write', () => Promise.all(clients.map((client) => client.incr('moves'))));
-    if (!former.isRunning()) await former.start();
   }
 });
 

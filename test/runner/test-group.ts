@@ -11,6 +11,8 @@ export function groupOfTestFile(file: string): TestGroup | null {
 export const ALONE: ReadonlySet<string> = new Set([
   'test/real/benchmarks.test.ts',
   'test/real/console-sizes.test.ts',
+  // Its ioredis clients have to reconnect within the second for which the nodes hold back `+switch-master`.
+  'test/real/fleet.test.ts',
   'test/real/full-state.test.ts',
   'test/real/limits-of-groups.test.ts',
   'test/real/limits-of-nodes.test.ts',
