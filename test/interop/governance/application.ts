@@ -28,7 +28,6 @@ export class Application {
   readonly #members = new Map<Idc, Member>();
   readonly #everJoined: Member[] = [];
   readonly #sentAtMs: number[] = [];
-  #unacknowledged = 0;
   #timers: NodeJS.Timeout[] = [];
 
   constructor(ground: Ground, brokers: Brokers, title: string, settings: Settings) {
@@ -91,7 +90,6 @@ export class Application {
 
   async #send(idc: Idc, sending: Sending): Promise<void> {
     if (await this.brokers.send(idc, this.name, sending)) this.#sentAtMs.push(performance.now());
-    else this.#unacknowledged += 1;
   }
 
   async join(idcs: readonly Idc[] = IDCS): Promise<void> {
@@ -133,18 +131,13 @@ export class Application {
     return this.pollux('consumer-group', 'resume', this.name);
   }
 
-  /** By the clients' own counts, as are the next three. The tier's figures are what is tested. */
+  /** By the clients' own counts, as are the next two. The tier's figures are what is tested. */
   handled(): number {
     return this.#everJoined.reduce((sum, member) => sum + member.handled(), 0);
   }
 
   backlog(): number {
     return this.#sentAtMs.length - this.handled();
-  }
-
-  /** Whether the clients' counts allow this backlog. A send that timed out may have been stored or not. */
-  allowsBacklog(backlog: number): boolean {
-    return backlog >= this.backlog() && backlog <= this.backlog() + this.#unacknowledged;
   }
 
   oldestAgeMs(): number {

@@ -32,7 +32,7 @@ async function failOver({ admin }: Ground, parked: Application): Promise<Check> 
     killMaster(),
     within(NEW_MASTER_SAMPLED_MS, async () => {
       const { backlog, cause, queues } = taken(await admin.call('flowGet', { query }), 'the flow');
-      if (!parked.allowsBacklog(backlog) || cause !== 'paused')
+      if (backlog !== parked.backlog() || cause !== 'paused')
         wrong.add(`the tier says ${backlog} (${cause}), and the clients count ${parked.backlog()}`);
       return queues.every(({ idc }) => idc === 'idc-b');
     }),

@@ -6,7 +6,6 @@ import { fileURLToPath } from 'node:url';
 import { DEFAULT_CLUSTER } from '../../../../src/core/primitives/command-line.ts';
 import { streamKey } from '../../../../src/core/streams/keys.ts';
 import { Consumer, Producer } from '../../../../src/sdk/index.ts';
-import { SDK_LIMITS } from '../../../../src/sdk/limits.ts';
 import { eventually } from '../../../support/eventually.ts';
 import type { Ground as RedisGround } from '../../../support/ground.ts';
 import { axis, plot } from '../../../support/plot.ts';
@@ -63,16 +62,6 @@ async function ratesAt(
   return rates;
 }
 
-/**
- * The highest rate after the first one, less what the producers caught up. After a stall their token buckets release up to
- * `burstMs` of what the second before has missed. `ratesAt` itself causes such a stall, for its script blocks the master.
- */
-function peakWithoutCatchUp(rates: readonly number[], limit: number): number {
-  const burst = (limit * SDK_LIMITS.rates.burstMs) / 1_000;
-  const missed = rates.map((rate) => Math.min(burst, Math.max(0, limit - rate)));
-  return Math.max(...rates.slice(1).map((rate, at) => rate - (missed[at] ?? 0)));
-}
-
 function plotOf(
   rates: readonly number[],
   top: number,
@@ -110,6 +99,8 @@ async function fiveProducers(
       const rates = await ratesAt(redis, topic, nowMs - 2_000, nowMs);
       return rates.every((rate) => Math.abs(rate - limit) < (TOLERANCE / 2) * limit) || sleep(500, false);
     });
+    // The script of `ratesAt` has just blocked the master. The burst in which the producers catch up must not be measured.
+    await sleep(1_000);
     const fromWallMs = Date.now();
     const marks: [number, string][] = [];
     const events = {
@@ -125,18 +116,15 @@ async function fiveProducers(
     }
     const untilWallMs = Date.now();
     for (const flooder of flooders) flooder.kill();
-    const withSecondBefore = await ratesAt(redis, topic, fromWallMs - 1_000, untilWallMs);
-    const rates = withSecondBefore.slice(1);
+    const rates = await ratesAt(redis, topic, fromWallMs, untilWallMs);
     const means = rates
       .slice(LOW_WINDOW_S - 1)
       .map((_, at) => rates.slice(at, at + LOW_WINDOW_S).reduce((sum, rate) => sum + rate) / LOW_WINDOW_S);
-    const [lowest, highest] = [Math.round(Math.min(...means)), peakWithoutCatchUp(withSecondBefore, limit)];
+    const [lowest, highest] = [Math.round(Math.min(...means)), Math.max(...rates)];
     return {
       what: `streams: five producers keep to ${limit} a second while one joins, one dies and the leader changes`,
       wrong: [
-        ...(highest > (1 + TOLERANCE) * limit
-          ? [`${highest} messages in one second, apart from catching up`]
-          : []),
+        ...(highest > (1 + TOLERANCE) * limit ? [`${highest} messages in one second`] : []),
         ...(lowest < (1 - TOLERANCE) * limit ? [`${lowest} a second for ${LOW_WINDOW_S} s`] : []),
         ...flooders.flatMap((flooder) => flooder.failures() || []),
       ],
