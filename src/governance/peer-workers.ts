@@ -7,6 +7,7 @@ import { type BirpcReturn, createBirpc } from 'birpc';
 import { z } from 'zod';
 import { GOVERNANCE_LIMITS } from '../core/governance/limits.ts';
 import { findingSchema, type Job, jobSchema } from '../core/governance/samples.ts';
+import { messageOf } from '../core/primitives/error-message.ts';
 import type { NodeName } from '../core/primitives/identifiers.ts';
 import { REFUSAL_MEANINGS, type RefusalCode } from '../core/primitives/refusal.ts';
 import { type Entry, entrySchema } from './messages/stream-entries.ts';
@@ -36,7 +37,7 @@ type Ports = {
   readonly results: () => SharedResults;
   readonly findInOwnTail: (query: TailQuery) => Promise<readonly Entry[] | null>;
   readonly mayReadMessages: (node: NodeName) => boolean;
-  readonly onProblem: (node: NodeName, error: unknown) => void;
+  readonly onProblem: (node: NodeName, problem: string) => void;
 };
 
 /** The one piece of a sample that an application has written. */
@@ -47,6 +48,8 @@ export class PeerWorkers implements Peers {
   readonly #ports: Ports;
   readonly #calls = new Map<NodeName, BirpcReturn<PeerCalls, PeerCalls>>();
   readonly #receivers = new Map<NodeName, (message: unknown) => unknown>();
+  /** The problem last reported about each node, until that node returns the result of a job. */
+  readonly #reported = new Map<NodeName, string>();
 
   constructor(ports: Ports) {
     this.#ports = ports;
@@ -55,9 +58,11 @@ export class PeerWorkers implements Peers {
 
   async run(node: NodeName, job: Job, isForced: boolean): Promise<SharedOutcome | null> {
     try {
-      return outcomeSchema.parse(await this.#callsTo(node).run(job, isForced));
+      const outcome = outcomeSchema.parse(await this.#callsTo(node).run(job, isForced));
+      this.#reported.delete(node);
+      return outcome;
     } catch (error) {
-      this.#ports.onProblem(node, error);
+      this.#report(node, error);
       return null;
     }
   }
@@ -81,8 +86,16 @@ export class PeerWorkers implements Peers {
       this.#callsTo(from);
       this.#receivers.get(from)?.(JSON.parse(text));
     } catch (error) {
-      this.#ports.onProblem(from, error);
+      this.#report(from, error);
     }
+  }
+
+  /** A silent node fails one job for each broker group. Reporting each would bury the log lines of the failovers. */
+  #report(node: NodeName, error: unknown): void {
+    const problem = messageOf(error);
+    if (this.#reported.get(node) === problem) return;
+    this.#reported.set(node, problem);
+    this.#ports.onProblem(node, problem);
   }
 
   /** A node that was added after this worker's start is connected when it first calls or is called. */
@@ -93,7 +106,7 @@ export class PeerWorkers implements Peers {
   }
 
   #connect(node: NodeName): BirpcReturn<PeerCalls, PeerCalls> {
-    const { send, results, findInOwnTail, mayReadMessages, onProblem } = this.#ports;
+    const { send, results, findInOwnTail, mayReadMessages } = this.#ports;
     const own: PeerCalls = {
       run: (job, isForced) => results().runHere(jobSchema.parse(job), isForced === true, node),
       share: (job, outcome) => results().received(jobSchema.parse(job), outcomeSchema.parse(outcome)),
@@ -106,11 +119,14 @@ export class PeerWorkers implements Peers {
           level: 1,
         });
         if (bytes.length <= GOVERNANCE_LIMITS.sharedBytes.packed) send(node, bytes);
-        else onProblem(node, new Error(`a result of ${bytes.length} bytes is too large to be shared`));
+        else this.#report(node, new Error(`a result of ${bytes.length} bytes is too large to be shared`));
       },
       on: (receive) => void this.#receivers.set(node, receive),
       timeout: GOVERNANCE_LIMITS.jobTimeoutMs,
-      onFunctionError: (error) => onProblem(node, error),
+      onTimeoutError: () => {
+        throw new Error(`node ${node} did not answer within ${GOVERNANCE_LIMITS.jobTimeoutMs / 1_000} s`);
+      },
+      onFunctionError: (error) => this.#report(node, error),
     });
   }
 }

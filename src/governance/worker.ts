@@ -104,8 +104,7 @@ export function serveNode(port: MessagePort, brokers: BrokerPorts, others: reado
     results: () => results,
     findInOwnTail: inOwnTail,
     mayReadMessages: brokers.mayReadMessages,
-    onProblem: (peer, error) =>
-      void node.log('info', { event: 'governance.peerFailed', peer }, messageOf(error)),
+    onProblem: (peer, problem) => void node.log('info', { event: 'governance.peerFailed', peer }, problem),
   });
   const results: SharedResults = new SharedResults({ self: brokers.self, run, peers, nowMs });
   const node: BirpcReturn<NodeCalls, WorkerCalls> = createBirpc<NodeCalls, WorkerCalls>(

@@ -115,6 +115,17 @@ test('a node whose worker fails the call is passed over', async () => {
   assert.deepEqual([runs, problems.includes(A), b.read(ORDER.job).ok], [[A, B], true, true]);
 });
 
+test('a problem with a node is reported once, and again after that node has finished a job', async () => {
+  let isFailing = true;
+  const { links, problems } = workers(() => (isFailing ? assert.fail('a bug') : FOUND));
+  const reportsAboutA: number[] = [];
+  for (isFailing of [true, true, true, false, true, true]) {
+    await links.get(B)?.run(A, ORDER.job, true);
+    reportsAboutA.push(problems.filter((node) => node === A).length);
+  }
+  assert.deepEqual(reportsAboutA, [1, 1, 1, 1, 2, 2]);
+});
+
 test("where all nodes fail, readers get the nearest one's reason, and the last sample is kept", async () => {
   const { w, time } = workers((node) => (time.nowMs === 0 ? FOUND : unreachableFrom(node)));
   for (time.nowMs of [0, 5_000]) await w.refresh(ORDER);
