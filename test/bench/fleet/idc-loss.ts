@@ -16,6 +16,7 @@ import { type Stage, throughTier } from './tier-trials.ts';
 const IN_FLIGHT_MS = 1_000;
 const LOOK_EVERY_MS = 500;
 const LOOKS_PER_PROGRESS_LINE = 20;
+const MAX_STALLED_GROUPS_DESCRIBED = 10;
 
 export type Traffic = {
   /** Between two writes to one group. A group's time can be too long by this much. */
@@ -43,6 +44,8 @@ type Watcher = {
   readonly through: Through;
   /** The address of the group's master, as the surviving sites have it. */
   masterOf(group: Group): Promise<string>;
+  /** The group's state in words. It shows whether a stalled group waits for its failover or for the writer. */
+  stateOf(group: Group): Promise<string>;
 };
 
 /** Of each group, its gap and whether it has taken a write since the cut. */
@@ -81,13 +84,15 @@ async function loseIdcUnder(
     await sited.loseIdc();
     progress(`${MASTERS_IDC} is cut off`);
     const { gapsMs, isBack } = await waitForWrites(writer, traffic.limitMs, progress);
+    const stalled = groups.filter((_, position) => !isBack[position]);
+    for (const group of stalled.slice(0, MAX_STALLED_GROUPS_DESCRIBED))
+      progress(`${group.name} takes no writes: ${await watcher.stateOf(group)}`);
     const acknowledged = await writer.stop();
     const back = groups.filter((_, position) => isBack[position]);
     const kept = new Set<string>();
     await concurrently(back, async (group) =>
       withClient(await watcher.masterOf(group), (client) => readTarget(client, group.name, kept)),
     );
-    const stalled = groups.filter((_, position) => !isBack[position]);
     // The id of a message contains the name of its target.
     const isLost = (id: string): boolean =>
       !kept.has(id) && !stalled.some(({ name }) => id.includes(`-${name}-`));
@@ -118,9 +123,13 @@ export async function loseIdcUnderPollux(
     const { master } = await groupWhen(admin, name, 'is active', ({ phase }) => phase.kind === 'active');
     return must(master, 'an active group has a master').address;
   };
+  const stateOf = async ({ name }: Group): Promise<string> => {
+    const { phase, epoch, master, waitCount } = await groupWhen(admin, name, 'is shown', () => true);
+    return `${phase.kind} in epoch ${epoch}, master in ${master?.site ?? 'no site'}, WAIT count ${waitCount ?? 'none'}`;
+  };
   const leaderSite = (await tier.leader()).site;
   return {
-    ...(await loseIdcUnder({ through: throughTier(stage), masterOf }, stage, traffic, progress)),
+    ...(await loseIdcUnder({ through: throughTier(stage), masterOf, stateOf }, stage, traffic, progress)),
     leaderSite,
   };
 }
@@ -149,7 +158,9 @@ export async function loseIdcUnderSentinel(
       return views.reduce((newest, view) => (view.epoch > newest.epoch ? view : newest)).address;
     };
     const through = { kind: 'switches', sentinels: surviving.map(addressOf), waitCount: 1 } as const;
-    return await loseIdcUnder({ through, masterOf }, sited, traffic, progress);
+    const stateOf = async (group: Group): Promise<string> =>
+      (await masterOf(group)) === group.first.address ? 'not failed over' : 'failed over';
+    return await loseIdcUnder({ through, masterOf, stateOf }, sited, traffic, progress);
   } finally {
     await Promise.all(sentinels.map((sentinel) => sentinel.stop()));
   }
