@@ -119,7 +119,7 @@ export class PeerWorkers implements Peers {
           level: 1,
         });
         if (bytes.length <= GOVERNANCE_LIMITS.sharedBytes.packed) send(node, bytes);
-        else this.#report(node, new Error(`a result of ${bytes.length} bytes is too large to be shared`));
+        else this.#report(node, `a result of ${bytes.length} bytes is too large to be shared`);
       },
       on: (receive) => void this.#receivers.set(node, receive),
       timeout: GOVERNANCE_LIMITS.jobTimeoutMs,
