@@ -99,6 +99,8 @@ export const RATE_LIMITS = {
   members: { smoothed: 10_000, limited: 20_000 },
   /** A client whose report is this late counts as gone. */
   lateMs: 600,
+  /** At most this much of one stall of the leader counts towards the lateness of its clients. */
+  countedStallMs: 200,
   /** While a new leader collects reports, a client without a share gets one as if there were this many. */
   assumedMembers: 10,
   /** The demand of a client as a multiple of its rate, and the least demand as a fraction of an equal share. */

@@ -30,6 +30,16 @@ export type PoolMember = {
   share: number;
 };
 
+/**
+ * The shares while a new leader collects reports. None may grow, because clients that have not reported yet still use theirs.
+ * They shrink if they exceed the limit together: the former leader may have told only some clients of its last division.
+ */
+function inheritedShares(members: readonly PoolMember[], limit: number | null): number[] {
+  const sum = members.reduce((total, { share }) => total + share, 0);
+  const factor = limit !== null && sum > limit ? limit / sum : 1;
+  return members.map(({ share }) => factor * share);
+}
+
 export class RatePool {
   readonly members = new Set<PoolMember>();
   terms: PoolTerms;
@@ -72,12 +82,8 @@ export class RatePool {
     const isTight = isHeldBack || used > RATE_LIMITS.surge.saturation * total;
     const { periodMs, tolerance } = RATE_LIMITS[isTight ? 'tight' : 'roomy'];
     [this.#sharedMs, this.#dueMs] = [nowMs, nowMs + periodMs];
-    // Clients that have not reported to this leader yet still use their shares.
-    if (isCollecting) return [];
-    const shares = fairShares(
-      total,
-      present.map(({ use }) => use),
-    );
+    const uses = present.map(({ use }) => use);
+    const shares = isCollecting ? inheritedShares(present, this.terms.limit) : fairShares(total, uses);
     return present.filter((member, at) => {
       const share = shares[at] ?? 0;
       // Each change costs an early answer and a report.

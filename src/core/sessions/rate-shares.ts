@@ -23,6 +23,8 @@ export class RateShares {
   readonly #changed = new Set<string>();
   #ownership: Ownership | null = null;
   #members = 0;
+  #calledMs = 0;
+  #clockMs = 0;
 
   constructor(state: () => MetadataState) {
     this.#state = state;
@@ -34,7 +36,8 @@ export class RateShares {
       this.#ownership = null;
   }
 
-  report(client: RateClient, nowMs: number, isCollecting: boolean): void {
+  report(client: RateClient, monotonicMs: number, isCollecting: boolean): void {
+    const nowMs = this.#advanceClock(monotonicMs);
     const former = this.#clients.get(client.client)?.places;
     const uses = new Map(client.rates.map((use) => [use.name, use]));
     const places = new Map<string, Place>();
@@ -72,7 +75,8 @@ export class RateShares {
   }
 
   /** Returns the clients whose shares have changed since the last call. */
-  tick(nowMs: number, isCollecting: boolean): string[] {
+  tick(monotonicMs: number, isCollecting: boolean): string[] {
+    const nowMs = this.#advanceClock(monotonicMs);
     for (const [key, { places, heardMs }] of this.#clients) {
       if (nowMs - heardMs < SESSION_LIMITS.silenceMs) continue;
       this.#clients.delete(key);
@@ -87,6 +91,16 @@ export class RateShares {
   clear(): void {
     for (const kept of [this.#pools, this.#clients, this.#changed]) kept.clear();
     this.#members = 0;
+  }
+
+  /**
+   * Returns the time on a clock that stops while this node stalls. On the real clock all clients would be late after a stall,
+   * and the first one to report would get the whole limit while the others still use their shares.
+   */
+  #advanceClock(monotonicMs: number): number {
+    this.#clockMs += Math.min(monotonicMs - this.#calledMs, RATE_LIMITS.countedStallMs);
+    this.#calledMs = monotonicMs;
+    return this.#clockMs;
   }
 
   #divide(pool: RatePool, nowMs: number, isCollecting: boolean): void {

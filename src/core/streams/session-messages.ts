@@ -46,7 +46,7 @@ export type RateUse = {
   readonly perSecond: number;
   /** Messages had to wait for the share, or were refused, in the last second. */
   readonly isHeldBack: boolean;
-  /** The share in force, which a new leader lets stand until it has heard from all clients. */
+  /** The share in force, which a new leader does not raise until it has heard from all clients. */
   readonly share: number;
 };
 

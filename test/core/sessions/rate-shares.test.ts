@@ -3,7 +3,10 @@ import { describe, it } from 'node:test';
 import fc from 'fast-check';
 import { fairShares } from '../../../src/core/sessions/fair-shares.ts';
 import { type PoolMember, RatePool, termsOf } from '../../../src/core/sessions/rate-pool.ts';
+import { RateShares } from '../../../src/core/sessions/rate-shares.ts';
 import { SurgeGuard } from '../../../src/core/sessions/surge.ts';
+import { fakeNode } from '../../http/fake-node.ts';
+import { applicationOf } from '../state/applications/application-fixture.ts';
 
 const busy = (perSecond: number) => ({ perSecond, isHeldBack: true });
 const calm = (perSecond: number) => ({ perSecond, isHeldBack: false });
@@ -52,7 +55,7 @@ describe('a pool', () => {
     assert.deepEqual(shares().slice(0, 2), [450, 450]);
   });
 
-  it('changes nothing while a new leader has not heard from all clients', () => {
+  it('raises no share while a new leader has not heard from all clients', () => {
     const { pool, shares } = poolOf(9_000);
     pool.divide(0, true);
     assert.deepEqual(shares(), [300]);
@@ -63,6 +66,63 @@ describe('a pool', () => {
     assert.equal(termsOf('topic', { smoothAbovePerSecond: null }), null);
     assert.deepEqual(termsOf('topic', { perSecond: 5_000 }), { limit: 5_000, surge: null });
     assert.equal(termsOf('topic')?.surge?.abovePerSecond, 10_000);
+  });
+});
+
+describe('the leader, with busy producers and a limit of 900 a second', () => {
+  const application = {
+    ...applicationOf('shop', 'S4', []),
+    topics: [{ name: 'orders', bounds: {}, limits: { perSecond: 900 } }],
+  };
+  const state = { ...fakeNode().state(), applications: new Map([['shop', application]]) };
+
+  function leader(isCollecting: boolean) {
+    const rates = new RateShares(() => state);
+    let nowMs = 0;
+    const report = (client: string, share: number): void => {
+      const use = { name: 'orders', share, ...busy(share) };
+      const topic = { kind: 'topic' as const, clusters: [application.cluster], names: ['orders'] };
+      rates.report({ ...topic, client, rates: [use], withinMs: 500 }, nowMs, isCollecting);
+    };
+    return {
+      report,
+      stall(durationMs: number): void {
+        nowMs += durationMs;
+      },
+      /** Lets time pass, while each of `reporting` reports the share given for it. */
+      run(durationMs: number, reporting: Readonly<Record<string, number>>): void {
+        for (const untilMs = nowMs + durationMs; nowMs < untilMs; nowMs += 50) {
+          for (const [client, share] of Object.entries(reporting)) report(client, share);
+          rates.tick(nowMs, isCollecting);
+        }
+      },
+      shares: (...clients: readonly string[]): number[] =>
+        clients.map((client) => Math.round(rates.of(client)[0]?.perSecond ?? 0)),
+    };
+  }
+
+  for (const stallMs of [1_400, 6_000])
+    it(`does not take its own stall of ${stallMs} ms for the silence of the producers`, () => {
+      const { run, stall, report, shares } = leader(false);
+      run(1_000, { a: 300, b: 300, c: 300 });
+      stall(stallMs);
+      report('a', 300);
+      assert.deepEqual(shares('a'), [300]);
+      run(500, { a: 300 });
+      assert.deepEqual(shares('a', 'b', 'c'), [300, 300, 300]);
+      run(1_000, { a: 300, b: 300 });
+      assert.deepEqual(shares('a', 'b'), [450, 450], 'a producer that stays silent loses its share');
+    });
+
+  it('lowers shares from its predecessor that exceed the limit together, while it still collects reports', () => {
+    const { run, shares } = leader(true);
+    run(100, { a: 900, b: 300, c: 300 });
+    const lowered = shares('a', 'b', 'c');
+    assert.equal(
+      lowered.reduce((sum, share) => sum + share),
+      900,
+      lowered.join(),
+    );
   });
 });
 
