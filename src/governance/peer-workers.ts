@@ -118,8 +118,10 @@ export class PeerWorkers implements Peers {
         const bytes = gzipSync(JSON.stringify(message, mayReadMessages(node) ? undefined : withoutKeys), {
           level: 1,
         });
-        if (bytes.length <= GOVERNANCE_LIMITS.sharedBytes.packed) send(node, bytes);
-        else this.#report(node, `a result of ${bytes.length} bytes is too large to be shared`);
+        const { packed } = GOVERNANCE_LIMITS.sharedBytes;
+        if (bytes.length <= packed) send(node, bytes);
+        else
+          this.#report(node, `a result was not shared, because it exceeds ${packed} bytes when compressed`);
       },
       on: (receive) => void this.#receivers.set(node, receive),
       timeout: GOVERNANCE_LIMITS.jobTimeoutMs,

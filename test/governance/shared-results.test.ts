@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { randomBytes } from 'node:crypto';
 import { test } from 'node:test';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { GOVERNANCE_LIMITS } from '../../src/core/governance/limits.ts';
@@ -124,6 +125,16 @@ test('a problem with a node is reported once, and again after that node has fini
     reportsAboutA.push(problems.filter((node) => node === A).length);
   }
   assert.deepEqual(reportsAboutA, [1, 1, 1, 1, 2, 2]);
+});
+
+test('results that are too large to be shared are reported once, whatever their sizes', () => {
+  const { links, problems } = workers();
+  for (const moreBytes of [1_000, 2_000]) {
+    const incompressible = randomBytes(GOVERNANCE_LIMITS.sharedBytes.packed + moreBytes).toString('base64');
+    const outcome = { finding: refused('brokerUnreachable', incompressible), restMs: 0, ageMs: 0 };
+    links.get(A)?.share(ORDER.job, outcome, W);
+  }
+  assert.deepEqual(problems, [B]);
 });
 
 test("where all nodes fail, readers get the nearest one's reason, and the last sample is kept", async () => {
