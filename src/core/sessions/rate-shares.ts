@@ -95,7 +95,8 @@ export class RateShares {
 
   /**
    * Returns the time on a clock that stops while this node stalls. On the real clock all clients would be late after a stall,
-   * and the first one to report would get the whole limit while the others still use their shares.
+   * and the first one to report would get the whole limit while the others still use their shares. The registry's
+   * own guard (`SESSION_LIMITS.stallMs`) does not help here: a stall too short for it already makes a report late.
    */
   #advanceClock(monotonicMs: number): number {
     this.#clockMs += Math.min(monotonicMs - this.#calledMs, RATE_LIMITS.countedStallMs);

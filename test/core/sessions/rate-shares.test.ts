@@ -61,6 +61,14 @@ describe('a pool', () => {
     assert.deepEqual(shares(), [300]);
   });
 
+  it('lowers no share to the ceiling for surges, which a new leader knows only from the first reports', () => {
+    const { pool, shares } = poolOf(9_000);
+    pool.terms = { limit: null, surge: { abovePerSecond: 100, warmUpMs: 10_000 } };
+    for (const member of pool.members) member.use = { name: 't', share: 300, ...calm(10) };
+    pool.divide(0, true);
+    assert.deepEqual(shares(), [300]);
+  });
+
   it('smooths only topics, and only below their limit', () => {
     assert.equal(termsOf('consumerGroup'), null);
     assert.equal(termsOf('topic', { smoothAbovePerSecond: null }), null);
