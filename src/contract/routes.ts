@@ -99,6 +99,8 @@ export const routeAnswerSchema = z.object({
   permission: permissionSchema,
   order: z.boolean(),
   groups: z.array(routeGroupSchema),
+  /** Only for a topic with a rate limit: the messages a second of all its producers together. */
+  limitPerSecond: z.number().optional(),
   /** Only for a topic that is on Kafka or RocketMQ, or is moving there or back. */
   external: externalRouteSchema.optional(),
 });

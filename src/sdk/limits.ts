@@ -11,7 +11,9 @@ export const SDK_LIMITS = {
     shortestSleepMs: 5,
     /** Waiting messages are looked at this often at least, for their timeouts. */
     longestSleepMs: 100,
-    /** The messages of a topic that pass before the tier has said whether it is limited, and the wait for that answer. */
+    /** The fraction of a topic's limit that a producer uses until the leader has given it a share. */
+    provisionalShare: 0.1,
+    /** The messages of a topic without a limit that pass before the leader has said whether it is smoothed, and the wait for that. */
     firstMessages: 100,
     firstWaitMs: 1_000,
     /** The fraction of `sendTimeoutMs` that a send may wait for its turn. The rest is left for the write. */

@@ -54,17 +54,17 @@ export class ProducerSession {
           return { topics: this.#reported, consumer: null, ...this.#wantedGaps() };
         },
         onProblem,
-        onAssignment: ({ wantsGaps = false }) => {
+        onAssignment: ({ wantsGaps = false, shares }) => {
           this.delayRefusal = null;
-          this.#settleQueues();
+          this.#settleQueues(shares !== undefined);
           this.#watchGaps(wantsGaps);
         },
         onNoSessions: () => {
           this.delayRefusal = NOT_UPGRADED;
-          this.#settleQueues();
+          this.#settleQueues(false);
         },
         onRefusal: (refusal) => {
-          this.#settleQueues();
+          this.#settleQueues(false);
           this.delayRefusal &&= { code: refusal.code, message: unconfirmed(refusal.message) };
           if (PASSING_REFUSALS.has(refusal.code)) return;
           // Stop reporting gaps: nodes that were downgraded to an earlier release would refuse such reports for ever.
@@ -86,12 +86,17 @@ export class ProducerSession {
   }
 
   /** Null beyond the topics that a report can name. */
-  queueOf(topic: string, nowMs: number): SendQueue | null {
+  queueOf(topic: string): SendQueue | null {
     const known = this.#queues.get(topic);
     if (known !== undefined || this.#queues.size >= REPORT_LIMITS.topics) return known ?? null;
-    const queue = new SendQueue(this.#session.pacers.of(topic), nowMs);
+    const queue = new SendQueue(topic, this.#session.pacers.of(topic));
     this.#queues.set(topic, queue);
     return queue;
+  }
+
+  /** Tells the topic's waiting sends the rate limit in its route; null if there is no limit, or no route. */
+  noteLimit(topic: string, limitPerSecond: number | null): void {
+    this.#queues.get(topic)?.noteLimit(limitPerSecond, performance.now());
   }
 
   /** Ends the sends that wait for a share. */
@@ -99,8 +104,8 @@ export class ProducerSession {
     for (const queue of this.#queues.values()) queue.close();
   }
 
-  #settleQueues(): void {
-    for (const topic of this.#reported) this.#queues.get(topic)?.settle();
+  #settleQueues(hasShares: boolean): void {
+    for (const topic of this.#reported) this.#queues.get(topic)?.settle(hasShares);
   }
 
   async leave(): Promise<void> {

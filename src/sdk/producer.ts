@@ -222,7 +222,8 @@ export class Producer<Schemas extends TopicSchemas = Record<never, never>> {
     try {
       const refusal = schema === undefined ? null : await this.#validate(call, schema);
       if (refusal !== null) return this.#refuse(ids, refusal);
-      const queue = this.#session.queueOf(topic, startedMs);
+      // An aborted call takes no turn: it would not fetch the route for which later sends wait.
+      const queue = call.signal?.aborted === true ? null : this.#session.queueOf(topic);
       if (queue?.passes(sends.length, schema === undefined ? startedMs : performance.now()) === false) {
         const limited = await this.#awaitTurn(queue, call);
         if (limited !== null) return this.#refuse(ids, limited);

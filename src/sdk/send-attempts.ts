@@ -280,9 +280,13 @@ export class SendAttempts {
 
   async #freshRoute(topic: string, known: RouteAnswer | null): Promise<Result<RouteAnswer>> {
     const name = nameSchema.safeParse(topic);
-    if (!name.success) return wrongInput('topic', topic, name.error.issues[0]?.message ?? 'a name');
+    if (!name.success) {
+      this.#session.noteLimit(topic, null);
+      return wrongInput('topic', topic, name.error.issues[0]?.message ?? 'a name');
+    }
     const route = await this.#routes.refresh(topic);
     if (!route.ok) {
+      this.#session.noteLimit(topic, null);
       this.#settings.onEvent({
         type: 'nodesRefused',
         code: route.refusal.code,
@@ -290,7 +294,7 @@ export class SendAttempts {
       });
       return route;
     }
-    this.#noteConfirmed(route.value);
+    this.#noteRoute(route.value);
     this.#session.use(topic);
     const { index } = route.value.revision;
     if (known?.revision.index !== index) this.#settings.onEvent({ type: 'routeChanged', topic, index });
@@ -298,15 +302,16 @@ export class SendAttempts {
   }
 
   /**
-   * Records when a route was first received from an up-to-date node. Each answer is a new object. While no node
-   * answers, `refresh` returns the cached object, which keeps its old time.
+   * Passes on the route's rate limit, and records when the route was first received from an up-to-date node. Each answer
+   * is a new object. While no node answers, `refresh` returns the cached object, which keeps its old time.
    */
-  #noteConfirmed(route: RouteAnswer): void {
+  #noteRoute(route: RouteAnswer): void {
+    this.#session.noteLimit(route.topic, route.limitPerSecond ?? null);
     if (!route.stale && !this.#confirmedWallMs.has(route)) this.#confirmedWallMs.set(route, Date.now());
   }
 
   #learn(route: RouteAnswer): void {
-    this.#noteConfirmed(route);
+    this.#noteRoute(route);
     this.#settings.onEvent({ type: 'routeChanged', topic: route.topic, index: route.revision.index });
     this.#channels.learn(route);
   }
@@ -314,7 +319,7 @@ export class SendAttempts {
   #pollRoutes(): void {
     for (const topic of this.#topicsInUse)
       if (this.#routes.known(topic) !== null)
-        void this.#routes.refresh(topic).then((route) => route.ok && this.#noteConfirmed(route.value));
+        void this.#routes.refresh(topic).then((route) => route.ok && this.#noteRoute(route.value));
     this.#topicsInUse.clear();
   }
 }

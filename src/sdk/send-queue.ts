@@ -1,6 +1,6 @@
 /** The sends to one topic that wait for the producer's share of its rate limit. They pass in order, at equal distances. */
 import { SDK_LIMITS } from './limits.ts';
-import type { Pacer } from './pacer.ts';
+import { Pacer } from './pacer.ts';
 import type { SendRefusal } from './send-outcome.ts';
 import { onAbort } from './signals.ts';
 
@@ -17,27 +17,56 @@ export type Turn = {
 
 type Waiting = Turn & { end(admission: Admission): void };
 
+const AWAITING_ROUTE = Number.POSITIVE_INFINITY;
+
 export class SendQueue {
-  readonly #pacer: Pacer;
+  readonly #topic: string;
+  readonly #sessionPacer: Pacer;
   readonly #waiting = new Set<Waiting>();
   #timer: NodeJS.Timeout | undefined;
   /**
-   * Until the tier has said whether the topic is limited, only a few messages pass. Otherwise a starting producer would
-   * send thousands before it learns of its share.
+   * The messages that may pass unpaced, and the time at which the others stop waiting for the tier. One send passes at
+   * first, and fetches the route. If the route has no limit, a few more pass until the leader has said whether the topic
+   * is smoothed.
    */
-  #unknown: { left: number; readonly untilMs: number } | null;
+  #unknown: { left: number; readonly untilMs: number } | null = { left: 1, untilMs: AWAITING_ROUTE };
+  /** Paces a topic whose route has a limit until the leader gives a share, which can take as long as an election. */
+  #provisionalPacer: Pacer | null = null;
+  #hasLeaderAnswered = false;
+  /** A new bucket is empty. Until it could be full, even a producer that does not wait for limits is not refused. */
+  #refusesFromMs = 0;
 
-  constructor(pacer: Pacer, nowMs: number) {
-    const { firstMessages, firstWaitMs } = SDK_LIMITS.rates;
-    this.#pacer = pacer;
-    this.#unknown = { left: firstMessages, untilMs: nowMs + firstWaitMs };
-    pacer.onShare = () => this.#release();
+  constructor(topic: string, sessionPacer: Pacer) {
+    this.#topic = topic;
+    this.#sessionPacer = sessionPacer;
+    sessionPacer.onShare = () => this.#release();
   }
 
-  /** Called when the tier has answered a report with this topic, or has failed to. */
-  settle(): void {
-    if (this.#unknown === null) return;
+  /** Called with the rate limit in each route of the topic. It is null if there is no limit, or no route. */
+  noteLimit(limitPerSecond: number | null, nowMs: number): void {
+    if (this.#hasLeaderAnswered) return;
+    const { firstMessages, firstWaitMs, provisionalShare, burstMs } = SDK_LIMITS.rates;
+    if (limitPerSecond === null) {
+      this.#provisionalPacer = null;
+      if (this.#unknown?.untilMs === AWAITING_ROUTE)
+        this.#unknown = { left: firstMessages, untilMs: nowMs + firstWaitMs };
+    } else {
+      if (this.#provisionalPacer === null) this.#refusesFromMs = nowMs + burstMs;
+      this.#unknown = null;
+      this.#provisionalPacer ??= new Pacer(() => undefined);
+      const perSecond = provisionalShare * limitPerSecond;
+      this.#provisionalPacer.setShare({ name: this.#topic, perSecond, isLimit: true }, nowMs);
+    }
+    // The send that has fetched the route is written first.
+    if (this.#waiting.size > 0) this.#releaseAfter(0);
+  }
+
+  /** Called when a report with this topic has ended. `hasShares` is false if it has failed, or its answer left them out. */
+  settle(hasShares: boolean): void {
+    if (this.#hasLeaderAnswered) return;
     this.#unknown = null;
+    this.#hasLeaderAnswered = hasShares;
+    if (hasShares) this.#provisionalPacer = null;
     this.#release();
   }
 
@@ -68,6 +97,10 @@ export class SendQueue {
     for (const waiting of this.#waiting) waiting.end('closed');
   }
 
+  get #pacer(): Pacer {
+    return this.#provisionalPacer ?? this.#sessionPacer;
+  }
+
   /** Returns 0 if the messages have passed, and otherwise the time to wait. */
   #tryTake(messages: number, nowMs: number): number {
     if (this.#unknown !== null && nowMs < this.#unknown.untilMs) {
@@ -81,23 +114,29 @@ export class SendQueue {
     return waitMs;
   }
 
+  #releaseAfter(delayMs: number): void {
+    clearTimeout(this.#timer);
+    this.#timer = setTimeout(() => this.#release(), delayMs);
+  }
+
   #release(): void {
     clearTimeout(this.#timer);
     this.#timer = undefined;
     if (this.#waiting.size === 0) return;
     const nowMs = performance.now();
     const { share } = this.#pacer;
+    const mayRefuse = share?.isLimit === true && nowMs >= this.#refusesFromMs;
     for (const waiting of this.#waiting) {
       const isLate = nowMs >= waiting.untilMs;
       // A late send goes on if nothing but the tier's first answer has held it up.
       const waitMs = isLate && share === null ? 0 : this.#tryTake(waiting.messages, nowMs);
       if (waitMs === 0) waiting.end(null);
-      else if (share !== null && (isLate || (share.isLimit && !waiting.waits))) {
+      else if (share !== null && (isLate || (mayRefuse && !waiting.waits))) {
         const why = share.isLimit ? 'has reached its rate limit' : 'is surging, and its rate rises gradually';
         const message = `Topic ${share.name} ${why}. Send less, or change \`limits\` in its application's file.`;
         waiting.end({ code: 'rateLimited', message });
       } else {
-        this.#timer = setTimeout(() => this.#release(), waitMs);
+        this.#releaseAfter(waitMs);
         return;
       }
     }

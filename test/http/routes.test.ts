@@ -10,12 +10,15 @@ import {
   topicName,
 } from '../../src/core/primitives/identifiers.ts';
 import { accepted, refused } from '../../src/core/primitives/refusal.ts';
+import type { Command } from '../../src/core/state/command.ts';
 import type { MetadataState } from '../../src/core/state/state.ts';
+import { GOVERNANCE_LEVEL } from '../../src/core/state/state-parts.ts';
 import type { HttpListenerPorts } from '../../src/http/endpoint.ts';
 import { RouteAnswers, RouteNews } from '../../src/http/routes.ts';
 import { systemTimers } from '../../src/platform/clock.ts';
 import { roomyGuard } from '../connections/roomy-guard.ts';
 import { FakeSentinels } from '../core/adoption/fake-sentinels.ts';
+import { applicationOf } from '../core/state/applications/application-fixture.ts';
 import { IDLE_GOVERNANCE } from './fake-governance.ts';
 import { addActiveGroup, FakeNode, fakeNode, keyOf, must } from './fake-node.ts';
 import { closeListeners, openListener } from './listener-fixture.ts';
@@ -176,6 +179,31 @@ describe('route answers', () => {
       assert.equal(after.route.groups[0]?.write?.policy, 'all');
       assert.ok(after.route.revision.index > before.route.revision.index);
       assert.equal((await get(url)).ready, true);
+    });
+
+    it("has the topic's rate limit for as long as its application sets one", async () => {
+      const { get, node } = countingAnswers();
+      const author = { by: 'operator', wallMs: 0 };
+      const application = { ...applicationOf('shop', 'S3', []), cluster: clusterName('default') };
+      const limitAfter = async (command: Command): Promise<number | undefined> => {
+        must(node.apply(command));
+        return (await get(url)).route.limitPerSecond;
+      };
+      const limited = (perSecond: number, cluster = application.cluster): Command => ({
+        type: 'application.set',
+        application: {
+          ...application,
+          cluster,
+          topics: [{ name: 'orders', bounds: {}, limits: { perSecond } }],
+        },
+        ...author,
+      });
+      must(node.apply({ type: 'tier.raiseLevel', level: GOVERNANCE_LEVEL }));
+      assert.equal(await limitAfter(limited(7, clusterName('other'))), undefined);
+      assert.equal(await limitAfter(limited(500)), 500);
+      assert.equal(await limitAfter(limited(200)), 200);
+      const { cluster, name } = application;
+      assert.equal(await limitAfter({ type: 'application.remove', cluster, name, ...author }), undefined);
     });
 
     it('keeps its bytes over changes that no route depends on', async () => {

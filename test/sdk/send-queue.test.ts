@@ -31,9 +31,9 @@ describe('the sends that wait', () => {
   /** A queue whose first message has used up its share. */
   function exhausted(perSecond: number): SendQueue {
     const pacer = new Pacer(ignore);
-    const queue = new SendQueue(pacer, performance.now());
+    const queue = new SendQueue('paid', pacer);
     pacer.setShare(shareOf(perSecond), performance.now());
-    queue.settle();
+    queue.settle(true);
     assert.ok(queue.passes(1, performance.now()));
     return queue;
   }
@@ -64,10 +64,12 @@ describe('the sends that wait', () => {
     assert.deepEqual(await Promise.all(ends), ['aborted', 'closed']);
   });
 
-  it('are few before the tier has said whether there is a limit', () => {
-    const queue = new SendQueue(new Pacer(ignore), 0);
+  it('are one before the route is known, and few before the leader has said whether the topic is smoothed', () => {
+    const queue = new SendQueue('paid', new Pacer(ignore));
+    assert.deepEqual([queue.passes(1, 0), queue.passes(1, 60_000)], [true, false]);
+    queue.noteLimit(null, 0);
     assert.deepEqual([queue.passes(SDK_LIMITS.rates.firstMessages, 1), queue.passes(1, 2)], [true, false]);
-    queue.settle();
+    queue.settle(true);
     assert.equal(queue.passes(1, 3), true);
   });
 });

@@ -13,6 +13,7 @@ import type {
   TopicName,
 } from '../primitives/identifiers.ts';
 import { accepted, type Result, refused } from '../primitives/refusal.ts';
+import { rateLimitOf } from '../state/applications/ownership.ts';
 import { isAnnounced } from '../state/groups/server-notes.ts';
 import { acknowledgingCount, activeSyncSet, isCaughtUp, isMasterHidden } from '../state/queries.ts';
 import type { BrokerGroup, MetadataState, Replica, Topic, TopicQueues, WritePolicy } from '../state/state.ts';
@@ -129,6 +130,8 @@ export type Route = {
    * writable one.
    */
   readonly groups: readonly RouteGroup[];
+  /** The topic's rate limit. Every node knows it, so a producer that starts without a leader can keep to it too. */
+  readonly limitPerSecond?: number;
   readonly external?: ExternalRoute;
 };
 
@@ -164,6 +167,7 @@ export function routeOf(state: MetadataState, query: RouteQuery, at: RouteMoment
     .filter((group) => topic.near === 'prefer' || query.idc === null || group.near)
     .sort(nearestFirst);
   if (groups.length === 0 && external === null) return refuseNoGroup(topic, query.idc);
+  const limitPerSecond = rateLimitOf(state.applications.values(), topic.cluster, topic.name);
   return accepted({
     cluster: topic.cluster,
     topic: topic.name,
@@ -177,6 +181,7 @@ export function routeOf(state: MetadataState, query: RouteQuery, at: RouteMoment
     permission: topic.permission,
     order: topic.order,
     groups,
+    ...(limitPerSecond !== null && { limitPerSecond }),
     ...(external && { external }),
   });
 }

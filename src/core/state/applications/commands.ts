@@ -175,8 +175,9 @@ function setPolicy(store: MutableMetadata, command: Replicated<typeof setPolicyS
 const level = { command: GOVERNANCE_LEVEL };
 
 export const APPLICATION_COMMANDS = [
-  commandRule(setSchema, set, 'nothing', level),
+  // A route contains its topic's rate limit.
+  commandRule(setSchema, set, 'routes', level),
   commandRule(setRulesSchema, setRules, 'nothing', level),
-  commandRule(removeSchema, remove, 'nothing', level),
+  commandRule(removeSchema, remove, 'routes', level),
   commandRule(setPolicySchema, setPolicy, 'nothing', level),
 ] as const;

@@ -30,6 +30,27 @@ export function ownershipOf(applications: Iterable<Application>): Ownership {
   };
 }
 
+/** The rate limits of each application's topics, by name. A changed application is a new object. */
+const RATE_LIMITS_OF = new WeakMap<Application, ReadonlyMap<string, number | undefined>>();
+
+/** A topic's rate limit, or null. It serves routes, for which the index of `ownershipOf` would cost too much to build. */
+export function rateLimitOf(
+  applications: Iterable<Application>,
+  cluster: string,
+  topic: string,
+): number | null {
+  for (const application of applications) {
+    if (application.cluster !== cluster) continue;
+    let limits = RATE_LIMITS_OF.get(application);
+    if (limits === undefined) {
+      limits = new Map(application.topics.map((owned) => [owned.name, owned.limits?.perSecond]));
+      RATE_LIMITS_OF.set(application, limits);
+    }
+    if (limits.has(topic)) return limits.get(topic) ?? null;
+  }
+  return null;
+}
+
 /** Takes a removed topic or consumer group out of its application. */
 export function disown(
   applications: Map<string, Application>,
