@@ -17,6 +17,7 @@ export type Turn = {
 
 type Waiting = Turn & { end(admission: Admission): void };
 
+/** The wait for the first route needs no timeout of its own, because no message can be written without a route. */
 const AWAITING_ROUTE = Number.POSITIVE_INFINITY;
 
 export class SendQueue {

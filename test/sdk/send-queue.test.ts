@@ -64,6 +64,13 @@ describe('the sends that wait', () => {
     assert.deepEqual(await Promise.all(ends), ['aborted', 'closed']);
   });
 
+  it("keep to the leader's share when a later route or a failed report arrives", () => {
+    const queue = exhausted(0.001);
+    queue.settle(false);
+    queue.noteLimit(1_000, performance.now());
+    assert.equal(queue.passes(1, performance.now()), false);
+  });
+
   it('are one before the route is known, and few before the leader has said whether the topic is smoothed', () => {
     const queue = new SendQueue('paid', new Pacer(ignore));
     assert.deepEqual([queue.passes(1, 0), queue.passes(1, 60_000)], [true, false]);
