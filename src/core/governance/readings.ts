@@ -10,6 +10,11 @@ export type QueuePosition = {
   readonly queue: number;
   /** The messages that the group has not acknowledged, including those that a member has fetched. */
   readonly backlog: number;
+  /**
+   * The messages that the group is done with. If it is absent, it is the queue's `written` minus `backlog`. That holds
+   * only if both come from one request: otherwise a message written in between would count as acknowledged.
+   */
+  readonly done?: number;
   /** The age of the oldest of them. Null if there is none, or the broker does not say. */
   readonly oldestAgeMs: number | null;
   /** The members that hold the queue. Null if that is unknown, as for POP consumers. */

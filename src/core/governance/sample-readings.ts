@@ -94,10 +94,10 @@ export function rocketmqTopics(
       pushTo(consumers, topic, {
         ...{ consumerGroup: group.name, members, isPaused },
         ...(at === 0 ? { deadLetters: part.deadLetters, retries } : { deadLetters: 0 }),
-        queues: queues.map(({ queue, behind: backlog, oldestAgeMs }) => {
+        queues: queues.map(({ queue, end, behind: backlog, oldestAgeMs }) => {
           const readers = group.holdersOf(topic, set, queue).map(readerOfMember);
           const areKnown = group.areHoldersKnown || readers.length > 0;
-          return { queue, backlog, oldestAgeMs, readers: areKnown ? readers : null };
+          return { queue, backlog, done: end - backlog, oldestAgeMs, readers: areKnown ? readers : null };
         }),
       });
   }

@@ -79,6 +79,8 @@ export class AdminBroker {
   stored = { size: 100, dueMs: 0, properties: {} as Record<string, string> };
   createsTopics = false;
   showsAllQueues = false;
+  /** So many of each queue's messages arrive only after the answer about a consumer group's offsets. */
+  writtenAfterConsumeStats = 0;
   /** Of all members, as a broker words them. */
   memberTraits: { readonly consumeType?: string; readonly messageModel?: string } = {};
   useServerSideResetOffset = true;
@@ -214,7 +216,7 @@ export class AdminBroker {
           ? [topic]
           : [...this.topics.keys()].filter((name) => this.offsets.has(`${name}@${group}`));
         const offsetsOf = (name: string, queueId: number) => ({
-          brokerOffset: extentOf(name, queueId).maxOffset,
+          brokerOffset: extentOf(name, queueId).maxOffset - this.writtenAfterConsumeStats,
           consumerOffset: this.offsets.get(ofQueue(`${name}@${group}`, queueId)) ?? 0,
         });
         return ok(`{"offsetTable":${byQueue(topics.flatMap((name) => eachQueue(name, offsetsOf)))}}`);

@@ -2,6 +2,8 @@
 import assert from 'node:assert/strict';
 import { describe, it, type TestContext } from 'node:test';
 import type { ClientRow } from '../../../src/core/context/session-requests.ts';
+import { joinMasters } from '../../../src/core/governance/flows/join.ts';
+import { type MasterTrack, nextMaster } from '../../../src/core/governance/flows/master-track.ts';
 import { GOVERNANCE_LIMITS } from '../../../src/core/governance/limits.ts';
 import type { Reading } from '../../../src/core/governance/readings.ts';
 import { epoch } from '../../../src/core/primitives/identifiers.ts';
@@ -196,11 +198,29 @@ describe('a reading of RocketMQ', () => {
     assert.deepEqual(consumers, [
       {
         ...{ consumerGroup: 'billing', members, isPaused: false, deadLetters: 3, retries: 2 },
-        queues: [{ queue: 0, backlog: 5, oldestAgeMs: 90_000, readers: members }],
+        queues: [{ queue: 0, backlog: 5, done: 4, oldestAgeMs: 90_000, readers: members }],
       },
     ]);
     const { consumerGroups } = await readings.views.inventory({ cluster: CLUSTER });
     assert.deepEqual(consumerGroups, [{ name: 'billing', topics: ['orders'] }]);
+  });
+
+  it('shows a stuck reader although messages arrive between the requests of a sample', async (t) => {
+    const { master, next, time } = await rocketmq(t);
+    master.groups.set('billing', {});
+    master.offsets.set('orders@billing', 4);
+    master.consumers.set('billing', [{ clientId: 'one', holds: [BROKER_A] }]);
+    const place = { kind: 'rocketmq', cluster: CLUSTER, group: BROKER_A, idc: null, master: '' } as const;
+    let track: MasterTrack | undefined;
+    for (const sample of [1, 2, 3]) {
+      master.extents.set('orders', { minOffset: 0, maxOffset: 100 * sample });
+      master.writtenAfterConsumeStats = sample;
+      const topics = [await next()];
+      track = nextMaster(track, { ...place, atMs: time.nowMs, topics }, false);
+    }
+    const [topic] = joinMasters([{ master: track ?? assert.fail(), isMissing: false }]);
+    const { cause, consumedPerSecond } = topic?.flows[0]?.figures ?? assert.fail();
+    assert.deepEqual([cause, consumedPerSecond], ['stuck', 0]);
   });
 
   it('has the size, the hot key and the overdue messages of a topic without a group', async (t) => {

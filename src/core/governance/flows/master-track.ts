@@ -49,17 +49,18 @@ export type MasterTrack = Omit<Reading, 'topics'> & {
 /** The time from one reading to the next. `intervalMs` is 0 if their counters cannot be compared. */
 type Step = { readonly atMs: number; readonly intervalMs: number; readonly keepsAbsent: boolean };
 
-/** The two counters of a queue are not read at the same instant, so a position may seem to fall back by this much. */
+/** A long backlog may be an estimate, so a position may seem to fall back by this much. */
 const jitterOf = (growth: number): number => 2 + growth / 20;
 
 function nextPosition(
   before: PositionTrack | undefined,
-  { queue, backlog, oldestAgeMs, readers }: QueuePosition,
+  position: QueuePosition,
   { written, growth }: Pick<QueueTrack, 'written' | 'growth'>,
   intervalMs: number,
   isPaused: boolean,
 ): PositionTrack {
-  let [done, meter] = [written - backlog, before?.meter ?? NO_METER];
+  const { queue, backlog, oldestAgeMs, readers } = position;
+  let [done, meter] = [position.done ?? written - backlog, before?.meter ?? NO_METER];
   let stalledMs = backlog === 0 || isPaused ? 0 : (before?.stalledMs ?? 0);
   if (before !== undefined && growth !== null && intervalMs > 0) {
     const isRewound = done < before.done - jitterOf(growth);
