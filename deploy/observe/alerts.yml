@@ -161,11 +161,11 @@ groups:
             {{- with $labels.topic }}, topic {{ . }}{{ end }}
             {{- with $labels.consumer_group }}, consumer group {{ . }}{{ end }}.
           description: "`pollux alerts` prints it with its figures and the next step."
-          # An alert about a whole consumer group has no topic, and takes the cause from any of the group's topics.
+          # This series is scraped together with the alert. `pollux_flow_cause` comes from the leader only, and its last
+          # scrape may be older than the alert.
           cause: >-
-            {{ $operator := "!=" }}{{ if $labels.topic }}{{ $operator = "=" }}{{ end -}}
-            {{ with printf "pollux_flow_cause{cause!='none', job=%q, application=%q, topic%s%q, consumer_group=%q}"
-            $labels.job $labels.application $operator $labels.topic $labels.consumer_group | query }}
+            {{ with printf "pollux_alert_cause{job=%q, name=%q, application=%q, topic=%q, consumer_group=%q}"
+            $labels.job $labels.name $labels.application $labels.topic $labels.consumer_group | query }}
             {{- . | first | label "cause" }}{{ end }}
 
   # The nodes themselves.

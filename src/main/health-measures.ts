@@ -52,7 +52,8 @@ function* setAlerts(
   ownerOf: ReturnType<typeof ownerOfAlerts>,
 ): Steps<void> {
   measures.clear('pollux_alert');
-  for (const { name, severity, subject } of mostSevere(alerts, LIMITS.alertsListed)) {
+  measures.clear('pollux_alert_cause');
+  for (const { name, severity, subject, backlogCause: cause } of mostSevere(alerts, LIMITS.alertsListed)) {
     const {
       kind,
       node = '',
@@ -79,6 +80,13 @@ function* setAlerts(
       silenced: found === null ? '' : String(found.silence !== null),
     };
     measures.set('pollux_alert', labels, 1);
+    // The cause changes while the alert lasts. As a label of `pollux_alert`, it would restart the `for` of a rule.
+    if (cause !== undefined)
+      measures.set(
+        'pollux_alert_cause',
+        { name, application, topic, consumer_group: consumerGroup, cause },
+        1,
+      );
     yield VALUE_WORK_BYTES;
   }
 }

@@ -195,6 +195,11 @@ export const METRICS = {
       'silenced',
     ],
   },
+  pollux_alert_cause: {
+    kind: 'gauge',
+    help: '1 for the cause that an active alert about a backlog names, on every node.',
+    labels: ['name', 'application', 'topic', 'consumer_group', 'cause'],
+  },
   pollux_flow_backlog_messages: {
     kind: 'gauge',
     help: "Messages that an application's consumer group has not acknowledged in a topic; on the leader.",

@@ -368,7 +368,19 @@ describe('node metrics', () => {
       node.rates.set(key, 7);
     node.serverRows = [serverRow('orders-a', 2)];
     node.lags.set('orders-a-2', { bytes: 5n, ms: 250 });
+    const gone = alertOf('consumerGone', {
+      kind: 'application',
+      application: 'main/shop',
+      consumerGroup: 'billing',
+    });
+    node.alertRows = [...node.alertRows, { ...gone, backlogCause: 'noReader' }];
     const shown = await page();
+    assert.deepEqual(
+      shown.filter((line) => line.startsWith('pollux_alert_cause')),
+      [
+        'pollux_alert_cause{name="consumerGone",application="main/shop",topic="",consumer_group="billing",cause="noReader"} 1',
+      ],
+    );
     assert.ok(
       shown.includes('pollux_replica_lag_seconds{group="default/orders-a",replica="orders-a-2"} 0.25'),
     );
@@ -381,6 +393,8 @@ describe('node metrics', () => {
     assert.ok(shown.includes('pollux_inspection_probe_seconds{group="main/orders-a",idc="idc-a"} 0.002'));
     const without = Object.keys(METRICS).filter((name) => !shown.some((line) => line.startsWith(name)));
     assert.deepEqual(without, []);
+    node.alertRows = [];
+    assert.ok(!(await page()).some((line) => line.startsWith('pollux_alert_cause')));
   });
 
   test('what is gone is not shown any more', async () => {

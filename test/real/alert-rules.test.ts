@@ -54,6 +54,17 @@ async function scrape(node: TierNode): Promise<{ readonly series: string; readon
   }));
 }
 
+/** Runs one of promtool's unit tests on the shipped rules. */
+function passesPromtool(unitTest: object): true {
+  const file = path.join(ground.tier.directory, 'rules-test.json');
+  const rules = path.join(repositoryRoot, 'deploy/observe/alerts.yml');
+  writeFileSync(file, JSON.stringify({ rule_files: [rules], tests: [{ interval: '1m', ...unitTest }] }));
+  const { status, stdout, stderr, error } = spawnSync('promtool', ['test', 'rules', file], {
+    encoding: 'utf8',
+  });
+  return status === 0 || assert.fail(error?.message ?? `${stdout}${stderr}`);
+}
+
 /** Waits until exactly these critical rules would fire, if the nodes' present series lasted. */
 const criticalRulesAre = (...expected: readonly string[]): Promise<true> =>
   eventually('the critical rules fire', async () => {
@@ -63,16 +74,7 @@ const criticalRulesAre = (...expected: readonly string[]): Promise<true> =>
       exp_samples: expected.map((labels) => ({ labels: `{${labels}}`, value: 1 })),
     };
     const series = (await Promise.all(ground.tier.nodes.map(scrape))).flat();
-    const tests = [{ interval: '1m', input_series: series, promql_expr_test: [check] }];
-    const file = path.join(ground.tier.directory, 'rules-test.json');
-    writeFileSync(
-      file,
-      JSON.stringify({ rule_files: [path.join(repositoryRoot, 'deploy/observe/alerts.yml')], tests }),
-    );
-    const { status, stdout, stderr, error } = spawnSync('promtool', ['test', 'rules', file], {
-      encoding: 'utf8',
-    });
-    return status === 0 || assert.fail(error?.message ?? `${stdout}${stderr}`);
+    return passesPromtool({ input_series: series, promql_expr_test: [check] });
   });
 
 const accepted = (what: string, ask: () => Promise<RemotingCommand>): Promise<true> =>
@@ -162,6 +164,26 @@ const WITHOUT_WRITES = [
 ];
 
 test('no critical rule fires for a tier that is well', () => criticalRulesAre().then(() => undefined));
+
+test("an owner's alert has its own cause, although the leader was last scraped before it was raised", () => {
+  const flow = 'job="pollux",application="main/shop",topic="orders",consumer_group="billing"';
+  const input = [
+    `pollux_flow_cause{${flow},instance="leader",cause="slow"}`,
+    `pollux_alert{${flow},instance="follower",name="backlogTooLarge",silenced="false"}`,
+    `pollux_alert_cause{${flow},instance="follower",name="backlogTooLarge",cause="stuck"}`,
+  ];
+  const labels = { job: 'pollux', application: 'main/shop', topic: 'orders', consumer_group: 'billing' };
+  const annotations = {
+    summary: 'main/shop has the alert backlogTooLarge, topic orders, consumer group billing.',
+    description: '`pollux alerts` prints it with its figures and the next step.',
+    cause: 'stuck',
+  };
+  const expected = { exp_labels: { ...labels, name: 'backlogTooLarge' }, exp_annotations: annotations };
+  passesPromtool({
+    input_series: input.map((series) => ({ series, values: '1x1' })),
+    alert_rule_test: [{ eval_time: '1m', alertname: 'PolluxOwnerAlert', exp_alerts: [expected] }],
+  });
+});
 
 test('each group and broker set that takes no writes fires a critical rule with its name', async () => {
   await operate(ground, 'stop-automatic --group stopped --reason test');

@@ -66,6 +66,12 @@ test('an owner hears of an alert once, and of its end from the next leader', asy
     await metrics(),
     /^pollux_flow_backlog_messages\{application="default\/billing",.*"mailer"\} 20$/m,
   );
+  for (const { name, httpUrl } of tier.nodes)
+    await eventually(`${name} exports the alert's cause`, async () =>
+      /^pollux_alert_cause\{name="backlogTooLarge",.*cause="noReader"\} 1$/m.test(
+        await (await fetch(`${httpUrl}/metrics`)).text(),
+      ),
+    );
   await assert.rejects(
     operate(ground, 'silence add billing --alert backlog --for 1h --reason typo'),
     /Owners get no/,

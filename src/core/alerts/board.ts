@@ -2,6 +2,7 @@
  * The raised alerts. The leader's rules write to its board, every follower mirrors that board, and a new
  * leader starts from its mirror. So a change of leader neither clears an alert nor raises it again.
  */
+import type { Cause } from '../primitives/backlog-causes.ts';
 import type { Instant } from '../primitives/instant.ts';
 import {
   ALERTS,
@@ -14,7 +15,13 @@ import {
 import type { AlertCode } from './released.ts';
 import { type AlertSubject, subjectKey } from './subject.ts';
 
-export type Alert = {
+/** The cause that the message of an alert about a backlog names. Other alerts have none. */
+type Explained = { readonly backlogCause?: Cause };
+
+export const explainedBy = (backlogCause: Cause | undefined): Explained =>
+  backlogCause === undefined ? {} : { backlogCause };
+
+export type Alert = Explained & {
   /** Derived from name and subject, so it is the same on every node and each time the alert is raised. */
   readonly id: string;
   /** A name from the catalogue, unless a leader of a later release has raised the alert. */
@@ -34,9 +41,10 @@ export type SubjectOf<Name extends AlertName> = Extract<
 >;
 
 /** A condition that an alert rule has found: the alert's name, subject and message. */
-export type AlertFinding = {
-  [Name in AlertName]: { readonly name: Name; readonly subject: SubjectOf<Name>; readonly message: string };
-}[AlertName];
+export type AlertFinding = Explained &
+  {
+    [Name in AlertName]: { readonly name: Name; readonly subject: SubjectOf<Name>; readonly message: string };
+  }[AlertName];
 
 export type AlertChange = { readonly type: 'alertRaised' | 'alertCleared'; readonly alert: Alert };
 
@@ -83,11 +91,13 @@ export class AlertBoard {
     subject: SubjectOf<Name>,
     message: string,
     now: Instant,
+    backlogCause?: Cause,
   ): boolean {
     const before = this.#slotsOf(subject)?.get(name);
     const { severity, code = 'deviation' }: AlertEntry = ALERTS[name];
     const sinceWallMs = before?.alert.sinceWallMs ?? now.wallMs;
-    this.#put({ id: alertId(name, subject), name, severity, code, subject, message, sinceWallMs });
+    const id = alertId(name, subject);
+    this.#put({ id, name, severity, code, subject, message, sinceWallMs, ...explainedBy(backlogCause) });
     return before?.inheritedUntilMs !== null;
   }
 
@@ -122,7 +132,8 @@ export class AlertBoard {
     const found = new Set(findings.map(({ name, subject }) => alertId(name, subject)));
     for (const { alert, inheritedUntilMs } of this.#slots())
       if (inheritedUntilMs === null && isOfRule(alert) && !found.has(alert.id)) this.#remove(alert);
-    for (const { name, subject, message } of findings) this.raise(name, subject, message, now);
+    for (const { name, subject, message, backlogCause } of findings)
+      this.raise(name, subject, message, now, backlogCause);
   }
 
   /** Clears the matching alerts, for example those whose subject no longer exists. */

@@ -11,6 +11,7 @@ import {
   millisecondsSchema,
   termSchema,
 } from '../detection/message-parts.ts';
+import { CAUSES } from '../primitives/backlog-causes.ts';
 import { LIMITS } from '../primitives/limits.ts';
 import { controlRequestSchema, controlResultSchema } from '../promotion/control.ts';
 import { brokerKindSchema } from '../state/state.ts';
@@ -46,9 +47,10 @@ const sharedAlertSchema = z.object({
   code: z.enum(ALERT_CODES),
   cause: z.string().optional(),
   replica: replicaIdSchema.nullable(),
-  // A severity or a kind of subject from a later release must not close the connection.
+  // A severity, a kind of subject or a backlog's cause from a later release must not close the connection.
   severity: z.enum(SEVERITIES).optional().catch(undefined),
   subject: alertSubjectSchema.optional().catch(undefined),
+  backlogCause: z.enum(CAUSES).optional().catch(undefined),
   message: z.string(),
   sinceWallMs: z.number(),
 });

@@ -1,5 +1,5 @@
 /** The leader sends its alerts to the followers, so that every node answers alike and the next leader inherits them. */
-import { type Alert, alertId, mostSevere } from '../alerts/board.ts';
+import { type Alert, alertId, explainedBy, mostSevere } from '../alerts/board.ts';
 import { entryOf } from '../alerts/catalogue.ts';
 import { nameOfReleased, releasedGroup, releasedName } from '../alerts/released.ts';
 import { type AlertSubject, aboutBrokerSet, aboutGroup, aboutServer } from '../alerts/subject.ts';
@@ -24,6 +24,7 @@ const sharedForm = (alert: Alert): SharedAlert => ({
   subject: alert.subject,
   message: alert.message,
   sinceWallMs: alert.sinceWallMs,
+  ...explainedBy(alert.backlogCause),
 });
 
 function subjectOfReleased(
@@ -43,7 +44,8 @@ function alertOf(state: MetadataState, shared: SharedAlert): Alert {
     message,
     sinceWallMs,
   } = shared;
-  return { id: alertId(name, subject), name, severity, code, subject, message, sinceWallMs };
+  const id = alertId(name, subject);
+  return { id, name, severity, code, subject, message, sinceWallMs, ...explainedBy(shared.backlogCause) };
 }
 
 export class AlertSharing {

@@ -91,6 +91,29 @@ test('followers get more alerts than one message holds, and each is raised and c
   assert.equal(tier.alertEvents.filter((line) => line.startsWith(follower)).length, 2 * count);
 });
 
+test("a follower has the cause of a backlog's alert", () => {
+  const group = adoptedGroup();
+  const { tier } = group;
+  const subject = { kind: 'application', application: 'main/shop', consumerGroup: 'billing' } as const;
+  const alerts = [{ name: 'consumerGone', subject, message: '', backlogCause: 'noReader' }] as const;
+  let sent = '';
+  tier.onSend = (_, message) => {
+    sent += JSON.stringify(decodePeerMessage(Buffer.concat(encodePeerMessage(message))), (__, value) =>
+      typeof value === 'bigint' ? null : value,
+    );
+  };
+  assert.ok(group.ask({ type: 'sampledAlerts', names: ['consumerGone'], alerts }).ok);
+  tier.run(1_000);
+  assert.match(sent, /"backlogCause":"noReader"/);
+  assert.deepEqual(
+    tier
+      .loop(tier.follower())
+      .alerts()
+      .map(({ backlogCause }) => backlogCause),
+    ['noReader'],
+  );
+});
+
 test('the alerts of a released leader get names, subjects and severities', () => {
   const { tier, leader } = adoptedGroup();
   const follower = tier.follower();

@@ -1,6 +1,6 @@
 /** The rules of the alerts to owners. Each compares one figure with one bound; `owner-alarms.ts` adds the timing. */
 import type { OwnerAlertName } from '../../alerts/owner-alerts.ts';
-import { rateText } from '../../primitives/backlog-causes.ts';
+import { type Cause, rateText } from '../../primitives/backlog-causes.ts';
 import { commandLine } from '../../primitives/command-line.ts';
 import { counted, durationText } from '../../primitives/figure-text.ts';
 import type { Bounds } from '../../state/applications/application.ts';
@@ -19,6 +19,8 @@ export type Measured = {
   /** There is a known reason for the figure, so the alert is not raised now. */
   readonly isExcused?: boolean;
   readonly message: (bound: number) => string;
+  /** The cause that `message` names, if it names one. */
+  readonly cause?: Cause;
 };
 
 export type Rule<Of> = {
@@ -57,6 +59,7 @@ export const FLOW_RULES: readonly Rule<Flow>[] = [
     measure: (flow) => ({
       figure: flow.figures.backlog > 0 && flow.figures.consumedPerSecond === null ? null : flow.idleMs,
       confirmMs: flow.figures.cause === 'stuck' || flow.figures.cause === 'noReader' ? brief : unsettled,
+      cause: flow.figures.cause,
       message: (bound) =>
         `Consumer group ${flow.consumerGroup} has acknowledged nothing of topic ${flow.topic} for ${durationText(flow.idleMs)}, with a backlog of ${counted(flow.figures.backlog, 'message')}; the bound is ${durationText(bound)}. ${explained(flow)}`,
     }),
@@ -69,6 +72,7 @@ export const FLOW_RULES: readonly Rule<Flow>[] = [
       return {
         figure: flow.isPaused || backlog === 0 ? 0 : oldestAgeMs,
         ...backlogTiming(flow, nowMs),
+        cause: flow.figures.cause,
         message: (bound) =>
           `The oldest message of topic ${flow.topic} that consumer group ${flow.consumerGroup} has not handled is ${durationText(oldestAgeMs ?? 0)} old; the bound is ${durationText(bound)}. ${explained(flow)}`,
       };
@@ -80,6 +84,7 @@ export const FLOW_RULES: readonly Rule<Flow>[] = [
     measure: (flow, nowMs) => ({
       figure: flow.isPaused ? 0 : flow.figures.backlog,
       ...backlogTiming(flow, nowMs),
+      cause: flow.figures.cause,
       message: (bound) =>
         `Consumer group ${flow.consumerGroup} has a backlog of ${counted(flow.figures.backlog, 'message')} in topic ${flow.topic}; the bound is ${bound}. ${explained(flow)}`,
     }),
@@ -99,6 +104,7 @@ function consumerGone(flows: GroupFlows): Measured {
   return {
     figure: isPresent ? 0 : isKnown ? goneMs : null,
     confirmMs: brief,
+    cause: deserted.figures.cause,
     message: (bound) =>
       `Consumer group ${consumerGroup} has had no member for ${durationText(goneMs)}, and has a backlog of ${backlog}; the bound is ${durationText(bound)}. Cause: ${causeText(deserted)}. Start its consumers, and then check: ${commandLine('flows', [], { 'consumer-group': consumerGroup, cluster })}`,
   };

@@ -1,6 +1,7 @@
 /** Decides when the alerts to owners are raised and cleared. It runs at the leader. */
-import { type AlertFinding, alertId, type SubjectOf } from '../../alerts/board.ts';
+import { type AlertFinding, alertId, explainedBy, type SubjectOf } from '../../alerts/board.ts';
 import { OWNER_ALERTS, type OwnerAlertName } from '../../alerts/owner-alerts.ts';
+import type { Cause } from '../../primitives/backlog-causes.ts';
 import { commandLine } from '../../primitives/command-line.ts';
 import { visibleText } from '../../primitives/visible-text.ts';
 import { boundsOf } from '../../state/applications/bounds.ts';
@@ -22,6 +23,8 @@ type Alarm = {
   readonly subject: Subject;
   /** Null until the alert is raised. */
   readonly message: string | null;
+  /** The cause that `message` names. */
+  readonly cause: Cause | undefined;
   readonly place: string | undefined;
   /** The time of the first sample that showed the condition. */
   readonly sinceMs: number;
@@ -53,7 +56,7 @@ function whileRaised(alarm: Alarm, check: Check, nowMs: number): Alarm | null {
   const clearsAt = name === 'deadLettersFound' ? bound : bound * FLOW_LIMITS.clearShare;
   const { figure } = measured;
   if (figure !== null && figure > clearsAt)
-    return { ...alarm, message: measured.message(bound), endedMs: null };
+    return { ...alarm, message: measured.message(bound), cause: measured.cause, endedMs: null };
   if (figure === null || samples.some(({ isIncomplete }) => isIncomplete)) return { ...alarm, endedMs: null };
   const endedMs = alarm.endedMs ?? nowMs;
   return nowMs - endedMs >= FLOW_LIMITS.clearMs ? null : { ...alarm, endedMs };
@@ -61,14 +64,15 @@ function whileRaised(alarm: Alarm, check: Check, nowMs: number): Alarm | null {
 
 function untilRaised(before: Alarm | undefined, check: Check, nowMs: number): Alarm | null {
   const { name, subject, measured, bound, samples } = check;
-  const { figure, place, confirmMs, isExcused = false } = measured;
+  const { figure, place, cause, confirmMs, isExcused = false } = measured;
   if (figure === null) return before ?? null;
   if (figure <= bound || check.isRedundant || isExcused) return null;
   // Only samples confirm a condition. The passing of time alone does not.
   const atMs = mostOf(samples, ({ newestAtMs }) => newestAtMs) ?? nowMs;
   const sinceMs = before !== undefined && before.place === place ? before.sinceMs : atMs;
   const isDue = atMs - sinceMs >= confirmMs && !samples.some((one) => isInGrace(one, nowMs));
-  return { name, subject, place, sinceMs, endedMs: null, message: isDue ? measured.message(bound) : null };
+  const message = isDue ? measured.message(bound) : null;
+  return { name, subject, place, sinceMs, endedMs: null, message, cause };
 }
 
 /** Reads the id of an alert that an earlier leader or worker raised. Null if it is not an alert to an owner. */
@@ -83,6 +87,7 @@ function inheritedAlarm(id: string, nowMs: number): Alarm | null {
     name,
     subject: { kind: 'application', application: `${cluster}/${application}`, ...names },
     message: `${OWNER_ALERTS[name].meaning}: ${Object.values(names).join(', ')}. This node has no current figures for it yet. See: ${command}`,
+    cause: undefined,
     place: undefined,
     sinceMs: nowMs,
     endedMs: null,
@@ -196,12 +201,12 @@ export class OwnerAlarms {
       ([one], [other]) => Number(wasRaised.has(other)) - Number(wasRaised.has(one)),
     );
     for (const [id, alarm] of ordered) {
-      const { name, subject, message } = alarm;
+      const { name, subject, message, cause } = alarm;
       if (message === null) continue;
       const count = (counts.get(subject.application) ?? 0) + 1;
       counts.set(subject.application, count);
       if (count <= FLOW_LIMITS.alerts.perApplication && findings.length < FLOW_LIMITS.alerts.all)
-        findings.push({ name, subject, message: visibleText(message) });
+        findings.push({ name, subject, message: visibleText(message), ...explainedBy(cause) });
       else this.#alarms.set(id, { ...alarm, message: null });
     }
     return findings;

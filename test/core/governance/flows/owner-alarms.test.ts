@@ -56,6 +56,28 @@ for (const [alert, bounds, provoke, message] of CASES)
     assert.deepEqual(traffic.run(45).raised, []);
   });
 
+test('an alert carries the cause that its message names, also after the cause has changed', () => {
+  const traffic = new Traffic('S4', {
+    backlog: 20,
+    ageMs: 10_000,
+    consumptionIdleMs: 9_000,
+    consumerGoneMs: 9_000,
+  });
+  const causes = () =>
+    Object.fromEntries(traffic.alerts.map(({ name, backlogCause }) => [name, backlogCause]));
+  traffic.set({ reads: 1 });
+  for (let second = 0; second < 60 && traffic.raised.length === 0; second += 1) traffic.run(1);
+  assert.deepEqual(causes(), { backlogTooLarge: 'slow' });
+  traffic.set({ reads: 0 }).run(50);
+  assert.deepEqual(causes(), {
+    backlogTooLarge: 'stuck',
+    backlogTooOld: 'stuck',
+    consumptionStopped: 'stuck',
+  });
+  traffic.stopConsumers().run(50);
+  assert.deepEqual(Object.values(causes()), Array(4).fill('noReader'));
+});
+
 test('class S4 hears nothing by default, and S1 hears of one incident once', () => {
   assert.deepEqual([...new Traffic('S4').stopConsumers().run(600).everRaised], []);
   assert.deepEqual([...new Traffic('S1').stopConsumers().run(600).everRaised], ['consumerGone']);
