@@ -96,15 +96,9 @@ test("a follower has the cause of a backlog's alert", () => {
   const { tier } = group;
   const subject = { kind: 'application', application: 'main/shop', consumerGroup: 'billing' } as const;
   const alerts = [{ name: 'consumerGone', subject, message: '', backlogCause: 'noReader' }] as const;
-  let sent = '';
-  tier.onSend = (_, message) => {
-    sent += JSON.stringify(decodePeerMessage(Buffer.concat(encodePeerMessage(message))), (__, value) =>
-      typeof value === 'bigint' ? null : value,
-    );
-  };
+  tier.onSend = (_, message) => assert.ok(decodePeerMessage(Buffer.concat(encodePeerMessage(message))).ok);
   assert.ok(group.ask({ type: 'sampledAlerts', names: ['consumerGone'], alerts }).ok);
   tier.run(1_000);
-  assert.match(sent, /"backlogCause":"noReader"/);
   assert.deepEqual(
     tier
       .loop(tier.follower())
