@@ -20,6 +20,12 @@ import { type Publication, SWITCH_CHANNEL, switchText } from './group-events.ts'
  */
 export const RECONNECTED_AFTER_MS = 1_000;
 
+/**
+ * The most events of one group that wait. With one more, the oldest is sent.
+ * @internal Exported for tests.
+ */
+export const DELAYED_PER_GROUP = 4;
+
 export const isDetector = ({ channels, patterns, hasQueried }: Session): boolean =>
   !hasQueried && patterns.size === 0 && channels.size === 1 && channels.has(SWITCH_CHANNEL);
 
@@ -42,7 +48,8 @@ export class SwitchNotices {
   readonly #ports: Ports;
   /** The masters that were announced ahead of their promotion. */
   readonly #announced = new Map<GroupKey, Replica>();
-  readonly #delayed = new Map<GroupKey, () => void>();
+  /** The events that wait for `#reconnecting` to end, oldest first. */
+  readonly #delayed = new Map<GroupKey, readonly (() => void)[]>();
   /** Runs while the clients of any group may be reconnecting. */
   #reconnecting: NodeJS.Timeout | null = null;
 
@@ -69,14 +76,14 @@ export class SwitchNotices {
       this.#announced.set(key, to);
     }
     if (from.id === to.id) return;
-    this.#sendDelayed(key);
     const publish = this.#ports.detectorsNow();
     const send = (): void =>
       publish({ channel: SWITCH_CHANNEL, payload: switchText(masterName, from, to), masterName });
-    if (isOver && this.#ports.hasClosedConnections(key, from)) {
-      this.#delayed.set(key, send);
-      this.#awaitReconnects();
-    } else send();
+    if (isOver && this.#ports.hasClosedConnections(key, from)) this.#delay(key, send);
+    else {
+      this.#sendDelayed(key);
+      send();
+    }
   }
 
   forget(key: GroupKey): void {
@@ -85,6 +92,14 @@ export class SwitchNotices {
 
   stop(): void {
     clearTimeout(this.#reconnecting ?? undefined);
+  }
+
+  /** The event of the group's previous move keeps waiting too, because its clients are reconnecting again right now. */
+  #delay(key: GroupKey, send: () => void): void {
+    const waiting = [...(this.#delayed.get(key) ?? []), send];
+    if (waiting.length > DELAYED_PER_GROUP) waiting.shift()?.();
+    this.#delayed.set(key, waiting);
+    this.#awaitReconnects();
   }
 
   #awaitReconnects(): void {
@@ -96,7 +111,7 @@ export class SwitchNotices {
   }
 
   #sendDelayed(key: GroupKey): void {
-    this.#delayed.get(key)?.();
+    for (const send of this.#delayed.get(key) ?? []) send();
     this.#delayed.delete(key);
   }
 }

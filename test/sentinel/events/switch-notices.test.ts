@@ -7,7 +7,11 @@ import {
   type ReplicaId,
 } from '../../../src/core/primitives/identifiers.ts';
 import type { BrokerGroup } from '../../../src/core/state/state.ts';
-import { RECONNECTED_AFTER_MS, SwitchNotices } from '../../../src/sentinel/events/switch-notices.ts';
+import {
+  DELAYED_PER_GROUP,
+  RECONNECTED_AFTER_MS,
+  SwitchNotices,
+} from '../../../src/sentinel/events/switch-notices.ts';
 import { first, groupWith, NAME, second, third } from './group-life.ts';
 
 /** `step` gives the next state of the group, and returns the moves that were announced, as `FROM>TO` by server id. */
@@ -36,7 +40,13 @@ function noticed(t: TestContext, hasClosedConnections: boolean, isLeader = true)
     assert.ok(group.phase.kind === 'fencing');
     return { ...group, phase: { ...group.phase, preferred } };
   };
-  return { ...life, step, planned, told, notices };
+  const failOver = (to: ReplicaId, epoch: number): string[] =>
+    [
+      step(life.fence('masterLost', epoch)),
+      step(life.promote(to, [first], epoch)),
+      step(life.activate(epoch)),
+    ].flat();
+  return { ...life, step, planned, failOver, told, notices };
 }
 
 test('a planned move is announced once, as it begins', (t) => {
@@ -83,6 +93,21 @@ test('moves that closely follow another one are announced once all clients have 
   assert.deepEqual(told, []);
   t.mock.timers.tick(1);
   assert.deepEqual(told, [`${first}>${second}`]);
+});
+
+test('an event keeps waiting if the next master dies too, and both come in their order', (t) => {
+  const { failOver, told } = noticed(t, true);
+  assert.deepEqual([failOver(second, 2), failOver(third, 3)], [[], []]);
+  t.mock.timers.tick(RECONNECTED_AFTER_MS);
+  assert.deepEqual(told, [`${first}>${second}`, `${second}>${third}`]);
+});
+
+test('no more events of one group wait than the limit allows', (t) => {
+  const { failOver } = noticed(t, true);
+  const sent = Array.from({ length: DELAYED_PER_GROUP + 1 }, (_, at) =>
+    failOver(at % 2 === 0 ? second : third, at + 2).join(),
+  );
+  assert.deepEqual(sent, [...Array(DELAYED_PER_GROUP).fill(''), `${first}>${second}`]);
 });
 
 test('a follower announces a planned move once its clients have reconnected', (t) => {
