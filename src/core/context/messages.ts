@@ -29,6 +29,7 @@ import type { BrokerAnswer, BrokerAsk } from './rocketmq-port.ts';
 const ofGroup = { group: groupKeySchema };
 const ofApplication = { kind: z.literal('application'), application: z.string() };
 const alertSubjectSchema: z.ZodType<AlertSubject> = z.union([
+  z.object({ kind: z.literal('node'), node: nodeNameSchema }),
   z.object({ kind: z.literal('group'), ...ofGroup }),
   z.object({ kind: z.literal('brokerSet'), ...ofGroup }),
   z.object({ kind: z.literal('server'), ...ofGroup, server: replicaIdSchema }),

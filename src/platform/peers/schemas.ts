@@ -101,12 +101,19 @@ const everythingIsListed: readonly [
 ] = [true, true];
 void everythingIsListed;
 
-/** Returns the received value itself. The parsed copy would lack the fields that this release does not know. */
+/**
+ * Returns the received value itself, because the parsed copy would lack the fields that this release does not know.
+ * Alerts are the exception: their schema drops the values of a later release, which this node could not display.
+ */
 export function checkPeerMessage(
   value: unknown,
 ): { readonly ok: true; readonly message: PeerMessage } | { readonly ok: false; readonly problem: string } {
   const parsed = peerMessageSchema.safeParse(value);
-  if (parsed.success) return { ok: true, message: value as PeerMessage };
+  if (parsed.success) {
+    const { data } = parsed;
+    const isAlerts = data.kind === 'coordinator' && data.message.type === 'alerts';
+    return { ok: true, message: (isAlerts ? data : value) as PeerMessage };
+  }
   const [issue] = parsed.error.issues;
   return {
     ok: false,

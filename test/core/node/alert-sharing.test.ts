@@ -1,8 +1,11 @@
 /** Alerts on the followers, and through a change of leader. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import type { Alert } from '../../../src/core/alerts/board.ts';
 import { RECHECK_MS } from '../../../src/core/alerts/catalogue.ts';
-import { type NodeName, term } from '../../../src/core/primitives/identifiers.ts';
+import { type AlertSubject, SUBJECT_KINDS } from '../../../src/core/alerts/subject.ts';
+import type { PeerMessage } from '../../../src/core/node/ports.ts';
+import { type NodeName, nodeName, term } from '../../../src/core/primitives/identifiers.ts';
 import { LIMITS } from '../../../src/core/primitives/limits.ts';
 import { decodePeerMessage, encodePeerMessage } from '../../../src/platform/peers/codec.ts';
 import { adoptedGroup, type GroupTier, KEY } from '../groups/adopted-group.ts';
@@ -129,5 +132,55 @@ test('the alerts of a released leader get names, subjects and severities', () =>
       `serverAltered/group/${KEY} warning`,
       `noAnswer/server/${KEY}/${B1} warning`,
     ],
+  );
+});
+
+/** The alerts of a follower that has read these alerts of its leader from the wire. */
+function mirrored(alerts: readonly object[]): readonly Alert[] {
+  const { tier, leader } = adoptedGroup();
+  const follower = tier.follower();
+  const message = { type: 'alerts', term: tier.loop(leader).status(tier.now).term, alerts };
+  const sent = { kind: 'coordinator', message } as unknown as PeerMessage;
+  const decoded = decodePeerMessage(Buffer.concat(encodePeerMessage(sent)));
+  assert.ok(decoded.ok);
+  tier.input(follower, { kind: 'peer', from: leader, message: decoded.message });
+  return tier.loop(follower).alerts();
+}
+
+const SHORTAGE = { group: KEY, code: 'shortage', replica: null, message: '', sinceWallMs: 1 };
+
+test('a follower replaces a severity, a kind of subject and a cause that only a later release knows', () => {
+  const later = { severity: 'emergency', subject: { kind: 'rack', rack: 'r7' }, backlogCause: 'throttled' };
+  assert.deepEqual(
+    mirrored([{ ...SHORTAGE, ...later }]).map(({ severity, subject, backlogCause }) => ({
+      severity,
+      subject,
+      backlogCause,
+    })),
+    [{ severity: 'critical', subject: { kind: 'group', group: KEY }, backlogCause: undefined }],
+  );
+});
+
+test('a follower keeps every form of subject, the severity and the cause that this release knows', () => {
+  const application = { kind: 'application', application: 'main/shop' } as const;
+  const subjects: readonly AlertSubject[] = [
+    { kind: 'node', node: nodeName('a') },
+    { kind: 'group', group: KEY },
+    { kind: 'server', group: KEY, server: B1 },
+    { kind: 'brokerSet', group: KEY },
+    { kind: 'topic', group: KEY, topic: 'orders' },
+    { kind: 'consumerGroup', group: KEY, topic: 'orders', consumerGroup: 'billing' },
+    application,
+    { ...application, topic: 'orders' },
+    { ...application, consumerGroup: 'billing' },
+    { ...application, topic: 'orders', consumerGroup: 'billing' },
+  ];
+  assert.deepEqual([...new Set(subjects.map(({ kind }) => kind))], SUBJECT_KINDS);
+  const known = subjects.map((subject) => ({ subject, severity: 'notice', backlogCause: 'noReader' }));
+  assert.deepEqual(
+    mirrored(known.map((fields) => ({ ...SHORTAGE, ...fields }))).map(
+      ({ subject, severity, backlogCause }) => ({ subject, severity, backlogCause }),
+    ),
+    known,
   );
 });
