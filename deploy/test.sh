@@ -9,7 +9,7 @@ usage() {
 usage: deploy/test.sh [--all] [--long [PART...]]
 
   without an option  Run it before each commit: types, style, imports, the unit tests, and a real tier that loses a node,
-                     its master and an IDC under traffic. Under 5 minutes on two cores, after its installs: npm packages
+                     its master and an IDC under traffic. 6 to 8 minutes on two cores, after its installs: npm packages
                      and Debian's redis-server, openssl, iproute2, nftables and chromium.
   --all              What continuous integration runs, about 30 minutes: each promise of the README with real processes,
                      and with third-party clients and brokers. Also installs strace, tcpdump, systemd, libfaketime,
