@@ -15,11 +15,12 @@ usage: deploy/test.sh [--all] [--long [PART...]]
                      and with third-party clients and brokers. Also installs strace, tcpdump, systemd, libfaketime,
                      python3-redis, a JDK and Maven. Unpacks Prometheus, Alertmanager and Valkey 8 into a temporary folder, unless the
                      first two are on the PATH and VALKEY_SERVER names a server.
-  --long [PART...]   What --all leaves out: the named parts, or all of them. Each takes less than 45 minutes.
+  --long [PART...]   What --all leaves out: the named parts, or all of them. Most take less than 45 minutes.
                      Run all parts before a release, and a part after a change to what it covers:
 
     planted-bugs     The simulations have to find each bug planted in a copy of the code.
-                     After a change to src/core or test/simulation. It only computes, so it runs beside the other parts.
+                     After a change to src/core or test/simulation. It only computes, so it runs beside the other parts,
+                     at low priority; it then takes over two hours.
     simulations      The simulations with all their seeds, and every kept scenario. After a change to src/core.
     faults           The rest of the fault table, of what-if and of the Sentinel clients' faults; linearizability.
                      After a change to consensus, detection, failover, the disk log or the Sentinel listener.
