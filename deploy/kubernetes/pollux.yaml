@@ -87,7 +87,7 @@ items:
               seccompProfile: { type: RuntimeDefault }
             containers:
               - name: pollux
-                image: pollux:0.2.0
+                image: pollux:0.3.0
                 envFrom: [{ secretRef: { name: pollux } }]
                 # No limit on CPU: a throttled leader misses its heartbeats.
                 resources: { requests: { cpu: 500m, memory: 512Mi } }

@@ -27,7 +27,7 @@ import { LIMITS } from '../primitives/limits.ts';
  * command, a field or a rule to the replicated state takes the next number. The tier uses a level's features
  * once `tier.raiseLevel` is committed.
  */
-export const FEATURE_LEVEL = 7;
+export const FEATURE_LEVEL = 8;
 /** The feature level of version 0.2.0. It adds declared RocketMQ topics, shared samples and more. */
 export const GOVERNANCE_LEVEL = 7;
 /** The feature level that adds client sessions, settings of consumer groups, and the trimming of Streams. */

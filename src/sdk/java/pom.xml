@@ -5,7 +5,7 @@
   <modelVersion>4.0.0</modelVersion>
   <groupId>pollux</groupId>
   <artifactId>pollux-rocketmq</artifactId>
-  <version>0.2.0</version>
+  <version>0.3.0</version>
   <description>Lets RocketMQ consumers read the queues of their own IDC, and holds clients to rate limits.</description>
   <properties>
     <maven.compiler.source>8</maven.compiler.source>

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { NodeName } from '../../../src/core/primitives/identifiers.ts';
-import { FEATURE_LEVEL } from '../../../src/core/state/state-parts.ts';
+import { FEATURE_LEVEL, GOVERNANCE_LEVEL } from '../../../src/core/state/state-parts.ts';
 import { addRequest, GroupTier, KEY, NODES } from '../groups/adopted-group.ts';
 import { A2, B1, M } from '../groups/fake-servers.ts';
 
@@ -100,7 +100,7 @@ test('a follower that hears no leader watches closely', () => {
 });
 
 test('no group is steady while nodes of an earlier release may take part', () => {
-  const { tier, steady } = pacedGroup(FEATURE_LEVEL - 1);
+  const { tier, steady } = pacedGroup(GOVERNANCE_LEVEL - 1);
   tier.run(20_000);
   assert.equal(steady.size, 0);
 });
