@@ -5,6 +5,7 @@ import { isLoopback } from '../../core/adoption/survey.ts';
 import { SERVER_IS_BUSY } from '../../core/context/control-dispatcher.ts';
 import { clusterName, type GroupName, groupKey, groupName } from '../../core/primitives/identifiers.ts';
 import { GROUP_DEFAULTS, LIMITS } from '../../core/primitives/limits.ts';
+import { notGivenBack } from '../../core/state/groups/releases.ts';
 import { BUSY_TIMEOUT_LEVEL, changeOf } from '../../core/state/groups/settings.ts';
 import type { BrokerGroup } from '../../core/state/state.ts';
 import { matchesGlob } from '../glob.ts';
@@ -23,11 +24,13 @@ import {
 
 const DUPLICATE = error('ERR Duplicate master name.');
 const LARGEST_PORT = 65_535;
-/**
- * MONITOR and REMOVE wait this long for their work on the servers, so that the next line of a script sees the
- * result.
- */
+/** MONITOR and REMOVE wait this long for their change at this node, so that the next line of a script sees it. */
 const TAKES_EFFECT_MS = 5_000;
+/**
+ * REMOVE waits this long for the servers to be released. A server that is down never is, and Jedis gives up on a
+ * reply after 2 s.
+ */
+const RELEASE_MS = 1_500;
 /**
  * A refused MONITOR waits this long for the group to appear, in case the same MONITOR at another node caused
  * the refusal.
@@ -259,10 +262,12 @@ export const remove: Command = {
     });
     if (!reply.ok && reply.refusal.code !== 'unknownGroup') return refusedBy(reply.refusal);
     // A follower may get the leader's reply before it has applied the removal.
+    await listener.held.until(() => !listener.nodeApi.state().groups.has(group.key), TAKES_EFFECT_MS);
+    // The record of a finished release stays in the state for a while, so look at its servers.
     await listener.held.until(() => {
-      const { groups, releases } = listener.nodeApi.state();
-      return !groups.has(group.key) && !releases.has(group.key);
-    }, TAKES_EFFECT_MS);
+      const release = listener.nodeApi.state().releases.get(group.key);
+      return release === undefined || notGivenBack(release).length === 0;
+    }, RELEASE_MS);
     return OK;
   }),
 };

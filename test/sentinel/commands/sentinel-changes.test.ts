@@ -4,8 +4,12 @@ import type { ClientRequest } from '../../../src/core/context/requests.ts';
 import { groupKey } from '../../../src/core/primitives/identifiers.ts';
 import { LIMITS } from '../../../src/core/primitives/limits.ts';
 import { accepted, refused } from '../../../src/core/primitives/refusal.ts';
+import { dispatch } from '../../../src/sentinel/connection.ts';
+import { HeldReplies } from '../../../src/sentinel/held-replies.ts';
+import { OK } from '../../../src/sentinel/reply.ts';
 import { FakeSentinels } from '../../core/adoption/fake-sentinels.ts';
-import { type FakeNode, TOKEN } from '../../http/fake-node.ts';
+import { type FakeNode, fakeNode, keyOf, TOKEN } from '../../http/fake-node.ts';
+import { viewOf } from '../fake-view.ts';
 import { openListener } from '../open-listener.ts';
 
 const MASTER = '10.1.0.1:6379';
@@ -127,4 +131,35 @@ test('a refusal of the tier comes back: a name that this user does not see, and 
     await monitor('stock', '10.1.0.1', '6379', '2'),
     '-ERR preflightFailed: A Sentinel watches the server.\r\n',
   );
+});
+
+/** How long REMOVE holds its reply if so many servers are released, by a clock that each reading advances. */
+async function removeHeldMs(releasedServers: number): Promise<number> {
+  const node = fakeNode();
+  const group = node.store.groups.get(keyOf('orders-a')) ?? assert.fail();
+  const givenBack = group.replicas.slice(0, releasedServers).map(({ id }) => ({ replica: id, notes: [] }));
+  node.answer = () => {
+    node.store.groups.delete(group.key);
+    node.store.releases.set(group.key, { group, requestedWallMs: 0, logins: null, givenBack });
+    return COMMITTED;
+  };
+  let monotonicMs = 0;
+  const now = () => {
+    monotonicMs += 100;
+    return { monotonicMs, wallMs: 0 };
+  };
+  const { view, session } = viewOf(node);
+  const listener = { ...view, held: new HeldReplies({ now }) };
+  await dispatch(listener, session, ['AUTH', TOKEN]);
+  assert.equal(await dispatch(listener, session, ['SENTINEL', 'REMOVE', 'orders-a']), OK);
+  return monotonicMs;
+}
+
+test('REMOVE answers once the servers are released, although the record of the release stays', async () => {
+  assert.equal(await removeHeldMs(3), 0);
+});
+
+test('REMOVE waits for a server that is not released, but answers before Jedis times out', async () => {
+  const heldMs = await removeHeldMs(2);
+  assert.ok(heldMs > 0 && heldMs < 2_000, `${heldMs} ms`);
 });
