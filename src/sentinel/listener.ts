@@ -11,6 +11,7 @@ import { TokenBarrier } from '../core/node/token-barrier.ts';
 import { LIMITS } from '../core/primitives/limits.ts';
 import { sharedJobs } from '../platform/turns.ts';
 import type { ListenerView } from './commands/command.ts';
+import { provesAnyMaster } from './commands/discovery.ts';
 import { Connection } from './connection.ts';
 import type { Publication } from './events/group-events.ts';
 import { GroupWatch } from './events/group-watch.ts';
@@ -22,7 +23,7 @@ import type { SentinelListenerOptions, SentinelListenerPorts } from './ports.ts'
 import { Sightings } from './ports.ts';
 import { quorumOf } from './records.ts';
 import { messageText } from './reply-codec.ts';
-import type { Session } from './users.ts';
+import type { SentinelUser, Session } from './users.ts';
 import { UserRegistry } from './users.ts';
 
 export type SentinelListener = {
@@ -132,7 +133,8 @@ export function createSentinelListener(
     clock,
     timeoutMs: options.subscriberTimeoutMs,
     provenMasters: () => provenMasters(nodeApi),
-    endSubscribers: () => endSubscribers(connections.values()),
+    endSubscribers: (which) =>
+      endSubscribers(connections.values(), which === 'all' ? () => true : unservedUsers(listener)),
     onEnded: ports.onSubscribersEnded,
   });
   return {
@@ -188,6 +190,16 @@ function provenMasters(nodeApi: NodeApi): ReadonlySet<string> {
   return proven;
 }
 
+/** Tells the users who see no proven master. Each list of groups is checked once, however many clients have it. */
+function unservedUsers(listener: ListenerView): (user: SentinelUser) => boolean {
+  const known = new Map<SentinelUser['groups'], boolean>();
+  return (user) => {
+    const isUnserved = known.get(user.groups) ?? !provesAnyMaster({ listener, user });
+    known.set(user.groups, isUnserved);
+    return isUnserved;
+  };
+}
+
 function sessionOf(id: number, socket: Socket, listener: ListenerView): Session {
   const nowMs = listener.clock.now().monotonicMs;
   return {
@@ -225,10 +237,14 @@ function publishTo(connections: Iterable<Connection>, publications: readonly Pub
  * Closes subscribers' connections, and returns how many. The batch is limited so that it does not delay
  * consensus, which runs on the same thread.
  */
-function endSubscribers(connections: Iterable<Connection>): number {
+function endSubscribers(
+  connections: Iterable<Connection>,
+  mustLeave: (user: SentinelUser) => boolean,
+): number {
   let ended = 0;
   for (const connection of connections) {
-    if (connection.subscriber() === null) continue;
+    const subscriber = connection.subscriber();
+    if (subscriber === null || !mustLeave(subscriber.user)) continue;
     connection.end();
     ended += 1;
     if (ended >= LIMITS.sentinelSentAwayAtOnce) break;

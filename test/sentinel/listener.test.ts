@@ -120,15 +120,9 @@ describe('Sentinel listener: discovery', () => {
     assert.equal(await one.ask('PING'), '+PONG\r\n');
     const loading = '-LOADING this node cannot confirm that it is current; ask another one\r\n';
     assert.equal(await one.ask('SENTINEL', 'get-master-addr-by-name', 'orders-a'), loading);
-    for (const words of [
-      ['HELLO', '3'],
-      ['SUBSCRIBE', '+switch-master'],
-      ['PSUBSCRIBE', '*'],
-    ]) {
-      const another = await client();
-      assert.equal(await another.ask(...words), loading);
-      await another.until(() => another.socket.readableEnded);
-    }
+    const another = await client();
+    assert.equal(await another.ask('HELLO', '3'), loading);
+    await another.until(() => another.socket.readableEnded);
   });
 
   it('sends subscribers elsewhere that listen to a node which is not current, and leaves others be', async (t) => {

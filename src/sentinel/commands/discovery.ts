@@ -49,7 +49,7 @@ export function* mapShownGroups<Value>(
   return values;
 }
 
-function provesAnyMaster({ listener, user }: Call): boolean {
+export function provesAnyMaster({ listener, user }: Pick<Call, 'listener' | 'user'>): boolean {
   for (const group of listener.directory.visible(listener.nodeApi.state(), user))
     if (shown(listener, group) !== null) return true;
   return false;

@@ -7,7 +7,6 @@ import { LIMITS } from '../../core/primitives/limits.ts';
 import { bulk, error, integer, NULL_BULK, type Reply } from '../reply.ts';
 import { type Session, subscriptionsOf } from '../users.ts';
 import { type Command, MANY } from './command.ts';
-import { whileOfUse } from './discovery.ts';
 
 type Kind = 'channels' | 'patterns';
 
@@ -20,9 +19,9 @@ const subscribing = (name: string, kind: Kind): Command => ({
   name,
   words: [1, MANY],
   whileSubscribed: true,
-  // Some clients cannot start without a subscription. `StaleWatch` disconnects them if this node may miss a
-  // switch.
-  run: whileOfUse(({ session, words }) => {
+  // A node that is not current accepts subscriptions too, because ioredis does not catch an error when it
+  // resubscribes, and its process ends. `StaleWatch` disconnects the subscribers if this node may miss a switch.
+  run: ({ session, words }) => {
     if (words.some((word) => word.length > LIMITS.sentinelNameCharacters)) {
       return error(
         `ERR a channel or pattern may have ${LIMITS.sentinelNameCharacters} characters at this listener`,
@@ -37,7 +36,7 @@ const subscribing = (name: string, kind: Kind): Command => ({
       return confirmed(name, word, session);
     });
     return { kind: 'sequence', items };
-  }),
+  },
 });
 
 const unsubscribing = (name: string, kind: Kind): Command => ({

@@ -2,7 +2,7 @@
  * Disconnects the subscribers of a node that is cut off, because that node would miss a change of master. When the
  * node has been unable to confirm that its state is up to date for too long, it closes their connections, as a
  * restarting Sentinel does, and they go to another node. Clients that find none may come back while this node's own
- * probes prove a master. They are disconnected again when such a proof ends, so that they ask for the master again.
+ * probes prove a master of theirs. They are disconnected again when such a proof ends, so that they ask for the master again.
  */
 
 import type { NodeApi } from '../../core/node/node-api.ts';
@@ -28,8 +28,8 @@ export type StaleWatchPorts = {
   readonly timeoutMs: number;
   /** The masters that this node's own probes prove, each as the text `<group> <master>`. */
   readonly provenMasters: () => ReadonlySet<string>;
-  /** Disconnects a batch of subscribers, and returns how many. */
-  readonly endSubscribers: () => number;
+  /** Disconnects a batch of subscribers, and returns how many. `unserved` are those who see no proven master. */
+  readonly endSubscribers: (which: 'all' | 'unserved') => number;
   readonly onEnded: (subscribers: number, staleMs: number) => void;
 };
 
@@ -68,8 +68,8 @@ export class StaleWatch {
     const proven = this.#ports.provenMasters();
     const mayStay =
       proven.size > 0 && this.#proven !== null && [...this.#proven].every((one) => proven.has(one));
-    const ended = mayStay ? 0 : endSubscribers();
-    this.#proven = ended < LIMITS.sentinelSentAwayAtOnce ? proven : null;
+    const ended = endSubscribers(mayStay ? 'unserved' : 'all');
+    this.#proven = mayStay || ended < LIMITS.sentinelSentAwayAtOnce ? proven : null;
     if (ended > 0) onEnded(ended, this.#staleMs);
   }
 }

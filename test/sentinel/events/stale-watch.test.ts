@@ -16,7 +16,8 @@ function watchOf() {
     clock: { now: () => ({ monotonicMs: node.nowMs, wallMs: 0 }) },
     timeoutMs: WAIT_LIMIT_MS,
     provenMasters: () => new Set(node.proven),
-    endSubscribers: () => {
+    endSubscribers: (which) => {
+      if (which === 'unserved') return 0;
       const count = node.subscribers;
       node.subscribers = 0;
       return count;
