@@ -820,7 +820,7 @@ export const ALERTS = {
     severity: 'warning',
     subjects: ['node'],
     meaning: "Most of the node's last writes to its disk took 200 ms or longer",
-    remedy: 'Check the disk, and what else writes to it. The node does not lead while another one can.',
+    remedy: 'Check the disk, what else writes to it, and whether the host is short of processor time.',
   },
   nodeLinkCut: {
     severity: 'warning',

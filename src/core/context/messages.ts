@@ -189,6 +189,8 @@ const nodeReportSchema = z.object({
   restartedMsAgo: millisecondsSchema.nullable(),
   /** How long a write to the sender's disk takes. It is left out unless the disk is slow. */
   slowDiskMs: millisecondsSchema.optional(),
+  /** The tier's recent handovers for slow writes, as far as the sender knows. It is left out if there were none. */
+  slowHandovers: z.object({ count: countSchema, lastMsAgo: millisecondsSchema }).optional(),
   heard: z.array(z.object({ node: nodeNameSchema, ageMs: millisecondsSchema })),
 });
 export type NodeReport = Message<typeof nodeReportSchema>;

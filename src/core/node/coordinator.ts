@@ -132,10 +132,12 @@ export class Coordinator {
     if (successor !== null || context.lookedForSuccessorMs !== now.monotonicMs) return successor;
     const view = this.#nodes.view(now);
     const outvotedBy = (node: NodeName) => comparison.outvotedBy(node, now.monotonicMs);
+    const { discovery } = this;
+    const backoff = this.#nodes.handoverBackoff;
     return (
       successorOfUnfitLeader(context, outvotedBy(view.self), now) ??
       successorAcrossCut(context, view, brokerSets, now) ??
-      preferredSuccessor({ context, view, brokers: brokerSets, outvotedBy }, now)
+      preferredSuccessor({ context, view, brokers: brokerSets, discovery, backoff, outvotedBy }, now)
     );
   }
 

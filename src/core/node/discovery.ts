@@ -66,6 +66,11 @@ export class Discovery {
     this.#awaitingSinceMs.set(key, now.monotonicMs);
   }
 
+  /** Whether some new master still refuses writes because its slaves have not attached. */
+  awaitsAnySlaves(): boolean {
+    return this.#awaitingSinceMs.size > 0;
+  }
+
   tick(isCurrent: boolean, now: Instant): void {
     for (const key of this.#awaitingSinceMs.keys())
       if (!this.#isAwaiting(key, now)) this.#awaitingSinceMs.delete(key);

@@ -13,6 +13,7 @@ import type { Instant } from '../primitives/instant.ts';
 import { WITHOUT_MAJORITY } from '../primitives/without-majority.ts';
 import { majorityOf } from '../raft/quorum.ts';
 import type { DiskPace } from './disk-pace.ts';
+import { HandoverBackoff } from './handover-backoff.ts';
 
 export type NodeHealth = {
   readonly node: NodeName;
@@ -66,6 +67,7 @@ export const msAgo = (atMs: number, now: Instant): number | null =>
   Number.isFinite(atMs) ? Math.max(0, Math.round(now.monotonicMs - atMs)) : null;
 
 export class NodeWatch {
+  readonly handoverBackoff = new HandoverBackoff();
   readonly #context: Context;
   readonly #restartedMs: number;
   readonly #disk: DiskPace;
@@ -118,6 +120,7 @@ export class NodeWatch {
     else {
       const entriesAhead = report.appliedIndex - this.#context.state().appliedIndex;
       this.#received.set(from, { report, atMs: now.monotonicMs, entriesAhead });
+      this.handoverBackoff.receive(report.slowHandovers, now);
     }
   }
 
@@ -156,8 +159,10 @@ export class NodeWatch {
 
   #ownReport(now: Instant): NodeReport {
     const slowDiskMs = this.#disk.slowMs(now.monotonicMs);
+    const slowHandovers = this.handoverBackoff.report(now);
     return {
       ...(slowDiskMs !== null && { slowDiskMs }),
+      ...(slowHandovers !== undefined && { slowHandovers }),
       appliedIndex: this.#context.state().appliedIndex,
       restartedMsAgo: msAgo(this.#restartedMs, now),
       heard: [...this.#context.peerHeardMs].map(([node, atMs]) => ({ node, ageMs: msAgo(atMs, now) ?? 0 })),
@@ -228,7 +233,7 @@ export function nodeFindings(view: NodesView, problemOf: (node: NodeName) => str
       ];
     }
     if (state === 'up' && slowDiskMs !== null) {
-      const message = `The disk of node ${node} (${site}) takes ${slowDiskMs} ms for a write. Failovers are slow whenever it leads, or is needed for the majority. Check the disk, and what else writes to it`;
+      const message = `Node ${node} (${site}) waits ${slowDiskMs} ms for a write to its disk. Failovers are slow whenever it leads, or is needed for the majority. Check the disk, what else writes to it, and whether the host is short of processor time`;
       return [{ node, name: 'nodeDiskSlow', message }];
     }
     if (state === 'silent') {

@@ -44,7 +44,7 @@ import { clearExpiredAlerts, heedRefusal, logApplied, noteElection } from './rec
 import { RegistrationExpiry, RegistrationsUnderWay } from './registrations.ts';
 import { noteBlockedSets, setRouteAlerts } from './route-alerts.ts';
 import { RoutesOnlyBrokers } from './routes-only.ts';
-import { SetContext } from './set-context.ts';
+import { isFoundDead, SetContext } from './set-context.ts';
 import { brokerSetRequest, expireRequesters } from './set-requests.ts';
 import { dropStuckMembers } from './stuck-members.ts';
 import { MasterReach } from './tell-roles.ts';
@@ -261,6 +261,13 @@ export class BrokerSets {
 
   evidenceRows(refs: readonly BrokerRef[], now: Instant): readonly BrokerEvidenceRow[] {
     return brokerEvidenceRows(this.#sets, this.#context.options.self, refs, now);
+  }
+
+  /** Whether some set is in the first confirmation round about its master, or in the first search for a successor. */
+  isFailingOver(): boolean {
+    return [...this.#sets.runs.values()].some(
+      (run) => (run.round !== null && run.emptyRounds === 0) || (isFoundDead(run) && run.emptySearches === 0),
+    );
   }
 
   /** Whether any broker has contacted this node recently. */

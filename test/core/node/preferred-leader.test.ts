@@ -1,6 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { nodeFindings } from '../../../src/core/node/node-health.ts';
+import { adoptedGroup } from '../groups/adopted-group.ts';
+import { M } from '../groups/fake-servers.ts';
+import { BrokerTier, IDC_A, IDC_B } from '../rocketmq-sets/broker-tier.ts';
 import { foundedTier, type LoopHarness, PLACES } from './loop-harness.ts';
 
 const [{ node: A }, { node: B }, { node: WITNESS }] = PLACES;
@@ -40,4 +43,67 @@ test('a leader with a slow disk hands over to the other IDC, and is named in an 
     findings.map(({ node, name }) => [node, name]),
     [[leader, 'nodeDiskSlow']],
   );
+});
+
+test('nodes that are slow in turn hand over ever more rarely', () => {
+  const { tier } = foundedTier();
+  const handoversMs: number[] = [];
+  tier.onEffect = (_node, effect) => {
+    if (effect.kind === 'log' && effect.event === 'leadership.givenAway' && effect.level === 'warn')
+      handoversMs.push(tier.now.monotonicMs);
+  };
+  // Only the leader's writes are slow, so a follower soon looks fit again.
+  for (let turn = 0; handoversMs.length < 3 && turn < 1_000; turn += 1) {
+    const leader = tier.leader();
+    if (leader !== null) commitSlowly(tier, leader, turn);
+    tier.run(1_000);
+  }
+  const [first = 0, second = 0, third = 0] = handoversMs;
+  const minutes = [second - first, third - second].map((ms) => Math.floor(ms / 60_000));
+  assert.deepEqual(minutes, [2, 4]);
+});
+
+test('a leader with a slow disk keeps leading during a failover, until that failover is stalled', () => {
+  const world = adoptedGroup();
+  const { tier, leader } = world;
+  tier.run(5_000);
+  tier.holdControlAction = () => true;
+  world.servers.kill(M);
+  world.until(() => world.phase() === 'fencing 2', 'fenced');
+  for (let turn = 0; turn < 5; turn += 1) commitSlowly(tier, leader, turn);
+  tier.run(5_000);
+  assert.deepEqual([tier.leader(), world.phase()], [leader, 'fencing 2']);
+  world.until(() => (tier.leader() ?? leader) !== leader, 'another node leads', 10_000);
+});
+
+test('a leader with a slow disk hands over after the new master takes writes', () => {
+  const world = adoptedGroup();
+  const { tier, leader } = world;
+  tier.run(5_000);
+  tier.holdControlAction = ({ action }) => action.kind === 'promote';
+  world.servers.kill(M);
+  world.until(() => world.phase() === 'promoting 2', 'a candidate is chosen');
+  for (let turn = 0; turn < 3; turn += 1) commitSlowly(tier, leader, turn);
+  tier.run(600);
+  assert.equal(tier.leader(), leader);
+  tier.holdControlAction = () => false;
+  tier.releaseControlActions();
+  world.until(() => (tier.leader() ?? leader) !== leader, 'another node leads', 2_000);
+  assert.equal(world.phase(), 'active 2');
+});
+
+test('the witness keeps leading while it searches for the master of a broker set', () => {
+  const world = new BrokerTier([IDC_A, IDC_A, IDC_B]).begin();
+  for (const node of [A, B]) world.tier.crash(node);
+  world.run(1_000);
+  world.tier.start(A);
+  world.tier.start(B);
+  world.until(() => world.tier.leader() === WITNESS, 'the witness leads');
+  world.run(4_700);
+  // The search waits for this candidate's answer, past the moment at which the witness would hand over.
+  Object.assign(world.broker(3), { answer: () => null });
+  world.kill(1);
+  world.until(() => world.set.masterEpoch === 2, 'a master is elected');
+  assert.ok(!world.logged.includes(`${WITNESS} leadership.givenAway`));
+  world.until(() => (world.tier.leader() ?? WITNESS) !== WITNESS, 'a node of an IDC leads');
 });
