@@ -17,6 +17,9 @@ const PLANNED_REASONS: readonly string[] = ['switchover', 'adoption', 'drill', '
 export const isFailingOver = ({ move }: PulseGroup): boolean =>
   move !== null && !PLANNED_REASONS.includes(move.reason);
 
+/** A first word that is capitalized only because it begins a sentence, unlike `TLS` or `RocketMQ`. */
+const PLAIN_FIRST_WORD = /^[A-Z][a-z]*\b/;
+
 /**
  * Describes a group's `count` worst problems. The node sends an alert as its name, which is replaced by its meaning
  * here, and any other problem as text.
@@ -24,7 +27,7 @@ export const isFailingOver = ({ move }: PulseGroup): boolean =>
 export const troublesText = ({ troubles }: PulseGroup, count = troubles.length): string =>
   troubles
     .slice(0, count)
-    .map((text) => entryOf(text)?.meaning.replace(/^./, (first) => first.toLowerCase()) ?? text)
+    .map((text) => entryOf(text)?.meaning.replace(PLAIN_FIRST_WORD, (word) => word.toLowerCase()) ?? text)
     .join('; ');
 
 const LEVEL_RANKS = { critical: 0, warning: 1, ok: 2 } as const;

@@ -1,7 +1,10 @@
 /** The one sentence that answers: is everything all right, and if not, what is being done? */
-import type { PulseFrame, PulseGroup } from '../contract/pulse.ts';
-import { OWNER_ALERTS } from '../core/alerts/owner-alerts.ts';
+import { nameAndSeverity } from '../contract/alert-fields.ts';
+import type { PulseFrame, PulseGroup, PulseServer } from '../contract/pulse.ts';
+import type { StopAnswer } from '../contract/stops.ts';
+import { SEVERITIES } from '../core/alerts/catalogue.ts';
 import { counted } from '../core/primitives/figure-text.ts';
+import { LIMITS } from '../core/primitives/limits.ts';
 import {
   byName,
   groupKeyOf,
@@ -15,7 +18,7 @@ import {
 import { PAGE_LIMITS } from './limits.ts';
 import { groupLink, linkTo, storyLink } from './places.ts';
 import { isNews, type Story } from './story.ts';
-import { capitalized, listed, numberText, spaced, spanText, type Tone } from './words.ts';
+import { alertTitle, capitalized, listed, numberText, spanText, type Tone } from './words.ts';
 
 export type Headline = {
   readonly tone: Tone;
@@ -150,20 +153,30 @@ function drill({ rotation, drill: move }: PulseFrame): Headline | null {
   };
 }
 
+const NODE_TROUBLES: ReadonlyMap<string | undefined, string> = new Map([
+  ['silent', 'is silent'],
+  ['partlyCut', 'cannot reach every other node'],
+  ['unknown', 'has not been heard yet'],
+]);
+
 function nodesAway({ nodes }: PulseFrame): Headline | null {
   const away = nodes.filter(({ health }) => health !== undefined && health.state !== 'up');
   const [first] = away;
   if (first === undefined) return null;
   const spare = nodes.length - away.length - (Math.floor(nodes.length / 2) + 1);
   const names = listed(away.map(({ name }) => name));
+  const trouble = NODE_TROUBLES.get(first.health?.state) ?? 'is not well';
   return {
     tone: 'warning',
-    text: away.length > 1 ? `Nodes ${names} are not well.` : `Node ${names} is ${first.health?.state}.`,
+    text: away.length > 1 ? `Nodes ${names} are not well.` : `Node ${names} ${trouble}.`,
     detail:
       spare > 0 ? 'The other nodes go on.' : 'Failovers still work. They stop if one more node is lost.',
     link: ALERTS_LINK,
   };
 }
+
+const isTroubled = ({ state, role, lagMs }: PulseServer): boolean =>
+  state !== 'up' || role === 'outside' || (lagMs ?? 0) >= LIMITS.lagOfTroubleMs;
 
 /**
  * Whether a group's only problem is that its slaves in an evacuated IDC have left the sync set. The page shows that as
@@ -173,37 +186,61 @@ function lacksOnlyClosedIdc({ servers, troubles }: PulseGroup, { idcs }: PulseFr
   const away = servers.filter(({ site }) =>
     idcs.some(({ name, state }) => name === site && state !== 'active'),
   );
-  return (
-    away.length > 0 &&
-    troubles.every((text) => text === 'degraded' || away.some(({ id }) => text.endsWith(`: ${id}`)))
-  );
+  // The node lists one trouble for each troubled server, so any further one is about something else.
+  const others = troubles.filter((name) => name !== 'degraded').length - away.filter(isTroubled).length;
+  return away.length > 0 && others <= 0;
 }
 
-/** Null unless the alerts to owners are all that is wrong. */
-function onlyApplications({ health, alerts, sums }: PulseFrame): Headline | null {
-  const kinds = health.reasons.map((reason) => reason.slice(0, reason.indexOf(':')));
-  if (kinds.length === 0 || !kinds.every((kind) => Object.hasOwn(OWNER_ALERTS, kind))) return null;
-  const names = [...new Set(alerts.flatMap(({ subject }) => subject?.application ?? []))].sort(byName);
-  const named =
-    names.length === 1
-      ? `Application ${names[0]} has an alert.`
-      : `Applications ${listed(names)} have alerts.`;
-  return {
-    tone: 'warning',
-    text: sums.alerts > alerts.length ? 'Applications have alerts.' : named,
-    detail: `${capitalized(listed(kinds.map(spaced)))}. The nodes and brokers are well.`,
-    link: { text: 'See the applications', href: linkTo(['applications']) },
-  };
+/**
+ * What one more failure would cost the group, in the conditional. The forecast's own `detail` describes the time after
+ * that failure in the present tense, so in a headline it would read as the state now.
+ */
+function riskText({ name, nextFailure }: PulseGroup): string {
+  if (nextFailure === null) return '';
+  if (nextFailure.cost === 'nothing') return `${name} would survive the loss of one more server or IDC.`;
+  const cost = nextFailure.cost === 'loss' ? 'could lose acknowledged writes' : 'would stop taking writes';
+  return `If ${nextFailure.of} were lost, ${name} ${cost}.`;
+}
+
+/** The headline for alerts that no group's row shows: those about nodes, applications and external clusters. */
+function otherAlerts({ health, alerts, sums }: PulseFrame): Headline {
+  const raised = alerts
+    .map((alert) => ({ ...alert, ...nameAndSeverity(alert) }))
+    .filter(({ severity }) => severity !== 'notice')
+    .sort((one, other) => SEVERITIES.indexOf(one.severity) - SEVERITIES.indexOf(other.severity));
+  const found = { tone: health.level, link: ALERTS_LINK };
+  if (raised.length === 0) return { ...found, text: 'The health check reports a problem.', detail: '' };
+  // For an alert about a node or an application, `group` holds the name of that.
+  const names = [...new Set(raised.map(({ group }) => group))].sort(byName);
+  // The frame lists only the first alerts, and the others may be about anything.
+  const isComplete = sums.alerts <= alerts.length;
+  const isOfApplications = isComplete && raised.every(({ subject }) => subject?.kind === 'application');
+  const isOne = isComplete && names.length === 1;
+  const kind = isOfApplications ? `Application${isOne ? '' : 's'} ` : '';
+  const named = listed(isComplete ? names : [...names.slice(0, 2), 'others']);
+  const text = `${kind}${named} ${isOne ? 'has' : 'have'} ${isOne && raised.length === 1 ? 'an alert' : 'alerts'}.`;
+  const alertNames = [...new Set(raised.map(({ name }) => name))];
+  const sentences = alertNames.slice(0, PAGE_LIMITS.headlineAlerts).map((name) => {
+    const about = new Set(raised.flatMap((alert) => (alert.name === name ? alert.group : [])));
+    return `${alertTitle(name)}${isOne ? '' : ` (${listed([...about])})`}.`;
+  });
+  if (alertNames.length > sentences.length) sentences.push('There are further alerts.');
+  if (!isOfApplications) return { ...found, text, detail: sentences.join(' ') };
+  const link = { text: 'See the applications', href: linkTo(['applications']) };
+  return { ...found, text, detail: `${sentences.join(' ')} The nodes and brokers are well.`, link };
+}
+
+function stopped({ scope, by, reason }: StopAnswer): Headline {
+  const where =
+    scope.kind === 'all' ? 'everywhere' : `for ${scope.kind === 'idc' ? scope.site : scope.group}`;
+  const detail = `${by} has stopped it${reason === '' ? '.' : `: ${reason}`}`;
+  return { tone: 'warning', text: `Automatic failover is stopped ${where}.`, detail, link: ALERTS_LINK };
 }
 
 function warning(frame: PulseFrame): Headline | null {
   const { sums, stops, health } = frame;
   const wide = stops.find(({ scope }) => scope.kind !== 'group');
-  if (wide !== undefined) {
-    const where = wide.scope.kind === 'idc' ? `for ${wide.scope.site}` : 'everywhere';
-    const detail = `${wide.by} has stopped it${wide.reason === '' ? '.' : `: ${wide.reason}`}`;
-    return { tone: 'warning', text: `Automatic failover is stopped ${where}.`, detail, link: ALERTS_LINK };
-  }
+  if (wide !== undefined) return stopped(wide);
   const all = troubleFirst(frame.groups).filter(({ level, move }) => level === 'warning' && move === null);
   const groups = all.filter((group) => !lacksOnlyClosedIdc(group, frame));
   const [first] = groups;
@@ -215,21 +252,20 @@ function warning(frame: PulseFrame): Headline | null {
   }
   if (first !== undefined) {
     const count = groups.length === all.length ? sums.byLevel.warning : groups.length;
+    const isAllSaid = count === 1 && first.troubles.length === 1;
     return {
       tone: 'warning',
       text:
         count > 1
           ? `${listed(namesOf(groups), count)} need a look.`
           : `${first.name} needs a look (${troublesText(first, 1)}).`,
-      detail: first.nextFailure?.detail ?? `${capitalized(troublesText(first))}.`,
+      detail: `${isAllSaid ? '' : `${first.name}: ${troublesText(first)}. `}${riskText(first)}`.trim(),
       link:
         count > 1 ? { text: 'See them', href: linkTo(['groups'], { level: 'warning' }) } : openLink(first),
     };
   }
   if (health.level === 'ok' || sums.moving > 0) return null;
-  const text = `${capitalized(health.reasons[0] ?? 'something needs a look')}.`;
-  const detail = health.reasons.slice(1, 4).join('; ');
-  return onlyApplications(frame) ?? { tone: health.level, text, detail, link: ALERTS_LINK };
+  return stops[0] !== undefined && health.level === 'warning' ? stopped(stops[0]) : otherAlerts(frame);
 }
 
 /** Whether the nodes outside of any one site are a majority. */
@@ -264,7 +300,7 @@ function well(frame: PulseFrame): Headline {
   if (stop + loss > 0 && risky?.nextFailure != null) {
     const cost =
       loss > 0 ? `could lose writes of ${counted(loss, 'group')}` : `would stop ${counted(stop, 'group')}`;
-    const detail = `${risky.name} without ${risky.nextFailure.of}: ${risky.nextFailure.detail}`;
+    const detail = riskText(risky);
     return { tone: 'ok', text: `All well, but one more failure ${cost}.`, detail, link: openLink(risky) };
   }
   const isProven = unknown === 0 && stop + loss === 0 && outlivesAnySite(frame);

@@ -33,6 +33,8 @@ export const PAGE_LIMITS = {
   problems: 3,
   /** The topics whose rates the list of topics fetches, the busiest first. */
   ratedTopics: 2_000,
+  /** How many kinds of alert the headline explains. */
+  headlineAlerts: 2,
   /** How long the headline reports a failover, and its row stays expanded. */
   newsMs: 120_000,
   /** How long an expanded failover stays before another group's failover may replace it. */

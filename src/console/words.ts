@@ -1,4 +1,5 @@
 /** Formats figures for the page. An unknown figure is shown as a dash, never as 0. */
+import { entryOf } from '../core/alerts/catalogue.ts';
 import { counted, durationText } from '../core/primitives/figure-text.ts';
 
 export const UNKNOWN = '–';
@@ -25,6 +26,9 @@ export const capitalized = (text: string): string => text.charAt(0).toUpperCase(
 /** Turns `coolingDown` into `cooling down`. The fallback for values that later releases add. */
 export const spaced = (word: string): string =>
   word.replace(/[A-Z]/g, (letter) => ` ${letter.toLowerCase()}`);
+
+/** What an alert means, as a statement without a full stop. An alert of a later release is shown by its name. */
+export const alertTitle = (name: string): string => entryOf(name)?.meaning ?? capitalized(spaced(name));
 
 const rounded = (value: number): string => (value < 9.95 ? value.toFixed(1) : value.toFixed(0));
 

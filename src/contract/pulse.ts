@@ -173,7 +173,7 @@ const pulseFrameSchema = z.object({
   groups: z.array(pulseGroupSchema),
   /** The groups that the query names, if they exist. */
   asked: z.array(pulseGroupSchema),
-  /** The first few active alerts: those about pollux nodes, then critical ones, then the rest. */
+  /** The first few active alerts: those about pollux nodes, then the others by severity. */
   alerts: z.array(alertSchema),
   /** Pauses of automation. Those for all groups or for an IDC come first. */
   stops: z.array(stopSchema),

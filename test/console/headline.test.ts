@@ -2,9 +2,11 @@ import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { headlineOf } from '../../src/console/headline.ts';
 import { storyOfRecord } from '../../src/console/story.ts';
+import type { AlertAnswer } from '../../src/contract/alerts.ts';
 import type { HistoryRecordAnswer } from '../../src/contract/history.ts';
 import type { PulseFrame } from '../../src/contract/pulse.ts';
-import { frame, group, record, START_MS } from './fixtures.ts';
+import { ALERTS } from '../../src/core/alerts/catalogue.ts';
+import { frame, group, record, START_MS, server } from './fixtures.ts';
 
 function said(
   now: PulseFrame | null,
@@ -25,23 +27,75 @@ const failing = group('failing', {
   move: { recordId: 'r', reason: 'masterLost' },
 });
 
+function shown(now: PulseFrame): [text: string, detail: string] {
+  const { text, detail } = headlineOf({ frame: now, silentMs: null, stories: [] });
+  return [text, detail];
+}
+
+const alertOf = (name: string, about: string, subject: AlertAnswer['subject']): AlertAnswer => ({
+  ...{ name, severity: 'warning', subject, code: 'deviation' },
+  ...{ cluster: '(tier)', group: about, message: '', sinceWallMs: START_MS },
+});
+const ofNode = (name: string) => alertOf(name, 'pollux-b', { kind: 'node', node: 'pollux-b' });
+const ofApplication = (name: string, application: string) =>
+  alertOf(name, application, { kind: 'application', cluster: 'default', application });
+
+/** A tier whose groups are well, with `total` alerts of which the frame lists these. */
+function alerting(alerts: AlertAnswer[], total = alerts.length): PulseFrame {
+  const reasons = alerts.map((alert) => `${alert.name}: ${alert.group}`);
+  const now = frame([well], { alerts, health: { level: 'warning', reasons } });
+  return { ...now, sums: { ...now.sums, alerts: total } };
+}
+
 describe('the headline', () => {
   it('calls the brokers well only if the alerts to owners are all that is wrong', () => {
-    const alert = {
-      cluster: '(tier)',
-      group: 'audit',
-      code: 'unprovable',
-      message: '',
-      sinceWallMs: START_MS,
-      subject: { kind: 'application', cluster: 'default', application: 'audit' },
-    } as const;
-    const because = (...reasons: string[]) =>
-      said(frame([well], { alerts: [alert], health: { level: 'warning', reasons } }));
-    assert.equal(because('backlogTooOld: default/audit'), 'warning: Application audit has an alert.');
-    assert.equal(
-      because('not current: pollux-a', 'backlogTooOld: default/audit'),
-      'warning: Not current: pollux-a.',
-    );
+    const [gone, old] = [ofApplication('consumerGone', 'shop'), ofApplication('backlogTooOld', 'audit')];
+    assert.deepEqual(shown(alerting([old])), [
+      'Application audit has an alert.',
+      `${ALERTS.backlogTooOld.meaning}. The nodes and brokers are well.`,
+    ]);
+    assert.deepEqual(shown(alerting([ofNode('nodeDiskSlow'), gone, old])), [
+      'audit, pollux-b and shop have alerts.',
+      `${ALERTS.nodeDiskSlow.meaning} (pollux-b). ${ALERTS.consumerGone.meaning} (shop). There are further alerts.`,
+    ]);
+    assert.equal(shown(alerting([gone, old]))[0], 'Applications audit and shop have alerts.');
+    // The alerts that the frame has no room for may be about anything.
+    assert.deepEqual(shown(alerting([old, gone], 30)), [
+      'audit, shop and others have alerts.',
+      `${ALERTS.backlogTooOld.meaning} (audit). ${ALERTS.consumerGone.meaning} (shop).`,
+    ]);
+  });
+
+  it('shows every alert by its meaning, and never by its name', () => {
+    for (const [name, { meaning }] of Object.entries(ALERTS)) {
+      assert.deepEqual(shown(alerting([ofNode(name)])), ['pollux-b has an alert.', `${meaning}.`]);
+      const [text] = shown(frame([group('a', { level: 'warning', troubles: [name] })]));
+      assert.ok(text.includes(meaning.slice(1)), text);
+      assert.doesNotMatch(text, /\([a-z](?:[A-Z]|ocketMQ)/, 'a name or an acronym keeps its capital');
+    }
+    assert.equal(shown(alerting([ofNode('ofLaterRelease')]))[1], 'Of later release.');
+  });
+
+  it('says in words what is wrong with a node', () => {
+    const health = {
+      state: 'partlyCut',
+      detail: '',
+      heardMsAgo: 0,
+      restartedMsAgo: null,
+      version: null,
+      lagEntries: 0,
+    };
+    const nodes = frame([]).nodes.map((node) => (node.name === 'pollux-b' ? { ...node, health } : node));
+    assert.equal(said(frame([well], { nodes })), 'warning: Node pollux-b cannot reach every other node.');
+  });
+
+  it('names a group whose automatic failover is stopped', () => {
+    const scope = { kind: 'group', cluster: 'default', group: 'well' } as const;
+    const stops = [{ scope, by: 'eve', reason: '', sinceWallMs: START_MS, untilWallMs: null }];
+    assert.deepEqual(shown({ ...alerting([]), stops }), [
+      'Automatic failover is stopped for well.',
+      'eve has stopped it.',
+    ]);
   });
 
   it('tells the most urgent thing', () => {
@@ -54,8 +108,22 @@ describe('the headline', () => {
   });
 
   it('names the failure that a risk depends on, so that nobody takes it for the present', () => {
-    const { detail } = headlineOf({ frame: frame([risky]), silentMs: null, stories: [] });
-    assert.equal(detail, 'risky without idc-a: No slave is left.');
+    assert.equal(shown(frame([risky]))[1], 'If idc-a were lost, risky would stop taking writes.');
+    for (const kind of ['redis', 'rocketmq'] as const) {
+      const nextFailure = { cost: 'stop', of: 'ailing-3', detail: 'The master refuses messages.' } as const;
+      assert.deepEqual(shown(frame([{ ...ailing, kind, nextFailure }])), [
+        'ailing needs a look (slave down: ailing-2).',
+        'If ailing-3 were lost, ailing would stop taking writes.',
+      ]);
+    }
+    const lossy = {
+      ...ailing,
+      nextFailure: { cost: 'loss', of: 'idc-a', detail: 'Writes are lost.' },
+    } as const;
+    assert.deepEqual(shown(frame([lossy, { ...ailing, name: 'other' }])), [
+      'ailing and other need a look.',
+      'ailing: slave down: ailing-2. If idc-a were lost, ailing could lose acknowledged writes.',
+    ]);
   });
 
   it('never calls a tier well that it cannot see', () => {
@@ -96,10 +164,17 @@ describe('the headline', () => {
     const idcs = frame([]).idcs.map((idc) =>
       idc.name === 'idc-b' ? { ...idc, state: 'drained' as const } : idc,
     );
+    const servers = [server('a-1', 'idc-a', { role: 'master' }), server('a-2', 'idc-b', { state: 'down' })];
     const during = (...troubles: string[]) =>
-      said(frame([group('a', { level: 'warning', troubles })], { idcs }));
-    assert.equal(during('degraded', 'slave down: a-2'), 'busy: 1 group does without idc-b.');
-    assert.match(during('degraded', 'deviation'), /^warning: a needs a look/);
+      said(frame([group('a', { level: 'warning', troubles, servers })], { idcs }));
+    for (const wording of ['slave down: a-2', 'a-2 does not answer']) {
+      assert.equal(during('degraded', wording), 'busy: 1 group does without idc-b.');
+      assert.match(during('degraded', wording, 'serverAltered'), /^warning: a needs a look/);
+    }
+    servers[1] = server('a-2', 'idc-b', { lagMs: 60_000 });
+    assert.equal(during('slave lags: a-2'), 'busy: 1 group does without idc-b.');
+    servers[1] = server('a-2', 'idc-b');
+    assert.match(during('serverAltered'), /^warning: a needs a look/);
   });
 
   it('counts groups that the frame has left out', () => {

@@ -4,7 +4,6 @@ import type { ComponentChildren } from 'preact';
 import { nameAndSeverity, subjectDetail } from '../../contract/alert-fields.ts';
 import type { AlertAnswer } from '../../contract/alerts.ts';
 import type { PulseFrame } from '../../contract/pulse.ts';
-import { entryOf } from '../../core/alerts/catalogue.ts';
 import { DEFAULT_CLUSTER } from '../../core/primitives/command-line.ts';
 import { commandsOfAlert } from '../commands.ts';
 import { groupKeyOf, idcNamesOf } from '../groups.ts';
@@ -27,7 +26,7 @@ import {
 import { ResumeAutomatic, StopAutomatic, scopeText } from '../parts/group-actions.tsx';
 import { applicationLink, flowLink } from '../places.ts';
 import { useAnswer } from '../tier/hooks.ts';
-import { capitalized, spaced, UNKNOWN } from '../words.ts';
+import { alertTitle, capitalized, UNKNOWN } from '../words.ts';
 
 /** Links what an alert is about. An owner's alert has only a placeholder in `cluster` and `group`. */
 function Subject({ alert }: { readonly alert: AlertAnswer }) {
@@ -70,7 +69,7 @@ export function Alert(props: {
   return (
     <Callout
       tone={severity === 'notice' || alert.silenced ? 'quiet' : severity}
-      title={entryOf(name)?.meaning ?? capitalized(spaced(name))}
+      title={alertTitle(name)}
       aside={alert.silenced ? <b class="tag">silenced</b> : props.children}
     >
       <span class="alert-about">

@@ -53,7 +53,10 @@ function* stateTroubles({ groups, brokerSets, namedSets, stops }: MetadataState)
 
 export const serverTrouble = ({ role, state, group, id }: ServerHealth): Trouble => ({
   isCritical: role === 'master' && state !== 'unknown',
-  what: state === 'up' ? 'outside of the sync set' : `${role === 'master' ? role : 'slave'} ${state}`,
+  what:
+    state === 'up'
+      ? 'outside of the sync set'
+      : `${role === 'master' ? role : 'slave'} ${state === 'wrongRole' ? 'in the wrong role' : state}`,
   who: id.startsWith(group) ? id : `${id} of ${group}`,
 });
 

@@ -1,6 +1,7 @@
 /**
- * Every limit of pollux, by name. A queue, batch, retry or map without a line here is a bug. The relations that
- * other code relies on are asserted by {@link assertLimits} when a node starts.
+ * The limits of consensus and of the replicated state, and those that several folders share. Other limits are in a
+ * table of the folder that uses them, such as `SDK_LIMITS`. The relations that other code relies on are asserted by
+ * {@link assertLimits} when a node starts.
  */
 import { assert } from './assert.ts';
 
@@ -432,6 +433,8 @@ export const LIMITS = {
   rocketmqBrokersPerConnection: 64,
   /** Brokers whose latest heartbeat one node remembers. */
   rocketmqBrokersHeard: 20_000,
+  /** The console shows a slave that lags by this much as a problem. */
+  lagOfTroubleMs: 2_000,
   /** Sync sets of one group that may be in force together. An older one stays until it can acknowledge no write. */
   rulesInForce: 8,
 } as const;

@@ -20,6 +20,7 @@ import {
   parseGroupKey,
   type SiteName,
 } from '../../core/primitives/identifiers.ts';
+import { LIMITS } from '../../core/primitives/limits.ts';
 import { type Steps, sortedPositions, VALUE_WORK_BYTES } from '../../core/primitives/steps.ts';
 import type { MetadataState } from '../../core/state/state.ts';
 import { type Present, presentOf } from '../../core/what-if/present.ts';
@@ -319,7 +320,7 @@ export class GroupBoard {
       if (subject.kind !== 'group' || costBasis !== wellBasis || cost === 'unknown') return true;
       if (turn % calmEveryRounds === 0) return true;
       if (size > looksEachSecond && turn % 2 === 0 && followsLastRound) return false;
-      return !figures.looksWell(subject.value, PULSE_LIMITS.lagOfTroubleMs);
+      return !figures.looksWell(subject.value, LIMITS.lagOfTroubleMs);
     };
   }
 

@@ -4,7 +4,7 @@
  */
 
 import { PULSE_SIZES, type PulseFrame, type PulseIdc, type PulseLink } from '../../contract/pulse.ts';
-import { type Alert, isCritical } from '../../core/alerts/board.ts';
+import { type Alert, isCritical, isTrouble } from '../../core/alerts/board.ts';
 import type { IdcTraffic } from '../../core/detection/write-rates.ts';
 import { judgeHealth } from '../../core/node/tier-health.ts';
 import type { SiteName } from '../../core/primitives/identifiers.ts';
@@ -56,12 +56,14 @@ function* idcsOf(ports: HttpListenerPorts, traffic: ReadonlyMap<SiteName, IdcTra
   return idcs;
 }
 
-/** Returns up to `most` items, those that match `isFirst` first. Unlike a sort, it takes linear time. */
-const firstOf = <Item>(items: readonly Item[], most: number, isFirst: (item: Item) => boolean): Item[] =>
-  [...items.filter(isFirst).slice(0, most), ...items.filter((item) => !isFirst(item)).slice(0, most)].slice(
-    0,
-    most,
-  );
+/**
+ * Returns up to `most` items: those that pass the first test, then those that pass the next, and then the rest. Unlike
+ * a sort, it takes linear time.
+ */
+function firstOf<Item>(items: readonly Item[], most: number, ...tests: ((item: Item) => boolean)[]): Item[] {
+  const ranked = [...tests.map((test) => items.filter(test)), items].flatMap((part) => part.slice(0, most));
+  return [...new Set(ranked)].slice(0, most);
+}
 
 const isWide = ({ scope }: AutomaticStop): boolean => scope.kind !== 'group';
 
@@ -101,7 +103,7 @@ export function* makeFrame(
     groups,
     alerts: [
       ...nodeAlerts.map(alertAnswer),
-      ...firstOf(alerts, PULSE_SIZES.alerts, isCritical).map(alertAnswer),
+      ...firstOf(alerts, PULSE_SIZES.alerts, isCritical, isTrouble).map(alertAnswer),
     ].slice(0, PULSE_SIZES.alerts),
     stops: firstOf(state.stops, PULSE_SIZES.stops, isWide).map(stopView),
     drill: drillSummaryView(state.drills.at(-1) ?? null),

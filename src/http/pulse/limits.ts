@@ -34,8 +34,6 @@ export const PULSE_LIMITS = {
    * chosen.
    */
   recordsAtOnce: 10,
-  /** A slave that lags by this much is shown as a problem. */
-  lagOfTroubleMs: 2_000,
   /** An IDC's proven capacity is its highest mean write rate over this many seconds. */
   provenOverSeconds: 60,
 } as const;

@@ -12,13 +12,13 @@ import {
 } from '../../core/node/tier-health.ts';
 import { unreachable } from '../../core/primitives/assert.ts';
 import { type GroupKey, groupKey } from '../../core/primitives/identifiers.ts';
+import { LIMITS } from '../../core/primitives/limits.ts';
 import { writeTermsOf } from '../../core/routing/route.ts';
 import { activeSyncSet, isAutomaticStopped } from '../../core/state/queries.ts';
 import { stopOfBrokerSet } from '../../core/state/rocketmq/broker-set-queries.ts';
 import type { BrokerSet, NamedSet } from '../../core/state/rocketmq/broker-set-state.ts';
 import type { BrokerGroup, MetadataState } from '../../core/state/state.ts';
 import type { Present } from '../../core/what-if/present.ts';
-import { PULSE_LIMITS } from './limits.ts';
 
 /** A group or broker set from the replicated state. Every change replaces the object. */
 export type Subject =
@@ -61,7 +61,7 @@ export function troublesOf(subject: Subject, servers: readonly ServerFigures[]):
     if (!isServerWell(health)) {
       const { isCritical, what } = serverTrouble(health);
       troubles.push({ isCritical, text: `${what}: ${health.id}` });
-    } else if (lag !== null && lag.ms >= PULSE_LIMITS.lagOfTroubleMs)
+    } else if (lag !== null && lag.ms >= LIMITS.lagOfTroubleMs)
       troubles.push({ isCritical: false, text: `slave lags: ${health.id}` });
   }
   return troubles;

@@ -5,9 +5,10 @@ import { afterEach, describe, it } from 'node:test';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { ENDPOINTS } from '../../../src/contract/endpoints.ts';
 import { PULSE_SIZES, type PulseFrame } from '../../../src/contract/pulse.ts';
-import { aboutGroup } from '../../../src/core/alerts/subject.ts';
+import { aboutBrokerSet, aboutGroup } from '../../../src/core/alerts/subject.ts';
 import type { TimerPort } from '../../../src/core/node/ports.ts';
 import { siteName } from '../../../src/core/primitives/identifiers.ts';
+import { LIMITS } from '../../../src/core/primitives/limits.ts';
 import type { HttpListenerPorts } from '../../../src/http/endpoint.ts';
 import { PULSE_LIMITS } from '../../../src/http/pulse/limits.ts';
 import { TrafficLog } from '../../../src/http/pulse/traffic.ts';
@@ -89,7 +90,7 @@ describe('the stream of live figures', () => {
       serverRow('many-160', 1, { state: 'silent' }),
       serverRow('many-170', 2),
     ];
-    node.lags.set('many-170-2', { bytes: 9n, ms: PULSE_LIMITS.lagOfTroubleMs });
+    node.lags.set('many-170-2', { bytes: 9n, ms: LIMITS.lagOfTroubleMs });
     node.alertRows = [alertOf('unprovable', aboutGroup(keyOf('many-180')), '<b>\n', 1)];
     const [{ groups, sums, asked, alerts, health }, ofOther] = await Promise.all([
       nextFrame(one),
@@ -117,6 +118,22 @@ describe('the stream of live figures', () => {
     node.serverRows = Array.from({ length: 60 }, (_, nth) => serverRow(`many-${nth}`, 3, { state: 'down' }));
     assert.equal((await nextFrame(one)).groups.length, PULSE_SIZES.worstGroups);
     await Promise.all([one.close(), other.close()]);
+  });
+
+  it('gives the headline what it needs: warnings before notices, and troubles in words', async () => {
+    const { node, url, nextFrame } = await open(PULSE_SIZES.alerts);
+    const reader = await readPulse(url);
+    await reader.frame('the first frame');
+    const notices = [...node.store.groups.keys()].map((key) => alertOf('knownFault', aboutBrokerSet(key)));
+    node.alertRows = [
+      ...notices,
+      alertOf('consumerGone', { kind: 'application', application: 'default/shop' }),
+    ];
+    node.serverRows = [serverRow('many-1', 2, { state: 'wrongRole' })];
+    const { alerts, groups } = await nextFrame(reader);
+    assert.deepEqual([alerts.length, alerts[0]?.name], [PULSE_SIZES.alerts, 'consumerGone']);
+    assert.deepEqual(groups[0]?.troubles, ['slave in the wrong role: many-1-2']);
+    await reader.close();
   });
 
   it('shows a link by its quicker end, and as down if one end hears nothing', async () => {
