@@ -144,7 +144,8 @@ export class PauseWatch {
       .filter(
         ({ session, member }) => !heard.has(session) && (scope.kind !== 'member' || scope.member === member),
       );
-    // A report of a released SDK can be forged, so the paused members must also have released their queues at Redis.
+    // Anybody can forge the session report of an SDK before 0.2.0. So a member counts as paused only once Redis, too,
+    // shows that it owns no queue.
     const paused = new Set(members.filter((member) => covers(scope, member)).map(({ session }) => session));
     const owning = onStreams.flatMap(({ readers }) => readers).filter(({ session }) => paused.has(session));
     if (unheard.length + owning.length > 0 && !this.#haveLapsed([...unheard, ...owning], nowMs))

@@ -198,7 +198,7 @@ export const rotationEndpoints = {
     ...write,
     ...ofId,
     path: '/v1/rotations/:id/abort',
-    summary: 'Open the IDC and bring the masters back; with "stay": true they stay where they are',
+    summary: 'Abort a rotation: end the evacuation of its IDC, and return the masters unless "stay" is true',
     body: reasonSchema.extend({ stay: z.boolean().default(false) }),
     answer: committedSchema,
   },

@@ -2,7 +2,7 @@
 export const SDK_LIMITS = {
   /** How a client keeps to its shares of rate limits. */
   rates: {
-    /** After a pause, the messages of this much time may pass at once. */
+    /** The size of the token bucket: it holds as many messages as the client's share allows in this time. */
     burstMs: 200,
     /** The shortest time over which a rate is measured, and how long a client counts as held back. */
     windowMs: 400,

@@ -872,8 +872,8 @@ export const isAlertName = (name: string): name is AlertName => Object.hasOwn(AL
 export const entryOf = (name: string): AlertEntry | null => (isAlertName(name) ? ALERTS[name] : null);
 
 /**
- * For how long a new leader keeps an alert of its predecessor. The leader of a large tier visits each group less often, so
- * the times of the alerts that those visits raise grow in proportion.
+ * For how long a new leader keeps an alert of its predecessor. The interval between two checks of a group rises with
+ * the number of groups, so the recheck times of up to {@link SERVER_CHECK_MS} are scaled by that number.
  */
 export function recheckMsOf(name: string, groups: number): number {
   const recheckMs = entryOf(name)?.recheckMs ?? RECHECK_MS;

@@ -70,8 +70,9 @@ const PROPOSAL_TIMEOUT_MS = 2_000;
 const CONTROL_RETRY_MS = { first: 200, longest: 3_200 } as const;
 
 /**
- * An action waits for the next pass while the leader has just begun so many others. `urgent`: writers are waiting for
- * it. `routine`: it normally changes nothing, like a periodic check, or a new leader's first grant in a steady group.
+ * Limits on control actions that the leader has just begun, for each urgency. An action beyond its limit is put off
+ * until the next pass. `urgent`: writers are waiting for it. `routine`: it normally changes nothing, like a periodic
+ * check, or a new leader's first grant in a steady group.
  */
 const ACTIONS_AT_ONCE = { urgent: 4 * LIMITS.failoversAtOnce, usual: 16, routine: 10 } as const;
 

@@ -310,7 +310,7 @@ function judgeReads(input: CandidateInput, phase: Fencing, coverage: Coverage): 
   const floor = provenFloor(group);
   const shortfall =
     best.place.offset < floor
-      ? `${floor} is known to be acknowledged, the best offset is ${best.place.offset}`
+      ? `the best candidate ends at offset ${best.place.offset}, before the acknowledged offset ${floor}`
       : null;
   return { best, coverage: judged, shortfall };
 }

@@ -56,8 +56,8 @@ export function startStreamMaintenance(
   let changes: QueueChangeDriver | null = null;
   const follow = (): void => {
     const { role, term } = nodeApi.status();
-    // Alerts are cleared when the term changes, so the warning time before unacknowledged messages are dropped has to
-    // start again.
+    // Another leader may have cleared this node's retention alerts between the two terms. So each term starts afresh,
+    // and warns for the full time again before it drops unacknowledged messages.
     if (term !== lastTerm) keepOnly([]);
     lastTerm = term;
     // Nodes of an older release would mistake `pollux-streams` for one of the operator's users.

@@ -113,7 +113,10 @@ test('an offset that an acknowledging set was seen to hold is a floor for the pr
   tier.servers.of(A2).offset = 105n;
   tier.servers.of(B1).offset = 105n;
   tier.until(() => tier.alerts.includes('unprovable'), 'alert', 5_000);
-  assert.match(tier.alert('unprovable'), /110 is known to be acknowledged.*Worst-case loss: 5 bytes/);
+  assert.match(
+    tier.alert('unprovable'),
+    /offset 105, before the acknowledged offset 110.*Worst-case loss: 5 bytes/,
+  );
 });
 
 test('an operator who accepts the loss ends a fencing that cannot be proven', () => {

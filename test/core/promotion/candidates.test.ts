@@ -111,7 +111,7 @@ describe('candidates', () => {
     assert.equal(short(choice), 'unprovable');
     assert.ok(choice.kind !== 'promote');
     assert.equal(choice.bestOffset, 120n);
-    assert.match(choice.detail, /150 is known to be acknowledged/);
+    assert.match(choice.detail, /before the acknowledged offset 150/);
   });
 
   test('a floor that only says where the epoch began asks for nothing', () => {

@@ -123,5 +123,7 @@ export const nextSyncSetVersion = (group: BrokerGroup): number =>
 export const refuseRulesInForce = (group: BrokerGroup): Refused =>
   refused(
     'limitReached',
-    `${group.key} has ${LIMITS.rulesInForce} sync sets in force; settle them, or fence with the unsafe flag.`,
+    `${group.key} has reached the limit of ${LIMITS.rulesInForce} sync sets that a failover must be safe under. ` +
+      'Start the servers that are down: the leader drops the older sets once the master runs and its slaves have caught up. ' +
+      `If a failover cannot wait for that, accept a possible loss with ${commandFor(group, 'group failover', { unsafe: true })}.`,
   );

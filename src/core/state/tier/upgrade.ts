@@ -40,8 +40,8 @@ function raiseLevel(store: MutableMetadata, command: RaiseLevel): Result<null> {
   } else if (keepAcknowledgedMs !== undefined && !isKeptByAll(store, keepAcknowledgedMs)) {
     return refused(
       'invalidRequest',
-      'pollux already trims Streams, so no topic was changed. ' +
-        '`pollux topic set TOPIC --keep-acknowledged DURATION` changes one.',
+      'Nothing was changed: `--keep-acknowledged` sets a first retention time when an upgrade starts the trimming of Streams, and this upgrade does not start it. ' +
+        'Leave the option out, and set the time of each topic with `pollux topic set TOPIC --keep-acknowledged DURATION`.',
       { field: 'keepAcknowledgedMs' },
     );
   }

@@ -321,6 +321,11 @@ describe('group promote', () => {
     for (let version = 1; version < LIMITS.rulesInForce; version += 1)
       ledger.accept(changeSyncSet(1, version));
     ledger.accept(fence(2)).refuse(promote(2, 2), 'limitReached');
+    const result = applyCommand(ledger.store, promote(2, 2), {
+      index: ledger.store.appliedIndex + 1,
+      term: 1,
+    });
+    assert.match(result.ok ? '' : result.refusal.message, /pollux group failover orders .*--unsafe/);
     ledger.accept(fence(3, { reason: 'operatorFailover', unsafe: true }));
     ledger.accept(promote(3, 2, { cutEpoch: epoch(1) }));
     assert.deepEqual(
