@@ -5,14 +5,19 @@
 import type { BrokerSetRecordAnswer } from '../contract/broker-set-history.ts';
 import type { HistoryRecordAnswer } from '../contract/history.ts';
 import { unreachable } from '../core/primitives/assert.ts';
-import { PROOF_NOTES } from '../core/primitives/proof-notes.ts';
+import { isRoleStepOf, PROOF_NOTES } from '../core/primitives/stored-details.ts';
 import { groupKeyOf } from './groups.ts';
 import { bytesText, capitalized, spaced, type Tone } from './words.ts';
 
 type Evidence = HistoryRecordAnswer['evidence'][number];
 
-/** One step of a failover or move. `atMs` is the time since the record's first event. */
-export type Step = { readonly label: string; readonly detail: string; readonly atMs: number };
+/** One step of a failover or move. `name` is its name in the record, and `atMs` the time since the first event. */
+export type Step = {
+  readonly name: string;
+  readonly label: string;
+  readonly detail: string;
+  readonly atMs: number;
+};
 export type Verdict = Omit<Evidence, 'wallMs'> & { readonly atMs: number };
 
 export type Candidate = {
@@ -93,6 +98,7 @@ export const isNews = ({ cause, state }: Story): boolean => cause === 'failure' 
 function timesOf({ evidence, steps }: Pick<HistoryRecordAnswer, 'evidence' | 'steps'>, endsAt: number) {
   const startWallMs = Math.min(...[...evidence, ...steps].map(({ wallMs }) => wallMs));
   const told = steps.map(({ step, detail, wallMs }) => ({
+    name: step,
     label: STEP_LABELS.get(step) ?? capitalized(spaced(step)),
     detail,
     atMs: wallMs - startWallMs,
@@ -102,7 +108,9 @@ function timesOf({ evidence, steps }: Pick<HistoryRecordAnswer, 'evidence' | 'st
   );
   const [first] = evidence;
   const suspected =
-    first === undefined ? [] : [{ label: 'Suspected', detail: `${first.node}: ${first.detail}`, atMs: 0 }];
+    first === undefined
+      ? []
+      : [{ name: 'suspected', label: 'Suspected', detail: `${first.node}: ${first.detail}`, atMs: 0 }];
   return {
     startWallMs,
     verdicts: [...verdicts.values()],
@@ -230,7 +238,7 @@ export function storyOfElection(record: BrokerSetRecordAnswer): Story {
   const nameOf = (broker: number): string => `${group}#${broker}`;
   const [cause, title] = REASONS[record.reason];
   // The election is over when the new master has taken its role.
-  const takenAt = steps.findIndex(({ detail }) => detail.startsWith(`broker ${record.to} has acknowledged`));
+  const takenAt = steps.findIndex((step) => record.to !== null && isRoleStepOf(step, record.to));
   const times = timesOf(record, Math.max(takenAt, 0));
   return {
     ...{ key: `rocketmq/${id}`, id, source: 'rocketmq', cluster, group, by, cause, title },

@@ -8,6 +8,10 @@ export function nameAndSeverity(alert: AlertAnswer): { readonly name: string; re
   return { name, severity };
 }
 
+/** Whether the alert is about this server. Nodes before 0.2.0 send no subject, and begin the message with the server. */
+export const isAboutServer = ({ subject, message }: AlertAnswer, id: string): boolean =>
+  subject === undefined ? message.startsWith(`${id} (`) : subject.server === id;
+
 /**
  * Names the server, topic, consumer group or application that an alert is about, such as `topic orders`. Empty for an
  * alert about a whole group or a node.

@@ -121,7 +121,13 @@ const idcLoadSchema = z.object({
 
 const whatIfAnswerSchema = z.object({
   /** The failure as the node interpreted it. `text` completes a sentence after "If", such as `IDC idc-a is lost`. */
-  question: z.object({ failure: z.enum(FAILURE_KINDS), text: z.string(), command: z.string() }),
+  question: z.object({
+    failure: z.enum(FAILURE_KINDS),
+    text: z.string(),
+    command: z.string(),
+    /** Whether the failure is that of a master. Nodes before 0.3.0 omit this, and begin such a `text` with `master`. */
+    isMaster: z.boolean().optional(),
+  }),
   /**
    * `ok`: all groups recover by themselves without loss. `critical`: some do not, or the pollux nodes lose their Raft
    * majority.

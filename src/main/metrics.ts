@@ -189,7 +189,8 @@ type MoveMeasures = {
 function phasesOf({ evidence, steps }: HistoryRecord): [phase: string, ms: number][] {
   const at = (name: string) => steps.find(({ step }) => step === name)?.wallMs;
   const [fencing, promoting, active] = [at('fencing'), at('promoting'), at('active')];
-  const suspected = evidence.find(({ detail }) => detail.startsWith('suspected'))?.wallMs;
+  // The first evidence of a record is the leader's own suspicion.
+  const suspected = evidence[0]?.wallMs;
   const spans: [string, number | undefined, number | undefined][] = [
     ['confirming', suspected, fencing],
     ['fencing', fencing, promoting],

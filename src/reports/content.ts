@@ -215,11 +215,15 @@ const pausesTable = ({ pauses }: DrillReport): ReportTable => ({
   notes: [],
 });
 
-function gapCell({ predictedGapMs }: ReportGroup, { longestMs, source }: ReportGroup['gaps'][number]): Cell {
-  if (longestMs === null) return cell('');
-  const isSurprise = predictedGapMs !== null && longestMs > 2 * predictedGapMs;
-  const marks = `${isSurprise ? '(!) ' : ''}${source === 'tier' ? '(t) ' : ''}`;
-  return cell(`${marks}${knownDuration(longestMs)}`, isSurprise ? 'warning' : null);
+type Gap = ReportGroup['gaps'][number];
+
+const isSurprise = ({ predictedGapMs }: ReportGroup, { longestMs }: Gap): boolean =>
+  longestMs !== null && predictedGapMs !== null && longestMs > 2 * predictedGapMs;
+
+function gapCell(group: ReportGroup, gap: Gap): Cell {
+  if (gap.longestMs === null) return cell('');
+  const marks = `${isSurprise(group, gap) ? '(!) ' : ''}${gap.source === 'tier' ? '(t) ' : ''}`;
+  return cell(`${marks}${knownDuration(gap.longestMs)}`, isSurprise(group, gap) ? 'warning' : null);
 }
 
 function masterCell({ began, ended, kind }: ReportGroup): Cell {
@@ -240,14 +244,15 @@ function fixedWaitNotes(groups: readonly ReportGroup[]): string[] {
 
 function groupsTable({ groups, idcs, leftOff }: DrillReport): ReportTable {
   const gapCells = groups.map((group) => group.gaps.map((gap) => gapCell(group, gap)));
-  const has = (isIt: (text: string) => boolean): boolean => gapCells.flat().some(({ text }) => isIt(text));
+  const has = (isIt: (group: ReportGroup, gap: Gap) => boolean): boolean =>
+    groups.some((group) => group.gaps.some((gap) => isIt(group, gap)));
   const notes = [
     'A gap is the longest time in which a producer in that IDC waited for the group and got no acknowledgement.',
-    has((text) => text.includes('(t)')) &&
+    has((_, { longestMs, source }) => longestMs !== null && source === 'tier') &&
       '(t) No producer of the SDK measured it. This is the stall that the tier saw; clients need additional time to reach the new master.',
-    has((text) => text.includes('(!)')) && '(!) More than twice the prediction.',
+    has(isSurprise) && '(!) More than twice the prediction.',
     ...fixedWaitNotes(groups),
-    has((text) => text === '') && 'A dash means that nothing was measured.',
+    has((_, { longestMs }) => longestMs === null) && 'A dash means that nothing was measured.',
     leftOff > 0 &&
       `${counted(leftOff, 'more group')} ${leftOff === 1 ? 'is' : 'are'} not kept in this report. The figures at the top count all.`,
   ];

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { choiceText, isNews, storyOfElection, storyOfRecord } from '../../src/console/story.ts';
 import type { BrokerSetRecordAnswer } from '../../src/contract/broker-set-history.ts';
-import { PROOF_NOTES } from '../../src/core/primitives/proof-notes.ts';
+import { PROOF_NOTES } from '../../src/core/primitives/stored-details.ts';
 import { candidate, record, START_MS, step } from './fixtures.ts';
 
 describe('the story of a record', () => {
@@ -111,6 +111,16 @@ describe('the story of an election', () => {
       [from, to, tookMs, candidates[0]?.id, conclusion.tone],
       ['broker-a#1', 'broker-a#2', 90, 'broker-a#2', 'ok'],
     );
+  });
+
+  it('finds the step of the new master, however the acknowledgement is worded', () => {
+    const steps = [
+      step('elected', 30),
+      step('refuted', 35, 'broker 2 has acknowledged a probe'),
+      step('roleAcknowledged', 40, 'broker 21 is a slave now'),
+      step('roleAcknowledged', 90, 'broker 2 could not be told, and has fetched its role'),
+    ];
+    assert.equal(storyOfElection({ ...election, steps }).tookMs, 90);
   });
 
   it('promises nothing for an unsafe one, and stands without a master', () => {

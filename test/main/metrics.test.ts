@@ -218,6 +218,17 @@ describe('node metrics', () => {
       );
   });
 
+  test('the confirmation of a move is timed from the suspicion, however that is worded', async () => {
+    const { node, metrics, page } = scenery();
+    const dead = { node: nodeName('node-a'), site: siteName('idc-a'), verdict: 'dead' } as const;
+    const evidence = [
+      { ...dead, detail: 'the leader hears nothing', wallMs: 6_000 },
+      { ...dead, detail: 'suspected by this probe too', wallMs: 6_200 },
+    ];
+    fail(node, metrics, { evidence });
+    assert.ok((await page()).includes('pollux_move_phase_seconds_sum{phase="confirming"} 0.3'));
+  });
+
   test('what ended before this process began, or under another leader, is not counted here', async () => {
     const before = scenery();
     fail(before.node, before.metrics, { steps: [{ step: 'active', wallMs: 4_999, detail: '' }] });

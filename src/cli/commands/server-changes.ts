@@ -2,6 +2,7 @@
 
 import { setTimeout as pause } from 'node:timers/promises';
 import { Command } from 'commander';
+import { isAboutServer } from '../../contract/alert-fields.ts';
 import type {
   GroupAddAnswer,
   GroupDetail,
@@ -117,8 +118,8 @@ async function follow(
     for (const { order, id } of goals) {
       const change = changeIn(answer.value, id);
       if (change !== undefined) say(`${id}: ${change.stage}: ${change.message}`);
-      for (const { message } of answer.value.alerts)
-        if (order !== 'remove' && message.startsWith(`${id} (`)) say(message);
+      for (const alert of answer.value.alerts)
+        if (order !== 'remove' && isAboutServer(alert, id)) say(alert.message);
     }
   }
   return failed(

@@ -95,7 +95,9 @@ export const whatIf: Complete = (command, register) =>
       const answer = await progress.during('working out what would happen', client.call('whatIf', { query }));
       if (!answer.ok) return failureOutcome(answer.failure);
       const meansSlave = /\b(slave|replica)\s/i.test(positionals.join(' '));
-      if (meansSlave && answer.value.question.text.startsWith('master '))
+      // Only nodes before 0.3.0 omit `isMaster`, so the wording that stands in for it cannot change.
+      const { text, isMaster = text.startsWith('master ') } = answer.value.question;
+      if (meansSlave && isMaster)
         return failed(
           'usage',
           `${oneLine(question.target ?? '')} stands for a master; name the slave by its id`,

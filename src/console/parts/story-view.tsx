@@ -139,9 +139,7 @@ function Stage(moment: Moment) {
 /** Steps may fall into the same millisecond, so their labels are evenly spaced, each with a line to its time. */
 function Timeline(moment: Moment & { readonly onProgress: (progress: number) => void }) {
   const { story, progress } = moment;
-  const later = story.afterwards
-    .filter(({ label }) => label !== 'Sync set changed')
-    .slice(0, AFTERWARDS_SHOWN);
+  const later = story.afterwards.filter(({ name }) => name !== 'syncSet').slice(0, AFTERWARDS_SHOWN);
   const steps = [...story.steps, ...later];
   const axisShare = story.steps.length / steps.length;
   const playheadMs = playheadMsOf(moment);

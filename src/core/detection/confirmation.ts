@@ -206,7 +206,7 @@ function outcomeOf(
   return { outcome: isHeld ? 'held' : 'refuted', detail: `${suspected}; ${said}` };
 }
 
-/** The round's results for the history, with the leader's own suspicion first. */
+/** The round's results for the history, with the leader's own suspicion first. Readers rely on that order. */
 function evidenceOf(round: Round<unknown>, { self, site }: ConfirmingNode['options']): HistoryEvidence[] {
   const suspected: HistoryEvidence = {
     node: self,

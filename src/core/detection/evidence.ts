@@ -328,7 +328,10 @@ export const probeResultSchema = z.object({
 });
 export type ProbeResult = Message<typeof probeResultSchema>;
 
-/** The prefix of a refused probe's error if the server accepts none of pollux's logins. */
+/**
+ * The prefix of a refused probe's error if the server accepts none of pollux's logins. Nodes of different releases
+ * share their probe results, so it never changes.
+ */
 export const LOCKED_OUT = 'it takes no login of pollux';
 
 export const isLockedOut = (outcome: ProbeOutcome): boolean =>

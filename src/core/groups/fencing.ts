@@ -12,7 +12,7 @@ import { isHostGone } from '../detection/evidence.ts';
 import { unreachable } from '../primitives/assert.ts';
 import type { ReplicaId } from '../primitives/identifiers.ts';
 import type { Instant } from '../primitives/instant.ts';
-import { PROOF_NOTES } from '../primitives/proof-notes.ts';
+import { PROOF_NOTES } from '../primitives/stored-details.ts';
 import { nextCheckpoint } from '../promotion/checkpoint.ts';
 import type { Choice } from '../promotion/choice.ts';
 import type { ServerRead } from '../promotion/coverage.ts';

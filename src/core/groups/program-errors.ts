@@ -20,6 +20,7 @@ import {
   PROGRAMS_LEVEL,
   type ProgramError,
   type ProgramsRead,
+  programErrorsIn,
 } from '../promotion/programs.ts';
 import type { BrokerGroup, HistoryRecord } from '../state/state.ts';
 import { addStep, recordOfFailover } from './detection/records.ts';
@@ -124,7 +125,7 @@ function inheritedWatch(record: HistoryRecord | null, run: GroupRun, now: Instan
   return {
     ...newErrorWatch(record.epoch, null),
     isInherited: true,
-    errorsBefore: PROGRAM_ERRORS.filter((code) => stepOf(PROGRAM_STEPS.before)?.detail.includes(code)),
+    errorsBefore: programErrorsIn(stepOf(PROGRAM_STEPS.before)?.detail ?? ''),
     lastsMs: now.monotonicMs - run.phaseSinceMs + leftMs,
   };
 }

@@ -121,7 +121,8 @@ type Layout = {
 };
 
 type Case = { readonly layout: Layout; readonly policy: WritePolicy; readonly onShortage: OnShortage };
-type Judged = Omit<SurvivalRow, 'failure'>;
+/** `isUnimpaired`: the policy is still met after the failure, and no surviving slave is barred. */
+type Judged = Omit<SurvivalRow, 'failure'> & { readonly isUnimpaired?: boolean };
 
 /** The outcomes, ordered from the mildest to the worst. */
 const SEVERITY: readonly SurvivalRow['outcome'][] = ['writesGoOn', 'zeroLoss', 'shortage', 'stop', 'loss'];
@@ -134,10 +135,8 @@ function ruleUnder(given: Case, masterSite: SiteName, members: readonly PlacedRe
   return ruleFor({ policy, onShortage, masterSite, declaredSlaves: layout.replicas.length - 1, members });
 }
 
-const STILL_MET = 'the policy is still met';
-
 function afterwards(given: Case, rule: WriteRule, members: number): string {
-  if (!rule.short) return STILL_MET;
+  if (!rule.short) return 'the policy is still met';
   if (given.onShortage === 'block')
     return 'the policy cannot be met then: nothing is acknowledged until members return';
   const held = members === 0 ? 'the master alone' : `the master and ${members} more`;
@@ -170,7 +169,8 @@ function judgePromotion(
   });
   const best = rules.find((one) => !one.rule.short) ?? rules[0];
   const next = best === undefined ? '' : `; ${afterwards(given, best.rule, best.members.length)}`;
-  return { outcome: 'zeroLoss', detail: `${needed}, ${names(left)} can be: one of them is promoted${next}` };
+  const detail = `${needed}, ${names(left)} can be: one of them is promoted${next}`;
+  return { outcome: 'zeroLoss', detail, isUnimpaired: best?.rule.short === false };
 }
 
 /**
@@ -189,7 +189,7 @@ function judgeWithBars(
   const eligible = left.filter((one) => !barred.includes(one));
   const bar = `${names(barred)} may not be promoted`;
   if (judgePromotion(given, set, slaves, eligible).outcome !== 'stop')
-    return { ...judged, detail: `${judged.detail}; ${bar}` };
+    return { outcome: judged.outcome, detail: `${judged.detail}; ${bar}` };
   const unless = eligible.length === 0 ? '' : `, unless ${names(eligible)} got as far`;
   return { outcome: 'stop', detail: `${bar}: an operator decides${unless}` };
 }
@@ -223,12 +223,12 @@ function judgeFailure(given: Case, lost: ReadonlySet<ReplicaId>): Judged {
   if (lost.has(layout.master)) return judgeWithBars(given, set, slaves, left);
   const kept = ruleUnder(given, masterSite, left);
   const detail = `the master and ${names(left)} are left; ${afterwards(given, kept, left.length)}`;
-  return { outcome: kept.short ? 'shortage' : 'writesGoOn', detail };
+  return { outcome: kept.short ? 'shortage' : 'writesGoOn', detail, isUnimpaired: !kept.short };
 }
 
 function worst(cases: readonly Judged[]): Judged | undefined {
-  const severity = ({ outcome, detail }: Judged): number =>
-    2 * SEVERITY.indexOf(outcome) + Number(!detail.endsWith(STILL_MET));
+  const severity = ({ outcome, isUnimpaired }: Judged): number =>
+    2 * SEVERITY.indexOf(outcome) + Number(!isUnimpaired);
   return [...cases].sort((one, other) => severity(other) - severity(one))[0];
 }
 
@@ -258,15 +258,14 @@ function withTier({ nodeSites }: Layout, judged: Judged, lostSite: SiteName | nu
 export function survives(layout: Layout, policy: WritePolicy, onShortage: OnShortage): SurvivalRow[] {
   const given: Case = { layout, policy, onShortage };
   const slaves = layout.replicas.filter((one) => one.replica !== layout.master);
-  const rows: SurvivalRow[] = [
-    { failure: 'master', ...withTier(layout, judgeFailure(given, new Set([layout.master]))) },
-  ];
+  const row = (failure: string, { outcome, detail }: Judged): SurvivalRow => ({ failure, outcome, detail });
+  const rows = [row('master', withTier(layout, judgeFailure(given, new Set([layout.master]))))];
   const pairs = slaves.map((slave) => judgeFailure(given, new Set([layout.master, slave.replica])));
   const pair = worst(pairs);
-  if (pair !== undefined) rows.push({ failure: 'master and one slave', ...withTier(layout, pair) });
+  if (pair !== undefined) rows.push(row('master and one slave', withTier(layout, pair)));
   for (const site of [...new Set(layout.replicas.map((one) => one.site))].sort()) {
     const lost = new Set(layout.replicas.filter((one) => one.site === site).map((one) => one.replica));
-    rows.push({ failure: `IDC ${site}`, ...withTier(layout, judgeFailure(given, lost), site) });
+    rows.push(row(`IDC ${site}`, withTier(layout, judgeFailure(given, lost), site)));
   }
   return rows;
 }

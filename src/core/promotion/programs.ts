@@ -17,6 +17,15 @@ export const PROGRAM_ERRORS = ['NOSCRIPT', 'OOM', 'NOPERM'] as const;
 export type ProgramError = (typeof PROGRAM_ERRORS)[number];
 
 /**
+ * The errors that the stored `detail` of a history step or of a drill's row names. They have no field of their own, so
+ * such a text must name each by Redis' code, as a word. The other words are free.
+ */
+export function programErrorsIn(detail: string): ProgramError[] {
+  const words = detail.match(/[\w-]+/g);
+  return PROGRAM_ERRORS.filter((code) => words?.includes(code));
+}
+
+/**
  * Names of two steps in a switchover's history record: for errors that began with the switchover, and for errors that
  * the old master returned too.
  */

@@ -13,6 +13,7 @@ import type { GroupName, SiteName } from '../primitives/identifiers.ts';
 import type { Instant } from '../primitives/instant.ts';
 import { LIMITS } from '../primitives/limits.ts';
 import type { Refusal, Result } from '../primitives/refusal.ts';
+import { isRoleStepOf, roleStep } from '../primitives/stored-details.ts';
 import type { Command } from '../state/command.ts';
 import type { BrokerSet, BrokerSetRecord } from '../state/rocketmq/broker-set-state.ts';
 import type { AutomaticStop, MetadataState } from '../state/state.ts';
@@ -56,11 +57,18 @@ export function noteSuspicion(
 }
 
 /** Records that a broker has taken its role, unless this or an earlier leader has already recorded it. */
-export function noteRoleTaken(sets: SetContext, set: BrokerSet, detail: string, now: Instant): void {
+export function noteRoleTaken(
+  sets: SetContext,
+  set: BrokerSet,
+  broker: number,
+  how: string,
+  now: Instant,
+): void {
   const record = recordOf(sets, set);
   if (record === null || record.steps.length >= LIMITS.stepsPerRecord) return;
-  if (record.steps.some((step) => step.detail === detail)) return;
-  addLine(sets, record, 'roleAcknowledged', detail, now);
+  if (record.steps.some((step) => isRoleStepOf(step, broker))) return;
+  const { step, detail } = roleStep(broker, how);
+  addLine(sets, record, step, detail, now);
 }
 
 /**

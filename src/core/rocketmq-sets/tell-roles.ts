@@ -115,7 +115,7 @@ function isDue(sets: SetContext, set: BrokerSet, broker: Broker, telling: Tellin
   if (isInEpoch || (telling.failures > 0 && hasRegisteredInEpoch(sets, set, broker))) {
     telling.done = true;
     if (telling.failures > 0)
-      noteRoleTaken(sets, set, `broker ${broker.id} could not be told, and has fetched its role`, now);
+      noteRoleTaken(sets, set, broker.id, 'could not be told, and has fetched its role', now);
     return false;
   }
   if (now.monotonicMs < telling.notBeforeMs) return false;
@@ -176,7 +176,7 @@ function heedAnswer(
       masterEpoch: set.masterEpoch,
       role: broker.id === set.master ? 'master' : 'slave',
     });
-    noteRoleTaken(sets, set, `broker ${broker.id} has acknowledged its role`, now);
+    noteRoleTaken(sets, set, broker.id, 'has acknowledged its role', now);
     return;
   }
   telling.failures += 1;

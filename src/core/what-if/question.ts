@@ -16,7 +16,7 @@ export type Asked = {
 };
 
 /** A question with its names resolved. `command` is the command line that asks the same question. */
-export type Understood = Question & { readonly command: string };
+export type Understood = Question & { readonly command: string; readonly isMaster?: boolean };
 
 /** The maximum number of candidates that a refusal lists. */
 const NAMES_SHOWN = 8;
@@ -153,6 +153,7 @@ function ofServer(target: Server, how: ServerFailure): Result<Understood> {
     failure: { kind: 'server', how, group: key, id: server.id },
     text: `${isMaster ? 'master' : 'slave'} ${server.id} of ${name} ${WORDS[how].said}`,
     command: commandLine(WORDS[how].verb, [`${elsewhere}${fullName(target)}`]),
+    isMaster,
   });
 }
 

@@ -4,6 +4,7 @@ import { brokersOf } from '../../core/governance/tasks.ts';
 import { groupName } from '../../core/primitives/identifiers.ts';
 import { SEARCH_LIMITS } from '../../core/primitives/message-life.ts';
 import { accepted, type Result, refused } from '../../core/primitives/refusal.ts';
+import { repositionedGroup } from '../../core/primitives/stored-details.ts';
 import type { SettledLetters } from '../../core/state/rocketmq/broker-set-state.ts';
 import { DEAD_LETTER_PREFIX, isSystemTopic, RETRY_PREFIX } from '../../core/state/rocketmq/topic-queries.ts';
 import type { MetadataState } from '../../core/state/state.ts';
@@ -104,15 +105,12 @@ function factsOf({ history, changes }: MetadataState, { cluster, group }: Place)
           isLossless: loss.predictedBytes === 0n,
         },
   );
-  const skips = changes.filter(
-    ({ change, detail }) => change === 'consumersSkipped' && detail.startsWith(`${cluster}/`),
-  );
-  return {
-    tails,
-    skippedWallMs: new Map(
-      skips.map(({ detail, wallMs }) => [detail.slice(cluster.length + 1, detail.indexOf(': ')), wallMs]),
-    ),
-  };
+  const skippedWallMs = new Map<string, number>();
+  for (const { change, detail, wallMs } of changes) {
+    const consumerGroup = change === 'consumersSkipped' ? repositionedGroup(detail, cluster) : null;
+    if (consumerGroup !== null) skippedWallMs.set(consumerGroup, wallMs);
+  }
+  return { tails, skippedWallMs };
 }
 
 function setFactsOf(state: MetadataState, place: Place): Result<SetFacts> {

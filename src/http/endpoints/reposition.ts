@@ -6,6 +6,7 @@ import { optionsText } from '../../core/primitives/command-line.ts';
 import { counted } from '../../core/primitives/figure-text.ts';
 import { LIMITS } from '../../core/primitives/limits.ts';
 import { accepted, type Result, refused } from '../../core/primitives/refusal.ts';
+import { repositionDetail } from '../../core/primitives/stored-details.ts';
 import { setsMeantBy } from '../../core/state/rocketmq/broker-set-queries.ts';
 import { RETRY_PREFIX } from '../../core/state/rocketmq/topic-queries.ts';
 import type { MetadataState, Topic } from '../../core/state/state.ts';
@@ -120,11 +121,11 @@ async function record(
         ? 'at least '
         : '';
   const topics = [...new Set(moved.map(({ topic }) => topic))].join(', ');
-  const detail = `${query.cluster}/${consumerGroup}: to ${typeof to === 'number' ? new Date(to).toISOString() : to}, ${extent}${count} of ${topics}`;
+  const text = `to ${typeof to === 'number' ? new Date(to).toISOString() : to}, ${extent}${count} of ${topics}`;
   const noted = await propose(ports, {
     type: 'consumerGroup.noteReposition',
     direction,
-    detail: detail.slice(0, LIMITS.textCharacters),
+    detail: repositionDetail(query.cluster, consumerGroup, text).slice(0, LIMITS.textCharacters),
     by,
     wallMs: ports.clock.now().wallMs,
   });

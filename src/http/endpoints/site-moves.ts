@@ -14,7 +14,7 @@ import type { ClientRequest, ReplyValue } from '../../core/context/requests.ts';
 import { type InterruptedTopics, interruptedTopics } from '../../core/groups/site-moves/set-redirects.ts';
 import { parseGroupKey, siteName } from '../../core/primitives/identifiers.ts';
 import { accepted, refused } from '../../core/primitives/refusal.ts';
-import { PROGRAM_ERRORS, PROGRAM_STEPS } from '../../core/promotion/programs.ts';
+import { PROGRAM_STEPS, programErrorsIn } from '../../core/promotion/programs.ts';
 import {
   type Drill,
   type ReturnRule,
@@ -55,7 +55,7 @@ function moveViews({ drillMoves, history }: MetadataState): DrillDetail['moves']
   return [...drillMoves.values()].map(({ group, ...move }) => {
     const isMovedGroup = move.state === 'moved' && move.attempts > 0 && move.isBrokerSet !== true;
     const steps = (isMovedGroup && stepsOf.get(`${group} ${move.epoch + 1}`)) || [];
-    const hasErrors = PROGRAM_ERRORS.some((code) => move.detail.includes(`answered ${code}`));
+    const hasErrors = programErrorsIn(move.detail).length > 0;
     const further = steps.filter(
       ({ step }) => REPORTED_STEPS.includes(step) && !(hasErrors && step === PROGRAM_STEPS.after),
     );

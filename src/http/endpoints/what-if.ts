@@ -57,7 +57,7 @@ function* answer(
   const present = presentOf(nodeApi.state(), nodeApi.nodeHealth(), leader, nodeApi.figures().timing, wallMs);
   const understood = understand(present, views, query);
   if (!understood.ok) return understood;
-  const { text, command } = understood.value;
+  const { text, command, isMaster = false } = understood.value;
   const { rows, ...sums } = yield* forecast(present, views, understood.value, (idc) => ({
     declaredBytesPerSecond: query.capacityBytesPerSecond ?? declaredRate(nodeApi, idc),
     provenBytesPerSecond: provenRate?.(idc) ?? null,
@@ -70,7 +70,7 @@ function* answer(
       : namesOf(view).name.toLowerCase().includes(search),
   );
   return accepted({
-    question: { failure: query.failure, text, command },
+    question: { failure: query.failure, text, command, isMaster },
     ...sums,
     groups: listed.slice(0, query.limit).map(rowView),
     leftOut: Math.max(0, listed.length - query.limit),

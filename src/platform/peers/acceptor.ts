@@ -78,6 +78,8 @@ type Incoming = {
   readonly socket: Socket;
   readonly quota: string;
   stage: Stage;
+  /** The handshake ended in a refusal, which has its own log line. */
+  isRefusalLogged?: true;
 };
 
 export class PeerAcceptor {
@@ -264,7 +266,8 @@ export class PeerAcceptor {
     this.#options.onAdmitted(theirs);
   }
 
-  #refuse({ connection }: Incoming, theirs: Hello, code: PeerRefusal): void {
+  #refuse(incoming: Incoming, theirs: Hello, code: PeerRefusal): void {
+    const { connection } = incoming;
     const remote = connection.remote();
     const { node } = theirs;
     const meaning =
@@ -272,17 +275,19 @@ export class PeerAcceptor {
         ? `two nodes call themselves ${node}; the one at ${remote} was refused, the other stays`
         : `refused a connection from ${remote}, which calls itself ${node}: ${PEER_REFUSALS[code]}`;
     this.#noteRefusal({ peer: node, remote, code }, meaning);
+    incoming.isRefusalLogged = true;
     connection.refuse(code, toldCode(code, theirs));
   }
 
   /** The dialling node found a problem first, and has refused this node. */
-  #refusedBy({ connection }: Incoming, theirs: Hello, payload: Buffer): string {
+  #refusedBy(incoming: Incoming, theirs: Hello, payload: Buffer): string {
     const code = readRefusal(payload);
-    const remote = connection.remote();
+    const remote = incoming.connection.remote();
     const meaning = code === null ? 'no reason that is known here' : PEER_REFUSALS[code];
     const who = code === 'duplicateName' ? `two nodes call themselves ${theirs.node}; ` : '';
     const message = `${who}${theirs.node} at ${remote} refused this node: ${meaning}`;
     this.#noteRefusal({ peer: theirs.node, remote, code }, message);
+    incoming.isRefusalLogged = true;
     return 'refused by the other side';
   }
 
@@ -294,7 +299,7 @@ export class PeerAcceptor {
       if (this.#ready.get(stage.node) === stage.accepted) this.#ready.delete(stage.node);
       const message = `the connection from ${stage.node} has ended: ${why}`;
       this.#options.logger.info({ peer: stage.node, remote, why }, message);
-    } else if (!why.startsWith('refused')) {
+    } else if (incoming.isRefusalLogged !== true) {
       const message = `a connection from ${remote} was closed before it proved itself: ${why}`;
       this.#warn(`unproven ${why}`, { remote, why }, message);
     }

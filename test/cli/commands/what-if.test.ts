@@ -9,8 +9,9 @@ import { incarnation, lineage } from '../../../src/core/primitives/identifiers.t
 import { report } from '../../core/promotion/group-fixture.ts';
 import { type FakeNode, fakeNode, keyOf, TOKEN } from '../../http/fake-node.ts';
 import { closeListeners, openListener } from '../../http/listener-fixture.ts';
+import { json } from '../../sdk/fake-node.ts';
 import { repositoryRoot } from '../../support/repository.ts';
-import { runLine } from '../run-against.ts';
+import { runAgainst, runLine } from '../run-against.ts';
 
 afterEach(closeListeners);
 
@@ -104,6 +105,20 @@ describe('pollux what-if', () => {
       const { exit, stderr } = await pollux(line);
       assert.match(stderr, message);
       assert.equal(exit, code, line);
+    }
+  });
+
+  it('notices that a question about a slave names a master, however the node words the question', async () => {
+    const { pollux } = await tier();
+    const answer = ENDPOINTS.whatIf.answer.parse(
+      JSON.parse((await pollux('what-if orders-a --json')).stdout),
+    );
+    const { failure, text, command } = answer.question;
+    const reworded = { ...answer.question, text: 'orders-a loses its master' };
+    const ofReleasedNode = { failure, text, command };
+    for (const question of [reworded, ofReleasedNode]) {
+      const said = await runAgainst(() => json({ ...answer, question }), ['what-if', 'slave', 'orders-a']);
+      assert.match(said.stderr, /name the slave by its id/);
     }
   });
 

@@ -61,6 +61,9 @@ describe('/v1/drills', () => {
     };
     assert.equal(await shownWith('moved'), 'moved; b got maxmemory 0; b has answered NOSCRIPT 9 times');
     assert.equal(await shownWith('b has answered NOSCRIPT'), 'b has answered NOSCRIPT; b got maxmemory 0');
+    // The row's wording does not matter, and a server's name is not taken for an error code.
+    assert.equal(await shownWith('clients get NOSCRIPT.'), 'clients get NOSCRIPT.; b got maxmemory 0');
+    assert.match((await shownWith('OOM-2 is the master')) ?? '', /NOSCRIPT 9 times$/);
   });
 
   it('answers a preview with 200 and changes nothing', async () => {

@@ -1,0 +1,42 @@
+/** `pollux server resume` and its siblings: which alerts of the group are printed while the command waits. */
+import assert from 'node:assert/strict';
+import { describe, it } from 'node:test';
+import type { AlertAnswer } from '../../../src/contract/alerts.ts';
+import { json } from '../../sdk/fake-node.ts';
+import { detail, plan } from '../fixtures.ts';
+import { inTurn, runAgainst } from '../run-against.ts';
+
+const SERVER = 'orders-a-2';
+
+const alert = (message: string, server?: string): AlertAnswer => ({
+  ...{ cluster: 'default', group: 'orders-a', code: 'deviation', message, sinceWallMs: 1 },
+  ...(server !== undefined && { subject: { kind: 'server', cluster: 'default', group: 'orders-a', server } }),
+});
+
+/** The messages that the command prints, if the group has these alerts until the server has caught up. */
+async function printedOf(...alerts: AlertAnswer[]): Promise<string[]> {
+  const groupWith = (caughtUp: boolean) =>
+    json({ ...detail, alerts, replicas: detail.replicas.map((replica) => ({ ...replica, caughtUp })) });
+  const answers = inTurn(
+    json({ kind: 'plan', plan }),
+    json({ kind: 'committed', index: 9 }),
+    groupWith(false),
+    groupWith(true),
+  );
+  const { exit, stderr } = await runAgainst(answers, ['server', 'resume', 'orders-a', SERVER]);
+  assert.equal(exit, 0, stderr);
+  return alerts.map(({ message }) => message).filter((message) => stderr.includes(message));
+}
+
+describe('a change of a server', () => {
+  it('prints the alerts about that server, however they are worded', async () => {
+    const own = alert('The slave cannot log in.', SERVER);
+    const other = alert(`${SERVER} (its upstream) is full.`, 'orders-a-3');
+    assert.deepEqual(await printedOf(own, other), [own.message]);
+  });
+
+  it('prints them also if the node is older than 0.2.0, and sends no subject', async () => {
+    const own = alert(`${SERVER} (127.0.0.1:7102) is loading.`);
+    assert.deepEqual(await printedOf(own, alert('orders-a-3 (127.0.0.1:7103) is loading.')), [own.message]);
+  });
+});
