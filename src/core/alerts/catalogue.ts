@@ -712,7 +712,7 @@ export const ALERTS = {
     meaning:
       "An address of an external cluster does not answer, Kafka's partitions lack replicas, or a topic could not be made there",
     remedy:
-      'Start the broker or the proxy that the alert names. `pollux external-cluster list` checks again. The tier repairs none of this.',
+      'Start the broker or the proxy that the alert names, or add replicas to the topic that it names. `pollux external-cluster list` checks again. The tier repairs none of this.',
     page: 'guides/kafka-and-rocketmq.md',
     recheckMs: SAMPLING_MS,
   },

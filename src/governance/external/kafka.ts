@@ -1,9 +1,10 @@
 /** The nodes' requests to a Kafka cluster. Kafka elects its own leaders, so the tier changes only its own topics there. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { Admin, Consumer, Producer } from '@platformatic/kafka';
+import type { Admin, Connection, Consumer, metadataV12, Producer } from '@platformatic/kafka';
 import { must } from '../../core/primitives/assert.ts';
+import { counted } from '../../core/primitives/figure-text.ts';
 import { accepted, type Result, refused } from '../../core/primitives/refusal.ts';
-import type { ExternalCluster } from '../../core/state/state.ts';
+import type { ExternalCluster, Topic } from '../../core/state/state.ts';
 import { causeOf, deadLetterTopic, type KafkaLibrary, loadKafka } from '../../kafka/library.ts';
 import {
   EXTERNAL_LIMITS,
@@ -15,12 +16,15 @@ import {
 } from './port.ts';
 
 const PROBE_TOPIC = 'pollux.probe';
+/** Never created. */
+const DRY_RUN_TOPIC = 'pollux.dry-run';
 /** Kafka has no read-only topics. With this setting at 0, every batch is too large. */
 const BATCH_BYTES = 'max.message.bytes';
 const TOPIC_RESOURCE = 2;
 const SET = 0;
 
 type Clients = {
+  readonly external: ExternalCluster;
   readonly library: KafkaLibrary;
   readonly admin: Admin;
   readonly reader: Consumer;
@@ -29,9 +33,10 @@ type Clients = {
 
 /** Clients connect with their first request. */
 async function withClients<Value>(
-  { key, addresses }: ExternalCluster,
+  external: ExternalCluster,
   work: (clients: Clients) => Promise<Value>,
 ): Promise<Result<Value>> {
+  const { key, addresses } = external;
   const loaded = await loadKafka();
   if (!loaded.ok) return loaded;
   const library = loaded.value;
@@ -51,7 +56,7 @@ async function withClients<Value>(
     writer: new library.Producer(options),
   };
   try {
-    return accepted(await work({ library, ...clients }));
+    return accepted(await work({ external, library, ...clients }));
   } catch (error) {
     return refused('brokerUnreachable', `Kafka cluster ${key}: ${causeOf(error)}`);
   } finally {
@@ -59,16 +64,97 @@ async function withClients<Value>(
   }
 }
 
+/** The cluster's metadata, and a connection to the broker that takes requests for the controller. */
+type Cluster = {
+  readonly connection: Connection;
+  readonly brokersUp: number;
+  readonly topics: ReadonlyMap<string, readonly metadataV12.MetadataResponsePartition[]>;
+};
+
+/** The client's own `listTopics` fails as long as any partition in the cluster has no leader. */
+async function describeCluster({ admin, library }: Clients): Promise<Cluster> {
+  const { controllerId } = await admin.metadata({ topics: [] });
+  const connection = (await admin.connectToBrokers([controllerId])).get(controllerId);
+  if (connection === undefined) throw new Error('no broker is the controller');
+  const { brokers, topics } = await library.metadataV12.api
+    .async(connection, null)
+    .catch((error: unknown): metadataV12.MetadataResponse => {
+      if (error instanceof library.ResponseError) return error['response'];
+      throw error;
+    });
+  return {
+    connection,
+    brokersUp: brokers.length,
+    topics: new Map(topics.map(({ name, partitions }) => [name ?? '', partitions])),
+  };
+}
+
+/**
+ * Metadata lists only the brokers that are up. The KRaft controller also counts fenced ones when it validates a
+ * replication factor, so a dry run of a topic's creation shows whether the cluster has this many brokers.
+ */
+async function hasRegistered(
+  { library }: Clients,
+  { connection }: Cluster,
+  brokers: number,
+): Promise<boolean> {
+  const topic = {
+    name: DRY_RUN_TOPIC,
+    numPartitions: 1,
+    replicationFactor: brokers,
+    assignments: [],
+    configs: [],
+  };
+  try {
+    await library.createTopicsV7.api.async(connection, [topic], EXTERNAL_LIMITS.requestTimeoutMs, true);
+    return true;
+  } catch (error) {
+    if (error instanceof library.ResponseError && error.findBy('apiId', 'INVALID_REPLICATION_FACTOR'))
+      return false;
+    throw error;
+  }
+}
+
+const inSyncOf = (replicas: number): number => Math.max(1, replicas - 1);
+
+/** The replication factor of a new topic. It follows from the size of the cluster, including the brokers that are down. */
+async function replicasOfNewTopic(clients: Clients, cluster: Cluster): Promise<Result<number>> {
+  const { brokersUp } = cluster;
+  let known = brokersUp;
+  while (known < EXTERNAL_LIMITS.kafkaReplicas && (await hasRegistered(clients, cluster, known + 1)))
+    known += 1;
+  // A declared broker may never have started yet.
+  const declared = new Set(clients.external.addresses.map(({ address }) => address)).size;
+  const replicas = Math.min(EXTERNAL_LIMITS.kafkaReplicas, Math.max(known, declared));
+  const waits = `A new topic needs ${replicas} replicas, but`;
+  if (known < replicas)
+    return refused(
+      'brokerUnreachable',
+      `${waits} Kafka knows only ${counted(known, 'broker')} for the ${declared} declared addresses. Start the others, or declare one address for each broker.`,
+    );
+  // Such a topic would refuse every write, and a move would close its old side for it.
+  if (brokersUp < inSyncOf(replicas))
+    return refused(
+      'brokerUnreachable',
+      `${waits} only ${brokersUp} of Kafka's brokers is up. The topic is created as soon as ${inSyncOf(replicas)} are.`,
+    );
+  return accepted(replicas);
+}
+
 async function createMissing(
-  { admin }: Clients,
+  clients: Clients,
   wanted: ReadonlyMap<string, number>,
   settings: Readonly<Record<string, number>> = {},
 ): Promise<void> {
-  const [present, { brokers }] = await Promise.all([admin.listTopics(), admin.metadata({ topics: [] })]);
-  const missing = [...wanted].filter(([name]) => !present.includes(name));
-  const replicas = Math.min(EXTERNAL_LIMITS.kafkaReplicas, brokers.size);
+  const { admin } = clients;
+  const cluster = await describeCluster(clients);
+  const missing = [...wanted].filter(([name]) => !cluster.topics.has(name));
+  if (missing.length === 0) return;
+  const planned = await replicasOfNewTopic(clients, cluster);
+  if (!planned.ok) throw new Error(planned.refusal.message);
+  const replicas = planned.value;
   const all = {
-    'min.insync.replicas': Math.max(1, replicas - 1),
+    'min.insync.replicas': inSyncOf(replicas),
     [BATCH_BYTES]: EXTERNAL_LIMITS.kafkaBatchBytes,
     ...settings,
   };
@@ -204,25 +290,54 @@ export const kafkaBroker = (external: ExternalCluster): ExternalBroker => ({
   settleMs: () => 0,
 });
 
-/** The partitions of these topics that have fewer replicas in sync than they should, in one sentence. */
-export const replicaProblems = (
+function firstOf(names: readonly string[]): string {
+  const more = names.length - EXTERNAL_LIMITS.partitionsNamed;
+  return `${names.slice(0, EXTERNAL_LIMITS.partitionsNamed).join(', ')}${more > 0 ? `, and ${more} more` : ''}`;
+}
+
+/** `waiting` says why some of the topics cannot be created yet. */
+export type ReplicaHealth = { readonly problems: readonly string[]; readonly waiting: readonly string[] };
+
+/** Checks the replicas of these topics, of their dead-letter topics and of the probe topic. */
+export const replicaHealth = (
   external: ExternalCluster,
-  names: readonly string[],
-): Promise<Result<string[]>> =>
-  withClients(external, async ({ admin }) => {
-    const present = await admin.listTopics();
-    const { topics } = await admin.metadata({ topics: names.filter((name) => present.includes(name)) });
-    const lacking = [...topics].flatMap(([name, { partitions }]) =>
-      partitions.flatMap(({ isr, replicas }, partition) =>
-        isr.length < replicas.length ? `${name}/${partition} (${isr.length} of ${replicas.length})` : [],
-      ),
+  declared: readonly Topic[],
+): Promise<Result<ReplicaHealth>> =>
+  withClients(external, async (clients) => {
+    const cluster = await describeCluster(clients);
+    const names = new Set([
+      ...declared.flatMap(({ name, readers = [] }) => [
+        name,
+        ...readers.map((one) => deadLetterTopic(one.name)),
+      ]),
+      PROBE_TOPIC,
+    ]);
+    const topics = [...names].map((name) => [name, cluster.topics.get(name) ?? []] as const);
+    const lacking = topics.flatMap(([name, partitions]) =>
+      partitions.flatMap(({ partitionIndex, leaderId, isrNodes, replicaNodes }) => {
+        // Kafka may keep the last leader of an offline partition among the replicas in sync.
+        const inSync = leaderId < 0 ? 0 : isrNodes.length;
+        return inSync < replicaNodes.length
+          ? `${name}/${partitionIndex} (${inSync} of ${replicaNodes.length})`
+          : [];
+      }),
     );
-    const more = lacking.length - EXTERNAL_LIMITS.partitionsNamed;
-    return lacking.length === 0
-      ? []
-      : [
-          `Partitions lack replicas in sync: ${lacking.slice(0, EXTERNAL_LIMITS.partitionsNamed).join(', ')}${more > 0 ? `, and ${more} more` : ''}.`,
-        ];
+    // An adopted topic may have too few, and so may one that pollux 0.2 created while brokers were down.
+    const wanted = Math.min(EXTERNAL_LIMITS.kafkaReplicas, cluster.brokersUp);
+    const thin = topics.flatMap(([name, partitions]) => {
+      const fewest = Math.min(...partitions.map(({ replicaNodes }) => replicaNodes.length));
+      return fewest < wanted ? `${name} (${fewest})` : [];
+    });
+    const missing = declared.map(({ name }) => name).filter((name) => !cluster.topics.has(name));
+    const planned = missing.length === 0 ? accepted(null) : await replicasOfNewTopic(clients, cluster);
+    return {
+      problems: [
+        lacking.length > 0 && `Partitions lack replicas in sync: ${firstOf(lacking)}.`,
+        thin.length > 0 &&
+          `Topics have fewer than ${wanted} replicas: ${firstOf(thin)}. Add replicas with kafka-reassign-partitions.sh, and then set min.insync.replicas=${inSyncOf(wanted)}.`,
+      ].filter((one) => one !== false),
+      waiting: planned.ok ? [] : [`Not created yet: ${firstOf(missing)}. ${planned.refusal.message}`],
+    };
   });
 
 /** Writes one message with `acks=all`, and fetches it again. `timed` measures both. */

@@ -12,7 +12,7 @@ import type { JobPorts } from '../job-ports.ts';
 import type { ExternalTask } from '../node-side/external.ts';
 import { askForEach } from '../rocketmq/requests.ts';
 import type { HostedTopics } from './hosted-topics.ts';
-import { replicaProblems } from './kafka.ts';
+import { type ReplicaHealth, replicaHealth } from './kafka.ts';
 import { EXTERNAL_LIMITS } from './port.ts';
 import { brokerOf, hostedOn } from './sides.ts';
 
@@ -56,20 +56,18 @@ const takesConnections = (address: string): Promise<boolean> =>
 
 type Health = { readonly answering: number; readonly problems: readonly string[] };
 
-async function healthOf({ external, topics }: ExternalTask): Promise<Health> {
+async function healthOf({ external, topics }: ExternalTask): Promise<Health & ReplicaHealth> {
   const answers = await Promise.all(external.addresses.map(({ address }) => takesConnections(address)));
   const silent = external.addresses
     .filter((_, at) => !answers[at])
     .map(({ address, idc }) => `${address} in ${idc} takes no connection.`);
   const answering = answers.length - silent.length;
-  const replicas =
-    external.kind === 'kafka' && answering > 0
-      ? await replicaProblems(
-          external,
-          topics.map(({ name }) => name),
-        )
-      : accepted([]);
-  return { answering, problems: [...silent, ...(replicas.ok ? replicas.value : [replicas.refusal.message])] };
+  if (external.kind !== 'kafka' || answering === 0) return { answering, problems: silent, waiting: [] };
+  const replicas = await replicaHealth(external, topics);
+  const { problems, waiting } = replicas.ok
+    ? replicas.value
+    : { problems: [replicas.refusal.message], waiting: [] };
+  return { answering, problems: [...silent, ...problems], waiting };
 }
 
 export class ExternalWatch implements Feature {
@@ -133,13 +131,15 @@ export class ExternalWatch implements Feature {
   async #checkAll(): Promise<void> {
     const unmade = this.#hosted.problems();
     const check = async (task: ExternalTask) => {
-      const { answering, problems } = await healthOf(task);
+      const { answering, problems, waiting } = await healthOf(task);
       const ofTopic = task.topics.flatMap(({ cluster, name }) =>
         unmade.has(`${cluster}/${name}`)
           ? `Topic ${name} is not as declared: ${unmade.get(`${cluster}/${name}`)}`
           : [],
       );
-      return [task.external.key, { answering, problems: [...problems, ...ofTopic.slice(0, 1)] }] as const;
+      // Every node sees that a topic waits for brokers. Only the leader knows of other failures to create one.
+      const unready = [...waiting, ...ofTopic].slice(0, 1);
+      return [task.external.key, { answering, problems: [...problems, ...unready] }] as const;
     };
     this.#health = new Map(await Promise.all((await this.#ports.node.externalTasks(null)).map(check)));
   }
