@@ -19,7 +19,9 @@ const nameOf = (key: Topic['queues'][number]['group']): string => key.slice(key.
 /** Where a topic is moving to, as long as some consumer group must not read there. */
 function closedOf({ change, order }: Topic): ExternalRoute['closed'] {
   if (change === undefined) return null;
-  const isOpen = change.phase === 'draining' && (!order || change.isUnsafe === true);
+  // An aborted move returns to queues that every group knows, and may not have finished yet.
+  const isReady = change.phase === 'draining' || change.abort === 'returning';
+  const isOpen = isReady && (!order || change.isUnsafe === true);
   return isOpen ? null : { groups: groupsOf(change.to).map(nameOf), exceptFor: [...(change.passed ?? [])] };
 }
 

@@ -12,7 +12,7 @@ import type { NextPhase } from '../../core/state/tier/topic-changes.ts';
 import type { Feature, FeaturePorts } from '../feature.ts';
 import type { HostedTask } from '../node-side/external.ts';
 import { EXTERNAL_LIMITS } from './port.ts';
-import { type Side, sideOf } from './sides.ts';
+import { type EndOffsets, type Side, sideOf } from './sides.ts';
 
 type Run = {
   fingerprint: string;
@@ -24,6 +24,8 @@ type Run = {
   /** In the phase with this index: since when each consumer group has had nothing left at the old side. */
   sinceIndex: number;
   readonly finishedMs: Map<string, number>;
+  /** The old side's end offsets when this leader reopened it after an abort. The SDK's messages all lie before them. */
+  endsAtAbort: EndOffsets | undefined;
 };
 
 /** Stands in `finishedMs` for the old side as a whole. No consumer group has this name. */
@@ -57,6 +59,7 @@ export class HostedTopics implements Feature {
         unclosed: null,
         sinceIndex: -1,
         finishedMs: new Map(),
+        endsAtAbort: undefined,
       };
       this.#runs.set(key, run);
       if (run.isBusy || (run.fingerprint === fingerprint && this.#nowMs() < run.dueMs)) continue;
@@ -117,7 +120,10 @@ export class HostedTopics implements Feature {
   async #move(task: HostedTask, change: QueueChange, run: Run): Promise<void> {
     const { node, brokers } = this.#ports;
     const { sinceIndex } = change;
-    if (run.sinceIndex !== sinceIndex) run.finishedMs.clear();
+    if (run.sinceIndex !== sinceIndex) {
+      run.finishedMs.clear();
+      run.endsAtAbort = undefined;
+    }
     run.sinceIndex = sinceIndex;
     const stepped = await this.#step(task, change, run);
     const {
@@ -159,19 +165,25 @@ export class HostedTopics implements Feature {
         : { why: closed.refusal.message, untilMs: this.#nowMs() + EXTERNAL_LIMITS.closeAgainMs };
       return accepted({ next: closed.ok ? 'draining' : 'preparing' });
     }
+    const isAborted = change.abort === 'requested';
+    // Without an order to keep, the old side need not be read before the move turns back and opens it.
+    if (isAborted && !task.topic.order) return accepted({ next: 'reversed' });
+    // Closed again in each round, because an unsafe move has not closed it yet.
+    const set = await (isAborted ? from.reopen() : from.close());
     const isKnown = isDeepStrictEqual(task.declared, task.topic.readers?.map(({ name }) => name) ?? []);
     const opened = isKnown ? accepted(null) : await this.#open(task, [to]);
-    // Closed again in each round, because an unsafe move has not closed it yet.
-    const closed = opened.ok ? await from.close() : opened;
-    return closed.ok ? this.#drain(task, from, run) : closed;
+    if (!opened.ok) return opened;
+    return set.ok ? this.#drain(task, from, run) : set;
   }
 
-  async #drain({ topic, declared }: HostedTask, from: Side, { finishedMs }: Run): Promise<Result<Progress>> {
+  async #drain({ topic, declared }: HostedTask, from: Side, run: Run): Promise<Result<Progress>> {
+    const { finishedMs } = run;
     const change = must(topic.change, 'the topic moves');
     const askedMs = this.#nowMs();
-    const rest = await from.rest();
+    const rest = await from.rest(run.endsAtAbort);
     if (!rest.ok) return rest;
-    const { unfinished, obstacles } = rest.value;
+    const { unfinished, obstacles, ends } = rest.value;
+    if (change.abort === 'requested') run.endsAtAbort ??= ends;
     const hasSettled = (name: string, isFinished: boolean): boolean => {
       if (!isFinished) finishedMs.delete(name);
       else if (!finishedMs.has(name)) finishedMs.set(name, askedMs);

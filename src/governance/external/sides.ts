@@ -31,14 +31,24 @@ import { rocketmqBroker } from './rocketmq.ts';
 type Ports = Pick<FeaturePorts, 'node' | 'brokers'>;
 
 /** `unfinished` are the consumer groups with messages left. `obstacles` says why the topic cannot leave, for operators. */
-export type Rest = { readonly unfinished: readonly string[]; readonly obstacles: readonly string[] };
+export type Rest = {
+  readonly unfinished: readonly string[];
+  readonly obstacles: readonly string[];
+  readonly ends?: EndOffsets;
+};
+
+/** The end offset of each queue of an external cluster. */
+export type EndOffsets = ReadonlyMap<number, number>;
 
 export type Side = {
   /** Makes the side ready for producers and for all declared consumer groups. */
   open(): Promise<Result<unknown>>;
   /** Makes the brokers refuse writes. */
   close(): Promise<Result<unknown>>;
-  rest(): Promise<Result<Rest>>;
+  /** After an abort: admits the producers that do not follow the route again. */
+  reopen(): Promise<Result<unknown>>;
+  /** With `upTo`, only the messages before these offsets count. */
+  rest(upTo?: EndOffsets): Promise<Result<Rest>>;
   /** How long a closed side has to look finished before it is. */
   readonly settleMs: number;
   /** Frees what the finished side holds. */
@@ -57,7 +67,7 @@ function externalSide(ports: Ports, external: ExternalCluster, { topic, declared
   const broker = brokerOf(external, ports);
   const hosted = hostedOn(external.key, topic, declared);
   const name = external.key.slice(external.key.indexOf('/') + 1);
-  const rest: Side['rest'] = async () => {
+  const rest: Side['rest'] = async (upTo) => {
     // Delayed messages first, or one that becomes due in between would be missed.
     const delayed = await broker.delayed(hosted);
     const sampled = delayed.ok ? await broker.sample(hosted, false) : delayed;
@@ -70,13 +80,24 @@ function externalSide(ports: Ports, external: ExternalCluster, { topic, declared
     const holding = (sessions.value?.members ?? []).filter(({ held }) =>
       held.some((set) => set.topic === topic.name && set.group === name),
     );
-    const behind = queues.flatMap(({ positions }) => positions.filter(({ backlog }) => backlog > 0));
+    const ends = new Map(queues.map(({ queue, written }) => [queue, written]));
+    const behind = queues.flatMap(({ queue, written, positions }) =>
+      positions.filter(({ backlog }) => backlog > Math.max(0, written - (upTo?.get(queue) ?? written))),
+    );
     const unfinished = declared.filter((group) =>
       [...behind, ...holding].some(({ consumerGroup }) => consumerGroup === group),
     );
+    if (upTo !== undefined) {
+      const obstacles = unfinished.map(
+        (group) =>
+          `${name} accepts other producers again. To keep the order of keys, the SDK's producers return once ${group} has read what was written there before the abort`,
+      );
+      return accepted({ unfinished, obstacles });
+    }
     const lacksReaders = declared.length === 0 && queues.some(({ written }) => written > 0);
     return accepted({
       unfinished,
+      ends,
       obstacles: [
         ...(lacksReaders
           ? ['the old queues hold messages, and no consumer group is declared with the topic']
@@ -89,9 +110,12 @@ function externalSide(ports: Ports, external: ExternalCluster, { topic, declared
   return {
     open: async () => {
       const made = await broker.provision(hosted);
-      return made.ok ? broker.setWritable(hosted, true) : made;
+      // A closed topic must not stay closed because, for example, a dead-letter topic cannot be created.
+      const opened = await broker.setWritable(hosted, true);
+      return made.ok ? opened : made;
     },
     close: () => broker.setWritable(hosted, false),
+    reopen: () => broker.setWritable(hosted, true),
     rest,
     settleMs: broker.settleMs(hosted),
     // These brokers have their own retention.
@@ -175,6 +199,14 @@ function streamsSide({ node, brokers }: Ports, queues: Topic['queues'], task: Ho
         session.ask(script(TRIM_SCRIPT, [key], [HIGHEST_ENTRY_ID, ...declared]), z.unknown()),
       ),
     );
+  const close = () =>
+    withMasters((masters) =>
+      allOf(
+        masters.map(({ session }) =>
+          seal(session, topic, { tierId, index: change.sinceIndex }, { isCut: false }),
+        ),
+      ),
+    );
   return {
     open: () =>
       withMasters(async (masters) => {
@@ -182,14 +214,9 @@ function streamsSide({ node, brokers }: Ports, queues: Topic['queues'], task: Ho
           return allOf(masters.map((master) => createGroups(topic, master, declared)));
         return checkDeclared(topic, masters, declared);
       }),
-    close: () =>
-      withMasters((masters) =>
-        allOf(
-          masters.map(({ session }) =>
-            seal(session, topic, { tierId, index: change.sinceIndex }, { isCut: false }),
-          ),
-        ),
-      ),
+    close,
+    // The route fence refuses only the SDK's outdated routes, so it stays.
+    reopen: close,
     rest: () =>
       withMasters(async (masters, sessionOf) => {
         const delayed = await allOf(masters.map(({ session }) => hasDelayed(session, topic)));
