@@ -3,7 +3,7 @@ import type { Command } from 'commander';
 import type { AdminClient, AdminClientOptions } from '../sdk/admin-client.ts';
 import type { Interruption } from './interruption.ts';
 import type { Outcome } from './outcome.ts';
-import type { CliIo, Paint, Progress } from './terminal.ts';
+import type { CliIo, Confirm, Paint, Progress } from './terminal.ts';
 
 export type Invocation = {
   readonly client: AdminClient;
@@ -14,6 +14,7 @@ export type Invocation = {
   readonly recoverNode?: CliIo['recoverNode'];
   readonly paint: Paint;
   readonly progress: Progress;
+  readonly confirm: Confirm | null;
   readonly interruption: Pick<Interruption, 'say' | 'during'>;
 };
 

@@ -12,7 +12,7 @@ import { done, EXIT, failed, type Outcome } from './outcome.ts';
 import type { Register } from './register.ts';
 import { gatewayCommand, serveCommand } from './serve-command.ts';
 import type { CliIo } from './terminal.ts';
-import { forScreen, oneLine, paintFor, progressOn } from './terminal.ts';
+import { confirmOn, forScreen, oneLine, paintFor, progressOn } from './terminal.ts';
 
 const EXIT_CODES = `
 Exit codes: ${EXIT.done} done, ${EXIT.refused} refused by the tier, ${EXIT.usage} wrong usage, ${EXIT.unreachable} no node answered, ${EXIT.outcomeUnknown} outcome unknown.
@@ -142,6 +142,7 @@ const registerOn =
         recoverNode: io.recoverNode,
         paint: paintFor(io.isTTY && options.json !== true && (io.env['NO_COLOR'] ?? '') === ''),
         progress: progressOn(io),
+        confirm: options.json === true ? null : confirmOn(io),
       };
       end(await body(invocation, { positionals: self.args, options: self.opts() }));
     });

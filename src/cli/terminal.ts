@@ -16,6 +16,8 @@ export type CliIo = {
   readonly env: Readonly<Record<string, string | undefined>>;
   /** Whether output goes to a terminal. Only a terminal gets colours and progress lines that are rewritten. */
   readonly isTTY: boolean;
+  /** Reads a line that the user types, or '' at the end of input. Absent unless input and output are a terminal. */
+  readonly readLine?: () => Promise<string>;
   readonly fetch: typeof fetch;
   /** The version of this program. */
   readonly version: string;
@@ -67,6 +69,18 @@ export function progressOn(io: Pick<CliIo, 'stderr' | 'isTTY'>): Progress {
         if (waitedMs > 0 && io.isTTY) io.stderr.write(clear);
       }
     },
+  };
+}
+
+/** Asks a question on standard error, and returns whether the user has answered yes. */
+export type Confirm = (question: string) => Promise<boolean>;
+
+/** Null if nobody is there to answer. Some CI systems give their jobs a terminal, and set the variable `CI`. */
+export function confirmOn({ readLine, stderr, env }: CliIo): Confirm | null {
+  if (readLine === undefined || (env['CI'] ?? '') !== '') return null;
+  return async (question) => {
+    stderr.write(`${forScreen(oneLine(question))} [y/N] `);
+    return /^y(es)?$/i.test((await readLine()).trim());
   };
 }
 

@@ -175,6 +175,9 @@ const changeSchema = z.object({
   /** Names and values are written as in an application's file. Null means that the field is not set. */
   fields: z.array(z.object({ field: z.string(), from: z.string().nullable(), to: z.string().nullable() })),
   notes: z.array(z.string()),
+  closesOn: knownNameSchema.optional().meta({
+    description: 'the external cluster that the topic leaves, and that then refuses its other producers',
+  }),
   outcome: z.enum(['done', 'begun', 'failed', 'skipped']).optional().meta({
     description:
       'absent in a plan and for `keep`. `begun`: a change of queues continues in the background. `skipped`: not tried after a failure',

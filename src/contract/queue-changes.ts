@@ -90,6 +90,6 @@ export const queueChangeEndpoints = {
     ...remove,
     ...ofTopic,
     summary: 'Take the topic back to the queues that it had before the change',
-    answer: z.object({ to: layoutSchema }),
+    answer: z.object({ to: layoutSchema, warnings: z.array(z.string()).optional() }),
   },
 } as const satisfies Record<string, EndpointShape>;

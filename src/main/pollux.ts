@@ -1,4 +1,6 @@
 #!/usr/bin/env node
+import { createInterface } from 'node:readline';
+import { isatty } from 'node:tty';
 import type { Command } from 'commander';
 import { EXIT } from '../cli/outcome.ts';
 import { runCli } from '../cli/run.ts';
@@ -52,6 +54,15 @@ function onInterrupt(lastWords: () => void): void {
     });
 }
 
+async function readLine(): Promise<string> {
+  const lines = createInterface({ input: process.stdin });
+  const { value = '', done } = await lines[Symbol.asyncIterator]().next();
+  lines.close();
+  // Ctrl-D echoes no line break.
+  if (done) process.stderr.write('\n');
+  return value;
+}
+
 process.exitCode = await runCli(
   process.argv.slice(2),
   {
@@ -59,6 +70,7 @@ process.exitCode = await runCli(
     stderr: process.stderr,
     env: process.env,
     isTTY: process.stdout.isTTY === true,
+    ...([0, 1, 2].every(isatty) && { readLine }),
     fetch: fetchThrough(resolver),
     version: polluxVersion(),
     onInterrupt,

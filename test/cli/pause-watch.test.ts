@@ -36,6 +36,7 @@ function watching(scope: PauseScope = { kind: 'group' }) {
     paint: paintFor(false),
     interruption: new Interruption(() => undefined),
     progress: NO_PROGRESS,
+    confirm: null,
   };
   const watch = new PauseWatch(invocation, 'billing', scope);
   return (clients: ClientListAnswer, backlogs = backlogsOf({})): PauseWatch => {

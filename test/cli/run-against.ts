@@ -9,6 +9,8 @@ export type Said = { readonly exit: number; readonly stdout: string; readonly st
 export type World = {
   readonly env?: Readonly<Record<string, string | undefined>>;
   readonly isTTY?: boolean;
+  /** What the user types at a question. Without it, there is no terminal to ask at. */
+  readonly typed?: string;
   readonly fetch?: typeof fetch;
 };
 
@@ -20,6 +22,7 @@ export async function runLine(line: readonly string[], world: World = {}): Promi
     stderr: { write: (text: string) => (stderr += text) },
     env: world.env ?? {},
     isTTY: world.isTTY ?? false,
+    ...(world.typed !== undefined && { readLine: async () => world.typed ?? '' }),
     fetch: world.fetch ?? globalThis.fetch,
     version: '1.2.3',
   });

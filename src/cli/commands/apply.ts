@@ -195,6 +195,23 @@ function outcomeOf(
 
 const skipped = ({ target }: Report): Report => ({ target, state: 'skipped', changes: null });
 
+/** One changed line can lock a topic's other producers out, so a user at a terminal has to agree to that. */
+async function mayCloseTopics(
+  { confirm, paint, progress }: Invocation,
+  plans: readonly Report[],
+): Promise<boolean> {
+  if (confirm === null) return true;
+  for (const { target, changes } of plans) {
+    const closing = (changes ?? []).filter(({ closesOn }) => closesOn !== undefined);
+    if (closing.length === 0) continue;
+    for (const line of planText(paint, target.title, closing).split('\n')) progress.note(line);
+    const topics = closing.map(({ name, closesOn }) => `${name} on ${closesOn}`).join(', ');
+    if (!(await confirm(paint.warning(`Close ${topics} to other producers, and apply the file?`))))
+      return false;
+  }
+  return true;
+}
+
 async function applyFile(invocation: Invocation, path: string, options: Options): Promise<Outcome> {
   const { progress } = invocation;
   // Help and completion load this module too, and need neither YAML nor the schemas.
@@ -216,6 +233,8 @@ async function applyFile(invocation: Invocation, path: string, options: Options)
       false,
       false,
     );
+  if (!(await mayCloseTopics(invocation, plans)))
+    return { exit: EXIT.refused, json: null, text: 'pollux: not confirmed; nothing was changed' };
   const reports: Report[] = [];
   for (const plan of plans) {
     const { target } = plan;
@@ -244,7 +263,7 @@ export const apply: Complete = (command, register) => {
       )
       .addHelpText(
         'after',
-        '\nThe operator token of an environment is in POLLUX_TOKEN_OF_<ENVIRONMENT>, such as POLLUX_TOKEN_OF_PRODUCTION.',
+        '\nThe operator token of an environment is in POLLUX_TOKEN_OF_<ENVIRONMENT>, such as POLLUX_TOKEN_OF_PRODUCTION.\nAt a terminal, apply asks before it moves a topic away from Kafka or RocketMQ; with </dev/null it does not.',
       ),
     (invocation, { positionals: [path = ''], options }) => applyFile(invocation, path, options),
   );

@@ -110,11 +110,14 @@ async function follow(
   invocation: Invocation,
   goals: readonly Goal[],
   json: unknown,
-  options: ChangeOptions,
+  options: ChangeOptions & { readonly isAbort?: true },
 ): Promise<Outcome> {
   const { cluster, interruption } = invocation;
   const name = goals.length === 1 ? (goals[0]?.topic ?? '') : 'TOPIC';
-  const goesOn = `the change goes on in the tier; '${commandLine('topic show', [name], { cluster })}' follows it, and '${commandLine('topic abort', [name], { cluster })}' takes it back`;
+  const follows = `'${commandLine('topic show', [name], { cluster })}' follows it`;
+  const goesOn = options.isAbort
+    ? `the abort goes on in the tier; ${follows}`
+    : `the change goes on in the tier; ${follows}, and '${commandLine('topic abort', [name], { cluster })}' takes it back`;
   if (!options.wait) return done(json, goesOn);
   interruption.say(goesOn);
   const deadlineMs = performance.now() + options.waitSeconds * 1_000;
@@ -270,14 +273,15 @@ export const topicAbort = (register: Register): Command =>
       .description('abort a change of queues, and return the topic to its previous queues')
       .argument('<topic>'),
     async (invocation, { positionals: [name], options }) => {
-      const { client, cluster, progress } = invocation;
+      const { client, cluster, paint, progress } = invocation;
       const topic = must(name, 'commander requires the topic');
       const answer = await progress.during(
         `aborting the change of ${topic}`,
         client.call('queueChangeAbort', { parameters: { topic }, query: { cluster } }),
       );
-      return answer.ok
-        ? follow(invocation, [{ topic, to: answer.value.to }], answer.value, options)
-        : failureOutcome(answer.failure);
+      if (!answer.ok) return failureOutcome(answer.failure);
+      const { to, warnings = [] } = answer.value;
+      for (const text of warnings) progress.note(`${paint.warning('warning:')} ${text}`);
+      return follow(invocation, [{ topic, to }], answer.value, { ...options, isAbort: true });
     },
   );

@@ -1,16 +1,18 @@
 /** Plans the commands that make one topic as its application declares it, on Streams or on RocketMQ. */
 
 import { z } from 'zod';
-import type { PlacedTopic } from '../../contract/applications.ts';
+import type { ApplicationChange, PlacedTopic } from '../../contract/applications.ts';
 import { newTopicNameSchema, rocketmqAttributesSchema } from '../../contract/rocketmq-topics.ts';
 import { topicDeclarationSchema } from '../../contract/topics.ts';
 import { groupName, topicName } from '../../core/primitives/identifiers.ts';
 import { groupsOf, isSameLayout, layoutText, type QueueCounts } from '../../core/primitives/queue-counts.ts';
 import { accepted, type Result, refused } from '../../core/primitives/refusal.ts';
 import type { Command } from '../../core/state/command.ts';
+import { findTopic } from '../../core/state/queries.ts';
 import { EVERY_TOPIC } from '../../core/state/rocketmq/broker-set-state.ts';
 import { patched, patchTo } from '../../core/state/tier/patches.ts';
 import { keyOf, parsePart } from '../endpoint.ts';
+import { planOfMove } from '../endpoints/external-clusters.ts';
 import { brokerSetsOf } from '../endpoints/rocketmq-groups.ts';
 import { type HeldTopic, heldOnRocketmq, heldOnStreams, topicDeclaration } from './declarations.ts';
 import { actionOf, differences, differs, type Planning, type Step } from './steps.ts';
@@ -105,10 +107,13 @@ function checkTopic({ state, cluster }: Planning, wanted: HeldTopic, held: HeldT
 
 const settingsOf = ({ owner, labels, retention }: HeldTopic) => ({ owner, labels, retention });
 
+const queuesOf = (cluster: string, { layout }: HeldTopic) =>
+  layout.map((one) => ({ ...one, group: keyOf({ cluster }, one.group) }));
+
 function onStreams({ cluster, author }: Planning, wanted: HeldTopic, held: HeldTopic | null): Command[] {
   const { owner, labels, retention, traits } = wanted;
   const named = { cluster, name: topicName(wanted.name) };
-  const queues = wanted.layout.map((one) => ({ ...one, group: keyOf({ cluster }, one.group) }));
+  const queues = queuesOf(cluster, wanted);
   if (held === null) {
     const near = traits.near === 'strict' ? 'strict' : 'prefer';
     const topic = { ...named, ...traits, near, queues, owner, labels, source: 'declared' } as const;
@@ -152,6 +157,21 @@ const shown = (topic: HeldTopic) => ({
   ...settingsOf(topic),
 });
 
+/** What the plan says about a topic that gets other queues. */
+function remarksOnQueues(
+  { state, cluster }: Planning,
+  wanted: HeldTopic,
+): Pick<ApplicationChange, 'notes' | 'closesOn'> {
+  const topic = findTopic(state, cluster, topicName(wanted.name));
+  const move = topic && planOfMove(state, topic, queuesOf(cluster, wanted), false);
+  if (move === null) {
+    const breaksOrder = wanted.kind === 'rocketmq' && wanted.traits.order;
+    return { notes: [QUEUE_CHANGE_NOTE, ...(breaksOrder ? [ORDER_WARNING] : [])] };
+  }
+  const { notes, warnings, closesOn } = move;
+  return { notes: [...notes, ...warnings.map((text) => `Warning: ${text}`)], ...(closesOn && { closesOn }) };
+}
+
 export function topicStep(planning: Planning, topic: PlacedTopic): Result<Step> {
   const { state, cluster, former } = planning;
   const { name } = topic;
@@ -178,13 +198,12 @@ export function topicStep(planning: Planning, topic: PlacedTopic): Result<Step> 
     held === null
       ? differences({ name }, { ...topicDeclaration(wanted), queues: after.queues, bounds, limits })
       : differences({ ...shown(held), bounds: owned?.bounds, limits: owned?.limits }, after);
-  const breaksOrder = kind === 'rocketmq' && wanted.traits.order;
-  const notes =
+  const remarks =
     held === null || isSameLayout(held.layout, wanted.layout)
-      ? []
-      : [QUEUE_CHANGE_NOTE, ...(breaksOrder ? [ORDER_WARNING] : [])];
+      ? { notes: [] }
+      : remarksOnQueues(planning, wanted);
   return accepted({
-    change: { kind: 'topic', name, action: actionOf(held !== null, owned !== undefined), fields, notes },
+    change: { kind: 'topic', name, action: actionOf(held !== null, owned !== undefined), fields, ...remarks },
     commands: (kind === 'streams' ? onStreams : onRocketmq)(planning, wanted, held),
     sets: kind === 'streams' ? [] : groupsOf((held ?? wanted).layout),
   });

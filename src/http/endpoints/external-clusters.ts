@@ -3,7 +3,7 @@ import { ENDPOINTS } from '../../contract/endpoints.ts';
 import { groupName, siteName } from '../../core/primitives/identifiers.ts';
 import { groupsOf } from '../../core/primitives/queue-counts.ts';
 import { accepted, refused } from '../../core/primitives/refusal.ts';
-import type { MetadataState, Topic } from '../../core/state/state.ts';
+import type { ExternalCluster, MetadataState, Topic } from '../../core/state/state.ts';
 import { externalsOf } from '../../core/state/tier/external-clusters.ts';
 import { keyOf, keyParts, propose, serve, serveBody } from '../endpoint.ts';
 
@@ -52,8 +52,27 @@ const externalClusterRemove = serve(ENDPOINTS.externalClusterRemove, ({ paramete
   }),
 );
 
-export function notesOfMove(state: MetadataState, topic: Topic, to: Topic['queues'], isUnsafe: boolean) {
-  const [target] = externalsOf(state, to).map((key) => state.externalClusters.get(key));
+const externalOf = (state: MetadataState, queues: Topic['queues']): ExternalCluster | undefined =>
+  externalsOf(state, queues).map((key) => state.externalClusters.get(key))[0];
+
+/** The external cluster on which a move away from these queues closes the topic, and the warning about that. */
+export function closingOf(state: MetadataState, { name }: Topic, from: Topic['queues']) {
+  const source = externalOf(state, from);
+  if (source === undefined) return null;
+  const on = keyParts(source.key).group;
+  const how = {
+    kafka: `Kafka cluster ${on} (max.message.bytes=0)`,
+    rocketmq: `RocketMQ cluster ${on} (read-only)`,
+  };
+  const warning = `Topic ${name} will be closed on ${how[source.kind]}. Producers other than pollux's SDK and gateway will be refused there.`;
+  return { on, warning };
+}
+
+/** What every plan says about a move to or from an external cluster. Null for any other change of queues. */
+export function planOfMove(state: MetadataState, topic: Topic, to: Topic['queues'], isUnsafe: boolean) {
+  const target = externalOf(state, to);
+  const closing = closingOf(state, topic, topic.change?.from ?? topic.queues);
+  if (target === undefined && closing === null) return null;
   const ofOrder = topic.order
     ? 'Producers wait while the old brokers close the topic. A consumer group reads the new queues once it has finished the old ones.'
     : 'Producers wait while the old brokers close the topic. Consumers read old and new queues side by side.';
@@ -63,6 +82,7 @@ export function notesOfMove(state: MetadataState, topic: Topic, to: Topic['queue
     rocketmq: `Applications need the package rocketmq-client-nodejs${topic.order ? ', and their delayed messages with a key are refused from then on' : ''}.`,
   };
   return {
+    closesOn: closing?.on,
     notes: [
       isUnsafe
         ? 'Producers and consumers go to the new queues at once. What waits in the old ones is read when their brokers are back.'
@@ -70,6 +90,7 @@ export function notesOfMove(state: MetadataState, topic: Topic, to: Topic['queue
       'Only the SDK of 0.2.0 and the gateway follow the topic, and only for the consumer groups that are declared with it.',
     ],
     warnings: [
+      ...(closing === null ? [] : [closing.warning]),
       ...(isUnsafe ? ['The order of keys is given up.'] : []),
       ...(target === undefined ? [] : [ofTarget[target.kind]]),
     ],

@@ -25,7 +25,7 @@ import {
   serve,
   serveBody,
 } from '../endpoint.ts';
-import { notesOfMove } from './external-clusters.ts';
+import { closingOf, planOfMove } from './external-clusters.ts';
 import { abortOnRocketmq, beginOnRocketmq, progressOnRocketmq } from './rocketmq-queue-changes.ts';
 import { listClients } from './sessions.ts';
 import { currentStreams } from './streams.ts';
@@ -140,10 +140,7 @@ const queueChangeBegin = serveBody(ENDPOINTS.queueChangeBegin, async (call) => {
     return { ...accepted({ ...layouts, isBegun: false, notes: [], warnings: [] }), lookedOnly: true };
   const possible = level.ok ? beginningOf(state, topic, to, body.unsafe) : level;
   if (!possible.ok) return possible;
-  const ofMove =
-    externalsOf(state, possible.value.queues).length === 0
-      ? null
-      : notesOfMove(state, topic, to, body.unsafe);
+  const ofMove = planOfMove(state, topic, to, body.unsafe);
   const warnings = [...(ofMove?.warnings ?? []), ...(await warningsOf(ports, topic, to))];
   const plan = { ...layouts, notes: ofMove?.notes ?? notesOf(topic, to), warnings };
   if (body.plan) return { ...accepted({ ...plan, isBegun: false }), lookedOnly: true };
@@ -195,7 +192,14 @@ const queueChangeAbort = serve(ENDPOINTS.queueChangeAbort, async (call) => {
     wallMs: ports.clock.now().wallMs,
   });
   const to = change?.abort === 'returning' ? change.to : change?.from;
-  return committed.ok ? accepted({ to: queuesView(to ?? found.value.queues) }) : committed;
+  if (!committed.ok) return committed;
+  // Once producers have switched, an abort is a move away from the new queues.
+  const turnsBack = change?.phase === 'draining' && change.abort !== 'returning';
+  const closing = turnsBack ? closingOf(ports.nodeApi.state(), found.value, change.to) : null;
+  return accepted({
+    to: queuesView(to ?? found.value.queues),
+    ...(closing && { warnings: [closing.warning] }),
+  });
 });
 
 export const queueChangeHandlers = { queueChangeBegin, queueChangeGet, queueChangeAbort };

@@ -5,14 +5,14 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { json, startFakeNode } from '../../sdk/fake-node.ts';
-import { runLine } from '../run-against.ts';
+import { runLine, type World } from '../run-against.ts';
 
 const CREATION = { kind: 'application', name: 'shop', action: 'create', fields: [], notes: [] };
 const OWNER = { name: 'team', by: 'team', role: 'owner', expiresWallMs: null };
 const REFUSAL = { code: 'limitReached', message: 'The tier is full.' };
 
 /** Three environments, each on a node of its own. The apply fails in `canary`. */
-async function environments(t: TestContext, scope = ['default/shop']) {
+async function environments(t: TestContext, scope = ['default/shop'], ofProduction: object = CREATION) {
   const directory = mkdtempSync(join(tmpdir(), 'pollux-apply-'));
   t.after(() => rmSync(directory, { recursive: true }));
   const start = async (name: string) => {
@@ -24,7 +24,7 @@ async function environments(t: TestContext, scope = ['default/shop']) {
         cluster: 'default',
         application: 'shop',
         isPlan,
-        changes: [{ ...CREATION, ...(!isPlan && outcome) }],
+        changes: [{ ...(name === 'prod-eu' ? ofProduction : CREATION), ...(!isPlan && outcome) }],
       });
     });
     t.after(() => node.stop());
@@ -85,4 +85,31 @@ test("the token of another application's owner changes no environment", async (t
     stdout + stderr,
     /owner of default\/billing\) may not change default\/shop.*no environment was changed/s,
   );
+});
+
+test('at a terminal, a move that closes a topic needs a yes before any environment changes', async (t) => {
+  const move = { ...CREATION, kind: 'topic', name: 'clicks', action: 'update', closesOn: 'events' };
+  const { file, nodes } = await environments(t, undefined, {
+    ...move,
+    notes: ['Warning: it will be closed.'],
+  });
+  const applies = () => nodes.test.requests.filter(({ url }) => url.pathname === '/v1/applications').length;
+  const run = async (world: World, ...options: string[]) => {
+    const before = applies();
+    const environments = ['--environment', 'test', '--environment', 'prod-eu'];
+    const { exit, stderr } = await runLine(['apply', file, ...environments, ...options], world);
+    const isAsked = /it will be closed\.\nClose clicks on events .*\? \[y\/N\] /.test(stderr);
+    return { exit, isAsked, isApplied: applies() > before };
+  };
+  for (const typed of ['', 'n', 'yellow'])
+    assert.deepEqual(await run({ typed }), { exit: 1, isAsked: true, isApplied: false });
+  assert.deepEqual(await run({ typed: 'y' }), { exit: 0, isAsked: true, isApplied: true });
+  for (const ofScript of [
+    () => run({}),
+    () => run({ typed: 'n' }, '--json'),
+    () => run({ typed: 'n', env: { CI: 'true' } }),
+  ])
+    assert.deepEqual(await ofScript(), { exit: 0, isAsked: false, isApplied: true });
+  assert.deepEqual(await run({ typed: 'n' }, '--plan'), { exit: 0, isAsked: false, isApplied: false });
+  assert.equal((await runLine(['apply', file, '--environment', 'test'], { typed: 'n' })).exit, 0);
 });

@@ -44,8 +44,13 @@ async function open() {
   let asked = 0;
   return {
     ...listener,
-    move: (body: object) =>
-      listener.ask(ENDPOINTS.queueChangeBegin, MOVE, { body: { move: { to: ['events'] }, ...body } }, 202),
+    move: (body: Record<string, unknown>) =>
+      listener.ask(
+        ENDPOINTS.queueChangeBegin,
+        MOVE,
+        { body: { move: { to: ['events'] }, ...body } },
+        body['plan'] ? 200 : 202,
+      ),
     advance: (to: 'sealing' | 'draining' | 'finished') =>
       must(node.apply({ type: 'queueChange.advance', ...named(), to, wallMs: 1 })),
     pass: (name: string) =>
@@ -89,6 +94,38 @@ it('a move that has begun can be made unsafe, which opens the cluster to all and
   await refusal('busy', MOVE, { body: { move: { to: ['events'] } } });
   assert.match((await move({ unsafe: true })).warnings.join(), /order of keys is given up/);
   assert.equal(await seen(), 'b:9092; billing,audit');
+});
+
+it('every plan of a move away from a cluster says that other producers will be refused, and so does an abort', async () => {
+  const { ask, move, advance } = await open();
+  const refusesOthers = (texts: readonly string[] = []) =>
+    texts.some((text) => /paid will be closed on Kafka cluster events.*will be refused/.test(text));
+  const planOfFile = async (queues: Record<string, number>) => {
+    const head = { name: 'shop', owner: 'team', contact: '#shop', class: 'S4' };
+    const body = { application: { ...head, topics: [{ name: 'paid', queues }] } };
+    const { changes } = await ask(ENDPOINTS.applicationPlan, '/v1/application-plans', { body });
+    const { closesOn, notes } = changes.find(({ kind }) => kind === 'topic') ?? assert.fail('no topic');
+    return [closesOn, refusesOthers(notes)];
+  };
+  assert.deepEqual(await planOfFile({ events: 2 }), [undefined, false]);
+  assert.equal(refusesOthers((await move({})).warnings), false);
+  advance('draining');
+  assert.equal(refusesOthers((await move({ unsafe: true, plan: true })).warnings), false);
+  advance('finished');
+  assert.deepEqual(await planOfFile({ 'orders-a': 2 }), ['events', true]);
+  const away = { move: { to: ['orders-a'] } };
+  for (const body of [
+    away,
+    { ...away, unsafe: true },
+    { move: undefined, queues: [on('events', 0), on('orders-a')] },
+  ])
+    assert.ok(refusesOthers((await move({ ...body, plan: true })).warnings));
+
+  await move(away);
+  advance('finished');
+  await move({});
+  advance('draining');
+  assert.ok(refusesOthers((await ask(ENDPOINTS.queueChangeAbort, MOVE, { method: 'DELETE' })).warnings));
 });
 
 it('what a cluster cannot honour is refused', async () => {
