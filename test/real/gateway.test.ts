@@ -11,6 +11,7 @@ import { eventually } from '../support/eventually.ts';
 import { post, type RunningGateway, receive, startGateway } from '../support/gateway.ts';
 import { type Ground, prepareGround, taken } from '../support/ground.ts';
 import { runPollux } from '../support/pollux-process.ts';
+import { longTest } from '../support/run-length.ts';
 
 const TOPICS = ['killed', 'stopped', 'leased', 'refused'];
 const TOKENS = {
@@ -97,29 +98,32 @@ test('a gateway that is killed under traffic loses nothing, and what its callers
   }
 });
 
-test('a gateway that stops refuses new work, takes the last acknowledgement, and ends with 0', async (t) => {
-  const stopping = await startGateway(ground.tier);
-  t.after(() => stopping.process.kill());
-  await post(sendUrl(stopping, 'stopped'), SHOP, {
-    messages: ['first', 'second'].map((id) => ({ id, key: 'k', body: 'x' })),
-  });
-  const held = await receiveOne(stopping, 'stopped');
-  process.kill(stopping.process.pid, 'SIGTERM');
-  await eventually(
-    'it says that it stops',
-    async () => (await fetch(`${stopping.url}/healthz`)).status === 503,
-  );
-  assert.equal((await post(sendUrl(stopping, 'stopped'), SHOP, { body: 'late' })).status, 503);
-  assert.equal(
-    (await post(`${groupUrl(stopping, 'stopped')}/acknowledge`, SHOP, { receipts: [held.receipt] })).status,
-    200,
-  );
-  assert.equal((await stopping.process.ended).code, 0);
-  const { id, attempt } = await receiveOne(gateway, 'stopped');
-  assert.deepEqual([held.id, id, attempt], ['first', 'second', 1]);
-});
+longTest(
+  'a gateway that stops refuses new work, takes the last acknowledgement, and ends with 0',
+  async (t) => {
+    const stopping = await startGateway(ground.tier);
+    t.after(() => stopping.process.kill());
+    await post(sendUrl(stopping, 'stopped'), SHOP, {
+      messages: ['first', 'second'].map((id) => ({ id, key: 'k', body: 'x' })),
+    });
+    const held = await receiveOne(stopping, 'stopped');
+    process.kill(stopping.process.pid, 'SIGTERM');
+    await eventually(
+      'it says that it stops',
+      async () => (await fetch(`${stopping.url}/healthz`)).status === 503,
+    );
+    assert.equal((await post(sendUrl(stopping, 'stopped'), SHOP, { body: 'late' })).status, 503);
+    assert.equal(
+      (await post(`${groupUrl(stopping, 'stopped')}/acknowledge`, SHOP, { receipts: [held.receipt] })).status,
+      200,
+    );
+    assert.equal((await stopping.process.ended).code, 0);
+    const { id, attempt } = await receiveOne(gateway, 'stopped');
+    assert.deepEqual([held.id, id, attempt], ['first', 'second', 1]);
+  },
+);
 
-test('a lease that ends is a failed attempt, and an extended one is not', async () => {
+longTest('a lease that ends is a failed attempt, and an extended one is not', async () => {
   const url = groupUrl(gateway, 'leased');
   await post(sendUrl(gateway, 'leased'), SHOP, { body: 'x' });
   await receiveOne(gateway, 'leased', 1_000);
@@ -129,7 +133,7 @@ test('a lease that ends is a failed attempt, and an extended one is not', async 
   assert.deepEqual((await post(`${url}/acknowledge`, SHOP, { receipts: [receipt] })).json, { count: 1 });
 });
 
-test('oversized, malformed and unauthorised requests get a refusal that names the cause', async () => {
+longTest('oversized, malformed and unauthorised requests get a refusal that names the cause', async () => {
   const [send, take] = [sendUrl(gateway, 'refused'), `${groupUrl(gateway, 'refused')}/receive`];
   const cases = [
     [send, '', '{"body":"x"}', 401, /needs a token/],
@@ -175,14 +179,14 @@ test('oversized, malformed and unauthorised requests get a refusal that names th
   );
 });
 
-test('a revoked token stops working', async () => {
+longTest('a revoked token stops working', async () => {
   const send = () => post(sendUrl(gateway, 'refused'), tokenOf('revoked'), { body: 'x' });
   assert.equal((await send()).status, 200);
   taken(await ground.admin.call('tokenRevoke', { parameters: { name: 'revoked' } }), 'the revocation');
   await eventually('it is refused', async () => (await send()).status === 401 || sleep(500, false));
 });
 
-test('it serves TLS, and names what is wrong with its options', async (t) => {
+longTest('it serves TLS, and names what is wrong with its options', async (t) => {
   const { directory } = ground.tier;
   issue(directory, 'ca');
   issue(directory, 'node', 'ca');

@@ -20,6 +20,7 @@ import { type Ground, isWhole, operate, prepareGround, TOPIC, taken } from '../s
 import { runPollux, unbundledEntry } from '../support/pollux-process.ts';
 import { readBack } from '../support/read-back.ts';
 import { remotingClient } from '../support/remoting-client.ts';
+import { longTest } from '../support/run-length.ts';
 import { type SentinelWriter, startSentinelWriter } from '../support/sentinel-writer.ts';
 import { createSites, type Sites } from '../support/sites.ts';
 import {
@@ -206,21 +207,26 @@ test('an owner declares its application, its clients send and consume, and it re
   }
 });
 
-test('the console asks for a token, shows what its owner may do, and locks when the token is revoked', async (t) => {
-  const browser = await startBrowser(new URL(ground.tier.nodes[0].httpUrl).hostname.replace(/\d+$/, '*'));
-  t.after(() => browser.close());
-  const { page, mishaps } = await openTab(browser, ground.tier.nodes[0].httpUrl, { ignoreHTTPSErrors: true });
-  await page.getByLabel('Token, kept').fill(tokens.owner);
-  await page.getByRole('button', { name: 'Sign in' }).click();
-  await page.getByRole('button', { name: 'shop-owner · owner' }).waitFor();
-  await goTo(page, `#/groups/default/${GROUP}`);
-  await page.getByRole('button', { name: /Move the master/ }).click();
-  await page.getByText('you may look, but not do this').waitFor();
-  assert.ok(await page.locator('dialog button[type=submit]').isDisabled());
-  await operate(ground, 'tier token revoke shop-owner');
-  await page.getByText('Your token has expired, or was revoked').waitFor();
-  assert.deepEqual(mishaps, []);
-});
+longTest(
+  'the console asks for a token, shows what its owner may do, and locks when the token is revoked',
+  async (t) => {
+    const browser = await startBrowser(new URL(ground.tier.nodes[0].httpUrl).hostname.replace(/\d+$/, '*'));
+    t.after(() => browser.close());
+    const { page, mishaps } = await openTab(browser, ground.tier.nodes[0].httpUrl, {
+      ignoreHTTPSErrors: true,
+    });
+    await page.getByLabel('Token, kept').fill(tokens.owner);
+    await page.getByRole('button', { name: 'Sign in' }).click();
+    await page.getByRole('button', { name: 'shop-owner · owner' }).waitFor();
+    await goTo(page, `#/groups/default/${GROUP}`);
+    await page.getByRole('button', { name: /Move the master/ }).click();
+    await page.getByText('you may look, but not do this').waitFor();
+    assert.ok(await page.locator('dialog button[type=submit]').isDisabled());
+    await operate(ground, 'tier token revoke shop-owner');
+    await page.getByText('Your token has expired, or was revoked').waitFor();
+    assert.deepEqual(mishaps, []);
+  },
+);
 
 test('a RocketMQ broker registers, and a client gets its route', async () => {
   const dial = ({ httpUrl }: { readonly httpUrl: string }) =>
@@ -246,55 +252,59 @@ test('a RocketMQ broker registers, and a client gets its route', async () => {
   for (const client of [ofBroker, ofClient]) client.close();
 });
 
-test('the leader is killed, then the master, then an IDC is cut off: everybody writes on, and nothing is lost', async () => {
-  const { tier, groups } = ground;
-  const master = async () => {
-    const { master: named } = await ground.group(GROUP);
-    return groups[0]?.servers.find(({ id }) => id === named?.replica) ?? assert.fail('no master');
-  };
-  const becomesWhole = () => eventually('the group is whole', async () => isWhole(await ground.group(GROUP)));
-  await allWriteOn();
-  const leader = await tier.leader();
-  await leader.kill();
-  await allWriteOn();
-  await leader.start();
-  const first = await master();
-  await first.redis.kill();
-  await eventually('another server is the master', async () => (await master()) !== first);
-  await allWriteOn();
-  await first.redis.start();
-  await becomesWhole();
-  const { site } = await master();
-  const others = PLACES.filter((place) => place.site !== site);
-  const cut = await sites.cut(
-    site,
-    others.map((place) => place.site),
-  );
-  const witness = new AdminClient({
-    ...asClient(),
-    nodes: [tier.nodes[2].httpUrl],
-    token: tier.token,
-    timeoutMs: ANSWER_TIMEOUT_MS,
-  });
-  await eventually('the other IDC has the master', async () => {
-    const { phase, master: named } = taken(
-      await witness.call('groupGet', { parameters: { group: GROUP } }),
-      'group',
+longTest(
+  'the leader is killed, then the master, then an IDC is cut off: everybody writes on, and nothing is lost',
+  async () => {
+    const { tier, groups } = ground;
+    const master = async () => {
+      const { master: named } = await ground.group(GROUP);
+      return groups[0]?.servers.find(({ id }) => id === named?.replica) ?? assert.fail('no master');
+    };
+    const becomesWhole = () =>
+      eventually('the group is whole', async () => isWhole(await ground.group(GROUP)));
+    await allWriteOn();
+    const leader = await tier.leader();
+    await leader.kill();
+    await allWriteOn();
+    await leader.start();
+    const first = await master();
+    await first.redis.kill();
+    await eventually('another server is the master', async () => (await master()) !== first);
+    await allWriteOn();
+    await first.redis.start();
+    await becomesWhole();
+    const { site } = await master();
+    const others = PLACES.filter((place) => place.site !== site);
+    const cut = await sites.cut(
+      site,
+      others.map((place) => place.site),
     );
-    return phase.kind === 'active' && named?.site !== site;
-  });
-  await cut.heal();
-  await becomesWhole();
-  await allWriteOn();
-  const [acknowledged, written] = [load.acknowledged(), [...writer.acknowledged]];
-  assert.ok(written.length >= ENOUGH);
-  const kept = await readBack(ground);
-  const held = new Set(await (await master()).redis.client().smembers('written'));
-  assert.deepEqual(
-    [acknowledged.filter((id) => !kept.has(id)), written.filter((member) => !held.has(member))],
-    [[], []],
-  );
-});
+    const witness = new AdminClient({
+      ...asClient(),
+      nodes: [tier.nodes[2].httpUrl],
+      token: tier.token,
+      timeoutMs: ANSWER_TIMEOUT_MS,
+    });
+    await eventually('the other IDC has the master', async () => {
+      const { phase, master: named } = taken(
+        await witness.call('groupGet', { parameters: { group: GROUP } }),
+        'group',
+      );
+      return phase.kind === 'active' && named?.site !== site;
+    });
+    await cut.heal();
+    await becomesWhole();
+    await allWriteOn();
+    const [acknowledged, written] = [load.acknowledged(), [...writer.acknowledged]];
+    assert.ok(written.length >= ENOUGH);
+    const kept = await readBack(ground);
+    const held = new Set(await (await master()).redis.client().smembers('written'));
+    assert.deepEqual(
+      [acknowledged.filter((id) => !kept.has(id)), written.filter((member) => !held.has(member))],
+      [[], []],
+    );
+  },
+);
 
 test('the capture shows no token, password, topic or message, and the witness has no token and no message', async () => {
   const { tier } = ground;

@@ -92,7 +92,6 @@ const LONG = {
     'fleet',
     'gateway',
     'gateway-examples',
-    'http-brokers',
     'identity',
     'links',
     'members',
@@ -145,7 +144,16 @@ const LONG = {
 } satisfies Partial<Record<Run, readonly string[]>>;
 
 /** Files of a long part that give some of their cases to `--all`, through `support/run-length.ts`. */
-const DIVIDED = real('backup', 'beyond-budget', 'package', 'queue-changes', 'rotation', 'what-if');
+const DIVIDED = real(
+  'backup',
+  'beyond-budget',
+  'gateway',
+  'package',
+  'queue-changes',
+  'rotation',
+  'secure-tier',
+  'what-if',
+);
 
 /** These say what a server does, or fail a group over and upgrade it. `--all` runs them on Valkey. */
 const ON_BOTH_SERVERS = real('append-only-files', 'redis-facts', 'redis-model', 'server-versions');

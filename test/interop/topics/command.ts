@@ -8,10 +8,12 @@ import { settles } from '../governance/checks.ts';
 import { type Check, textOf } from '../governance/results.ts';
 import type { InteropCommand, Outcome, Progress } from '../outcome.ts';
 import { findJars } from '../rocketmq/jars.ts';
+import { abortsReopen } from './aborts.ts';
 import { gatewayAccess, sdkAccess } from './access.ts';
 import { ROWS, Stage } from './cells.ts';
 import { type Ground, KINDS, PLACES, withGround } from './ground.ts';
-import { moveWithKills, roundTrip } from './moves.ts';
+import { moveWithAbort, moveWithKills, roundTrip } from './moves.ts';
+import { replicasOfNewTopics } from './replicas.ts';
 import { compareSpeeds } from './speeds.ts';
 
 /** Returns what is wrong in each row. */
@@ -78,27 +80,33 @@ async function tryTable(ground: Ground, progress: Progress): Promise<Check[]> {
 const PARTS = {
   speed: compareSpeeds,
   table: tryTable,
+  abort: async (ground: Ground, progress: Progress) =>
+    (await Promise.all([moveWithAbort(ground, progress), abortsReopen(ground)])).flat(),
+  replicas: replicasOfNewTopics,
   'round-trip': roundTrip,
   move: moveWithKills,
 } as const;
 const NAMES = Object.keys(PARTS);
+const CI_PARTS: readonly string[] = ['abort', 'replicas'] satisfies (keyof typeof PARTS)[];
 
 const USAGE = `usage: npm run -s interop -- topics [OPTIONS]
   --part PART   ${NAMES.join(', ')}; may be repeated (default: all but speed)
+  --ci          the parts of 'deploy/test.sh --all': ${CI_PARTS.join(', ')}
   --keep        all logs stay on this machine
   --json        one object as the last line
 `;
 
 async function run(parameters: readonly string[], progress: Progress): Promise<Outcome> {
   const flag = { type: 'boolean', default: false } as const;
-  const options = { part: { type: 'string', multiple: true }, keep: flag, json: flag } as const;
+  const options = { part: { type: 'string', multiple: true }, ci: flag, keep: flag, json: flag } as const;
   let call: ReturnType<typeof parseArgs<{ options: typeof options }>>['values'];
   try {
     call = parseArgs({ args: [...parameters], options }).values;
   } catch (error) {
     return { kind: 'usage', problem: String(error) };
   }
-  const { part: named = NAMES.slice(1), keep, json } = call;
+  if (call.ci && call.part) return { kind: 'usage', problem: '--ci and --part exclude each other' };
+  const { ci, part: named = ci ? CI_PARTS : NAMES.slice(1), keep, json } = call;
   if (named.some((name) => !NAMES.includes(name)))
     return { kind: 'usage', problem: `--part takes ${NAMES.join(', ')}` };
   const why = await whyNoSites();

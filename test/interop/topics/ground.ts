@@ -3,7 +3,9 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { stringify } from 'yaml';
 import { must } from '../../../src/core/primitives/assert.ts';
+import { WAIT_LIMIT_MS } from '../../support/eventually.ts';
 import { operate, prepareGround as prepareRedis, type Ground as RedisGround } from '../../support/ground.ts';
+import { type Check, within } from '../governance/results.ts';
 import type { Progress } from '../outcome.ts';
 import type { GroundPlan, RocketmqGround } from '../rocketmq/ground.ts';
 import { findGrpcJars, type Jars, KAFKA, VERSIONS } from '../rocketmq/jars.ts';
@@ -23,8 +25,26 @@ export type Ground = {
   readonly kafka: Kafka;
   readonly proxyAddress: string;
   pollux(line: string): Promise<string>;
-  apply(name: string, sections: Readonly<Record<string, unknown>>): Promise<string>;
+  apply(name: string, sections: Readonly<Record<string, unknown>>, ...options: string[]): Promise<string>;
 };
+
+/** Like `eventually`, but it looks seldom enough for looks that start a process or connect to brokers. */
+export async function until(what: string, isTrue: () => Promise<boolean>): Promise<void> {
+  let failure = '';
+  const look = () =>
+    isTrue().catch((error: unknown) => {
+      failure = ` (${String(error)})`;
+      return false;
+    });
+  if (!(await within(WAIT_LIMIT_MS, look))) throw new Error(`not in time: ${what}${failure}`);
+}
+
+/** Green unless `work` throws. */
+export const checked = (what: string, work: () => Promise<void>): Promise<Check> =>
+  work().then(
+    () => ({ what, wrong: [] }),
+    (error: unknown) => ({ what, wrong: [String(error)] }),
+  );
 
 const PLAN: GroundPlan = {
   sets: [
@@ -74,7 +94,7 @@ export async function withGround<Value>(
     const host = await rocketmq.sites.host('idc-a', 'proxy');
     const [proxy, kafka] = [
       proxyAt(rocketmq, host, await findGrpcJars()),
-      await prepareKafka(rocketmq.sites, rocketmq.directory),
+      await prepareKafka(rocketmq.sites, rocketmq.directory, 'kafka', ['idc-a', 'idc-a', 'idc-b']),
     ];
     closers.push(() => proxy.kill(), kafka.kill);
     progress(
@@ -92,13 +112,13 @@ export async function withGround<Value>(
       `external-cluster set ${PLACES.kafka} kafka ${kafka.brokers.map(({ address, idc }) => `--address ${address}@${idc}`).join(' ')}`,
     );
     progress((await operate(redis, 'external-cluster list')).replace(/^/, 'pollux external-cluster list\n'));
-    const apply: Ground['apply'] = (name, sections) => {
+    const apply: Ground['apply'] = (name, sections, ...options) => {
       const file = join(rocketmq.directory, `${name}.yaml`);
       writeFileSync(
         file,
         stringify({ name, owner: `team-${name}`, contact: `${name}@example.com`, class: 'S4', ...sections }),
       );
-      return operate(redis, 'apply', file);
+      return operate(redis, 'apply', file, ...options);
     };
     return await work({
       redis,

@@ -1,4 +1,4 @@
-/** Three stock Kafka brokers, each a KRaft controller too: two in idc-a and one in idc-b. */
+/** Stock Kafka brokers. Only the last is a KRaft controller too, so that the cluster works with all others down. */
 import { once } from 'node:events';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -24,12 +24,13 @@ export type Kafka = {
   kill(): Promise<unknown>;
 };
 
-const settingsOf = (hosts: readonly Host[], id: number, directory: string) => ({
-  ...{ 'node.id': id, 'process.roles': 'broker,controller', 'broker.rack': hosts[id]?.site ?? '' },
-  'controller.quorum.voters': hosts.map(({ address }, at) => `${at}@${address}:${CONTROLLER_PORT}`).join(),
+const settingsOf = (hosts: readonly Host[], id: number, data: string) => ({
+  ...{ 'node.id': id, 'broker.rack': hosts[id]?.site ?? '' },
+  'process.roles': id === hosts.length - 1 ? 'broker,controller' : 'broker',
+  'controller.quorum.voters': `${hosts.length - 1}@${hosts.at(-1)?.address}:${CONTROLLER_PORT}`,
   'controller.listener.names': 'CONTROLLER',
-  listeners: `PLAINTEXT://${hosts[id]?.address}:${PORT},CONTROLLER://${hosts[id]?.address}:${CONTROLLER_PORT}`,
-  'log.dirs': join(directory, `kafka-${id}`),
+  listeners: `PLAINTEXT://${hosts[id]?.address}:${PORT}${id === hosts.length - 1 ? `,CONTROLLER://${hosts[id]?.address}:${CONTROLLER_PORT}` : ''}`,
+  'log.dirs': data,
   'auto.create.topics.enable': false,
   // Less work for a small machine.
   ...{
@@ -39,15 +40,19 @@ const settingsOf = (hosts: readonly Host[], id: number, directory: string) => ({
   },
 });
 
-export async function prepareKafka(sites: Sites, directory: string): Promise<Kafka> {
+export async function prepareKafka(
+  sites: Sites,
+  directory: string,
+  name: string,
+  idcs: readonly string[],
+): Promise<Kafka> {
   const jars = await findKafkaJars();
   const hosts: Host[] = [];
-  for (const [id, idc] of ['idc-a', 'idc-a', 'idc-b'].entries())
-    hosts.push(await sites.host(idc, `kafka-${id}`));
+  for (const [id, idc] of idcs.entries()) hosts.push(await sites.host(idc, `${name}-${id}`));
   const prepare = async (host: Host, id: number) => {
-    const file = join(directory, `kafka-${id}.properties`);
-    writeFileSync(file, propertiesOf(settingsOf(hosts, id, directory)));
-    const program = { jars, version: KAFKA.artifact, home: join(directory, `kafka-${id}-home`), says: '' };
+    const file = join(directory, `${host.name}.properties`);
+    writeFileSync(file, propertiesOf(settingsOf(hosts, id, join(directory, host.name))));
+    const program = { jars, version: KAFKA.artifact, home: join(directory, `${host.name}-home`), says: '' };
     const format = javaLine({
       ...program,
       main: 'kafka.tools.StorageTool',

@@ -10,6 +10,7 @@ import { Program } from './program.ts';
 
 const STEP_MS = 240_000;
 const MESSAGES_PER_STEP = 500;
+const UNREAD_MESSAGES = 100;
 
 class Journey {
   readonly program: Program;
@@ -51,6 +52,26 @@ class Journey {
       return change === null;
     });
     await this.flowsOn(at);
+  }
+
+  /** Begins a move while the group is paused, so that both sides hold unread messages at the abort. */
+  async turnsBack(from: string, to: string): Promise<void> {
+    const isWrittenTo = async (place: string): Promise<void> => {
+      const account = this.program.accountOf(place);
+      const { acknowledged } = account;
+      await this.#await(
+        `messages go to ${place}`,
+        () => account.acknowledged >= acknowledged + UNREAD_MESSAGES,
+      );
+    };
+    await this.#ground.pollux(`consumer-group pause ${this.#topic} --reason backlog --wait`);
+    await isWrittenTo(from);
+    await this.begin(to);
+    await isWrittenTo(to);
+    this.#progress(await this.#ground.pollux(`topic abort ${this.#topic} --no-wait`));
+    await isWrittenTo(to);
+    await this.#ground.pollux(`consumer-group resume ${this.#topic}`);
+    await this.arrives(from);
   }
 
   async judge(what: string, keepsOrder: boolean): Promise<Check> {
@@ -107,6 +128,21 @@ async function travel(
     await journey.program.close();
   }
 }
+
+export const moveWithAbort = (ground: Ground, progress: Progress): Promise<Check[]> =>
+  travel(ground, 'invoices', true, progress, async (journey) => {
+    await journey.begin(PLACES.kafka);
+    await journey.arrives(PLACES.kafka);
+    await journey.turnsBack(PLACES.kafka, PLACES.streams);
+    await journey.begin(PLACES.rocketmq);
+    await journey.arrives(PLACES.rocketmq);
+    return [
+      await journey.judge(
+        'an ordered topic moves from Redis to Kafka to RocketMQ, with an aborted move between',
+        true,
+      ),
+    ];
+  });
 
 /** Each move begins, and at once the broker that the topic leaves is killed. At the end, one of Kafka's is. */
 export const moveWithKills = (ground: Ground, progress: Progress): Promise<Check[]> =>

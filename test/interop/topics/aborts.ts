@@ -1,0 +1,90 @@
+/** A move closes a topic to the producers that know nothing of pollux. Its plan says so, and an abort lets them in again. */
+import assert from 'node:assert/strict';
+import { Admin, Producer } from '@platformatic/kafka';
+import { taken } from '../../support/ground.ts';
+import type { Check } from '../governance/results.ts';
+import { checked, type Ground, PLACES, until } from './ground.ts';
+
+type Case = { readonly kind: 'kafka' | 'rocketmq'; readonly order: boolean };
+/** A stock producer, and on Kafka a consumer group's commit. The group reads nothing otherwise. */
+type Plain = { write(): Promise<boolean>; readAllButLast?(): Promise<unknown> };
+
+const CASES: readonly Case[] = [
+  { kind: 'kafka', order: false },
+  { kind: 'kafka', order: true },
+  { kind: 'rocketmq', order: false },
+  { kind: 'rocketmq', order: true },
+];
+
+async function tryAbort(ground: Ground, topic: string, { kind, order }: Case, plain: Plain): Promise<void> {
+  const sections = (place: string) => ({
+    topics: { [topic]: { queues: { [place]: 1 }, order } },
+    consumerGroups: { [topic]: { topics: [topic] } },
+  });
+  const change = async () =>
+    taken(await ground.redis.admin.call('queueChangeGet', { parameters: { topic } }), 'the change').change;
+  await ground.apply(topic, sections(PLACES[kind]));
+  await until('the plain producer writes', plain.write);
+  const plan = await ground.apply(topic, sections(PLACES.streams), '--plan');
+
+  await ground.apply(topic, sections(PLACES.streams));
+  await until('the move waits for the group', async () => (await change())?.phase === 'draining');
+  assert.equal(await plain.write(), false, 'the topic is closed');
+  await ground.pollux(`topic abort ${topic} --no-wait`);
+  await until('the plain producer writes again', plain.write);
+  assert.match(plan, new RegExp(`closed on \\w+ cluster ${PLACES[kind]}.*will be refused`));
+
+  if (order) {
+    await until('the abort waits for the earlier messages', async () =>
+      /accepts other producers again/.test(String((await change())?.waitsFor)),
+    );
+    if (plain.readAllButLast === undefined) return;
+    // The group stays behind the plain producer, which must not hold the abort up.
+    assert.ok(await plain.write());
+    await plain.readAllButLast();
+  }
+  await until('the abort ends', async () => (await change()) === null);
+  assert.ok(await plain.write(), 'the topic stays open');
+}
+
+export async function abortsReopen(ground: Ground): Promise<Check[]> {
+  const options = { clientId: 'plain', bootstrapBrokers: ground.kafka.brokers.map(({ address }) => address) };
+  const [admin, producer] = [new Admin(options), new Producer(options)];
+  const onKafka = (topic: string): Plain => {
+    let last = 0n;
+    return {
+      write: () =>
+        producer.send({ messages: [{ topic, value: Buffer.from('click') }] }).then(
+          ({ offsets }) => {
+            last = offsets?.[0]?.offset ?? last;
+            return true;
+          },
+          () => false,
+        ),
+      readAllButLast: () =>
+        admin.alterConsumerGroupOffsets({
+          groupId: topic,
+          topics: [{ name: topic, partitionOffsets: [{ partition: 0, offset: last }] }],
+        }),
+    };
+  };
+  const onRocketmq = (topic: string): Plain => ({
+    write: () =>
+      ground.rocketmq.agents['idc-a'].ask('workload', 'send', topic, 1, '', 0).then(
+        (status) => status === 'SEND_OK',
+        () => false,
+      ),
+  });
+  const checks = CASES.map((one) => {
+    const topic = `${one.kind}-${one.order ? 'ordered' : 'unordered'}`;
+    return checked(
+      `${topic}: a plan warns of the closing, and an abort reopens the topic at once`,
+      async () => {
+        // The application adopts this one.
+        if (one.kind === 'kafka') await admin.createTopics({ topics: [topic], partitions: 1, replicas: 3 });
+        await tryAbort(ground, topic, one, (one.kind === 'kafka' ? onKafka : onRocketmq)(topic));
+      },
+    );
+  });
+  return Promise.all(checks).finally(() => Promise.all([admin.close(), producer.close()]));
+}
