@@ -5,7 +5,7 @@
 import assert from 'node:assert/strict';
 import { type ChildProcess, execFileSync } from 'node:child_process';
 import { once } from 'node:events';
-import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, before, test } from 'node:test';
 import { parseDocument } from 'yaml';
@@ -43,6 +43,7 @@ const NEW_PASSWORD = 'a-password-that-nobody-may-see';
 /** The one text that is sent without TLS, to prove that the capture sees such text. */
 const PLAIN_MARKER = 'this-was-sent-in-plain-text';
 const ENOUGH = 20;
+const CAPTURED_BYTES = 1_000_000;
 
 let sites: Sites;
 let ground: Ground;
@@ -313,9 +314,14 @@ test('the capture shows no token, password, topic or message, and the witness ha
     'a password is changed',
     async () => (await ground.admin.call('passwordChange', request)).ok,
   );
+  await allWriteOn();
+  await eventually(
+    'the captures hold enough traffic',
+    () => captures.reduce((bytes, { file }) => bytes + statSync(file).size, 0) > CAPTURED_BYTES,
+  );
   await Promise.all(captures.map(({ process }) => process.kill('SIGINT') && once(process, 'exit')));
   const seen = captures.map(({ file }) => readFileSync(file, 'latin1')).join('');
-  assert.ok(seen.includes(PLAIN_MARKER) && seen.length > 1_000_000, `${seen.length} bytes were captured`);
+  assert.ok(seen.includes(PLAIN_MARKER), 'the capture shows what is sent in clear');
   const secrets = [tier.token, tokens.client, tokens.owner, NEW_PASSWORD, SECRET_BODY];
   assert.deepEqual(
     [...secrets, SECRET_TOPIC, TOPIC].filter((text) => seen.includes(text)),

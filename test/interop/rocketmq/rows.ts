@@ -50,6 +50,7 @@ export const CI_ROWS: readonly string[] = [
   'kill-master',
   'cut-off-master',
   'near-short',
+  'secured-acl-1',
   'secured-tls-mutual',
   'unquoted-keys',
   'grpc-proxy',
