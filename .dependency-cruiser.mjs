@@ -163,6 +163,7 @@ const mayImport = {
   ],
   'src/console': [
     '^src/reports/(content|forecast|message-life)',
+    '^src/sdk/request-lines',
     ...core('primitives', 'access', 'alerts'),
     '^src/contract/',
     ...npm('preact', '@preact', 'uplot'),

@@ -1,12 +1,6 @@
 /** The manual's page of roles, from the tables that the listeners enforce. */
-import { ENDPOINTS } from '../../src/contract/endpoints.ts';
-import {
-  HTTP_PAGES,
-  HTTP_PLANS,
-  type HttpOperation,
-  ROCKETMQ_OPERATIONS,
-  SENTINEL_OPERATIONS,
-} from '../../src/core/access/operations.ts';
+import { ENDPOINT_ACCESS, ENDPOINTS, type EndpointName } from '../../src/contract/endpoints.ts';
+import { HTTP_PAGES, ROCKETMQ_OPERATIONS, SENTINEL_OPERATIONS } from '../../src/core/access/operations.ts';
 import {
   PERMISSIONS,
   type Permission,
@@ -50,7 +44,7 @@ const byPermission = (operations: readonly Operation[]): string =>
 
 function httpOperations(): Operation[] {
   const endpoints = Object.entries(ENDPOINTS).flatMap(([name, { method, path, permission }]): Operation[] => {
-    const ofPlan = HTTP_PLANS[name as HttpOperation];
+    const ofPlan = ENDPOINT_ACCESS[name as EndpointName].planPermission;
     const whole: Operation = [`${method} ${path}`, permission];
     return ofPlan === undefined ? [whole] : [whole, [`${method} ${path} (plan)`, ofPlan]];
   });

@@ -1,7 +1,7 @@
 /** Endpoints that list the masters of real Sentinels, and take such a master over as a broker group. */
 import { z } from 'zod';
 import { LIMITS } from '../core/primitives/limits.ts';
-import { bare, type EndpointShape, ofCluster, write } from './endpoint-shapes.ts';
+import { bare, type EndpointEntry, ofCluster, write } from './endpoint-shapes.ts';
 import { groupDeclarationSchema, groupPlanSchema } from './groups.ts';
 import {
   addressSchema,
@@ -140,7 +140,7 @@ export type AdoptionPlanAnswer = Extract<z.infer<typeof adoptionAnswerSchema>, {
 export const adoptionEndpoints = {
   /** Changes nothing, but needs a token because it makes the node connect to an address from the request. */
   sentinelMasters: {
-    ...write,
+    ...write('operate'),
     ...bare,
     changes: false,
     path: '/v1/sentinels/masters',
@@ -149,7 +149,7 @@ export const adoptionEndpoints = {
     answer: sentinelMastersAnswerSchema,
   },
   groupAdopt: {
-    ...write,
+    ...write('operate'),
     ...ofCluster,
     path: '/v1/sentinels/adopt',
     summary:
@@ -158,4 +158,4 @@ export const adoptionEndpoints = {
     answer: adoptionAnswerSchema,
     successStatus: 201,
   },
-} as const satisfies Record<string, EndpointShape>;
+} as const satisfies Record<string, EndpointEntry>;

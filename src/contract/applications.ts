@@ -4,7 +4,7 @@ import { APPLICATION_LIMITS, SERVICE_CLASSES, WITHHELD } from '../core/primitive
 import { LIMITS } from '../core/primitives/limits.ts';
 import { TOPIC_NEAR_RULES } from './choices.ts';
 import { consumerGroupDeclarationSchema } from './consumer-groups.ts';
-import { bare, type EndpointShape, none, ofCluster, read, remove, write } from './endpoint-shapes.ts';
+import { bare, type EndpointEntry, none, ofCluster, read, remove, write } from './endpoint-shapes.ts';
 import { errorAnswerSchema } from './errors.ts';
 import {
   brokerNameSchema,
@@ -225,7 +225,7 @@ const ofApplication = {
 
 export const applicationEndpoints = {
   applicationList: {
-    ...read,
+    ...read('read'),
     parameters: none,
     query: z.strictObject({
       cluster: nameSchema.optional(),
@@ -237,7 +237,7 @@ export const applicationEndpoints = {
     answer: z.object({ applications: z.array(summarySchema), requiresApplication: z.boolean() }),
   },
   applicationGet: {
-    ...read,
+    ...read('read'),
     ...ofApplication,
     summary: 'One application, with the declaration that describes it as it is now',
     answer: summarySchema.extend({
@@ -254,7 +254,7 @@ export const applicationEndpoints = {
     }),
   },
   applicationPlan: {
-    ...read,
+    ...read('read'),
     ...ofCluster,
     method: 'POST',
     path: '/v1/application-plans',
@@ -263,7 +263,7 @@ export const applicationEndpoints = {
     answer: planSchema,
   },
   applicationApply: {
-    ...write,
+    ...write('own'),
     ...ofCluster,
     path: '/v1/applications',
     summary:
@@ -272,13 +272,13 @@ export const applicationEndpoints = {
     answer: planSchema,
   },
   applicationRemove: {
-    ...remove,
+    ...remove('own'),
     ...ofApplication,
     summary: 'Remove an application; its topics and consumer groups stay, without an application',
     answer: committedSchema,
   },
   unownedList: {
-    ...read,
+    ...read('read'),
     parameters: none,
     query: z.strictObject({ cluster: nameSchema.optional() }),
     path: '/v1/unowned',
@@ -291,7 +291,7 @@ export const applicationEndpoints = {
     }),
   },
   applicationPolicySet: {
-    ...write,
+    ...write('operate'),
     ...bare,
     method: 'PATCH',
     path: '/v1/application-policy',
@@ -299,4 +299,4 @@ export const applicationEndpoints = {
     body: z.strictObject({ requiresApplication: z.boolean() }),
     answer: committedSchema,
   },
-} as const satisfies Record<string, EndpointShape>;
+} as const satisfies Record<string, EndpointEntry>;

@@ -1,12 +1,12 @@
 /** Backups of the replicated state, and the steps of a restore. */
 import { z } from 'zod';
 import { LIMITS } from '../core/primitives/limits.ts';
-import { bare, type EndpointShape, none, read, write } from './endpoint-shapes.ts';
+import { bare, type EndpointEntry, none, read, write } from './endpoint-shapes.ts';
 import { errorAnswerSchema } from './errors.ts';
 
 export const backupEndpoints = {
   backup: {
-    ...read,
+    ...read('operate'),
     path: '/v1/backup',
     summary: 'The replicated state at one log index, as a file that ends with its checksum',
     parameters: none,
@@ -16,7 +16,7 @@ export const backupEndpoints = {
     answerKind: 'file',
   },
   restore: {
-    ...write,
+    ...write('administer'),
     ...bare,
     path: '/v1/restore',
     summary:
@@ -29,4 +29,4 @@ export const backupEndpoints = {
     /** For each step, why it was refused; null if the step was committed. */
     answer: z.object({ refusals: z.array(errorAnswerSchema.shape.error.nullable()) }),
   },
-} as const satisfies Record<string, EndpointShape>;
+} as const satisfies Record<string, EndpointEntry>;

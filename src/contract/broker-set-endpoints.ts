@@ -16,7 +16,7 @@ import {
   topicNearListAnswerSchema,
   topicNearRequestSchema,
 } from './broker-sets.ts';
-import { bare, type EndpointShape, none, read, write } from './endpoint-shapes.ts';
+import { bare, type EndpointEntry, none, read, write } from './endpoint-shapes.ts';
 import { pageQuerySchema } from './pages.ts';
 import { brokerNameSchema, committedSchema, nameSchema } from './scalars.ts';
 
@@ -24,7 +24,7 @@ const ofBrokerSet = { parameters: z.strictObject({ brokerSet: brokerNameSchema }
 
 export const brokerSetEndpoints = {
   brokerSetList: {
-    ...read,
+    ...read('read'),
     parameters: none,
     query: pageQuerySchema,
     path: '/v1/broker-sets',
@@ -32,7 +32,7 @@ export const brokerSetEndpoints = {
     answer: brokerSetListAnswerSchema,
   },
   brokerSetGet: {
-    ...read,
+    ...read('read'),
     ...ofBrokerSet,
     path: '/v1/broker-sets/:brokerSet',
     summary:
@@ -40,7 +40,7 @@ export const brokerSetEndpoints = {
     answer: brokerSetDetailSchema,
   },
   brokerSetChange: {
-    ...write,
+    ...write('operate'),
     ...ofBrokerSet,
     method: 'PATCH',
     path: '/v1/broker-sets/:brokerSet',
@@ -50,7 +50,7 @@ export const brokerSetEndpoints = {
     answer: committedSchema,
   },
   brokerSetElect: {
-    ...write,
+    ...write('operate'),
     ...ofBrokerSet,
     path: '/v1/broker-sets/:brokerSet/elect',
     summary: 'Make a broker the master of its set, and answer when it has been elected',
@@ -58,7 +58,7 @@ export const brokerSetEndpoints = {
     answer: electAnswerSchema,
   },
   brokerSetHistory: {
-    ...read,
+    ...read('read'),
     parameters: none,
     query: brokerSetHistoryQuerySchema,
     path: '/v1/broker-set-history',
@@ -66,7 +66,7 @@ export const brokerSetEndpoints = {
     answer: brokerSetHistoryAnswerSchema,
   },
   brokerSetHistoryGet: {
-    ...read,
+    ...read('read'),
     parameters: z.strictObject({ id: nameSchema }),
     query: none,
     path: '/v1/broker-set-history/:id',
@@ -74,14 +74,14 @@ export const brokerSetEndpoints = {
     answer: brokerSetRecordSchema,
   },
   topicNearList: {
-    ...read,
+    ...read('read'),
     ...bare,
     path: '/v1/topic-nears',
     summary: 'The nearness rules of RocketMQ topics',
     answer: topicNearListAnswerSchema,
   },
   topicNearSet: {
-    ...write,
+    ...write('own'),
     ...bare,
     path: '/v1/topic-nears',
     summary: 'Set or remove the nearness rule of a RocketMQ topic, or the default rule',
@@ -91,6 +91,7 @@ export const brokerSetEndpoints = {
   /** Stores nothing, so it needs no token although it is a POST. */
   allocationPlan: {
     ...bare,
+    permission: 'read',
     method: 'POST',
     changes: false,
     path: '/v1/allocation-plans',
@@ -100,4 +101,4 @@ export const brokerSetEndpoints = {
     successStatus: 200,
     answerKind: 'json',
   },
-} as const satisfies Record<string, EndpointShape>;
+} as const satisfies Record<string, EndpointEntry>;

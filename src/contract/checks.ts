@@ -1,7 +1,7 @@
 /** What one node finds on its own machine, and which brokers it cannot reach. `pollux doctor` asks every node. */
 
 import { z } from 'zod';
-import { bare, type EndpointShape, read } from './endpoint-shapes.ts';
+import { bare, type EndpointEntry, read } from './endpoint-shapes.ts';
 import { countSchema, knownNameSchema } from './scalars.ts';
 import { securityGapsSchema } from './status.ts';
 
@@ -16,7 +16,7 @@ export type MachineAnswer = z.infer<typeof machineSchema>;
 
 export const checkEndpoints = {
   checks: {
-    ...read,
+    ...read('read'),
     ...bare,
     path: '/v1/checks',
     summary: "This node's open files, disk space and security, and the brokers that it cannot reach",
@@ -33,4 +33,4 @@ export const checkEndpoints = {
       expiringCertificates: z.array(z.string()),
     }),
   },
-} as const satisfies Record<string, EndpointShape>;
+} as const satisfies Record<string, EndpointEntry>;

@@ -2,7 +2,7 @@
 
 import { z } from 'zod';
 import { LIMITS } from '../core/primitives/limits.ts';
-import { bare, type EndpointShape, none, ofCluster, read, remove, write } from './endpoint-shapes.ts';
+import { bare, type EndpointEntry, none, ofCluster, read, remove, write } from './endpoint-shapes.ts';
 import { clusterPageQuerySchema, nextPageSchema } from './pages.ts';
 import {
   brokerNameSchema,
@@ -138,7 +138,8 @@ const queueRepositionSchema = z.object({
 });
 
 const repositioning = {
-  ...write,
+  ...write('own'),
+  planPermission: 'plan',
   ...ofConsumerGroup,
   body: z.strictObject({
     to: z.union([
@@ -160,7 +161,7 @@ const repositioning = {
 
 export const consumerGroupEndpoints = {
   consumerGroupList: {
-    ...read,
+    ...read('read'),
     parameters: none,
     query: clusterPageQuerySchema,
     path: '/v1/consumer-groups',
@@ -172,7 +173,7 @@ export const consumerGroupEndpoints = {
     }),
   },
   consumerGroupAdd: {
-    ...write,
+    ...write('operate'),
     ...ofCluster,
     path: '/v1/consumer-groups',
     summary: 'Declare a consumer group',
@@ -180,9 +181,14 @@ export const consumerGroupEndpoints = {
     answer: committedSchema,
     successStatus: 201,
   },
-  consumerGroupGet: { ...read, ...ofConsumerGroup, summary: 'One consumer group', answer: answerSchema },
+  consumerGroupGet: {
+    ...read('read'),
+    ...ofConsumerGroup,
+    summary: 'One consumer group',
+    answer: answerSchema,
+  },
   consumerGroupChange: {
-    ...write,
+    ...write('own'),
     ...ofConsumerGroup,
     method: 'PATCH',
     summary: 'Change the owner, labels, topics, retries or limit of handlers; null brings a default back',
@@ -190,13 +196,13 @@ export const consumerGroupEndpoints = {
     answer: committedSchema,
   },
   consumerGroupRemove: {
-    ...remove,
+    ...remove('own'),
     ...ofConsumerGroup,
     summary: 'Remove the declaration of a consumer group; its position in the Streams stays',
     answer: committedSchema,
   },
   consumerGroupPause: {
-    ...write,
+    ...write('own'),
     ...ofConsumerGroup,
     path: '/v1/consumer-groups/:consumerGroup/pause',
     summary: 'Pause all members, those of an IDC, or one member; they release their queues',
@@ -204,7 +210,7 @@ export const consumerGroupEndpoints = {
     answer: committedSchema,
   },
   consumerGroupResume: {
-    ...write,
+    ...write('own'),
     ...ofConsumerGroup,
     path: '/v1/consumer-groups/:consumerGroup/resume',
     summary: 'Lift the pause of exactly this scope; with "scope": null, all pauses of the group',
@@ -222,11 +228,11 @@ export const consumerGroupEndpoints = {
     summary: 'Skip the messages before a time; no queue moves back',
   },
   consumerGroupPolicySet: {
-    ...write,
+    ...write('operate'),
     ...bare,
     path: '/v1/consumer-group-policy',
     summary: 'Refuse or allow consumer groups that nobody declared, in all clusters',
     body: z.strictObject({ refusesUndeclared: z.boolean() }),
     answer: committedSchema,
   },
-} as const satisfies Record<string, EndpointShape>;
+} as const satisfies Record<string, EndpointEntry>;

@@ -1,7 +1,7 @@
 /** Evacuations of an IDC and returns into it: previews, runs with the state of each group, and rules for returning. */
 import { z } from 'zod';
 import { LIMITS } from '../core/primitives/limits.ts';
-import { bare, type EndpointShape, none, ofCluster, read, write } from './endpoint-shapes.ts';
+import { bare, type EndpointEntry, none, ofCluster, read, write } from './endpoint-shapes.ts';
 import { refusalCodeSchema } from './errors.ts';
 import {
   committedSchema,
@@ -181,14 +181,14 @@ export type ReturnRuleAnswer = z.infer<typeof returnRuleListAnswerSchema>['rules
 /** The endpoints that move masters out of an IDC and back. */
 export const drillEndpoints = {
   drillList: {
-    ...read,
+    ...read('read'),
     ...bare,
     path: '/v1/drills',
     summary: 'Evacuations and returns, newest first',
     answer: drillListAnswerSchema,
   },
   drillGet: {
-    ...read,
+    ...read('read'),
     parameters: z.strictObject({ id: nameSchema }),
     query: none,
     path: '/v1/drills/:id',
@@ -196,7 +196,8 @@ export const drillEndpoints = {
     answer: drillDetailSchema,
   },
   drillBegin: {
-    ...write,
+    ...write('operate'),
+    planPermission: 'plan',
     ...ofCluster,
     path: '/v1/drills',
     summary:
@@ -207,7 +208,7 @@ export const drillEndpoints = {
   },
   /** Changes nothing, so it needs no token although it is a POST. */
   drillPlan: {
-    ...write,
+    ...write('read'),
     ...ofCluster,
     changes: false,
     path: '/v1/drill-plans',
@@ -216,7 +217,7 @@ export const drillEndpoints = {
     answer: drillPlanSchema,
   },
   drillAbort: {
-    ...write,
+    ...write('operate'),
     ...bare,
     path: '/v1/drills/abort',
     summary: 'Abort a drill; moves without a promotion yet are rolled back, and finished moves stay',
@@ -224,14 +225,14 @@ export const drillEndpoints = {
     answer: committedSchema,
   },
   returnRuleList: {
-    ...read,
+    ...read('read'),
     ...bare,
     path: '/v1/return-rules',
     summary: 'The preferred IDCs of masters, and whether masters return there automatically',
     answer: returnRuleListAnswerSchema,
   },
   returnRuleSet: {
-    ...write,
+    ...write('operate'),
     ...ofCluster,
     path: '/v1/return-rules',
     summary: 'Set the preferred IDC of all groups or of one group',
@@ -239,11 +240,11 @@ export const drillEndpoints = {
     answer: committedSchema,
   },
   returnRuleRemove: {
-    ...write,
+    ...write('operate'),
     ...ofCluster,
     path: '/v1/return-rules/remove',
     summary: 'Remove the preferred IDC of all groups or of one group',
     body: returnRuleRemovalSchema,
     answer: committedSchema,
   },
-} as const satisfies Record<string, EndpointShape>;
+} as const satisfies Record<string, EndpointEntry>;

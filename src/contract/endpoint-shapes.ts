@@ -1,5 +1,6 @@
 /** The type of an entry in the endpoint table, and the parts that many entries share. */
 import { z } from 'zod';
+import type { Permission } from '../core/access/roles.ts';
 import { clusterQuerySchema } from './scalars.ts';
 
 export type EndpointShape = {
@@ -19,28 +20,29 @@ export type EndpointShape = {
   readonly answerKind: 'json' | 'events' | 'file';
 };
 
+export type EndpointAccess<Needed extends Permission = Permission> = {
+  readonly permission: Needed;
+  /**
+   * The lower permission that is enough if the request only asks for a plan or a preview. Leave it out if the plan makes
+   * a node log in at a server that the caller chooses, as `groupAdd` does: a reader could collect Redis passwords with it.
+   */
+  readonly planPermission?: Permission;
+};
+
+export type EndpointEntry = EndpointShape & EndpointAccess;
+
 export const none = z.strictObject({});
 
-export const read = {
-  method: 'GET',
-  changes: false,
-  body: null,
-  successStatus: 200,
-  answerKind: 'json',
-} as const;
-export const write = {
-  method: 'POST',
-  changes: true,
-  successStatus: 200,
-  answerKind: 'json',
-} as const;
-export const remove = {
-  method: 'DELETE',
-  changes: true,
-  body: null,
-  successStatus: 200,
-  answerKind: 'json',
-} as const;
+const json = { successStatus: 200, answerKind: 'json' } as const;
+
+/** An entry begins with one of these three, which take the permission that the endpoint needs. */
+export const read = <Needed extends Permission>(permission: Needed) =>
+  ({ ...json, method: 'GET', changes: false, body: null, permission }) as const;
+export const write = <Needed extends Permission>(permission: Needed) =>
+  ({ ...json, method: 'POST', changes: true, permission }) as const;
+export const remove = <Needed extends Permission>(permission: Needed) =>
+  ({ ...json, method: 'DELETE', changes: true, body: null, permission }) as const;
+
 /** For an endpoint without path parameters and without a query string. */
 export const bare = { parameters: none, query: none } as const;
 /** For an endpoint without path parameters whose query string takes only `?cluster=`. */

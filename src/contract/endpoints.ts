@@ -4,7 +4,6 @@
  */
 
 import { z } from 'zod';
-import { HTTP_OPERATIONS } from '../core/access/operations.ts';
 import { PERMISSIONS, type Permission } from '../core/access/roles.ts';
 import { LIMITS } from '../core/primitives/limits.ts';
 import { adoptionEndpoints } from './adoption.ts';
@@ -17,7 +16,17 @@ import { brokerSetEndpoints } from './broker-set-endpoints.ts';
 import { checkEndpoints } from './checks.ts';
 import { consumerGroupEndpoints } from './consumer-groups.ts';
 import { drillEndpoints } from './drills.ts';
-import { bare, type EndpointShape, none, ofCluster, read, remove, write } from './endpoint-shapes.ts';
+import {
+  bare,
+  type EndpointAccess,
+  type EndpointEntry,
+  type EndpointShape,
+  none,
+  ofCluster,
+  read,
+  remove,
+  write,
+} from './endpoint-shapes.ts';
 import { tierEventSchema } from './events.ts';
 import { externalClusterEndpoints } from './external-clusters.ts';
 import { flowEndpoints } from './flows.ts';
@@ -146,21 +155,21 @@ const ofTopic = { parameters: topicParameters, query: clusterQuerySchema } as co
 
 const tierEndpoints = {
   status: {
-    ...read,
+    ...read('read'),
     ...bare,
     path: '/v1/status',
     summary: 'This node, all nodes, groups, alerts and pauses of automation',
     answer: statusAnswerSchema,
   },
   nodes: {
-    ...read,
+    ...read('discover'),
     ...bare,
     path: '/v1/nodes',
     summary: 'All nodes of the tier',
     answer: nodeListAnswerSchema,
   },
   events: {
-    ...read,
+    ...read('read'),
     ...bare,
     path: '/v1/events',
     summary: 'Changes of routes, phases and leadership as server-sent events',
@@ -168,14 +177,14 @@ const tierEndpoints = {
     answerKind: 'events',
   },
   alertList: {
-    ...read,
+    ...read('read'),
     ...bare,
     path: '/v1/alerts',
     summary: 'The active alerts, the most severe first',
     answer: alertListAnswerSchema,
   },
   alertEvents: {
-    ...read,
+    ...read('read'),
     ...bare,
     path: '/v1/alerts/events',
     summary: 'Each alert that is raised or cleared, as server-sent events',
@@ -183,14 +192,14 @@ const tierEndpoints = {
     answerKind: 'events',
   },
   stopList: {
-    ...read,
+    ...read('read'),
     ...bare,
     path: '/v1/automatic-stops',
     summary: 'The current pauses of automation',
     answer: stopListAnswerSchema,
   },
   stopAdd: {
-    ...write,
+    ...write('operate'),
     ...ofCluster,
     path: '/v1/automatic-stops',
     summary: 'Pause automation everywhere, for an IDC or for a group',
@@ -199,7 +208,7 @@ const tierEndpoints = {
     successStatus: 201,
   },
   stopResume: {
-    ...write,
+    ...write('operate'),
     ...ofCluster,
     path: '/v1/automatic-stops/resume',
     summary: 'Resume paused automation',
@@ -207,7 +216,7 @@ const tierEndpoints = {
     answer: committedSchema,
   },
   changeList: {
-    ...read,
+    ...read('read'),
     parameters: none,
     query: changesQuerySchema,
     path: '/v1/changes',
@@ -215,7 +224,7 @@ const tierEndpoints = {
     answer: changeListAnswerSchema,
   },
   historyList: {
-    ...read,
+    ...read('read'),
     parameters: none,
     query: historyQuerySchema,
     path: '/v1/history',
@@ -223,7 +232,7 @@ const tierEndpoints = {
     answer: historyListAnswerSchema,
   },
   historyGet: {
-    ...read,
+    ...read('read'),
     parameters: z.strictObject({ id: nameSchema }),
     query: none,
     path: '/v1/history/:id',
@@ -231,7 +240,7 @@ const tierEndpoints = {
     answer: historyRecordSchema,
   },
   tailGet: {
-    ...read,
+    ...read('operate'),
     parameters: groupParameters,
     query: tailQuerySchema,
     path: '/v1/groups/:group/tail',
@@ -239,7 +248,7 @@ const tierEndpoints = {
     answer: tailAnswerSchema,
   },
   keyValueList: {
-    ...read,
+    ...read('read'),
     parameters: none,
     query: keyValueQuerySchema,
     path: '/v1/key-values',
@@ -247,7 +256,7 @@ const tierEndpoints = {
     answer: keyValueListAnswerSchema,
   },
   keyValueGet: {
-    ...read,
+    ...read('read'),
     parameters: z.strictObject({ key: nameSchema }),
     query: none,
     path: '/v1/key-values/:key',
@@ -255,7 +264,7 @@ const tierEndpoints = {
     answer: keyValueAnswerSchema,
   },
   keyValueSet: {
-    ...write,
+    ...write('operate'),
     ...bare,
     path: '/v1/key-values',
     summary: 'Set a value',
@@ -263,18 +272,18 @@ const tierEndpoints = {
     answer: committedSchema,
   },
   keyValueRemove: {
-    ...remove,
+    ...remove('operate'),
     parameters: z.strictObject({ key: nameSchema }),
     query: none,
     path: '/v1/key-values/:key',
     summary: 'Remove a value',
     answer: committedSchema,
   },
-} as const satisfies Record<string, EndpointShape>;
+} as const satisfies Record<string, EndpointEntry>;
 
 const groupEndpoints = {
   groupList: {
-    ...read,
+    ...read('read'),
     parameters: none,
     query: clusterPageQuerySchema,
     path: '/v1/groups',
@@ -282,7 +291,7 @@ const groupEndpoints = {
     answer: groupListAnswerSchema,
   },
   groupAdd: {
-    ...write,
+    ...write('operate'),
     ...ofCluster,
     path: '/v1/groups',
     summary:
@@ -292,14 +301,14 @@ const groupEndpoints = {
     successStatus: 201,
   },
   groupGet: {
-    ...read,
+    ...read('read'),
     ...ofGroup,
     path: '/v1/groups/:group',
     summary: 'A broker group, with the probe results of every node',
     answer: groupDetailSchema,
   },
   groupChange: {
-    ...write,
+    ...write('operate'),
     ...ofGroup,
     method: 'PATCH',
     path: '/v1/groups/:group',
@@ -308,14 +317,15 @@ const groupEndpoints = {
     answer: committedSchema,
   },
   groupRemove: {
-    ...remove,
+    ...remove('operate'),
     ...ofGroup,
     path: '/v1/groups/:group',
     summary: 'Stop managing a broker group and restore its servers; refused while topics use it',
     answer: committedSchema,
   },
   groupTake: {
-    ...write,
+    ...write('operate'),
+    planPermission: 'plan',
     ...ofGroup,
     path: '/v1/groups/:group/take',
     summary: 'Take over a group that was only watched; with "plan": true only say what that would change',
@@ -323,7 +333,8 @@ const groupEndpoints = {
     answer: groupAddAnswerSchema,
   },
   groupAlign: {
-    ...write,
+    ...write('operate'),
+    planPermission: 'plan',
     ...ofGroup,
     path: '/v1/groups/:group/align',
     summary:
@@ -332,7 +343,7 @@ const groupEndpoints = {
     answer: alignAnswerSchema,
   },
   groupAcknowledge: {
-    ...write,
+    ...write('operate'),
     ...ofGroup,
     path: '/v1/groups/:group/acknowledge',
     summary: 'Acknowledge an automatic failover, which ends its cool-down',
@@ -340,7 +351,7 @@ const groupEndpoints = {
     answer: committedSchema,
   },
   failover: {
-    ...write,
+    ...write('operate'),
     ...ofGroup,
     path: '/v1/groups/:group/failover',
     summary: 'Force a failover; it needs proof that no acknowledged write is lost, unless "unsafe": true',
@@ -349,7 +360,8 @@ const groupEndpoints = {
     successStatus: 202,
   },
   switchover: {
-    ...write,
+    ...write('operate'),
+    planPermission: 'plan',
     ...ofGroup,
     path: '/v1/groups/:group/switchover',
     summary:
@@ -359,7 +371,7 @@ const groupEndpoints = {
     successStatus: 202,
   },
   movePlan: {
-    ...read,
+    ...read('read'),
     parameters: groupParameters,
     query: clusterQuerySchema.extend({ to: nameSchema.optional() }),
     path: '/v1/groups/:group/move-plan',
@@ -367,7 +379,7 @@ const groupEndpoints = {
     answer: movePlanSchema,
   },
   heartbeat: {
-    ...write,
+    ...write('register'),
     ...ofCluster,
     path: '/v1/brokers/heartbeat',
     summary:
@@ -375,11 +387,11 @@ const groupEndpoints = {
     body: heartbeatRequestSchema,
     answer: heartbeatAnswerSchema,
   },
-} as const satisfies Record<string, EndpointShape>;
+} as const satisfies Record<string, EndpointEntry>;
 
 const topicEndpoints = {
   topicList: {
-    ...read,
+    ...read('read'),
     parameters: none,
     query: clusterPageQuerySchema,
     path: '/v1/topics',
@@ -387,7 +399,7 @@ const topicEndpoints = {
     answer: topicListAnswerSchema,
   },
   topicAdd: {
-    ...write,
+    ...write('operate'),
     ...ofCluster,
     path: '/v1/topics',
     summary: 'Declare a topic',
@@ -396,21 +408,21 @@ const topicEndpoints = {
     successStatus: 201,
   },
   topicGet: {
-    ...read,
+    ...read('read'),
     ...ofTopic,
     path: '/v1/topics/:topic',
     summary: 'One topic',
     answer: topicAnswerSchema,
   },
   topicRemove: {
-    ...remove,
+    ...remove('own'),
     ...ofTopic,
     path: '/v1/topics/:topic',
     summary: 'Remove a topic; data on the brokers stays',
     answer: committedSchema,
   },
   topicChange: {
-    ...write,
+    ...write('own'),
     ...ofTopic,
     method: 'PATCH',
     path: '/v1/topics/:topic',
@@ -419,7 +431,7 @@ const topicEndpoints = {
     answer: committedSchema,
   },
   route: {
-    ...read,
+    ...read('discover'),
     parameters: topicParameters,
     query: routeQuerySchema,
     path: '/v1/routes/:topic',
@@ -427,7 +439,7 @@ const topicEndpoints = {
     answer: routeAnswerSchema,
   },
   allocation: {
-    ...read,
+    ...read('discover'),
     parameters: topicParameters,
     query: allocationQuerySchema,
     path: '/v1/allocation/:topic',
@@ -436,6 +448,8 @@ const topicEndpoints = {
   },
   allocate: {
     ...ofTopic,
+    permission: 'join',
+    planPermission: 'discover',
     method: 'POST',
     changes: false,
     path: '/v1/allocation/:topic',
@@ -446,9 +460,9 @@ const topicEndpoints = {
     successStatus: 200,
     answerKind: 'json',
   },
-} as const satisfies Record<string, EndpointShape>;
+} as const satisfies Record<string, EndpointEntry>;
 
-const SHAPES = {
+const ENTRIES = {
   ...tierEndpoints,
   ...tokenEndpoints,
   ...passwordEndpoints,
@@ -486,23 +500,38 @@ const SHAPES = {
   ...groupAccessEndpoints,
 };
 
+/** Two views of the table, so that the type of an endpoint in `pollux/contract` does not fix its permission. */
+function viewsOf<Entries extends Readonly<Record<string, EndpointEntry>>>(entries: Entries) {
+  return { shapes: entries, access: entries } as unknown as {
+    readonly shapes: {
+      readonly [Name in keyof Entries]: {
+        readonly [Field in keyof Entries[Name] & keyof EndpointShape]: Entries[Name][Field];
+      };
+    };
+    readonly access: { readonly [Name in keyof Entries]: EndpointAccess<Entries[Name]['permission']> };
+  };
+}
+
+const SHAPES = viewsOf(ENTRIES).shapes;
+/** The permissions of each endpoint, which `http/authorization.ts` enforces. */
+export const ENDPOINT_ACCESS = viewsOf(ENTRIES).access;
+
 export type EndpointName = keyof typeof SHAPES;
 
 type Access = {
-  /** The row of `core/access/operations.ts`. */
   readonly permission: Permission;
   /** True if the endpoint always needs `Authorization: Bearer <token>`. With `access.readsNeedToken`, most others do too. */
   readonly needsToken: boolean;
 };
 export type Endpoint = EndpointShape & Access;
 
-function accessOf(name: EndpointName): Access {
-  const permission = HTTP_OPERATIONS[name];
-  return { permission, needsToken: PERMISSIONS[permission].anonymous === 'never' };
-}
+const endpointOf = ({ planPermission: _internal, ...entry }: EndpointEntry): Endpoint => ({
+  ...entry,
+  needsToken: PERMISSIONS[entry.permission].anonymous === 'never',
+});
 
 export const ENDPOINTS = Object.fromEntries(
-  Object.entries(SHAPES).map(([name, shape]) => [name, { ...shape, ...accessOf(name as EndpointName) }]),
+  Object.entries(ENTRIES).map(([name, entry]) => [name, endpointOf(entry)]),
 ) as { readonly [Name in EndpointName]: (typeof SHAPES)[Name] & Access };
 
 /** The request and answer types of an endpoint, by its name. */

@@ -1,7 +1,7 @@
 /** Kafka clusters, and RocketMQ broker sets behind their gRPC proxies, as places for the topics of the SDK. */
 import { z } from 'zod';
 import { LIMITS } from '../core/primitives/limits.ts';
-import { type EndpointShape, ofCluster, read, remove, write } from './endpoint-shapes.ts';
+import { type EndpointEntry, ofCluster, read, remove, write } from './endpoint-shapes.ts';
 import {
   addressSchema,
   brokerNameSchema,
@@ -45,14 +45,14 @@ const answerSchema = z.object({
 
 export const externalClusterEndpoints = {
   externalClusterList: {
-    ...read,
+    ...read('read'),
     ...ofCluster,
     path: '/v1/external-clusters',
     summary: 'The external clusters, with what is wrong with each',
     answer: z.object({ externalClusters: z.array(answerSchema) }),
   },
   externalClusterSet: {
-    ...write,
+    ...write('operate'),
     ...ofCluster,
     path: '/v1/external-clusters',
     summary: 'Declare an external cluster, or replace its addresses',
@@ -60,11 +60,11 @@ export const externalClusterEndpoints = {
     answer: committedSchema,
   },
   externalClusterRemove: {
-    ...remove,
+    ...remove('operate'),
     path: '/v1/external-clusters/:name',
     summary: 'Forget an external cluster that carries no topic',
     parameters: z.strictObject({ name: nameSchema }),
     query: clusterQuerySchema,
     answer: committedSchema,
   },
-} as const satisfies Record<string, EndpointShape>;
+} as const satisfies Record<string, EndpointEntry>;

@@ -1,7 +1,7 @@
 /** Flows: how far one consumer group is behind in one topic, and why. Also the rates of topics. */
 import { z } from 'zod';
 import { CAUSES } from '../core/primitives/backlog-causes.ts';
-import { type EndpointShape, none, read } from './endpoint-shapes.ts';
+import { type EndpointEntry, none, read } from './endpoint-shapes.ts';
 import {
   brokerNameSchema,
   clusterQuerySchema,
@@ -119,7 +119,7 @@ export type TopicRateAnswer = z.infer<typeof topicRateSchema>;
 
 export const flowEndpoints = {
   flowList: {
-    ...read,
+    ...read('read'),
     path: '/v1/flows',
     summary:
       'The backlog of each consumer group in each topic, with its speeds and its cause, the worst first',
@@ -128,7 +128,7 @@ export const flowEndpoints = {
     answer: z.object({ flows: z.array(flowSchema), ...listShape }),
   },
   flowGet: {
-    ...read,
+    ...read('read'),
     path: '/v1/flow',
     summary: 'The backlog of one consumer group in one topic: by queue, by IDC, and over the last hour',
     parameters: none,
@@ -136,11 +136,11 @@ export const flowEndpoints = {
     answer: flowDetailSchema,
   },
   topicRateList: {
-    ...read,
+    ...read('read'),
     path: '/v1/topic-rates',
     summary: "The rate of writes to each topic and each queue's share of it, the busiest topic first",
     parameters: none,
     query: filterSchema,
     answer: z.object({ topics: z.array(topicRateSchema), ...listShape }),
   },
-} as const satisfies Record<string, EndpointShape>;
+} as const satisfies Record<string, EndpointEntry>;

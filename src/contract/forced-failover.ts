@@ -3,7 +3,7 @@
  * it may hold the only copy of some writes.
  */
 import { z } from 'zod';
-import { type EndpointShape, read, write } from './endpoint-shapes.ts';
+import { type EndpointEntry, read, write } from './endpoint-shapes.ts';
 import { clusterQuerySchema, committedSchema, countSchema, knownNameSchema, nameSchema } from './scalars.ts';
 
 const serverSchema = z.object({
@@ -47,7 +47,7 @@ export type FailoverPlanAnswer = z.infer<typeof failoverPlanSchema>;
 
 export const forcedFailoverEndpoints = {
   failoverPlan: {
-    ...read,
+    ...read('plan'),
     method: 'POST',
     path: '/v1/groups/:group/failover-plan',
     summary: 'What each server holds, and what a forced failover would choose and cost; changes nothing',
@@ -57,7 +57,7 @@ export const forcedFailoverEndpoints = {
     answer: failoverPlanSchema,
   },
   replicaRelease: {
-    ...write,
+    ...write('operate'),
     path: '/v1/groups/:group/replicas/:replica/release',
     summary: 'Let a server that a failover left detached follow the master again, which overwrites its data',
     parameters: z.strictObject({ group: nameSchema, replica: nameSchema }),
@@ -65,4 +65,4 @@ export const forcedFailoverEndpoints = {
     body: null,
     answer: committedSchema,
   },
-} as const satisfies Record<string, EndpointShape>;
+} as const satisfies Record<string, EndpointEntry>;

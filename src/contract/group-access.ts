@@ -1,7 +1,7 @@
 /** A group's own login and TLS settings, and the requests that one node carries out at a group's servers. */
 import { z } from 'zod';
 import { LIMITS } from '../core/primitives/limits.ts';
-import { type EndpointShape, write } from './endpoint-shapes.ts';
+import { type EndpointEntry, write } from './endpoint-shapes.ts';
 import { clusterQuerySchema, countSchema, knownNameSchema, nameSchema } from './scalars.ts';
 
 // The handler validates secrets, because a schema's error message would repeat them.
@@ -44,13 +44,13 @@ export const accessAnswerSchema = z.object({ users: z.array(z.string()), tls: z.
 const portsSchema = z.record(nameSchema.or(z.literal('*')), z.int().min(1).max(65_535));
 
 const ofGroup = {
-  ...write,
   parameters: z.strictObject({ group: nameSchema }),
   query: clusterQuerySchema,
 } as const;
 
 export const groupAccessEndpoints = {
   groupAccessSet: {
+    ...write('administer'),
     ...ofGroup,
     path: '/v1/groups/:group/access',
     summary: "Change a running group's login, TLS settings or ports",
@@ -70,6 +70,7 @@ export const groupAccessEndpoints = {
     }),
   },
   groupLiftFence: {
+    ...write('operate'),
     ...ofGroup,
     path: '/v1/groups/:group/lift-fence',
     summary: 'At a node without a majority: let the master take writes without its slaves',
@@ -87,7 +88,9 @@ export const groupAccessEndpoints = {
     }),
   },
   releaseToSentinels: {
+    ...write('operate'),
     ...ofGroup,
+    planPermission: 'plan',
     path: '/v1/groups/:group/release/sentinels',
     summary: 'Make the Sentinels that a group came from monitor it again, once it is released',
     /** A plan checks the Sentinels, and may be asked for before the release. */
@@ -104,4 +107,4 @@ export const groupAccessEndpoints = {
       ),
     }),
   },
-} as const satisfies Record<string, EndpointShape>;
+} as const satisfies Record<string, EndpointEntry>;

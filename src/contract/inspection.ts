@@ -1,6 +1,6 @@
 /** The inspection: probe messages from each IDC, and the health of each broker group that carries topics. */
 import { z } from 'zod';
-import { type EndpointShape, none, read } from './endpoint-shapes.ts';
+import { type EndpointEntry, none, read } from './endpoint-shapes.ts';
 import { countSchema, countText, knownNameSchema, millisecondsSchema, nameSchema } from './scalars.ts';
 
 const ROWS = { usual: 500, most: 2_000 } as const;
@@ -73,7 +73,7 @@ export type InspectionAnswer = z.infer<typeof answerSchema>;
 
 export const inspectionEndpoints = {
   inspectionGet: {
-    ...read,
+    ...read('read'),
     path: '/v1/inspection',
     summary: 'The last probe message from each IDC, and the health of each broker group that carries topics',
     parameters: none,
@@ -83,4 +83,4 @@ export const inspectionEndpoints = {
     }),
     answer: answerSchema,
   },
-} as const satisfies Record<string, EndpointShape>;
+} as const satisfies Record<string, EndpointEntry>;

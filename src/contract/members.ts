@@ -1,7 +1,7 @@
 /** The endpoints that list and change the pollux nodes of a running tier. */
 import { z } from 'zod';
 import { LIMITS } from '../core/primitives/limits.ts';
-import { bare, type EndpointShape, none, read, write } from './endpoint-shapes.ts';
+import { bare, type EndpointEntry, none, read, write } from './endpoint-shapes.ts';
 import { addressSchema, countSchema, nameSchema } from './scalars.ts';
 import { nodeSchema } from './status.ts';
 
@@ -38,7 +38,8 @@ const memberChangeAnswerSchema = z.object({
 });
 
 const ofMember = {
-  ...write,
+  ...write('administer'),
+  planPermission: 'plan',
   parameters: z.strictObject({ name: nameSchema }),
   query: none,
   answer: memberChangeAnswerSchema,
@@ -46,14 +47,15 @@ const ofMember = {
 
 export const memberEndpoints = {
   memberList: {
-    ...read,
+    ...read('read'),
     ...bare,
     path: '/v1/members',
     summary: 'The nodes of the tier, with all their addresses',
     answer: z.object({ appliedIndex: countSchema, members: z.array(memberSchema) }),
   },
   memberAdd: {
-    ...write,
+    ...write('administer'),
+    planPermission: 'plan',
     ...bare,
     path: '/v1/members',
     summary: 'Add a node, which votes once it has caught up',
@@ -87,7 +89,7 @@ export const memberEndpoints = {
     summary: 'Change the addresses of a node that keeps its data directory',
     body: z.strictObject({ ...addressesShape, ...termsShape }),
   },
-} as const satisfies Record<string, EndpointShape>;
+} as const satisfies Record<string, EndpointEntry>;
 
 export type MemberAnswer = z.infer<typeof memberSchema>;
 export type MemberChangeAnswer = z.infer<typeof memberChangeAnswerSchema>;

@@ -6,7 +6,7 @@ import {
   type MessageLife,
   SEARCH_LIMITS,
 } from '../core/primitives/message-life.ts';
-import { type EndpointShape, none, read, write } from './endpoint-shapes.ts';
+import { type EndpointEntry, none, read, write } from './endpoint-shapes.ts';
 import { errorAnswerSchema } from './errors.ts';
 import {
   brokerNameSchema,
@@ -69,7 +69,7 @@ const textSchema = z.string().min(1).max(SEARCH_LIMITS.textCharacters);
 
 export const messageEndpoints = {
   messageSearch: {
-    ...read,
+    ...read('search'),
     method: 'POST',
     path: '/v1/message-searches',
     summary: 'One step of a search for messages; repeat the request with `cursor` until `next` is null',
@@ -99,7 +99,7 @@ export const messageEndpoints = {
     }),
   },
   messageResend: {
-    ...write,
+    ...write('own'),
     path: '/v1/messages/:topic/:consumerGroup/resend',
     summary: 'Send a message that a search has found to one consumer group again',
     parameters: z.strictObject({ topic: rocketmqTopicSchema, consumerGroup: brokerNameSchema }),
@@ -114,4 +114,4 @@ export const messageEndpoints = {
     }),
     answer: z.object({ count: countSchema }),
   },
-} as const satisfies Record<string, EndpointShape>;
+} as const satisfies Record<string, EndpointEntry>;

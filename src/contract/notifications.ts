@@ -1,6 +1,6 @@
 /** Schemas of silences, and of the webhooks that tell owners of their alerts. */
 import { z } from 'zod';
-import { type EndpointShape, none, ofCluster, read, remove, write } from './endpoint-shapes.ts';
+import { type EndpointEntry, none, ofCluster, read, remove, write } from './endpoint-shapes.ts';
 import {
   brokerNameSchema,
   clusterQuerySchema,
@@ -31,7 +31,7 @@ const lengthExpected = 'a duration of 1 s to 30 days, in milliseconds';
 
 export const notificationEndpoints = {
   silenceList: {
-    ...read,
+    ...read('read'),
     path: '/v1/silences',
     summary: 'The silences that are in force, the one that ends first at the top',
     parameters: none,
@@ -42,7 +42,7 @@ export const notificationEndpoints = {
     answer: z.object({ silences: z.array(silenceSchema) }),
   },
   silenceAdd: {
-    ...write,
+    ...write('own'),
     ...ofCluster,
     path: '/v1/silences',
     summary: "Keep an application's alerts from its webhook and from Alertmanager for a time",
@@ -63,7 +63,7 @@ export const notificationEndpoints = {
     successStatus: 201,
   },
   silenceRemove: {
-    ...remove,
+    ...remove('own'),
     path: '/v1/silences/:id',
     summary: 'End a silence before its time',
     parameters: z.strictObject({ id: nameSchema }),
@@ -71,11 +71,11 @@ export const notificationEndpoints = {
     answer: committedSchema,
   },
   webhookSecret: {
-    ...read,
+    ...read('own'),
     path: '/v1/applications/:application/webhook-secret',
     summary: "The secret with which the calls of an application's webhook are signed",
     parameters: z.strictObject({ application: nameSchema }),
     query: clusterQuerySchema,
     answer: z.object({ secret: z.string().meta({ description: '`whsec_` and 32 bytes in base64' }) }),
   },
-} as const satisfies Record<string, EndpointShape>;
+} as const satisfies Record<string, EndpointEntry>;

@@ -1,10 +1,9 @@
 /** The OpenAPI 3.1 document, made from the table of endpoints and the list of refusals; nothing in it is written twice. */
 
 import { z } from 'zod';
-import { HTTP_PLANS } from '../core/access/operations.ts';
 import { PERMISSIONS, rolesText } from '../core/access/roles.ts';
 import { REFUSAL_MEANINGS, type RefusalCode } from '../core/primitives/refusal.ts';
-import { ENDPOINTS, type Endpoint } from './endpoints.ts';
+import { ENDPOINT_ACCESS, ENDPOINTS, type Endpoint, type EndpointName } from './endpoints.ts';
 import { errorAnswerSchema, REFUSAL_CODES } from './errors.ts';
 
 type JsonObject = { readonly [name: string]: unknown };
@@ -65,7 +64,7 @@ export const MEDIA_TYPES = {
 /** The scheme `operatorToken` has its released name. An empty requirement says that a tier may do without a token. */
 function accessOf(operationId: string, { permission, needsToken }: Endpoint): JsonObject {
   if (permission === 'none') return { 'x-permission': permission };
-  const ofPlan = new Map(Object.entries(HTTP_PLANS)).get(operationId);
+  const ofPlan = ENDPOINT_ACCESS[operationId as EndpointName].planPermission;
   const sentences = [
     `Roles: ${rolesText(permission)}.`,
     PERMISSIONS[permission].isScoped ? "The token's scope applies." : '',

@@ -4,7 +4,7 @@
  */
 import { z } from 'zod';
 import { LIMITS } from '../core/primitives/limits.ts';
-import { type EndpointShape, read, write } from './endpoint-shapes.ts';
+import { type EndpointEntry, read, write } from './endpoint-shapes.ts';
 import {
   clusterQuerySchema,
   committedSchema,
@@ -39,14 +39,14 @@ const userSchema = noteSchema.default('default');
 
 export const passwordEndpoints = {
   passwordList: {
-    ...read,
+    ...read('operate'),
     ...ofGroup,
     path: '/v1/groups/:group/passwords',
     summary: "The users of a group's servers, and the progress of each user's last password change",
     answer: z.object({ users: z.array(userPasswordsSchema) }),
   },
   passwordChange: {
-    ...write,
+    ...write('administer'),
     ...ofGroup,
     path: '/v1/groups/:group/passwords',
     summary: 'Give a user a new password on all servers; its former passwords expire after keepOldMs',
@@ -62,7 +62,7 @@ export const passwordEndpoints = {
     successStatus: 202,
   },
   passwordFinish: {
-    ...write,
+    ...write('administer'),
     ...ofGroup,
     path: '/v1/groups/:group/passwords/finish',
     summary: 'Expire the former passwords of a user now',
@@ -70,4 +70,4 @@ export const passwordEndpoints = {
     answer: committedSchema,
     successStatus: 202,
   },
-} as const satisfies Record<string, EndpointShape>;
+} as const satisfies Record<string, EndpointEntry>;

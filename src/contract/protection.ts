@@ -1,7 +1,7 @@
 /** What keeps one application's traffic from others: the lanes of broker groups, and stops of a topic's writes. */
 import { z } from 'zod';
 import { APPLICATION_LIMITS, LANES, SERVICE_CLASSES } from '../core/primitives/applications.ts';
-import { type EndpointShape, none, read, write } from './endpoint-shapes.ts';
+import { type EndpointEntry, none, read, write } from './endpoint-shapes.ts';
 import {
   brokerNameSchema,
   clusterQuerySchema,
@@ -15,7 +15,7 @@ import {
 
 export const protectionEndpoints = {
   laneList: {
-    ...read,
+    ...read('read'),
     parameters: none,
     path: '/v1/lanes',
     summary: 'The broker groups and broker sets that are in a lane, with the classes of their topics',
@@ -33,7 +33,7 @@ export const protectionEndpoints = {
     }),
   },
   laneSet: {
-    ...write,
+    ...write('operate'),
     method: 'PATCH',
     path: '/v1/lanes/:group',
     summary: 'Put a broker group or broker set into a lane, or with null take it out; no topic moves',
@@ -43,7 +43,7 @@ export const protectionEndpoints = {
     answer: committedSchema,
   },
   writeStopSet: {
-    ...write,
+    ...write('own'),
     path: '/v1/rocketmq-topics/:topic/write-stop',
     summary: "Have the brokers refuse writes to an application's topic for a time; 0 lets them go on",
     parameters: z.strictObject({ topic: rocketmqTopicSchema }),
@@ -51,4 +51,4 @@ export const protectionEndpoints = {
     body: z.strictObject({ forMs: z.int().min(0).max(APPLICATION_LIMITS.longestWriteStopMs) }),
     answer: committedSchema,
   },
-} as const satisfies Record<string, EndpointShape>;
+} as const satisfies Record<string, EndpointEntry>;

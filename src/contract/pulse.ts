@@ -8,7 +8,7 @@ import { alertSchema } from './alerts.ts';
 import { brokerSetRecordSchema } from './broker-set-history.ts';
 import { reportSummarySchema } from './drill-reports.ts';
 import { drillSummarySchema, idcSchema } from './drills.ts';
-import { type EndpointShape, none, read } from './endpoint-shapes.ts';
+import { type EndpointEntry, none, read } from './endpoint-shapes.ts';
 import { historyRecordSchema } from './history.ts';
 import {
   countSchema,
@@ -253,7 +253,7 @@ export type PulseGroupsAnswer = z.infer<typeof pulseGroupsAnswerSchema>;
 
 export const pulseEndpoints = {
   pulse: {
-    ...read,
+    ...read('read'),
     parameters: none,
     query: pulseQuerySchema,
     path: '/v1/pulse',
@@ -262,11 +262,11 @@ export const pulseEndpoints = {
     answerKind: 'events',
   },
   pulseGroups: {
-    ...read,
+    ...read('read'),
     parameters: none,
     query: pulseGroupsQuerySchema,
     path: '/v1/pulse/groups',
     summary: 'Search all broker groups and broker sets, with their live figures, a page at a time',
     answer: pulseGroupsAnswerSchema,
   },
-} as const satisfies Record<string, EndpointShape>;
+} as const satisfies Record<string, EndpointEntry>;

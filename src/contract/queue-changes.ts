@@ -1,7 +1,7 @@
 /** Growing, shrinking and moving the queues of a topic. */
 import { z } from 'zod';
 import { LIMITS } from '../core/primitives/limits.ts';
-import { type EndpointShape, read, remove, write } from './endpoint-shapes.ts';
+import { type EndpointEntry, read, remove, write } from './endpoint-shapes.ts';
 import { brokerNameSchema, clusterQuerySchema, countSchema, knownNameSchema } from './scalars.ts';
 
 const queueCountSchema = countSchema.max(LIMITS.queuesPerTopic);
@@ -73,7 +73,8 @@ const ofTopic = {
 
 export const queueChangeEndpoints = {
   queueChangeBegin: {
-    ...write,
+    ...write('own'),
+    planPermission: 'plan',
     ...ofTopic,
     summary: 'Grow, shrink or move the queues of a topic, or show the plan; no message is left unread',
     body: requestSchema,
@@ -81,15 +82,15 @@ export const queueChangeEndpoints = {
     successStatus: 202,
   },
   queueChangeGet: {
-    ...read,
+    ...read('read'),
     ...ofTopic,
     summary: 'The change of queues that is under way, and what it waits for',
     answer: progressSchema,
   },
   queueChangeAbort: {
-    ...remove,
+    ...remove('own'),
     ...ofTopic,
     summary: 'Take the topic back to the queues that it had before the change',
     answer: z.object({ to: layoutSchema, warnings: z.array(z.string()).optional() }),
   },
-} as const satisfies Record<string, EndpointShape>;
+} as const satisfies Record<string, EndpointEntry>;

@@ -1,7 +1,7 @@
 /** Readers: programs that read from a Redis group without being members. No answer holds a password. */
 import { z } from 'zod';
 import { LIMITS } from '../core/primitives/limits.ts';
-import { type EndpointShape, read, remove, write } from './endpoint-shapes.ts';
+import { type EndpointEntry, read, remove, write } from './endpoint-shapes.ts';
 import {
   addressSchema,
   clusterQuerySchema,
@@ -48,14 +48,14 @@ const ofGroup = { parameters: z.strictObject({ group: nameSchema }), query: clus
 
 export const readerEndpoints = {
   readerList: {
-    ...read,
+    ...read('read'),
     ...ofGroup,
     path: '/v1/groups/:group/readers',
     summary: 'The readers of a group, and the slaves that they may replicate from',
     answer: readerListAnswerSchema,
   },
   readerAdd: {
-    ...write,
+    ...write('administer'),
     ...ofGroup,
     path: '/v1/groups/:group/readers',
     summary: 'Give a replica, a backup or an exporter an account; replaces the reader of that name',
@@ -68,11 +68,11 @@ export const readerEndpoints = {
     successStatus: 201,
   },
   readerRemove: {
-    ...remove,
+    ...remove('administer'),
     parameters: z.strictObject({ group: nameSchema, name: readerNameSchema }),
     query: clusterQuerySchema,
     path: '/v1/groups/:group/readers/:name',
     summary: 'Delete the account of a reader, and end its connections',
     answer: committedSchema,
   },
-} as const satisfies Record<string, EndpointShape>;
+} as const satisfies Record<string, EndpointEntry>;

@@ -1,6 +1,6 @@
 /** The plan and progress of releasing a Redis group, which undoes pollux's changes. `groupRemove` starts it. */
 import { z } from 'zod';
-import { type EndpointShape, read, remove, write } from './endpoint-shapes.ts';
+import { type EndpointEntry, read, remove, write } from './endpoint-shapes.ts';
 import { clusterQuerySchema, committedSchema, knownNameSchema, nameSchema } from './scalars.ts';
 
 const releaseAnswerSchema = z.object({
@@ -28,24 +28,24 @@ const ofRelease = {
 
 export const releaseEndpoints = {
   releaseGet: {
-    ...read,
+    ...read('read'),
     ...ofRelease,
     summary: 'What a release restores on each Redis server, and which servers are not restored yet',
     answer: releaseAnswerSchema,
   },
   releaseRetry: {
-    ...write,
+    ...write('operate'),
     ...ofRelease,
     summary: 'Try again to restore the servers that a release could not restore',
     body: null,
     answer: committedSchema,
   },
   releaseForget: {
-    ...remove,
+    ...remove('operate'),
     ...ofRelease,
     summary: 'Forget the servers that a release could not restore, and their original settings',
     answer: committedSchema,
   },
-} as const satisfies Record<string, EndpointShape>;
+} as const satisfies Record<string, EndpointEntry>;
 
 export type ReleaseAnswer = z.infer<typeof releaseAnswerSchema>;

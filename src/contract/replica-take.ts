@@ -1,6 +1,6 @@
 /** `server take`: start managing the server that now answers at a replica's address. */
 import { z } from 'zod';
-import { type EndpointShape, write } from './endpoint-shapes.ts';
+import { type EndpointEntry, write } from './endpoint-shapes.ts';
 import { clusterQuerySchema, nameSchema } from './scalars.ts';
 
 const replicaPlanSchema = z.object({
@@ -20,7 +20,7 @@ export type ReplicaPlan = z.infer<typeof replicaPlanSchema>;
 
 export const replicaTakeEndpoints = {
   replicaTake: {
-    ...write,
+    ...write('operate'),
     parameters: z.strictObject({ group: nameSchema, replica: nameSchema }),
     query: clusterQuerySchema,
     path: '/v1/groups/:group/replicas/:replica/take',
@@ -33,4 +33,4 @@ export const replicaTakeEndpoints = {
     }),
     answer: replicaPlanSchema,
   },
-} as const satisfies Record<string, EndpointShape>;
+} as const satisfies Record<string, EndpointEntry>;

@@ -6,7 +6,7 @@
 import { z } from 'zod';
 import { LIMITS } from '../core/primitives/limits.ts';
 import { topicNearRuleSchema } from './broker-sets.ts';
-import { bare, type EndpointShape, none, read, remove, write } from './endpoint-shapes.ts';
+import { bare, type EndpointEntry, none, read, remove, write } from './endpoint-shapes.ts';
 import {
   brokerNameSchema,
   committedSchema,
@@ -82,7 +82,7 @@ const ofTopic = {
 
 export const rocketmqTopicEndpoints = {
   rocketmqTopicList: {
-    ...read,
+    ...read('read'),
     parameters: none,
     query: z.strictObject({
       /** List only topics whose name contains this text. Case is ignored. */
@@ -98,7 +98,7 @@ export const rocketmqTopicEndpoints = {
     }),
   },
   rocketmqRoute: {
-    ...read,
+    ...read('discover'),
     parameters: z.strictObject({ topic: rocketmqTopicSchema }),
     /** `idc` is the IDC of the client whose route is wanted. Default: the IDC of the caller's address. */
     query: z.strictObject({ idc: nameSchema.optional() }),
@@ -112,16 +112,16 @@ export const rocketmqTopicEndpoints = {
     }),
   },
   rocketmqClusterTopics: {
-    ...read,
+    ...read('read'),
     parameters: z.strictObject({ cluster: brokerNameSchema }),
     query: none,
     path: '/v1/rocketmq-clusters/:cluster/topics',
     summary: 'The topics of a RocketMQ cluster, without those that brokers make for themselves',
     answer: z.object({ topics: z.array(topicSchema), leftOff: countSchema }),
   },
-  rocketmqTopicGet: { ...read, ...ofTopic, summary: 'One RocketMQ topic', answer: topicSchema },
+  rocketmqTopicGet: { ...read('read'), ...ofTopic, summary: 'One RocketMQ topic', answer: topicSchema },
   rocketmqTopicAdd: {
-    ...write,
+    ...write('operate'),
     ...bare,
     path: '/v1/rocketmq-topics',
     summary: 'Declare a RocketMQ topic, and create it on the master of each of its broker sets',
@@ -143,7 +143,7 @@ export const rocketmqTopicEndpoints = {
     successStatus: 201,
   },
   rocketmqTopicChange: {
-    ...write,
+    ...write('own'),
     ...ofTopic,
     method: 'PATCH',
     summary: 'Change a RocketMQ topic on its masters; one that only brokers knew becomes declared',
@@ -155,7 +155,7 @@ export const rocketmqTopicEndpoints = {
     answer: committedSchema,
   },
   rocketmqTopicRemove: {
-    ...remove,
+    ...remove('own'),
     ...ofTopic,
     /** If `cluster` is given, the request is refused unless the topic is in that cluster. */
     query: z.strictObject({
@@ -166,4 +166,4 @@ export const rocketmqTopicEndpoints = {
       'Delete a RocketMQ topic with its messages; without `force` only if no consumer group has any left to read',
     answer: committedSchema,
   },
-} as const satisfies Record<string, EndpointShape>;
+} as const satisfies Record<string, EndpointEntry>;

@@ -14,7 +14,7 @@ import {
   stepKindSchema,
 } from './drill-reports.ts';
 import { placeSchema } from './drills.ts';
-import { bare, type EndpointShape, none, read, remove, write } from './endpoint-shapes.ts';
+import { bare, type EndpointEntry, none, read, remove, write } from './endpoint-shapes.ts';
 import {
   committedSchema,
   countSchema,
@@ -146,7 +146,7 @@ export type ScheduleAnswer = z.infer<typeof scheduleSchema>;
 export const rotationEndpoints = {
   /** Changes nothing, so it needs no token although it is a POST. */
   rotationPlan: {
-    ...write,
+    ...write('read'),
     ...bare,
     changes: false,
     path: '/v1/rotation-plans',
@@ -156,7 +156,7 @@ export const rotationEndpoints = {
     answer: rotationPlanSchema,
   },
   rotationBegin: {
-    ...write,
+    ...write('operate'),
     ...bare,
     path: '/v1/rotations',
     summary: 'Start a rotation, which evacuates each IDC in turn, holds it empty, and returns into it',
@@ -165,21 +165,21 @@ export const rotationEndpoints = {
     successStatus: 202,
   },
   rotationList: {
-    ...read,
+    ...read('read'),
     ...bare,
     path: '/v1/rotations',
     summary: 'Rotations, newest first',
     answer: z.object({ rotations: z.array(reportSummarySchema) }),
   },
   rotationGet: {
-    ...read,
+    ...read('read'),
     ...ofId,
     path: '/v1/rotations/:id',
     summary: 'One rotation with its report, which grows while it runs',
     answer: drillReportSchema,
   },
   rotationPause: {
-    ...write,
+    ...write('operate'),
     ...ofId,
     path: '/v1/rotations/:id/pause',
     summary: 'Begin no further move or step; moves under way are finished',
@@ -187,7 +187,7 @@ export const rotationEndpoints = {
     answer: committedSchema,
   },
   rotationResume: {
-    ...write,
+    ...write('operate'),
     ...ofId,
     path: '/v1/rotations/:id/resume',
     summary: 'Resume a paused rotation; a guard pauses it again if the cause remains',
@@ -195,7 +195,7 @@ export const rotationEndpoints = {
     answer: committedSchema,
   },
   rotationAbort: {
-    ...write,
+    ...write('operate'),
     ...ofId,
     path: '/v1/rotations/:id/abort',
     summary: 'Abort a rotation: end the evacuation of its IDC, and return the masters unless "stay" is true',
@@ -203,14 +203,14 @@ export const rotationEndpoints = {
     answer: committedSchema,
   },
   reportGet: {
-    ...read,
+    ...read('read'),
     ...ofId,
     path: '/v1/reports/:id',
     summary: 'The report of a rotation, an evacuation or a return',
     answer: drillReportSchema,
   },
   reportExport: {
-    ...read,
+    ...read('read'),
     ...ofId,
     query: z.strictObject({ format: z.enum(['markdown', 'html']) }),
     path: '/v1/reports/:id/export',
@@ -219,14 +219,14 @@ export const rotationEndpoints = {
     answerKind: 'file',
   },
   scheduleList: {
-    ...read,
+    ...read('read'),
     ...bare,
     path: '/v1/rotation-schedules',
     summary: 'Schedules of rotations, with their next windows',
     answer: z.object({ schedules: z.array(scheduleSchema) }),
   },
   scheduleSet: {
-    ...write,
+    ...write('operate'),
     ...bare,
     path: '/v1/rotation-schedules',
     summary: 'Add a schedule of rotations, or replace the one of that name',
@@ -234,11 +234,11 @@ export const rotationEndpoints = {
     answer: scheduleSchema,
   },
   scheduleRemove: {
-    ...remove,
+    ...remove('operate'),
     parameters: z.strictObject({ name: nameSchema }),
     query: none,
     path: '/v1/rotation-schedules/:name',
     summary: 'Remove a schedule; a rotation that it has begun goes on',
     answer: committedSchema,
   },
-} as const satisfies Record<string, EndpointShape>;
+} as const satisfies Record<string, EndpointEntry>;

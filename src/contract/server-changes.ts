@@ -1,7 +1,7 @@
 /** Endpoints that add, replace, drain and remove servers of a running group. */
 
 import { z } from 'zod';
-import { type EndpointShape, write } from './endpoint-shapes.ts';
+import { type EndpointEntry, write } from './endpoint-shapes.ts';
 import { loginSchema } from './group-access.ts';
 import { groupAddAnswerSchema, replicaDeclarationSchema } from './groups.ts';
 import { clusterQuerySchema, nameSchema } from './scalars.ts';
@@ -10,7 +10,7 @@ import { clusterQuerySchema, nameSchema } from './scalars.ts';
 const plan = z.boolean().default(false);
 
 const change = {
-  ...write,
+  ...write('operate'),
   query: clusterQuerySchema,
   answer: groupAddAnswerSchema,
   successStatus: 202,
@@ -37,9 +37,10 @@ export const serverChangeEndpoints = {
   },
   replicaOrder: {
     ...change,
+    planPermission: 'plan',
     parameters: z.strictObject({ group: nameSchema, replica: nameSchema }),
     path: '/v1/groups/:group/replicas/:replica/orders',
     summary: 'Remove a slave, drain it for a restart, resume a drained one, or forget a removed one',
     body: z.strictObject({ order: z.enum(['remove', 'forget', 'drain', 'resume']), plan }),
   },
-} as const satisfies Record<string, EndpointShape>;
+} as const satisfies Record<string, EndpointEntry>;

@@ -1,7 +1,7 @@
 /** Services: their addresses for a caller, the traffic of their Alibaba Sentinel clients, and changes of their rules. */
 import { z } from 'zod';
 import { LANES } from '../core/primitives/applications.ts';
-import { type EndpointShape, read, write } from './endpoint-shapes.ts';
+import { type EndpointEntry, read, write } from './endpoint-shapes.ts';
 import {
   addressSchema,
   clusterQuerySchema,
@@ -55,7 +55,7 @@ const parameters = z.strictObject({ application: nameSchema });
 
 export const serviceEndpoints = {
   serviceGet: {
-    ...read,
+    ...read('discover'),
     parameters,
     path: '/v1/services/:application',
     summary: "A service's addresses in the caller's lane, nearest first",
@@ -72,7 +72,7 @@ export const serviceEndpoints = {
     }),
   },
   serviceTraffic: {
-    ...read,
+    ...read('read'),
     parameters,
     path: '/v1/services/:application/traffic',
     summary: "The hosts of a service, whether they have its rules, and their last two minutes' calls",
@@ -80,7 +80,7 @@ export const serviceEndpoints = {
     answer: trafficSchema,
   },
   serviceRulesSet: {
-    ...write,
+    ...write('own'),
     parameters,
     method: 'PATCH',
     path: '/v1/services/:application/rules',
@@ -92,4 +92,4 @@ export const serviceEndpoints = {
     }),
     answer: committedSchema,
   },
-} as const satisfies Record<string, EndpointShape>;
+} as const satisfies Record<string, EndpointEntry>;

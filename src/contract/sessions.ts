@@ -11,7 +11,7 @@ import {
   type SessionReport,
 } from '../core/streams/session-messages.ts';
 import { allocatedQueueSchema, memberSchema } from './allocation.ts';
-import { type EndpointShape, none, ofCluster, read } from './endpoint-shapes.ts';
+import { type EndpointEntry, none, ofCluster, read } from './endpoint-shapes.ts';
 import { refusalCodeSchema } from './errors.ts';
 import {
   brokerNameSchema,
@@ -258,7 +258,7 @@ export const sessionEndpoints = {
    * says how a client proves that the session is its own.
    */
   clientSession: {
-    ...read,
+    ...read('join'),
     ...ofCluster,
     method: 'POST',
     path: '/v1/sessions',
@@ -268,7 +268,7 @@ export const sessionEndpoints = {
     answer: sessionAssignmentSchema,
   },
   clientList: {
-    ...read,
+    ...read('read'),
     parameters: none,
     query: z.strictObject({ cluster: nameSchema.optional(), consumerGroup: brokerNameSchema.optional() }),
     path: '/v1/clients',
@@ -276,7 +276,7 @@ export const sessionEndpoints = {
     answer: clientListSchema,
   },
   streamPlan: {
-    ...read,
+    ...read('read'),
     ...ofCluster,
     method: 'POST',
     path: '/v1/stream-allocation-plans',
@@ -284,4 +284,4 @@ export const sessionEndpoints = {
     body: streamPlanRequestSchema,
     answer: streamPlanSchema,
   },
-} as const satisfies Record<string, EndpointShape>;
+} as const satisfies Record<string, EndpointEntry>;

@@ -1,7 +1,7 @@
 /** Backlogs on Streams and on RocketMQ, and the dead letters of Streams. */
 import { z } from 'zod';
 import { DEAD_LETTERS_PER_REQUEST } from '../core/streams/dead-letters.ts';
-import { type EndpointShape, none, read, remove, write } from './endpoint-shapes.ts';
+import { type EndpointEntry, none, read, remove, write } from './endpoint-shapes.ts';
 import {
   brokerNameSchema,
   clusterQuerySchema,
@@ -102,7 +102,7 @@ const subscriptionSchema = z.strictObject({ topic: nameSchema, consumerGroup: br
 const ofSubscription = { parameters: subscriptionSchema, query: clusterQuerySchema } as const;
 
 const settling = {
-  ...write,
+  ...write('own'),
   ...ofSubscription,
   body: z.strictObject({ ids: z.array(deadLetterIdSchema).min(1).max(DEAD_LETTERS_PER_REQUEST) }),
   answer: z.object({ count: countSchema }),
@@ -110,7 +110,7 @@ const settling = {
 
 export const streamEndpoints = {
   backlogList: {
-    ...read,
+    ...read('read'),
     path: '/v1/backlogs',
     summary:
       'What each topic holds on each broker group or set, and what its consumer groups have not acknowledged',
@@ -123,14 +123,14 @@ export const streamEndpoints = {
     answer: z.object({ backlogs: z.array(backlogSchema), ...pageShape }),
   },
   backlogForget: {
-    ...remove,
+    ...remove('own'),
     ...ofSubscription,
     path: '/v1/backlogs/:topic/:consumerGroup',
     summary: 'Take an abandoned consumer group off the Streams of a topic, so that it holds no message back',
     answer: z.object({ queues: countSchema }),
   },
   deadLetterList: {
-    ...read,
+    ...read('own'),
     path: '/v1/dead-letters/:topic/:consumerGroup',
     summary: 'The dead letters of a consumer group, oldest first; long fields are truncated',
     parameters: subscriptionSchema,
@@ -141,7 +141,7 @@ export const streamEndpoints = {
     answer: z.object({ deadLetters: z.array(deadLetterSchema), total: countSchema, ...pageShape }),
   },
   deadLetterGet: {
-    ...read,
+    ...read('own'),
     path: '/v1/dead-letters/:topic/:consumerGroup/messages/:id',
     summary: 'One dead letter in full',
     parameters: subscriptionSchema.extend({ id: deadLetterIdSchema }),
@@ -158,4 +158,4 @@ export const streamEndpoints = {
     path: '/v1/dead-letters/:topic/:consumerGroup/drop',
     summary: 'Delete dead letters for good',
   },
-} as const satisfies Record<string, EndpointShape>;
+} as const satisfies Record<string, EndpointEntry>;

@@ -6,7 +6,7 @@
 import { z } from 'zod';
 import { ROLES, WHOLE_SCOPE } from '../core/access/roles.ts';
 import { LIMITS } from '../core/primitives/limits.ts';
-import { bare, type EndpointShape, none, read, remove, write } from './endpoint-shapes.ts';
+import { bare, type EndpointEntry, none, read, remove, write } from './endpoint-shapes.ts';
 import { committedSchema, knownNameSchema, nameSchema, wallMsSchema } from './scalars.ts';
 
 /** The handler validates the token, because a schema's error message would repeat it. */
@@ -61,21 +61,21 @@ const ofToken = { parameters: z.strictObject({ name: nameSchema }), query: none 
 
 export const tokenEndpoints = {
   caller: {
-    ...read,
+    ...read('none'),
     ...bare,
     path: '/v1/caller',
     summary: 'The name, role and scope of the token of this request',
     answer: callerAnswerSchema,
   },
   tokenList: {
-    ...read,
+    ...read('administer'),
     ...bare,
     path: '/v1/tokens',
     summary: 'The names and roles of all tokens, oldest first',
     answer: tokenListAnswerSchema,
   },
   tokenAdd: {
-    ...write,
+    ...write('administer'),
     ...bare,
     path: '/v1/tokens',
     summary: 'Add a token that the caller has made; pollux stores only its hash',
@@ -90,7 +90,7 @@ export const tokenEndpoints = {
     successStatus: 201,
   },
   tokenRotate: {
-    ...write,
+    ...write('administer'),
     ...ofToken,
     path: '/v1/tokens/:name/rotate',
     summary: 'Replace a token; the former token becomes invalid at once',
@@ -98,10 +98,10 @@ export const tokenEndpoints = {
     answer: committedSchema,
   },
   tokenRevoke: {
-    ...remove,
+    ...remove('administer'),
     ...ofToken,
     path: '/v1/tokens/:name',
     summary: 'Revoke a token at once; refused for the token of the request',
     answer: committedSchema,
   },
-} as const satisfies Record<string, EndpointShape>;
+} as const satisfies Record<string, EndpointEntry>;

@@ -1,7 +1,7 @@
 /** Endpoints that show the release of each node, and that finish a rolling upgrade. */
 import { z } from 'zod';
 import { LIMITS } from '../core/primitives/limits.ts';
-import { bare, type EndpointShape, read, write } from './endpoint-shapes.ts';
+import { bare, type EndpointEntry, read, write } from './endpoint-shapes.ts';
 import { committedSchema, countSchema, knownNameSchema } from './scalars.ts';
 
 const memberReleaseSchema = z.object({
@@ -31,14 +31,14 @@ const upgradeAnswerSchema = z.object({
 
 export const upgradeEndpoints = {
   upgrade: {
-    ...read,
+    ...read('read'),
     ...bare,
     path: '/v1/upgrade',
     summary: 'The release of each node, and the next step of an upgrade',
     answer: upgradeAnswerSchema,
   },
   upgradeFinish: {
-    ...write,
+    ...write('administer'),
     ...bare,
     path: '/v1/upgrade/finish',
     summary:
@@ -58,6 +58,6 @@ export const upgradeEndpoints = {
     body: null,
     answer: committedSchema,
   },
-} as const satisfies Record<string, EndpointShape>;
+} as const satisfies Record<string, EndpointEntry>;
 
 export type UpgradeAnswer = z.infer<typeof upgradeAnswerSchema>;

@@ -1,7 +1,7 @@
 /** The weekly report: what each owner should look at, and the state of each cluster. */
 import { z } from 'zod';
 import { FINDING_KINDS } from '../core/primitives/finding-kinds.ts';
-import { none, read } from './endpoint-shapes.ts';
+import { type EndpointEntry, none, read } from './endpoint-shapes.ts';
 import { countSchema, wallMsSchema } from './scalars.ts';
 
 const findingSchema = z.object({
@@ -51,11 +51,11 @@ const filter = z.string().min(1).optional();
 
 export const weeklyReportEndpoints = {
   weeklyReport: {
-    ...read,
+    ...read('read'),
     path: '/v1/inspection/report',
     summary: 'The weekly report: slow, large, outdated and unused things by owner, the worst first.',
     parameters: none,
     query: z.strictObject({ cluster: filter, businessLine: filter, owner: filter }),
     answer: weeklyReportSchema,
   },
-} as const;
+} as const satisfies Record<string, EndpointEntry>;

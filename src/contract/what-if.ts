@@ -1,7 +1,7 @@
 /** Forecasts of what a failure would cost, from the current state and probe results. A request changes nothing. */
 import { z } from 'zod';
 import { FAILURE_KINDS } from './choices.ts';
-import { type EndpointShape, none, read } from './endpoint-shapes.ts';
+import { type EndpointEntry, none, read } from './endpoint-shapes.ts';
 import {
   brokerKindSchema,
   countSchema,
@@ -159,7 +159,7 @@ export type GroupForecastAnswer = z.infer<typeof groupForecastSchema>;
 
 export const whatIfEndpoints = {
   whatIf: {
-    ...read,
+    ...read('read'),
     parameters: none,
     query: whatIfQuerySchema,
     path: '/v1/what-if',
@@ -167,4 +167,4 @@ export const whatIfEndpoints = {
       'What a failure would cost now: which groups come back by themselves, when, and what could be lost',
     answer: whatIfAnswerSchema,
   },
-} as const satisfies Record<string, EndpointShape>;
+} as const satisfies Record<string, EndpointEntry>;

@@ -1,11 +1,11 @@
 /**
- * Enforces `core/access/operations.ts` at the HTTP listener. A token is checked twice: before the body is read, and again
+ * Enforces the permissions of HTTP endpoints and pages. A token is checked twice: before the body is read, and again
  * when the request runs. For a change, the second check is behind a read barrier, because a body may take long to arrive,
  * and this node may not have applied a revocation yet. Reads skip the barrier, so that they work without a leader.
  */
 import { hash } from 'node:crypto';
 import type { IncomingHttpHeaders } from 'node:http';
-import { HTTP_OPERATIONS, HTTP_PLANS, type HttpOperation } from '../core/access/operations.ts';
+import { ENDPOINT_ACCESS, type EndpointName } from '../contract/endpoints.ts';
 import {
   type Grant,
   grantText,
@@ -74,7 +74,7 @@ export type RequestHead = {
 const ADMITTED = accepted(null);
 
 /** A node that has lost its Raft majority must still serve these, so it checks against the tokens that it knows. */
-const WITHOUT_LEADER: ReadonlySet<HttpOperation> = new Set(['backup', 'groupLiftFence']);
+const WITHOUT_LEADER: ReadonlySet<EndpointName> = new Set(['backup', 'groupLiftFence']);
 
 type Ports = Pick<HttpListenerPorts, 'nodeApi' | 'clock' | 'guard' | 'access'>;
 
@@ -117,11 +117,13 @@ export class Authorization {
 
   /** Calls `work` with the caller, in the same turn of the event loop that validated the token. */
   async run<Outcome>(
-    name: HttpOperation,
+    name: EndpointName,
     request: RequestHead & UnparsedRequest,
     work: (caller: Caller | null) => Promise<Outcome>,
   ): Promise<Outcome | Extract<Result<never>, { readonly ok: false }>> {
-    const permission = (isPlanRequest(name, request.body) ? HTTP_PLANS[name] : null) ?? HTTP_OPERATIONS[name];
+    const access = ENDPOINT_ACCESS[name];
+    const permission =
+      (isPlanRequest(name, request.body) ? access.planPermission : null) ?? access.permission;
     const hasToken = BEARER.test(request.headers.authorization ?? '');
     // Brokers' heartbeats skip the read barrier. A node that refused them during an election would report a living
     // broker as silent.
@@ -142,7 +144,7 @@ export class Authorization {
   }
 
   #check(
-    name: HttpOperation,
+    name: EndpointName,
     permission: Permission,
     caller: Caller | null,
     request: RequestHead & UnparsedRequest,

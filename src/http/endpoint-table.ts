@@ -1,183 +1,103 @@
-/**
- * Every endpoint of the contract with the function that serves it. Routes, events and live figures are not here: they keep
- * caches and open streams, so `listener.ts` registers them itself.
- */
+/** Finds the handler of each endpoint: the export of a file in `endpoints/` that has the endpoint's name. */
 
-import type { EndpointName } from '../contract/endpoints.ts';
+import { ENDPOINTS, type EndpointName } from '../contract/endpoints.ts';
 import type { ServedEndpoint } from './endpoint.ts';
-import { groupAdopt, sentinelMasters } from './endpoints/adoption.ts';
-import { alertList } from './endpoints/alerts.ts';
-import { allocateMany, allocation, allocationPlan } from './endpoints/allocation.ts';
-import { applicationHandlers } from './endpoints/applications.ts';
-import { backup, restore } from './endpoints/backup.ts';
-import {
-  brokerSetChange,
-  brokerSetElect,
-  brokerSetGet,
-  brokerSetHistory,
-  brokerSetHistoryGet,
-  brokerSetList,
-  topicNearList,
-  topicNearSet,
-} from './endpoints/broker-sets.ts';
-import { checks } from './endpoints/checks.ts';
-import { consumerGroupHandlers } from './endpoints/consumer-groups.ts';
-import { externalClusterHandlers } from './endpoints/external-clusters.ts';
-import { flowHandlers } from './endpoints/flows.ts';
-import { failoverPlan, replicaRelease } from './endpoints/forced-failover.ts';
-import { groupAccessSet } from './endpoints/group-access.ts';
-import {
-  failover,
-  groupAcknowledge,
-  groupAdd,
-  groupAlign,
-  groupChange,
-  groupGet,
-  groupList,
-  groupRemove,
-  groupTake,
-  movePlan,
-  replicaTake,
-  switchover,
-} from './endpoints/groups.ts';
-import { heartbeat } from './endpoints/heartbeat.ts';
-import { changeList, historyGet, historyList, tailGet } from './endpoints/history.ts';
-import { inspectionHandlers } from './endpoints/inspection.ts';
-import { keyValueGet, keyValueList, keyValueRemove, keyValueSet } from './endpoints/key-values.ts';
-import { groupLiftFence } from './endpoints/lift-fence.ts';
-import { memberAdd, memberList, memberRemove, memberReplace, memberUpdate } from './endpoints/members.ts';
-import { messageHandlers } from './endpoints/messages.ts';
-import { notificationHandlers } from './endpoints/notifications.ts';
-import { passwordChange, passwordFinish, passwordList } from './endpoints/passwords.ts';
-import { protectionHandlers } from './endpoints/protection.ts';
-import { queueChangeHandlers } from './endpoints/queue-changes.ts';
-import { readerAdd, readerList, readerRemove } from './endpoints/readers.ts';
-import { releaseForget, releaseGet, releaseRetry, releaseToSentinels } from './endpoints/releases.ts';
+import * as adoption from './endpoints/adoption.ts';
+import * as alerts from './endpoints/alerts.ts';
+import * as allocation from './endpoints/allocation.ts';
+import * as applications from './endpoints/applications.ts';
+import * as backup from './endpoints/backup.ts';
+import * as brokerSets from './endpoints/broker-sets.ts';
+import * as checks from './endpoints/checks.ts';
+import * as consumerGroups from './endpoints/consumer-groups.ts';
+import * as externalClusters from './endpoints/external-clusters.ts';
+import * as flows from './endpoints/flows.ts';
+import * as forcedFailover from './endpoints/forced-failover.ts';
+import * as groupAccess from './endpoints/group-access.ts';
+import * as groups from './endpoints/groups.ts';
+import * as heartbeat from './endpoints/heartbeat.ts';
+import * as history from './endpoints/history.ts';
+import * as inspection from './endpoints/inspection.ts';
+import * as keyValues from './endpoints/key-values.ts';
+import * as liftFence from './endpoints/lift-fence.ts';
+import * as members from './endpoints/members.ts';
+import * as messages from './endpoints/messages.ts';
+import * as notifications from './endpoints/notifications.ts';
+import * as passwords from './endpoints/passwords.ts';
+import * as protection from './endpoints/protection.ts';
+import * as queueChanges from './endpoints/queue-changes.ts';
+import * as readers from './endpoints/readers.ts';
+import * as releases from './endpoints/releases.ts';
+import * as reportExports from './endpoints/report-exports.ts';
 import { repositionHandlers } from './endpoints/reposition.ts';
-import { rocketmqTopicHandlers } from './endpoints/rocketmq-topics.ts';
-import { rotationHandlers } from './endpoints/rotations.ts';
-import { replicaAdd, replicaOrder } from './endpoints/server-changes.ts';
-import { serviceHandlers } from './endpoints/services.ts';
-import { sessionHandlers } from './endpoints/sessions.ts';
-import {
-  drillAbort,
-  drillBegin,
-  drillGet,
-  drillList,
-  returnRuleList,
-  returnRuleRemove,
-  returnRuleSet,
-} from './endpoints/site-moves.ts';
-import { nodes, status } from './endpoints/status.ts';
-import { stopAdd, stopList, stopResume } from './endpoints/stops.ts';
+import * as rocketmqTopics from './endpoints/rocketmq-topics.ts';
+import * as rotations from './endpoints/rotations.ts';
+import * as schedules from './endpoints/schedules.ts';
+import * as serverChanges from './endpoints/server-changes.ts';
+import * as services from './endpoints/services.ts';
+import * as sessions from './endpoints/sessions.ts';
+import * as siteMoves from './endpoints/site-moves.ts';
+import * as status from './endpoints/status.ts';
+import * as stops from './endpoints/stops.ts';
 import { streamHandlers } from './endpoints/streams.ts';
-import { caller, tokenAdd, tokenList, tokenRevoke, tokenRotate } from './endpoints/tokens.ts';
-import { topicAdd, topicChange, topicGet, topicList, topicRemove } from './endpoints/topics.ts';
-import { upgrade, upgradeFinish } from './endpoints/upgrade.ts';
-import { weeklyReportHandlers } from './endpoints/weekly-report.ts';
-import { whatIfHandlers } from './endpoints/what-if.ts';
+import * as tokens from './endpoints/tokens.ts';
+import * as topics from './endpoints/topics.ts';
+import * as upgrade from './endpoints/upgrade.ts';
+import * as weeklyReport from './endpoints/weekly-report.ts';
+import * as whatIf from './endpoints/what-if.ts';
 
-export const SERVED_ENDPOINTS: Readonly<
-  Record<Exclude<EndpointName, 'route' | 'events' | 'alertEvents' | 'pulse' | 'pulseGroups'>, ServedEndpoint>
-> = {
-  status,
-  alertList,
-  nodes,
-  stopList,
-  stopAdd,
-  stopResume,
-  changeList,
-  historyList,
-  historyGet,
-  tailGet,
-  keyValueList,
-  keyValueGet,
-  keyValueSet,
-  keyValueRemove,
-  caller,
-  tokenList,
-  tokenAdd,
-  tokenRotate,
-  tokenRevoke,
-  passwordList,
-  passwordChange,
-  passwordFinish,
-  groupList,
-  groupAdd,
-  groupAlign,
-  groupGet,
-  groupChange,
-  groupTake,
-  replicaAdd,
-  replicaOrder,
-  replicaTake,
-  groupAcknowledge,
-  groupRemove,
-  sentinelMasters,
-  groupAdopt,
-  failover,
-  failoverPlan,
-  replicaRelease,
-  movePlan,
-  switchover,
-  heartbeat,
-  readerList,
-  readerAdd,
-  readerRemove,
-  drillList,
-  drillGet,
-  drillBegin,
-  drillAbort,
-  ...rotationHandlers,
-  ...whatIfHandlers,
-  ...rocketmqTopicHandlers,
-  returnRuleList,
-  returnRuleSet,
-  returnRuleRemove,
-  topicList,
-  topicAdd,
-  topicGet,
-  topicRemove,
-  topicChange,
-  ...queueChangeHandlers,
-  ...sessionHandlers,
-  ...consumerGroupHandlers,
+/** These keep caches or open streams, so `listener.ts` registers them itself. */
+const STATEFUL = ['route', 'events', 'alertEvents', 'pulse', 'pulseGroups'] as const satisfies EndpointName[];
+
+type StatelessName = Exclude<EndpointName, (typeof STATEFUL)[number]>;
+
+/** An endpoint without a handler fails to compile here. The files' other exports are never looked up. */
+const HANDLERS: Readonly<Record<StatelessName, ServedEndpoint>> = {
+  ...adoption,
+  ...alerts,
+  ...allocation,
+  ...applications,
+  ...backup,
+  ...brokerSets,
+  ...checks,
+  ...consumerGroups,
+  ...externalClusters,
+  ...flows,
+  ...forcedFailover,
+  ...groupAccess,
+  ...groups,
+  ...heartbeat,
+  ...history,
+  ...inspection,
+  ...keyValues,
+  ...liftFence,
+  ...members,
+  ...messages,
+  ...notifications,
+  ...passwords,
+  ...protection,
+  ...queueChanges,
+  ...readers,
+  ...releases,
+  ...reportExports,
   ...repositionHandlers,
+  ...rocketmqTopics,
+  ...rotations,
+  ...schedules,
+  ...serverChanges,
+  ...services,
+  ...sessions,
+  ...siteMoves,
+  ...status,
+  ...stops,
   ...streamHandlers,
-  ...weeklyReportHandlers,
-  ...inspectionHandlers,
-  ...flowHandlers,
-  ...messageHandlers,
-  ...protectionHandlers,
-  ...externalClusterHandlers,
-  ...serviceHandlers,
-  ...notificationHandlers,
-  ...applicationHandlers,
-  allocation,
-  allocate: allocateMany,
-  brokerSetList,
-  brokerSetGet,
-  brokerSetChange,
-  brokerSetElect,
-  brokerSetHistory,
-  brokerSetHistoryGet,
-  topicNearList,
-  topicNearSet,
-  allocationPlan,
-  backup,
-  restore,
-  releaseGet,
-  releaseRetry,
-  releaseForget,
-  releaseToSentinels,
-  groupAccessSet,
-  groupLiftFence,
-  checks,
-  upgrade,
-  upgradeFinish,
-  memberList,
-  memberAdd,
-  memberRemove,
-  memberReplace,
-  memberUpdate,
+  ...tokens,
+  ...topics,
+  ...upgrade,
+  ...weeklyReport,
+  ...whatIf,
 };
+
+export const SERVED_ENDPOINTS = Object.keys(ENDPOINTS)
+  .filter((name): name is StatelessName => !STATEFUL.some((stateful) => stateful === name))
+  .map((name) => [name, HANDLERS[name]] as const);

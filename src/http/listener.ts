@@ -7,9 +7,9 @@ import type { ServerResponse } from 'node:http';
 import type { Server, Socket } from 'node:net';
 import type { FastifyInstance, FastifyReply, RouteShorthandOptions } from 'fastify';
 import fastify from 'fastify';
-import { ENDPOINTS, type Endpoint, type EndpointName } from '../contract/endpoints.ts';
+import { ENDPOINT_ACCESS, ENDPOINTS, type Endpoint, type EndpointName } from '../contract/endpoints.ts';
 import { MEDIA_TYPES, openApiDocument } from '../contract/open-api.ts';
-import { HTTP_PAGES, HTTP_PLANS } from '../core/access/operations.ts';
+import { HTTP_PAGES } from '../core/access/operations.ts';
 import type { Permission } from '../core/access/roles.ts';
 import { LIMITS } from '../core/primitives/limits.ts';
 import { accepted, type Refusal, type Result, refused } from '../core/primitives/refusal.ts';
@@ -268,17 +268,11 @@ function registerEndpoints(
     ['pulseGroups', new InFlight(PULSE_LIMITS.searchesAtOnce, 'searches of groups')],
   ]);
   const pulseGroups = serve(ENDPOINTS.pulseGroups, async ({ query }) => accepted(await pulse.search(query)));
-  for (const [name, served] of Object.entries({ ...SERVED_ENDPOINTS, pulseGroups })) {
+  for (const [name, served] of [...SERVED_ENDPOINTS, ['pulseGroups', pulseGroups] as const]) {
     // Large answers have their own limit, so that requests waiting for such an answer cannot crowd out operators'
     // changes.
     const others = LARGE_ANSWERS.has(served.endpoint) ? largeAnswers : requests;
-    registerEndpoint(
-      server,
-      ports,
-      { ...served, name: name as EndpointName },
-      ofTheirOwn.get(name) ?? others,
-      authorization,
-    );
+    registerEndpoint(server, ports, { ...served, name }, ofTheirOwn.get(name) ?? others, authorization);
   }
 }
 
@@ -293,7 +287,7 @@ function registerEndpoint(
   server.route({
     method: endpoint.method,
     url: endpoint.path,
-    ...guardedBy(authorization, HTTP_PLANS[name] ?? endpoint.permission),
+    ...guardedBy(authorization, ENDPOINT_ACCESS[name].planPermission ?? endpoint.permission),
     handler: async (request, reply) => {
       const query = parseQueryText(request.url);
       if (!query.ok) return sendRefusal(reply, query.refusal);

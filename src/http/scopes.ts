@@ -4,7 +4,7 @@
  */
 import { hash } from 'node:crypto';
 import type { IncomingHttpHeaders } from 'node:http';
-import type { HTTP_OPERATIONS, HttpOperation } from '../core/access/operations.ts';
+import type { ENDPOINT_ACCESS, EndpointName } from '../contract/endpoints.ts';
 import { grantText, isLimitedByScope, type Permission } from '../core/access/roles.ts';
 import { DEFAULT_CLUSTER } from '../core/primitives/command-line.ts';
 import { LIMITS } from '../core/primitives/limits.ts';
@@ -34,7 +34,7 @@ function textAt(value: unknown, ...path: readonly string[]): string {
 }
 
 /** Whether the request only asks for a plan. An allocation is a preview unless it could be the poll of a consumer. */
-export const isPlanRequest = (name: HttpOperation, body: unknown): boolean =>
+export const isPlanRequest = (name: EndpointName, body: unknown): boolean =>
   name === 'allocate'
     ? valueAt(body, 'consumerGroup') === undefined || valueAt(body, 'previous') !== undefined
     : valueAt(body, 'plan') === true;
@@ -110,8 +110,10 @@ const declaration: ScopeRule = (question) => {
 };
 
 type ScopedOperation = {
-  [Name in HttpOperation]: (typeof HTTP_OPERATIONS)[Name] extends 'join' | 'register' | 'own' ? Name : never;
-}[HttpOperation];
+  [Name in EndpointName]: (typeof ENDPOINT_ACCESS)[Name]['permission'] extends 'join' | 'register' | 'own'
+    ? Name
+    : never;
+}[EndpointName];
 
 const SCOPE_RULES: ReadonlyMap<string, ScopeRule> = new Map(
   Object.entries({
@@ -154,7 +156,7 @@ const SCOPE_RULES: ReadonlyMap<string, ScopeRule> = new Map(
 );
 
 export function checkScope(
-  name: HttpOperation,
+  name: EndpointName,
   permission: Permission,
   { token, grant }: Caller,
   { parameters, query, body }: UnparsedRequest,

@@ -18,7 +18,7 @@ import { assert, must } from '../core/primitives/assert.ts';
 import type { Refusal } from '../core/primitives/refusal.ts';
 import { SDK_LIMITS } from './limits.ts';
 import { type AnswerSchema, askNode, requestPartsOf } from './node-http.ts';
-import { isChange, REQUEST_LINES } from './request-lines.ts';
+import { isChange, type RequestParts, requestLineOf } from './request-lines.ts';
 
 export type AdminClientOptions = {
   /** Base URLs, such as `http://127.0.0.1:7400`; one to SDK_LIMITS.nodesPerClient. */
@@ -97,11 +97,9 @@ export class AdminClient {
     request: AdminRequest<Name>,
   ): Promise<AdminAnswer<AnswerOf<Name>>> {
     const { nodes, timeoutMs, fetch } = this.#options;
-    const [, method = '', path = ''] = REQUEST_LINES[name].split(' ');
     const parts: RequestParts = request;
     const question = {
-      method,
-      path: pathOf(path, parts),
+      ...requestLineOf(name, parts),
       schema: () => answerSchemaOf(name),
       timeoutMs,
       ...this.#parts,
@@ -133,21 +131,4 @@ export class AdminClient {
       refusal === null ? { kind: 'unreachable', details } : { kind: 'refused', ...refusal };
     return { ok: false, failure };
   }
-}
-
-type RequestParts = {
-  readonly parameters?: Readonly<Record<string, unknown>>;
-  readonly query?: Readonly<Record<string, unknown>>;
-  readonly body?: unknown;
-};
-
-function pathOf(template: string, { parameters = {}, query = {} }: RequestParts): string {
-  const path = template.replaceAll(/:(\w+)/g, (_, name: string) =>
-    encodeURIComponent(String(parameters[name])),
-  );
-  const search = new URLSearchParams();
-  for (const [name, value] of Object.entries(query)) {
-    if (value !== undefined) search.set(name, String(value));
-  }
-  return search.size === 0 ? path : `${path}?${search}`;
 }

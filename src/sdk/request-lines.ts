@@ -1,176 +1,28 @@
-/** Method and path of each endpoint, known without loading the contract's schemas. */
-import type { ENDPOINTS, EndpointName } from '../contract/endpoints.ts';
+/** The method and URL of a request to an endpoint, known without loading the contract's schemas. The console uses it too. */
+import type { EndpointName } from '../contract/endpoints.ts';
+import { REQUEST_LINES } from './request-lines-generated.ts';
 
-type SingleAnswerEndpoint = Exclude<EndpointName, 'events' | 'alertEvents' | 'pulse' | 'backup'>;
-
-/** An endpoint as one string: whether it changes anything, its HTTP method and its path. */
-type RequestLine<Entry> = Entry extends {
-  readonly changes: infer Changes;
-  readonly method: infer Method extends string;
-  readonly path: infer Path extends string;
-}
-  ? `${Changes extends true ? 'change' : 'read'} ${Method} ${Path}`
-  : never;
-
-/** The request line of every endpoint. The type checker compares each with its definition in src/contract. */
-export const REQUEST_LINES: {
-  readonly [Name in SingleAnswerEndpoint]: RequestLine<(typeof ENDPOINTS)[Name]>;
-} = {
-  status: 'read GET /v1/status',
-  nodes: 'read GET /v1/nodes',
-  alertList: 'read GET /v1/alerts',
-  pulseGroups: 'read GET /v1/pulse/groups',
-  stopList: 'read GET /v1/automatic-stops',
-  stopAdd: 'change POST /v1/automatic-stops',
-  stopResume: 'change POST /v1/automatic-stops/resume',
-  changeList: 'read GET /v1/changes',
-  historyList: 'read GET /v1/history',
-  historyGet: 'read GET /v1/history/:id',
-  tailGet: 'read GET /v1/groups/:group/tail',
-  backlogList: 'read GET /v1/backlogs',
-  backlogForget: 'change DELETE /v1/backlogs/:topic/:consumerGroup',
-  deadLetterList: 'read GET /v1/dead-letters/:topic/:consumerGroup',
-  deadLetterGet: 'read GET /v1/dead-letters/:topic/:consumerGroup/messages/:id',
-  deadLetterResend: 'change POST /v1/dead-letters/:topic/:consumerGroup/resend',
-  deadLetterDrop: 'change POST /v1/dead-letters/:topic/:consumerGroup/drop',
-  keyValueList: 'read GET /v1/key-values',
-  keyValueGet: 'read GET /v1/key-values/:key',
-  keyValueSet: 'change POST /v1/key-values',
-  keyValueRemove: 'change DELETE /v1/key-values/:key',
-  readerList: 'read GET /v1/groups/:group/readers',
-  readerAdd: 'change POST /v1/groups/:group/readers',
-  readerRemove: 'change DELETE /v1/groups/:group/readers/:name',
-  caller: 'read GET /v1/caller',
-  tokenList: 'read GET /v1/tokens',
-  tokenAdd: 'change POST /v1/tokens',
-  tokenRotate: 'change POST /v1/tokens/:name/rotate',
-  tokenRevoke: 'change DELETE /v1/tokens/:name',
-  passwordList: 'read GET /v1/groups/:group/passwords',
-  passwordChange: 'change POST /v1/groups/:group/passwords',
-  passwordFinish: 'change POST /v1/groups/:group/passwords/finish',
-  groupList: 'read GET /v1/groups',
-  groupAdd: 'change POST /v1/groups',
-  groupGet: 'read GET /v1/groups/:group',
-  groupChange: 'change PATCH /v1/groups/:group',
-  groupRemove: 'change DELETE /v1/groups/:group',
-  groupAlign: 'change POST /v1/groups/:group/align',
-  groupTake: 'change POST /v1/groups/:group/take',
-  replicaAdd: 'change POST /v1/groups/:group/replicas',
-  replicaOrder: 'change POST /v1/groups/:group/replicas/:replica/orders',
-  replicaTake: 'change POST /v1/groups/:group/replicas/:replica/take',
-  groupAcknowledge: 'change POST /v1/groups/:group/acknowledge',
-  failover: 'change POST /v1/groups/:group/failover',
-  failoverPlan: 'read POST /v1/groups/:group/failover-plan',
-  replicaRelease: 'change POST /v1/groups/:group/replicas/:replica/release',
-  switchover: 'change POST /v1/groups/:group/switchover',
-  movePlan: 'read GET /v1/groups/:group/move-plan',
-  heartbeat: 'change POST /v1/brokers/heartbeat',
-  sentinelMasters: 'read POST /v1/sentinels/masters',
-  groupAdopt: 'change POST /v1/sentinels/adopt',
-  drillList: 'read GET /v1/drills',
-  drillGet: 'read GET /v1/drills/:id',
-  drillBegin: 'change POST /v1/drills',
-  drillAbort: 'change POST /v1/drills/abort',
-  drillPlan: 'read POST /v1/drill-plans',
-  rotationPlan: 'read POST /v1/rotation-plans',
-  rotationBegin: 'change POST /v1/rotations',
-  rotationList: 'read GET /v1/rotations',
-  rotationGet: 'read GET /v1/rotations/:id',
-  rotationPause: 'change POST /v1/rotations/:id/pause',
-  rotationResume: 'change POST /v1/rotations/:id/resume',
-  rotationAbort: 'change POST /v1/rotations/:id/abort',
-  reportGet: 'read GET /v1/reports/:id',
-  reportExport: 'read GET /v1/reports/:id/export',
-  scheduleList: 'read GET /v1/rotation-schedules',
-  scheduleSet: 'change POST /v1/rotation-schedules',
-  scheduleRemove: 'change DELETE /v1/rotation-schedules/:name',
-  returnRuleList: 'read GET /v1/return-rules',
-  returnRuleSet: 'change POST /v1/return-rules',
-  returnRuleRemove: 'change POST /v1/return-rules/remove',
-  topicList: 'read GET /v1/topics',
-  topicAdd: 'change POST /v1/topics',
-  topicGet: 'read GET /v1/topics/:topic',
-  topicRemove: 'change DELETE /v1/topics/:topic',
-  topicChange: 'change PATCH /v1/topics/:topic',
-  queueChangeBegin: 'change POST /v1/topics/:topic/queue-change',
-  queueChangeGet: 'read GET /v1/topics/:topic/queue-change',
-  queueChangeAbort: 'change DELETE /v1/topics/:topic/queue-change',
-  consumerGroupList: 'read GET /v1/consumer-groups',
-  consumerGroupAdd: 'change POST /v1/consumer-groups',
-  consumerGroupGet: 'read GET /v1/consumer-groups/:consumerGroup',
-  consumerGroupChange: 'change PATCH /v1/consumer-groups/:consumerGroup',
-  consumerGroupRemove: 'change DELETE /v1/consumer-groups/:consumerGroup',
-  consumerGroupPause: 'change POST /v1/consumer-groups/:consumerGroup/pause',
-  consumerGroupResume: 'change POST /v1/consumer-groups/:consumerGroup/resume',
-  consumerGroupRewind: 'change POST /v1/consumer-groups/:consumerGroup/rewind',
-  consumerGroupSkip: 'change POST /v1/consumer-groups/:consumerGroup/skip',
-  consumerGroupPolicySet: 'change POST /v1/consumer-group-policy',
-  route: 'read GET /v1/routes/:topic',
-  allocation: 'read GET /v1/allocation/:topic',
-  allocate: 'read POST /v1/allocation/:topic',
-  brokerSetList: 'read GET /v1/broker-sets',
-  brokerSetGet: 'read GET /v1/broker-sets/:brokerSet',
-  brokerSetChange: 'change PATCH /v1/broker-sets/:brokerSet',
-  brokerSetElect: 'change POST /v1/broker-sets/:brokerSet/elect',
-  brokerSetHistory: 'read GET /v1/broker-set-history',
-  brokerSetHistoryGet: 'read GET /v1/broker-set-history/:id',
-  rocketmqTopicList: 'read GET /v1/rocketmq-topics',
-  rocketmqClusterTopics: 'read GET /v1/rocketmq-clusters/:cluster/topics',
-  rocketmqTopicGet: 'read GET /v1/rocketmq-topics/:topic',
-  rocketmqTopicAdd: 'change POST /v1/rocketmq-topics',
-  rocketmqTopicChange: 'change PATCH /v1/rocketmq-topics/:topic',
-  rocketmqTopicRemove: 'change DELETE /v1/rocketmq-topics/:topic',
-  rocketmqRoute: 'read GET /v1/rocketmq-topics/:topic/route',
-  topicNearList: 'read GET /v1/topic-nears',
-  topicNearSet: 'change POST /v1/topic-nears',
-  allocationPlan: 'read POST /v1/allocation-plans',
-  clientSession: 'read POST /v1/sessions',
-  clientList: 'read GET /v1/clients',
-  streamPlan: 'read POST /v1/stream-allocation-plans',
-  restore: 'change POST /v1/restore',
-  releaseGet: 'read GET /v1/groups/:group/release',
-  releaseRetry: 'change POST /v1/groups/:group/release',
-  releaseForget: 'change DELETE /v1/groups/:group/release',
-  releaseToSentinels: 'change POST /v1/groups/:group/release/sentinels',
-  groupAccessSet: 'change POST /v1/groups/:group/access',
-  groupLiftFence: 'change POST /v1/groups/:group/lift-fence',
-  checks: 'read GET /v1/checks',
-  memberList: 'read GET /v1/members',
-  memberAdd: 'change POST /v1/members',
-  memberRemove: 'change POST /v1/members/:name/remove',
-  memberReplace: 'change POST /v1/members/:name/replace',
-  memberUpdate: 'change POST /v1/members/:name/update',
-  upgrade: 'read GET /v1/upgrade',
-  upgradeFinish: 'change POST /v1/upgrade/finish',
-  messageSearch: 'read POST /v1/message-searches',
-  messageResend: 'change POST /v1/messages/:topic/:consumerGroup/resend',
-  externalClusterList: 'read GET /v1/external-clusters',
-  externalClusterSet: 'change POST /v1/external-clusters',
-  externalClusterRemove: 'change DELETE /v1/external-clusters/:name',
-  laneList: 'read GET /v1/lanes',
-  laneSet: 'change PATCH /v1/lanes/:group',
-  writeStopSet: 'change POST /v1/rocketmq-topics/:topic/write-stop',
-  serviceGet: 'read GET /v1/services/:application',
-  serviceTraffic: 'read GET /v1/services/:application/traffic',
-  serviceRulesSet: 'change PATCH /v1/services/:application/rules',
-  applicationList: 'read GET /v1/applications',
-  applicationGet: 'read GET /v1/applications/:application',
-  applicationPlan: 'read POST /v1/application-plans',
-  applicationApply: 'change POST /v1/applications',
-  applicationRemove: 'change DELETE /v1/applications/:application',
-  unownedList: 'read GET /v1/unowned',
-  applicationPolicySet: 'change PATCH /v1/application-policy',
-  silenceList: 'read GET /v1/silences',
-  silenceAdd: 'change POST /v1/silences',
-  silenceRemove: 'change DELETE /v1/silences/:id',
-  webhookSecret: 'read GET /v1/applications/:application/webhook-secret',
-  flowList: 'read GET /v1/flows',
-  flowGet: 'read GET /v1/flow',
-  topicRateList: 'read GET /v1/topic-rates',
-  inspectionGet: 'read GET /v1/inspection',
-  weeklyReport: 'read GET /v1/inspection/report',
-  whatIf: 'read GET /v1/what-if',
+export type RequestParts = {
+  readonly parameters?: Readonly<Record<string, unknown>> | undefined;
+  readonly query?: Readonly<Record<string, unknown>> | undefined;
+  readonly body?: unknown;
 };
 
+/** The HTTP method, and the path with its parameters and its query string. */
+export function requestLineOf(
+  name: EndpointName,
+  { parameters = {}, query = {} }: RequestParts,
+): { readonly method: string; readonly path: string } {
+  const [, method = '', template = ''] = REQUEST_LINES[name].split(' ');
+  const path = template.replaceAll(/:(\w+)/g, (_, key: string) =>
+    encodeURIComponent(String(parameters[key])),
+  );
+  const search = new URLSearchParams();
+  for (const [key, value] of Object.entries(query)) {
+    if (value !== undefined) search.set(key, String(value));
+  }
+  return { method, path: search.size === 0 ? path : `${path}?${search}` };
+}
+
 /** Whether a request to this endpoint can change something. */
-export const isChange = (name: SingleAnswerEndpoint): boolean => REQUEST_LINES[name].startsWith('change ');
+export const isChange = (name: EndpointName): boolean => REQUEST_LINES[name].startsWith('change ');

@@ -44,8 +44,8 @@ async function loadedBy(...line: readonly string[]): Promise<ReadonlySet<string>
 /** All that is loaded before a node is asked. */
 const LIGHT =
   /^(main\/(?:pollux|version)|platform\/engine-flags|cli\/.+|sdk\/.+|dialing\/.+|core\/(?:primitives|alerts)\/.+|core\/access\/roles|contract\/(?:choices|alert-fields))$/;
-/** The contract takes some of its bounds from `core/streams`, and its permissions from `core/access`. */
-const SCHEMAS = /^(zod|contract\/.+|core\/access\/operations|core\/streams\/.+)$/;
+/** The contract takes some of its bounds from `core/streams`. */
+const SCHEMAS = /^(zod|contract\/.+|core\/streams\/.+)$/;
 const heavyOf = (loaded: ReadonlySet<string>): readonly string[] =>
   [...loaded].filter((name) => (name.includes('/') ? !LIGHT.test(name) : name === 'zod'));
 

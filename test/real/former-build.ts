@@ -1,6 +1,6 @@
 /** The program of an earlier release, built out of the history of this repository. */
 import { execFileSync } from 'node:child_process';
-import { mkdirSync, mkdtempSync, rmSync, symlinkSync } from 'node:fs';
+import { existsSync, mkdirSync, mkdtempSync, rmSync, symlinkSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { buildSync } from 'esbuild';
@@ -50,7 +50,10 @@ export const formerConsumerFile = (release: string): string =>
 
 /** Bundled without a check of types, which were checked when it was released. It has no console. */
 export function buildFormer(release: string): FormerBuild {
-  const { source, remove } = unpack(release, 'src', 'package.json', 'tsconfig.json');
+  const { source, remove } = unpack(release, 'src', 'deploy', 'package.json', 'tsconfig.json');
+  // Older releases have the clients' table of endpoints among their sources.
+  const generator = path.join(source, 'deploy/request-lines.ts');
+  if (existsSync(generator)) execFileSync(process.execPath, ['--import', 'tsx', generator], { cwd: source });
   const outdir = path.join(source, 'dist');
   buildSync({
     absWorkingDir: source,

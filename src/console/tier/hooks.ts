@@ -1,10 +1,10 @@
 /** Hooks with which a view fetches data that the frames (the node's streamed status updates) do not contain. */
 import { useSignal } from '@preact/signals';
 import { useEffect } from 'preact/hooks';
-import type { AnswerOf } from '../../contract/endpoints.ts';
+import type { AnswerOf, EndpointName } from '../../contract/endpoints.ts';
 import type { PulseGroup } from '../../contract/pulse.ts';
 import { groupKeyOf } from '../groups.ts';
-import { type Call, type CallName, type Failure, type Outcome, request, requestTopics } from './client.ts';
+import { type Call, type Failure, type Outcome, request, requestTopics } from './client.ts';
 import { frame, origin } from './store.ts';
 import { stream } from './stream.ts';
 
@@ -24,7 +24,7 @@ const PENDING = { value: null, failure: null } as const;
  * Sends a request and keeps its answer current. It refreshes only when a streamed status update arrives, so a hidden
  * tab sends few requests. A `call` of null sends nothing.
  */
-export const useAnswer = <Name extends CallName>(
+export const useAnswer = <Name extends EndpointName>(
   name: Name,
   call: Call<Name> | null,
   refresh: Refresh = {},

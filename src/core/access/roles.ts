@@ -1,4 +1,4 @@
-/** The roles of tokens, and which permissions each role has. `operations.ts` says which operation needs which permission. */
+/** The roles of tokens, and which permissions each role has. `operations.ts` and `contract` say which operation needs which. */
 
 export const ROLES = ['reader', 'client', 'broker', 'owner', 'operator', 'admin'] as const;
 export type Role = (typeof ROLES)[number];

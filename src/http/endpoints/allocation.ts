@@ -53,7 +53,7 @@ type Wanted = {
 };
 
 export const allocation = serve(ENDPOINTS.allocation, ({ parameters, query, ports }) =>
-  allocate(ports, {
+  computeAllocation(ports, {
     ...query,
     topic: parameters.topic,
     consumerGroup: query.consumerGroup,
@@ -61,7 +61,7 @@ export const allocation = serve(ENDPOINTS.allocation, ({ parameters, query, port
   }),
 );
 
-export const allocateMany = serveBody(ENDPOINTS.allocate, async ({ parameters, query, body, ports }) => {
+export const allocate = serveBody(ENDPOINTS.allocate, async ({ parameters, query, body, ports }) => {
   const previous =
     body.previous === undefined
       ? undefined
@@ -72,7 +72,7 @@ export const allocateMany = serveBody(ENDPOINTS.allocate, async ({ parameters, q
           })),
           unowned: [],
         };
-  const preview = allocate(ports, {
+  const preview = computeAllocation(ports, {
     cluster: query.cluster,
     topic: parameters.topic,
     consumerGroup: body.consumerGroup,
@@ -121,7 +121,7 @@ async function coordinated(
   });
 }
 
-function allocate({ nodeApi }: HttpListenerPorts, wanted: Wanted): Result<AllocationAnswer> {
+function computeAllocation({ nodeApi }: HttpListenerPorts, wanted: Wanted): Result<AllocationAnswer> {
   const state = nodeApi.state();
   const topic = requireTopic(state, wanted.cluster, wanted.topic);
   if (!topic.ok) return topic;

@@ -50,7 +50,7 @@ function summariser({ nodeApi }: HttpListenerPorts): (application: Application) 
   };
 }
 
-const applicationList = serve(ENDPOINTS.applicationList, ({ query, ports }) => {
+export const applicationList = serve(ENDPOINTS.applicationList, ({ query, ports }) => {
   const { applications, requiresApplication } = ports.nodeApi.state();
   const listed = [...applications.values()]
     .filter(inCluster(query.cluster))
@@ -70,7 +70,7 @@ const ownSettings = ({ bounds, limits }: Omit<Owned, 'application'>) => ({
   ...(isFilled(limits) && { limits }),
 });
 
-const applicationGet = serve(ENDPOINTS.applicationGet, ({ parameters, query, caller, ports }) => {
+export const applicationGet = serve(ENDPOINTS.applicationGet, ({ parameters, query, caller, ports }) => {
   const state = ports.nodeApi.state();
   const found = requireApplication(state, query.cluster, parameters.application);
   if (!found.ok) return found;
@@ -113,21 +113,21 @@ async function stepsOf({ query, body, by, ports }: PlanCall): Promise<Result<Ste
   return steps;
 }
 
-const applicationPlan = serveBody(ENDPOINTS.applicationPlan, async (call) => {
+export const applicationPlan = serveBody(ENDPOINTS.applicationPlan, async (call) => {
   const steps = await stepsOf(call);
   if (!steps.ok) return steps;
   const changes = steps.value.filter(isChange).map(({ change }) => change);
   return accepted({ ...call.query, application: call.body.application.name, isPlan: true, changes });
 });
 
-const applicationApply = serveBody(ENDPOINTS.applicationApply, async (call) => {
+export const applicationApply = serveBody(ENDPOINTS.applicationApply, async (call) => {
   const steps = await stepsOf(call);
   if (!steps.ok) return steps;
   const changes = await applySteps(call.ports, call.query.cluster, call.body, steps.value);
   return accepted({ ...call.query, application: call.body.application.name, isPlan: false, changes });
 });
 
-const applicationRemove = serve(ENDPOINTS.applicationRemove, ({ parameters, query, by, ports }) =>
+export const applicationRemove = serve(ENDPOINTS.applicationRemove, ({ parameters, query, by, ports }) =>
   propose(ports, {
     type: 'application.remove',
     cluster: clusterName(query.cluster),
@@ -137,7 +137,7 @@ const applicationRemove = serve(ENDPOINTS.applicationRemove, ({ parameters, quer
   }),
 );
 
-const unownedList = serve(ENDPOINTS.unownedList, async ({ query, ports }) => {
+export const unownedList = serve(ENDPOINTS.unownedList, async ({ query, ports }) => {
   const state = ports.nodeApi.state();
   const members = [...state.groups.values(), ...state.namedSets.values(), ...state.consumerGroups.values()];
   const clusters = new Set(members.filter(inCluster(query.cluster)).map(({ cluster }) => cluster));
@@ -153,16 +153,6 @@ const unownedList = serve(ENDPOINTS.unownedList, async ({ query, ports }) => {
   return accepted({ ...(await inSlices(unownedOf(state, inventories))), problems });
 });
 
-const applicationPolicySet = serveBody(ENDPOINTS.applicationPolicySet, ({ body, by, ports }) =>
+export const applicationPolicySet = serveBody(ENDPOINTS.applicationPolicySet, ({ body, by, ports }) =>
   propose(ports, { type: 'application.setPolicy', ...body, by, wallMs: ports.clock.now().wallMs }),
 );
-
-export const applicationHandlers = {
-  applicationList,
-  applicationGet,
-  applicationPlan,
-  applicationApply,
-  applicationRemove,
-  unownedList,
-  applicationPolicySet,
-};

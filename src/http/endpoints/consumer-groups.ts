@@ -61,7 +61,7 @@ function consumerGroupView(
   };
 }
 
-const consumerGroupList = serve(ENDPOINTS.consumerGroupList, async ({ query, ports: { nodeApi } }) => {
+export const consumerGroupList = serve(ENDPOINTS.consumerGroupList, async ({ query, ports: { nodeApi } }) => {
   const page = pageOf(nodeApi.state().consumerGroups, query, inCluster(query.cluster));
   const { items, ...next } = await inSlices(page);
   const setsOf = new Map<string, string[]>();
@@ -79,11 +79,14 @@ const consumerGroupList = serve(ENDPOINTS.consumerGroupList, async ({ query, por
   });
 });
 
-const consumerGroupGet = serve(ENDPOINTS.consumerGroupGet, ({ parameters, query, ports: { nodeApi } }) => {
-  const state = nodeApi.state();
-  const group = requireConsumerGroup(state, query.cluster, parameters.consumerGroup);
-  return group.ok ? accepted(consumerGroupView(state, group.value)) : group;
-});
+export const consumerGroupGet = serve(
+  ENDPOINTS.consumerGroupGet,
+  ({ parameters, query, ports: { nodeApi } }) => {
+    const state = nodeApi.state();
+    const group = requireConsumerGroup(state, query.cluster, parameters.consumerGroup);
+    return group.ok ? accepted(consumerGroupView(state, group.value)) : group;
+  },
+);
 
 /** Refuses unknown topics. The state machine does not check this, because a group may keep naming a removed topic. */
 async function knownTopics(
@@ -107,7 +110,7 @@ async function knownTopics(
   return accepted({ topics: [...new Set(names)].sort().map(topicName) });
 }
 
-const consumerGroupAdd = serveBody(ENDPOINTS.consumerGroupAdd, async ({ query, body, by, ports }) => {
+export const consumerGroupAdd = serveBody(ENDPOINTS.consumerGroupAdd, async ({ query, body, by, ports }) => {
   const { name, topics, ...settings } = body;
   const state = ports.nodeApi.state();
   const checks = [
@@ -148,7 +151,7 @@ const changeOf = ({ parameters, query, by, ports }: ChangeCall) => ({
   wallMs: ports.clock.now().wallMs,
 });
 
-const consumerGroupChange = serveBody(ENDPOINTS.consumerGroupChange, async (call) => {
+export const consumerGroupChange = serveBody(ENDPOINTS.consumerGroupChange, async (call) => {
   const { topics, ...settings } = call.body;
   const checked = checkSettings(call.ports.nodeApi.state(), call.query.cluster, settings);
   if (!checked.ok) return checked;
@@ -157,7 +160,7 @@ const consumerGroupChange = serveBody(ENDPOINTS.consumerGroupChange, async (call
   return propose(call.ports, { type: 'consumerGroup.set', ...changeOf(call), ...settings, ...known.value });
 });
 
-const consumerGroupRemove = serve(ENDPOINTS.consumerGroupRemove, (call) => {
+export const consumerGroupRemove = serve(ENDPOINTS.consumerGroupRemove, (call) => {
   const checked = checkRemoval(call.ports.nodeApi.state(), call.query.cluster, call.parameters.consumerGroup);
   return checked.ok ? propose(call.ports, { type: 'consumerGroup.remove', ...changeOf(call) }) : checked;
 });
@@ -169,7 +172,7 @@ const scopeOf = (scope: PauseScope) =>
 const setsFor = ({ ports, query }: ChangeCall, scope: PauseScope | null): string[] =>
   (scope?.kind ?? 'group') === 'group' ? brokerSetsOf(ports.nodeApi.state(), query.cluster) : [];
 
-const consumerGroupPause = serveBody(ENDPOINTS.consumerGroupPause, async (call) => {
+export const consumerGroupPause = serveBody(ENDPOINTS.consumerGroupPause, async (call) => {
   const {
     ports,
     query: { cluster },
@@ -186,7 +189,7 @@ const consumerGroupPause = serveBody(ENDPOINTS.consumerGroupPause, async (call) 
   );
 });
 
-const consumerGroupResume = serveBody(ENDPOINTS.consumerGroupResume, (call) => {
+export const consumerGroupResume = serveBody(ENDPOINTS.consumerGroupResume, (call) => {
   const { scope } = call.body;
   const sets = call.ports.nodeApi.state().featureLevel >= GOVERNANCE_LEVEL ? setsFor(call, scope) : [];
   return proposeForSets(
@@ -196,17 +199,6 @@ const consumerGroupResume = serveBody(ENDPOINTS.consumerGroupResume, (call) => {
   );
 });
 
-const consumerGroupPolicySet = serveBody(ENDPOINTS.consumerGroupPolicySet, ({ body, by, ports }) =>
+export const consumerGroupPolicySet = serveBody(ENDPOINTS.consumerGroupPolicySet, ({ body, by, ports }) =>
   propose(ports, { type: 'consumerGroup.setUndeclared', ...body, by, wallMs: ports.clock.now().wallMs }),
 );
-
-export const consumerGroupHandlers = {
-  consumerGroupList,
-  consumerGroupAdd,
-  consumerGroupGet,
-  consumerGroupChange,
-  consumerGroupRemove,
-  consumerGroupPause,
-  consumerGroupResume,
-  consumerGroupPolicySet,
-};

@@ -7,7 +7,7 @@ import type { ExternalCluster, MetadataState, Topic } from '../../core/state/sta
 import { externalsOf } from '../../core/state/tier/external-clusters.ts';
 import { keyOf, keyParts, propose, serve, serveBody } from '../endpoint.ts';
 
-const externalClusterList = serve(ENDPOINTS.externalClusterList, async ({ query, ports }) => {
+export const externalClusterList = serve(ENDPOINTS.externalClusterList, async ({ query, ports }) => {
   const state = ports.nodeApi.state();
   const declared = [...state.externalClusters.values()].filter(
     ({ key }) => keyParts(key).cluster === query.cluster,
@@ -25,7 +25,7 @@ const externalClusterList = serve(ENDPOINTS.externalClusterList, async ({ query,
   return accepted({ externalClusters });
 });
 
-const externalClusterSet = serveBody(ENDPOINTS.externalClusterSet, ({ query, body, by, ports }) => {
+export const externalClusterSet = serveBody(ENDPOINTS.externalClusterSet, ({ query, body, by, ports }) => {
   const brokerSet = body.brokerSet === undefined ? undefined : groupName(body.brokerSet);
   if (brokerSet !== undefined && !ports.nodeApi.state().namedSets.has(brokerSet))
     return refused(
@@ -43,13 +43,15 @@ const externalClusterSet = serveBody(ENDPOINTS.externalClusterSet, ({ query, bod
   return propose(ports, { type: 'externalCluster.set', external, by, wallMs: ports.clock.now().wallMs });
 });
 
-const externalClusterRemove = serve(ENDPOINTS.externalClusterRemove, ({ parameters, query, by, ports }) =>
-  propose(ports, {
-    type: 'externalCluster.remove',
-    key: keyOf(query, parameters.name),
-    by,
-    wallMs: ports.clock.now().wallMs,
-  }),
+export const externalClusterRemove = serve(
+  ENDPOINTS.externalClusterRemove,
+  ({ parameters, query, by, ports }) =>
+    propose(ports, {
+      type: 'externalCluster.remove',
+      key: keyOf(query, parameters.name),
+      by,
+      wallMs: ports.clock.now().wallMs,
+    }),
 );
 
 const externalOf = (state: MetadataState, queues: Topic['queues']): ExternalCluster | undefined =>
@@ -96,5 +98,3 @@ export function planOfMove(state: MetadataState, topic: Topic, to: Topic['queues
     ],
   };
 }
-
-export const externalClusterHandlers = { externalClusterList, externalClusterSet, externalClusterRemove };

@@ -2,8 +2,6 @@
 import { ENDPOINTS } from '../../contract/endpoints.ts';
 import { serve } from '../endpoint.ts';
 
-export const inspectionHandlers = {
-  inspectionGet: serve(ENDPOINTS.inspectionGet, ({ ports, query }) =>
-    ports.governance.view('inspection', query),
-  ),
-};
+export const inspectionGet = serve(ENDPOINTS.inspectionGet, ({ ports, query }) =>
+  ports.governance.view('inspection', query),
+);

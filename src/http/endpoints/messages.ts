@@ -27,7 +27,7 @@ export async function askForMessages<Name extends keyof MessageViews>(
   return (answer.ok ? answer.value : answer) as Answer<Name>;
 }
 
-const messageSearch = serveBody(ENDPOINTS.messageSearch, ({ query, body, caller, ports }) => {
+export const messageSearch = serveBody(ENDPOINTS.messageSearch, ({ query, body, caller, ports }) => {
   if ((body.fromWallMs ?? 0) > (body.untilWallMs ?? Number.POSITIVE_INFINITY))
     return refused('invalidRequest', 'The range ends before it begins.', { field: 'untilWallMs' });
   const grant = caller !== null && hasPermission(caller.grant.role, 'own') ? caller.grant : null;
@@ -35,8 +35,6 @@ const messageSearch = serveBody(ENDPOINTS.messageSearch, ({ query, body, caller,
   return askForMessages(ports, 'messageSearch', { ...query, ...body, readable });
 });
 
-const messageResend = serveBody(ENDPOINTS.messageResend, ({ parameters, query, body, ports }) =>
+export const messageResend = serveBody(ENDPOINTS.messageResend, ({ parameters, query, body, ports }) =>
   askForMessages(ports, 'messageResend', { ...query, ...parameters, ...body }),
 );
-
-export const messageHandlers = { messageSearch, messageResend };

@@ -56,7 +56,7 @@ function checkScope(
     : refused('unknownTopic', `Cluster ${cluster} has no topic ${topic}.`, { field: 'topic' });
 }
 
-const silenceList = serve(ENDPOINTS.silenceList, ({ query, ports: { nodeApi, clock } }) => {
+export const silenceList = serve(ENDPOINTS.silenceList, ({ query, ports: { nodeApi, clock } }) => {
   const { wallMs } = clock.now();
   const silences = [...nodeApi.state().silences.values()]
     .map(silenceAnswer)
@@ -65,32 +65,33 @@ const silenceList = serve(ENDPOINTS.silenceList, ({ query, ports: { nodeApi, clo
   return accepted({ silences: silences.sort((one, other) => one.untilWallMs - other.untilWallMs) });
 });
 
-const silenceAdd = serveBody(ENDPOINTS.silenceAdd, async ({ query, body: { forMs, ...body }, by, ports }) => {
-  const { nodeApi, clock } = ports;
-  const application = `${query.cluster}/${body.application}`;
-  const found = await currentApplication(ports, application);
-  const checked = found.ok ? checkScope(nodeApi.state(), found.value, body) : found;
-  if (!checked.ok) return checked;
-  const { wallMs } = clock.now();
-  const id = randomUUID().slice(0, 8);
-  const silence = { ...body, id, application, by, sinceWallMs: wallMs, untilWallMs: wallMs + forMs };
-  const committed = await propose(ports, { type: 'silence.add', silence }, 'silence');
-  if (!committed.ok) return committed;
-  const { applications } = nodeApi.state();
-  const ownerOf = ownerOfAlerts({ applications, silences: new Map([[id, silence]]) }, wallMs);
-  const alerts = nodeApi.alerts().flatMap((alert) => (ownerOf(alert)?.silence ? alert.id : []));
-  return accepted({ ...committed.value, silence: silenceAnswer(silence), alerts });
-});
+export const silenceAdd = serveBody(
+  ENDPOINTS.silenceAdd,
+  async ({ query, body: { forMs, ...body }, by, ports }) => {
+    const { nodeApi, clock } = ports;
+    const application = `${query.cluster}/${body.application}`;
+    const found = await currentApplication(ports, application);
+    const checked = found.ok ? checkScope(nodeApi.state(), found.value, body) : found;
+    if (!checked.ok) return checked;
+    const { wallMs } = clock.now();
+    const id = randomUUID().slice(0, 8);
+    const silence = { ...body, id, application, by, sinceWallMs: wallMs, untilWallMs: wallMs + forMs };
+    const committed = await propose(ports, { type: 'silence.add', silence }, 'silence');
+    if (!committed.ok) return committed;
+    const { applications } = nodeApi.state();
+    const ownerOf = ownerOfAlerts({ applications, silences: new Map([[id, silence]]) }, wallMs);
+    const alerts = nodeApi.alerts().flatMap((alert) => (ownerOf(alert)?.silence ? alert.id : []));
+    return accepted({ ...committed.value, silence: silenceAnswer(silence), alerts });
+  },
+);
 
-const silenceRemove = serve(ENDPOINTS.silenceRemove, ({ parameters: { id }, by, ports }) =>
+export const silenceRemove = serve(ENDPOINTS.silenceRemove, ({ parameters: { id }, by, ports }) =>
   propose(ports, { type: 'silence.remove', id, by, wallMs: ports.clock.now().wallMs }),
 );
 
-const webhookSecret = serve(ENDPOINTS.webhookSecret, async ({ parameters, query, ports }) => {
+export const webhookSecret = serve(ENDPOINTS.webhookSecret, async ({ parameters, query, ports }) => {
   const application = `${query.cluster}/${parameters.application}`;
   const found = await currentApplication(ports, application);
   const secret = found.ok ? await ports.governance.view('webhookSecret', { application }) : found;
   return secret.ok ? accepted({ secret: secret.value }) : secret;
 });
-
-export const notificationHandlers = { silenceList, silenceAdd, silenceRemove, webhookSecret };

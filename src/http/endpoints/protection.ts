@@ -11,7 +11,7 @@ import { tenantsOf } from '../applications/placement.ts';
 import { keyOf, keyParts, propose, proposeForSets, serve, serveBody } from '../endpoint.ts';
 import { inCluster } from './topics.ts';
 
-const laneList = serve(ENDPOINTS.laneList, ({ query, ports }) => {
+export const laneList = serve(ENDPOINTS.laneList, ({ query, ports }) => {
   const state = ports.nodeApi.state();
   const records = lanesInUse(state)
     .sort((one, other) => (one.group < other.group ? -1 : 1))
@@ -28,7 +28,7 @@ const laneList = serve(ENDPOINTS.laneList, ({ query, ports }) => {
   return accepted({ lanes });
 });
 
-const laneSet = serveBody(ENDPOINTS.laneSet, ({ parameters, query, body, by, ports }) => {
+export const laneSet = serveBody(ENDPOINTS.laneSet, ({ parameters, query, body, by, ports }) => {
   const group = keyOf(query, parameters.group);
   const known = checkLaneGroup(ports.nodeApi.state(), group);
   return known.ok
@@ -36,7 +36,7 @@ const laneSet = serveBody(ENDPOINTS.laneSet, ({ parameters, query, body, by, por
     : known;
 });
 
-const writeStopSet = serveBody(
+export const writeStopSet = serveBody(
   ENDPOINTS.writeStopSet,
   ({ parameters: { topic: name }, body: { forMs }, by, ports }) => {
     const state = ports.nodeApi.state();
@@ -65,5 +65,3 @@ const writeStopSet = serveBody(
     );
   },
 );
-
-export const protectionHandlers = { laneList, laneSet, writeStopSet };

@@ -110,7 +110,7 @@ async function warningsOf(ports: HttpListenerPorts, topic: Topic, to: Topic['que
   ];
 }
 
-const queueChangeBegin = serveBody(ENDPOINTS.queueChangeBegin, async (call) => {
+export const queueChangeBegin = serveBody(ENDPOINTS.queueChangeBegin, async (call) => {
   const { query, body, by, ports } = call;
   const found = await currentTopic(call);
   if (!found.ok) return found;
@@ -154,7 +154,7 @@ async function obstaclesAt(ports: HttpListenerPorts, topic: Topic): Promise<read
   return found.ok ? found.value : [found.refusal.message];
 }
 
-const queueChangeGet = serve(ENDPOINTS.queueChangeGet, async (call) => {
+export const queueChangeGet = serve(ENDPOINTS.queueChangeGet, async (call) => {
   const found = await currentTopic(call);
   if (!found.ok) return found;
   const topic = found.value;
@@ -178,7 +178,7 @@ const queueChangeGet = serve(ENDPOINTS.queueChangeGet, async (call) => {
   });
 });
 
-const queueChangeAbort = serve(ENDPOINTS.queueChangeAbort, async (call) => {
+export const queueChangeAbort = serve(ENDPOINTS.queueChangeAbort, async (call) => {
   const found = await currentTopic(call);
   if (!found.ok) return found;
   if (!isOnStreams(found.value)) return abortOnRocketmq(call, found.value);
@@ -201,5 +201,3 @@ const queueChangeAbort = serve(ENDPOINTS.queueChangeAbort, async (call) => {
     ...(closing && { warnings: [closing.warning] }),
   });
 });
-
-export const queueChangeHandlers = { queueChangeBegin, queueChangeGet, queueChangeAbort };

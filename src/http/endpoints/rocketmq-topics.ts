@@ -29,7 +29,7 @@ import {
 } from '../endpoint.ts';
 import { idcOfClient } from '../routes.ts';
 
-const rocketmqTopicList = serve(ENDPOINTS.rocketmqTopicList, ({ query: { search, limit }, ports }) => {
+export const rocketmqTopicList = serve(ENDPOINTS.rocketmqTopicList, ({ query: { search, limit }, ports }) => {
   const { topicQueues } = ports.nodeApi.state();
   const wanted = search.toLowerCase();
   // The search stops at the limit, so an exact match is added first.
@@ -52,7 +52,7 @@ const rocketmqTopicList = serve(ENDPOINTS.rocketmqTopicList, ({ query: { search,
   return accepted({ topics, hasMore: names.size > limit });
 });
 
-const rocketmqRoute = serve(ENDPOINTS.rocketmqRoute, ({ parameters, query, address, ports }) => {
+export const rocketmqRoute = serve(ENDPOINTS.rocketmqRoute, ({ parameters, query, address, ports }) => {
   const state = ports.nodeApi.state();
   const known = query.idc === undefined ? null : requireIdc(state, query.idc, 'idc');
   if (known?.ok === false) return known;
@@ -110,7 +110,7 @@ function* topicsOnSets(
   return { topics: topics.sort((one, other) => (one.name < other.name ? -1 : 1)), leftOff };
 }
 
-const rocketmqClusterTopics = serve(
+export const rocketmqClusterTopics = serve(
   ENDPOINTS.rocketmqClusterTopics,
   async ({ parameters, ports: { nodeApi } }) => {
     const sets = new Set(setsMeantBy(nodeApi.state(), parameters.cluster).map(({ name }) => name));
@@ -118,7 +118,7 @@ const rocketmqClusterTopics = serve(
   },
 );
 
-const rocketmqTopicGet = serve(ENDPOINTS.rocketmqTopicGet, ({ parameters, ports: { nodeApi } }) => {
+export const rocketmqTopicGet = serve(ENDPOINTS.rocketmqTopicGet, ({ parameters, ports: { nodeApi } }) => {
   const topic = requireRocketmqTopic(nodeApi.state(), parameters.topic);
   return topic.ok ? accepted(topicView(nodeApi.state(), topic.value)) : topic;
 });
@@ -137,31 +137,34 @@ function knownQueues<Queues extends { readonly set: string }>(
     : refused('unknownBrokerSet', `No broker of ${unknown.set} is registered.`, { field: 'queues' });
 }
 
-const rocketmqTopicAdd = serveBody(ENDPOINTS.rocketmqTopicAdd, ({ body: { near, ...topic }, by, ports }) => {
-  const state = ports.nodeApi.state();
-  const allowed = checkMayCreate(state, `topic ${topic.name}`);
-  if (!allowed.ok) return allowed;
-  const queues = knownQueues(state, topic.queues);
-  if (!queues.ok) return queues;
-  const isUntouched =
-    !state.topicQueues.has(topic.name) &&
-    ![topic.name, EVERY_TOPIC].some((name) => state.topicNears.has(name));
-  const command = {
-    ...({
-      type: 'rocketmqTopic.add',
-      near: near ?? (isUntouched ? 'prefer' : null),
-      by,
-      wallMs: ports.clock.now().wallMs,
-    } as const),
-    topic: { ...topic, queues: queues.value },
-  };
-  return proposeForSets(
-    ports,
-    command,
-    topic.queues.map(({ set }) => set),
-    'topic',
-  );
-});
+export const rocketmqTopicAdd = serveBody(
+  ENDPOINTS.rocketmqTopicAdd,
+  ({ body: { near, ...topic }, by, ports }) => {
+    const state = ports.nodeApi.state();
+    const allowed = checkMayCreate(state, `topic ${topic.name}`);
+    if (!allowed.ok) return allowed;
+    const queues = knownQueues(state, topic.queues);
+    if (!queues.ok) return queues;
+    const isUntouched =
+      !state.topicQueues.has(topic.name) &&
+      ![topic.name, EVERY_TOPIC].some((name) => state.topicNears.has(name));
+    const command = {
+      ...({
+        type: 'rocketmqTopic.add',
+        near: near ?? (isUntouched ? 'prefer' : null),
+        by,
+        wallMs: ports.clock.now().wallMs,
+      } as const),
+      topic: { ...topic, queues: queues.value },
+    };
+    return proposeForSets(
+      ports,
+      command,
+      topic.queues.map(({ set }) => set),
+      'topic',
+    );
+  },
+);
 
 /** The sets that have the topic or should have it, by the newest state. */
 async function setsOfTopic(ports: HttpListenerPorts, name: string): Promise<Result<readonly string[]>> {
@@ -176,7 +179,7 @@ async function setsOfTopic(ports: HttpListenerPorts, name: string): Promise<Resu
   return accepted([...new Set([...topic.value.queues.map(({ set }) => set), ...registered])]);
 }
 
-const rocketmqTopicChange = serveBody(
+export const rocketmqTopicChange = serveBody(
   ENDPOINTS.rocketmqTopicChange,
   async ({ parameters: { topic: name }, body, by, ports }) => {
     const sets = await setsOfTopic(ports, name);
@@ -217,7 +220,7 @@ export async function checkAllRead(
       );
 }
 
-const rocketmqTopicRemove = serve(
+export const rocketmqTopicRemove = serve(
   ENDPOINTS.rocketmqTopicRemove,
   async ({ parameters: { topic: name }, query, by, ports }) => {
     const sets = await setsOfTopic(ports, name);
@@ -236,13 +239,3 @@ const rocketmqTopicRemove = serve(
     );
   },
 );
-
-export const rocketmqTopicHandlers = {
-  rocketmqTopicList,
-  rocketmqRoute,
-  rocketmqClusterTopics,
-  rocketmqTopicGet,
-  rocketmqTopicAdd,
-  rocketmqTopicChange,
-  rocketmqTopicRemove,
-};

@@ -31,10 +31,8 @@ import {
   serveBody,
   unexpectedReply,
 } from '../endpoint.ts';
-import { reportExport } from './report-exports.ts';
 import { reportOf, reportSummaryView, termsView } from './report-views.ts';
-import { scheduleHandlers, termsOf } from './schedules.ts';
-import { drillPlan } from './site-moves.ts';
+import { termsOf } from './schedules.ts';
 
 const BASES: Readonly<Record<Prediction['basis'], string>> = {
   own: 'its moves in the last drill',
@@ -166,69 +164,67 @@ const saidTo = (rotationId: string, by: string, { clock }: HttpListenerPorts) =>
   wallMs: clock.now().wallMs,
 });
 
-export const rotationHandlers = {
-  rotationPlan: serveBody(ENDPOINTS.rotationPlan, async ({ body: { allowMissingNode, ...body }, ports }) => {
+export const rotationPlan = serveBody(
+  ENDPOINTS.rotationPlan,
+  async ({ body: { allowMissingNode, ...body }, ports }) => {
     const current = await readBarrier(ports);
     const plan = current.ok ? await planRotation(ports, termsOf(ports.nodeApi.state(), body)) : current;
     if (plan.ok && !allowMissingNode) plan.value.obstacles.push(...missingNodes(ports));
     return plan;
+  },
+);
+
+export const rotationBegin = serveBody(
+  ENDPOINTS.rotationBegin,
+  async ({ body: { allowMissingNode, ...body }, by, ports }) => {
+    const current = await readBarrier(ports);
+    if (!current.ok) return current;
+    const [missing] = allowMissingNode ? [] : missingNodes(ports);
+    if (missing !== undefined) return refused('majorityAtRisk', missing, { field: 'allowMissingNode' });
+    const rotationId = `rotation-${randomUUID().slice(0, 13)}`;
+    const terms = termsOf(ports.nodeApi.state(), body);
+    const begun = await propose(
+      ports,
+      { type: 'rotation.begin', terms, ...saidTo(rotationId, by, ports) },
+      'terms',
+    );
+    return begun.ok ? accepted({ kind: 'rotationStarted' as const, rotationId }) : begun;
+  },
+);
+
+export const rotationList = serve(ENDPOINTS.rotationList, ({ ports: { nodeApi } }) => {
+  const state = nodeApi.state();
+  return accepted({
+    rotations: state.reports
+      .filter(isRotation)
+      .map((one) => reportSummaryView(state, one))
+      .reverse(),
+  });
+});
+
+export const rotationGet = serve(ENDPOINTS.rotationGet, async ({ parameters: { id }, ports }) => {
+  const report = await reportOf(ports, id);
+  if (!report.ok || report.value.kind === 'rotation') return report;
+  return refused('unknownRecord', `${id} is not a rotation; GET /v1/reports/${id} has its report.`, {
+    field: 'id',
+  });
+});
+
+export const rotationPause = serveBody(ENDPOINTS.rotationPause, ({ parameters: { id }, body, by, ports }) =>
+  propose(ports, {
+    type: 'rotation.pause',
+    cause: 'operator',
+    detail: body.reason,
+    ...saidTo(id, by, ports),
   }),
+);
 
-  rotationBegin: serveBody(
-    ENDPOINTS.rotationBegin,
-    async ({ body: { allowMissingNode, ...body }, by, ports }) => {
-      const current = await readBarrier(ports);
-      if (!current.ok) return current;
-      const [missing] = allowMissingNode ? [] : missingNodes(ports);
-      if (missing !== undefined) return refused('majorityAtRisk', missing, { field: 'allowMissingNode' });
-      const rotationId = `rotation-${randomUUID().slice(0, 13)}`;
-      const terms = termsOf(ports.nodeApi.state(), body);
-      const begun = await propose(
-        ports,
-        { type: 'rotation.begin', terms, ...saidTo(rotationId, by, ports) },
-        'terms',
-      );
-      return begun.ok ? accepted({ kind: 'rotationStarted' as const, rotationId }) : begun;
-    },
-  ),
+export const rotationResume = serveBody(ENDPOINTS.rotationResume, ({ parameters: { id }, by, ports }) =>
+  propose(ports, { type: 'rotation.resume', isAutomatic: false, ...saidTo(id, by, ports) }),
+);
 
-  rotationList: serve(ENDPOINTS.rotationList, ({ ports: { nodeApi } }) => {
-    const state = nodeApi.state();
-    return accepted({
-      rotations: state.reports
-        .filter(isRotation)
-        .map((one) => reportSummaryView(state, one))
-        .reverse(),
-    });
-  }),
+export const rotationAbort = serveBody(ENDPOINTS.rotationAbort, ({ parameters: { id }, body, by, ports }) =>
+  propose(ports, { type: 'rotation.abort', isAutomatic: false, ...body, ...saidTo(id, by, ports) }),
+);
 
-  rotationGet: serve(ENDPOINTS.rotationGet, async ({ parameters: { id }, ports }) => {
-    const report = await reportOf(ports, id);
-    if (!report.ok || report.value.kind === 'rotation') return report;
-    return refused('unknownRecord', `${id} is not a rotation; GET /v1/reports/${id} has its report.`, {
-      field: 'id',
-    });
-  }),
-
-  rotationPause: serveBody(ENDPOINTS.rotationPause, ({ parameters: { id }, body, by, ports }) =>
-    propose(ports, {
-      type: 'rotation.pause',
-      cause: 'operator',
-      detail: body.reason,
-      ...saidTo(id, by, ports),
-    }),
-  ),
-
-  rotationResume: serveBody(ENDPOINTS.rotationResume, ({ parameters: { id }, by, ports }) =>
-    propose(ports, { type: 'rotation.resume', isAutomatic: false, ...saidTo(id, by, ports) }),
-  ),
-
-  rotationAbort: serveBody(ENDPOINTS.rotationAbort, ({ parameters: { id }, body, by, ports }) =>
-    propose(ports, { type: 'rotation.abort', isAutomatic: false, ...body, ...saidTo(id, by, ports) }),
-  ),
-
-  reportGet: serve(ENDPOINTS.reportGet, ({ parameters: { id }, ports }) => reportOf(ports, id)),
-  reportExport,
-  drillPlan,
-  ...scheduleHandlers,
-};
+export const reportGet = serve(ENDPOINTS.reportGet, ({ parameters: { id }, ports }) => reportOf(ports, id));

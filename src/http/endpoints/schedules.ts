@@ -105,32 +105,30 @@ function scheduleView(schedule: Schedule, wallMs: number): ScheduleAnswer {
   };
 }
 
-export const scheduleHandlers = {
-  scheduleList: serve(ENDPOINTS.scheduleList, ({ ports: { nodeApi, clock } }) =>
-    accepted({
-      schedules: [...nodeApi.state().schedules.values()]
-        .map((schedule) => scheduleView(schedule, clock.now().wallMs))
-        .sort((one, other) => (one.name < other.name ? -1 : 1)),
-    }),
-  ),
-
-  scheduleSet: serveBody(ENDPOINTS.scheduleSet, async ({ body, by, ports }) => {
-    const current = await readBarrier(ports);
-    if (!current.ok) return current;
-    const state = ports.nodeApi.state();
-    const { wallMs } = ports.clock.now();
-    const rule = ruleOf(state, body);
-    if (!rule.ok) return rule;
-    const progress = state.schedules.get(rule.value.name)?.progress ?? { last: null, lastRunDay: null };
-    const schedule = { rule: rule.value, progress, by, setWallMs: wallMs };
-    const checked = checkWindows(state, schedule);
-    const set = checked.ok
-      ? await propose(ports, { type: 'schedule.set', rule: rule.value, by, wallMs })
-      : checked;
-    return set.ok ? accepted(scheduleView(schedule, wallMs)) : set;
+export const scheduleList = serve(ENDPOINTS.scheduleList, ({ ports: { nodeApi, clock } }) =>
+  accepted({
+    schedules: [...nodeApi.state().schedules.values()]
+      .map((schedule) => scheduleView(schedule, clock.now().wallMs))
+      .sort((one, other) => (one.name < other.name ? -1 : 1)),
   }),
+);
 
-  scheduleRemove: serve(ENDPOINTS.scheduleRemove, ({ parameters: { name }, by, ports }) =>
-    propose(ports, { type: 'schedule.remove', name: groupName(name), by, wallMs: ports.clock.now().wallMs }),
-  ),
-};
+export const scheduleSet = serveBody(ENDPOINTS.scheduleSet, async ({ body, by, ports }) => {
+  const current = await readBarrier(ports);
+  if (!current.ok) return current;
+  const state = ports.nodeApi.state();
+  const { wallMs } = ports.clock.now();
+  const rule = ruleOf(state, body);
+  if (!rule.ok) return rule;
+  const progress = state.schedules.get(rule.value.name)?.progress ?? { last: null, lastRunDay: null };
+  const schedule = { rule: rule.value, progress, by, setWallMs: wallMs };
+  const checked = checkWindows(state, schedule);
+  const set = checked.ok
+    ? await propose(ports, { type: 'schedule.set', rule: rule.value, by, wallMs })
+    : checked;
+  return set.ok ? accepted(scheduleView(schedule, wallMs)) : set;
+});
+
+export const scheduleRemove = serve(ENDPOINTS.scheduleRemove, ({ parameters: { name }, by, ports }) =>
+  propose(ports, { type: 'schedule.remove', name: groupName(name), by, wallMs: ports.clock.now().wallMs }),
+);

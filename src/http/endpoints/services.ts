@@ -7,7 +7,7 @@ import { requireApplication } from '../../core/state/applications/commands.ts';
 import { findByName } from '../../core/state/applications/service-checks.ts';
 import { propose, requireIdc, serve, serveBody } from '../endpoint.ts';
 
-const serviceGet = serve(ENDPOINTS.serviceGet, ({ parameters, query, caller, address, ports }) => {
+export const serviceGet = serve(ENDPOINTS.serviceGet, ({ parameters, query, caller, address, ports }) => {
   const state = ports.nodeApi.state();
   const found = requireApplication(state, query.cluster, parameters.application);
   if (!found.ok) return found;
@@ -27,7 +27,7 @@ const serviceGet = serve(ENDPOINTS.serviceGet, ({ parameters, query, caller, add
   return accepted({ ...addressesFor(state, lanes, { serviceClass: calling?.class ?? null, idc }), idc });
 });
 
-const serviceTraffic = serve(
+export const serviceTraffic = serve(
   ENDPOINTS.serviceTraffic,
   ({ parameters, query: { cluster, ...chosen }, ports }) => {
     const found = requireApplication(ports.nodeApi.state(), cluster, parameters.application);
@@ -40,15 +40,15 @@ const serviceTraffic = serve(
   },
 );
 
-const serviceRulesSet = serveBody(ENDPOINTS.serviceRulesSet, ({ parameters, query, body, by, ports }) =>
-  propose(ports, {
-    ...{
-      type: 'application.setRules',
-      cluster: clusterName(query.cluster),
-      name: consumerGroupName(parameters.application),
-    },
-    ...{ ...body, by, wallMs: ports.clock.now().wallMs },
-  }),
+export const serviceRulesSet = serveBody(
+  ENDPOINTS.serviceRulesSet,
+  ({ parameters, query, body, by, ports }) =>
+    propose(ports, {
+      ...{
+        type: 'application.setRules',
+        cluster: clusterName(query.cluster),
+        name: consumerGroupName(parameters.application),
+      },
+      ...{ ...body, by, wallMs: ports.clock.now().wallMs },
+    }),
 );
-
-export const serviceHandlers = { serviceGet, serviceTraffic, serviceRulesSet };

@@ -30,7 +30,7 @@ export const rebalancesWithoutLeader = ({ nodeApi }: Pick<HttpListenerPorts, 'no
   nodeApi.state().featureLevel >= CONSUMERS_LEVEL &&
   (nodeApi.status().leaderHeardMsAgo ?? process.uptime() * 1_000) >= SESSION_LIMITS.leaderlessMs;
 
-const clientSession = serveBody(ENDPOINTS.clientSession, async ({ query, body, address, ports }) => {
+export const clientSession = serveBody(ENDPOINTS.clientSession, async ({ query, body, address, ports }) => {
   const state = ports.nodeApi.state();
   // Skip the check of the IDC on a node that has just started, because it knows no IDCs yet.
   const known =
@@ -77,7 +77,7 @@ export async function listClients(
     : unexpectedReply('clientList', reply.value);
 }
 
-const clientList = serve(ENDPOINTS.clientList, async ({ query, ports }) => {
+export const clientList = serve(ENDPOINTS.clientList, async ({ query, ports }) => {
   const [heard, sampled] = await Promise.all([listClients(ports, query), ports.governance.clients(query)]);
   if (!heard.ok) return heard;
   if (!sampled.ok) return accepted({ ...heard.value, problems: [sampled.refusal] });
@@ -91,7 +91,7 @@ const clientList = serve(ENDPOINTS.clientList, async ({ query, ports }) => {
   });
 });
 
-const streamPlan = serveBody(ENDPOINTS.streamPlan, async ({ query: { cluster }, body, ports }) => {
+export const streamPlan = serveBody(ENDPOINTS.streamPlan, async ({ query: { cluster }, body, ports }) => {
   const { consumerGroup, members = [], join, leaveIdcs } = body;
   const list =
     consumerGroup === undefined ? accepted(null) : await listClients(ports, { cluster, consumerGroup });
@@ -118,5 +118,3 @@ const streamPlan = serveBody(ENDPOINTS.streamPlan, async ({ query: { cluster }, 
     ? accepted({ topic: body.topic, consumerGroup: consumerGroup ?? null, ...plan.value })
     : plan;
 });
-
-export const sessionHandlers = { clientSession, clientList, streamPlan };

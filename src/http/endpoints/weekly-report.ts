@@ -2,8 +2,6 @@
 import { ENDPOINTS } from '../../contract/endpoints.ts';
 import { serve } from '../endpoint.ts';
 
-export const weeklyReportHandlers = {
-  weeklyReport: serve(ENDPOINTS.weeklyReport, ({ query, ports }) =>
-    ports.governance.view('weeklyReport', query),
-  ),
-};
+export const weeklyReport = serve(ENDPOINTS.weeklyReport, ({ query, ports }) =>
+  ports.governance.view('weeklyReport', query),
+);

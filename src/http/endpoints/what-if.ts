@@ -91,21 +91,19 @@ async function inSlices<Value>({ clock, timers }: HttpListenerPorts, steps: Step
 
 const underWay = new WeakMap<NodeApi, number>();
 
-export const whatIfHandlers = {
-  whatIf: serve(ENDPOINTS.whatIf, async ({ query, ports }) => {
-    const count = (more: number): void => {
-      underWay.set(ports.nodeApi, (underWay.get(ports.nodeApi) ?? 0) + more);
-    };
-    if ((underWay.get(ports.nodeApi) ?? 0) >= COST_LIMITS.forecastsAtOnce)
-      return refused(
-        'overloaded',
-        'This node is busy with other forecasts; try again shortly, or ask another node.',
-      );
-    count(1);
-    try {
-      return await inSlices(ports, answer(ports, query));
-    } finally {
-      count(-1);
-    }
-  }),
-};
+export const whatIf = serve(ENDPOINTS.whatIf, async ({ query, ports }) => {
+  const count = (more: number): void => {
+    underWay.set(ports.nodeApi, (underWay.get(ports.nodeApi) ?? 0) + more);
+  };
+  if ((underWay.get(ports.nodeApi) ?? 0) >= COST_LIMITS.forecastsAtOnce)
+    return refused(
+      'overloaded',
+      'This node is busy with other forecasts; try again shortly, or ask another node.',
+    );
+  count(1);
+  try {
+    return await inSlices(ports, answer(ports, query));
+  } finally {
+    count(-1);
+  }
+});

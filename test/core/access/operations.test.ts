@@ -5,15 +5,8 @@
 import assert from 'node:assert/strict';
 import { hash } from 'node:crypto';
 import { after, test } from 'node:test';
-import { ENDPOINTS } from '../../../src/contract/endpoints.ts';
-import {
-  HTTP_OPERATIONS,
-  HTTP_PAGES,
-  HTTP_PLANS,
-  type HttpOperation,
-  ROCKETMQ_OPERATIONS,
-  SENTINEL_OPERATIONS,
-} from '../../../src/core/access/operations.ts';
+import { ENDPOINT_ACCESS, ENDPOINTS, type EndpointName } from '../../../src/contract/endpoints.ts';
+import { HTTP_PAGES, ROCKETMQ_OPERATIONS, SENTINEL_OPERATIONS } from '../../../src/core/access/operations.ts';
 import { type Permission, ROLES, type Role, SCOPE_KINDS } from '../../../src/core/access/roles.ts';
 import { accepted, refused } from '../../../src/core/primitives/refusal.ts';
 import { grantSchema } from '../../../src/core/state/state.ts';
@@ -109,7 +102,7 @@ async function openShop(t: Parameters<typeof openRocketmq>[0]) {
   return { http, silenceId: silence.id };
 }
 
-const BODIES: Readonly<Partial<Record<HttpOperation, object>>> = {
+const BODIES: Readonly<Partial<Record<EndpointName, object>>> = {
   heartbeat: { group: 'orders-a' },
   clientSession: { session: provenSessionId(hash('sha256', 'proof')), application: 'shop', consumer: null },
   allocate: { consumerGroup: 'billing' },
@@ -118,9 +111,8 @@ const BODIES: Readonly<Partial<Record<HttpOperation, object>>> = {
   silenceAdd: { application: 'shop' },
 };
 
-test('every operation of every listener has a row, and every row an operation', () => {
+test("every operation of Sentinel and RocketMQ has a row and the reverse, and no reader's endpoint changes anything", () => {
   const sorted = (names: Iterable<string | number>): string[] => [...names].map(String).sort();
-  assert.deepEqual(sorted(Object.keys(HTTP_OPERATIONS)), sorted(Object.keys(ENDPOINTS)));
   assert.deepEqual(
     sorted(Object.keys(SENTINEL_OPERATIONS).filter((name) => !name.startsWith('client|'))),
     sorted([...COMMANDS.keys(), ...SUBCOMMANDS.keys()]),
@@ -160,13 +152,13 @@ test('HTTP', async (t) => {
         id: silenceId,
       };
       const filled = path.replaceAll(/:(\w+)/g, (_all, key: string) => Reflect.get(names, key) ?? 'x');
-      const operation = name as HttpOperation;
+      const operation = name as EndpointName;
       return {
         method,
         path: filled,
         body: body === null ? undefined : (BODIES[operation] ?? {}),
-        permission: HTTP_OPERATIONS[operation] as Permission,
-        ofPlan: HTTP_PLANS[operation],
+        permission: ENDPOINTS[operation].permission,
+        ofPlan: ENDPOINT_ACCESS[operation].planPermission,
       };
     }),
     ...Object.entries(HTTP_PAGES).map(([path, permission]) => ({
