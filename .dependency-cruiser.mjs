@@ -21,9 +21,9 @@ const edge = core(
   'node',
 );
 
-const connections = '^src/connections/';
+const inbound = '^src/net/inbound/';
 const turns = '^src/platform/turns';
-const dialing = '^src/dialing/';
+const outbound = '^src/net/outbound/';
 
 const mayImport = {
   'src/core/primitives': [],
@@ -72,8 +72,8 @@ const mayImport = {
   'src/core/adoption': core('primitives', 'state', 'promotion', 'context', 'groups', 'node'),
   'src/contract': [...core('primitives', 'access', 'alerts', 'streams'), ...npm('zod')],
   'src/reports': [...core('primitives'), '^src/contract/'],
-  'src/connections': [...core('primitives', 'routing'), node],
-  'src/dialing': [node],
+  'src/net/inbound': [...core('primitives', 'routing'), node],
+  'src/net/outbound': [node],
   'src/kafka': [...core('primitives'), ...npm('@platformatic')],
   'src/gateway': [
     ...core('primitives', 'access'),
@@ -93,7 +93,7 @@ const mayImport = {
   'src/http': [
     '^src/reports/',
     '^src/backup/',
-    connections,
+    inbound,
     turns,
     ...edge,
     ...core('adoption', 'governance', 'rocketmq-sets', 'sessions', 'what-if'),
@@ -102,19 +102,19 @@ const mayImport = {
     ...npm('fastify', 'zod'),
     node,
   ],
-  'src/sentinel': [connections, turns, ...edge, ...core('adoption'), ...npm('zod'), node],
+  'src/sentinel': [inbound, turns, ...edge, ...core('adoption'), ...npm('zod'), node],
   'src/redis': [
-    dialing,
+    outbound,
     ...edge,
     ...core('adoption', 'governance'),
     ...npm('ioredis', 'zod', 'p-limit'),
     node,
   ],
   'src/rocketmq/wire': [...core('primitives'), ...npm('zod'), node],
-  'src/rocketmq/listener': [connections, ...edge, ...core('rocketmq-sets'), '^src/rocketmq/wire/', node],
-  'src/rocketmq/client': [dialing, connections, ...edge, '^src/rocketmq/wire/', node],
+  'src/rocketmq/listener': [inbound, ...edge, ...core('rocketmq-sets'), '^src/rocketmq/wire/', node],
+  'src/rocketmq/client': [outbound, inbound, ...edge, '^src/rocketmq/wire/', node],
   'src/governance': [
-    connections,
+    inbound,
     ...edge,
     ...core('governance'),
     '^src/redis/',
@@ -125,8 +125,8 @@ const mayImport = {
     node,
   ],
   'src/platform': [
-    dialing,
-    connections,
+    outbound,
+    inbound,
     ...edge,
     '^src/core/raft/types',
     ...npm('classic-level', 'pino', 'prom-client', 'zod'),
@@ -134,7 +134,7 @@ const mayImport = {
   ],
   // The npm package `node` stands for the types of Node, which the declarations refer to.
   'src/sdk': [
-    dialing,
+    outbound,
     ...core('primitives', 'streams'),
     '^src/contract/',
     '^src/kafka/',
@@ -151,7 +151,7 @@ const mayImport = {
   ],
   'src/cli': [
     '^src/reports/',
-    dialing,
+    outbound,
     ...core('primitives', 'access', 'alerts', 'streams'),
     '^src/contract/',
     '^src/sdk/(admin-client|request-lines)',

@@ -1,9 +1,9 @@
 /** What a job may use: the connections to brokers, its node, and the results of other jobs. */
 
 import type { BirpcReturn } from 'birpc';
-import type { AddressFilter } from '../connections/address-ranges.ts';
 import { GOVERNANCE_LIMITS } from '../core/governance/limits.ts';
 import type { NodeName } from '../core/primitives/identifiers.ts';
+import type { AddressFilter } from '../net/inbound/address-ranges.ts';
 import { AdminConnection } from '../rocketmq/client/admin-connection.ts';
 import type { BrokerAccess } from '../rocketmq/client/broker-access.ts';
 import type { ProbeSettings } from './inspection/settings.ts';

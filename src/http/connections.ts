@@ -7,12 +7,12 @@ import { lookup } from 'node:dns/promises';
 import { once } from 'node:events';
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import { createServer as createTcpServer, type Socket, type Server as TcpServer } from 'node:net';
-import type { Account, ListenerGuard, Meter } from '../connections/budget.ts';
-import { Entrance } from '../connections/entrance.ts';
-import type { ListenerTls } from '../connections/handshaker.ts';
-import { CONNECTION_LIMITS } from '../connections/limits.ts';
 import { LIMITS } from '../core/primitives/limits.ts';
 import { refused } from '../core/primitives/refusal.ts';
+import type { Account, ListenerGuard, Meter } from '../net/inbound/budget.ts';
+import { Entrance } from '../net/inbound/entrance.ts';
+import type { ListenerTls } from '../net/inbound/handshaker.ts';
+import { CONNECTION_LIMITS } from '../net/inbound/limits.ts';
 
 export const JSON_TYPE = 'application/json; charset=utf-8';
 

@@ -4,9 +4,6 @@
  */
 
 import type { z } from 'zod';
-import type { AddressFilter } from '../connections/address-ranges.ts';
-import type { ListenerGuard } from '../connections/budget.ts';
-import type { ListenerTls } from '../connections/handshaker.ts';
 import type { MachineAnswer } from '../contract/checks.ts';
 import type { Endpoint } from '../contract/endpoints.ts';
 import type { Committed } from '../contract/scalars.ts';
@@ -37,6 +34,9 @@ import type { SealedPassword } from '../core/state/groups/user-record.ts';
 import { findGroup, findTopic } from '../core/state/queries.ts';
 import type { BrokerGroup, MetadataState, OperatorToken, TierMember, Topic } from '../core/state/state.ts';
 import type { PeerRelease } from '../core/state/tier/upgrade.ts';
+import type { AddressFilter } from '../net/inbound/address-ranges.ts';
+import type { ListenerGuard } from '../net/inbound/budget.ts';
+import type { ListenerTls } from '../net/inbound/handshaker.ts';
 import type { ConsoleFiles } from './console-files.ts';
 import { refusalOfIssues } from './refusals.ts';
 

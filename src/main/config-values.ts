@@ -1,8 +1,8 @@
 /** The types of values that the sections of a node's configuration share. `config-schema.ts` explains their metadata. */
 import { z } from 'zod';
-import { addressFilterOf } from '../connections/address-ranges.ts';
 import { splitAddress } from '../core/primitives/address.ts';
 import { LIMITS } from '../core/primitives/limits.ts';
+import { addressFilterOf } from '../net/inbound/address-ranges.ts';
 
 export const name = z
   .string()

@@ -3,13 +3,13 @@
 import { constants, getPriority, setPriority } from 'node:os';
 import { resolve } from 'node:path';
 import { parentPort, workerData } from 'node:worker_threads';
-import { addressFilterOf } from '../connections/address-ranges.ts';
 import { splitAddress } from '../core/primitives/address.ts';
 import { must } from '../core/primitives/assert.ts';
 import { nodeName, type SiteName, siteName } from '../core/primitives/identifiers.ts';
 import { idcOfAddress } from '../core/routing/idc-of-address.ts';
 import { markOf } from '../core/streams/client-ids.ts';
 import { serveNode } from '../governance/worker.ts';
+import { addressFilterOf } from '../net/inbound/address-ranges.ts';
 import { systemClock } from '../platform/clock.ts';
 import { openConnection } from '../redis/connections.ts';
 import type { Configuration } from './config.ts';

@@ -3,15 +3,15 @@
  * and log lines for refused connections.
  */
 
-import type { AddressFilter } from '../connections/address-ranges.ts';
-import { ConnectionBudget, CUT_MEANINGS, type CutReason, type ListenerGuard } from '../connections/budget.ts';
-import { divideDescriptors, placesBeside, readDescriptorLimit } from '../connections/descriptors.ts';
-import { CONNECTION_LIMITS } from '../connections/limits.ts';
-import { RequestRates } from '../connections/rates.ts';
 import type { RocketmqAccessAnswer } from '../contract/status.ts';
 import type { ClockPort } from '../core/node/ports.ts';
 import { LIMITS } from '../core/primitives/limits.ts';
 import type { MetadataState } from '../core/state/state.ts';
+import type { AddressFilter } from '../net/inbound/address-ranges.ts';
+import { ConnectionBudget, CUT_MEANINGS, type CutReason, type ListenerGuard } from '../net/inbound/budget.ts';
+import { divideDescriptors, placesBeside, readDescriptorLimit } from '../net/inbound/descriptors.ts';
+import { CONNECTION_LIMITS } from '../net/inbound/limits.ts';
+import { RequestRates } from '../net/inbound/rates.ts';
 import { createLogThrottle } from '../platform/log-throttle.ts';
 import type { Logger } from '../platform/logger.ts';
 import type { NodeMetrics as Measures } from '../platform/metrics.ts';

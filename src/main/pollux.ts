@@ -5,8 +5,8 @@ import type { Command } from 'commander';
 import { EXIT } from '../cli/outcome.ts';
 import { runCli } from '../cli/run.ts';
 import { gatewayCommand, serveCommand } from '../cli/serve-command.ts';
-import { fetchThrough } from '../dialing/fetch.ts';
-import { resolver } from '../dialing/resolver.ts';
+import { fetchThrough } from '../net/outbound/fetch.ts';
+import { resolver } from '../net/outbound/resolver.ts';
 /**
  * The `pollux` command: `serve` runs a node of the tier, everything else talks to one. Only `serve` loads the server,
  * because the other commands are done in less time than that takes.

@@ -2,7 +2,7 @@
 import type { NodeFinding } from '../core/node/node-health.ts';
 import type { NodeName } from '../core/primitives/identifiers.ts';
 import type { MetadataState } from '../core/state/state.ts';
-import type { RenewalLog } from '../dialing/certificates.ts';
+import type { RenewalLog } from '../net/outbound/certificates.ts';
 import type { BrokerAccess } from '../rocketmq/client/broker-access.ts';
 import type { BrokerClient } from '../rocketmq/client/broker-client.ts';
 import type { Configuration } from './config.ts';

@@ -9,7 +9,11 @@ import { DEFAULT_CLUSTER } from '../core/primitives/command-line.ts';
 import { clusterName, nodeName, siteName } from '../core/primitives/identifiers.ts';
 import { decodeText } from '../core/primitives/saved-text.ts';
 import { type AddressTable, buildAddressTable } from '../core/routing/idc-of-address.ts';
-import { type CertificateSet, type RenewalLog, withRenewedCertificates } from '../dialing/certificates.ts';
+import {
+  type CertificateSet,
+  type RenewalLog,
+  withRenewedCertificates,
+} from '../net/outbound/certificates.ts';
 import type { RedisDriverOptions } from '../redis/redis-driver.ts';
 import type { SentinelClientOptions } from '../redis/sentinel-client.ts';
 import { subscriberTimeoutMs } from '../sentinel/events/stale-watch.ts';

@@ -8,7 +8,7 @@
 import type { Socket } from 'node:net';
 import type { ConnectionOptions } from 'node:tls';
 import { messageOf } from '../core/primitives/error-message.ts';
-import { resolver } from '../dialing/resolver.ts';
+import { resolver } from '../net/outbound/resolver.ts';
 import { type AnswerLimit, AnswerReader, type WholeAnswer } from './answer-reader.ts';
 import { followDial } from './dial-failures.ts';
 import { REDIS_LIMITS } from './limits.ts';

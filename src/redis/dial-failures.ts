@@ -2,8 +2,8 @@
 
 import type { Socket } from 'node:net';
 import type { Obstacle } from '../core/detection/evidence.ts';
-import { resolver } from '../dialing/resolver.ts';
-import { type TlsFailure, tlsFailureOf } from '../dialing/tls-failures.ts';
+import { resolver } from '../net/outbound/resolver.ts';
+import { type TlsFailure, tlsFailureOf } from '../net/outbound/tls-failures.ts';
 import type { CallFailure } from './outcome.ts';
 
 const TLS_ADVICE: Readonly<Record<TlsFailure, string>> = {

@@ -10,7 +10,7 @@ import { OWN_ACCOUNTS } from '../core/state/groups/accounts.ts';
 import { recordOf } from '../core/state/groups/user-record.ts';
 import { masterOf } from '../core/state/queries.ts';
 import type { BrokerGroup } from '../core/state/state.ts';
-import { checkedContext } from '../dialing/certificates.ts';
+import { checkedContext } from '../net/outbound/certificates.ts';
 import type { DriverSettings } from './actions/context.ts';
 import { type Credentials, openConnection } from './connections.ts';
 import { type ControlConnection, openSession } from './control-connection.ts';

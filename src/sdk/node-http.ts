@@ -8,8 +8,8 @@ import type { ErrorAnswer } from '../contract/errors.ts';
 import { blockedPortMessage } from '../core/primitives/address.ts';
 import { messageOf } from '../core/primitives/error-message.ts';
 import type { Refusal, RefusalCode } from '../core/primitives/refusal.ts';
-import { fetchThrough, NeverSentError } from '../dialing/fetch.ts';
-import { resolver } from '../dialing/resolver.ts';
+import { fetchThrough, NeverSentError } from '../net/outbound/fetch.ts';
+import { resolver } from '../net/outbound/resolver.ts';
 import { SDK_LIMITS } from './limits.ts';
 
 /** The part of a zod schema that is needed to parse a node's answer. */

@@ -8,7 +8,7 @@ import type { ConnectionOptions } from 'node:tls';
 import { AbstractConnector, Command, Pipeline, Redis, ReplyError } from 'ioredis';
 import { splitAddress } from '../core/primitives/address.ts';
 import { messageOf } from '../core/primitives/error-message.ts';
-import { resolver } from '../dialing/resolver.ts';
+import { resolver } from '../net/outbound/resolver.ts';
 import { SDK_LIMITS } from './limits.ts';
 
 type ConnectionTarget = {

@@ -5,12 +5,12 @@
  */
 
 import type { Socket } from 'node:net';
-import type { Account } from '../connections/budget.ts';
 import { SENTINEL_OPERATIONS } from '../core/access/operations.ts';
 import { hasPermission, type Permission } from '../core/access/roles.ts';
 import { must } from '../core/primitives/assert.ts';
 import { LIMITS } from '../core/primitives/limits.ts';
 import { grantOf } from '../core/state/tier/tokens.ts';
+import type { Account } from '../net/inbound/budget.ts';
 import { LONGEST_PAUSE_MS } from './commands/client.ts';
 import {
   type Call,

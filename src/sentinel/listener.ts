@@ -4,11 +4,11 @@
  */
 
 import { createServer, type Server, type Socket } from 'node:net';
-import type { Account } from '../connections/budget.ts';
-import { Entrance } from '../connections/entrance.ts';
 import type { NodeApi } from '../core/node/node-api.ts';
 import { TokenBarrier } from '../core/node/token-barrier.ts';
 import { LIMITS } from '../core/primitives/limits.ts';
+import type { Account } from '../net/inbound/budget.ts';
+import { Entrance } from '../net/inbound/entrance.ts';
 import { sharedJobs } from '../platform/turns.ts';
 import type { ListenerView } from './commands/command.ts';
 import { provesAnyMaster } from './commands/discovery.ts';

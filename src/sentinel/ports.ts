@@ -1,13 +1,13 @@
 /** What the Sentinel listener needs of the process around it. */
 
 import { createHash } from 'node:crypto';
-import type { ListenerGuard } from '../connections/budget.ts';
-import type { ListenerTls } from '../connections/handshaker.ts';
 import type { SentinelPort } from '../core/adoption/sentinel-port.ts';
 import type { EvidenceRow, ServerReport } from '../core/detection/evidence.ts';
 import type { NodeApi } from '../core/node/node-api.ts';
 import type { ClockPort } from '../core/node/ports.ts';
 import type { ClusterName, GroupKey, NodeName, ReplicaId, SiteName } from '../core/primitives/identifiers.ts';
+import type { ListenerGuard } from '../net/inbound/budget.ts';
+import type { ListenerTls } from '../net/inbound/handshaker.ts';
 
 /** A node's Sentinel listener, as clients get to know it. */
 export type SentinelPeer = {

@@ -7,7 +7,7 @@ import { STATE_SHARES } from '../../src/core/primitives/limits.ts';
 import { repositoryRoot, walkFiles } from '../support/repository.ts';
 
 /** Folders under src/ that only hold others. */
-const PARENTS = ['core', 'rocketmq'];
+const PARENTS = ['core', 'net', 'rocketmq'];
 
 const folderOf = (file: string): string => {
   const [, parent = '', folder = ''] = file.split('/');

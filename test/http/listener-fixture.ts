@@ -9,8 +9,8 @@ import type { HttpListenerPorts } from '../../src/http/endpoint.ts';
 import { createHttpListener, type HttpListener } from '../../src/http/listener.ts';
 import { REFUSAL_STATUS } from '../../src/http/refusals.ts';
 import { systemTimers } from '../../src/platform/clock.ts';
-import { roomyGuard } from '../connections/roomy-guard.ts';
 import { FakeSentinels } from '../core/adoption/fake-sentinels.ts';
+import { roomyGuard } from '../net/inbound/roomy-guard.ts';
 import { IDLE_GOVERNANCE } from './fake-governance.ts';
 import { type FakeNode, fakeNode, TOKEN } from './fake-node.ts';
 

@@ -5,8 +5,8 @@
 
 import assert from 'node:assert/strict';
 import { after, before, it } from 'node:test';
-import { CONNECTION_LIMITS } from '../../src/connections/limits.ts';
 import { LIMITS } from '../../src/core/primitives/limits.ts';
+import { CONNECTION_LIMITS } from '../../src/net/inbound/limits.ts';
 import { PEER_TIMING } from '../../src/platform/peers/connection.ts';
 import { FRAME, frameOf, jsonFrame } from '../../src/platform/peers/frames.ts';
 import { REQUEST, RESPONSE } from '../../src/rocketmq/wire/codes.ts';

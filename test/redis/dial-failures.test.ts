@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import type { ConnectionOptions } from 'node:tls';
 import { replicaId } from '../../src/core/primitives/identifiers.ts';
-import { withRenewedCertificates } from '../../src/dialing/certificates.ts';
+import { withRenewedCertificates } from '../../src/net/outbound/certificates.ts';
 import { openConnection } from '../../src/redis/connections.ts';
 import { ownerLogin } from '../../src/redis/control-connection.ts';
 import { certificatesOf, issue, tlsConfig } from '../support/certificates.ts';

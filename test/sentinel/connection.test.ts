@@ -6,7 +6,7 @@ import { connect, createServer, type Socket } from 'node:net';
 import { it, type TestContext } from 'node:test';
 import { LIMITS } from '../../src/core/primitives/limits.ts';
 import { Connection } from '../../src/sentinel/connection.ts';
-import { roomyGuard } from '../connections/roomy-guard.ts';
+import { roomyGuard } from '../net/inbound/roomy-guard.ts';
 import { eventually } from '../support/eventually.ts';
 import { viewOf } from './fake-view.ts';
 

@@ -9,9 +9,9 @@ import { HeldReplies } from '../../src/sentinel/held-replies.ts';
 import { Sightings } from '../../src/sentinel/ports.ts';
 import type { Session } from '../../src/sentinel/users.ts';
 import { UserRegistry } from '../../src/sentinel/users.ts';
-import { roomyGuard } from '../connections/roomy-guard.ts';
 import { FakeSentinels } from '../core/adoption/fake-sentinels.ts';
 import { type FakeNode, fakeNode } from '../http/fake-node.ts';
+import { roomyGuard } from '../net/inbound/roomy-guard.ts';
 import { systemClock } from '../support/redis-group.ts';
 
 export function viewOf(node: FakeNode = fakeNode()): {

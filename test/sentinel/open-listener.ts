@@ -3,14 +3,14 @@
 import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
 import type { TestContext } from 'node:test';
-import type { ListenerGuard } from '../../src/connections/budget.ts';
 import type { SentinelPort } from '../../src/core/adoption/sentinel-port.ts';
 import { clusterName, nodeName, siteName } from '../../src/core/primitives/identifiers.ts';
+import type { ListenerGuard } from '../../src/net/inbound/budget.ts';
 import { createSentinelListener } from '../../src/sentinel/listener.ts';
 import type { SentinelListenerOptions, SentinelUserSettings } from '../../src/sentinel/ports.ts';
-import { roomyGuard } from '../connections/roomy-guard.ts';
 import { FakeSentinels } from '../core/adoption/fake-sentinels.ts';
 import { type FakeNode, fakeNode } from '../http/fake-node.ts';
+import { roomyGuard } from '../net/inbound/roomy-guard.ts';
 import { systemClock } from '../support/redis-group.ts';
 
 export type Client = {

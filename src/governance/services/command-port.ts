@@ -1,13 +1,13 @@
 /** Calls the command port of one Alibaba Sentinel client (`sentinel-transport-simple-http`), as its dashboard does. */
 import { request } from 'node:http';
 import { z } from 'zod';
-import type { AddressFilter } from '../../connections/address-ranges.ts';
 import { SERVICE_LIMITS } from '../../core/governance/services/limits.ts';
 import { isSameRules, type SentinelRules } from '../../core/governance/services/sentinel-rules.ts';
 import { type MetricLine, parseMetricLines } from '../../core/governance/services/traffic.ts';
 import { splitAddress } from '../../core/primitives/address.ts';
 import { accepted, type Result, refused } from '../../core/primitives/refusal.ts';
 import type { ServiceHost } from '../../core/state/applications/service.ts';
+import type { AddressFilter } from '../../net/inbound/address-ranges.ts';
 
 const rulesSchema = z.array(z.record(z.string(), z.unknown()));
 const basicInfoSchema = z.object({ machine: z.string() });

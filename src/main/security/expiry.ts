@@ -2,7 +2,7 @@
 import { X509Certificate } from 'node:crypto';
 import type { NodeFinding } from '../../core/node/node-health.ts';
 import { nodeName } from '../../core/primitives/identifiers.ts';
-import { type CertificateSet, renewedCertificates } from '../../dialing/certificates.ts';
+import { type CertificateSet, renewedCertificates } from '../../net/outbound/certificates.ts';
 import type { Configuration } from '../config.ts';
 import type { CertificateFiles } from '../config-schema.ts';
 import { certificateReader } from '../settings.ts';

@@ -1,7 +1,7 @@
 /** The schemas of the sections `tls`, `access` and `rocketmq.signatures`. */
 import { z } from 'zod';
-import { CONNECTION_LIMITS } from '../../connections/limits.ts';
 import { LIMITS } from '../../core/primitives/limits.ts';
+import { CONNECTION_LIMITS } from '../../net/inbound/limits.ts';
 import { path, ranges, secret } from '../config-values.ts';
 
 const ownMode = (listener: string) =>

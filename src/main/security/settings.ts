@@ -1,8 +1,9 @@
 /** Makes the listeners' options for TLS and access from a node's configuration. */
-import { type AddressFilter, addressFilterOf } from '../../connections/address-ranges.ts';
-import type { ListenerTls } from '../../connections/handshaker.ts';
-import { type RenewalLog, renewedCertificates } from '../../dialing/certificates.ts';
+
 import type { AccessSettings } from '../../http/endpoint.ts';
+import { type AddressFilter, addressFilterOf } from '../../net/inbound/address-ranges.ts';
+import type { ListenerTls } from '../../net/inbound/handshaker.ts';
+import { type RenewalLog, renewedCertificates } from '../../net/outbound/certificates.ts';
 import type { PeerTls } from '../../platform/peers/connection.ts';
 import type { SignatureSettings } from '../../rocketmq/listener/ports.ts';
 import { type Configuration, ConfigurationError } from '../config.ts';

@@ -8,10 +8,10 @@
  */
 
 import type { Socket } from 'node:net';
-import { Handshaker, type ListenerTls, tlsRefusalText } from '../../connections/handshaker.ts';
 import { unreachable } from '../../core/primitives/assert.ts';
 import type { NodeName } from '../../core/primitives/identifiers.ts';
 import { LIMITS } from '../../core/primitives/limits.ts';
+import { Handshaker, type ListenerTls, tlsRefusalText } from '../../net/inbound/handshaker.ts';
 import { createLogThrottle } from '../log-throttle.ts';
 import type { Logger } from '../logger.ts';
 import { type AnswerTimes, pongFrame } from './answer-times.ts';

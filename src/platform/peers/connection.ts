@@ -5,9 +5,9 @@
 
 import type { Socket } from 'node:net';
 import { type ConnectionOptions, TLSSocket } from 'node:tls';
-import type { ListenerTls } from '../../connections/handshaker.ts';
 import { messageOf } from '../../core/primitives/error-message.ts';
 import { LIMITS } from '../../core/primitives/limits.ts';
+import type { ListenerTls } from '../../net/inbound/handshaker.ts';
 import { createFrameReader, FRAME, type Frame, joinSmallParts, jsonFrame } from './frames.ts';
 import { PEER_REFUSALS, type PeerRefusal } from './handshake.ts';
 

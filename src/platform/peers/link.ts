@@ -10,7 +10,7 @@ import { performance } from 'node:perf_hooks';
 import { unreachable } from '../../core/primitives/assert.ts';
 import type { NodeName } from '../../core/primitives/identifiers.ts';
 import { LIMITS } from '../../core/primitives/limits.ts';
-import { resolver } from '../../dialing/resolver.ts';
+import { resolver } from '../../net/outbound/resolver.ts';
 import type { Logger } from '../logger.ts';
 import { type PingAnswers, PingTimes } from './answer-times.ts';
 import {

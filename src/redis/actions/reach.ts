@@ -10,7 +10,7 @@ import { randomUUID } from 'node:crypto';
 import { isIP } from 'node:net';
 import { splitAddress } from '../../core/primitives/address.ts';
 import type { DeclaredServer, Inspection } from '../../core/promotion/control.ts';
-import { resolver } from '../../dialing/resolver.ts';
+import { resolver } from '../../net/outbound/resolver.ts';
 import type { Command, Connection } from '../connections.ts';
 import { type ControlConnection, openOwner, ownerLogin } from '../control-connection.ts';
 import { REDIS_LIMITS } from '../limits.ts';

@@ -2,9 +2,10 @@
  * One connection of the governance worker to a broker, for many requests. It counts the requests and the
  * bytes of their answers.
  */
-import type { AddressFilter } from '../../connections/address-ranges.ts';
+
 import { accepted, type Result, refused } from '../../core/primitives/refusal.ts';
 import { visibleText } from '../../core/primitives/visible-text.ts';
+import type { AddressFilter } from '../../net/inbound/address-ranges.ts';
 import { type AdminRequestCode, RESPONSE } from '../wire/codes.ts';
 import { IDLE_MS, RemotingConnection } from '../wire/connection.ts';
 import { REMOTING_LIMITS } from '../wire/limits.ts';

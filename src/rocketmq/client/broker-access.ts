@@ -4,7 +4,7 @@
  */
 
 import type { ConnectionOptions } from 'node:tls';
-import { type TlsFailure, tlsFailureOf } from '../../dialing/tls-failures.ts';
+import { type TlsFailure, tlsFailureOf } from '../../net/outbound/tls-failures.ts';
 import { RESPONSE } from '../wire/codes.ts';
 import type { RequestContent } from '../wire/connection.ts';
 import type { RemotingCommand } from '../wire/remoting-command.ts';

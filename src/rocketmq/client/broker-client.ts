@@ -8,8 +8,6 @@
  */
 
 import type { Socket } from 'node:net';
-import type { AddressFilter } from '../../connections/address-ranges.ts';
-import { ConnectionBudget } from '../../connections/budget.ts';
 import {
   type BrokerAnswer,
   type BrokerAsk,
@@ -18,6 +16,8 @@ import {
 } from '../../core/context/rocketmq-port.ts';
 import type { ClockPort } from '../../core/node/ports.ts';
 import { LIMITS } from '../../core/primitives/limits.ts';
+import type { AddressFilter } from '../../net/inbound/address-ranges.ts';
+import { ConnectionBudget } from '../../net/inbound/budget.ts';
 import { REQUEST, RESPONSE } from '../wire/codes.ts';
 import {
   endText,

@@ -1,10 +1,10 @@
 /** Opens a connection to a broker, within the allowed address ranges. */
 import { isIP, type Socket } from 'node:net';
 import type { ConnectionOptions } from 'node:tls';
-import type { AddressFilter } from '../../connections/address-ranges.ts';
 import { splitAddress } from '../../core/primitives/address.ts';
 import { messageOf } from '../../core/primitives/error-message.ts';
-import { OutOfRangeError, resolver } from '../../dialing/resolver.ts';
+import type { AddressFilter } from '../../net/inbound/address-ranges.ts';
+import { OutOfRangeError, resolver } from '../../net/outbound/resolver.ts';
 
 /**
  * A new connection to a broker, or why there is none. Only a refusal by the broker's host is evidence about

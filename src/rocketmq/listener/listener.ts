@@ -5,10 +5,10 @@
  */
 
 import { createServer, type Server, type Socket } from 'node:net';
-import type { Account } from '../../connections/budget.ts';
-import { Entrance } from '../../connections/entrance.ts';
 import { assert } from '../../core/primitives/assert.ts';
 import { LIMITS } from '../../core/primitives/limits.ts';
+import type { Account } from '../../net/inbound/budget.ts';
+import { Entrance } from '../../net/inbound/entrance.ts';
 import { REQUEST, RESPONSE } from '../wire/codes.ts';
 import { IDLE_MS, RemotingConnection } from '../wire/connection.ts';
 import { REMOTING_LIMITS } from '../wire/limits.ts';

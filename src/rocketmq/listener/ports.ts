@@ -1,13 +1,13 @@
 /** What the RocketMQ listener needs of the process around it. */
 
-import type { AddressFilter } from '../../connections/address-ranges.ts';
-import type { ListenerGuard } from '../../connections/budget.ts';
-import { type ListenerTls, TLS_FIRST_BYTE, type TlsRefusal } from '../../connections/handshaker.ts';
 import type { Permission, Role } from '../../core/access/roles.ts';
 import type { RocketmqPort } from '../../core/context/rocketmq-port.ts';
 import type { NodeApi } from '../../core/node/node-api.ts';
 import type { ClockPort, TimerPort } from '../../core/node/ports.ts';
 import type { NodeName, SiteName } from '../../core/primitives/identifiers.ts';
+import type { AddressFilter } from '../../net/inbound/address-ranges.ts';
+import type { ListenerGuard } from '../../net/inbound/budget.ts';
+import { type ListenerTls, TLS_FIRST_BYTE, type TlsRefusal } from '../../net/inbound/handshaker.ts';
 
 /**
  * A protocol that arrives at this port by mistake, recognised by its first byte, so that the log can say what

@@ -3,13 +3,13 @@
  * other change to the node.
  */
 
-import type { RequestRates } from '../../connections/rates.ts';
 import type { NodeApi } from '../../core/node/node-api.ts';
 import type { ClockPort } from '../../core/node/ports.ts';
 import type { TokenBarrier } from '../../core/node/token-barrier.ts';
 import { must } from '../../core/primitives/assert.ts';
 import type { Refusal } from '../../core/primitives/refusal.ts';
 import type { BrokerGroup } from '../../core/state/state.ts';
+import type { RequestRates } from '../../net/inbound/rates.ts';
 import type { GroupDirectory } from '../group-directory.ts';
 import type { HeldReplies } from '../held-replies.ts';
 import type { SentinelListenerOptions, SentinelListenerPorts, Sightings } from '../ports.ts';

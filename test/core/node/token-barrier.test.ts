@@ -6,8 +6,8 @@ import { test } from 'node:test';
 import { LIMITS } from '../../../src/core/primitives/limits.ts';
 import { accepted, refused } from '../../../src/core/primitives/refusal.ts';
 import { Authorization } from '../../../src/http/authorization.ts';
-import { roomyGuard } from '../../connections/roomy-guard.ts';
 import { addActiveGroup, type FakeNode, fakeNode, keyOf, TOKEN } from '../../http/fake-node.ts';
+import { roomyGuard } from '../../net/inbound/roomy-guard.ts';
 import { openListener } from '../../sentinel/open-listener.ts';
 import { systemClock } from '../../support/redis-group.ts';
 

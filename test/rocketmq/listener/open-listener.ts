@@ -11,8 +11,8 @@ import type {
   RocketmqListenerPorts,
   TurnedAway,
 } from '../../../src/rocketmq/listener/ports.ts';
-import { roomyGuard } from '../../connections/roomy-guard.ts';
 import { type FakeNode, fakeNode } from '../../http/fake-node.ts';
+import { roomyGuard } from '../../net/inbound/roomy-guard.ts';
 import { systemClock } from '../../support/redis-group.ts';
 import { type RemotingClient, remotingClient } from '../../support/remoting-client.ts';
 

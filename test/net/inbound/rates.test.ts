@@ -1,10 +1,10 @@
 /** Rates at the Sentinel and RocketMQ listeners. `http/authorization.test.ts` has those of HTTP. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { REQUEST, RESPONSE } from '../../src/rocketmq/wire/codes.ts';
-import { openListener as openRocketmq } from '../rocketmq/listener/open-listener.ts';
-import { openListener as openSentinel } from '../sentinel/open-listener.ts';
-import { BrokerCaller } from '../support/broker-caller.ts';
+import { REQUEST, RESPONSE } from '../../../src/rocketmq/wire/codes.ts';
+import { openListener as openRocketmq } from '../../rocketmq/listener/open-listener.ts';
+import { openListener as openSentinel } from '../../sentinel/open-listener.ts';
+import { BrokerCaller } from '../../support/broker-caller.ts';
 import { roomyGuard } from './roomy-guard.ts';
 
 const onePerSecond = () => roomyGuard({ perAddress: 1, nowMs: () => 0 });

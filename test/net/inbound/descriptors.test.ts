@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { it } from 'node:test';
-import { divideDescriptors, placesBeside } from '../../src/connections/descriptors.ts';
+import { divideDescriptors, placesBeside } from '../../../src/net/inbound/descriptors.ts';
 
 it('leaves clients what the node and its brokers do not need, as the manual says', () => {
   const clients = (limit: number, servers: number): number => divideDescriptors(limit, servers).clients;

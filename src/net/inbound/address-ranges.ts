@@ -1,9 +1,9 @@
 /**
  * Lists of allowed addresses. Ranges have the same syntax and validation as those that place clients in IDCs.
  */
-import { siteName } from '../core/primitives/identifiers.ts';
-import { accepted, type Result } from '../core/primitives/refusal.ts';
-import { buildAddressTable, idcOfAddress } from '../core/routing/idc-of-address.ts';
+import { siteName } from '../../core/primitives/identifiers.ts';
+import { accepted, type Result } from '../../core/primitives/refusal.ts';
+import { buildAddressTable, idcOfAddress } from '../../core/routing/idc-of-address.ts';
 
 /** True if the IP address is in an allowed range. Always false for a host name. */
 export type AddressFilter = (address: string) => boolean;

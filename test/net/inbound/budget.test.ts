@@ -3,11 +3,11 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { createServer, type Socket } from 'node:net';
 import { it, type TestContext } from 'node:test';
-import { ConnectionBudget } from '../../src/connections/budget.ts';
-import { CONNECTION_LIMITS } from '../../src/connections/limits.ts';
-import { eventually } from '../support/eventually.ts';
-import { freePort } from '../support/ports.ts';
-import { rawClient } from '../support/raw-client.ts';
+import { ConnectionBudget } from '../../../src/net/inbound/budget.ts';
+import { CONNECTION_LIMITS } from '../../../src/net/inbound/limits.ts';
+import { eventually } from '../../support/eventually.ts';
+import { freePort } from '../../support/ports.ts';
+import { rawClient } from '../../support/raw-client.ts';
 
 const { checkIntervalMs, readerMs, requestMs } = CONNECTION_LIMITS;
 const OTHER = '127.0.0.2';

@@ -3,14 +3,18 @@ import { once } from 'node:events';
 import { createServer } from 'node:http';
 import { type TestContext, test } from 'node:test';
 import { z } from 'zod';
-import { fetchThrough } from '../../src/dialing/fetch.ts';
-import type { Found } from '../../src/dialing/lookups.ts';
-import { type DialOptions, Resolver, resolver as resolverOfProcess } from '../../src/dialing/resolver.ts';
-import { askNode } from '../../src/sdk/node-http.ts';
-import { openConnection } from '../../src/sdk/redis-connection.ts';
-import { describeError } from '../../src/sdk/sdk-event.ts';
-import { WAIT_LIMIT_MS } from '../support/eventually.ts';
-import { freePort } from '../support/ports.ts';
+import { fetchThrough } from '../../../src/net/outbound/fetch.ts';
+import type { Found } from '../../../src/net/outbound/lookups.ts';
+import {
+  type DialOptions,
+  Resolver,
+  resolver as resolverOfProcess,
+} from '../../../src/net/outbound/resolver.ts';
+import { askNode } from '../../../src/sdk/node-http.ts';
+import { openConnection } from '../../../src/sdk/redis-connection.ts';
+import { describeError } from '../../../src/sdk/sdk-event.ts';
+import { WAIT_LIMIT_MS } from '../../support/eventually.ts';
+import { freePort } from '../../support/ports.ts';
 
 /** Servers that echo at two addresses, and a resolver whose lookups the test answers. */
 async function setUp(t: TestContext) {

@@ -2,8 +2,8 @@ import assert from 'node:assert/strict';
 import dns from 'node:dns/promises';
 import { syncBuiltinESMExports } from 'node:module';
 import { test } from 'node:test';
-import { type Found, lookupsInTurn } from '../../src/dialing/lookups.ts';
-import { eventually } from '../support/eventually.ts';
+import { type Found, lookupsInTurn } from '../../../src/net/outbound/lookups.ts';
+import { eventually } from '../../support/eventually.ts';
 
 test('a lookup that hangs takes one thread, and the next name is resolved beside it', async (t) => {
   const hanging = t.mock.method(dns, 'lookup', () => new Promise(() => undefined));

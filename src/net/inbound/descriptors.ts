@@ -3,7 +3,7 @@
  * clients get only what the log, the peers and the brokers leave.
  */
 import { readFileSync } from 'node:fs';
-import { LIMITS } from '../core/primitives/limits.ts';
+import { LIMITS } from '../../core/primitives/limits.ts';
 
 /**
  * The descriptors reserved for Node itself, the Raft log, files with old masters' unreplicated writes, and the peer

@@ -1,7 +1,8 @@
 /** The guard of a listener whose test is not about limits. */
-import { ConnectionBudget, type ListenerGuard } from '../../src/connections/budget.ts';
-import { type RateSettings, RequestRates } from '../../src/connections/rates.ts';
-import { LIMITS } from '../../src/core/primitives/limits.ts';
+
+import { LIMITS } from '../../../src/core/primitives/limits.ts';
+import { ConnectionBudget, type ListenerGuard } from '../../../src/net/inbound/budget.ts';
+import { type RateSettings, RequestRates } from '../../../src/net/inbound/rates.ts';
 
 export const roomyGuard = (rates: Partial<RateSettings> = {}): ListenerGuard => ({
   budget: new ConnectionBudget({

@@ -1,3 +1,0 @@
-// caught by: dialing-imports
-import type { Thing } from '../redis/thing.ts';
-export type Planted = Thing;
