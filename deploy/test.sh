@@ -31,7 +31,7 @@ usage: deploy/test.sh [--all] [--long [PART...]]
                      After a change to a limit, to snapshots, to registrations or to test/bench.
     both-servers     The tests and faults about servers, on Valkey. After a change to src/redis.
     rocketmq         The slow rows with real brokers: outages, restore, rotation, migration, older releases.
-                     After a change to src/rocketmq or src/core/rocketmq-sets.
+                     After a change to src/rocketmq or src/core/failover/rocketmq.
     nearness         Real RocketMQ producers and consumers in two IDCs, through rules, faults, pauses and drills.
                      After a change to src/governance, src/core/routing or the Java library.
     governance       Every alert to owners, the search for messages, rate limits and services on real Redis and RocketMQ;

@@ -5,8 +5,6 @@
 
 import type { AlertFinding } from '../core/alerts/board.ts';
 import type { AlertName } from '../core/alerts/catalogue.ts';
-import type { Reposition, Repositioned } from '../core/context/reposition.ts';
-import type { BrokerAnswer } from '../core/context/rocketmq-port.ts';
 import type { Declaration } from '../core/governance/consumer-groups.ts';
 import type {
   BacklogPage,
@@ -17,6 +15,8 @@ import type {
 } from '../core/governance/port.ts';
 import type { Finding, Job } from '../core/governance/samples.ts';
 import type { QueueChangeTask, SetTask } from '../core/governance/tasks.ts';
+import type { Reposition, Repositioned } from '../core/leader/reposition.ts';
+import type { BrokerAnswer } from '../core/leader/rocketmq-port.ts';
 import type { ClusterName, GroupKey, GroupName, NodeName } from '../core/primitives/identifiers.ts';
 import type { Result } from '../core/primitives/refusal.ts';
 import type { Application } from '../core/state/applications/application.ts';

@@ -4,10 +4,10 @@
  */
 import { type AlertFinding, alertId } from '../core/alerts/board.ts';
 import { aboutBrokerSet } from '../core/alerts/subject.ts';
-import { SAMPLED_ALERTS, type SampledAlert } from '../core/context/session-requests.ts';
 import { ConsumerAlerts, limited } from '../core/governance/consumer-alerts.ts';
 import { joinGroups } from '../core/governance/consumer-groups.ts';
 import { GOVERNANCE_LIMITS } from '../core/governance/limits.ts';
+import { SAMPLED_ALERTS, type SampledAlert } from '../core/leader/session-requests.ts';
 import { type GroupName, groupKey } from '../core/primitives/identifiers.ts';
 import type { RemoteNode } from './job-ports.ts';
 import type { AlertContext, WatchedSet } from './ports.ts';

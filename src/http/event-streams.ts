@@ -6,7 +6,7 @@
 import type { ServerResponse } from 'node:http';
 import type { AlertEventAnswer } from '../contract/alerts.ts';
 import type { TierEventAnswer } from '../contract/events.ts';
-import type { TierEvent } from '../core/context/effects.ts';
+import type { TierEvent } from '../core/leader/effects.ts';
 import type { NodeApi } from '../core/node/node-api.ts';
 import { LIMITS } from '../core/primitives/limits.ts';
 import { accepted, type Result, refused } from '../core/primitives/refusal.ts';

@@ -6,7 +6,7 @@
 
 import { ENDPOINTS } from '../contract/endpoints.ts';
 import type { RouteAnswer } from '../contract/routes.ts';
-import type { TierEvent } from '../core/context/effects.ts';
+import type { TierEvent } from '../core/leader/effects.ts';
 import type { NodeApi } from '../core/node/node-api.ts';
 import {
   type ClusterName,

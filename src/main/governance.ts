@@ -1,8 +1,8 @@
 /** Wires the governance worker to its node. */
 
 import { Worker } from 'node:worker_threads';
-import type { RocketmqPort } from '../core/context/rocketmq-port.ts';
 import { GOVERNANCE_LIMITS } from '../core/governance/limits.ts';
+import type { RocketmqPort } from '../core/leader/rocketmq-port.ts';
 import type { NodeApi } from '../core/node/node-api.ts';
 import type { ClockPort } from '../core/node/ports.ts';
 import { Governance } from '../governance/node-side/governance.ts';

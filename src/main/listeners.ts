@@ -1,7 +1,7 @@
 /** Builds a node's HTTP, Sentinel and RocketMQ listeners, and binds their ports. */
 
 import { resolve } from 'node:path';
-import type { RocketmqPort } from '../core/context/rocketmq-port.ts';
+import type { RocketmqPort } from '../core/leader/rocketmq-port.ts';
 import type { ClockPort } from '../core/node/ports.ts';
 import { type NodeName, nodeName } from '../core/primitives/identifiers.ts';
 import { idcOfAddress } from '../core/routing/idc-of-address.ts';

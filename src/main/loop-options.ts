@@ -1,6 +1,6 @@
 /** Makes the options of a node's loop from its configuration. */
 import { randomBytes } from 'node:crypto';
-import type { CoordinatorOptions } from '../core/context/context.ts';
+import type { CoordinatorOptions } from '../core/leader/context.ts';
 import type { NodeOptions } from '../core/node/ports.ts';
 import { must } from '../core/primitives/assert.ts';
 import { nodeName, siteName } from '../core/primitives/identifiers.ts';

@@ -3,11 +3,11 @@
  * metrics never disagree with them. `platform/metrics.ts` defines the names.
  */
 
-import type { TierEvent } from '../core/context/effects.ts';
-import type { BrokerAnswer } from '../core/context/rocketmq-port.ts';
-import type { ClientFigures } from '../core/context/session-requests.ts';
 import type { Observation } from '../core/detection/evidence.ts';
 import type { GovernancePort } from '../core/governance/port.ts';
+import type { TierEvent } from '../core/leader/effects.ts';
+import type { BrokerAnswer } from '../core/leader/rocketmq-port.ts';
+import type { ClientFigures } from '../core/leader/session-requests.ts';
 import type { NodeApi } from '../core/node/node-api.ts';
 import type { ClockPort } from '../core/node/ports.ts';
 import { LIMITS, STATE_SHARES } from '../core/primitives/limits.ts';

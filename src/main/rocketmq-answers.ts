@@ -7,7 +7,7 @@
  * as `silent` until a broker has answered at that address.
  */
 
-import { type BrokerAnswer, hasAnswered, type RocketmqPort } from '../core/context/rocketmq-port.ts';
+import { type BrokerAnswer, hasAnswered, type RocketmqPort } from '../core/leader/rocketmq-port.ts';
 import type { NodeApi } from '../core/node/node-api.ts';
 import type { TimerPort } from '../core/node/ports.ts';
 import { LIMITS } from '../core/primitives/limits.ts';

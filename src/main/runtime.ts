@@ -4,9 +4,9 @@
  */
 
 import type { AlertChange } from '../core/alerts/board.ts';
-import type { LogLevel, TierEvent } from '../core/context/effects.ts';
-import type { ClientReply, ClientRequest, Heartbeat, HeartbeatOrders } from '../core/context/requests.ts';
-import type { BrokerAnswer, RocketmqPort } from '../core/context/rocketmq-port.ts';
+import type { LogLevel, TierEvent } from '../core/leader/effects.ts';
+import type { ClientReply, ClientRequest, Heartbeat, HeartbeatOrders } from '../core/leader/requests.ts';
+import type { BrokerAnswer, RocketmqPort } from '../core/leader/rocketmq-port.ts';
 import type { NodeApi } from '../core/node/node-api.ts';
 import type { NodeFinding } from '../core/node/node-health.ts';
 import type { NodeLoop } from '../core/node/node-loop.ts';

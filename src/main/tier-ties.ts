@@ -3,7 +3,7 @@
  * commits the directory's id (its "mark") so that the tier can detect a lost disk later. It warns if the configured
  * operator token is not valid. The founding node also raises the tier's feature level.
  */
-import type { ClientReply, ClientRequest } from '../core/context/requests.ts';
+import type { ClientReply, ClientRequest } from '../core/leader/requests.ts';
 import type { NodeApi } from '../core/node/node-api.ts';
 import type { NodeName } from '../core/primitives/identifiers.ts';
 import type { MetadataState } from '../core/state/state.ts';

@@ -2,7 +2,7 @@
  * The intervals between probes. The core says which groups are under close watch, and all others are steady. Every kind
  * of probe has a budget per second, and its interval grows once there are too many servers for it.
  */
-import type { GroupPace } from '../core/context/effects.ts';
+import type { GroupPace } from '../core/leader/effects.ts';
 import type { GroupKey } from '../core/primitives/identifiers.ts';
 import { LIMITS } from '../core/primitives/limits.ts';
 import { RateLimit } from '../core/primitives/rate-limit.ts';

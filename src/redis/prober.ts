@@ -1,7 +1,7 @@
 /** Keeps one watcher for each declared server (`server-watcher.ts`), at the pace that the core asks for. */
 
-import type { GroupPace, WatchTarget } from '../core/context/effects.ts';
 import { type Observation, type ReplicaRef, replicaKey } from '../core/detection/evidence.ts';
+import type { GroupPace, WatchTarget } from '../core/leader/effects.ts';
 import type { GroupKey } from '../core/primitives/identifiers.ts';
 import type { ControlTarget } from '../core/promotion/control.ts';
 import { DialQueue } from './dial-queue.ts';

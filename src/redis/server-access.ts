@@ -5,8 +5,8 @@
  */
 
 import type { ConnectionOptions } from 'node:tls';
-import type { WatchTarget } from '../core/context/effects.ts';
 import { isLockedOut, type Observation, type Obstacle, replicaKey } from '../core/detection/evidence.ts';
+import type { WatchTarget } from '../core/leader/effects.ts';
 import type { ClockPort, TimerPort } from '../core/node/ports.ts';
 import type { Incarnation } from '../core/primitives/identifiers.ts';
 import { OWN_ACCOUNTS } from '../core/state/groups/accounts.ts';

@@ -7,8 +7,8 @@
  * After an answer, the next full probe is due within the interval that its observation has named.
  */
 
-import type { WatchTarget } from '../core/context/effects.ts';
 import type { Observation, ProbeOutcome, ProbePace, ReplicaRef } from '../core/detection/evidence.ts';
+import type { WatchTarget } from '../core/leader/effects.ts';
 import type { BackgroundTimerPort, TimerPort } from '../core/node/ports.ts';
 import type { Command, Connection } from './connections.ts';
 import type { DialQueue } from './dial-queue.ts';

@@ -9,7 +9,7 @@ import { Session } from 'node:inspector/promises';
 import path from 'node:path';
 import { before, describe, it } from 'node:test';
 import ts from 'typescript';
-import type { TierEvent } from '../../src/core/context/effects.ts';
+import type { TierEvent } from '../../src/core/leader/effects.ts';
 import type { NodeApi } from '../../src/core/node/node-api.ts';
 import { LIMITS } from '../../src/core/primitives/limits.ts';
 import { RouteAnswers, RouteNews } from '../../src/http/routes.ts';

@@ -7,11 +7,13 @@ import { STATE_SHARES } from '../../src/core/primitives/limits.ts';
 import { repositoryRoot, walkFiles } from '../support/repository.ts';
 
 /** Folders under src/ that only hold others. */
-const PARENTS = ['core', 'net', 'rocketmq'];
+const PARENTS = ['core', 'core/failover', 'net', 'rocketmq'];
 
 const folderOf = (file: string): string => {
-  const [, parent = '', folder = ''] = file.split('/');
-  return PARENTS.includes(parent) ? `src/${parent}/${folder}` : `src/${parent}`;
+  const parts = file.split('/');
+  let depth = 2;
+  while (PARENTS.includes(parts.slice(1, depth).join('/'))) depth += 1;
+  return parts.slice(0, depth).join('/');
 };
 
 let files: string[] = [];
@@ -37,7 +39,8 @@ describe('the tree', () => {
   });
 
   it('has a source file behind every test that mirrors one', () => {
-    const mirrors = /^test\/(core|http|sentinel|redis|rocketmq|platform|contract|sdk|cli|console|main)\//;
+    const mirrors =
+      /^test\/(core|http|heartbeat|sentinel|redis|rocketmq|platform|contract|sdk|cli|console|main)\//;
     // `a-damage.test.ts` is another test of `a.ts`.
     const orphans = files
       .filter((file) => mirrors.test(file) && file.endsWith('.test.ts'))

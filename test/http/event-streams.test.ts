@@ -6,7 +6,7 @@ import { afterEach, describe, it } from 'node:test';
 import { alertEventSchema } from '../../src/contract/alerts.ts';
 import { tierEventSchema } from '../../src/contract/events.ts';
 import { aboutGroup } from '../../src/core/alerts/subject.ts';
-import type { TierEvent } from '../../src/core/context/effects.ts';
+import type { TierEvent } from '../../src/core/leader/effects.ts';
 import { nodeName } from '../../src/core/primitives/identifiers.ts';
 import { EventStreams } from '../../src/http/event-streams.ts';
 import { alertOf } from '../support/alerts.ts';

@@ -7,11 +7,12 @@
 import assert from 'node:assert/strict';
 import { createHash } from 'node:crypto';
 import type { Alert } from '../../src/core/alerts/board.ts';
-import type { TierEvent } from '../../src/core/context/effects.ts';
-import type { BrokerRef } from '../../src/core/context/messages.ts';
-import type { ClientReply, ClientRequest } from '../../src/core/context/requests.ts';
 import type { EvidenceRow } from '../../src/core/detection/evidence.ts';
 import type { Lag } from '../../src/core/detection/write-rates.ts';
+import type { BrokerEvidenceRow, BrokerHeard } from '../../src/core/failover/rocketmq/evidence.ts';
+import type { TierEvent } from '../../src/core/leader/effects.ts';
+import type { BrokerRef } from '../../src/core/leader/messages.ts';
+import type { ClientReply, ClientRequest } from '../../src/core/leader/requests.ts';
 import type { MasterStanding } from '../../src/core/node/discovery.ts';
 import type { NodeApi, NodeFigures, NodeStatus } from '../../src/core/node/node-api.ts';
 import type { ServerHealth } from '../../src/core/node/server-health.ts';
@@ -31,7 +32,6 @@ import {
   topicName,
 } from '../../src/core/primitives/identifiers.ts';
 import { accepted } from '../../src/core/primitives/refusal.ts';
-import type { BrokerEvidenceRow, BrokerHeard } from '../../src/core/rocketmq-sets/evidence.ts';
 import { applyCommand, createMetadata } from '../../src/core/state/apply.ts';
 import { announcedBy, type Command } from '../../src/core/state/command.ts';
 import type { PeerRelease } from '../../src/core/state/tier/upgrade.ts';

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { BrokerAnswer, RocketmqPort } from '../../src/core/context/rocketmq-port.ts';
+import type { BrokerAnswer, RocketmqPort } from '../../src/core/leader/rocketmq-port.ts';
 import type { TimerPort } from '../../src/core/node/ports.ts';
 import { askBrokersInTurn, measuredRocketmq, rocketmqAnswers } from '../../src/main/rocketmq-answers.ts';
 import { createMetrics } from '../../src/platform/metrics.ts';

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { afterEach, test } from 'node:test';
-import type { RocketmqPort } from '../../src/core/context/rocketmq-port.ts';
+import type { RocketmqPort } from '../../src/core/leader/rocketmq-port.ts';
 import type { LogPort, NodeEffect, NodeInput, PeerMessage } from '../../src/core/node/ports.ts';
 import {
   clusterName,

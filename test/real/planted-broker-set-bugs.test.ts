@@ -7,7 +7,7 @@ import { PlantedCopy } from '../simulation/mutants/plant.ts';
 import { repositoryRoot } from '../support/repository.ts';
 
 /**
- * `file`: seen from `src/core/rocketmq-sets`. `shownBy`: a file of `test/core/rocketmq-sets`, and the beginning of the name of
+ * `file`: seen from `src/core/failover/rocketmq`. `shownBy`: a file of `test/core/failover/rocketmq`, and the beginning of the name of
  * a test or suite in it.
  */
 type Bug = {
@@ -142,8 +142,8 @@ after(() => copy?.remove());
 for (const { name, file, find, replace, shownBy } of BUGS)
   test(`simulated broker sets show: ${name}`, () => {
     assert.ok(copy !== null);
-    const uproot = copy.plant({ file: `src/core/rocketmq-sets/${file}`, find, replace });
-    const tests = path.join(copy.directory, 'test/core/rocketmq-sets', `${shownBy[0]}.test.js`);
+    const uproot = copy.plant({ file: `src/core/failover/rocketmq/${file}`, find, replace });
+    const tests = path.join(copy.directory, 'test/core/failover/rocketmq', `${shownBy[0]}.test.js`);
     const line = ['--test-reporter=tap', `--test-name-pattern=^${shownBy[1]}`, tests];
     // Without the runner's variables, so that it reports as a program of its own.
     const { stdout } = spawnSync(process.execPath, line, { encoding: 'utf8', env: {} });

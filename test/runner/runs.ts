@@ -41,16 +41,16 @@ const UNIT_NOT_IN_SHORT = [
 
 /** Unit tests that compute for long and judge no time. `--all` runs them at low priority beside its other steps. */
 const SIMULATIONS = [
-  'test/core/groups/detection/records.test.ts',
-  'test/core/groups/rotations/rotation-driver.test.ts',
-  'test/core/groups/site-moves/set-moves.test.ts',
-  'test/core/groups/site-moves/site-moves.test.ts',
+  'test/core/failover/redis/detection/records.test.ts',
+  'test/core/failover/redis/rotations/rotation-driver.test.ts',
+  'test/core/failover/redis/site-moves/set-moves.test.ts',
+  'test/core/failover/redis/site-moves/site-moves.test.ts',
   'test/core/node/alert-sharing.test.ts',
   'test/core/node/node-loop.test.ts',
   'test/core/state/rocketmq/broker-set-state-walk.test.ts',
   'test/house-rules/map.test.ts',
   'test/simulation/failover-lives.test.ts',
-  'test/core/rocketmq-sets/broker-sets-lives.test.ts',
+  'test/core/failover/rocketmq/broker-sets-lives.test.ts',
   'test/simulation/lives.test.ts',
   'test/simulation/power-cuts.test.ts',
   'test/simulation/what-if.test.ts',

@@ -1,7 +1,7 @@
 /** Changes of servers that need their operator: each alert is provoked, and doing what it says ends it. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { ClientRequest } from '../../src/core/context/requests.ts';
+import type { ClientRequest } from '../../src/core/leader/requests.ts';
 import { replicaId, siteName } from '../../src/core/primitives/identifiers.ts';
 import { Life } from './profiles/failover.ts';
 import { drawFailoverPlan } from './profiles/failover-plan.ts';

@@ -3,8 +3,8 @@
  * harmlessly, because no Sentinel is changed until all servers have passed the preflight.
  */
 
-import type { GroupPlan } from '../context/requests.ts';
-import { refusalOfPlan } from '../groups/declare.ts';
+import { refusalOfPlan } from '../failover/redis/declare.ts';
+import type { GroupPlan } from '../leader/requests.ts';
 import { accepted, type Result } from '../primitives/refusal.ts';
 import {
   type AdoptionOrder,

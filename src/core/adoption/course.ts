@@ -3,7 +3,7 @@
  * leader.
  */
 
-import type { ClientReply, GroupDeclaration, GroupPlan } from '../context/requests.ts';
+import type { ClientReply, GroupDeclaration, GroupPlan } from '../leader/requests.ts';
 import type { NodeApi } from '../node/node-api.ts';
 import type { TimerPort } from '../node/ports.ts';
 import { InvariantError, must } from '../primitives/assert.ts';

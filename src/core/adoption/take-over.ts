@@ -3,7 +3,7 @@
  * declares the group. After the first SENTINEL REMOVE, every refusal says what was done and how to undo it.
  */
 
-import type { GroupDeclaration } from '../context/requests.ts';
+import type { GroupDeclaration } from '../leader/requests.ts';
 import { splitAddress } from '../primitives/address.ts';
 import { must } from '../primitives/assert.ts';
 import { commandFor, commandLine, optionsText } from '../primitives/command-line.ts';

@@ -4,7 +4,7 @@
  * Invariant: every time is a `monotonicMs` of the node that keeps the evidence, and an observation that arrives out of
  * order never replaces a newer one.
  *
- * A server may be probed less often than every `probeIntervalMs` (`core/context/close-watch.ts`). Such a result
+ * A server may be probed less often than every `probeIntervalMs` (`core/leader/close-watch.ts`). Such a result
  * *holds*: it does not age until a later probe is overdue or fails. So a slow pace alone never makes a server silent.
  */
 import { unreachable } from '../primitives/assert.ts';

@@ -1,5 +1,5 @@
 /** Makes the rows of RocketMQ's producers and consumers for `GET /v1/clients` from samples. */
-import type { ClientRow } from '../context/session-requests.ts';
+import type { ClientRow } from '../leader/session-requests.ts';
 import { pushTo } from '../routing/allocate.ts';
 import { assignByIdc, type RocketmqQueue } from '../routing/library-assignment.ts';
 import { RETRY_PREFIX } from '../state/rocketmq/topic-queries.ts';

@@ -4,7 +4,7 @@
  * `confirmMs`.
  */
 import { alertId } from '../alerts/board.ts';
-import type { SampledAlert } from '../context/session-requests.ts';
+import type { SampledAlert } from '../leader/session-requests.ts';
 import { commandLine } from '../primitives/command-line.ts';
 import { counted, runsText } from '../primitives/figure-text.ts';
 import { groupKey, type SiteName } from '../primitives/identifiers.ts';

@@ -1,7 +1,7 @@
 /** The requests that a node's listeners may send to the governance worker thread. No returned promise rejects. */
-import type { Reposition, Repositioned } from '../context/reposition.ts';
-import type { BrokerAnswer } from '../context/rocketmq-port.ts';
-import type { ClientList } from '../context/session-requests.ts';
+import type { Reposition, Repositioned } from '../leader/reposition.ts';
+import type { BrokerAnswer } from '../leader/rocketmq-port.ts';
+import type { ClientList } from '../leader/session-requests.ts';
 import type { GroupKey } from '../primitives/identifiers.ts';
 import type { Refusal, Result } from '../primitives/refusal.ts';
 import type { FlowViews } from './flows/views.ts';

@@ -3,8 +3,8 @@ import { type Alert, alertId, explainedBy, mostSevere } from '../alerts/board.ts
 import { entryOf } from '../alerts/catalogue.ts';
 import { nameOfReleased, releasedGroup, releasedName } from '../alerts/released.ts';
 import { type AlertSubject, aboutBrokerSet, aboutGroup, aboutServer } from '../alerts/subject.ts';
-import type { Context } from '../context/context.ts';
-import type { AlertsMessage, SharedAlert } from '../context/messages.ts';
+import type { Context } from '../leader/context.ts';
+import type { AlertsMessage, SharedAlert } from '../leader/messages.ts';
 import type { NodeName } from '../primitives/identifiers.ts';
 import type { Instant } from '../primitives/instant.ts';
 import { LIMITS } from '../primitives/limits.ts';

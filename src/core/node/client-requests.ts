@@ -1,18 +1,18 @@
 /** Dispatches each client request on the leader to the rule that handles it. */
 
 import { isNamed } from '../alerts/board.ts';
-import type { Context } from '../context/context.ts';
-import type { Requester } from '../context/effects.ts';
-import type { ClientRequest, ReplyValue } from '../context/requests.ts';
-import { proposeForClient } from '../context/rules.ts';
-import { type MaintenanceRequest, type SessionRequest, STREAM_ALERTS } from '../context/session-requests.ts';
-import { alignGroup } from '../groups/alignment/align.ts';
-import { addGroup, failover, switchover, takeGroup } from '../groups/declare.ts';
-import { assess } from '../groups/detection/suspicion.ts';
-import { planFailover } from '../groups/forced-failover.ts';
-import { takeReplica } from '../groups/identity/taking.ts';
-import { removalOf } from '../groups/releases.ts';
-import { addReplica, orderReplica } from '../groups/server-changes/plans.ts';
+import { alignGroup } from '../failover/redis/alignment/align.ts';
+import { addGroup, failover, switchover, takeGroup } from '../failover/redis/declare.ts';
+import { assess } from '../failover/redis/detection/suspicion.ts';
+import { planFailover } from '../failover/redis/forced-failover.ts';
+import { takeReplica } from '../failover/redis/identity/taking.ts';
+import { removalOf } from '../failover/redis/releases.ts';
+import { addReplica, orderReplica } from '../failover/redis/server-changes/plans.ts';
+import type { Context } from '../leader/context.ts';
+import type { Requester } from '../leader/effects.ts';
+import type { ClientRequest, ReplyValue } from '../leader/requests.ts';
+import { proposeForClient } from '../leader/rules.ts';
+import { type MaintenanceRequest, type SessionRequest, STREAM_ALERTS } from '../leader/session-requests.ts';
 import { unreachable } from '../primitives/assert.ts';
 import type { Instant } from '../primitives/instant.ts';
 import { LIMITS } from '../primitives/limits.ts';

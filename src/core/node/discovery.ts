@@ -4,9 +4,9 @@
  * reports prove (`core/promotion/epoch-proof.ts`).
  */
 
-import type { Context } from '../context/context.ts';
-import { GroupSweep } from '../context/rules.ts';
 import type { Observation, ServerReport } from '../detection/evidence.ts';
+import type { Context } from '../leader/context.ts';
+import { GroupSweep } from '../leader/rules.ts';
 import type { GroupKey, ReplicaId } from '../primitives/identifiers.ts';
 import type { Instant } from '../primitives/instant.ts';
 import { awaitsSlaves, type EpochProof, proveEpoch } from '../promotion/epoch-proof.ts';

@@ -6,8 +6,6 @@
  * broker's site, which a verdict needs (`core/detection`).
  */
 
-import type { Context } from '../context/context.ts';
-import type { CoordinatorMessage, NodeReport, SharedObservation } from '../context/messages.ts';
 import { changeOf, isSameOutcome } from '../detection/changes.ts';
 import {
   isFlowing,
@@ -19,6 +17,8 @@ import {
   type ReplicaRef,
 } from '../detection/evidence.ts';
 import { PEER_SILENT_MS } from '../detection/observer-reports.ts';
+import type { Context } from '../leader/context.ts';
+import type { CoordinatorMessage, NodeReport, SharedObservation } from '../leader/messages.ts';
 import type { GroupKey, NodeName } from '../primitives/identifiers.ts';
 import type { Instant } from '../primitives/instant.ts';
 import { findGroup } from '../state/queries.ts';

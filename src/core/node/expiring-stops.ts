@@ -3,7 +3,7 @@
  * once, and then counts it down in monotonic time. So a stop lasts as long as was requested, even if all clocks are
  * changed or the leader changes.
  */
-import type { Context } from '../context/context.ts';
+import type { Context } from '../leader/context.ts';
 import type { Instant } from '../primitives/instant.ts';
 import type { AutomaticStop } from '../state/state.ts';
 

@@ -3,7 +3,7 @@
  * turn, and leadership would circle among them while nothing commits. The backoff holds for the whole tier: every node
  * repeats the count in its report, so that a successor knows why it leads.
  */
-import type { NodeReport } from '../context/messages.ts';
+import type { NodeReport } from '../leader/messages.ts';
 import { type Instant, pauseMs } from '../primitives/instant.ts';
 
 const BACKOFF_MS = { first: 120_000, longest: 960_000 } as const;

@@ -3,15 +3,15 @@
  * list below. A new feature needs only an entry there.
  */
 
-import type { Context } from '../context/context.ts';
-import { releaseReaders } from '../groups/maintenance/readers.ts';
-import { RedisReleases } from '../groups/redis-releases.ts';
-import { createReleases } from '../groups/releases.ts';
-import { RotationDriver } from '../groups/rotations/rotation-driver.ts';
-import { ReturnWatch } from '../groups/site-moves/return-watch.ts';
-import { DrillDriver } from '../groups/site-moves/site-moves.ts';
+import { releaseReaders } from '../failover/redis/maintenance/readers.ts';
+import { RedisReleases } from '../failover/redis/redis-releases.ts';
+import { createReleases } from '../failover/redis/releases.ts';
+import { RotationDriver } from '../failover/redis/rotations/rotation-driver.ts';
+import { ReturnWatch } from '../failover/redis/site-moves/return-watch.ts';
+import { DrillDriver } from '../failover/redis/site-moves/site-moves.ts';
+import { BrokerSets } from '../failover/rocketmq/broker-sets.ts';
+import type { Context } from '../leader/context.ts';
 import type { Instant } from '../primitives/instant.ts';
-import { BrokerSets } from '../rocketmq-sets/broker-sets.ts';
 import { SessionRegistry } from '../sessions/registry.ts';
 import type { AppliedCommand } from '../state/apply.ts';
 import type { BrokerGroup } from '../state/state.ts';

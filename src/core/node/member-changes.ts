@@ -3,8 +3,8 @@
  * promotes a learner that has caught up. These commands bypass the batch of proposals, because each is valid only for the
  * configuration against which it was checked.
  */
-import type { Requester } from '../context/effects.ts';
-import type { ClientRequest } from '../context/requests.ts';
+import type { Requester } from '../leader/effects.ts';
+import type { ClientRequest } from '../leader/requests.ts';
 import type { NodeName } from '../primitives/identifiers.ts';
 import type { Instant } from '../primitives/instant.ts';
 import { accepted, type Result, refused } from '../primitives/refusal.ts';

@@ -4,11 +4,12 @@
  */
 
 import type { Alert } from '../alerts/board.ts';
-import type { TierEvent } from '../context/effects.ts';
-import type { BrokerRef } from '../context/messages.ts';
-import type { ClientReply, ClientRequest } from '../context/requests.ts';
-import type { ClientFigures } from '../context/session-requests.ts';
 import type { EvidenceRow } from '../detection/evidence.ts';
+import type { BrokerEvidenceRow, BrokerHeard } from '../failover/rocketmq/evidence.ts';
+import type { TierEvent } from '../leader/effects.ts';
+import type { BrokerRef } from '../leader/messages.ts';
+import type { ClientReply, ClientRequest } from '../leader/requests.ts';
+import type { ClientFigures } from '../leader/session-requests.ts';
 import {
   term as asTerm,
   type GroupKey,
@@ -17,7 +18,6 @@ import {
   type Term,
 } from '../primitives/identifiers.ts';
 import type { RaftStatus } from '../raft/types.ts';
-import type { BrokerEvidenceRow, BrokerHeard } from '../rocketmq-sets/evidence.ts';
 import type { MetadataState } from '../state/state.ts';
 import type { Timing } from '../what-if/present.ts';
 import type { MasterStanding } from './discovery.ts';

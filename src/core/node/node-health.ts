@@ -4,9 +4,9 @@
  */
 
 import type { AlertFinding } from '../alerts/board.ts';
-import type { Context } from '../context/context.ts';
-import type { NodeReport } from '../context/messages.ts';
 import { PEER_SILENT_MS } from '../detection/observer-reports.ts';
+import type { Context } from '../leader/context.ts';
+import type { NodeReport } from '../leader/messages.ts';
 import { commandLine } from '../primitives/command-line.ts';
 import type { NodeName, SiteName } from '../primitives/identifiers.ts';
 import type { Instant } from '../primitives/instant.ts';

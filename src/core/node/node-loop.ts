@@ -10,10 +10,10 @@
  *  - Committed entries are applied in order, once they are on this node's disk. Requesters are answered after that.
  */
 
-import type { CoordinatorEffect, Requester } from '../context/effects.ts';
-import type { BrokerRef } from '../context/messages.ts';
-import type { ClientRequest } from '../context/requests.ts';
-import type { ClientFigures } from '../context/session-requests.ts';
+import type { CoordinatorEffect, Requester } from '../leader/effects.ts';
+import type { BrokerRef } from '../leader/messages.ts';
+import type { ClientRequest } from '../leader/requests.ts';
+import type { ClientFigures } from '../leader/session-requests.ts';
 import { assert, unreachable } from '../primitives/assert.ts';
 import { term as asTerm, type GroupKey, type NodeName } from '../primitives/identifiers.ts';
 import type { Instant } from '../primitives/instant.ts';

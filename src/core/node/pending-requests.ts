@@ -2,9 +2,9 @@
  * Bookkeeping for requests in flight: who waits for what, the commands of the next append, and the effects of one step.
  * Every wait has a deadline, so a caller always gets an answer, even if only that the outcome is unknown.
  */
-import type { CoordinatorEffect, Requester } from '../context/effects.ts';
-import type { CoordinatorMessage } from '../context/messages.ts';
-import type { ClientReply, ReplyValue } from '../context/requests.ts';
+import type { CoordinatorEffect, Requester } from '../leader/effects.ts';
+import type { CoordinatorMessage } from '../leader/messages.ts';
+import type { ClientReply, ReplyValue } from '../leader/requests.ts';
 import type { NodeName } from '../primitives/identifiers.ts';
 import type { Instant } from '../primitives/instant.ts';
 import { LIMITS } from '../primitives/limits.ts';

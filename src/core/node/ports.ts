@@ -3,18 +3,18 @@
  * time, effects come out. `src/platform` implements the effectful ports, and the simulator has its own.
  */
 
-import type { CoordinatorOptions } from '../context/context.ts';
-import type { CoordinatorEffect, GroupPace, WatchTarget } from '../context/effects.ts';
-import type { CoordinatorMessage } from '../context/messages.ts';
-import type { ClientReply, ClientRequest, HeartbeatOrders } from '../context/requests.ts';
-import type { BrokerAnswer } from '../context/rocketmq-port.ts';
 import type { Observation } from '../detection/evidence.ts';
+import type { BrokerHeard } from '../failover/rocketmq/evidence.ts';
+import type { CoordinatorOptions } from '../leader/context.ts';
+import type { CoordinatorEffect, GroupPace, WatchTarget } from '../leader/effects.ts';
+import type { CoordinatorMessage } from '../leader/messages.ts';
+import type { ClientReply, ClientRequest, HeartbeatOrders } from '../leader/requests.ts';
+import type { BrokerAnswer } from '../leader/rocketmq-port.ts';
 import type { Epoch, GroupKey, NodeName } from '../primitives/identifiers.ts';
 import type { Instant } from '../primitives/instant.ts';
 import type { Result } from '../primitives/refusal.ts';
 import type { ControlRequest, ControlResult, ControlTarget } from '../promotion/control.ts';
 import type { PersistBatch, RaftMessage, RaftOptions, RaftSnapshot, RestoredLog } from '../raft/types.ts';
-import type { BrokerHeard } from '../rocketmq-sets/evidence.ts';
 import type { KeptTail } from '../state/state.ts';
 import type { ClockNote } from './tier-clock.ts';
 

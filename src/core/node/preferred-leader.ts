@@ -4,10 +4,11 @@
  * which a leader hands over, so that leadership does not bounce back. These handovers are optional, and nothing commits
  * during a transfer, so none begins while a failover makes progress.
  */
-import type { Context } from '../context/context.ts';
+
+import type { BrokerSets } from '../failover/rocketmq/broker-sets.ts';
+import type { Context } from '../leader/context.ts';
 import type { NodeName } from '../primitives/identifiers.ts';
 import type { Instant } from '../primitives/instant.ts';
-import type { BrokerSets } from '../rocketmq-sets/broker-sets.ts';
 import { runningRotation } from '../state/rotations/report-queries.ts';
 import { runningDrill, stateOfIdc } from '../state/site-moves/drill-queries.ts';
 import type { BrokerGroup } from '../state/state.ts';

@@ -3,15 +3,15 @@
  * only true once this node's state has caught up waits for that. Every request gets an answer.
  */
 
-import type { Requester } from '../context/effects.ts';
+import type { Requester } from '../leader/effects.ts';
 import {
   type ClientReply,
   type ClientRequest,
   checkAlignmentLevel,
   checkBrokerSetRequest,
   type ReplyValue,
-} from '../context/requests.ts';
-import { isSessionRequest, type SessionRequest } from '../context/session-requests.ts';
+} from '../leader/requests.ts';
+import { isSessionRequest, type SessionRequest } from '../leader/session-requests.ts';
 import type { Instant } from '../primitives/instant.ts';
 import { accepted, type Result, refused } from '../primitives/refusal.ts';
 import type { RaftCore } from '../raft/raft-core.ts';

@@ -3,8 +3,6 @@
  * not wait for a group's detection time. It only informs operators: no decision depends on it.
  */
 
-import type { Context } from '../context/context.ts';
-import type { BrokerRef } from '../context/messages.ts';
 import {
   isLockedOut,
   type ProbeOutcome,
@@ -16,6 +14,11 @@ import {
 } from '../detection/evidence.ts';
 import { silentLinkForMs } from '../detection/suspicion.ts';
 import type { Lag } from '../detection/write-rates.ts';
+import { hasUnaskableBrokers } from '../failover/rocketmq/broker-access.ts';
+import { type BrokerEvidenceRow, periodsOfRows } from '../failover/rocketmq/evidence.ts';
+import { DEFAULT_HEARTBEAT_MS, heartbeatIntervalMs } from '../failover/rocketmq/periods.ts';
+import type { Context } from '../leader/context.ts';
+import type { BrokerRef } from '../leader/messages.ts';
 import {
   type ClusterName,
   type GroupKey,
@@ -27,9 +30,6 @@ import {
 } from '../primitives/identifiers.ts';
 import type { Instant } from '../primitives/instant.ts';
 import { LIMITS } from '../primitives/limits.ts';
-import { hasUnaskableBrokers } from '../rocketmq-sets/broker-access.ts';
-import { type BrokerEvidenceRow, periodsOfRows } from '../rocketmq-sets/evidence.ts';
-import { DEFAULT_HEARTBEAT_MS, heartbeatIntervalMs } from '../rocketmq-sets/periods.ts';
 import { activeSyncSet, findGroup, findReplica } from '../state/queries.ts';
 import type { BrokerSet, Registration } from '../state/rocketmq/broker-set-state.ts';
 import type { BrokerGroup, Replica } from '../state/state.ts';

@@ -2,8 +2,8 @@
  * Requests of producers and consumers that a follower has passed on. The leader holds thousands of them open, so they are
  * counted apart from those of operators and brokers. They change nothing, so their outcome is never in doubt.
  */
-import type { Requester } from '../context/effects.ts';
-import type { SessionRequest } from '../context/session-requests.ts';
+import type { Requester } from '../leader/effects.ts';
+import type { SessionRequest } from '../leader/session-requests.ts';
 import { SESSION_LIMITS } from '../sessions/limits.ts';
 
 export class SessionForwards {

@@ -4,8 +4,9 @@
  * majority's steps down too, before it prepares servers with them. The successor must be a node that the servers
  * accept, whatever the majority's settings are, so leadership does not bounce back.
  */
-import type { Context } from '../context/context.ts';
+
 import type { ReplicaRef } from '../detection/evidence.ts';
+import type { Context } from '../leader/context.ts';
 import type { NodeName } from '../primitives/identifiers.ts';
 import type { Instant } from '../primitives/instant.ts';
 import { UNHEARD_MS } from './watching.ts';

@@ -1,8 +1,8 @@
 /** Reads a node's measurements group by group: the health of servers, and the views that `core/what-if` takes. */
 
+import { periodsOfRows } from '../failover/rocketmq/evidence.ts';
 import { type GroupName, groupKey, replicaId } from '../primitives/identifiers.ts';
 import { type Steps, VALUE_WORK_BYTES } from '../primitives/steps.ts';
-import { periodsOfRows } from '../rocketmq-sets/evidence.ts';
 import type { BrokerGroup, MetadataState } from '../state/state.ts';
 import type { ServerView, View } from '../what-if/present.ts';
 import type { NodeApi } from './node-api.ts';

@@ -3,10 +3,10 @@
  * which node a leader hands over to if it reaches no brokers or is cut off from an IDC.
  */
 
-import type { Context } from '../context/context.ts';
-import type { WatchTarget } from '../context/effects.ts';
 import type { EvidenceRow, ReplicaEvidence, ReplicaRef } from '../detection/evidence.ts';
-import { successorOutsideDrainedIdc } from '../groups/server-changes/stages.ts';
+import { successorOutsideDrainedIdc } from '../failover/redis/server-changes/stages.ts';
+import type { Context } from '../leader/context.ts';
+import type { WatchTarget } from '../leader/effects.ts';
 import type { GroupKey, NodeName, SiteName } from '../primitives/identifiers.ts';
 import type { Instant } from '../primitives/instant.ts';
 import { LIMITS } from '../primitives/limits.ts';

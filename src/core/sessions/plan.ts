@@ -2,7 +2,7 @@
  * Previews what happens when members join or leave a consumer group, by running the leader's rebalance on the list of
  * clients.
  */
-import type { ClientRow, ListedMember } from '../context/session-requests.ts';
+import type { ClientRow, ListedMember } from '../leader/session-requests.ts';
 import { accepted, type Result, refused } from '../primitives/refusal.ts';
 import { type Steps, VALUE_WORK_BYTES } from '../primitives/steps.ts';
 import { type AllocatableQueue, queuesToAllocate } from '../routing/allocate.ts';

@@ -4,8 +4,8 @@
  * member reads, and such consumers claim no queues on the server. So the leader remembers its answers, and a queue
  * becomes free only by timeout.
  */
-import type { Requester } from '../context/effects.ts';
-import type { ListedMember, PolledShare, QueueSeen } from '../context/session-requests.ts';
+import type { Requester } from '../leader/effects.ts';
+import type { ListedMember, PolledShare, QueueSeen } from '../leader/session-requests.ts';
 import { pauseMs } from '../primitives/instant.ts';
 import { pushTo } from '../routing/allocate.ts';
 import { type Queue, queueKey, setsOf } from '../streams/session-messages.ts';

@@ -2,7 +2,7 @@
  * Shares the rate limits of topics and consumer groups among their living clients. The limits are replicated with their
  * applications. The shares are only in the leader's memory, and a client keeps its last one while no leader answers.
  */
-import type { RateRequest } from '../context/session-requests.ts';
+import type { RateRequest } from '../leader/session-requests.ts';
 import { type Ownership, ownershipOf } from '../state/applications/ownership.ts';
 import type { Command } from '../state/command.ts';
 import type { MetadataState } from '../state/state.ts';

@@ -3,9 +3,9 @@
  * leader collects reports before its first rebalance. Handling a request does work for that one client only.
  * Rebalances, and the answers that they cause, wait for a tick, which does a bounded amount of both.
  */
-import type { Context } from '../context/context.ts';
-import type { Requester } from '../context/effects.ts';
-import type { ClientReply } from '../context/requests.ts';
+import type { Context } from '../leader/context.ts';
+import type { Requester } from '../leader/effects.ts';
+import type { ClientReply } from '../leader/requests.ts';
 import type {
   AllocationPoll,
   ClientFigures,
@@ -13,7 +13,7 @@ import type {
   ClientRow,
   QueueSeen,
   SessionRequest,
-} from '../context/session-requests.ts';
+} from '../leader/session-requests.ts';
 import { unreachable } from '../primitives/assert.ts';
 import { type ClusterName, type GroupKey, topicName } from '../primitives/identifiers.ts';
 import type { Instant } from '../primitives/instant.ts';

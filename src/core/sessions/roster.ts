@@ -3,8 +3,8 @@
  * on the Redis server decides when a queue changes hands. A consumer without a session claims nothing, so for a
  * handover to or from one, the roster withholds the queue until it is free.
  */
-import type { ClientReply } from '../context/requests.ts';
-import type { ClientRow, ListedMember } from '../context/session-requests.ts';
+import type { ClientReply } from '../leader/requests.ts';
+import type { ClientRow, ListedMember } from '../leader/session-requests.ts';
 import { commandLine } from '../primitives/command-line.ts';
 import { type ClusterName, consumerGroupName, groupKey, groupName } from '../primitives/identifiers.ts';
 import { accepted, type Refusal, type Result, refused } from '../primitives/refusal.ts';

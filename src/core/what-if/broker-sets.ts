@@ -1,15 +1,15 @@
 /**
- * Forecasts the outcome for a RocketMQ broker set, given one leader, by the rules of `core/rocketmq-sets`. The master
+ * Forecasts the outcome for a RocketMQ broker set, given one leader, by the rules of `core/failover/rocketmq`. The master
  * maintains the sync state set, and its own settings decide what it acknowledges. pollux cannot see those settings, so
  * the forecast assumes the ones that `docs/guides/from-rocketmq.md` recommends.
  */
 
-import { authorOf, lifting } from '../context/brakes.ts';
 import type { DeathKind } from '../detection/confirmation.ts';
+import { type AskedBroker, chooseMaster } from '../failover/rocketmq/choose-master.ts';
+import { DEFAULT_HEARTBEAT_MS, DEFAULT_ROLE_POLL_MS, detectionTimeMs } from '../failover/rocketmq/periods.ts';
+import { closedIdcs, cooldownLeftMs } from '../failover/rocketmq/records.ts';
+import { authorOf, lifting } from '../leader/brakes.ts';
 import { type CommandOptions, commandLine } from '../primitives/command-line.ts';
-import { type AskedBroker, chooseMaster } from '../rocketmq-sets/choose-master.ts';
-import { DEFAULT_HEARTBEAT_MS, DEFAULT_ROLE_POLL_MS, detectionTimeMs } from '../rocketmq-sets/periods.ts';
-import { closedIdcs, cooldownLeftMs } from '../rocketmq-sets/records.ts';
 import { isDegraded, losesLastRemoteMember, stopOfBrokerSet } from '../state/rocketmq/broker-set-queries.ts';
 import type { BrokerSet } from '../state/rocketmq/broker-set-state.ts';
 import type { AutomaticStop } from '../state/state.ts';

@@ -1,16 +1,16 @@
 /**
  * Forecasts the outcome for a group of Redis servers or HTTP brokers, given one leader. It calls the real
- * failover rules in the same order as `core/groups`, with the server reports that would remain after the
+ * failover rules in the same order as `core/failover/redis`, with the server reports that would remain after the
  * failure. Only the times are estimates.
  */
 
-import { authorOf, cooldownLeftMs, lifting } from '../context/brakes.ts';
-import { newGroupRun } from '../context/group-run.ts';
 import type { DeathKind } from '../detection/confirmation.ts';
 import { CONFIRMATION_PROBE_MS, type ServerReport } from '../detection/evidence.ts';
 import { isReceiving, receiptWindowMs } from '../detection/suspicion.ts';
-import { removeAfterMs } from '../groups/detection/dead-slave.ts';
-import { CLOSE_BYTES, moveTarget } from '../groups/planned-move.ts';
+import { removeAfterMs } from '../failover/redis/detection/dead-slave.ts';
+import { CLOSE_BYTES, moveTarget } from '../failover/redis/planned-move.ts';
+import { authorOf, cooldownLeftMs, lifting } from '../leader/brakes.ts';
+import { newGroupRun } from '../leader/group-run.ts';
 import { splitAddress } from '../primitives/address.ts';
 import { must } from '../primitives/assert.ts';
 import { commandFor } from '../primitives/command-line.ts';

@@ -1,7 +1,7 @@
 /** What a forecast starts from: the pollux nodes and the servers, as one node sees them at one moment. */
 
-import type { BrokerPeriods } from '../context/messages.ts';
 import type { ServerReport } from '../detection/evidence.ts';
+import type { BrokerPeriods } from '../leader/messages.ts';
 import type { ClusterName, GroupKey, GroupName, NodeName, SiteName } from '../primitives/identifiers.ts';
 import type { BrokerSet } from '../state/rocketmq/broker-set-state.ts';
 import type { BrokerGroup, MetadataState } from '../state/state.ts';

@@ -2,7 +2,7 @@
  * The dead letters of a consumer group on RocketMQ, with the operations that those of Streams have. A letter's id is
  * `SET:STORED-OFFSET`. Brokers keep a letter that was resent or dropped, so the replicated state lists those.
  */
-import type { DeadLetter, DeadLetterPage, DeadLetterQuery } from '../../core/context/streams-port.ts';
+
 import {
   countFrom,
   nextOutside,
@@ -10,6 +10,7 @@ import {
   withOffsets,
 } from '../../core/governance/messages/offset-ranges.ts';
 import type { RocketmqSubscription } from '../../core/governance/messages/views.ts';
+import type { DeadLetter, DeadLetterPage, DeadLetterQuery } from '../../core/leader/streams-port.ts';
 import { groupName } from '../../core/primitives/identifiers.ts';
 import { LIMITS } from '../../core/primitives/limits.ts';
 import { SEARCH_LIMITS } from '../../core/primitives/message-life.ts';

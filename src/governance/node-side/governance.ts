@@ -6,9 +6,6 @@
 import type { Worker } from 'node:worker_threads';
 import { isNamed } from '../../core/alerts/board.ts';
 import type { AlertName } from '../../core/alerts/catalogue.ts';
-import type { Reposition, Repositioned } from '../../core/context/reposition.ts';
-import type { BrokerAnswer } from '../../core/context/rocketmq-port.ts';
-import { SAMPLED_ALERTS } from '../../core/context/session-requests.ts';
 import { GOVERNANCE_LIMITS } from '../../core/governance/limits.ts';
 import type {
   BacklogPage,
@@ -21,6 +18,9 @@ import type {
   Views,
 } from '../../core/governance/port.ts';
 import { nodesFor, queueChangeTaskOf, setTaskOf } from '../../core/governance/tasks.ts';
+import type { Reposition, Repositioned } from '../../core/leader/reposition.ts';
+import type { BrokerAnswer } from '../../core/leader/rocketmq-port.ts';
+import { SAMPLED_ALERTS } from '../../core/leader/session-requests.ts';
 import type { ClockPort } from '../../core/node/ports.ts';
 import { type GroupKey, groupName, type NodeName } from '../../core/primitives/identifiers.ts';
 import { accepted, type Result, refused } from '../../core/primitives/refusal.ts';

@@ -1,5 +1,5 @@
 /** The parts of the state that the worker needs for the weekly report. */
-import type { ClientRow } from '../../core/context/session-requests.ts';
+import type { ClientRow } from '../../core/leader/session-requests.ts';
 import type { GroupName } from '../../core/primitives/identifiers.ts';
 import { CONSUMERS_LEVEL } from '../../core/state/state-parts.ts';
 import type { NodeSide } from './ports.ts';

@@ -11,7 +11,7 @@ import {
   type Reposition,
   type Repositioned,
   refuseUnreadTopic,
-} from '../../core/context/reposition.ts';
+} from '../../core/leader/reposition.ts';
 import { accepted, type Refusal, type Result, refused } from '../../core/primitives/refusal.ts';
 import type { AdminConnection, AdminRequest } from '../../rocketmq/client/admin-connection.ts';
 import { ADMIN_REQUEST } from '../../rocketmq/wire/codes.ts';

@@ -4,12 +4,12 @@ import type { BrokerSetRecordAnswer } from '../../contract/broker-set-history.ts
 import type { BrokerSetDetail, BrokerSetSummary } from '../../contract/broker-sets.ts';
 import { ENDPOINTS } from '../../contract/endpoints.ts';
 import type { Alert } from '../../core/alerts/board.ts';
-import type { BrokerRef } from '../../core/context/messages.ts';
+import { type BrokerEvidenceRow, periodsOfRows } from '../../core/failover/rocketmq/evidence.ts';
+import { detectionTimeMs } from '../../core/failover/rocketmq/periods.ts';
+import type { BrokerRef } from '../../core/leader/messages.ts';
 import { clusterName, type GroupName, groupKey, groupName } from '../../core/primitives/identifiers.ts';
 import { pageOf } from '../../core/primitives/pages.ts';
 import { accepted, type Result, refused } from '../../core/primitives/refusal.ts';
-import { type BrokerEvidenceRow, periodsOfRows } from '../../core/rocketmq-sets/evidence.ts';
-import { detectionTimeMs } from '../../core/rocketmq-sets/periods.ts';
 import {
   hasRemoteMember,
   masterBrokerOf,

@@ -13,14 +13,14 @@ import type {
 } from '../../contract/groups.ts';
 import { handBack } from '../../core/adoption/take-over.ts';
 import type { Alert } from '../../core/alerts/board.ts';
+import type { EvidenceRow, ProbeOutcome, ServerReport } from '../../core/detection/evidence.ts';
 import type {
   ClientReply,
   ClientRequest,
   GroupDeclaration,
   GroupPlan,
   ReplyValue,
-} from '../../core/context/requests.ts';
-import type { EvidenceRow, ProbeOutcome, ServerReport } from '../../core/detection/evidence.ts';
+} from '../../core/leader/requests.ts';
 import { unreachable } from '../../core/primitives/assert.ts';
 import {
   clusterName,

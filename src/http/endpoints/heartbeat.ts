@@ -3,7 +3,7 @@
 import type { z } from 'zod';
 import { ENDPOINTS } from '../../contract/endpoints.ts';
 import type { HeartbeatAnswer, heartbeatRequestSchema } from '../../contract/heartbeat.ts';
-import type { Heartbeat, HeartbeatOrders } from '../../core/context/requests.ts';
+import type { Heartbeat, HeartbeatOrders } from '../../core/leader/requests.ts';
 import { incarnation, lineage, replicaId } from '../../core/primitives/identifiers.ts';
 import { accepted, refused } from '../../core/primitives/refusal.ts';
 import { GOVERNANCE_LEVEL } from '../../core/state/state-parts.ts';

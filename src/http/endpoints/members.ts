@@ -1,7 +1,7 @@
 /** Endpoints that list and change the pollux nodes. */
 import { ENDPOINTS } from '../../contract/endpoints.ts';
 import type { MemberChangeAnswer } from '../../contract/members.ts';
-import type { ClientReply } from '../../core/context/requests.ts';
+import type { ClientReply } from '../../core/leader/requests.ts';
 import { nodeName, siteName } from '../../core/primitives/identifiers.ts';
 import { accepted, type Result, refused } from '../../core/primitives/refusal.ts';
 import { type TierMember, tierMemberSchema } from '../../core/state/state.ts';

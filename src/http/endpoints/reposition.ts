@@ -1,7 +1,7 @@
 /** Rewinds or skips a consumer group, on Streams and on RocketMQ, and writes that into the history. */
 import type { z } from 'zod';
 import { type AnswerOf, ENDPOINTS } from '../../contract/endpoints.ts';
-import type { Reposition, Repositioned } from '../../core/context/reposition.ts';
+import type { Reposition, Repositioned } from '../../core/leader/reposition.ts';
 import { optionsText } from '../../core/primitives/command-line.ts';
 import { counted } from '../../core/primitives/figure-text.ts';
 import { LIMITS } from '../../core/primitives/limits.ts';

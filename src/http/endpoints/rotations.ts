@@ -3,8 +3,8 @@
 import { randomUUID } from 'node:crypto';
 import { ENDPOINTS } from '../../contract/endpoints.ts';
 import type { RotationPlanAnswer } from '../../contract/rotations.ts';
-import type { DrillPlanRow, ReplyValue } from '../../core/context/requests.ts';
-import { interruptedTopics } from '../../core/groups/site-moves/set-redirects.ts';
+import { interruptedTopics } from '../../core/failover/redis/site-moves/set-redirects.ts';
+import type { DrillPlanRow, ReplyValue } from '../../core/leader/requests.ts';
 import { counted, durationText } from '../../core/primitives/figure-text.ts';
 import { accepted, type Result, refused } from '../../core/primitives/refusal.ts';
 import { stalledWaitCount } from '../../core/promotion/draining.ts';

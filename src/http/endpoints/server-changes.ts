@@ -1,7 +1,7 @@
 /** Endpoints that add, replace, remove and drain servers of a running group. */
 
 import { ENDPOINTS } from '../../contract/endpoints.ts';
-import type { ClientReply, ClientRequest } from '../../core/context/requests.ts';
+import type { ClientReply, ClientRequest } from '../../core/leader/requests.ts';
 import { replicaId } from '../../core/primitives/identifiers.ts';
 import { refused } from '../../core/primitives/refusal.ts';
 import { checkLevels } from '../../core/state/command-rule.ts';

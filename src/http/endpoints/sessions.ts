@@ -3,7 +3,7 @@
  * long poll is held.
  */
 import { ENDPOINTS } from '../../contract/endpoints.ts';
-import type { ClientList } from '../../core/context/session-requests.ts';
+import type { ClientList } from '../../core/leader/session-requests.ts';
 import { clusterName } from '../../core/primitives/identifiers.ts';
 import { accepted, type Result, refused } from '../../core/primitives/refusal.ts';
 import { SESSION_LIMITS } from '../../core/sessions/limits.ts';

@@ -10,8 +10,11 @@ import type {
   returnRuleRemovalSchema,
 } from '../../contract/drills.ts';
 import { ENDPOINTS } from '../../contract/endpoints.ts';
-import type { ClientRequest, ReplyValue } from '../../core/context/requests.ts';
-import { type InterruptedTopics, interruptedTopics } from '../../core/groups/site-moves/set-redirects.ts';
+import {
+  type InterruptedTopics,
+  interruptedTopics,
+} from '../../core/failover/redis/site-moves/set-redirects.ts';
+import type { ClientRequest, ReplyValue } from '../../core/leader/requests.ts';
 import { parseGroupKey, siteName } from '../../core/primitives/identifiers.ts';
 import { accepted, refused } from '../../core/primitives/refusal.ts';
 import { PROGRAM_STEPS, programErrorsIn } from '../../core/promotion/programs.ts';

@@ -7,8 +7,8 @@
  */
 
 import { z } from 'zod';
-import { coordinatorMessageSchema } from '../../core/context/messages.ts';
-import { forwardedRequestSchema } from '../../core/context/requests.ts';
+import { coordinatorMessageSchema } from '../../core/leader/messages.ts';
+import { forwardedRequestSchema } from '../../core/leader/requests.ts';
 import type { PeerMessage } from '../../core/node/ports.ts';
 import { LIMITS } from '../../core/primitives/limits.ts';
 import type { RaftMessage } from '../../core/raft/types.ts';

@@ -1,6 +1,6 @@
 /** Turns the findings of one master's maintenance into alerts. */
 import { aboutGroup } from '../../core/alerts/subject.ts';
-import type { MaintenanceRequest } from '../../core/context/session-requests.ts';
+import type { MaintenanceRequest } from '../../core/leader/session-requests.ts';
 import { commandFor } from '../../core/primitives/command-line.ts';
 import { counted, runsText } from '../../core/primitives/figure-text.ts';
 import type { TopicName } from '../../core/primitives/identifiers.ts';

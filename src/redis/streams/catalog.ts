@@ -3,7 +3,7 @@
  */
 
 import { z } from 'zod';
-import type { QueueSeen } from '../../core/context/session-requests.ts';
+import type { QueueSeen } from '../../core/leader/session-requests.ts';
 import type { GroupKey } from '../../core/primitives/identifiers.ts';
 import { accepted, type Result } from '../../core/primitives/refusal.ts';
 import { pushTo } from '../../core/routing/allocate.ts';

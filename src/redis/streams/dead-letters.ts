@@ -1,6 +1,6 @@
 /** The dead letters of a consumer group on one master. */
 import { z } from 'zod';
-import type { DeadLetter, Subscription } from '../../core/context/streams-port.ts';
+import type { DeadLetter, Subscription } from '../../core/leader/streams-port.ts';
 import { accepted, type Result, refused } from '../../core/primitives/refusal.ts';
 import {
   NOTE_SETTLED_SCRIPT,

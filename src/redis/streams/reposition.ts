@@ -6,7 +6,7 @@ import {
   type Reposition,
   type Repositioned,
   refuseUnreadTopic,
-} from '../../core/context/reposition.ts';
+} from '../../core/leader/reposition.ts';
 import type { GroupKey } from '../../core/primitives/identifiers.ts';
 import { accepted, type Refusal, type Result, refused } from '../../core/primitives/refusal.ts';
 import type { Topic } from '../../core/state/state.ts';

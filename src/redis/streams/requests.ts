@@ -8,7 +8,7 @@ import type {
   DeadLetterQuery,
   StreamsPort,
   Subscription,
-} from '../../core/context/streams-port.ts';
+} from '../../core/leader/streams-port.ts';
 import { commandFor, optionsText } from '../../core/primitives/command-line.ts';
 import type { GroupKey } from '../../core/primitives/identifiers.ts';
 import { accepted, type Refusal, type Result, refused } from '../../core/primitives/refusal.ts';

@@ -1,7 +1,7 @@
 /**
  * Tracks which brokers refuse this node access, and why. It serves only an alert: no decision depends on it.
  */
-import { type BrokerAnswer, type BrokerAsk, hasAnswered } from '../../core/context/rocketmq-port.ts';
+import { type BrokerAnswer, type BrokerAsk, hasAnswered } from '../../core/leader/rocketmq-port.ts';
 import { LIMITS } from '../../core/primitives/limits.ts';
 import { LACKS_A_RIGHT } from './broker-access.ts';
 

@@ -13,7 +13,7 @@ import {
   type BrokerAsk,
   hasAnswered,
   type RocketmqPort,
-} from '../../core/context/rocketmq-port.ts';
+} from '../../core/leader/rocketmq-port.ts';
 import type { ClockPort } from '../../core/node/ports.ts';
 import { LIMITS } from '../../core/primitives/limits.ts';
 import type { AddressFilter } from '../../net/inbound/address-ranges.ts';

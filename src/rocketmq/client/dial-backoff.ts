@@ -7,7 +7,7 @@
  * routine probes drain it. So a node that gets a broker's heartbeats but cannot connect to it can still probe
  * at once when the leader asks for confirmation.
  */
-import type { BrokerAsk } from '../../core/context/rocketmq-port.ts';
+import type { BrokerAsk } from '../../core/leader/rocketmq-port.ts';
 import { LIMITS } from '../../core/primitives/limits.ts';
 
 type Kind = Exclude<BrokerAsk['kind'], 'awaitCopy'>;

@@ -4,7 +4,7 @@
  * which says that the change is still in progress. The node carries on, and the caller's retry finds the
  * change done.
  */
-import type { BrokerSetRequest, ClientReply, ClientRequest } from '../../core/context/requests.ts';
+import type { BrokerSetRequest, ClientReply, ClientRequest } from '../../core/leader/requests.ts';
 import { InvariantError } from '../../core/primitives/assert.ts';
 import { accepted, type RefusalCode, type Result, refused } from '../../core/primitives/refusal.ts';
 import type { Command } from '../../core/state/command.ts';

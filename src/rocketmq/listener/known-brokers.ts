@@ -4,11 +4,11 @@
  * operators, and protects a running broker from being removed by mistake.
  */
 
+import type { BrokerHeard } from '../../core/failover/rocketmq/evidence.ts';
 import type { NodeApi } from '../../core/node/node-api.ts';
 import type { ClockPort } from '../../core/node/ports.ts';
 import type { GroupName } from '../../core/primitives/identifiers.ts';
 import { LIMITS } from '../../core/primitives/limits.ts';
-import type { BrokerHeard } from '../../core/rocketmq-sets/evidence.ts';
 
 /** The default for a broker that states no heartbeat timeout. */
 const HEARTBEAT_TIMEOUT_MS = 10_000;

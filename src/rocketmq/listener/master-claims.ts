@@ -5,7 +5,7 @@
  * A real change of master looks the same at first: the new leader of a DLedger group may register before the old one has
  * stepped down. So the claim waits for a while, and goes ahead once the holder has given up id 0 or has stopped answering.
  */
-import { hasAnswered } from '../../core/context/rocketmq-port.ts';
+import { hasAnswered } from '../../core/leader/rocketmq-port.ts';
 import { accepted, type Result, refused } from '../../core/primitives/refusal.ts';
 import { judgeRegistration, type RegistrationHead } from '../../core/state/rocketmq/registration-rules.ts';
 import type { MetadataState } from '../../core/state/state.ts';

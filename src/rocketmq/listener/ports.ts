@@ -1,7 +1,7 @@
 /** What the RocketMQ listener needs of the process around it. */
 
 import type { Permission, Role } from '../../core/access/roles.ts';
-import type { RocketmqPort } from '../../core/context/rocketmq-port.ts';
+import type { RocketmqPort } from '../../core/leader/rocketmq-port.ts';
 import type { NodeApi } from '../../core/node/node-api.ts';
 import type { ClockPort, TimerPort } from '../../core/node/ports.ts';
 import type { NodeName, SiteName } from '../../core/primitives/identifiers.ts';

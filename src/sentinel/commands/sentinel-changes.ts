@@ -2,7 +2,7 @@
 import { isIP } from 'node:net';
 import { type AdoptionTerms, declarationOf, placeServers } from '../../core/adoption/course.ts';
 import { isLoopback } from '../../core/adoption/survey.ts';
-import { SERVER_IS_BUSY } from '../../core/context/control-dispatcher.ts';
+import { SERVER_IS_BUSY } from '../../core/leader/control-dispatcher.ts';
 import { clusterName, type GroupName, groupKey, groupName } from '../../core/primitives/identifiers.ts';
 import { GROUP_DEFAULTS, LIMITS } from '../../core/primitives/limits.ts';
 import { notGivenBack } from '../../core/state/groups/releases.ts';

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { adopt } from '../../../src/core/adoption/adopt.ts';
 import type { AdoptionOrder } from '../../../src/core/adoption/course.ts';
-import type { ClientReply, ClientRequest, GroupPlan } from '../../../src/core/context/requests.ts';
+import type { ClientReply, ClientRequest, GroupPlan } from '../../../src/core/leader/requests.ts';
 import { clusterName, groupName, replicaId, siteName } from '../../../src/core/primitives/identifiers.ts';
 import { accepted, type RefusalCode } from '../../../src/core/primitives/refusal.ts';
 import { fakeNode } from '../../http/fake-node.ts';

@@ -3,8 +3,8 @@ import { test } from 'node:test';
 import { AlertBoard } from '../../../src/core/alerts/board.ts';
 import { RECHECK_MS } from '../../../src/core/alerts/catalogue.ts';
 import { aboutBrokerSet, aboutGroup, aboutServer } from '../../../src/core/alerts/subject.ts';
-import { KEY } from '../groups/adopted-group.ts';
-import { A2, B1 } from '../groups/fake-servers.ts';
+import { KEY } from '../failover/redis/adopted-group.ts';
+import { A2, B1 } from '../failover/redis/fake-servers.ts';
 
 const at = (ms: number) => ({ monotonicMs: ms, wallMs: ms });
 const GROUP = aboutGroup(KEY);

@@ -4,8 +4,8 @@ import { sumTraffic, WriteRates } from '../../../src/core/detection/write-rates.
 import { nodeName, siteName } from '../../../src/core/primitives/identifiers.ts';
 import { finish } from '../../../src/core/primitives/steps.ts';
 import { addActiveGroup, fakeNode, keyOf } from '../../http/fake-node.ts';
-import { adoptedGroup } from '../groups/adopted-group.ts';
-import { B1, M } from '../groups/fake-servers.ts';
+import { adoptedGroup } from '../failover/redis/adopted-group.ts';
+import { B1, M } from '../failover/redis/fake-servers.ts';
 
 const GROUP = keyOf('orders-a');
 

@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { alertId } from '../../../src/core/alerts/board.ts';
-import type { SampledAlert } from '../../../src/core/context/session-requests.ts';
 import { ConsumerAlerts } from '../../../src/core/governance/consumer-alerts.ts';
 import { type Declaration, joinGroups } from '../../../src/core/governance/consumer-groups.ts';
 import { GOVERNANCE_LIMITS } from '../../../src/core/governance/limits.ts';
+import type { SampledAlert } from '../../../src/core/leader/session-requests.ts';
 import { consumerGroupName } from '../../../src/core/primitives/identifiers.ts';
 import { BROKER_A, BROKER_B, CLUSTER, IDC_A, IDC_B } from '../state/broker-set-fixture.ts';
 import { member, type Scene, samplesOf } from './sample-fixture.ts';

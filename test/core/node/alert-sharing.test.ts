@@ -8,8 +8,8 @@ import type { PeerMessage } from '../../../src/core/node/ports.ts';
 import { type NodeName, nodeName, term } from '../../../src/core/primitives/identifiers.ts';
 import { LIMITS } from '../../../src/core/primitives/limits.ts';
 import { decodePeerMessage, encodePeerMessage } from '../../../src/platform/peers/codec.ts';
-import { adoptedGroup, type GroupTier, KEY } from '../groups/adopted-group.ts';
-import { A2, B1, M } from '../groups/fake-servers.ts';
+import { adoptedGroup, type GroupTier, KEY } from '../failover/redis/adopted-group.ts';
+import { A2, B1, M } from '../failover/redis/fake-servers.ts';
 
 const shownAt = ({ tier }: GroupTier, node: NodeName): string[] =>
   tier

@@ -11,8 +11,15 @@ import {
 } from '../../../src/core/primitives/identifiers.ts';
 import type { Instant } from '../../../src/core/primitives/instant.ts';
 import type { MetadataState, Topic } from '../../../src/core/state/state.ts';
-import { addRequest, adoptedGroup, declaration, GroupTier, KEY, NODES } from '../groups/adopted-group.ts';
-import { A2, addressOf, B1, M } from '../groups/fake-servers.ts';
+import {
+  addRequest,
+  adoptedGroup,
+  declaration,
+  GroupTier,
+  KEY,
+  NODES,
+} from '../failover/redis/adopted-group.ts';
+import { A2, addressOf, B1, M } from '../failover/redis/fake-servers.ts';
 
 const newCoordinator = (self: NodeName, state: () => MetadataState): Coordinator => {
   const token = { id: 't', sha256: 'a'.repeat(64), role: 'operator', createdWallMs: 0 } as const;

@@ -3,8 +3,8 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { NodeName } from '../../../src/core/primitives/identifiers.ts';
 import { FEATURE_LEVEL, GOVERNANCE_LEVEL } from '../../../src/core/state/state-parts.ts';
-import { addRequest, GroupTier, KEY, NODES } from '../groups/adopted-group.ts';
-import { A2, B1, M } from '../groups/fake-servers.ts';
+import { addRequest, GroupTier, KEY, NODES } from '../failover/redis/adopted-group.ts';
+import { A2, B1, M } from '../failover/redis/fake-servers.ts';
 
 const STEADY_MS = 5_000;
 

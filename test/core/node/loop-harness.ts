@@ -3,10 +3,10 @@
  * Brokers are a table of reports that a test sets; control is recorded and answered by the test's own function.
  */
 
-import type { TierEvent, WatchTarget } from '../../../src/core/context/effects.ts';
-import type { ClientReply, ClientRequest } from '../../../src/core/context/requests.ts';
-import type { BrokerAnswer, BrokerAsk } from '../../../src/core/context/rocketmq-port.ts';
 import type { ProbeOutcome, ProbePace } from '../../../src/core/detection/evidence.ts';
+import type { TierEvent, WatchTarget } from '../../../src/core/leader/effects.ts';
+import type { ClientReply, ClientRequest } from '../../../src/core/leader/requests.ts';
+import type { BrokerAnswer, BrokerAsk } from '../../../src/core/leader/rocketmq-port.ts';
 import { NodeLoop } from '../../../src/core/node/node-loop.ts';
 import type { NodeEffect, NodeInput, NodeOptions, PeerMessage } from '../../../src/core/node/ports.ts';
 import type { GroupKey } from '../../../src/core/primitives/identifiers.ts';

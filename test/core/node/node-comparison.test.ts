@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { NodeName } from '../../../src/core/primitives/identifiers.ts';
-import { adoptedGroup, GroupTier, NODES } from '../groups/adopted-group.ts';
-import { A2, B1, M } from '../groups/fake-servers.ts';
+import { adoptedGroup, GroupTier, NODES } from '../failover/redis/adopted-group.ts';
+import { A2, B1, M } from '../failover/redis/fake-servers.ts';
 
 function configure({ tier }: GroupTier, setting: string, of: (node: NodeName) => string): void {
   for (const node of NODES) tier.sharedSettingsOf(node)[setting] = of(node);

@@ -5,8 +5,8 @@ import { test } from 'node:test';
 import { SHOWN_WITHOUT_LEADER_MS } from '../../../src/core/node/alert-sharing.ts';
 import { nodeFindings } from '../../../src/core/node/node-health.ts';
 import type { NodeName } from '../../../src/core/primitives/identifiers.ts';
-import { addRequest, adoptedGroup, GroupTier, NODES } from '../groups/adopted-group.ts';
-import { B1 } from '../groups/fake-servers.ts';
+import { addRequest, adoptedGroup, GroupTier, NODES } from '../failover/redis/adopted-group.ts';
+import { B1 } from '../failover/redis/fake-servers.ts';
 
 const WITHIN_MS = 2_500;
 

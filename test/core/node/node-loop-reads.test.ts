@@ -1,7 +1,7 @@
 /** When a node may call what it shows current, and when it may answer a linearizable read. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { ClientRequest } from '../../../src/core/context/requests.ts';
+import type { ClientRequest } from '../../../src/core/leader/requests.ts';
 import { nodeName } from '../../../src/core/primitives/identifiers.ts';
 import { foundedTier } from './loop-harness.ts';
 

@@ -1,8 +1,8 @@
 /** Wall time is for people: it stands in the history and decides nothing. Only monotonic time is reckoned with. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { adoptedGroup } from '../groups/adopted-group.ts';
-import { A2, B1, M } from '../groups/fake-servers.ts';
+import { adoptedGroup } from '../failover/redis/adopted-group.ts';
+import { A2, B1, M } from '../failover/redis/fake-servers.ts';
 
 const HOUR_MS = 3_600_000;
 const NOON_MS = 1_700_000_000_000;

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import type { ClientRequest } from '../../../src/core/context/requests.ts';
+import type { ClientRequest } from '../../../src/core/leader/requests.ts';
 import { Inbox, waitsForDisk } from '../../../src/core/node/node-loop.ts';
 import type { NodeInput } from '../../../src/core/node/ports.ts';
 import {
@@ -12,7 +12,7 @@ import {
 } from '../../../src/core/primitives/identifiers.ts';
 import { LIMITS } from '../../../src/core/primitives/limits.ts';
 import type { Command } from '../../../src/core/state/command.ts';
-import { addRequest } from '../groups/adopted-group.ts';
+import { addRequest } from '../failover/redis/adopted-group.ts';
 import { registration, version } from '../state/broker-set-fixture.ts';
 import { foundedTier, LoopHarness, PLACES } from './loop-harness.ts';
 

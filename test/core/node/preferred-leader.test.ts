@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { nodeFindings } from '../../../src/core/node/node-health.ts';
-import { adoptedGroup } from '../groups/adopted-group.ts';
-import { M } from '../groups/fake-servers.ts';
-import { BrokerTier, IDC_A, IDC_B } from '../rocketmq-sets/broker-tier.ts';
+import { adoptedGroup } from '../failover/redis/adopted-group.ts';
+import { M } from '../failover/redis/fake-servers.ts';
+import { BrokerTier, IDC_A, IDC_B } from '../failover/rocketmq/broker-tier.ts';
 import { foundedTier, type LoopHarness, PLACES } from './loop-harness.ts';
 
 const [{ node: A }, { node: B }, { node: WITNESS }] = PLACES;

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { ClientRequest } from '../../../src/core/context/requests.ts';
+import type { ClientRequest } from '../../../src/core/leader/requests.ts';
 import { AppliedState } from '../../../src/core/node/applied-state.ts';
 import { createPendingRequests, Outgoing } from '../../../src/core/node/pending-requests.ts';
 import { checkRequest, RequestRouter } from '../../../src/core/node/request-router.ts';

@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { type NodeName, nodeName, type ReplicaId } from '../../../src/core/primitives/identifiers.ts';
-import { adoptedGroup, type GroupTier, NODES } from '../groups/adopted-group.ts';
-import { B1, M } from '../groups/fake-servers.ts';
+import { adoptedGroup, type GroupTier, NODES } from '../failover/redis/adopted-group.ts';
+import { B1, M } from '../failover/redis/fake-servers.ts';
 
 const WITHIN_MS = 2_500;
 const WITNESS = nodeName('pollux-w');

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { aboutGroup } from '../../../src/core/alerts/subject.ts';
-import type { ClientReply, ClientRequest } from '../../../src/core/context/requests.ts';
+import type { ClientReply, ClientRequest } from '../../../src/core/leader/requests.ts';
 import { LIMITS } from '../../../src/core/primitives/limits.ts';
 import { SESSION_LIMITS } from '../../../src/core/sessions/limits.ts';
 import { decodePeerMessage, encodePeerMessage } from '../../../src/platform/peers/codec.ts';

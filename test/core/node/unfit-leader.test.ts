@@ -1,7 +1,7 @@
 import { test } from 'node:test';
 import type { NodeName } from '../../../src/core/primitives/identifiers.ts';
-import { addRequest, GroupTier } from '../groups/adopted-group.ts';
-import { A2, B1, FakeServers } from '../groups/fake-servers.ts';
+import { addRequest, GroupTier } from '../failover/redis/adopted-group.ts';
+import { A2, B1, FakeServers } from '../failover/redis/fake-servers.ts';
 
 test('a leader that hears servers, and is let in by none, gives way to a node that is', () => {
   const servers = new FakeServers();

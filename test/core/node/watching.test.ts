@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { adoptedGroup, NODES } from '../groups/adopted-group.ts';
-import { A2, B1, M } from '../groups/fake-servers.ts';
+import { adoptedGroup, NODES } from '../failover/redis/adopted-group.ts';
+import { A2, B1, M } from '../failover/redis/fake-servers.ts';
 
 test('a leader that reaches no broker gives its place to a node that does', () => {
   const tier = adoptedGroup();

@@ -1,7 +1,7 @@
 /** A registry on virtual time, and clients that behave as the SDK does with and without sessions. */
 import assert from 'node:assert/strict';
-import type { ClientReply } from '../../../src/core/context/requests.ts';
-import type { ClientList, ListedMember, SessionRequest } from '../../../src/core/context/session-requests.ts';
+import type { ClientReply } from '../../../src/core/leader/requests.ts';
+import type { ClientList, ListedMember, SessionRequest } from '../../../src/core/leader/session-requests.ts';
 import {
   clusterName,
   consumerGroupName,

@@ -4,9 +4,9 @@ import { test } from 'node:test';
 import { must } from '../../../src/core/primitives/assert.ts';
 import type { Command } from '../../../src/core/state/command.ts';
 import type { Asked } from '../../../src/core/what-if/question.ts';
-import { NAME } from '../rocketmq-sets/broker-signs.ts';
-import { B, BrokerTier, IDC_A, IDC_B } from '../rocketmq-sets/broker-tier.ts';
-import { OBSTACLES } from '../rocketmq-sets/fake-brokers.ts';
+import { NAME } from '../failover/rocketmq/broker-signs.ts';
+import { B, BrokerTier, IDC_A, IDC_B } from '../failover/rocketmq/broker-tier.ts';
+import { OBSTACLES } from '../failover/rocketmq/fake-brokers.ts';
 import { askLoop } from './asking.ts';
 import { stopOf } from './fixture.ts';
 

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import type { Alert, AlertFinding } from '../../../src/core/alerts/board.ts';
-import type { ClientRequest } from '../../../src/core/context/requests.ts';
+import type { ClientRequest } from '../../../src/core/leader/requests.ts';
 import { accepted, refused } from '../../../src/core/primitives/refusal.ts';
 import { NOTIFICATION_LIMITS } from '../../../src/core/state/applications/notifications.ts';
 import { ownershipOf } from '../../../src/core/state/applications/ownership.ts';

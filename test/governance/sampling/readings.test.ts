@@ -1,11 +1,11 @@
 /** Readings, from the worker's tick to real Redis servers and to scripted RocketMQ masters. */
 import assert from 'node:assert/strict';
 import { describe, it, type TestContext } from 'node:test';
-import type { ClientRow } from '../../../src/core/context/session-requests.ts';
 import { joinMasters } from '../../../src/core/governance/flows/join.ts';
 import { type MasterTrack, nextMaster } from '../../../src/core/governance/flows/master-track.ts';
 import { GOVERNANCE_LIMITS } from '../../../src/core/governance/limits.ts';
 import type { Reading } from '../../../src/core/governance/readings.ts';
+import type { ClientRow } from '../../../src/core/leader/session-requests.ts';
 import { epoch } from '../../../src/core/primitives/identifiers.ts';
 import { accepted } from '../../../src/core/primitives/refusal.ts';
 import { delayedKey, SCHEDULE_SCRIPT } from '../../../src/core/streams/delayed.ts';

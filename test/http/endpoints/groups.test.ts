@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { afterEach, describe, it } from 'node:test';
 import { ENDPOINTS } from '../../../src/contract/endpoints.ts';
-import type { GroupPlan } from '../../../src/core/context/requests.ts';
+import type { GroupPlan } from '../../../src/core/leader/requests.ts';
 import {
   epoch,
   incarnation,

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { afterEach, test } from 'node:test';
 import { ENDPOINTS } from '../../../src/contract/endpoints.ts';
-import { isSessionRequest } from '../../../src/core/context/session-requests.ts';
+import { isSessionRequest } from '../../../src/core/leader/session-requests.ts';
 import { siteName } from '../../../src/core/primitives/identifiers.ts';
 import { refused } from '../../../src/core/primitives/refusal.ts';
 import { nodeMetrics } from '../../../src/main/metrics.ts';

@@ -5,8 +5,8 @@ import type { BrokerGroup } from '../../../src/core/state/state.ts';
 import { costOfNextFailure } from '../../../src/core/what-if/next-failure.ts';
 import { presentOf } from '../../../src/core/what-if/present.ts';
 import { FailureCosts } from '../../../src/http/pulse/costs.ts';
-import { adoptedGroup } from '../../core/groups/adopted-group.ts';
-import { B1 } from '../../core/groups/fake-servers.ts';
+import { adoptedGroup } from '../../core/failover/redis/adopted-group.ts';
+import { B1 } from '../../core/failover/redis/fake-servers.ts';
 
 it('shares a forecast only among groups whose own would be the same', () => {
   const { tier, servers, leader } = adoptedGroup({ policy: 'cross-idc', onShortage: 'degrade' });

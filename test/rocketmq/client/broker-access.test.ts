@@ -8,7 +8,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, type TestContext, test } from 'node:test';
 import { type ConnectionOptions, createServer, type TlsOptions } from 'node:tls';
-import type { BrokerAsk } from '../../../src/core/context/rocketmq-port.ts';
+import type { BrokerAsk } from '../../../src/core/leader/rocketmq-port.ts';
 import { REFUSAL_LIMITS } from '../../../src/rocketmq/client/access-refusals.ts';
 import type { BrokerAccess } from '../../../src/rocketmq/client/broker-access.ts';
 import { BrokerClient } from '../../../src/rocketmq/client/broker-client.ts';

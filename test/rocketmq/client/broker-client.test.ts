@@ -3,12 +3,15 @@
 import assert from 'node:assert/strict';
 import { Socket } from 'node:net';
 import { type TestContext, test } from 'node:test';
-import type { BrokerAnswer, BrokerAsk } from '../../../src/core/context/rocketmq-port.ts';
+import type { BrokerAnswer, BrokerAsk } from '../../../src/core/leader/rocketmq-port.ts';
 import { LIMITS } from '../../../src/core/primitives/limits.ts';
 import { BrokerClient, type DialGuard, ROCKETMQ_LIMITS } from '../../../src/rocketmq/client/broker-client.ts';
 import { REQUEST, RESPONSE } from '../../../src/rocketmq/wire/codes.ts';
-import { type BrokerSetup, RUNNING } from '../../core/rocketmq-sets/broker-model.ts';
-import { type BrokerGround, describeRocketmqPort } from '../../core/rocketmq-sets/rocketmq-port-contract.ts';
+import { type BrokerSetup, RUNNING } from '../../core/failover/rocketmq/broker-model.ts';
+import {
+  type BrokerGround,
+  describeRocketmqPort,
+} from '../../core/failover/rocketmq/rocketmq-port-contract.ts';
 import { eventually } from '../../support/eventually.ts';
 import { freePort } from '../../support/ports.ts';
 import { bytesOf, epochCacheText, ScriptedBroker } from './scripted-broker.ts';

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { it } from 'node:test';
-import type { BrokerAsk } from '../../../src/core/context/rocketmq-port.ts';
+import type { BrokerAsk } from '../../../src/core/leader/rocketmq-port.ts';
 import { DialBackoff } from '../../../src/rocketmq/client/dial-backoff.ts';
 
 const ADDRESS = 'broker:10911';

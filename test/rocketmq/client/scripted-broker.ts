@@ -12,7 +12,7 @@ import {
   type RemotingCommand,
   type ResponseParts,
 } from '../../../src/rocketmq/wire/remoting-command.ts';
-import { BrokerModel, type BrokerSetup } from '../../core/rocketmq-sets/broker-model.ts';
+import { BrokerModel, type BrokerSetup } from '../../core/failover/rocketmq/broker-model.ts';
 import { freePort } from '../../support/ports.ts';
 
 type Script = (request: RemotingCommand, socket: Socket) => void;

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
+import type { BrokerHeard } from '../../../src/core/failover/rocketmq/evidence.ts';
 import { clusterName, groupName } from '../../../src/core/primitives/identifiers.ts';
 import { LIMITS } from '../../../src/core/primitives/limits.ts';
-import type { BrokerHeard } from '../../../src/core/rocketmq-sets/evidence.ts';
 import { KnownBrokers } from '../../../src/rocketmq/listener/known-brokers.ts';
 
 const identity = (nth: number) => ({

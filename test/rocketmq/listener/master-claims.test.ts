@@ -1,7 +1,7 @@
 /** A second broker registers as id 0. */
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
-import type { BrokerAnswer } from '../../../src/core/context/rocketmq-port.ts';
+import type { BrokerAnswer } from '../../../src/core/leader/rocketmq-port.ts';
 import { groupName } from '../../../src/core/primitives/identifiers.ts';
 import { CLAIM_WAIT_MS } from '../../../src/rocketmq/listener/master-claims.ts';
 import { RESPONSE } from '../../../src/rocketmq/wire/codes.ts';

@@ -1,5 +1,5 @@
 /** Model servers of all groups of a run, on the world's time and on its network. */
-import type { GroupDeclaration } from '../../../src/core/context/requests.ts';
+import type { GroupDeclaration } from '../../../src/core/leader/requests.ts';
 import { must } from '../../../src/core/primitives/assert.ts';
 import {
   clusterName,

@@ -2,7 +2,7 @@
  * Carries out the faults of brokers and the orders of operators. Victims are looked up in the state that was committed
  * last.
  */
-import type { ClientRequest } from '../../../src/core/context/requests.ts';
+import type { ClientRequest } from '../../../src/core/leader/requests.ts';
 import { unreachable } from '../../../src/core/primitives/assert.ts';
 import { type GroupKey, replicaId, siteName } from '../../../src/core/primitives/identifiers.ts';
 import type { SeededRandom } from '../../../src/core/primitives/seeded-random.ts';

@@ -2,7 +2,7 @@
  * A log broker with an adapter of heartbeat protocol 2. It follows the numbered rules of docs/reference/heartbeat.md, as
  * the example broker does. An entry of its log is the number of a write, and takes one byte.
  */
-import type { Heartbeat, HeartbeatOrders } from '../../../src/core/context/requests.ts';
+import type { Heartbeat, HeartbeatOrders } from '../../../src/core/leader/requests.ts';
 import { must } from '../../../src/core/primitives/assert.ts';
 import {
   type GroupKey,

@@ -11,7 +11,7 @@ export const CLOCK_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'move-to-a-clock-that-is-ahead',
-    file: 'src/core/groups/planned-move.ts',
+    file: 'src/core/failover/redis/planned-move.ts',
     find: 'isFit(replica) && barOn(replica) === null',
     replace: 'isFit(replica)',
     also: [

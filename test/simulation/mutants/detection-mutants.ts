@@ -41,13 +41,13 @@ export const DETECTION_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'wait-for-a-slave-whose-host-is-gone',
-    file: 'src/core/groups/detection/dead-slave.ts',
+    file: 'src/core/failover/redis/detection/dead-slave.ts',
     find: ' || hasLostItsHost(context, group, id, now)',
     replace: '',
   },
   {
     name: 'drop-a-slave-that-was-hidden-with-its-master',
-    file: 'src/core/groups/detection/dead-slave.ts',
+    file: 'src/core/failover/redis/detection/dead-slave.ts',
     find: ' || (master.returnedAtMs ?? 0) > heardMs',
     replace: '',
   },

@@ -111,7 +111,7 @@ const STEPS: readonly Omit<Mutant, 'profile'>[] = [
   },
   {
     name: 'steer-without-a-lease',
-    file: 'src/core/context/context.ts',
+    file: 'src/core/leader/context.ts',
     find: 'return this.leadership.leading && now.monotonicMs < this.leadership.leaseUntilMs;',
     replace: 'return this.leadership.leading && now.monotonicMs >= 0;',
   },
@@ -232,7 +232,7 @@ const ONCE_THERE: readonly Omit<Mutant, 'profile'>[] = [
     replace: 'restarted(input, member);',
     also: [
       {
-        file: 'src/core/groups/active.ts',
+        file: 'src/core/failover/redis/active.ts',
         find: 'const isDead = isSlaveDead(context, group, id, now);',
         replace: 'const isDead = false;',
       },
@@ -255,7 +255,7 @@ const ONCE_THERE: readonly Omit<Mutant, 'profile'>[] = [
   },
   {
     name: 'take-every-resync-that-was-seen-for-one-cut-short',
-    file: 'src/core/context/group-run.ts',
+    file: 'src/core/leader/group-run.ts',
     find: 'if (report.lineage === before.lineage) return report.offset <= before.offset;',
     replace: 'if (report.offset >= 0n) return true;',
     scenario: 'resync-that-no-probe-saw-end',
@@ -269,7 +269,7 @@ const ONCE_THERE: readonly Omit<Mutant, 'profile'>[] = [
   },
   {
     name: 'leave-the-advice-to-accept-a-loss',
-    file: 'src/core/groups/detection/suspicion.ts',
+    file: 'src/core/failover/redis/detection/suspicion.ts',
     find: `      // The master is not dead after all, so clear the alerts that advise accepting a loss.
       context.alerts.clear(LEFT_ALONE, aboutGroup(group.key));
 `,
@@ -318,7 +318,7 @@ const DRILLS: readonly Omit<Mutant, 'profile'>[] = [
   },
   {
     name: 'begin-more-groups-than-asked-for',
-    file: 'src/core/groups/site-moves/site-moves.ts',
+    file: 'src/core/failover/redis/site-moves/site-moves.ts',
     find: 'let room = drill.parallel - drill.counts.moving - pending.size;',
     replace: 'let room = moves === null ? 0 : 99;',
     also: [
@@ -336,7 +336,7 @@ const DRILLS: readonly Omit<Mutant, 'profile'>[] = [
     replace: "    if (move.state === 'failed')\n",
     also: [
       {
-        file: 'src/core/groups/site-moves/site-moves.ts',
+        file: 'src/core/failover/redis/site-moves/site-moves.ts',
         find: 'drill.abort !== null || syncing',
         replace: 'syncing',
       },

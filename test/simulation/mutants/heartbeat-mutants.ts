@@ -4,13 +4,13 @@ import type { Mutant } from './mutant.ts';
 const MISTAKES: readonly Omit<Mutant, 'profile'>[] = [
   {
     name: 'count-a-broker-that-has-not-truncated-as-caught-up',
-    file: 'src/http/brokers/http-brokers.ts',
+    file: 'src/heartbeat/http-brokers.ts',
     find: 'claim === broker.refutedClaim ? asUntruncated(report) : report',
     replace: '{ ...asUntruncated(report), ...report }',
   },
   {
     name: 'forget-a-missing-truncation-with-the-epoch-records',
-    file: 'src/http/brokers/http-brokers.ts',
+    file: 'src/heartbeat/http-brokers.ts',
     find: 'if (!hasTruncated(epochs, replica, report, kept)) broker.refutedClaim = claim;',
     replace: 'broker.refutedClaim = hasTruncated(epochs, replica, report, kept) ? null : claim;',
   },
@@ -22,7 +22,7 @@ const MISTAKES: readonly Omit<Mutant, 'profile'>[] = [
   },
   {
     name: 'order-a-master-to-wait-for-one-slave-too-few',
-    file: 'src/http/brokers/orders.ts',
+    file: 'src/heartbeat/orders.ts',
     find: 'count: acknowledgingCount(set),',
     replace: 'count: Math.max(0, acknowledgingCount(set) - 1),',
   },

@@ -28,7 +28,7 @@ export const IDENTITY_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'nobody-asks-who-locks-the-probes-out',
-    file: 'src/core/groups/identity/identity-watch.ts',
+    file: 'src/core/failover/redis/identity/identity-watch.ts',
     find: 'isLockedOut(outcome) || ',
     replace: '',
     profile: 'failover',

@@ -1,7 +1,7 @@
 /** Mistakes in the repair of links. */
 import type { Mutant } from './mutant.ts';
 
-const REPAIR = { profile: 'failover', file: 'src/core/groups/maintenance/link-repair.ts' } as const;
+const REPAIR = { profile: 'failover', file: 'src/core/failover/redis/maintenance/link-repair.ts' } as const;
 
 export const LINK_MUTANTS: readonly Mutant[] = [
   {

@@ -5,7 +5,7 @@ export const MOVE_MUTANTS: readonly Mutant[] = [
   {
     profile: 'failover',
     name: 'hold-writes-for-a-slave-of-unknown-speed',
-    file: 'src/core/groups/move-readiness.ts',
+    file: 'src/core/failover/redis/move-readiness.ts',
     find: 'return Number.POSITIVE_INFINITY;',
     replace: 'return 0;',
     scenario: 'switchover-to-a-slave-that-lags',
@@ -13,7 +13,7 @@ export const MOVE_MUTANTS: readonly Mutant[] = [
   {
     profile: 'failover',
     name: 'wait-for-a-target-that-has-ended',
-    file: 'src/core/groups/fencing.ts',
+    file: 'src/core/failover/redis/fencing.ts',
     find: "phase.reason !== 'switchover' && ",
     replace: '',
     scenario: 'target-killed-at-the-fence',
@@ -21,7 +21,7 @@ export const MOVE_MUTANTS: readonly Mutant[] = [
   {
     profile: 'failover',
     name: 'wait-for-a-verdict-on-the-target',
-    file: 'src/core/groups/promoting.ts',
+    file: 'src/core/failover/redis/promoting.ts',
     find: "?.reason === 'switchover'",
     replace: "?.reason === 'observed'",
     scenario: 'target-frozen-at-its-promotion',

@@ -11,7 +11,7 @@ const MISTAKES: readonly Omit<Mutant, 'profile'>[] = [
   },
   {
     name: 'commit-no-checkpoint',
-    file: 'src/core/groups/checkpoints.ts',
+    file: 'src/core/failover/redis/checkpoints.ts',
     find: 'essenceOf(group.checkpoint) === essenceOf(checkpoint)',
     replace: 'group.checkpoint.syncSetVersion === checkpoint.syncSetVersion',
     scenario: 'power-cut-with-older-disks',
@@ -32,7 +32,7 @@ const MISTAKES: readonly Omit<Mutant, 'profile'>[] = [
   },
   {
     name: 'record-a-restart-as-proven',
-    file: 'src/core/groups/fencing.ts',
+    file: 'src/core/failover/redis/fencing.ts',
     find: "case 'restarted':\n      return null;",
     replace: "case 'restarted':\n      return 0n;",
     scenario: 'power-cut-takes-the-last-writes',
@@ -42,12 +42,12 @@ const MISTAKES: readonly Omit<Mutant, 'profile'>[] = [
     file: 'src/core/promotion/sync-set-change.ts',
     find: 'group.retained?.replicas.includes(replica.id) === true',
     replace: 'group.retained?.replicas.length === 0',
-    also: [{ file: 'src/core/groups/retained.ts', find: 'of retainedOf(group))', replace: 'of [])' }],
+    also: [{ file: 'src/core/failover/redis/retained.ts', find: 'of retainedOf(group))', replace: 'of [])' }],
     scenario: 'only-copy-returns-late',
   },
   {
     name: 'release-whoever-returns',
-    file: 'src/core/groups/retained.ts',
+    file: 'src/core/failover/redis/retained.ts',
     find: 'lineage === group.retained?.cutLineage &&',
     replace: 'group.retained !== undefined &&',
     scenario: 'only-copy-returns-late',

@@ -4,8 +4,8 @@
  * throw a `Violation`.
  */
 
-import type { TierEvent } from '../../../src/core/context/effects.ts';
-import type { ClientReply, ClientRequest } from '../../../src/core/context/requests.ts';
+import type { TierEvent } from '../../../src/core/leader/effects.ts';
+import type { ClientReply, ClientRequest } from '../../../src/core/leader/requests.ts';
 import type { NodeInput, PeerMessage } from '../../../src/core/node/ports.ts';
 import type { NodeName } from '../../../src/core/primitives/identifiers.ts';
 import type { PersistBatch, RaftEntry } from '../../../src/core/raft/types.ts';

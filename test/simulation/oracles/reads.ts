@@ -3,7 +3,7 @@
  * Histories of clients judge the same by what was read. This oracle also finds a stale answer where nobody had written
  * to that key.
  */
-import type { ClientRequest } from '../../../src/core/context/requests.ts';
+import type { ClientRequest } from '../../../src/core/leader/requests.ts';
 import { demand } from '../world/violation.ts';
 import { BEFORE_ANYTHING, type Oracle } from './oracle.ts';
 

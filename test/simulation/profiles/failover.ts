@@ -4,7 +4,7 @@
  * an operator accepted its loss.
  */
 import { inspect } from 'node:util';
-import type { ClientRequest } from '../../../src/core/context/requests.ts';
+import type { ClientRequest } from '../../../src/core/leader/requests.ts';
 import { must } from '../../../src/core/primitives/assert.ts';
 import {
   clusterName,

@@ -4,7 +4,7 @@
  * that was acknowledged before, and after the faults the group has to become whole with equal logs.
  */
 import { inspect } from 'node:util';
-import type { GroupDeclaration } from '../../../src/core/context/requests.ts';
+import type { GroupDeclaration } from '../../../src/core/leader/requests.ts';
 import { must, unreachable } from '../../../src/core/primitives/assert.ts';
 import {
   clusterName,
@@ -15,7 +15,7 @@ import {
 } from '../../../src/core/primitives/identifiers.ts';
 import type { BrokerGroup } from '../../../src/core/state/state.ts';
 import { FEATURE_LEVEL } from '../../../src/core/state/state-parts.ts';
-import { HttpBrokers } from '../../../src/http/brokers/http-brokers.ts';
+import { HttpBrokers } from '../../../src/heartbeat/http-brokers.ts';
 import { Turns } from '../brokers/broker-drivers.ts';
 import {
   type BrokerFault,

@@ -2,7 +2,7 @@
  * Clients of the key-value configuration: each asks one thing at a time, of any node, waits for the answer or gives
  * up, and all that they were told is one history. A client that gave up, or whose node ended, never learns the outcome.
  */
-import type { ClientReply, ClientRequest } from '../../../src/core/context/requests.ts';
+import type { ClientReply, ClientRequest } from '../../../src/core/leader/requests.ts';
 import { must } from '../../../src/core/primitives/assert.ts';
 import type { SeededRandom } from '../../../src/core/primitives/seeded-random.ts';
 import { type Operation, unexplained } from '../oracles/linearizability.ts';

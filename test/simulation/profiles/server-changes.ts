@@ -3,7 +3,7 @@
  * runs have no other fault: there a steady writer must not notice a planned change, and hardly the death of a slave.
  */
 import { z } from 'zod';
-import type { ClientRequest } from '../../../src/core/context/requests.ts';
+import type { ClientRequest } from '../../../src/core/leader/requests.ts';
 import { must } from '../../../src/core/primitives/assert.ts';
 import { replicaId, siteName } from '../../../src/core/primitives/identifiers.ts';
 import type { BrokerGroup } from '../../../src/core/state/state.ts';

@@ -1,5 +1,5 @@
 /** How an operator of a simulated tier makes a request. */
-import type { ClientRequest } from '../../../src/core/context/requests.ts';
+import type { ClientRequest } from '../../../src/core/leader/requests.ts';
 import { must } from '../../../src/core/primitives/assert.ts';
 import type { Refusal } from '../../../src/core/primitives/refusal.ts';
 import type { World } from './world.ts';

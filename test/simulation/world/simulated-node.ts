@@ -3,7 +3,7 @@
  * simulated disk, clock and network. The process may stand still, before a step or between a step and its effects,
  * and may end at any moment; the disk and the clock stay, unless the disk is lost.
  */
-import type { ClientReply, ClientRequest } from '../../../src/core/context/requests.ts';
+import type { ClientReply, ClientRequest } from '../../../src/core/leader/requests.ts';
 import type { NodeStatus } from '../../../src/core/node/node-api.ts';
 import { NodeLoop } from '../../../src/core/node/node-loop.ts';
 import type { DriverPort, NodeEffect, NodeInput, PeerMessage } from '../../../src/core/node/ports.ts';
@@ -12,7 +12,7 @@ import type { NodeName, SiteName } from '../../../src/core/primitives/identifier
 import { refused } from '../../../src/core/primitives/refusal.ts';
 import { type SeededRandom, seededRandom } from '../../../src/core/primitives/seeded-random.ts';
 import type { BrokerKind } from '../../../src/core/state/state.ts';
-import { HttpBrokers } from '../../../src/http/brokers/http-brokers.ts';
+import { HttpBrokers } from '../../../src/heartbeat/http-brokers.ts';
 import { hasNeverTakenPart } from '../../../src/main/join-gate.ts';
 import { createStallDetector, STALL_LIMITS } from '../../../src/platform/clock.ts';
 import { DiskWriter } from './disk-writer.ts';

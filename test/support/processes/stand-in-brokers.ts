@@ -6,13 +6,13 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { pathToFileURL } from 'node:url';
-import type { WatchTarget } from '../../../src/core/context/effects.ts';
 import type { Observation, ReplicaRef, ServerReport } from '../../../src/core/detection/evidence.ts';
+import type { WatchTarget } from '../../../src/core/leader/effects.ts';
 import { incarnation, lineage } from '../../../src/core/primitives/identifiers.ts';
 
 /** The class of the build that runs, which is another one where this file is read from its source. */
-const { HttpBrokers }: typeof import('../../../src/http/brokers/http-brokers.ts') = await import(
-  new URL('../http/brokers/http-brokers.js', pathToFileURL(process.argv[1] ?? '')).href
+const { HttpBrokers }: typeof import('../../../src/heartbeat/http-brokers.ts') = await import(
+  new URL('../heartbeat/http-brokers.js', pathToFileURL(process.argv[1] ?? '')).href
 );
 
 const TURNS_PER_SECOND = 10;

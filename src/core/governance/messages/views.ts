@@ -1,5 +1,5 @@
 /** What a listener may ask the worker about single messages. `contract/messages.ts` describes the fields. */
-import type { DeadLetter, DeadLetterPage, DeadLetterQuery } from '../../context/streams-port.ts';
+import type { DeadLetter, DeadLetterPage, DeadLetterQuery } from '../../leader/streams-port.ts';
 import type { MessageLife } from '../../primitives/message-life.ts';
 import type { Refusal, Result } from '../../primitives/refusal.ts';
 

@@ -1,5 +1,5 @@
 /** What producers and consumers did in the last week. Clients come and go, so their figures are summed by day. */
-import type { ClientRow } from '../../context/session-requests.ts';
+import type { ClientRow } from '../../leader/session-requests.ts';
 import { counted, durationText } from '../../primitives/figure-text.ts';
 import { type FindingKind, WEEK_MS } from '../../primitives/finding-kinds.ts';
 import type { Application } from '../../state/applications/application.ts';

@@ -1,5 +1,5 @@
 /**
- * What a group stores while servers are added, drained or removed. `core/groups/server-changes` drives the
+ * What a group stores while servers are added, drained or removed. `core/failover/redis/server-changes` drives the
  * stages.
  */
 

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import type { ClientRow } from '../../../../src/core/context/session-requests.ts';
 import { ClientWeek, type VersionRules } from '../../../../src/core/governance/report/client-week.ts';
 import type { SetSample } from '../../../../src/core/governance/samples.ts';
+import type { ClientRow } from '../../../../src/core/leader/session-requests.ts';
 import { WEEK_MS } from '../../../../src/core/primitives/finding-kinds.ts';
 import { Meter } from '../../../../src/sdk/session.ts';
 import { APPLICATIONS } from './fixture.ts';

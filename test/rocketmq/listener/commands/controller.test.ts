@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, it, type TestContext } from 'node:test';
-import type { BrokerSetRequest } from '../../../../src/core/context/requests.ts';
+import type { BrokerSetRequest } from '../../../../src/core/leader/requests.ts';
 import { groupName } from '../../../../src/core/primitives/identifiers.ts';
 import { accepted, type RefusalCode, refused } from '../../../../src/core/primitives/refusal.ts';
 import { REQUEST, RESPONSE } from '../../../../src/rocketmq/wire/codes.ts';

@@ -1,3 +1,3 @@
 // caught by: sdk-imports
-import type { Thing } from '../core/context/thing.ts';
+import type { Thing } from '../core/leader/thing.ts';
 export type Planted = Thing;

@@ -1,3 +1,3 @@
 // caught by: core-alerts-imports
-import type { Thing } from '../context/thing.ts';
+import type { Thing } from '../leader/thing.ts';
 export type Planted = Thing;

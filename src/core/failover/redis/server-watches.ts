@@ -1,0 +1,32 @@
+/** State of the periodic check of servers (`settings-watch.ts`). Other features use it to make a check due. */
+import { statePerReplica } from '../../leader/feature-state.ts';
+import type { Incarnation } from '../../primitives/identifiers.ts';
+import type { Finding } from '../../promotion/control.ts';
+import type { AccountsVersion } from '../../state/groups/accounts.ts';
+
+/** The results and schedule of the periodic checks of one server. */
+export type ServerWatch = {
+  dueMs: number;
+  /** The process that the fields below describe. */
+  incarnation: Incarnation;
+  /** The baseline from the first check. Null before that check. */
+  first: { readonly administrators: readonly string[]; readonly fileWrites: number } | null;
+  isFileSuspect: boolean;
+  /** The server's count of OOM errors at the last check. Null before the first check. */
+  outOfMemoryErrors: number | null;
+  /** From this time on, a probe that shows further OOM errors makes the next check due. */
+  recheckMs: number;
+  /**
+   * The version of pollux's accounts that the last check was to install, and the version that a check has confirmed.
+   */
+  askedAccounts: AccountsVersion;
+  confirmedAccounts: AccountsVersion | null;
+  /** The revision of the group's ACL users that the last check was to install. */
+  askedUsersRevision: number;
+  /** Consecutive failures to rewrite the configuration file, and when the next attempt is allowed. */
+  fileFailures: number;
+  fileDueMs: number;
+  findings: readonly Finding[];
+};
+
+export const serverWatchesOf = statePerReplica<ServerWatch>();

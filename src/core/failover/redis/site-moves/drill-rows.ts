@@ -1,0 +1,144 @@
+/**
+ * Proposes changes to the running drill's rows (one for each group), and keeps the leader's in-memory progress of each.
+ */
+import type { Context } from '../../../leader/context.ts';
+import type { PlannedMove } from '../../../leader/group-run.ts';
+import type { Instant } from '../../../primitives/instant.ts';
+import { LIMITS } from '../../../primitives/limits.ts';
+import {
+  type Drill,
+  type DrillMove,
+  type Movable,
+  movableKey,
+} from '../../../state/site-moves/drill-state.ts';
+import { ROTATIONS_LEVEL } from '../../../state/state-parts.ts';
+
+/** The pause before the second attempt to move a group. Each further pause is twice as long. */
+const FIRST_RETRY_MS = 1_000;
+/** A change to a row that is not applied within this time is proposed again. */
+const NOTE_TIMEOUT_MS = 2_000;
+/** A row shows what it waits for once the wait has lasted this long, and is updated at most this often. */
+const TELL_EVERY_MS = 1_000;
+
+/** In-memory progress of one row. A new leader starts without it. */
+type Progress = {
+  /** When a change to the row was proposed that is not applied yet. */
+  notedMs: number;
+  /** The number of the last attempt that this leader has proposed, and of the last whose move it has begun. */
+  proposedAttempt: number;
+  begunAttempt: number;
+  /** The group's move is not tried again before this time. */
+  notBeforeMs: number;
+  /** Since when the master has been at its destination. */
+  arrivedMs: number | null;
+  /** Since when a return waits for the group's servers. */
+  waitsSinceMs: number | null;
+  /** When a change to the row was last proposed, or else when its group was first seen to wait. */
+  toldMs: number | null;
+  /** The group's planned move, kept until its writes resume. */
+  planned: PlannedMove | null;
+  /** Since when the move has been blocking acknowledgements, and the longest such period that has ended. */
+  heldSinceMs: number | null;
+  heldMs: number | null;
+};
+
+type Change = Pick<DrillMove, 'state' | 'detail'> &
+  Partial<Pick<DrillMove, 'from' | 'to' | 'attempts' | 'epoch'>>;
+
+/** The requester of a drill's moves, as the history of failovers and elections shows it. */
+export const requesterOf = ({ by, kind, idc, id }: Drill): string =>
+  `${by}, ${kind} of ${idc} (${id})`.slice(0, LIMITS.textCharacters);
+
+export class DrillRows {
+  readonly #context: Context;
+  readonly #progress = new Map<string, Progress>();
+
+  constructor(context: Context) {
+    this.#context = context;
+  }
+
+  clear(): void {
+    this.#progress.clear();
+  }
+
+  of(movable: Movable): Progress {
+    let progress = this.#progress.get(movableKey(movable));
+    if (progress === undefined) {
+      const never = Number.NEGATIVE_INFINITY;
+      progress = {
+        ...{ notedMs: never, notBeforeMs: never, proposedAttempt: 0, begunAttempt: 0 },
+        ...{ arrivedMs: null, waitsSinceMs: null, toldMs: null },
+        ...{ planned: null, heldSinceMs: null, heldMs: 0 },
+      };
+      this.#progress.set(movableKey(movable), progress);
+    }
+    return progress;
+  }
+
+  applied(note: Movable): void {
+    const progress = this.#progress.get(movableKey(note));
+    if (progress !== undefined) progress.notedMs = Number.NEGATIVE_INFINITY;
+  }
+
+  isNoted(move: DrillMove, now: Instant): boolean {
+    return now.monotonicMs - this.of(move).notedMs < NOTE_TIMEOUT_MS;
+  }
+
+  /** Ends the measurement of a move's write pause, once the group acknowledges writes again. */
+  endHold(movable: Movable, now: Instant): void {
+    const progress = this.of(movable);
+    progress.heldMs = heldSoFarMs(progress, now);
+    progress.heldSinceMs = null;
+  }
+
+  /** Shows in the row what its group is waiting for. */
+  tell(drill: Drill, move: DrillMove, detail: string, now: Instant): void {
+    const progress = this.of(move);
+    progress.toldMs ??= now.monotonicMs;
+    const isDue = now.monotonicMs - progress.toldMs >= TELL_EVERY_MS && !this.isNoted(move, now);
+    if (isDue && drill.abort === null && detail.slice(0, LIMITS.textCharacters) !== move.detail)
+      this.note(drill, move, { state: move.state, detail }, now);
+  }
+
+  /**
+   * Records a failed attempt to move the group, and starts the backoff. `kept` is the row's committed number of
+   * attempts, for callers whose `move` already counts one more.
+   */
+  noteFailure(drill: Drill, move: DrillMove, why: string, now: Instant, kept = move.attempts): void {
+    const isLast = move.attempts >= LIMITS.drillAttempts;
+    const pauseMs = FIRST_RETRY_MS * 2 ** Math.max(0, move.attempts - 1);
+    this.of(move).notBeforeMs = now.monotonicMs + pauseMs;
+    const state = isLast ? 'failed' : 'waiting';
+    this.note(drill, { ...move, attempts: kept }, { state, attempts: move.attempts, detail: why }, now);
+    this.#context.log('warn', 'drill.moveFailed', { group: move.group, attempts: move.attempts, why });
+  }
+
+  note(drill: Drill, move: DrillMove, change: Change, now: Instant): void {
+    const { group, isBrokerSet, state, attempts, from, to, epoch } = move;
+    const progress = this.of(move);
+    progress.notedMs = now.monotonicMs;
+    progress.toldMs = now.monotonicMs;
+    if (state === 'waiting' && change.state === 'moving') progress.proposedAttempt = attempts + 1;
+    // Another leader began this attempt, so it is unknown how long writes were held.
+    if (state === 'moving' && progress.proposedAttempt !== attempts) progress.heldMs = null;
+    const isReported = this.#context.state().featureLevel >= ROTATIONS_LEVEL;
+    this.#context.emit({
+      kind: 'propose',
+      command: {
+        type: 'drill.note',
+        drillId: drill.id,
+        ...{ group, expected: { state, attempts }, from, to, attempts, epoch },
+        ...change,
+        ...(isBrokerSet && { isBrokerSet }),
+        ...(isReported && { heldMs: heldSoFarMs(progress, now) }),
+        wallMs: now.wallMs,
+      },
+      requester: null,
+    });
+  }
+}
+
+const heldSoFarMs = ({ heldMs, heldSinceMs }: Progress, now: Instant): number | null =>
+  heldMs === null || heldSinceMs === null
+    ? heldMs
+    : Math.max(heldMs, Math.ceil(now.monotonicMs - heldSinceMs));

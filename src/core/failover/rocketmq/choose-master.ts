@@ -1,0 +1,262 @@
+/**
+ * Chooses a master from the brokers that answered a fresh probe, or sent a fresh heartbeat if they cannot be probed.
+ * The highest last epoch wins, then the highest offset. Ties go to the lower RocketMQ election priority, then to the
+ * lower id.
+ *
+ * The IDC breaks no ties. If a master was lost with its IDC, no candidate is in that IDC. And IDCs in which automatic
+ * action is stopped were excluded before.
+ */
+
+import type { BrokerSetRequest } from '../../leader/requests.ts';
+import type { BrokerAnswer } from '../../leader/rocketmq-port.ts';
+import { MAX_EPOCH, type SiteName } from '../../primitives/identifiers.ts';
+import type { Instant } from '../../primitives/instant.ts';
+import { LIMITS } from '../../primitives/limits.ts';
+import { refused } from '../../primitives/refusal.ts';
+import type { BrokerCandidate, BrokerSet } from '../../state/rocketmq/broker-set-state.ts';
+import type { BrokerHeartbeat, KnownHeartbeat } from './evidence.ts';
+import { closedIdcs } from './records.ts';
+import type { SetContext, SetRun } from './set-context.ts';
+
+export type AskedBroker = {
+  readonly id: number;
+  readonly site: SiteName | null;
+  readonly priority: number;
+  /** Whether the broker's heartbeats show that it runs as a master or slave, instead of still waiting for a role. */
+  readonly serves: boolean;
+  readonly answer: BrokerAnswer | null;
+  /**
+   * The broker's latest heartbeat, used if it gives no usable answer. `reigns`: the broker is registered as the master.
+   */
+  readonly heard?: Pick<KnownHeartbeat, 'epoch' | 'maxOffset' | 'grows'> & {
+    readonly ageMs: number;
+    readonly reigns: boolean;
+  };
+};
+
+export type ReadBroker = {
+  readonly id: number;
+  readonly site: SiteName | null;
+  readonly priority: number;
+  readonly epoch: number;
+  readonly maxOffset: bigint;
+  /** The broker considers itself the master. */
+  readonly reigns: boolean;
+  /** Present only if the broker gave no usable answer, and its heartbeat was used instead. */
+  readonly byHeartbeat?: { readonly why: string; readonly ageMs: number; readonly grows: boolean };
+};
+
+type ChosenSet = Pick<BrokerSet, 'name' | 'masterEpoch'>;
+
+/** The largest valid offset. RocketMQ's offsets are signed 64-bit numbers. */
+const MOST_BYTES = 2n ** 63n - 1n;
+
+/**
+ * How far a broker's epoch may plausibly be above the committed one. If pollux has lost its state, it is behind by as
+ * many epochs as the brokers have seen elections. An epoch further ahead is ignored: electing above it could exhaust
+ * the range of epochs, and then no election would be possible.
+ */
+const MOST_EPOCHS_AHEAD = 1_000_000;
+
+const isEpoch = (epoch: number): boolean => Number.isInteger(epoch) && epoch >= 0 && epoch < MAX_EPOCH;
+
+/** Whether this epoch is plausible for a broker of the set. */
+export const isEpochOf = ({ masterEpoch }: Pick<BrokerSet, 'masterEpoch'>, epoch: number): boolean =>
+  isEpoch(epoch) && epoch <= masterEpoch + MOST_EPOCHS_AHEAD;
+
+/** The highest plausible epoch in the heartbeats of the set's brokers, whether they are reachable now or not. */
+export const highestHeard = (
+  set: Pick<BrokerSet, 'masterEpoch'>,
+  heartbeats: readonly (Pick<BrokerHeartbeat, 'epoch'> | null)[],
+): number =>
+  heartbeats.reduce(
+    (highest, said) =>
+      said !== null && isEpochOf(set, said.epoch) ? Math.max(highest, said.epoch) : highest,
+    0,
+  );
+
+/** The epoch and offset in a broker's answer, or the reason why the answer is unusable. */
+function readAnswer(
+  { name, masterEpoch }: ChosenSet,
+  { id, site, priority, serves, answer }: AskedBroker,
+): ReadBroker | string {
+  if (answer === null) return 'it was not asked';
+  switch (answer.kind) {
+    case 'answered': {
+      const { epochs, maxOffset, brokerName } = answer;
+      if (brokerName !== null && brokerName !== name)
+        return `a broker of ${brokerName} answered in its place`;
+      if (epochs === null || maxOffset === null) return 'its answer has no epochs';
+      const epoch = epochs.reduce((highest, line) => Math.max(highest, line.epoch), 0);
+      // These values go into a command, so an invalid epoch or offset must be rejected here, before it can crash a node.
+      if (!isEpochOf({ masterEpoch }, epoch) || maxOffset < 0n || maxOffset > MOST_BYTES)
+        return 'its answer has an impossible epoch or offset';
+      // A restarted broker that still waits for its role answers with the id from its configuration, which may be 0.
+      return { id, site, priority, epoch, maxOffset, reigns: serves && answer.brokerId === 0 };
+    }
+    case 'answeredError':
+      return `it answered with error ${answer.code} (${answer.remark})`;
+    case 'acknowledged':
+      return 'its answer has no epochs';
+    case 'refused':
+      return `it refuses connections (${answer.error})`;
+    case 'disconnected':
+      return `it cuts connections (${answer.error})`;
+    case 'silent':
+      return 'it did not answer';
+  }
+}
+
+/**
+ * A broker's epoch and offset, from its answer or else from its heartbeat; or the reason why neither is usable. The
+ * broker may hold more than its heartbeat said, but never less.
+ */
+function readBroker(set: ChosenSet, asked: AskedBroker): ReadBroker | string {
+  const why = readAnswer(set, asked);
+  const { id, site, priority, serves, heard } = asked;
+  if (typeof why !== 'string' || heard === undefined) return why;
+  const { maxOffset, ageMs, grows } = heard;
+  // A broker that has never had a role reports epoch -1.
+  const epoch = Math.max(0, heard.epoch);
+  if (!isEpochOf(set, epoch) || maxOffset < 0n || maxOffset > MOST_BYTES) return why;
+  const reigns = serves && heard.reigns;
+  return { id, site, priority, epoch, maxOffset, reigns, byHeartbeat: { why, ageMs, grows } };
+}
+
+function detailOf({ reigns, byHeartbeat }: ReadBroker): string {
+  if (byHeartbeat === undefined) return reigns ? 'it is the master' : '';
+  const role = reigns ? 'it is registered as the master; ' : '';
+  const detail = `${role}by its heartbeat of ${Math.round(byHeartbeat.ageMs)} ms before, because ${byHeartbeat.why}`;
+  return detail.slice(0, LIMITS.textCharacters);
+}
+
+/** Sorts the better candidate first. With `prefersMaster`, a running master beats the other brokers of its epoch. */
+function byWhatTheyHold(prefersMaster: boolean): (one: ReadBroker, other: ReadBroker) => number {
+  return (one, other) => {
+    if (one.epoch !== other.epoch) return other.epoch - one.epoch;
+    if (prefersMaster && one.reigns !== other.reigns) return one.reigns ? -1 : 1;
+    if (one.maxOffset !== other.maxOffset) return one.maxOffset > other.maxOffset ? -1 : 1;
+    if (one.priority !== other.priority) return one.priority - other.priority;
+    return one.id - other.id;
+  };
+}
+
+export type Choice = {
+  readonly chosen: ReadBroker | null;
+  /** Every broker that was probed, with its result, for the history. */
+  readonly candidates: readonly BrokerCandidate[];
+  /** The highest epoch among all brokers that were read, eligible or not. */
+  readonly highestEpoch: number;
+  readonly read: ReadonlyMap<number, ReadBroker>;
+};
+
+/** Chooses the best of the `eligible` brokers. The others were probed only for their epochs and offsets. */
+export function chooseMaster(
+  set: ChosenSet,
+  asked: readonly AskedBroker[],
+  eligible: (broker: ReadBroker) => boolean,
+  prefersMaster: boolean,
+): Choice {
+  const results = asked.map((broker) => ({ broker, result: readBroker(set, broker) }));
+  const read = new Map<number, ReadBroker>();
+  for (const { result } of results) if (typeof result !== 'string') read.set(result.id, result);
+  const [chosen] = [...read.values()].filter(eligible).sort(byWhatTheyHold(prefersMaster));
+  const candidates = results.map(({ broker, result }): BrokerCandidate => {
+    const { id, site } = broker;
+    if (typeof result === 'string')
+      return {
+        id,
+        site,
+        epoch: null,
+        maxOffset: null,
+        chosen: false,
+        detail: result.slice(0, LIMITS.textCharacters),
+      };
+    const { epoch, maxOffset } = result;
+    return {
+      id,
+      site,
+      epoch,
+      maxOffset,
+      chosen: id === chosen?.id,
+      detail: detailOf(result),
+    };
+  });
+  const highestEpoch = [...read.values()].reduce((highest, { epoch }) => Math.max(highest, epoch), 0);
+  return { chosen: chosen ?? null, candidates, highestEpoch, read };
+}
+
+type Asked = Pick<Extract<BrokerSetRequest, { kind: 'electMaster' }>, 'brokerId' | 'designated' | 'by'>;
+
+/**
+ * Proposes the requesting broker as the first master of a set that never had one, and returns null; or returns a
+ * refusal. The set has acknowledged nothing yet, but its brokers may have run without a controller before. So the
+ * request is refused if a live broker holds more data. That broker will send its own request.
+ */
+export function firstMaster(
+  sets: SetContext,
+  set: BrokerSet,
+  run: SetRun,
+  { brokerId, designated, by }: Asked,
+  now: Instant,
+): ReturnType<typeof refused> | null {
+  const broker = brokerId === null ? undefined : set.brokers.get(brokerId);
+  if (broker === undefined)
+    return refused(
+      'notActive',
+      `Broker set ${set.name} has never had a master, and no broker has asked to become it.`,
+    );
+  if (broker.address === '') return refused('brokerNotAlive', `Broker ${broker.id} has not registered yet.`);
+  const { id, site } = broker;
+  if (!designated) {
+    if (site !== null && closedIdcs(sets.context.state()).has(site))
+      return refused('automaticStopped', `Automatic action is stopped in ${site}, the IDC of broker ${id}.`);
+    const fuller = whoHoldsMore(sets, set, id, now);
+    if (fuller !== null)
+      return refused(
+        'notActive',
+        `Broker ${fuller} of ${set.name} holds more than broker ${id}, and is alive.`,
+      );
+  }
+  sets.propose(
+    run,
+    {
+      type: 'brokerSet.elect',
+      name: set.name,
+      expectedMasterEpoch: set.masterEpoch,
+      masterEpoch: Math.max(set.masterEpoch, highestHeard(set, sets.heartbeatsOf(set))) + 1,
+      master: id,
+      reason: 'firstMaster',
+      unsafe: false,
+      recordId: sets.context.newRecordId(),
+      by,
+      detail: designated ? `broker ${id} was asked for` : `broker ${id} asked first`,
+      evidence: [],
+      candidates: [{ id, site, epoch: null, maxOffset: null, chosen: true, detail: 'it asked first' }],
+      predictedLossBytes: 0n,
+      wallMs: now.wallMs,
+    },
+    now,
+  );
+  return null;
+}
+
+/**
+ * The id of a live broker that holds more than the requesting one, by their last heartbeats; null if none does. A
+ * broker without a heartbeat counts as empty.
+ */
+function whoHoldsMore(sets: SetContext, set: BrokerSet, asking: number, now: Instant): number | null {
+  const heldBy = (id: number): { readonly epoch: number; readonly maxOffset: bigint } => {
+    const broker = set.brokers.get(id);
+    const said = broker === undefined ? null : sets.heartbeatOf(sets.refOf(set, broker));
+    return { epoch: Math.max(0, said?.epoch ?? 0), maxOffset: said?.maxOffset ?? 0n };
+  };
+  const own = heldBy(asking);
+  for (const broker of set.brokers.values()) {
+    if (broker.id === asking || broker.address === '' || !sets.isAlive(sets.refOf(set, broker), now))
+      continue;
+    const { epoch, maxOffset } = heldBy(broker.id);
+    if (epoch > own.epoch || (epoch === own.epoch && maxOffset > own.maxOffset)) return broker.id;
+  }
+  return null;
+}

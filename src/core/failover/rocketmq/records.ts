@@ -1,0 +1,246 @@
+/**
+ * The history, logs and alerts of broker sets, and the cool-down between their elections. The history record of an
+ * epoch has lines for acknowledged role changes, and for suspicions that led to no election. A lasting suspicion is
+ * recorded less and less often, and never uses up the record's room for the role changes.
+ */
+
+import { aboutBrokerSet } from '../../alerts/subject.ts';
+import type { DeathKind } from '../../detection/confirmation.ts';
+import { isTurn, lineText, withLine } from '../../detection/notes.ts';
+import { authorOf, lifting } from '../../leader/brakes.ts';
+import { commandLine } from '../../primitives/command-line.ts';
+import type { GroupName, SiteName } from '../../primitives/identifiers.ts';
+import type { Instant } from '../../primitives/instant.ts';
+import { LIMITS } from '../../primitives/limits.ts';
+import type { Refusal, Result } from '../../primitives/refusal.ts';
+import { isRoleStepOf, roleStep } from '../../primitives/stored-details.ts';
+import type { Command } from '../../state/command.ts';
+import type { BrokerSet, BrokerSetRecord } from '../../state/rocketmq/broker-set-state.ts';
+import type { AutomaticStop, MetadataState } from '../../state/state.ts';
+import type { SetContext, SetDoubt, SetRun } from './set-context.ts';
+
+/** The history record of the election, or the loss of a master, with which the current master epoch began. */
+export function recordOf(sets: SetContext, { name, masterEpoch }: BrokerSet): BrokerSetRecord | null {
+  const { brokerSetHistory } = sets.context.state();
+  return brokerSetHistory.findLast((kept) => kept.name === name && kept.masterEpoch === masterEpoch) ?? null;
+}
+
+function addLine(
+  sets: SetContext,
+  { id }: BrokerSetRecord,
+  step: string,
+  detail: string,
+  now: Instant,
+): void {
+  const command = { type: 'brokerSet.addStep', recordId: id, step, detail, wallMs: now.wallMs } as const;
+  sets.context.emit({ kind: 'propose', command, requester: null });
+}
+
+export function noteSuspicion(
+  sets: SetContext,
+  set: BrokerSet,
+  run: SetRun,
+  { outcome, detail }: { readonly outcome: SetDoubt; readonly detail: string },
+  now: Instant,
+): void {
+  sets.context.log('info', 'brokerSet.suspicionEnded', { set: set.name, outcome, detail });
+  const { doubt } = run;
+  if (doubt !== null && !isTurn(doubt, outcome, now)) {
+    run.doubt = { ...doubt, unwritten: doubt.unwritten + 1 };
+    return;
+  }
+  const record = recordOf(sets, set);
+  if (record === null || record.steps.length >= LIMITS.stepsPerRecord - LIMITS.brokersPerSet) return;
+  if (!sets.context.mayNote(now)) return;
+  run.doubt = withLine(doubt, outcome, now);
+  addLine(sets, record, outcome, lineText(doubt, detail).slice(0, LIMITS.textCharacters), now);
+}
+
+/** Records that a broker has taken its role, unless this or an earlier leader has already recorded it. */
+export function noteRoleTaken(
+  sets: SetContext,
+  set: BrokerSet,
+  broker: number,
+  how: string,
+  now: Instant,
+): void {
+  const record = recordOf(sets, set);
+  if (record === null || record.steps.length >= LIMITS.stepsPerRecord) return;
+  if (record.steps.some((step) => isRoleStepOf(step, broker))) return;
+  const { step, detail } = roleStep(broker, how);
+  addLine(sets, record, step, detail, now);
+}
+
+/**
+ * Logs applied commands about broker sets, on the leader only. The counters in `/metrics` are derived from these lines,
+ * so their sum over all nodes counts each command once.
+ */
+export function logApplied(sets: SetContext, command: Command, result: Result<null>, now: Instant): void {
+  const { context } = sets;
+  if (!context.leads(now)) return;
+  switch (command.type) {
+    case 'brokerSet.elect': {
+      if (!result.ok) return;
+      const { name: set, master, masterEpoch, reason, by, recordId } = command;
+      context.log('warn', 'brokerSet.elected', { set, broker: master, masterEpoch, reason, by, recordId });
+      return;
+    }
+    case 'brokerSet.loseMaster': {
+      if (!result.ok) return;
+      const { name: set, detail: why, recordId } = command;
+      context.log('error', 'brokerSet.masterless', { set, why, recordId });
+      return;
+    }
+    case 'brokerSet.alterSyncStateSet': {
+      const { name: set, masterBrokerId: broker, syncStateSet } = command;
+      if (result.ok) context.log('info', 'brokerSet.inSync', { set, broker, syncStateSet });
+      else logAlterRefused(sets, set, broker, result.refusal);
+      return;
+    }
+    case 'brokerSet.applyId':
+    case 'brokerSet.registerBroker': {
+      const { name: set, brokerId: broker, address, site } = command;
+      if (result.ok) context.log('info', 'brokerSet.brokerKnown', { set, broker, address, site });
+      return;
+    }
+    case 'registration.set': {
+      const { name: set, address, brokerId, topicCount } = command;
+      if (result.ok) context.log('info', 'registration.taken', { set, address, brokerId, topicCount });
+      else context.log('warn', 'registration.refused', { set, address, ...whyOf(result.refusal) });
+      return;
+    }
+    case 'registration.remove': {
+      if (result.ok)
+        context.log('info', 'registration.removed', { set: command.name, address: command.address });
+      return;
+    }
+    default:
+      return;
+  }
+}
+
+/**
+ * Logs a refused change of the sync state set. The level is only info, because a master repeats its request every few
+ * seconds. An alert covers the cases that need attention.
+ */
+export function logAlterRefused(sets: SetContext, set: GroupName, broker: number, refusal: Refusal): void {
+  sets.context.log('info', 'brokerSet.alterRefused', { set, broker, ...whyOf(refusal) });
+}
+
+const whyOf = ({ code, message }: Refusal) => ({ code, why: message });
+
+/*
+ * Alerts that are caused by refused requests: another cluster claims a broker name, or a master wants to drop its last
+ * remote member. Each repeated request renews the alert, and the alert is cleared when the requests stop.
+ */
+
+type Renewed = 'duplicateName' | 'shortage';
+
+/**
+ * How long each of these alerts stays raised after the last refused request. Brokers register every 30 s, and masters
+ * repeat a change of their sync state set every 5 s.
+ */
+const KEPT_MS: ReadonlyMap<Renewed, number> = new Map([
+  ['duplicateName', 90_000],
+  ['shortage', 20_000],
+]);
+
+export function heedRefusal(sets: SetContext, command: Command, { code }: Refusal, now: Instant): void {
+  if (!sets.context.leads(now)) return;
+  if (command.type === 'brokerSet.alterSyncStateSet' && code === 'lastRemoteMember') {
+    const set = sets.setOf(command.name);
+    if (set !== null)
+      renew(
+        sets,
+        set,
+        'shortage',
+        `Master ${set.master} of broker set ${set.name} has lost every member of its sync state set outside its IDC, so writes wait. The write policy does not let it drop the last of them. Writes resume once one of these slaves has caught up; 'pollux status' shows whether they are running. If writes cannot wait, accept fewer copies with ${commandLine('broker-set set', [set.name], { 'on-shortage': 'degrade' })}.`,
+        now,
+      );
+    return;
+  }
+  const isClaim =
+    command.type === 'registration.set' ||
+    command.type === 'brokerSet.applyId' ||
+    command.type === 'brokerSet.registerBroker';
+  if (!isClaim || code !== 'brokerNameTaken') return;
+  const set = sets.setOf(command.name);
+  if (set === null) return;
+  sets.run(set, now).claimant = command.address;
+  renew(
+    sets,
+    set,
+    'duplicateName',
+    `A broker at ${command.address} claims the name of broker set ${set.name} for cluster ${command.cluster}; it is refused. Broker names are unique over all clusters: give that broker another brokerName.`,
+    now,
+  );
+}
+
+export function renew(sets: SetContext, set: BrokerSet, code: Renewed, message: string, now: Instant): void {
+  sets.run(set, now).alertedMs.set(code, now.monotonicMs);
+  sets.context.alerts.raise(code, aboutBrokerSet(set.key), message, now);
+}
+
+/** Whether the operator has applied the remedy that the alert names. */
+function isRepaired(
+  sets: SetContext,
+  set: BrokerSet,
+  { claimant = '', waitsForAllSlaves }: SetRun,
+  code: Renewed,
+): boolean {
+  if (code === 'shortage') return set.onShortage === 'degrade' && !waitsForAllSlaves;
+  return (sets.context.state().registrations.get(claimant)?.name ?? set.name) !== set.name;
+}
+
+export function clearExpiredAlerts(sets: SetContext, set: BrokerSet, run: SetRun, now: Instant): void {
+  for (const [code, keptMs] of KEPT_MS) {
+    const atMs = run.alertedMs.get(code);
+    if (atMs === undefined || (now.monotonicMs - atMs < keptMs && !isRepaired(sets, set, run, code)))
+      continue;
+    run.alertedMs.delete(code);
+    sets.context.alerts.clear(code, aboutBrokerSet(set.key));
+  }
+}
+
+/*
+ * Two things hold back automatic elections: an operator's pause of automation, and a cool-down after repeated
+ * elections. Evidence is collected regardless. A master that a quorum found dead is normally replaced at once, even
+ * right after an election, because an election loses nothing and RocketMQ's clients wait for it. But each election
+ * leaves the new master alone in sync, so a flapping network, or a load that stalls every master, must be slowed down.
+ * The cool-down therefore applies only to silence, and not to a process that exited or an IDC that was lost.
+ */
+
+/** At most `most` elections may replace a silent master within `withinMs`. The next one waits. */
+const SILENT_ELECTIONS = { most: 2, withinMs: 60_000 } as const;
+
+/** The IDCs in which an operator has paused automation. No broker there is elected automatically. */
+export const closedIdcs = ({ stops }: Pick<MetadataState, 'stops'>): ReadonlySet<SiteName> =>
+  new Set(stops.flatMap(({ scope }) => (scope.kind === 'idc' ? [scope.site] : [])));
+
+export function cooldownLeftMs(
+  { silentElectionsMs }: Pick<SetRun, 'silentElectionsMs'>,
+  kind: DeathKind,
+  { monotonicMs }: Instant,
+): number {
+  const first = silentElectionsMs.at(-SILENT_ELECTIONS.most);
+  if (kind !== 'silence' || first === undefined) return 0;
+  return Math.max(0, first + SILENT_ELECTIONS.withinMs - monotonicMs);
+}
+
+/** Counts an applied election towards the cool-down, if it replaced a silent master. */
+export function noteElection(run: SetRun, kind: DeathKind | null, { monotonicMs }: Instant): void {
+  if (kind === 'silence')
+    run.silentElectionsMs = [...run.silentElectionsMs, monotonicMs].slice(-SILENT_ELECTIONS.most);
+}
+
+export const stopMessage = (set: BrokerSet, stop: AutomaticStop): string =>
+  `Broker set ${set.name} has no master that answers, but automatic action is stopped by ${authorOf(stop)}. ` +
+  `Lift that with ${lifting(stop, set)}, or move by hand with ${commandLine('broker-set elect', [set.name], { to: 'ID' })}.`;
+
+export const cooldownMessage = (set: BrokerSet, leftMs: number): string =>
+  `Master ${set.master} of broker set ${set.name} is silent, but is not replaced yet. ${SILENT_ELECTIONS.most} silent masters were already ` +
+  `replaced within a minute, so it is left alone for another ${Math.ceil(leftMs / 1_000)} s. Check the network and the load, then wait, or move it with ${commandLine('broker-set elect', [set.name], { to: 'ID' })}.`;
+
+/** The last resort that alerts offer to an operator who cannot wait. */
+export const acceptLoss = ({ name }: Pick<BrokerSet, 'name'>): string =>
+  `Only if it cannot wait: ${commandLine('broker-set elect', [name], { to: 'ID', unsafe: true })} makes any of its brokers the master, and accepts the loss of the messages that this broker lacks.`;

@@ -1,0 +1,90 @@
+/**
+ * Alerts about what is missing from a broker set's routes: topics that could not be registered, a write permission that
+ * an operator has wiped, and a master that refuses writes. All are derived from the replicated state.
+ */
+
+import { type AlertFinding, isNamed } from '../../alerts/board.ts';
+import { aboutBrokerSet } from '../../alerts/subject.ts';
+import type { Context } from '../../leader/context.ts';
+import { shellWord } from '../../primitives/command-line.ts';
+import { counted } from '../../primitives/figure-text.ts';
+import { groupKey } from '../../primitives/identifiers.ts';
+import type { Instant } from '../../primitives/instant.ts';
+import { LIMITS } from '../../primitives/limits.ts';
+import { visibleText } from '../../primitives/visible-text.ts';
+import { hasTooFewInSync, isBeingMoved } from '../../state/rocketmq/broker-set-queries.ts';
+import type { BrokerSet, LeftOut, LeftOutTopic, NamedSet } from '../../state/rocketmq/broker-set-state.ts';
+import type { MetadataState } from '../../state/state.ts';
+import { GOVERNANCE_LEVEL } from '../../state/state-parts.ts';
+
+const REASONS: Readonly<Record<LeftOutTopic['why'], string>> = {
+  name: `a name has 1 to ${LIMITS.rocketmqTopicCharacters} characters`,
+  settings: 'its settings cannot be read, as with a negative number of queues',
+  staticQueues: `a static topic has at most ${LIMITS.staticQueuesPerTopic} queues on one set, and no negative numbers`,
+  noRoom: 'pollux has no room for more topics',
+};
+
+function leftOutMessage({ name }: NamedSet, { count, named }: LeftOut): string {
+  const list = named.map(({ topic, why }) => `${visibleText(JSON.stringify(topic))} (${REASONS[why]})`);
+  const more = count > named.length ? `, and at least ${count - named.length} more` : '';
+  const remedy = named.some(({ why }) => why === 'noRoom')
+    ? 'Delete topics that are not used with mqadmin deleteTopic'
+    : 'Correct them with mqadmin updateTopic, or delete them with mqadmin deleteTopic';
+  return (
+    `Broker set ${name} registers topics that are left out of the routes: ${list.join(', ')}${more}. ` +
+    `All its other topics are served. ${remedy}; the broker's next registration is checked again.`
+  );
+}
+
+const wipedMessage = ({ name }: NamedSet): string =>
+  `An operator has wiped the write permission of broker set ${name}, so producers do not send to it. ` +
+  `New topics and failovers do not change that. Give it back with mqadmin addWritePerm -b ${shellWord(name)}.`;
+
+function findingsOf(set: NamedSet): AlertFinding[] {
+  const subject = aboutBrokerSet(groupKey(set.cluster, set.name));
+  const findings: AlertFinding[] = [];
+  if (set.leftOut !== undefined)
+    findings.push({ name: 'topicsLeftOut', subject, message: leftOutMessage(set, set.leftOut) });
+  if (set.writePermission === 'wiped')
+    findings.push({ name: 'writePermissionWiped', subject, message: wipedMessage(set) });
+  return findings;
+}
+
+/**
+ * The alert for a master that refuses writes because too few brokers are in sync. It is not raised during a drill:
+ * every election leaves the master alone in sync for some seconds, which the drill reports itself.
+ */
+function refusalFindings(state: MetadataState, set: BrokerSet): AlertFinding[] {
+  if (!hasTooFewInSync(set) || isBeingMoved(state, set)) return [];
+  const message =
+    `Master ${set.master} of broker set ${set.name} refuses writes: it has minInSyncReplicas=${set.minInSyncReplicas}, ` +
+    `and ${counted(set.syncStateSet.length, 'broker')} in sync. Start its slaves, or lower that setting with mqadmin updateBrokerConfig.`;
+  return [{ name: 'tooFewInSync', subject: aboutBrokerSet(set.key), message }];
+}
+
+/** Raises and clears the alerts of this file. Called on the leader only. */
+export function setRouteAlerts(context: Context, now: Instant): void {
+  const state = context.state();
+  const findings = [
+    ...[...state.namedSets.values()].flatMap(findingsOf),
+    ...[...state.brokerSets.values()].flatMap((set) => refusalFindings(state, set)),
+  ];
+  context.alerts.setAll(
+    (alert) => isNamed(alert, 'topicsLeftOut', 'writePermissionWiped', 'tooFewInSync'),
+    findings,
+    now,
+  );
+}
+
+/**
+ * Commits whether a set's writes are waiting for a lost slave. Only the leader knows that, but every node needs it for
+ * its routes.
+ */
+export function noteBlockedSets(context: Context): void {
+  if (context.state().featureLevel < GOVERNANCE_LEVEL) return;
+  for (const { key, name, isBlocked = false } of context.state().brokerSets.values()) {
+    if (isBlocked === (context.alerts.find('shortage', aboutBrokerSet(key)) !== null)) continue;
+    const command = { type: 'brokerSet.noteWrites', name, isBlocked: isBlocked ? null : true } as const;
+    context.emit({ kind: 'propose', command, requester: null });
+  }
+}

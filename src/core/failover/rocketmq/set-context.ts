@@ -1,0 +1,356 @@
+/**
+ * The context that the rules for broker sets share: evidence, requests to brokers, and the leader's working state for
+ * each set.
+ */
+
+import type { ConfirmedDeath, DeathKind } from '../../detection/confirmation.ts';
+import type { Doubt } from '../../detection/notes.ts';
+import type { Context } from '../../leader/context.ts';
+import type { Requester } from '../../leader/effects.ts';
+import type { BrokerPeriods, BrokerRef } from '../../leader/messages.ts';
+import type { ClientReply } from '../../leader/requests.ts';
+import type { BrokerAnswer } from '../../leader/rocketmq-port.ts';
+import type { GroupName, NodeName } from '../../primitives/identifiers.ts';
+import type { Instant } from '../../primitives/instant.ts';
+import { checkCommand } from '../../state/command-codec.ts';
+import type { BrokerSetCommand } from '../../state/rocketmq/broker-set-command.ts';
+import type { Broker, BrokerSet, ElectionReason } from '../../state/rocketmq/broker-set-state.ts';
+import type { HistoryEvidence } from '../../state/state-parts.ts';
+import type { BrokerAsks } from './broker-asks.ts';
+import type { BrokerRound } from './confirmation.ts';
+import {
+  type BrokerEvidenceStore,
+  type BrokerObserverReports,
+  type BrokerSuspicion,
+  type KnownHeartbeat,
+  knownHeartbeat,
+  suspectBroker,
+} from './evidence.ts';
+import { DEFAULT_ROLE_POLL_MS, detectionTimeMs, mergedPeriods, missedHeartbeatsMs } from './periods.ts';
+
+/** One round of probes to the candidates of an election. */
+export type Collection = {
+  readonly startedMs: number;
+  /** By broker id: the number of paths on which its probe is still in flight. */
+  readonly paths: Map<number, number>;
+  /** By broker id: the best answer so far. */
+  readonly answers: Map<number, BrokerAnswer>;
+};
+
+/** A search for a master, with its reason and evidence. */
+export type Search = {
+  readonly reason: ElectionReason;
+  /** The ids of the brokers that may be chosen. */
+  readonly candidates: readonly number[];
+  /** The only acceptable broker; null to take the best one. */
+  readonly wanted: number | null;
+  readonly unsafe: boolean;
+  readonly by: string;
+  readonly detail: string;
+  readonly evidence: readonly HistoryEvidence[];
+  /** When the search began. A round of probes that finds no candidate is repeated for a while. */
+  readonly sinceMs: number;
+  readonly collection: Collection;
+};
+
+/** The state of notifying one broker of its role. */
+export type Telling = {
+  /** The broker may be an old master that missed the election, so probe it before sending its role. */
+  looks: boolean;
+  /** Do not send the role before this time, even if the broker reconnects. */
+  notBeforeMs: number;
+  done: boolean;
+  out: boolean;
+  /** Attempts that failed, over all paths. */
+  failures: number;
+  /** The broker was in contact when the last attempt failed, so its next heartbeat is no reason to retry. */
+  wasHeard: boolean;
+  triedAtMs: number;
+  nextMs: number;
+};
+
+/** Why a broker that sends heartbeats cannot be probed. */
+export type Obstacle = { readonly cause: 'brokerRefuses' | 'brokerUnreachable'; readonly detail: string };
+
+/** The state of the periodic check whether one broker can be probed; see `broker-access.ts`. */
+export type Access = {
+  readonly address: string;
+  nextMs: number;
+  /** Set if the last check failed, and no heartbeat has shown since that the broker is alive. */
+  failed: { readonly obstacle: Obstacle; readonly atMs: number } | null;
+  /** Consecutive checks that failed while the broker was alive. `obstacle` is the reason for the last failure. */
+  failures: number;
+  obstacle: Obstacle | null;
+};
+
+/** The first heartbeat that showed a master waiting for its slaves at this `confirmOffset`. */
+type Stall = {
+  readonly confirmOffset: bigint;
+  readonly maxOffset: bigint;
+  readonly syncStateSetEpoch: number;
+  readonly atMs: number;
+};
+
+/** The outcome of a suspicion that led to no election. */
+export type SetDoubt = 'refuted' | 'held' | 'undecided' | 'automaticStopped' | 'coolingDown';
+
+type WaitingRequester = { readonly requester: Requester; readonly sinceMs: number };
+
+/**
+ * The leader's working state for one broker set: its proposals, probes and their results. It is not replicated. It is
+ * discarded when the term ends, and in part when the master epoch changes. A new leader starts from the committed state
+ * and its own evidence.
+ */
+export type SetRun = {
+  /** The master epoch to which the following fields, down to `isFresh`, belong. */
+  masterEpoch: number;
+  /** The number of known brokers, and since when it has been unchanged. */
+  shown: { readonly brokers: number; readonly sinceMs: number };
+  proposedAtMs: number | null;
+  round: BrokerRound | null;
+  /** The number of consecutive confirmation rounds that did not find the master dead. */
+  emptyRounds: number;
+  nextRoundMs: number;
+  death: (ConfirmedDeath & { readonly brokerId: number }) | null;
+  search: Search | null;
+  nextSearchMs: number;
+  emptySearches: number;
+  readonly tellings: Map<number, Telling>;
+  stall: Stall | null;
+  /** No slave confirms the master's writes, and pollux must not drop them all from the sync state set. */
+  waitsForAllSlaves: boolean;
+  /** This leader has just applied the election that began the epoch. */
+  isFresh: boolean;
+  /** The kind of death that led to the proposed election. */
+  electingAfter: DeathKind | null;
+  /** The times of the most recent elections under this leader that replaced a silent master. */
+  silentElectionsMs: readonly number[];
+  /** When the leader last reacted to a broker whose epoch is above the committed one. */
+  aheadAskedMs: number;
+  /**
+   * Set while a drill waits for the slave to copy topics, groups and offsets. The object's identity marks the current
+   * wait.
+   */
+  copyWait: object | null;
+  /** Why the last election for a drill elected no broker. */
+  abortedMove: string | null;
+  /** The state of the periodic check whether each broker can be probed, by broker id. */
+  readonly access: Map<number, Access>;
+  /** The requests that wait for an election. */
+  requesters: WaitingRequester[];
+  /** When each alert that is caused by refused requests was last renewed. */
+  readonly alertedMs: Map<'duplicateName' | 'shortage', number>;
+  /** The address of the last broker from another cluster that claimed the set's name. */
+  claimant?: string;
+  /** Limits how often suspicions without an election are written to this epoch's history record. */
+  doubt: Doubt<SetDoubt> | null;
+};
+
+export const newSetRun = (nowMs: number): SetRun => ({
+  masterEpoch: -1,
+  shown: { brokers: 0, sinceMs: nowMs },
+  proposedAtMs: null,
+  round: null,
+  emptyRounds: 0,
+  nextRoundMs: 0,
+  death: null,
+  search: null,
+  nextSearchMs: 0,
+  emptySearches: 0,
+  tellings: new Map(),
+  stall: null,
+  waitsForAllSlaves: false,
+  isFresh: false,
+  electingAfter: null,
+  silentElectionsMs: [],
+  aheadAskedMs: Number.NEGATIVE_INFINITY,
+  copyWait: null,
+  abortedMove: null,
+  access: new Map(),
+  requesters: [],
+  alertedMs: new Map(),
+  doubt: null,
+});
+
+/** Forgets what belonged to an earlier master epoch. */
+function enterEpoch(run: SetRun, masterEpoch: number): void {
+  if (run.masterEpoch === masterEpoch) return;
+  run.masterEpoch = masterEpoch;
+  run.proposedAtMs = null;
+  run.round = null;
+  run.emptyRounds = 0;
+  run.nextRoundMs = 0;
+  run.death = null;
+  run.search = null;
+  run.copyWait = null;
+  run.nextSearchMs = 0;
+  run.emptySearches = 0;
+  run.tellings.clear();
+  run.stall = null;
+  run.waitsForAllSlaves = false;
+  run.isFresh = false;
+  run.doubt = null;
+}
+
+/** Whether a quorum has confirmed the master's death, and no successor has been proposed yet. */
+export const isFoundDead = ({ death, search }: SetRun): boolean =>
+  death !== null || search?.reason === 'masterLost';
+
+/** A command that was proposed and not seen applied within this time may be proposed again. */
+const PROPOSAL_TIMEOUT_MS = 2_000;
+/** The silence after which a broker counts as dead if its heartbeats name no timeout: RocketMQ's own default. */
+export const HEARTBEAT_TIMEOUT_MS = 10_000;
+
+type SetContextParts = {
+  readonly context: Context;
+  readonly evidenceStore: BrokerEvidenceStore;
+  readonly observerReports: BrokerObserverReports;
+  readonly asks: BrokerAsks;
+};
+
+export class SetContext {
+  readonly context: Context;
+  readonly evidenceStore: BrokerEvidenceStore;
+  readonly observerReports: BrokerObserverReports;
+  readonly asks: BrokerAsks;
+  readonly runs = new Map<GroupName, SetRun>();
+  /** Since when this node has been listening for brokers; set at its first tick. */
+  watchingSinceMs = Number.POSITIVE_INFINITY;
+
+  constructor({ context, evidenceStore, observerReports, asks }: SetContextParts) {
+    this.context = context;
+    this.evidenceStore = evidenceStore;
+    this.observerReports = observerReports;
+    this.asks = asks;
+  }
+
+  setOf(name: GroupName): BrokerSet | null {
+    return this.context.state().brokerSets.get(name) ?? null;
+  }
+
+  /** The set's working state. Anything that belonged to an earlier master epoch is reset first. */
+  run(set: BrokerSet, now: Instant): SetRun {
+    let run = this.runs.get(set.name);
+    if (run === undefined) {
+      run = newSetRun(now.monotonicMs);
+      this.runs.set(set.name, run);
+    }
+    enterEpoch(run, set.masterEpoch);
+    return run;
+  }
+
+  /** Proposes a command for a set. The set's rules pause until the command is applied, or has timed out. */
+  propose(run: SetRun, command: BrokerSetCommand, now: Instant): void {
+    run.proposedAtMs = now.monotonicMs;
+    // The command contains values from brokers and operators. An invalid one must be refused here, not crash the node.
+    const checked = checkCommand(command);
+    if (!checked.ok) {
+      this.context.log('error', 'brokerSet.unfit', { command: command.type, why: checked.refusal.message });
+      this.answerAll(run, checked);
+      return;
+    }
+    this.context.emit({ kind: 'propose', command, requester: null });
+  }
+
+  awaitsProposal({ proposedAtMs }: SetRun, now: Instant): boolean {
+    return proposedAtMs !== null && now.monotonicMs - proposedAtMs < PROPOSAL_TIMEOUT_MS;
+  }
+
+  answerAll(run: SetRun, reply: ClientReply): void {
+    for (const { requester } of run.requesters.splice(0))
+      this.context.emit({ kind: 'reply', requester, reply });
+  }
+
+  refOf(
+    { cluster, name }: Pick<BrokerSet, 'cluster' | 'name'>,
+    { address }: Pick<Broker, 'address'>,
+  ): BrokerRef {
+    return { cluster, name, address };
+  }
+
+  /** The newest heartbeat of each broker of the set. */
+  heartbeatsOf(set: BrokerSet): (KnownHeartbeat | null)[] {
+    return [...set.brokers.values()].map((broker) => this.heartbeatOf(this.refOf(set, broker)));
+  }
+
+  /** The broker's newest heartbeat at any node. */
+  heartbeatOf(ref: BrokerRef): KnownHeartbeat | null {
+    return this.#heartbeats(ref).sort((one, other) => other.atMs - one.atMs)[0] ?? null;
+  }
+
+  /**
+   * The broker's measured heartbeat and polling intervals, and its timeout. Null if no node has received a heartbeat
+   * from it.
+   */
+  periodsOf(ref: BrokerRef): BrokerPeriods | null {
+    return mergedPeriods(this.#heartbeats(ref));
+  }
+
+  rolePollMs(ref: BrokerRef): number {
+    return this.periodsOf(ref)?.rolePollMs ?? DEFAULT_ROLE_POLL_MS;
+  }
+
+  /** Silence after which a master is suspected. */
+  masterSilenceMs(set: Pick<BrokerSet, 'detectionMs'>, ref: BrokerRef): number {
+    return detectionTimeMs(set.detectionMs, this.periodsOf(ref));
+  }
+
+  /** Whether the broker has contacted any node within the detection time, on a connection that is still open. */
+  isHeard(set: BrokerSet, ref: BrokerRef, now: Instant): boolean {
+    return now.monotonicMs - this.#connectedAtMs(ref) < this.masterSilenceMs(set, ref);
+  }
+
+  suspicion(ref: BrokerRef, silenceMs: number, now: Instant): BrokerSuspicion {
+    return suspectBroker({
+      own: this.evidenceStore.of(ref),
+      elsewhereAtMs: this.#heardElsewhereAtMs(ref),
+      silenceMs,
+      now,
+      watchingSinceMs: this.watchingSinceMs,
+      stalledUntilMs: this.context.stalledUntilMs,
+    });
+  }
+
+  /** Whether the broker has contacted any node within its own timeout. This is what a stock controller calls alive. */
+  isAlive(ref: BrokerRef, now: Instant): boolean {
+    const periods = this.periodsOf(ref);
+    const withinMs =
+      periods === null ? HEARTBEAT_TIMEOUT_MS : Math.max(periods.timeoutMs, missedHeartbeatsMs(periods));
+    return now.monotonicMs - this.#connectedAtMs(ref) < withinMs;
+  }
+
+  /** The newest contact with the broker at any node. */
+  heardAtMs(ref: BrokerRef): number {
+    const own = this.evidenceStore.of(ref)?.heardAtMs ?? Number.NEGATIVE_INFINITY;
+    return Math.max(own, this.#heardElsewhereAtMs(ref) ?? Number.NEGATIVE_INFINITY);
+  }
+
+  /** The reachable nodes that can relay a request to the broker. Those in contact with the broker come first. */
+  pathsTo(ref: BrokerRef, now: Instant): NodeName[] {
+    const { self, voters } = this.context.options;
+    const others = voters.map(({ node }) => node).filter((node) => node !== self);
+    const heard = this.observerReports.reaching(ref).map(({ node }) => node);
+    const ordered = [...heard, ...others.filter((node) => !heard.includes(node))];
+    return ordered.filter((node) => others.includes(node) && this.context.hears(node, now));
+  }
+
+  /** The broker's newest heartbeat at each node, this node's first. */
+  #heartbeats(ref: BrokerRef): KnownHeartbeat[] {
+    const own = this.evidenceStore.of(ref);
+    const told = this.observerReports.of(ref).map(({ said }) => said.heartbeat);
+    return [own && knownHeartbeat(own), ...told].flatMap((heartbeat) => heartbeat ?? []);
+  }
+
+  /** The newest contact with the broker at any node whose connection from it is still open. */
+  #connectedAtMs(ref: BrokerRef): number {
+    const own = this.evidenceStore.of(ref);
+    const ownAtMs = own === null || own.closedAtMs !== null ? Number.NEGATIVE_INFINITY : own.heardAtMs;
+    const elsewhereAtMs = this.#heardElsewhereAtMs(ref) ?? Number.NEGATIVE_INFINITY;
+    return Math.max(ownAtMs, elsewhereAtMs);
+  }
+
+  /** The newest contact at another node whose connection from the broker is still open; null if there is none. */
+  #heardElsewhereAtMs(ref: BrokerRef): number | null {
+    return this.observerReports.reaching(ref).at(0)?.seenMs ?? null;
+  }
+}

@@ -1,0 +1,229 @@
+/**
+ * Answers the requests about a broker set that depend on the leader's evidence: elections, and changes of the sync
+ * state set.
+ */
+
+import type { Requester } from '../../leader/effects.ts';
+import type { BrokerSetRequest } from '../../leader/requests.ts';
+import { proposeForClient } from '../../leader/rules.ts';
+import type { Instant } from '../../primitives/instant.ts';
+import { LIMITS } from '../../primitives/limits.ts';
+import { accepted, type RefusalCode, refused } from '../../primitives/refusal.ts';
+import { stopOfBrokerSet, wasNeverMastered } from '../../state/rocketmq/broker-set-queries.ts';
+import type { BrokerSet } from '../../state/rocketmq/broker-set-state.ts';
+import { firstMaster } from './choose-master.ts';
+import { logAlterRefused } from './records.ts';
+import { beginSearch, searchForSuccessor } from './search-master.ts';
+import { isFoundDead, type SetContext, type SetRun } from './set-context.ts';
+
+/** A request that waits longer than this for an election is refused, and can be repeated. A broker's own timeout is 3 s. */
+const REQUESTER_MS = 2_500;
+
+type ElectMaster = Extract<BrokerSetRequest, { kind: 'electMaster' }>;
+type AlterSyncStateSet = Extract<BrokerSetRequest, { kind: 'alterSyncStateSet' }>;
+type JudgeAgain = (set: BrokerSet, now: Instant) => void;
+
+export function brokerSetRequest(
+  sets: SetContext,
+  requester: Requester,
+  request: BrokerSetRequest,
+  now: Instant,
+  judgeAgain: JudgeAgain,
+): void {
+  const { context } = sets;
+  // Without the lease, another leader may already have elected a different master, so this node's state may be stale.
+  if (!context.leads(now)) {
+    const why = 'This node cannot confirm that it still leads; nothing was changed. Try again shortly.';
+    context.emit({ kind: 'reply', requester, reply: refused('noLeader', why) });
+    return;
+  }
+  const set = sets.setOf(request.name);
+  if (set === null || set.cluster !== request.cluster) {
+    const reply = refused(
+      'unknownBrokerSet',
+      `No broker set ${request.name} of cluster ${request.cluster} is known.`,
+    );
+    context.emit({ kind: 'reply', requester, reply });
+    return;
+  }
+  if (request.kind === 'alterSyncStateSet') alterSyncStateSet(sets, requester, set, request, now);
+  else electMaster(sets, requester, set, request, now, judgeAgain);
+}
+
+/**
+ * Detects a race in the master's reports. When two slaves catch up together, the master reports each as an addition to
+ * the set that it knew then. The second report carries the epoch that the first one produced, and would remove the
+ * first slave again, although the master keeps acknowledging messages that only this slave has confirmed. In no other
+ * case does a master add and drop members in one report.
+ */
+function dropsByMistake(
+  sets: SetContext,
+  set: BrokerSet,
+  { masterBrokerId, masterEpoch, syncStateSet, syncStateSetEpoch }: AlterSyncStateSet,
+  now: Instant,
+): boolean {
+  const goesOn =
+    masterBrokerId === set.master &&
+    masterEpoch === set.masterEpoch &&
+    syncStateSetEpoch === set.syncStateSetEpoch;
+  if (!goesOn || syncStateSet.every((id) => set.syncStateSet.includes(id))) return false;
+  return set.syncStateSet.some((id) => {
+    const broker = set.brokers.get(id);
+    const isDropped = id !== masterBrokerId && !syncStateSet.includes(id);
+    return isDropped && broker !== undefined && sets.isAlive(sets.refOf(set, broker), now);
+  });
+}
+
+/**
+ * Checks that all members of the new set are alive; the command's rule checks the rest. The request itself shows that
+ * the master is alive, unless a quorum has just found it dead. Then the request predates its death, and could remove
+ * its successor from the set.
+ */
+function alterSyncStateSet(
+  sets: SetContext,
+  requester: Requester,
+  set: BrokerSet,
+  request: AlterSyncStateSet,
+  now: Instant,
+): void {
+  const { context } = sets;
+  const { name, masterBrokerId, masterEpoch, syncStateSet, syncStateSetEpoch } = request;
+  const refuse = (code: RefusalCode, why: string): void => {
+    const reply = refused(code, why);
+    logAlterRefused(sets, name, masterBrokerId, reply.refusal);
+    context.emit({ kind: 'reply', requester, reply });
+  };
+  if (isFoundDead(sets.run(set, now))) {
+    refuse('brokerNotAlive', `Master ${set.master} of ${name} was found dead by a quorum.`);
+    return;
+  }
+  const dead = syncStateSet.find((id) => {
+    const broker = set.brokers.get(id);
+    return broker !== undefined && id !== masterBrokerId && !sets.isAlive(sets.refOf(set, broker), now);
+  });
+  if (dead !== undefined) {
+    refuse('brokerNotAlive', `Broker ${dead} of ${name} has not contacted any node lately.`);
+    return;
+  }
+  if (dropsByMistake(sets, set, request, now)) {
+    const why = `A report about ${name} would take out a living member that was added while it was under way.`;
+    refuse('fencedSyncStateSetEpoch', why);
+    return;
+  }
+  const type = 'brokerSet.alterSyncStateSet' as const;
+  const ids = [...syncStateSet].sort((one, other) => one - other);
+  const command = { type, name, masterBrokerId, masterEpoch, syncStateSet: ids, syncStateSetEpoch };
+  proposeForClient(context, requester, command);
+}
+
+function electMaster(
+  sets: SetContext,
+  requester: Requester,
+  set: BrokerSet,
+  request: ElectMaster,
+  now: Instant,
+  judgeAgain: JudgeAgain,
+): void {
+  const { context } = sets;
+  const run = sets.run(set, now);
+  const reply = (answer: ReturnType<typeof refused>): void =>
+    context.emit({ kind: 'reply', requester, reply: answer });
+  const { brokerId, designated } = request;
+  if (brokerId !== null && !set.brokers.has(brokerId)) {
+    reply(refused('invalidReplicas', `Broker set ${set.name} has no broker ${brokerId}.`));
+    return;
+  }
+  if (set.master !== null && (!designated || set.master === brokerId)) {
+    const value = { kind: 'applied', index: context.state().appliedIndex, changed: false } as const;
+    context.emit({ kind: 'reply', requester, reply: accepted(value) });
+    return;
+  }
+  if (run.requesters.length >= LIMITS.brokerSetRequesters) {
+    reply(
+      refused('overloaded', `Too many requests are waiting for a master of ${set.name}; try again shortly.`),
+    );
+    return;
+  }
+  const waiting = { requester, sinceMs: now.monotonicMs };
+  run.requesters.push(waiting);
+  const begin = designated ? designate : volunteer;
+  const problem = begin(sets, set, run, request, now, judgeAgain);
+  if (problem !== null) {
+    run.requesters = run.requesters.filter((one) => one !== waiting);
+    reply(problem);
+  }
+  judgeAgain(set, now);
+}
+
+/**
+ * Starts the election of a broker that an operator has chosen, even if the current master is alive. Returns a refusal,
+ * or null.
+ */
+function designate(
+  sets: SetContext,
+  set: BrokerSet,
+  run: SetRun,
+  request: ElectMaster,
+  now: Instant,
+  judgeAgain: JudgeAgain,
+): ReturnType<typeof refused> | null {
+  const { brokerId, unsafe, by } = request;
+  if (brokerId === null)
+    return refused('invalidRequest', 'Say which broker is to become master.', { field: 'brokerId' });
+  if (!unsafe && !wasNeverMastered(set) && !set.syncStateSet.includes(brokerId))
+    return refused('notInSyncStateSet', `Broker ${brokerId} of ${set.name} is not in its sync state set.`);
+  if (sets.awaitsProposal(run, now))
+    return refused('busy', `Broker set ${set.name} is getting a master already.`);
+  if (wasNeverMastered(set)) return firstMaster(sets, set, run, request, now);
+  if (run.search?.reason === 'operator') return refused('busy', `A move of ${set.name} is under way.`);
+  const search = {
+    reason: 'operator',
+    candidates: [brokerId],
+    wanted: brokerId,
+    unsafe,
+    by,
+    evidence: [],
+  } as const;
+  beginSearch(sets, set, run, { ...search, detail: `broker ${brokerId} was asked for` }, now, judgeAgain);
+  return null;
+}
+
+/**
+ * Handles an election request for a set without a master. The request either comes from a broker that offers itself, or
+ * names no broker. Returns a refusal, or null.
+ */
+function volunteer(
+  sets: SetContext,
+  set: BrokerSet,
+  run: SetRun,
+  request: ElectMaster,
+  now: Instant,
+  judgeAgain: JudgeAgain,
+): ReturnType<typeof refused> | null {
+  const { brokerId, by } = request;
+  if (sets.awaitsProposal(run, now) || run.search !== null) return null;
+  if (wasNeverMastered(set)) return firstMaster(sets, set, run, request, now);
+  const stop = stopOfBrokerSet(sets.context.state(), set);
+  if (stop !== null) return refused('automaticStopped', `Automatic action is stopped by ${stop.by}.`);
+  const detail = brokerId === null ? 'a master was asked for' : `broker ${brokerId} asks to become master`;
+  const search = searchForSuccessor(sets, set, by, detail, now);
+  if (!set.unproven && brokerId !== null && !search.candidates.includes(brokerId))
+    return refused('notInSyncStateSet', `Broker ${brokerId} of ${set.name} is not in its sync state set.`);
+  // A set whose brokers ran before pollux knew them waits until all of those brokers have appeared.
+  if (set.unproven) return refused('notActive', `Broker set ${set.name} has no master yet; see its alerts.`);
+  beginSearch(sets, set, run, search, now, judgeAgain);
+  return null;
+}
+
+/** Refuses the requests that have waited too long. Brokers retry by themselves. */
+export function expireRequesters(sets: SetContext, run: SetRun, { monotonicMs }: Instant): void {
+  const overdue = run.requesters.filter(({ sinceMs }) => monotonicMs - sinceMs >= REQUESTER_MS);
+  if (overdue.length === 0) return;
+  run.requesters = run.requesters.filter((waiting) => !overdue.includes(waiting));
+  const goesOn =
+    run.search?.reason === 'operator'
+      ? '. The election goes on, and waits for the next heartbeat of a broker that cannot be asked'
+      : '';
+  const reply = refused('timedOut', `No master was elected in time; ask again${goesOn}.`);
+  for (const { requester } of overdue) sets.context.emit({ kind: 'reply', requester, reply });
+}

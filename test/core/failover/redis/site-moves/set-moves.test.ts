@@ -1,0 +1,183 @@
+/** RocketMQ's broker sets in evacuations, returns and rotations, over brokers that acknowledge as real ones do. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { must } from '../../../../../src/core/primitives/assert.ts';
+import type { SiteName } from '../../../../../src/core/primitives/identifiers.ts';
+import { seededRandom } from '../../../../../src/core/primitives/seeded-random.ts';
+import type { Command } from '../../../../../src/core/state/command.ts';
+import { ROTATIONS_LEVEL } from '../../../../../src/core/state/state-parts.ts';
+import { registration } from '../../../state/broker-set-fixture.ts';
+import { drillBegin } from '../../../state/ledger.ts';
+import { command, terms } from '../../../state/rotations/rotation-fixture.ts';
+import { BrokerTier, IDC_A, IDC_B } from '../../rocketmq/broker-tier.ts';
+import { OBSTACLES } from '../../rocketmq/fake-brokers.ts';
+
+const LIVES = 16;
+
+function propose(world: BrokerTier, said: Command): void {
+  const { wallMs } = world.tier.now;
+  const reply = world.tier.ask(world.leader, {
+    type: 'propose',
+    command: 'wallMs' in said ? { ...said, wallMs } : said,
+  });
+  assert.ok(reply.ok, JSON.stringify(reply));
+}
+
+function upgraded(sites: readonly SiteName[] = [IDC_A, IDC_A, IDC_B], seed = 1): BrokerTier {
+  const world = new BrokerTier(sites, seed).begin();
+  propose(world, { type: 'tier.raiseLevel', level: ROTATIONS_LEVEL });
+  return world;
+}
+
+function outcomeOf(world: BrokerTier): string | undefined {
+  const outcome = () => (world.tier.leader() === null ? 'running' : world.state.reports.at(-1)?.outcome);
+  world.until(() => outcome() !== 'running', 'the end', 240_000);
+  return outcome();
+}
+
+const rowOf = (world: BrokerTier) => must([...world.state.reportRows.values()][0], 'the set takes part');
+
+test('an evacuation elects the broker that its preview names, and a return brings the set back', () => {
+  const world = upgraded();
+  const plan = world.tier.ask(world.leader, {
+    type: 'drillPlan',
+    kind: 'evacuation',
+    idc: IDC_A,
+    groups: null,
+  });
+  assert.ok(plan.ok && plan.value.kind === 'drillPlan');
+  const [row] = plan.value.rows;
+  assert.deepEqual(
+    [row?.isBrokerSet, row?.move?.to, row?.move?.after.state],
+    [true, { replica: '3', site: IDC_B }, 'met'],
+  );
+  propose(world, drillBegin());
+  assert.equal(outcomeOf(world), 'completed');
+  assert.deepEqual([world.set.master, world.set.syncStateSet], [3, [1, 2, 3]]);
+  const record = world.state.brokerSetHistory.at(-1);
+  const [move] = rowOf(world).moves;
+  // These brokers never register, so nobody knows their release.
+  assert.deepEqual([record?.reason, record?.id, rowOf(world).lostBytes], ['drill', move?.recordId, null]);
+  assert.ok(move?.heldMs != null && move.heldMs > 0 && move.heldMs <= 1_200, `${move?.heldMs} ms`);
+  propose(world, drillBegin({ drillId: 'back', kind: 'return', healthyMs: 1_000 }));
+  assert.equal(outcomeOf(world), 'completed');
+  assert.deepEqual([world.currentMaster.site, world.state.evacuatedSets.size], [IDC_A, 0]);
+  world.judge();
+});
+
+test('an id that was given out and never used keeps no set from returning', () => {
+  const world = upgraded();
+  const { cluster, name } = world.set;
+  // The second id takes the address away from the first. Its broker never starts, and is cleaned away.
+  const asked = { type: 'brokerSet.applyId', cluster, name, address: '10.1.0.9:10911', site: IDC_A } as const;
+  for (const brokerId of [4, 5]) propose(world, { ...asked, brokerId, registerCheckCode: `${brokerId}` });
+  propose(world, { type: 'brokerSet.clean', name, brokerIds: [5], by: 'eve', wallMs: 0 });
+  propose(world, command('rotation.begin'));
+  assert.equal(outcomeOf(world), 'completed');
+  assert.equal(world.currentMaster.site, IDC_A);
+});
+
+test('the alert about a known fault holds no rotation back', () => {
+  const world = upgraded();
+  const { cluster, name } = world.set;
+  propose(
+    world,
+    registration(3, {
+      cluster,
+      name,
+      address: world.broker(3).address,
+      brokerId: 3,
+      site: IDC_B,
+      version: 479,
+    }),
+  );
+  world.until(() => world.alertOf('knownFault') !== undefined, 'told');
+  propose(world, command('rotation.begin'));
+  assert.equal(outcomeOf(world), 'completed');
+  assert.ok(world.set.masterEpoch >= 3);
+});
+
+test('the preview says that a set whose brokers cannot be asked is not moved, and it is not', () => {
+  const world = new BrokerTier([IDC_A, IDC_B]).upgraded().with({ obstacle: OBSTACLES.acl }).begin();
+  world.run(8_000);
+  const plan = world.tier.ask(world.leader, {
+    type: 'drillPlan',
+    kind: 'evacuation',
+    idc: IDC_A,
+    groups: null,
+  });
+  assert.ok(plan.ok && plan.value.kind === 'drillPlan');
+  assert.match(plan.value.rows[0]?.problem?.message ?? '', /cannot ask broker 1 .*no credentials/);
+  propose(world, drillBegin());
+  assert.deepEqual([outcomeOf(world), world.set.master], ['incomplete', 1]);
+});
+
+test('a tier below the feature level leaves its sets alone', () => {
+  const world = new BrokerTier([IDC_A, IDC_B]).begin();
+  propose(world, drillBegin());
+  world.run(3_000);
+  assert.deepEqual(
+    [world.state.drills.at(-1)?.outcome, world.set.master, world.state.reports],
+    ['completed', 1, []],
+  );
+});
+
+test('a set without a broker elsewhere is named at once, and one whose slave is out of sync is not moved', () => {
+  const alone = upgraded([IDC_A, IDC_A]);
+  propose(alone, drillBegin());
+  assert.equal(outcomeOf(alone), 'incomplete');
+  assert.match(rowOf(alone).moves[0]?.detail ?? '', /has no slave in an IDC that its master could go to/);
+  const world = upgraded();
+  world.kill(3);
+  propose(world, drillBegin());
+  assert.equal(outcomeOf(world), 'incomplete');
+  assert.match(
+    rowOf(world).moves[0]?.detail ?? '',
+    /No slave of broker set broker-a can take over: broker 3 is not/,
+  );
+  assert.equal(world.set.masterEpoch, 1);
+});
+
+test('a broker that dies pauses a rotation', () => {
+  const world = upgraded();
+  world.kill(2);
+  world.run(1_000);
+  propose(world, command('rotation.begin'));
+  world.until(() => world.state.reports.at(-1)?.pauses.length === 1, 'a pause');
+  assert.equal(
+    world.state.reports.at(-1)?.pauses[0]?.detail,
+    'in broker set broker-a, broker 2 is not heard',
+  );
+});
+
+test(`in ${LIVES} rotations under dying leaders and brokers nothing is lost, and the master is back`, () => {
+  let elections = 0;
+  for (let seed = 1; seed <= LIVES; seed += 1) {
+    const world = upgraded([IDC_A, IDC_A, IDC_B], seed);
+    const random = seededRandom(seed);
+    propose(world, command('rotation.begin', { terms: terms({ idcs: [IDC_B, IDC_A] }) }));
+    for (let faults = 0; faults < 3; faults += 1) {
+      world.run(random.integer(0, 2_500));
+      const [leader, broker] = [world.tier.leader(), world.broker(random.integer(1, 4))];
+      const killsBroker = seed % 2 === 0 && faults === 1;
+      if (killsBroker) world.kill(broker.id);
+      else if (leader !== null) world.tier.crash(leader);
+      world.run(random.integer(500, 4_000));
+      if (killsBroker) broker.restart();
+      else if (leader !== null) world.tier.start(leader);
+    }
+    const outcome = outcomeOf(world);
+    // A failover after the last return of its IDC leaves a master elsewhere, which the outcome has to say.
+    assert.equal(
+      outcome === 'completed',
+      rowOf(world).latest?.replica === '1',
+      `seed ${seed}: ${outcome}; ${world.describe()}`,
+    );
+    if (seed % 2 === 1) assert.deepEqual([outcome, world.set.master], ['completed', 1], `seed ${seed}`);
+    assert.equal(world.state.idcStates.size, 0);
+    world.until(() => world.isWhole(), `at rest (seed ${seed})`, 60_000);
+    world.judge();
+    elections += world.state.brokerSetHistory.filter(({ reason }) => reason === 'drill').length;
+  }
+  assert.ok(elections >= 1.5 * LIVES, `${elections} planned elections`);
+});

@@ -1,0 +1,141 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import type { ReplicaId } from '../../../../src/core/primitives/identifiers.ts';
+import { LIMITS } from '../../../../src/core/primitives/limits.ts';
+import type { Command } from '../../../../src/core/state/command.ts';
+import {
+  NO_USER,
+  progressOf,
+  recordOf,
+  type ServerUser,
+  USERS_LEVEL,
+  userNamed,
+} from '../../../../src/core/state/groups/user-record.ts';
+import { addRequest, GroupTier, KEY } from './adopted-group.ts';
+import { A2, B1, M } from './fake-servers.ts';
+
+const user = (password: string, name = 'default'): ServerUser => ({
+  name,
+  rules: 'on',
+  rights: 'all',
+  passwords: [password],
+});
+const PROFILE = {
+  version: '7.0.15',
+  settings: {},
+  modules: [],
+  dataBytes: 0,
+  highestDatabase: 0,
+  hasEvictedAlone: false,
+  failedCommands: 0,
+};
+const RAISE = { type: 'tier.raiseLevel', level: USERS_LEVEL } as const;
+const change = (keepOldMs: number): Command => ({
+  type: 'group.changePassword',
+  key: KEY,
+  user: 'default',
+  password: { hash: 'new', text: '' },
+  keepOldMs,
+  by: 'tests',
+  wallMs: 0,
+});
+
+/** Its servers begin with the password `old`, and take the record whenever they are behind it. */
+function groupWithUsers(isRaised = true) {
+  const tier = new GroupTier();
+  const held = new Map<ReplicaId, readonly ServerUser[]>();
+  const written: ReplicaId[] = [];
+  tier.control = (request, node) => {
+    const { action, target } = request;
+    const outcome = tier.servers.control(request, node);
+    const record = recordOf(target.accounts ?? {});
+    if (outcome.kind === 'checked' && progressOf(record, target.replica).revision < record.revision)
+      held.set(
+        target.replica,
+        record.users.map(({ name, passwords }) => ({ ...user('', name), passwords })),
+      );
+    const profile = { ...PROFILE, users: held.get(target.replica) ?? [user('old')] };
+    if (outcome.kind === 'inspected') return { ...outcome, inspection: { ...outcome.inspection, profile } };
+    if (outcome.kind !== 'checked' || action.kind !== 'check') return outcome;
+    if (action.writeFile) written.push(target.replica);
+    return {
+      ...outcome,
+      check: { ...outcome.check, profile, usersRevision: record.revision, fileWritten: action.writeFile },
+    };
+  };
+  const propose = (command: Command) => tier.ask({ type: 'propose', command });
+  if (isRaised) propose(RAISE);
+  assert.ok(tier.ask(addRequest()).ok);
+  tier.settled(1, [A2, B1]);
+  tier.tier.run(3_000);
+  const set = (ids: readonly ReplicaId[], ...users: ServerUser[]): void => {
+    for (const id of ids) held.set(id, users);
+  };
+  const passwords = (): string => userNamed(recordOf(tier.group).users, 'default').passwords.join();
+  return { tier, held, written, propose, set, passwords };
+}
+
+test('users that stay as the adoption found them cost no command and no file', () => {
+  const { tier, written, passwords } = groupWithUsers();
+  const { appliedIndex } = tier.state;
+  tier.tier.run(22_000);
+  assert.deepEqual(
+    [passwords(), written, tier.alerts, tier.state.appliedIndex],
+    ['old', [], [], appliedIndex],
+  );
+});
+
+test('a change on some servers is an alert; once all have it, it is kept and each slave writes its file once', () => {
+  const { tier, written, set, passwords } = groupWithUsers();
+  set([M, A2], user('new'));
+  tier.tier.run(12_000);
+  assert.match(tier.alert('deviation'), /b1.*requirepass.*pollux group align/);
+  assert.deepEqual([passwords(), written], ['old', []]);
+  set([B1], user('new'));
+  tier.tier.run(25_000);
+  assert.deepEqual([passwords(), written, tier.alerts], ['new', [A2, B1], []]);
+});
+
+test('a slave that restarts before anybody has seen a change gets it back', () => {
+  const { tier, held, set } = groupWithUsers();
+  set([M, B1], user('new'));
+  tier.servers.restart(A2);
+  tier.until(() => held.get(A2)?.[0]?.passwords.join() === 'new', 'it has the new password');
+});
+
+test('a deleted user is remembered as deleted', () => {
+  const { tier, set } = groupWithUsers();
+  const rights = () => tier.group.users?.users.find(({ name }) => name === 'shop')?.rights;
+  set([M, A2, B1], user('old'), user('made', 'shop'));
+  tier.until(() => rights() === 'all', 'it is learnt');
+  set([M, A2, B1], user('old'));
+  tier.until(() => rights() === NO_USER, 'its end is learnt');
+});
+
+test('former passwords end in time, whoever leads and whatever the wall clock says', () => {
+  const { tier, held, propose, passwords } = groupWithUsers();
+  assert.ok(propose(change(32_000)).ok);
+  tier.tier.wallMsAt = (monotonicMs) => 1_800_000_000_000 + monotonicMs;
+  tier.tier.run(20_000);
+  const { leader } = tier;
+  tier.isolate(leader);
+  tier.tier.run(11_000);
+  assert.notEqual(tier.leader, leader);
+  assert.equal(passwords(), 'new,old');
+  tier.until(() => [...held.values()].every(([one]) => one?.passwords.join() === 'new'), 'they end', 8_000);
+});
+
+test('a group from before the upgrade gets its record once the level is raised', () => {
+  const { tier, written, propose, passwords } = groupWithUsers(false);
+  assert.equal(tier.group.users, undefined);
+  assert.match(JSON.stringify(propose(change(0))), /upgradeUnfinished/);
+  propose(RAISE);
+  tier.until(() => passwords() === 'old' && written.includes(B1), 'its users are read');
+});
+
+test('users that no command can carry raise an alert, and the leader goes on', () => {
+  const { tier, set } = groupWithUsers();
+  set([M, A2, B1], user('x'.repeat(LIMITS.commandBytes)));
+  tier.tier.run(20_000);
+  assert.match(tier.alert('deviation'), /cannot keep the ACL users/);
+});

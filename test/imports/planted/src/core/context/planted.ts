@@ -1,3 +1,0 @@
-// caught by: core-context-imports
-import type { Thing } from '../groups/thing.ts';
-export type Planted = Thing;

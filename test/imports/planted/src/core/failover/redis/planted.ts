@@ -1,0 +1,3 @@
+// caught by: core-failover-redis-imports
+import type { Thing } from '../rocketmq/thing.ts';
+export type Planted = Thing;

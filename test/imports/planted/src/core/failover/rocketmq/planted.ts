@@ -1,0 +1,3 @@
+// caught by: core-failover-rocketmq-imports
+import type { Thing } from '../redis/thing.ts';
+export type Planted = Thing;

@@ -1,3 +1,0 @@
-// caught by: core-groups-imports
-import type { Thing } from '../rocketmq-sets/thing.ts';
-export type Planted = Thing;

@@ -1,0 +1,3 @@
+// caught by: core-leader-imports
+import type { Thing } from '../failover/redis/thing.ts';
+export type Planted = Thing;
