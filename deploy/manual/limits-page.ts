@@ -1,9 +1,10 @@
 /** The manual's page of limits. It lists those that a user can reach, and takes each value from the code. */
-import { FLOW_LIMITS } from '../../src/core/governance/flows/limits.ts';
+
 import { APPLICATION_LIMITS } from '../../src/core/primitives/applications.ts';
 import { LIMITS, STATE_SHARES, type StateShare } from '../../src/core/primitives/limits.ts';
 import { SESSION_LIMITS } from '../../src/core/sessions/limits.ts';
 import { NOTIFICATION_LIMITS } from '../../src/core/state/applications/notifications.ts';
+import { FLOW_LIMITS } from '../../src/core/topics/flows/limits.ts';
 import { code, numberText, pageTitle, table } from './markdown.ts';
 
 const VALUES = {

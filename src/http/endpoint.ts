@@ -12,7 +12,6 @@ import type { Grant } from '../core/access/roles.ts';
 import type { SentinelPort } from '../core/adoption/sentinel-port.ts';
 import type { ServerPort } from '../core/adoption/server-port.ts';
 import type { Alert } from '../core/alerts/board.ts';
-import type { GovernancePort } from '../core/governance/port.ts';
 import type { ClientRequest, ReplyValue } from '../core/leader/requests.ts';
 import type { StreamsPort } from '../core/leader/streams-port.ts';
 import type { NodeApi } from '../core/node/node-api.ts';
@@ -37,6 +36,7 @@ import type { PeerRelease } from '../core/state/tier/upgrade.ts';
 import type { AddressFilter } from '../net/inbound/address-ranges.ts';
 import type { ListenerGuard } from '../net/inbound/budget.ts';
 import type { ListenerTls } from '../net/inbound/handshaker.ts';
+import type { GovernancePort } from '../worker/governance-port.ts';
 import type { ConsoleFiles } from './console-files.ts';
 import { refusalOfIssues } from './refusals.ts';
 

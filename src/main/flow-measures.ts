@@ -1,10 +1,10 @@
 /** The metrics of owners' flows: backlog, age, rates and cause. Only the leader has them, so each flow has one series. */
 import { setImmediate as nextTurn, setTimeout as sleep } from 'node:timers/promises';
-import type { FlowRow } from '../core/governance/flows/views.ts';
-import type { GovernancePort } from '../core/governance/port.ts';
 import type { NodeApi } from '../core/node/node-api.ts';
 import type { ClockPort } from '../core/node/ports.ts';
+import type { FlowRow } from '../core/topics/flows/views.ts';
 import type { NodeMetrics as Measures } from '../platform/metrics.ts';
+import type { GovernancePort } from '../worker/governance-port.ts';
 
 const FLOW_METRIC_LIMITS = {
   /** The most flows that are read, the worst first. */

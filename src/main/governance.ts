@@ -1,14 +1,14 @@
 /** Wires the governance worker to its node. */
 
 import { Worker } from 'node:worker_threads';
-import { GOVERNANCE_LIMITS } from '../core/governance/limits.ts';
 import type { RocketmqPort } from '../core/leader/rocketmq-port.ts';
 import type { NodeApi } from '../core/node/node-api.ts';
 import type { ClockPort } from '../core/node/ports.ts';
-import { Governance } from '../governance/node-side/governance.ts';
+import { GOVERNANCE_LIMITS } from '../core/topics/limits.ts';
 import type { Logger } from '../platform/logger.ts';
 import type { TcpTransport } from '../platform/peers/transport.ts';
 import { inSlices } from '../platform/turns.ts';
+import { Governance } from '../worker/node-side/governance.ts';
 import type { Configuration } from './config.ts';
 import type { SecretReader } from './operator-token.ts';
 import { clusterAccessOf } from './rocketmq-access.ts';

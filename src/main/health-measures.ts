@@ -5,7 +5,7 @@
 
 import { type Alert, isNamed, isTrouble, mostSevere } from '../core/alerts/board.ts';
 import { ALERT_CODES } from '../core/alerts/released.ts';
-import { ownerOfAlerts } from '../core/governance/alert-owners.ts';
+import { ownerOfAlerts } from '../core/applications/alert-owners.ts';
 import type { NodeApi } from '../core/node/node-api.ts';
 import { SERVER_STATES, type ServerHealth } from '../core/node/server-health.ts';
 import { judgeHealth } from '../core/node/tier-health.ts';

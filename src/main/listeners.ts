@@ -1,11 +1,11 @@
 /** Builds a node's HTTP, Sentinel and RocketMQ listeners, and binds their ports. */
 
 import { resolve } from 'node:path';
+import { createStreamsPort } from '../brokers/streams/requests.ts';
 import type { RocketmqPort } from '../core/leader/rocketmq-port.ts';
 import type { ClockPort } from '../core/node/ports.ts';
 import { type NodeName, nodeName } from '../core/primitives/identifiers.ts';
 import { idcOfAddress } from '../core/routing/idc-of-address.ts';
-import type { Governance } from '../governance/node-side/governance.ts';
 import type { HttpListenerPorts } from '../http/endpoint.ts';
 import { createHttpListener, type HttpListener } from '../http/listener.ts';
 import { systemTimers } from '../platform/clock.ts';
@@ -19,11 +19,11 @@ import { type RedisDriverOptions, settingsFrom } from '../redis/redis-driver.ts'
 import { sealText } from '../redis/sealed-text.ts';
 import { createSentinelClient } from '../redis/sentinel-client.ts';
 import { createServerRequests } from '../redis/server-requests.ts';
-import { createStreamsPort } from '../redis/streams/requests.ts';
 import { sealPassword } from '../redis/users/server-users.ts';
 import { createRocketmqListener, type RocketmqListener } from '../rocketmq/listener/listener.ts';
 import { type RocketmqListenerOptions, turnedAwayText } from '../rocketmq/listener/ports.ts';
 import { createSentinelListener, type SentinelListener } from '../sentinel/listener.ts';
+import type { Governance } from '../worker/node-side/governance.ts';
 import type { Configuration } from './config.ts';
 import { listenFailureText } from './config-check.ts';
 import { hostAndPort } from './config-schema.ts';

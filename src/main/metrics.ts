@@ -4,7 +4,6 @@
  */
 
 import type { Observation } from '../core/detection/evidence.ts';
-import type { GovernancePort } from '../core/governance/port.ts';
 import type { TierEvent } from '../core/leader/effects.ts';
 import type { BrokerAnswer } from '../core/leader/rocketmq-port.ts';
 import type { ClientFigures } from '../core/leader/session-requests.ts';
@@ -30,6 +29,7 @@ import type { NodeLogger } from '../platform/logger.ts';
 import { createMetrics, type NodeMetrics as Measures } from '../platform/metrics.ts';
 import type { AnswerTimes } from '../platform/peers/answer-times.ts';
 import { inSlices, LARGE_STEP } from '../platform/turns.ts';
+import type { GovernancePort } from '../worker/governance-port.ts';
 import { brokerMeasures } from './broker-measures.ts';
 import { flowMeasures } from './flow-measures.ts';
 import { setHealth } from './health-measures.ts';

@@ -1,8 +1,8 @@
 /** The metrics of the inspection's probes. Only the leader has them, so each probe has one series. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { GovernancePort } from '../core/governance/port.ts';
 import type { NodeApi } from '../core/node/node-api.ts';
 import type { NodeMetrics as Measures } from '../platform/metrics.ts';
+import type { GovernancePort } from '../worker/governance-port.ts';
 
 const PROBE_METRIC_LIMITS = {
   /** The most groups that are exported, the worst first. */

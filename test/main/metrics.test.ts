@@ -2,7 +2,6 @@ import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { aboutGroup } from '../../src/core/alerts/subject.ts';
 import type { Observation } from '../../src/core/detection/evidence.ts';
-import type { GovernancePort } from '../../src/core/governance/port.ts';
 import {
   epoch,
   incarnation,
@@ -19,6 +18,7 @@ import { readConfiguration } from '../../src/main/config.ts';
 import { Guards } from '../../src/main/guards.ts';
 import { brokerSetMeasures, nodeMetrics, setBrokerSets } from '../../src/main/metrics.ts';
 import { createMetrics, METRICS } from '../../src/platform/metrics.ts';
+import type { GovernancePort } from '../../src/worker/governance-port.ts';
 import { World } from '../core/sessions/fixture.ts';
 import { applicationOf } from '../core/state/applications/application-fixture.ts';
 import {

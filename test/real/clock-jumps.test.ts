@@ -4,10 +4,10 @@ import { mkdtempSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { it, type TestContext } from 'node:test';
+import { MAINTENANCE_TIMING } from '../../src/brokers/streams/limits.ts';
 import { delayedKey, SCHEDULE_SCRIPT } from '../../src/core/streams/delayed.ts';
-import { MAINTENANCE_TIMING } from '../../src/redis/streams/limits.ts';
+import { queue, readUpTo, streamsFixture } from '../brokers/streams/fixture.ts';
 import { clockLibrary } from '../faults/specials.ts';
-import { queue, readUpTo, streamsFixture } from '../redis/streams/fixture.ts';
 import { eventually } from '../support/eventually.ts';
 import { LOOPBACK } from '../support/machine.ts';
 

@@ -43,9 +43,8 @@ async function findingsOn(
 
 test('every command that the source of the driver names is listed as needed or optional', async (t) => {
   const known = await commandsOfAServer(t);
-  // No failover depends on the maintenance of Streams, which raises an alert of its own for a missing command.
-  const files = (await walkFiles(repositoryRoot, 'src/redis')).filter(
-    (file) => /(?<!needed-commands)\.ts$/.test(file) && !file.startsWith('src/redis/streams/'),
+  const files = (await walkFiles(repositoryRoot, 'src/redis')).filter((file) =>
+    /(?<!needed-commands)\.ts$/.test(file),
   );
   const source = files.map((file) => readFileSync(join(repositoryRoot, file), 'utf8')).join('');
   // TYPE begins a filter of CLIENT LIST.

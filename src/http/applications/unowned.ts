@@ -1,12 +1,12 @@
 /** Lists the topics and consumer groups without an application: declared ones, and those that only brokers have. */
 import type { AnswerOf } from '../../contract/endpoints.ts';
-import type { Inventory } from '../../core/governance/inventory.ts';
 import { APPLICATION_LIMITS } from '../../core/primitives/applications.ts';
 import { groupName } from '../../core/primitives/identifiers.ts';
 import { type Steps, VALUE_WORK_BYTES } from '../../core/primitives/steps.ts';
 import { ownershipOf } from '../../core/state/applications/ownership.ts';
 import { isSystemTopic } from '../../core/state/rocketmq/topic-queries.ts';
 import type { MetadataState } from '../../core/state/state.ts';
+import type { Inventory } from '../../core/topics/inventory.ts';
 import { consumerGroupDeclaration, heldOnRocketmq, heldOnStreams, topicDeclaration } from './declarations.ts';
 
 type Unowned = Omit<AnswerOf<'unownedList'>, 'problems'>;

@@ -5,7 +5,7 @@ import { ENDPOINTS } from '../../contract/endpoints.ts';
 import { type Alert, mostSevere } from '../../core/alerts/board.ts';
 import { releasedGroup, releasedName } from '../../core/alerts/released.ts';
 import type { AlertSubject } from '../../core/alerts/subject.ts';
-import { ownerOfAlerts } from '../../core/governance/alert-owners.ts';
+import { ownerOfAlerts } from '../../core/applications/alert-owners.ts';
 import { parseGroupKey } from '../../core/primitives/identifiers.ts';
 import { LIMITS } from '../../core/primitives/limits.ts';
 import { accepted } from '../../core/primitives/refusal.ts';

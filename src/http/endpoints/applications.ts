@@ -4,7 +4,6 @@ import type { ApplicationRequest, ApplicationSummary } from '../../contract/appl
 import { ENDPOINTS } from '../../contract/endpoints.ts';
 import { permits } from '../../core/access/roles.ts';
 import type { Alert } from '../../core/alerts/board.ts';
-import type { Inventory } from '../../core/governance/inventory.ts';
 import { shownWebhook } from '../../core/primitives/applications.ts';
 import { clusterName, consumerGroupName } from '../../core/primitives/identifiers.ts';
 import { accepted, type Result } from '../../core/primitives/refusal.ts';
@@ -12,6 +11,7 @@ import type { Application } from '../../core/state/applications/application.ts';
 import { requireApplication } from '../../core/state/applications/commands.ts';
 import type { Owned } from '../../core/state/applications/ownership.ts';
 import { findConsumerGroup } from '../../core/state/queries.ts';
+import type { Inventory } from '../../core/topics/inventory.ts';
 import { inSlices } from '../../platform/turns.ts';
 import { applySteps } from '../applications/apply.ts';
 import {

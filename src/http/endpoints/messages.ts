@@ -1,9 +1,9 @@
 /** Finds messages, and sends one again. The governance worker reads the brokers. */
 import { ENDPOINTS } from '../../contract/endpoints.ts';
 import { hasPermission, isLimitedByScope } from '../../core/access/roles.ts';
-import type { MessageViews } from '../../core/governance/messages/views.ts';
-import type { ViewQuery } from '../../core/governance/port.ts';
 import { accepted, type Result, refused } from '../../core/primitives/refusal.ts';
+import type { MessageViews } from '../../core/topics/messages/views.ts';
+import type { ViewQuery } from '../../worker/governance-port.ts';
 import { type HttpListenerPorts, serveBody } from '../endpoint.ts';
 
 /** Messages do not pass through the witness site. */

@@ -1,13 +1,13 @@
 /** Backlogs come from the governance worker's samples. For the dead letters of Streams, the node that is asked reads the masters itself. */
 
 import { ENDPOINTS } from '../../contract/endpoints.ts';
-import { groupsWithUndeclaredStreams } from '../../core/governance/backlogs.ts';
-import type { RocketmqSubscription } from '../../core/governance/messages/views.ts';
 import type { StreamsPort, Subscription } from '../../core/leader/streams-port.ts';
 import { accepted, type Result, refused } from '../../core/primitives/refusal.ts';
 import { setsMeantBy } from '../../core/state/rocketmq/broker-set-queries.ts';
 import type { MetadataState } from '../../core/state/state.ts';
 import { CONSUMERS_LEVEL } from '../../core/state/state-parts.ts';
+import { groupsWithUndeclaredStreams } from '../../core/topics/backlogs.ts';
+import type { RocketmqSubscription } from '../../core/topics/messages/views.ts';
 import {
   type HttpListenerPorts,
   readBarrier,

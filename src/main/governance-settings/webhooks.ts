@@ -1,8 +1,8 @@
 /** The section `governance.webhooks` of the configuration file. */
 import { createHmac } from 'node:crypto';
 import { z } from 'zod';
-import type { WebhookSettings } from '../../governance/notifications/settings.ts';
-import { parseAllowedHost } from '../../governance/notifications/webhook-call.ts';
+import type { WebhookSettings } from '../../worker/notifications/settings.ts';
+import { parseAllowedHost } from '../../worker/notifications/webhook-call.ts';
 
 const allowedHost = z.string().refine((text) => parseAllowedHost(text) !== null, {
   error: 'a host with an optional port, such as hooks.example.com, *.example.com or 10.1.0.9:8080',

@@ -3,8 +3,8 @@
  * only up to the oldest message that is not done. After each rebalance it begins again at the committed offsets.
  */
 import type { Consumer, Message, MessagesStream, Producer } from '@platformatic/kafka';
+import { causeOf, deadLetterTopic, type KafkaLibrary, loadKafka } from '../../brokers/kafka/library.ts';
 import { accepted, refused } from '../../core/primitives/refusal.ts';
-import { causeOf, deadLetterTopic, type KafkaLibrary, loadKafka } from '../../kafka/library.ts';
 import { pause } from '../limits.ts';
 import { clientOptionsOf, messageOf, recordOf } from './kafka-records.ts';
 import { EXTERNAL_LIMITS, type ExternalOptions, type Fetched, type OpenSource, type Source } from './port.ts';

@@ -1,6 +1,6 @@
 /** Writes one topic to Kafka with `acks=all`. One batch is under way at a time, and the sends that come meanwhile form the next. */
 import type { Producer } from '@platformatic/kafka';
-import { causeOf, type KafkaLibrary, loadKafka } from '../../kafka/library.ts';
+import { causeOf, type KafkaLibrary, loadKafka } from '../../brokers/kafka/library.ts';
 import { clientOptionsOf, recordOf } from './kafka-records.ts';
 import {
   EXTERNAL_LIMITS,

@@ -1,5 +1,6 @@
 /** Carries out a plan with consumers: members of the SDK, the sessions of the tier, and the maintenance of Streams, as they ship. */
 
+import { startStreamMaintenance } from '../../../src/brokers/streams/maintenance.ts';
 import { must, unreachable } from '../../../src/core/primitives/assert.ts';
 import { consumerGroupName, siteName, topicName } from '../../../src/core/primitives/identifiers.ts';
 import { refused } from '../../../src/core/primitives/refusal.ts';
@@ -9,7 +10,6 @@ import type { NextPhase } from '../../../src/core/state/tier/topic-changes.ts';
 import { delayedKey, SCHEDULE_SCRIPT } from '../../../src/core/streams/delayed.ts';
 import { streamKey } from '../../../src/core/streams/keys.ts';
 import { STALE_GENERATION } from '../../../src/core/streams/ownership-scripts.ts';
-import { startStreamMaintenance } from '../../../src/redis/streams/maintenance.ts';
 import { GroupMember } from '../../../src/sdk/consuming/group-member.ts';
 import { CONSUMER_TIMES } from '../../../src/sdk/consuming/limits.ts';
 import { STEERING_SECRET } from '../brokers/broker-tier.ts';

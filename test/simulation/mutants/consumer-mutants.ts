@@ -109,7 +109,7 @@ const OF_CONSUMERS: readonly Mutant[] = [
   },
 ].map((mutant) => ({ ...mutant, profile: 'consumers' }));
 
-const PHASES = 'src/redis/streams/changes/phases.ts';
+const PHASES = 'src/brokers/streams/changes/phases.ts';
 const WRITE_COMMAND = 'src/sdk/write-command.ts';
 
 const OF_QUEUE_CHANGES: readonly Mutant[] = [
@@ -121,7 +121,7 @@ const OF_QUEUE_CHANGES: readonly Mutant[] = [
   },
   {
     name: 'pass-a-cut-before-the-old-queue-is-finished',
-    file: 'src/redis/streams/changes/cuts.ts',
+    file: 'src/brokers/streams/changes/cuts.ts',
     find: "!held.has(classOf('to', queue))",
     replace: 'true',
   },
@@ -139,7 +139,7 @@ const OF_QUEUE_CHANGES: readonly Mutant[] = [
   },
   {
     name: 'drop-the-delayed-messages-of-a-retiring-queue',
-    file: 'src/redis/streams/changes/delayed-transfer.ts',
+    file: 'src/brokers/streams/changes/delayed-transfer.ts',
     find: 'allOf(found.map(copy))',
     replace: 'allOf([])',
   },

@@ -1,6 +1,6 @@
 /**
  * A change of a topic's queues on Streams. The topic lists its old and its new queues for reading until the change ends.
- * `redis/streams/changes` does the work of each phase at the leader, and proposes the next one. For a move to or from an
+ * `brokers/streams/changes` does the work of each phase at the leader, and proposes the next one. For a move to or from an
  * external cluster, `governance/external` does.
  */
 import { z } from 'zod';

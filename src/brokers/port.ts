@@ -1,0 +1,59 @@
+/** What the tier needs of a kind of broker in order to keep a topic there, to sample it, and to move it away. */
+
+import type { Result } from '../core/primitives/refusal.ts';
+import type { QueuesSample } from '../core/topics/samples.ts';
+
+export const EXTERNAL_LIMITS = {
+  requestTimeoutMs: 5_000,
+  /** Topics that the leader works on at once. */
+  topicsAtOnce: 8,
+  /** A topic that does not move is compared with its cluster this often, and after a failure that often. */
+  provisionEveryMs: 60_000,
+  retryEveryMs: 3_000,
+  closeAgainMs: 15_000,
+  checkEveryMs: 10_000,
+  /** A sample costs a few connections for each topic, so many topics are sampled less often. */
+  restMsPerTopic: 500,
+  /** The queues of one topic whose oldest unread message is fetched for its age, in each sample. */
+  agesPerTopic: 32,
+  /** RocketMQ hides a popped message from the offsets until it returns, which takes the SDK's 20 s and the broker's revival. */
+  popSettleMs: 45_000,
+  /** Room for the SDK's largest message and its batch. */
+  kafkaBatchBytes: 2 * 1024 * 1024,
+  kafkaReplicas: 3,
+  /** The time in which all brokers usually apply a topic's setting. */
+  kafkaSettingMs: 700,
+  partitionsNamed: 5,
+} as const;
+
+export type HostedTopic = {
+  readonly name: string;
+  readonly queues: number;
+  readonly isOrdered: boolean;
+  readonly readers: readonly string[];
+};
+
+export type SampledTopic = QueuesSample['topics'][number];
+
+export type ExternalBroker = {
+  /** Creates what is missing of the topic and its consumer groups, which begin at its first message. */
+  provision(topic: HostedTopic): Promise<Result<unknown>>;
+  /** Once this has succeeded with false, the brokers refuse every write, also after a failover. */
+  setWritable(topic: HostedTopic, isWritable: boolean): Promise<Result<unknown>>;
+  sample(topic: HostedTopic, withAges: boolean): Promise<Result<SampledTopic>>;
+  /** Sentences about messages that have yet to join the topic's queues. */
+  delayed(topic: HostedTopic): Promise<Result<string[]>>;
+  /** How long a group's backlog has to stay 0 before nothing can come again. */
+  settleMs(topic: HostedTopic): number;
+};
+
+export const NO_TRAFFIC_FACTS = { hotKey: null, overdueMs: null, meanBytes: null } as const;
+
+/** Which member reads a queue is known from the sessions only. */
+export const positionOf = (consumerGroup: string, backlog: number, oldestAgeMs: number | null) => ({
+  consumerGroup,
+  backlog,
+  oldestAgeMs,
+  readers: null,
+  renewals: 0,
+});

@@ -1,0 +1,25 @@
+/** What one probe has found so far. A probe that fails or times out still reports the master's usage. */
+
+import type { ClockPort } from '../core/node/ports.ts';
+import type { Usage } from '../core/topics/inspection/probes.ts';
+
+export class Attempt {
+  usage: Usage | null = null;
+  isDryRun = false;
+  /** The duration of the last timed step. Connecting is not timed, because applications keep their connections. */
+  tookMs = 0;
+  /** The round no longer waits for this probe. */
+  isOver = false;
+  readonly #clock: ClockPort;
+
+  constructor(clock: ClockPort) {
+    this.#clock = clock;
+  }
+
+  async timed<Value>(step: () => Promise<Value>): Promise<Value> {
+    const beganMs = this.#clock.now().monotonicMs;
+    const value = await step();
+    this.tookMs = Math.round((this.#clock.now().monotonicMs - beganMs) * 10) / 10;
+    return value;
+  }
+}

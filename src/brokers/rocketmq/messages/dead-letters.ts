@@ -1,0 +1,239 @@
+/**
+ * The dead letters of a consumer group on RocketMQ, with the operations that those of Streams have. A letter's id is
+ * `SET:STORED-OFFSET`. Brokers keep a letter that was resent or dropped, so the replicated state lists those.
+ */
+
+import type { DeadLetter, DeadLetterPage, DeadLetterQuery } from '../../../core/leader/streams-port.ts';
+import { groupName } from '../../../core/primitives/identifiers.ts';
+import { LIMITS } from '../../../core/primitives/limits.ts';
+import { SEARCH_LIMITS } from '../../../core/primitives/message-life.ts';
+import { accepted, type Refusal, type Result, refused } from '../../../core/primitives/refusal.ts';
+import type { SettledLetters } from '../../../core/state/rocketmq/broker-set-state.ts';
+import { DEAD_LETTER_PREFIX } from '../../../core/state/rocketmq/topic-queries.ts';
+import {
+  countFrom,
+  nextOutside,
+  type Ranges,
+  withOffsets,
+} from '../../../core/topics/messages/offset-ranges.ts';
+import type { RocketmqSubscription } from '../../../core/topics/messages/views.ts';
+import type { StoredMessage } from '../../../rocketmq/wire/messages/stored.ts';
+import type { FeaturePorts } from '../../../worker/feature.ts';
+import { partsOfId } from '../../streams/dead-letters.ts';
+import { readExtents } from '../requests.ts';
+import { bodyOf, idOf, propertiesText, readQueue, sendAgain, settledOffsets } from '../stored-messages.ts';
+import type { AtSet } from './life.ts';
+import { atSet, checkRetryTopic } from './search.ts';
+
+/** A group has one dead-letter queue for all its topics. One request reads at most this many letters of each set. */
+const LETTERS_READ = 2_000;
+
+type Queue = AtSet & {
+  readonly minOffset: number;
+  readonly maxOffset: number;
+  readonly record: SettledLetters | undefined;
+  readonly settled: Ranges;
+};
+
+const offsetOf = (id: string): number => Number(id.slice(id.lastIndexOf('-') + 1));
+
+function letterOf(set: string, message: StoredMessage, isWhole = false): DeadLetter {
+  return {
+    ...{
+      id: `${set}:${message.storedWallMs}-${message.queueOffset}`,
+      deadWallMs: message.storedWallMs,
+      queue: message.queue,
+    },
+    ...{
+      attempts: message.reconsumeTimes,
+      reason: 'RocketMQ records no reason',
+      member: 'an unknown member',
+    },
+    ...{
+      messageId: idOf(message),
+      key: message.properties.get('KEYS') ?? null,
+      properties: propertiesText(message),
+    },
+    ...{ bodyBytes: bodyOf(message, true).length, bodyBase64: bodyOf(message, isWhole).toString('base64') },
+  };
+}
+
+export class RocketmqLetters {
+  readonly #ports: FeaturePorts;
+  readonly #of: RocketmqSubscription;
+  readonly #deadTopic: string;
+
+  constructor(ports: FeaturePorts, of: RocketmqSubscription) {
+    this.#ports = ports;
+    this.#of = of;
+    this.#deadTopic = DEAD_LETTER_PREFIX + of.consumerGroup;
+  }
+
+  /** Set by set, each oldest first. `total` includes the group's letters of other topics. */
+  async list({ after, limit }: DeadLetterQuery): Promise<Result<DeadLetterPage>> {
+    const sets = await this.#sets();
+    if (!sets.ok) return sets;
+    const [letters, problems]: [DeadLetter[], Refusal[]] = [[], []];
+    const afterSet = after === undefined ? '' : partsOfId(after).group;
+    let total = 0;
+    for (const set of sets.value) {
+      const read = await this.#atQueue(set, (queue) => {
+        total += queue.maxOffset - queue.minOffset - countFrom(queue.settled, queue.minOffset);
+        const from = set < afterSet ? queue.maxOffset : set === afterSet ? offsetOf(after ?? '') + 1 : 0;
+        return this.#read(queue, from, limit + 1, letters);
+      });
+      if (!read.ok) problems.push(read.refusal);
+    }
+    const next = letters.length > limit ? (letters[limit - 1]?.id ?? null) : null;
+    return accepted({ deadLetters: letters.slice(0, limit), total, next, problems });
+  }
+
+  get(id: string): Promise<Result<DeadLetter>> {
+    return this.#atQueueOf(id, async (queue) => {
+      const found = await this.#find(queue, id);
+      return found.ok ? accepted(letterOf(queue.place.group, found.value, true)) : found;
+    });
+  }
+
+  async settle(action: 'resend' | 'drop', ids: readonly string[]): Promise<Result<{ count: number }>> {
+    let count = 0;
+    for (const set of new Set(ids.map((id) => partsOfId(id).group))) {
+      const own = [...new Set(ids)].filter((id) => partsOfId(id).group === set);
+      const settled = await this.#atQueueOf(own[0] ?? '', (queue) => this.#settleAt(queue, action, own));
+      if (!settled.ok)
+        return count === 0
+          ? settled
+          : refused(
+              'timedOut',
+              `${settled.refusal.message} ${count} letters of other sets were done before.`,
+            );
+      count += own.length;
+    }
+    return accepted({ count });
+  }
+
+  /** Sends first and records afterwards, so that a failure may repeat a message but loses none. */
+  async #settleAt(queue: Queue, action: 'resend' | 'drop', ids: readonly string[]): Promise<Result<unknown>> {
+    const { topic, consumerGroup } = this.#of;
+    const letters: StoredMessage[] = [];
+    for (const id of ids) {
+      const found = await this.#find(queue, id);
+      if (!found.ok) return found;
+      letters.push(found.value);
+    }
+    const ranges = withOffsets(queue.settled, ids.map(offsetOf), queue.minOffset);
+    if (ranges.length > LIMITS.settledLetterRanges)
+      return refused(
+        'limitReached',
+        `The tier remembers ${LIMITS.settledLetterRanges} separate runs of resent or dropped letters. Begin with the oldest.`,
+      );
+    const checked = action === 'resend' ? await checkRetryTopic(queue, consumerGroup) : accepted(null);
+    if (!checked.ok) return checked;
+    const again = 'Letters that were sent before this are still listed, and would be sent twice.';
+    for (const letter of action === 'resend' ? letters : []) {
+      const sent = await sendAgain(queue.broker, letter, topic, consumerGroup);
+      if (!sent.ok) return refused('timedOut', `${sent.refusal.message} ${again}`);
+    }
+    const last = letters.find(({ queueOffset }) => queueOffset + 1 === ranges.at(-1)?.[1]);
+    const settled = {
+      set: groupName(queue.place.group),
+      consumerGroup,
+      ranges,
+      lastStoredWallMs: last?.storedWallMs ?? queue.record?.lastStoredWallMs ?? 0,
+    };
+    const noted = await this.#ports.node.propose({
+      type: 'rocketmqTopic.noteSettled',
+      settled,
+      former: queue.record?.ranges ?? null,
+    });
+    return noted.ok || action === 'drop' ? noted : refused('timedOut', `${noted.refusal.message} ${again}`);
+  }
+
+  /** Adds to `letters` until they are `wanted` many. */
+  async #read(
+    { broker, place, settled, minOffset, maxOffset }: Queue,
+    from: number,
+    wanted: number,
+    letters: DeadLetter[],
+  ): Promise<Result<null>> {
+    let offset = nextOutside(settled, Math.max(from, minOffset));
+    for (let read = 0; offset < maxOffset && letters.length < wanted; read += SEARCH_LIMITS.rocketmqBatch) {
+      if (read >= LETTERS_READ)
+        return refused(
+          'limitReached',
+          `${place.group} has many dead letters of the group's other topics. Go on after ${place.group}:0-${offset - 1}.`,
+        );
+      const count = Math.min(SEARCH_LIMITS.rocketmqBatch, maxOffset - offset);
+      const batch = await readQueue(broker, this.#deadTopic, 0, offset, count);
+      if (!batch.ok) return batch;
+      letters.push(
+        ...batch.value.filter((one) => this.#isOpen(settled, one)).map((one) => letterOf(place.group, one)),
+      );
+      offset = nextOutside(settled, offset + count);
+    }
+    return accepted(null);
+  }
+
+  #isOpen(settled: Ranges, { properties, queueOffset }: StoredMessage): boolean {
+    return (
+      properties.get('RETRY_TOPIC') === this.#of.topic && nextOutside(settled, queueOffset) === queueOffset
+    );
+  }
+
+  async #find(
+    { broker, place, settled, minOffset, maxOffset }: Queue,
+    id: string,
+  ): Promise<Result<StoredMessage>> {
+    const offset = offsetOf(id);
+    const read =
+      offset >= minOffset && offset < maxOffset
+        ? await readQueue(broker, this.#deadTopic, 0, offset, 1)
+        : accepted([]);
+    if (!read.ok) return read;
+    const letter = read.value.find(
+      (one) => id === `${place.group}:${one.storedWallMs}-${one.queueOffset}` && this.#isOpen(settled, one),
+    );
+    return letter === undefined ? this.#unknown(id) : accepted(letter);
+  }
+
+  #unknown(id: string): Result<never> {
+    const { consumerGroup, topic } = this.#of;
+    return refused(
+      'unknownDeadLetter',
+      `${consumerGroup} has no dead letter ${id} of topic ${topic}. \`pollux topic dead-letters list\` shows what there is.`,
+    );
+  }
+
+  /** The sets that have the topic. A failed message stays on the set from which it was read. */
+  async #sets(): Promise<Result<string[]>> {
+    const places = await this.#ports.node.placesOf(this.#of);
+    if (!places.ok) return places;
+    // The caller's scope was checked for the consumer group of this cluster.
+    const { cluster, topic } = this.#of;
+    const sets = places.value.filter((place) => place.cluster === cluster).map(({ group }) => group);
+    const why = `Topic ${topic} is in the RocketMQ cluster ${places.value[0]?.cluster}; name that with --cluster.`;
+    return sets.length > 0 ? accepted(sets.sort()) : refused('unknownTopic', why, { field: 'cluster' });
+  }
+
+  async #atQueueOf<Value>(
+    id: string,
+    work: (queue: Queue) => Promise<Result<Value>>,
+  ): Promise<Result<Value>> {
+    const sets = await this.#sets();
+    if (!sets.ok) return sets;
+    const { group } = partsOfId(id);
+    return sets.value.includes(group) ? this.#atQueue(group, work) : this.#unknown(id);
+  }
+
+  #atQueue<Value>(group: string, work: (queue: Queue) => Promise<Result<Value>>): Promise<Result<Value>> {
+    const { cluster, topic, consumerGroup } = this.#of;
+    return atSet(this.#ports, { kind: 'rocketmq', cluster, topic, group }, async (at) => {
+      const extents = await readExtents(at.broker, this.#deadTopic);
+      if (!extents.ok) return extents;
+      const extent = extents.value.get(0) ?? { minOffset: 0, maxOffset: 0 };
+      const record = at.facts.settled.find((one) => one.consumerGroup === consumerGroup);
+      const settled = await settledOffsets(at.broker, record, extent);
+      return settled.ok ? work({ ...at, ...extent, record, settled: settled.value }) : settled;
+    });
+  }
+}

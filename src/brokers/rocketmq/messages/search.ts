@@ -1,0 +1,168 @@
+/** Searches topics on RocketMQ: by id and key in the broker's index, and by time and trace id in its queues. */
+
+import { type MessageLife, SEARCH_LIMITS } from '../../../core/primitives/message-life.ts';
+import { accepted, type Result, refused } from '../../../core/primitives/refusal.ts';
+import { RETRY_PREFIX } from '../../../core/state/rocketmq/topic-queries.ts';
+import { isWanted, type Wanted } from '../../../core/topics/messages/steps.ts';
+import type { ResendOrder } from '../../../core/topics/messages/views.ts';
+import { ADMIN_REQUEST } from '../../../rocketmq/wire/codes.ts';
+import type { StoredMessage } from '../../../rocketmq/wire/messages/stored.ts';
+import type { FeaturePorts } from '../../../worker/feature.ts';
+import { connectorOf } from '../../../worker/job-ports.ts';
+import type { Place } from '../../../worker/node-side/messages.ts';
+import type { SearchPace } from '../../search-pace.ts';
+import { type Look, type Looked, NOTHING, type Searcher, shareOf } from '../../search-step.ts';
+import { SCHEDULE_TOPIC } from '../old-queues.ts';
+import { readExtents } from '../requests.ts';
+import { idOf, keysOf, propertiesText, readIndex, readQueue, sendAgain } from '../stored-messages.ts';
+import { type AtSet, lifeAtSet } from './life.ts';
+
+const TIMER_TOPIC = 'rmq_sys_wheel_timer';
+
+export async function atSet<Value>(
+  ports: FeaturePorts,
+  place: Place,
+  work: (at: AtSet) => Promise<Result<Value>>,
+): Promise<Result<Value>> {
+  const facts = await ports.node.setFacts(place);
+  if (!facts.ok) return facts;
+  const connect = connectorOf(ports.brokers, facts.value.cluster);
+  return connect(facts.value.masterAddress, (broker) => work({ place, facts: facts.value, broker, connect }));
+}
+
+async function livesOf(at: AtSet, messages: readonly StoredMessage[]): Promise<Result<MessageLife[]>> {
+  const lives: MessageLife[] = [];
+  for (const message of messages) {
+    const life = await lifeAtSet(at, message);
+    if (!life.ok) return life;
+    lives.push(life.value);
+  }
+  return accepted(lives);
+}
+
+const isIndexed = (wanted: Wanted, message: StoredMessage): boolean =>
+  isWanted(wanted, { id: idOf(message), keys: keysOf(message), properties: '' });
+
+async function lookInIndex(at: AtSet, { step, wanted }: Look, text: string): Promise<Result<Looked>> {
+  const { broker, place } = at;
+  const read = (topic: string) => readIndex(broker, topic, text, step.fromWallMs, step.untilWallMs);
+  const [queued, ...timed] = await Promise.all([read(place.topic), read(SCHEDULE_TOPIC), read(TIMER_TOPIC)]);
+  if (!queued.ok) return queued;
+  const delivered = new Set(queued.value.map(idOf));
+  const delayed = timed
+    .flatMap((found) => (found.ok ? found.value : []))
+    .filter((one) => one.properties.get('REAL_TOPIC') === place.topic && !delivered.has(idOf(one)));
+  const isInRange = ({ storedWallMs }: StoredMessage): boolean =>
+    storedWallMs >= step.fromWallMs && storedWallMs <= step.untilWallMs;
+  const lives = await livesOf(
+    at,
+    [...queued.value, ...delayed].filter((one) => isIndexed(wanted, one) && isInRange(one)),
+  );
+  const isCut = queued.value.length >= SEARCH_LIMITS.indexResults && wanted?.byContent;
+  const notes = isCut
+    ? [
+        `${place.group} gives only the newest ${SEARCH_LIMITS.indexResults} messages of a key. Name an earlier range for more.`,
+      ]
+    : [];
+  return lives.ok ? accepted({ lives: lives.value, notes, at: null }) : lives;
+}
+
+/** Reads on in the queues until something is found, or for a part of a request's time. */
+async function lookInQueues(
+  at: AtSet,
+  pace: SearchPace,
+  { step, wanted, at: cursor, limit }: Look,
+): Promise<Result<Looked>> {
+  const {
+    broker,
+    place: { topic, group },
+  } = at;
+  const extents = await readExtents(broker, topic);
+  if (!extents.ok) return extents;
+  const [first = '0', next = ''] = cursor?.split(' ') ?? [];
+  const [queueId, queues] = [Number(first), extents.value.size];
+  const { minOffset = 0, maxOffset = 0 } = extents.value.get(queueId) ?? {};
+  const askedMs = pace.nowMs();
+  const start = await broker.readNumber('offset', {
+    code: ADMIN_REQUEST.searchOffset,
+    fields: { topic, queueId, timestamp: step.fromWallMs },
+  });
+  if (!start.ok) return start;
+  const networkMs = 2 * (pace.nowMs() - askedMs);
+  // RocketMQ 4 answers with the nearest message, which may be the one after the wanted one.
+  let offset = Math.max(minOffset, next === '' ? start.value - 1 : Number.parseInt(next, 10));
+  const found: StoredMessage[] = [];
+  let wallMs = step.fromWallMs;
+  while (
+    offset < maxOffset &&
+    wallMs <= step.untilWallMs &&
+    found.length < limit &&
+    pace.nowMs() - askedMs < SEARCH_LIMITS.requestMs / 2
+  ) {
+    const count = Math.min(
+      SEARCH_LIMITS.rocketmqBatch,
+      maxOffset - offset,
+      wanted === null ? limit - found.length : Number.POSITIVE_INFINITY,
+    );
+    const batch = await pace.run(group, networkMs, () => readQueue(broker, topic, queueId, offset, count));
+    if (!batch.ok) return batch;
+    offset += count;
+    for (const message of batch.value) {
+      wallMs = message.storedWallMs;
+      const isMatch =
+        isWanted(wanted, { id: '', keys: [], properties: propertiesText(message) }) &&
+        (wanted === null || !isIndexed(wanted, message));
+      if (isMatch && wallMs >= step.fromWallMs && wallMs <= step.untilWallMs) found.push(message);
+    }
+  }
+  const lives = await livesOf(at, found);
+  if (!lives.ok) return lives;
+  const isDone = offset >= maxOffset || wallMs > step.untilWallMs;
+  const position = isDone ? (queueId + 1 < queues ? `${queueId + 1} ` : null) : `${queueId} ${offset}`;
+  return accepted({
+    lives: lives.value,
+    at: position,
+    share: shareOf(step, queueId, Math.max(1, queues), wallMs),
+  });
+}
+
+export const rocketmqSearch = (ports: FeaturePorts, pace: SearchPace): Searcher => ({
+  async look(place, look) {
+    const { step, wanted } = look;
+    if (step.kind === 'aside' && wanted !== null)
+      return atSet(ports, place, (at) => lookInIndex(at, look, wanted.text));
+    const needsScan = step.kind === 'range' && (wanted === null || wanted.traceId !== null);
+    return needsScan ? atSet(ports, place, (at) => lookInQueues(at, pace, look)) : accepted(NOTHING);
+  },
+});
+
+/** Without its retry topic, a group has no push consumer that could get the copy. */
+export async function checkRetryTopic(
+  { broker, place }: AtSet,
+  consumerGroup: string,
+): Promise<Result<null>> {
+  const extents = await readExtents(broker, RETRY_PREFIX + consumerGroup);
+  if (!extents.ok || extents.value.size > 0) return extents.ok ? accepted(null) : extents;
+  const why = `${consumerGroup} has no retry topic on ${place.group}, so nothing was sent. A broker makes it for a push consumer in clustering mode.`;
+  return refused('unknownConsumerGroup', why, { field: 'consumerGroup' });
+}
+
+export async function resendAtSet(
+  at: AtSet,
+  { id, queue, position, consumerGroup }: ResendOrder,
+): Promise<Result<{ count: number }>> {
+  const { broker, place } = at;
+  const checked = await checkRetryTopic(at, consumerGroup);
+  const found = checked.ok
+    ? await readQueue(broker, place.topic, queue, Number.parseInt(position, 10), 1)
+    : checked;
+  if (!found.ok) return found;
+  const [message] = found.value;
+  if (message === undefined || idOf(message) !== id)
+    return refused(
+      'unknownRecord',
+      `Queue ${queue} of ${place.topic} on ${place.group} no longer has message ${id} at ${position}. Nothing was sent.`,
+    );
+  const sent = await sendAgain(broker, message, place.topic, consumerGroup);
+  return sent.ok ? accepted({ count: 1 }) : sent;
+}

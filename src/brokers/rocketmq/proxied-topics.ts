@@ -1,0 +1,208 @@
+/** Keeps the SDK's topics on one RocketMQ broker set, in the form that clients of the gRPC proxy need. */
+import { must } from '../../core/primitives/assert.ts';
+import { accepted, type Result, refused } from '../../core/primitives/refusal.ts';
+import { DEAD_LETTER_PREFIX, RETRY_PREFIX } from '../../core/state/rocketmq/topic-queries.ts';
+import type { ExternalCluster } from '../../core/state/state.ts';
+import type { AdminConnection, AdminRequest } from '../../rocketmq/client/admin-connection.ts';
+import { ADMIN_REQUEST } from '../../rocketmq/wire/codes.ts';
+import { allOffsetsSchema } from '../../rocketmq/wire/messages/admin.ts';
+import { type BrokerPorts, connectorOf, type RemoteNode } from '../../worker/job-ports.ts';
+import type { CopyOrder } from '../../worker/ports.ts';
+import {
+  EXTERNAL_LIMITS,
+  type ExternalBroker,
+  type HostedTopic,
+  NO_TRAFFIC_FACTS,
+  positionOf,
+  type SampledTopic,
+} from '../port.ts';
+import { delayObstacles } from './old-queues.ts';
+import {
+  askEach,
+  askForEach,
+  type Connect,
+  readExtents,
+  readGroups,
+  readTopics,
+  updateGroup,
+  updateTopic,
+} from './requests.ts';
+import { awaitCopy } from './slave-copy.ts';
+import { readQueue } from './stored-messages.ts';
+
+const PERMISSION = { read: 4, readWrite: 6 } as const;
+/** The proxy refuses a message whose type its topic does not have. This one takes ordered and delayed messages too. */
+const ATTRIBUTES = { 'message.type': 'MIXED' } as const;
+/** The SDK counts the attempts, and the proxy must not make dead letters before it does. */
+const BROKER_RETRIES = 10_000;
+
+const readOffsets = (master: AdminConnection) =>
+  master.read(allOffsetsSchema, { code: ADMIN_REQUEST.getAllConsumerOffsets });
+
+async function provision(
+  master: AdminConnection,
+  { name: topic, queues, isOrdered, readers }: HostedTopic,
+): Promise<Result<unknown>> {
+  const [topics, groups, offsets] = await Promise.all([
+    readTopics(master),
+    readGroups(master),
+    readOffsets(master),
+  ]);
+  if (!topics.ok) return topics;
+  if (!groups.ok) return groups;
+  if (!offsets.ok) return offsets;
+  const fresh = {
+    readQueueNums: queues,
+    writeQueueNums: queues,
+    perm: PERMISSION.readWrite,
+    topicSysFlag: 0,
+    topicFilterType: 'SINGLE_TAG',
+    order: false,
+  };
+  const config = topics.value.get(topic);
+  const isFit = config?.attributes?.['message.type'] === ATTRIBUTES['message.type'];
+  const made = await askEach(master, [
+    ...(isFit ? [] : [updateTopic(topic, { ...(config ?? fresh), attributes: ATTRIBUTES })]),
+    ...readers.flatMap((name) => {
+      const group = groups.value.get(name);
+      const consumeMessageOrderly = isOrdered || group?.['consumeMessageOrderly'] === true;
+      const isAsWanted =
+        group?.['consumeMessageOrderly'] === consumeMessageOrderly &&
+        group['retryMaxTimes'] === BROKER_RETRIES;
+      return isAsWanted
+        ? []
+        : updateGroup(name, {
+            consumeEnable: true,
+            ...group,
+            consumeMessageOrderly,
+            retryMaxTimes: BROKER_RETRIES,
+          });
+    }),
+  ]);
+  if (!made.ok && made.refusal.message.includes('MIXED'))
+    return refused(
+      'brokerRefused',
+      `${made.refusal.message} Give the set's brokers enableMixedMessageType=true.`,
+    );
+  const extents = made.ok ? await readExtents(master, topic) : made;
+  if (!extents.ok) return extents;
+  // Without an offset, a POP consumer would begin at the newest message.
+  const commits = readers.flatMap((consumerGroup) =>
+    [...extents.value]
+      .filter(([queue]) => !offsets.value.offsetTable.get(`${topic}@${consumerGroup}`)?.has(String(queue)))
+      .map(
+        ([queueId, { minOffset }]): AdminRequest => ({
+          code: ADMIN_REQUEST.updateConsumerOffset,
+          fields: { topic, consumerGroup, queueId, commitOffset: minOffset },
+        }),
+      ),
+  );
+  return askEach(master, commits);
+}
+
+async function sample(
+  master: AdminConnection,
+  { name: topic, readers }: HostedTopic,
+  withAges: boolean,
+): Promise<Result<SampledTopic>> {
+  const offsets = await readOffsets(master);
+  if (!offsets.ok) return offsets;
+  const retryTopicsOf = (name: string): string[] =>
+    ['_', '+'].map((separator) => `${RETRY_PREFIX}${name}${separator}${topic}`);
+  const names = [topic, ...readers.flatMap((name) => [DEAD_LETTER_PREFIX + name, ...retryTopicsOf(name)])];
+  const read = await askForEach(names, (name) => readExtents(master, name));
+  if (!read.ok) return read;
+  const unread = (name: string, group: string, queue: number): { next: number; backlog: number } => {
+    const { minOffset = 0, maxOffset = 0 } = read.value[names.indexOf(name)]?.get(queue) ?? {};
+    const next = Math.max(
+      minOffset,
+      offsets.value.offsetTable.get(`${name}@${group}`)?.get(String(queue)) ?? 0,
+    );
+    return { next, backlog: Math.max(0, maxOffset - next) };
+  };
+  let ages = withAges ? EXTERNAL_LIMITS.agesPerTopic : 0;
+  const queues = [];
+  for (const [queue, { maxOffset }] of [...(read.value[0] ?? [])].sort(([one], [other]) => one - other)) {
+    const positions = [];
+    for (const name of readers) {
+      // Messages that came back from a consumer count with the first queue.
+      const parts = [topic, ...(queue === 0 ? retryTopicsOf(name) : [])]
+        .map((from) => ({ from, ...unread(from, name, queue) }))
+        .filter(({ backlog }) => backlog > 0);
+      const first = parts.at(-1);
+      if (first !== undefined) ages -= 1;
+      const oldest =
+        first !== undefined && ages >= 0 ? await readQueue(master, first.from, queue, first.next, 1) : null;
+      const wallMs = oldest?.ok ? oldest.value[0]?.storedWallMs : undefined;
+      positions.push(
+        positionOf(
+          name,
+          parts.reduce((sum, { backlog }) => sum + backlog, 0),
+          wallMs === undefined ? null : Math.max(0, Date.now() - wallMs),
+        ),
+      );
+    }
+    queues.push({ queue, written: maxOffset, positions });
+  }
+  if (queues.length === 0) return refused('unknownTopic', `The master has no topic ${topic} yet.`);
+  const consumerGroups = readers.map((name) => ({
+    name,
+    deadLetters: unread(DEAD_LETTER_PREFIX + name, name, 0).backlog,
+  }));
+  return accepted({ topic, ...NO_TRAFFIC_FACTS, queues, consumerGroups });
+}
+
+async function setPermission(master: AdminConnection, topic: string, perm: number): Promise<Result<unknown>> {
+  const topics = await readTopics(master);
+  if (!topics.ok) return topics;
+  const config = topics.value.get(topic);
+  if (config === undefined) return refused('unknownTopic', `The master has no topic ${topic} yet.`);
+  return config.perm === perm ? accepted(null) : master.ask(updateTopic(topic, { ...config, perm }));
+}
+
+export function rocketmqBroker(
+  external: ExternalCluster,
+  node: RemoteNode,
+  brokers: BrokerPorts,
+): ExternalBroker {
+  const set = must(external.brokerSet, 'an external cluster of RocketMQ names its broker set');
+  /** `atSlave` runs after `work`, so that a failover keeps the result. */
+  const atMaster = async <Value>(
+    work: (master: AdminConnection) => Promise<Result<Value>>,
+    atSlave: (connect: Connect, order: CopyOrder) => Promise<boolean> = async () => true,
+  ): Promise<Result<Value>> => {
+    const task = await node.setTask(set, true);
+    if (!task.ok) return task;
+    const { cluster, masterAddress, slaveAddresses } = task.value;
+    const connect = connectorOf(brokers, cluster);
+    const done = await connect(masterAddress, work);
+    if (!done.ok) return done;
+    const copies = await Promise.all(
+      slaveAddresses.map((slaveAddress) => atSlave(connect, { cluster, slaveAddress, masterAddress })),
+    );
+    return copies.every(Boolean)
+      ? done
+      : refused('timedOut', `A slave of ${set} has not copied its master's topics yet.`);
+  };
+  const hasCopied = async (connect: Connect, order: CopyOrder): Promise<boolean> =>
+    (await awaitCopy(connect, order)).kind === 'acknowledged';
+  return {
+    provision: (topic) => atMaster((master) => provision(master, topic), hasCopied),
+    setWritable: ({ name }, isWritable) => {
+      const change = (broker: AdminConnection) =>
+        setPermission(broker, name, isWritable ? PERMISSION.readWrite : PERMISSION.read);
+      // Producers wait meanwhile, and a slave copies its master's settings only every few seconds.
+      return atMaster(
+        change,
+        async (connect, order) => (await connect(order.slaveAddress, change)).ok || hasCopied(connect, order),
+      );
+    },
+    sample: (topic, withAges) => atMaster((master) => sample(master, topic, withAges)),
+    delayed: ({ name: topic }) =>
+      atMaster((master) =>
+        delayObstacles({ master, set, topic, topicNames: new Set(), offsets: new Map() }, []),
+      ),
+    // In order, the offset moves only with acknowledgements.
+    settleMs: ({ isOrdered }) => (isOrdered ? 0 : EXTERNAL_LIMITS.popSettleMs),
+  };
+}

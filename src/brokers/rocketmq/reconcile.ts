@@ -1,0 +1,257 @@
+/**
+ * Applies to a RocketMQ master what is declared in pollux: topics, consumer groups and pauses. A newly elected master
+ * also gets the topics that are in the routes but that it had not copied yet. It holds their messages, and nobody can
+ * read them until it has the topic.
+ */
+
+import { LIMITS } from '../../core/primitives/limits.ts';
+import { accepted, type Result } from '../../core/primitives/refusal.ts';
+import type { Command } from '../../core/state/command.ts';
+import { type DeclaredTopic, PERMISSION_BITS } from '../../core/state/rocketmq/broker-set-state.ts';
+import { RETRY_PREFIX } from '../../core/state/rocketmq/topic-queries.ts';
+import { GOVERNANCE_LIMITS } from '../../core/topics/limits.ts';
+import type { Reconciled, TopicTraits } from '../../core/topics/samples.ts';
+import type { SetTask } from '../../core/topics/tasks.ts';
+import type { AdminConnection, AdminRequest } from '../../rocketmq/client/admin-connection.ts';
+import { ADMIN_REQUEST } from '../../rocketmq/wire/codes.ts';
+import type { GroupConfig, TopicConfig } from '../../rocketmq/wire/messages/admin.ts';
+import { askEach, type Connect, readGroups, readTopics, updateGroup, updateTopic } from './requests.ts';
+import { copyOffsetsForSlaves } from './slave-copy.ts';
+
+export type ReconcilePorts = {
+  readonly connect: Connect;
+  readonly propose: (command: Command) => Promise<Result<unknown>>;
+  /** The previous result, from any node and for any master of the set. */
+  readonly before: Reconciled | null;
+  readonly wallMs: number;
+};
+
+type Topics = ReadonlyMap<string, TopicConfig>;
+
+const PLAIN_TOPIC = { topicSysFlag: 0, topicFilterType: 'SINGLE_TAG', order: false } as const;
+
+/**
+ * The configuration to send; null if the master already has the topic as declared. Read queues are never
+ * lowered here, because they may hold messages: only a queue change does that.
+ */
+export function declaredChange(declared: DeclaredTopic, held: TopicConfig | undefined): TopicConfig | null {
+  const { readQueues = 0, writeQueues = 0 } = declared.queues[0] ?? {};
+  const wanted = Object.entries(declared.attributes).map(
+    ([name, value]) => [name.replace(/^\+/, ''), value] as const,
+  );
+  // RocketMQ 4 has no topic attributes. They are not compared there, or the topic would be updated in every round.
+  const added = wanted.filter(
+    ([name, value]) => held === undefined || (held.attributes && held.attributes[name] !== value),
+  );
+  const config = {
+    ...(held ?? PLAIN_TOPIC),
+    readQueueNums: Math.max(readQueues, held?.readQueueNums ?? 0),
+    writeQueueNums: writeQueues,
+    perm: ((held?.perm ?? 0) & ~PERMISSION_BITS.readWrite) | PERMISSION_BITS[declared.permission],
+    order: declared.order || held?.order === true,
+    attributes: Object.fromEntries(added),
+  };
+  const isSame = (['readQueueNums', 'writeQueueNums', 'perm', 'order'] as const).every(
+    (field) => held?.[field] === config[field],
+  );
+  return isSame && added.length === 0 ? null : config;
+}
+
+/**
+ * Of the topics that are in the routes but missing on the master, returns those that it had not yet copied when it was
+ * elected. The others count as deleted by an operator.
+ */
+function lostByElection(
+  { election }: SetTask,
+  missing: readonly string[],
+  before: Reconciled | null,
+): string[] {
+  if (election === null) return [];
+  if (before === null) return election.isRecent ? [...missing] : [];
+  const [deleted, restored] = [new Set(before.deletedTopics), new Set(before.restoredTopics)];
+  // A broker that was still a slave may have dropped a restored topic again, when it last copied from the old
+  // master.
+  return missing.filter((topic) =>
+    before.masterEpoch === election.masterEpoch ? restored.has(topic) : !deleted.has(topic),
+  );
+}
+
+const isOrdered = ({ order, attributes }: TopicTraits): boolean =>
+  order || attributes['message.type'] === 'FIFO';
+
+function traitsOf(
+  { topics }: SetTask,
+  held: Topics,
+  earlier: ReadonlyMap<string, TopicTraits>,
+): TopicTraits[] {
+  return [...topics.keys()].flatMap((topic) => {
+    const { order = false, attributes = null } = held.get(topic) ?? earlier.get(topic) ?? {};
+    return order || Object.keys(attributes ?? {}).length > 0
+      ? { topic, order, attributes: attributes ?? {} }
+      : [];
+  });
+}
+
+class Reconciler {
+  readonly #master: AdminConnection;
+  readonly #task: SetTask;
+  readonly #ports: ReconcilePorts;
+  readonly #problems: string[] = [];
+
+  constructor(master: AdminConnection, task: SetTask, ports: ReconcilePorts) {
+    this.#master = master;
+    this.#task = task;
+    this.#ports = ports;
+  }
+
+  async reconcile(): Promise<Result<Reconciled>> {
+    const { topics, declaredTopics, removedTopics, election } = this.#task;
+    // Pauses first, because consumers keep reading until the master has them.
+    const groups = await this.#applyGroups();
+    if (!groups.ok) return groups;
+    const held = await readTopics(this.#master);
+    if (!held.ok) return held;
+    const removed = new Set(removedTopics);
+    const missing = [...topics.keys()].filter((topic) => !held.value.has(topic) && !removed.has(topic));
+    const restoredTopics = lostByElection(this.#task, missing, this.#ports.before);
+    const earlier = new Map(this.#ports.before?.traits.map((one) => [one.topic, one]));
+    await this.#restore(restoredTopics, earlier);
+    for (const declared of declaredTopics) {
+      const change = declaredChange(declared, held.value.get(declared.name));
+      if (change !== null) await this.#change(`Topic ${declared.name}`, updateTopic(declared.name, change));
+    }
+    await this.#remove(removedTopics.slice(0, LIMITS.topicsPerNote));
+    const traits = traitsOf(this.#task, held.value, earlier);
+    await this.#noteOrdered(traits);
+    await this.#noteMinInSync();
+    await copyOffsetsForSlaves(this.#ports.connect, this.#master, this.#task.slaveAddresses);
+    return accepted({
+      ...{ kind: 'reconcile', masterEpoch: election?.masterEpoch ?? null, restoredTopics, traits },
+      deletedTopics: missing.filter((topic) => !restoredTopics.includes(topic)),
+      problems: this.#problems.slice(0, GOVERNANCE_LIMITS.problemsNamed),
+    });
+  }
+
+  async #change(what: string, request: AdminRequest): Promise<boolean> {
+    const done = await this.#master.ask(request);
+    if (!done.ok) this.#problems.push(`${what}: ${done.refusal.message}`);
+    return done.ok;
+  }
+
+  /**
+   * Also sends the changes to the slaves, which copy from their master only every 12 s and may be elected
+   * sooner. A slave that fails here still gets them with its next copy.
+   */
+  async #tellSlaves(requests: readonly AdminRequest[]): Promise<void> {
+    if (requests.length === 0) return;
+    const tell = (slave: AdminConnection): Promise<Result<unknown>> => askEach(slave, requests);
+    await Promise.all(this.#task.slaveAddresses.map((address) => this.#ports.connect(address, tell)));
+  }
+
+  async #applyGroups(): Promise<Result<null>> {
+    const { declaredGroups } = this.#task;
+    const held =
+      declaredGroups.length === 0 ? accepted(new Map<string, GroupConfig>()) : await readGroups(this.#master);
+    if (!held.ok) return held;
+    const taken: AdminRequest[] = [];
+    for (const { name, mayConsume } of declaredGroups) {
+      const config = held.value.get(name);
+      const consumeEnable = mayConsume ?? config?.consumeEnable ?? true;
+      if (config?.consumeEnable === consumeEnable) continue;
+      const request = updateGroup(name, { ...config, consumeEnable });
+      if (await this.#change(`Consumer group ${name}`, request)) taken.push(request);
+    }
+    await this.#tellSlaves(taken);
+    return accepted(null);
+  }
+
+  async #restore(topics: readonly string[], earlier: ReadonlyMap<string, TopicTraits>): Promise<void> {
+    const created: string[] = [];
+    for (const topic of topics) {
+      const {
+        readQueues = 0,
+        writeQueues = 0,
+        permission = 0,
+        sysFlag = 0,
+      } = this.#task.topics.get(topic) ?? {};
+      const { order = false, attributes = null } = earlier.get(topic) ?? {};
+      const queues = { readQueueNums: readQueues, writeQueueNums: writeQueues, perm: permission };
+      const request = updateTopic(topic, {
+        ...PLAIN_TOPIC,
+        ...queues,
+        topicSysFlag: sysFlag,
+        order,
+        attributes,
+      });
+      if (await this.#change(`Topic ${topic}`, request)) created.push(topic);
+    }
+    const recordId = this.#task.election?.recordId ?? null;
+    if (created.length === 0 || recordId === null) return;
+    const detail = `the new master had not copied these topics, and got them from the routes: ${created.join(', ')}`;
+    const step = {
+      step: 'topicsRestored',
+      detail: detail.slice(0, LIMITS.textCharacters),
+      wallMs: this.#ports.wallMs,
+    };
+    await this.#ports.propose({ type: 'brokerSet.addStep', recordId, ...step });
+  }
+
+  async #remove(topics: readonly string[]): Promise<void> {
+    const requestOf = (topic: string): AdminRequest => ({
+      code: ADMIN_REQUEST.deleteTopic,
+      fields: { topic },
+    });
+    const deleted: string[] = [];
+    for (const topic of topics) {
+      const done = await this.#master.ask(requestOf(topic));
+      // A broker without its timer wheel deletes the topic, and then answers with a NullPointerException.
+      const held = done.ok ? null : await readTopics(this.#master);
+      if (done.ok || (held?.ok && !held.value.has(topic))) deleted.push(topic);
+      else this.#problems.push(`Topic ${topic}: ${done.refusal.message}`);
+    }
+    if (deleted.length === 0) return;
+    await this.#tellSlaves(deleted.map(requestOf));
+    await this.#ports.propose({ type: 'rocketmqTopic.noteRemoved', set: this.#task.set, topics: deleted });
+  }
+
+  /**
+   * Records in the replicated state which topics are ordered, because pollux does not take that from the brokers'
+   * registrations. Retry topics are skipped: brokers mark them as ordered too, but pollux never redirects their
+   * producers anyway.
+   */
+  async #noteOrdered(traits: readonly TopicTraits[]): Promise<void> {
+    const { set, orderedTopics: noted } = this.#task;
+    const found = new Set(
+      traits.filter((one) => isOrdered(one) && !one.topic.startsWith(RETRY_PREFIX)).map(({ topic }) => topic),
+    );
+    const changes = [
+      [true, [...found].filter((topic) => !noted.has(topic))],
+      [false, [...noted].filter((topic) => !found.has(topic))],
+    ] as const;
+    for (const [isOrdered, all] of changes) {
+      for (let from = 0; from < all.length; from += LIMITS.topicsPerNote) {
+        const topics = all.slice(from, from + LIMITS.topicsPerNote);
+        await this.#ports.propose({ type: 'rocketmqTopic.noteOrdered', set, topics, isOrdered });
+      }
+    }
+  }
+
+  /**
+   * Records the master's `minInSyncReplicas`. The answer also holds the broker's secrets, so nothing else of it is
+   * kept. If pollux's account may not read the broker's configuration, nothing is recorded and the job continues.
+   */
+  async #noteMinInSync(): Promise<void> {
+    const { set: name, election } = this.#task;
+    const config = election && (await this.#master.ask({ code: ADMIN_REQUEST.getBrokerConfig }));
+    const [, digits] = (config?.ok && /^minInSyncReplicas=(\d{1,4})$/m.exec(config.value.toString())) || [];
+    // An unrecorded value counts as 1, the broker's default, which every sync state set satisfies.
+    if (digits === undefined || Number(digits) === (election?.minInSyncReplicas ?? 1)) return;
+    await this.#ports.propose({ type: 'brokerSet.noteWrites', name, minInSyncReplicas: Number(digits) });
+  }
+}
+
+export const reconcileSet = (
+  master: AdminConnection,
+  task: SetTask,
+  ports: ReconcilePorts,
+): Promise<Result<Reconciled>> => new Reconciler(master, task, ports).reconcile();

@@ -1,0 +1,96 @@
+/** Admin requests and helpers that all jobs at RocketMQ brokers use. */
+import pLimit from 'p-limit';
+import { accepted, type Result } from '../../core/primitives/refusal.ts';
+import { GOVERNANCE_LIMITS } from '../../core/topics/limits.ts';
+import type { AdminConnection, AdminRequest } from '../../rocketmq/client/admin-connection.ts';
+import { ADMIN_REQUEST, RESPONSE } from '../../rocketmq/wire/codes.ts';
+import {
+  allGroupsSchema,
+  allTopicsSchema,
+  consumerConnectionsSchema,
+  type GroupConfig,
+  type TopicConfig,
+  topicStatsSchema,
+} from '../../rocketmq/wire/messages/admin.ts';
+
+import { jsonBody } from '../../rocketmq/wire/parse.ts';
+
+/** Brokers make these groups for themselves and for their tools. */
+export const SYSTEM_GROUP =
+  /^(CID_RMQ_SYS_|CID_ONS|CID_DefaultHeartBeatSyncerTopic|(TOOLS_CONSUMER|FILTERSRV_CONSUMER|SELF_TEST_C_GROUP)$)/;
+
+/** Runs `work` on a new connection to a broker of the job's cluster. */
+export type Connect = <Value>(
+  address: string,
+  work: (broker: AdminConnection) => Promise<Result<Value>>,
+) => Promise<Result<Value>>;
+
+/**
+ * Calls `ask` for each item, a few at a time, and returns all values. After the first failure it starts no further
+ * call, and returns a failure.
+ */
+export async function askForEach<Item, Value>(
+  items: Iterable<Item>,
+  ask: (item: Item) => Promise<Result<Value>>,
+): Promise<Result<Value[]>> {
+  let failure: Result<never> | null = null;
+  const values = await pLimit(GOVERNANCE_LIMITS.requestsAtOnce).map(items, async (item): Promise<Value[]> => {
+    const answer = failure ?? (await ask(item));
+    if (answer.ok) return [answer.value];
+    failure = answer;
+    return [];
+  });
+  return failure ?? accepted(values.flat(1));
+}
+
+export const askEach = (
+  broker: AdminConnection,
+  requests: readonly AdminRequest[],
+): Promise<Result<unknown>> => askForEach(requests, (request) => broker.ask(request));
+
+/** Reads the members of a consumer group that are connected to this broker. The list is empty if there are none. */
+export const readMembers = (broker: AdminConnection, consumerGroup: string) =>
+  broker.read(consumerConnectionsSchema, {
+    code: ADMIN_REQUEST.getConsumerConnections,
+    fields: { consumerGroup },
+    emptyCode: RESPONSE.consumerNotOnline,
+  });
+
+/**
+ * Reads the lowest and highest offset of each queue of a topic, by queue id. Empty where the broker lacks the topic.
+ */
+export async function readExtents(broker: AdminConnection, topic: string) {
+  const request = { code: ADMIN_REQUEST.getTopicStats, fields: { topic }, emptyCode: RESPONSE.topicNotExist };
+  const stats = await broker.read(topicStatsSchema, request);
+  return stats.ok
+    ? accepted(new Map(stats.value.offsetTable.map(([{ queueId }, extent]) => [queueId, extent])))
+    : stats;
+}
+
+export async function readTopics(broker: AdminConnection): Promise<Result<ReadonlyMap<string, TopicConfig>>> {
+  const all = await broker.read(allTopicsSchema, { code: ADMIN_REQUEST.getAllTopics });
+  return all.ok ? accepted(all.value.topicConfigTable) : all;
+}
+
+/** Reads the settings of all consumer groups. A request for a single one would create it. */
+export async function readGroups(broker: AdminConnection): Promise<Result<ReadonlyMap<string, GroupConfig>>> {
+  const all = await broker.read(allGroupsSchema, { code: ADMIN_REQUEST.getAllGroups });
+  return all.ok ? accepted(all.value.subscriptionGroupTable) : all;
+}
+
+export function updateTopic(topic: string, { attributes, ...config }: TopicConfig): AdminRequest {
+  const added = Object.entries(attributes ?? {}).map(([name, value]) => `+${name}=${value}`);
+  return {
+    code: ADMIN_REQUEST.updateTopic,
+    fields: { topic, defaultTopic: 'TBW102', ...config, attributes: added.join() || null },
+  };
+}
+
+/**
+ * Builds the request that creates or updates a consumer group. It replaces the whole record, except for the attributes,
+ * which it lists as changes.
+ */
+export const updateGroup = (groupName: string, config: GroupConfig | undefined): AdminRequest => ({
+  code: ADMIN_REQUEST.updateGroup,
+  body: jsonBody({ ...config, groupName, attributes: {} }),
+});

@@ -1,0 +1,384 @@
+/** Samples the topics, consumer groups and producers of one RocketMQ master. It only reads. */
+
+import type { ClockPort } from '../../core/node/ports.ts';
+import { groupName, type SiteName } from '../../core/primitives/identifiers.ts';
+import { accepted, type Result } from '../../core/primitives/refusal.ts';
+import { DEAD_LETTER_PREFIX, RETRY_PREFIX } from '../../core/state/rocketmq/topic-queries.ts';
+import { GOVERNANCE_LIMITS } from '../../core/topics/limits.ts';
+import { countFrom } from '../../core/topics/messages/offset-ranges.ts';
+import { reportGuard, withStability } from '../../core/topics/report-safety.ts';
+import type {
+  Aged,
+  MemberReport,
+  SampledGroup,
+  SampledQueue,
+  SetSample,
+  TopicTraffic,
+} from '../../core/topics/samples.ts';
+import type { SetTask } from '../../core/topics/tasks.ts';
+import type { AdminConnection } from '../../rocketmq/client/admin-connection.ts';
+import { ADMIN_REQUEST, RESPONSE } from '../../rocketmq/wire/codes.ts';
+import {
+  allOffsetsSchema,
+  allProducersSchema,
+  clientVersionText,
+  consumeStatsSchema,
+  runningInfoSchema,
+  timeSpansSchema,
+} from '../../rocketmq/wire/messages/admin.ts';
+import { askForEach, readExtents, readGroups, readMembers, SYSTEM_GROUP } from './requests.ts';
+import { settledOffsets } from './stored-messages.ts';
+import { readTraffic } from './traffic.ts';
+
+/** The internal producer group that every RocketMQ client registers, even one that only consumes. */
+const INNER_PRODUCER = 'CLIENT_INNER_PRODUCER';
+
+export type SamplePorts = {
+  readonly clock: ClockPort;
+  readonly idcOfClient: (clientId: string, address: string) => SiteName | null;
+  /**
+   * The topics that each consumer group reads at other broker sets. The group may have neither a member nor an offset
+   * at this one.
+   */
+  readonly topicsElsewhere: ReadonlyMap<string, readonly string[]>;
+  /** The previous sample of this master, and the newest samples of the other masters in its cluster. */
+  readonly before: Aged<SetSample> | null;
+  readonly others: readonly SetSample[];
+  /** If true, no message is read. */
+  readonly countsOnly?: boolean;
+};
+
+/** For each queue of a topic, the offsets of its oldest message and of the next one that is written. */
+type Extents = ReadonlyMap<number, { readonly minOffset: number; readonly maxOffset: number }>;
+
+function settingsIn(config: string): Pick<SetSample, 'createsTopics' | 'acknowledgesEarly'> {
+  const lines = new Set(config.split('\n').map((line) => line.trim()));
+  return {
+    createsTopics: lines.has('autoCreateTopicEnable=true'),
+    acknowledgesEarly: lines.has('enableControllerMode=true') && lines.has('allAckInSyncStateSet=false'),
+  };
+}
+
+class SetSampler {
+  readonly #broker: AdminConnection;
+  readonly #task: SetTask;
+  readonly #ports: SamplePorts;
+  readonly #extents = new Map<string, Promise<Result<Extents>>>();
+  /**
+   * The committed offsets, by `topic@group` and then by queue. Only this table tells a missing offset from 0; the
+   * broker's statistics give 0 for both.
+   */
+  #offsets: ReadonlyMap<string, ReadonlyMap<string, number>> = new Map();
+
+  constructor(broker: AdminConnection, task: SetTask, ports: SamplePorts) {
+    this.#broker = broker;
+    this.#task = task;
+    this.#ports = ports;
+  }
+
+  async sample(): Promise<Result<SetSample>> {
+    const { cluster, set, idc, declaredGroups, masterAddress, election } = this.#task;
+    const configs = await readGroups(this.#broker);
+    if (!configs.ok) return configs;
+    const offsets = await this.#broker.read(allOffsetsSchema, { code: ADMIN_REQUEST.getAllConsumerOffsets });
+    if (!offsets.ok) return offsets;
+    this.#offsets = offsets.value.offsetTable;
+    const declared = new Map(declaredGroups.map(({ name, topics }) => [name, topics]));
+    const names = new Set([...configs.value.keys(), ...this.#ports.topicsElsewhere.keys()]);
+    const groups = await askForEach(
+      [...names].filter((name) => !SYSTEM_GROUP.test(name)),
+      (name) => this.#group(name, configs.value.get(name)?.consumeEnable ?? true, declared.get(name) ?? []),
+    );
+    if (!groups.ok) return groups;
+    const used = withStability(
+      groups.value.filter(({ members, topics }) => members.length + topics.length > 0),
+      this.#ports.before,
+    );
+    const topics = await this.#topics(used);
+    if (!topics.ok) return topics;
+    const traffic = await this.#traffic();
+    if (!traffic.ok) return traffic;
+    const config = await this.#broker.ask({ code: ADMIN_REQUEST.getBrokerConfig });
+    const producers = await this.#producers();
+    const mayAsk = reportGuard([{ topics: topics.value, groups: used }, ...this.#ports.others]);
+    return accepted({
+      kind: 'rocketmq',
+      cluster,
+      set,
+      idc,
+      topics: topics.value,
+      producers,
+      master: `${masterAddress} ${election?.masterEpoch ?? 0}`,
+      traffic: traffic.value,
+      ...(config.ok && settingsIn(config.value.toString())),
+      groups: await this.#withReports(used, mayAsk),
+    });
+  }
+
+  async #traffic(): Promise<Result<TopicTraffic[]>> {
+    const names = [...this.#task.topics.keys()].filter(
+      (topic) => !topic.startsWith(RETRY_PREFIX) && !topic.startsWith(DEAD_LETTER_PREFIX),
+    );
+    const counts = await askForEach(names, async (topic) => {
+      const extents = await this.#extentsOf(topic);
+      if (!extents.ok) return extents;
+      const queues = [...extents.value].map(([queue, { maxOffset }]) => ({ queue, written: maxOffset }));
+      return accepted({ topic, queues: queues.sort((one, other) => one.queue - other.queue) });
+    });
+    if (!counts.ok) return counts;
+    const { before, clock, countsOnly } = this.#ports;
+    return accepted(
+      await readTraffic(
+        this.#broker,
+        counts.value,
+        before?.value.traffic ?? [],
+        clock.now().wallMs,
+        countsOnly,
+      ),
+    );
+  }
+
+  /**
+   * Counts the stored messages of each topic. A retry topic that was never written to counts as 0 without a request.
+   */
+  #topics(groups: readonly SampledGroup[]): Promise<Result<SetSample['topics'][number][]>> {
+    const written = new Set(
+      groups
+        .flatMap(({ topics }) => topics.filter(({ queues }) => queues.some(({ end }) => end > 0)))
+        .map(({ topic }) => topic),
+    );
+    const names = [...this.#task.topics.keys()].filter((topic) => !topic.startsWith(DEAD_LETTER_PREFIX));
+    return askForEach(names, async (topic) => {
+      const messages =
+        topic.startsWith(RETRY_PREFIX) && !written.has(topic) ? accepted(0) : await this.#messagesOf(topic);
+      return messages.ok ? accepted({ topic, messages: messages.value }) : messages;
+    });
+  }
+
+  #extentsOf(topic: string): Promise<Result<Extents>> {
+    const extents = this.#extents.get(topic) ?? readExtents(this.#broker, topic);
+    this.#extents.set(topic, extents);
+    return extents;
+  }
+
+  /** Without those that were resent or dropped, which the broker still holds. */
+  async #deadLettersOf(consumerGroup: string): Promise<Result<number>> {
+    const all = await this.#messagesOf(DEAD_LETTER_PREFIX + consumerGroup);
+    const record = this.#task.settledLetters.find((one) => one.consumerGroup === consumerGroup);
+    if (!all.ok || all.value === 0 || record === undefined) return all;
+    const extents = await this.#extentsOf(DEAD_LETTER_PREFIX + consumerGroup);
+    const extent = extents.ok ? extents.value.get(0) : undefined;
+    // The witness reads no message, so it trusts the record.
+    const settled =
+      extent === undefined || this.#ports.countsOnly
+        ? accepted(record.ranges)
+        : await settledOffsets(this.#broker, record, extent);
+    return settled.ok
+      ? accepted(Math.max(0, all.value - countFrom(settled.value, extent?.minOffset ?? 0)))
+      : all;
+  }
+
+  async #messagesOf(topic: string): Promise<Result<number>> {
+    if (!this.#task.topics.has(topic)) return accepted(0);
+    const extents = await this.#extentsOf(topic);
+    return extents.ok
+      ? accepted(
+          [...extents.value.values()].reduce(
+            (sum, { minOffset, maxOffset }) => sum + maxOffset - minOffset,
+            0,
+          ),
+        )
+      : extents;
+  }
+
+  async #group(
+    name: string,
+    mayConsume: boolean,
+    declaredTopics: readonly string[],
+  ): Promise<Result<SampledGroup>> {
+    const online = await readMembers(this.#broker, name);
+    if (!online.ok) return online;
+    const { connectionSet, subscriptionTable, messageModel, consumeType } = online.value;
+    const subscribed = [...subscriptionTable.keys()];
+    const isBroadcasting = messageModel === 'BROADCASTING';
+    const expected = [...subscribed, ...declaredTopics, ...(this.#ports.topicsElsewhere.get(name) ?? [])];
+    const topics = isBroadcasting ? accepted([]) : await this.#positions(name, expected);
+    if (!topics.ok) return topics;
+    const deadLetters = await this.#deadLettersOf(name);
+    if (!deadLetters.ok) return deadLetters;
+    const members = connectionSet.map((client) => ({
+      ...{ clientId: client.clientId, version: clientVersionText(client), report: null },
+      idc: this.#ports.idcOfClient(client.clientId, client.clientAddr),
+    }));
+    return accepted({
+      name,
+      mayConsume,
+      isBroadcasting,
+      isPulling: consumeType === 'CONSUME_ACTIVELY',
+      stableMs: 0,
+      subscribed,
+      members,
+      topics: topics.value,
+      deadLetters: deadLetters.value,
+    });
+  }
+
+  /**
+   * Reads a consumer group's offsets in each of its topics. Asked without a topic, the broker reports only topics in
+   * which the group has an offset. That omits exactly the topics that go unread, so each `expected` topic is asked for
+   * by name.
+   */
+  async #positions(
+    consumerGroup: string,
+    expected: readonly string[],
+  ): Promise<Result<SampledGroup['topics']>> {
+    const ask = (topic?: string) =>
+      this.#broker.read(consumeStatsSchema, {
+        code: ADMIN_REQUEST.getConsumeStats,
+        fields: { consumerGroup, topic },
+      });
+    const committed = await ask();
+    if (!committed.ok) return committed;
+    const topics: SampledGroup['topics'][number][] = [];
+    const known = committed.value.offsetTable;
+    for (const topic of new Set([...known.map(([queue]) => queue.topic), ...expected])) {
+      if (!this.#task.topics.has(topic)) continue;
+      const stats = known.some(([queue]) => queue.topic === topic) ? committed : await ask(topic);
+      if (!stats.ok) return stats;
+      const offsets = stats.value.offsetTable.flatMap(([queue, of]) =>
+        queue.topic === topic ? { queue: queue.queueId, ...of } : [],
+      );
+      const queues = await this.#queues(
+        consumerGroup,
+        topic,
+        offsets.sort((one, other) => one.queue - other.queue),
+      );
+      if (!queues.ok) return queues;
+      const stored = this.#offsets.get(`${topic}@${consumerGroup}`);
+      const withoutOffset = offsets.filter(({ queue }) => stored?.has(String(queue)) !== true).length;
+      topics.push({ topic, queues: queues.value, withoutOffset });
+    }
+    return accepted(topics);
+  }
+
+  async #queues(
+    group: string,
+    topic: string,
+    offsets: readonly {
+      queue: number;
+      brokerOffset: number;
+      consumerOffset: number;
+      pullOffset?: number | undefined;
+    }[],
+  ): Promise<Result<SampledQueue[]>> {
+    const lags = offsets.some(({ brokerOffset, consumerOffset }) => brokerOffset > consumerOffset);
+    const extents = lags ? await this.#extentsOf(topic) : accepted(null);
+    if (!extents.ok) return extents;
+    const request = {
+      code: ADMIN_REQUEST.getConsumeTimeSpans,
+      fields: { group, topic },
+      emptyCode: RESPONSE.topicNotExist,
+    };
+    const spans = lags ? await this.#broker.read(timeSpansSchema, request) : accepted(null);
+    if (!spans.ok) return spans;
+    const { wallMs } = this.#ports.clock.now();
+    const spanOf = new Map(spans.value?.consumeTimeSpanSet.map((span) => [span.messageQueue.queueId, span]));
+    return accepted(
+      offsets.map(({ queue, brokerOffset: end, consumerOffset: committed, pullOffset }) => {
+        // Messages that the broker has deleted for their age are no backlog.
+        const from = Math.max(committed, extents.value?.get(queue)?.minOffset ?? 0);
+        const behind = Math.max(0, end - from);
+        const span = behind === 0 ? undefined : spanOf.get(queue);
+        // For a message that it cannot find, the broker reports the time since 1970. The next message to read
+        // is then the oldest in the queue.
+        const ageMs =
+          span &&
+          (span.delayTime < wallMs / 2
+            ? span.delayTime
+            : span.minTimeStamp > 0
+              ? wallMs - span.minTimeStamp
+              : null);
+        const inFlight = pullOffset === undefined ? null : Math.min(behind, Math.max(0, pullOffset - from));
+        return {
+          queue,
+          end,
+          committed,
+          behind,
+          inFlight,
+          oldestAgeMs: typeof ageMs === 'number' ? Math.max(0, Math.round(ageMs)) : null,
+        };
+      }),
+    );
+  }
+
+  /**
+   * Lists the connected producers. A failure gives an empty list, because brokers before 4.9.4 do not support the
+   * request.
+   */
+  async #producers(): Promise<SetSample['producers']> {
+    const all = await this.#broker.read(allProducersSchema, { code: ADMIN_REQUEST.getAllProducers });
+    return [...(all.ok ? all.value.data : [])]
+      .filter(([producerGroup]) => producerGroup !== INNER_PRODUCER)
+      .flatMap(([producerGroup, clients]) =>
+        clients.map((client) => ({
+          ...{ producerGroup, clientId: client.clientId, version: clientVersionText(client) },
+          idc: this.#ports.idcOfClient(client.clientId, client.remoteIP.replace(/^.*\//, '')),
+        })),
+      );
+  }
+
+  /**
+   * Adds each member's own report of its queues and subscriptions (request 307, consumer running info). A consumer that
+   * does not answer occupies one of the few concurrent requests until its timeout, which bounds how many of the
+   * broker's threads this can block.
+   */
+  async #withReports(
+    groups: readonly SampledGroup[],
+    mayAsk: (group: SampledGroup) => boolean,
+  ): Promise<SampledGroup[]> {
+    const { clock } = this.#ports;
+    const untilMs = clock.now().monotonicMs + GOVERNANCE_LIMITS.reportsWithinMs;
+    const asked = groups
+      .filter((group) => !this.#task.reportedElsewhere.has(group.name) && mayAsk(group))
+      .flatMap(({ name, members }) => members.map((member) => ({ name, member })));
+    const reports = new Map<object, MemberReport | null>();
+    await askForEach(asked, async ({ name, member }) => {
+      if (clock.now().monotonicMs < untilMs) reports.set(member, await this.#report(name, member.clientId));
+      return accepted(null);
+    });
+    return groups.map((group) => ({
+      ...group,
+      members: group.members.map((member) => ({ ...member, report: reports.get(member) ?? null })),
+    }));
+  }
+
+  async #report(consumerGroup: string, clientId: string): Promise<MemberReport | null> {
+    const info = await this.#broker.read(runningInfoSchema, {
+      code: ADMIN_REQUEST.getConsumerRunningInfo,
+      fields: { consumerGroup, clientId, jstackEnable: false },
+      timeoutMs: GOVERNANCE_LIMITS.reportTimeoutMs,
+    });
+    if (!info.ok) return null;
+    const { subscriptionSet, mqTable, mqPopTable, statusTable } = info.value;
+    const handlingMs = Math.max(0, ...Object.values(statusTable).map(({ consumeRT }) => consumeRT));
+    const held = new Map<string, { topic: string; group: SetTask['set']; queues: number[] }>();
+    for (const [{ topic, brokerName, queueId }, { droped }] of mqTable) {
+      if (droped) continue;
+      const place = held.get(`${brokerName}/${topic}`) ?? { topic, group: groupName(brokerName), queues: [] };
+      place.queues.push(queueId);
+      held.set(`${brokerName}/${topic}`, place);
+    }
+    return {
+      subscriptions: subscriptionSet.map(({ topic, subString }) => ({ topic, expression: subString })),
+      held: mqPopTable.size > 0 ? null : [...held.values()],
+      cachedMessages: mqTable.reduce((sum, [, { cachedMsgCount }]) => sum + cachedMsgCount, 0),
+      ...(handlingMs > 0 ? { handlingMs } : {}),
+    };
+  }
+}
+
+export const sampleSet = (
+  broker: AdminConnection,
+  task: SetTask,
+  ports: SamplePorts,
+): Promise<Result<SetSample>> => new SetSampler(broker, task, ports).sample();

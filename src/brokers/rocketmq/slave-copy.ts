@@ -1,0 +1,129 @@
+/**
+ * Brings a slave up to date with its master's topics, groups and consumer offsets, which it copies separately
+ * from messages.
+ */
+
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { BrokerAnswer } from '../../core/leader/rocketmq-port.ts';
+import { LIMITS } from '../../core/primitives/limits.ts';
+import { accepted, type Result } from '../../core/primitives/refusal.ts';
+import type { AdminConnection } from '../../rocketmq/client/admin-connection.ts';
+import { ADMIN_REQUEST } from '../../rocketmq/wire/codes.ts';
+import { allOffsetsSchema } from '../../rocketmq/wire/messages/admin.ts';
+import type { CopyOrder } from '../../worker/ports.ts';
+import { askForEach, type Connect, readGroups, readTopics } from './requests.ts';
+
+const LOOK_EVERY_MS = 500;
+/**
+ * How long to wait for the slave to catch up. It is shorter than the node's timeout for this call, after which the node
+ * would hold the election without the answer.
+ */
+const WAIT_MS = LIMITS.slaveCopyMs - 3_000;
+
+/** The fields of the request that commits an offset. */
+type Offset = {
+  readonly topic: string;
+  readonly consumerGroup: string;
+  readonly queueId: string;
+  readonly commitOffset: number;
+};
+
+/**
+ * A broker's topic and group settings, and its consumer offsets. The keys of both maps are readable names, for messages
+ * to operators.
+ */
+type Metadata = {
+  readonly settings: ReadonlyMap<string, string>;
+  readonly offsets: ReadonlyMap<string, Offset>;
+  /**
+   * True if the broker's offsets include a `pullOffsetTable`. Slaves fail to parse that, and so never copy the offsets
+   * of such a master (RocketMQ 5.5.0, apache/rocketmq 10284).
+   */
+  readonly hasPullOffsets: boolean;
+};
+
+async function readMetadata(broker: AdminConnection): Promise<Result<Metadata>> {
+  const [topics, groups, all] = await Promise.all([
+    readTopics(broker),
+    readGroups(broker),
+    broker.read(allOffsetsSchema, { code: ADMIN_REQUEST.getAllConsumerOffsets }),
+  ]);
+  if (!topics.ok) return topics;
+  if (!groups.ok) return groups;
+  if (!all.ok) return all;
+  const settings = new Map<string, string>();
+  for (const [topic, { readQueueNums, writeQueueNums }] of topics.value)
+    settings.set(`topic ${topic}`, `${readQueueNums}/${writeQueueNums}`);
+  for (const [group, { consumeEnable }] of groups.value)
+    settings.set(`group ${group}`, String(consumeEnable));
+  const offsets = new Map<string, Offset>();
+  for (const [subscription, queues] of all.value.offsetTable) {
+    const [topic = '', consumerGroup = ''] = subscription.split('@');
+    // Brokers keep offsets of deleted topics and groups, and refuse to commit such ones.
+    if (!topics.value.has(topic) || !groups.value.has(consumerGroup)) continue;
+    for (const [queueId, commitOffset] of queues) {
+      const offset = { topic, consumerGroup, queueId, commitOffset };
+      offsets.set(`the offset of ${subscription} in queue ${queueId}`, offset);
+    }
+  }
+  return accepted({ settings, offsets, hasPullOffsets: all.value.pullOffsetTable !== undefined });
+}
+
+/** Commits the offsets in which the slave is behind, and returns what it still lacks. */
+async function catchUp(slave: AdminConnection, wanted: Metadata): Promise<Result<readonly string[]>> {
+  const held = await readMetadata(slave);
+  if (!held.ok) return held;
+  const { settings, offsets } = held.value;
+  const lacking = [...wanted.settings].flatMap(([name, value]) => (settings.get(name) === value ? [] : name));
+  // Consumers keep reading meanwhile, so a higher offset counts as copied.
+  const behind = [...wanted.offsets].filter(
+    ([name, { topic, consumerGroup, commitOffset }]) =>
+      settings.has(`topic ${topic}`) &&
+      settings.has(`group ${consumerGroup}`) &&
+      (offsets.get(name)?.commitOffset ?? -1) < commitOffset,
+  );
+  const committed = await askForEach(behind, ([, fields]) =>
+    slave.ask({ code: ADMIN_REQUEST.updateConsumerOffset, fields }),
+  );
+  return accepted(committed.ok ? lacking : [...lacking, ...behind.map(([name]) => name)]);
+}
+
+/**
+ * Copies offsets to slaves that cannot copy them themselves. Without them, a new master would let consumers
+ * start at the end of their queues and skip the backlog. It does not wait for the slaves, because one that is
+ * down must not delay a change at the master.
+ */
+export async function copyOffsetsForSlaves(
+  connect: Connect,
+  master: AdminConnection,
+  slaveAddresses: readonly string[],
+): Promise<void> {
+  const wanted = slaveAddresses.length === 0 ? null : await readMetadata(master);
+  if (wanted?.ok !== true || !wanted.value.hasPullOffsets) return;
+  for (const address of slaveAddresses) void connect(address, (slave) => catchUp(slave, wanted.value));
+}
+
+/** Waits until the slave has what its master has now. */
+export async function awaitCopy(
+  connect: Connect,
+  { slaveAddress, masterAddress }: CopyOrder,
+): Promise<BrokerAnswer> {
+  const beganMs = performance.now();
+  const wanted = await connect(masterAddress, readMetadata);
+  for (;;) {
+    const lacking = wanted.ok ? await connect(slaveAddress, (slave) => catchUp(slave, wanted.value)) : wanted;
+    const waitedMs = performance.now() - beganMs;
+    if (!lacking.ok) return { kind: 'silent', waitedMs };
+    const [first, ...others] = lacking.value;
+    if (first === undefined) return { kind: 'acknowledged' };
+    if (waitedMs >= WAIT_MS) {
+      const more = others.length === 0 ? '' : ` and ${others.length} more`;
+      return {
+        kind: 'answeredError',
+        code: 0,
+        remark: `the slave at ${slaveAddress} has not copied ${first}${more} from its master`,
+      };
+    }
+    await sleep(LOOK_EVERY_MS);
+  }
+}

@@ -1,0 +1,131 @@
+/** Reads single messages from a RocketMQ broker, and sends one to a consumer group again. */
+import { constants, inflateSync } from 'node:zlib';
+import { SEARCH_LIMITS } from '../../core/primitives/message-life.ts';
+import { accepted, type Result } from '../../core/primitives/refusal.ts';
+import type { SettledLetters } from '../../core/state/rocketmq/broker-set-state.ts';
+import { DEAD_LETTER_PREFIX, RETRY_PREFIX } from '../../core/state/rocketmq/topic-queries.ts';
+import type { Ranges } from '../../core/topics/messages/offset-ranges.ts';
+import type { AdminConnection } from '../../rocketmq/client/admin-connection.ts';
+import { ADMIN_REQUEST, RESPONSE } from '../../rocketmq/wire/codes.ts';
+import { queueEntriesSchema } from '../../rocketmq/wire/messages/admin.ts';
+import {
+  decodeStored,
+  encodeProperties,
+  type StoredMessage,
+  SYS_FLAGS,
+} from '../../rocketmq/wire/messages/stored.ts';
+import { askForEach } from './requests.ts';
+
+export const idOf = ({ properties }: StoredMessage): string => properties.get('UNIQ_KEY') ?? '';
+export const keysOf = ({ properties }: StoredMessage): string[] => properties.get('KEYS')?.split(' ') ?? [];
+export const propertiesText = ({ properties }: StoredMessage): string =>
+  JSON.stringify(Object.fromEntries(properties));
+
+/** The compression types that mean zlib. LZ4 and zstd stay compressed. */
+const ZLIB_TYPES = [0, 0x300];
+/** Deflate expands at most a thousandfold, so this much input stays within bounds. */
+const INFLATED_INPUT_BYTES = 16 * 1024;
+
+/** The body, or with `isWhole` false its beginning. Clients compress bodies above 4 KiB. */
+export function bodyOf({ body, sysFlag }: StoredMessage, isWhole = false): Buffer {
+  const isZlib = sysFlag & SYS_FLAGS.compressed && ZLIB_TYPES.includes(sysFlag & SYS_FLAGS.compressionType);
+  const options = { finishFlush: constants.Z_SYNC_FLUSH, maxOutputLength: 1_100 * INFLATED_INPUT_BYTES };
+  let plain = body;
+  try {
+    if (isZlib) plain = inflateSync(isWhole ? body : body.subarray(0, INFLATED_INPUT_BYTES), options);
+  } catch {
+    // A damaged or oversized body is shown as it is stored.
+  }
+  return isWhole ? plain : plain.subarray(0, SEARCH_LIMITS.shownBytes);
+}
+
+/** Reads up to `count` messages of a queue. It does not pull, which would leave a consumer group's offset at the broker. */
+export async function readQueue(
+  broker: AdminConnection,
+  topic: string,
+  queueId: number,
+  index: number,
+  count: number,
+): Promise<Result<StoredMessage[]>> {
+  const entries = await broker.read(queueEntriesSchema, {
+    code: ADMIN_REQUEST.queryConsumeQueue,
+    fields: { topic, queueId, index, count },
+  });
+  if (!entries.ok) return entries;
+  const bodies = await askForEach(entries.value.queueData.slice(0, count), ({ physicOffset: offset }) =>
+    broker.ask({ code: ADMIN_REQUEST.viewMessage, fields: { topic, offset } }),
+  );
+  return bodies.ok ? accepted(bodies.value.flatMap(decodeStored)) : bodies;
+}
+
+/** The newest messages with this id or key. The index holds hashes, so other messages may come along. */
+export async function readIndex(
+  broker: AdminConnection,
+  topic: string,
+  key: string,
+  fromWallMs = 0,
+  untilWallMs = Number.MAX_SAFE_INTEGER,
+): Promise<Result<StoredMessage[]>> {
+  // The index counts whole seconds.
+  const range = { beginTimestamp: Math.max(0, fromWallMs - 1_000), endTimestamp: untilWallMs };
+  const fields = { topic, key, maxNum: SEARCH_LIMITS.indexResults, ...range };
+  const body = await broker.ask({
+    code: ADMIN_REQUEST.queryMessage,
+    fields,
+    emptyCode: RESPONSE.queryNotFound,
+  });
+  if (!body.ok) return body;
+  const distinct = new Map(decodeStored(body.value).map((message) => [message.commitLogOffset, message]));
+  return accepted(
+    [...distinct.values()]
+      .filter((one) => one.topic === topic)
+      .sort((one, other) => one.commitLogOffset - other.commitLogOffset),
+  );
+}
+
+/** Properties that would make a broker delay the copy, or take it for a part of a transaction. */
+const NOT_RESENT =
+  /^(DELAY|REAL_TOPIC|REAL_QID|TRAN_MSG|PGROUP|TIMER_.*|__STARTDELIVERTIME|WAIT|RECONSUME_TIME|POP_CK|1ST_POP_TIME)$/;
+
+/** Writes a copy into the group's retry topic, from which its push consumers get it under the name of `topic`. */
+export function sendAgain(
+  broker: AdminConnection,
+  message: StoredMessage,
+  topic: string,
+  consumerGroup: string,
+): Promise<Result<unknown>> {
+  const kept = [...message.properties].filter(([name]) => !NOT_RESENT.test(name));
+  const properties = encodeProperties(new Map([...kept, ['RETRY_TOPIC', topic], ['WAIT', 'true']]));
+  const sysFlag = message.sysFlag & (SYS_FLAGS.compressed | SYS_FLAGS.compressionType);
+  return broker.ask({
+    code: ADMIN_REQUEST.sendMessage,
+    // `inspection/rocketmq-probe.ts` explains the short names. `j` counts the attempts so far.
+    fields: {
+      a: consumerGroup,
+      b: RETRY_PREFIX + consumerGroup,
+      c: 'TBW102',
+      d: 1,
+      e: 0,
+      f: sysFlag,
+      g: message.bornWallMs,
+      h: message.flag,
+      i: properties,
+      j: 0,
+    },
+    body: message.body,
+  });
+}
+
+/** The offsets of a dead-letter queue that were resent or dropped. None if the queue was made anew since. */
+export async function settledOffsets(
+  broker: AdminConnection,
+  settled: SettledLetters | undefined,
+  { minOffset, maxOffset }: { readonly minOffset: number; readonly maxOffset: number },
+): Promise<Result<Ranges>> {
+  const end = settled?.ranges.at(-1)?.[1] ?? 0;
+  if (settled === undefined || end <= minOffset || end > maxOffset) return accepted([]);
+  const last = await readQueue(broker, DEAD_LETTER_PREFIX + settled.consumerGroup, 0, end - 1, 1);
+  return last.ok
+    ? accepted(last.value[0]?.storedWallMs === settled.lastStoredWallMs ? settled.ranges : [])
+    : last;
+}

@@ -1,0 +1,148 @@
+/**
+ * Reads what a RocketMQ master's offsets do not say about its topics: message sizes, hot keys and overdue delayed
+ * messages. Messages are read by position, because a pull by an own consumer group can keep slaves from copying
+ * offsets. A request that fails leaves its figure unknown, and does not fail the sample.
+ */
+import { hotKeyOf, hotQueues } from '../../core/topics/hot-queues.ts';
+import { GOVERNANCE_LIMITS } from '../../core/topics/limits.ts';
+import type { TopicTraffic } from '../../core/topics/samples.ts';
+import type { AdminConnection } from '../../rocketmq/client/admin-connection.ts';
+import { ADMIN_REQUEST } from '../../rocketmq/wire/codes.ts';
+import {
+  delayOffsetsSchema,
+  type QueueEntry,
+  queueEntriesSchema,
+  timerLagSchema,
+  timerMetricsSchema,
+} from '../../rocketmq/wire/messages/admin.ts';
+import { decodeStored } from '../../rocketmq/wire/messages/stored.ts';
+import { sum } from '../streams/catalog.ts';
+import { SCHEDULE_TOPIC } from './old-queues.ts';
+import { readExtents } from './requests.ts';
+
+const { hotQueue: HOT, overdue: OVERDUE, sizesPerSample, viewedBytes } = GOVERNANCE_LIMITS;
+
+type Counts = Pick<TopicTraffic, 'topic' | 'queues'>;
+
+async function entriesFrom(
+  broker: AdminConnection,
+  topic: string,
+  queueId: number,
+  index: number,
+  count: number,
+) {
+  const fields = { topic, queueId, index, count };
+  const read = await broker.read(queueEntriesSchema, { code: ADMIN_REQUEST.queryConsumeQueue, fields });
+  return read.ok ? read.value.queueData.slice(0, count) : [];
+}
+
+function newestEntries(broker: AdminConnection, { topic, queues }: Counts, queue: number) {
+  const written = queues.find((one) => one.queue === queue)?.written ?? 0;
+  return entriesFrom(broker, topic, queue, Math.max(0, written - HOT.newest), HOT.newest);
+}
+
+async function view(
+  broker: AdminConnection,
+  topic: string,
+  entry: QueueEntry,
+): Promise<ReadonlyMap<string, string>> {
+  const request = { code: ADMIN_REQUEST.viewMessage, fields: { topic, offset: entry.physicOffset } };
+  const stored = entry.physicSize > viewedBytes ? null : await broker.ask(request);
+  return (stored?.ok && decodeStored(stored.value)[0]?.properties) || new Map();
+}
+
+/** How late each topic's oldest overdue message is. `isComplete` is false if other topics may have some too. */
+type Overdue = { readonly byTopic: Map<string, number>; readonly isComplete: boolean };
+
+async function overdueLevels(broker: AdminConnection, wallMs: number): Promise<Overdue> {
+  const byTopic = new Map<string, number>();
+  const ends = await readExtents(broker, SCHEDULE_TOPIC);
+  const delivered = await broker.read(delayOffsetsSchema, { code: ADMIN_REQUEST.getAllDelayOffsets });
+  if (!ends.ok || !delivered.ok) return { byTopic, isComplete: false };
+  let left: number = OVERDUE.oldest;
+  for (const [queue, { minOffset, maxOffset }] of ends.value) {
+    const next = Math.max(minOffset, delivered.value.offsetTable.get(String(queue + 1)) ?? 0);
+    const entries =
+      next < maxOffset && left > 0 ? await entriesFrom(broker, SCHEDULE_TOPIC, queue, next, left) : [];
+    // In this topic, an entry's `tagsCode` is the time at which its message is due.
+    for (const entry of entries.filter(
+      ({ tagsCode }) => tagsCode > 0 && wallMs - tagsCode >= OVERDUE.graceMs,
+    )) {
+      left -= 1;
+      const topic = (await view(broker, SCHEDULE_TOPIC, entry)).get('REAL_TOPIC') ?? '';
+      byTopic.set(topic, Math.max(byTopic.get(topic) ?? 0, Math.round(wallMs - entry.tagsCode)));
+    }
+  }
+  return { byTopic, isComplete: left > 0 };
+}
+
+/** The timer wheel has one lag for all topics. It is attributed to every topic that has a message in the wheel. */
+async function overdueTimers(broker: AdminConnection): Promise<ReadonlyMap<string, number>> {
+  const info = await broker.read(timerLagSchema, { code: ADMIN_REQUEST.getRuntimeInfo });
+  const lagMs = info.ok ? 1_000 * info.value.table.timerReadBehind : 0;
+  if (lagMs <= OVERDUE.graceMs) return new Map();
+  const metrics = await broker.read(timerMetricsSchema, { code: ADMIN_REQUEST.getTimerMetrics });
+  const counts = metrics.ok ? [...metrics.value.timingCount] : [];
+  return new Map(counts.flatMap(([topic, { count }]) => (count > 0 ? [[topic, lagMs]] : [])));
+}
+
+/** Measures the topics that have got messages, those first whose last measurement is oldest. */
+async function measureSizes(
+  broker: AdminConnection,
+  topics: readonly Counts[],
+  before: ReadonlyMap<string, TopicTraffic>,
+) {
+  const due = topics.flatMap((counts) => {
+    const last = before.get(counts.topic);
+    const earlier = new Map(
+      last?.measuredWallMs ? last.queues.map(({ queue, written }) => [queue, written]) : [],
+    );
+    const grown = counts.queues.find(({ queue, written }) => written > (earlier.get(queue) ?? 0));
+    return grown === undefined ? [] : { counts, queue: grown.queue, sinceMs: last?.measuredWallMs ?? 0 };
+  });
+  const sizes = new Map<string, number | null>();
+  for (const { counts, queue } of due
+    .sort((one, other) => one.sinceMs - other.sinceMs)
+    .slice(0, sizesPerSample)) {
+    const bytes = (await newestEntries(broker, counts, queue)).map(({ physicSize }) => physicSize);
+    sizes.set(counts.topic, bytes.length === 0 ? null : Math.round(sum(bytes) / bytes.length));
+  }
+  return sizes;
+}
+
+/** With `countsOnly` no message is fetched, so hot keys and late delay levels are not known. */
+export async function readTraffic(
+  broker: AdminConnection,
+  topics: readonly Counts[],
+  before: readonly TopicTraffic[],
+  wallMs: number,
+  countsOnly = false,
+): Promise<TopicTraffic[]> {
+  if (topics.length === 0) return [];
+  const earlier = new Map(before.map((one) => [one.topic, one]));
+  const [levels, timers, sizes] = await Promise.all([
+    countsOnly ? { byTopic: new Map<string, number>(), isComplete: false } : overdueLevels(broker, wallMs),
+    overdueTimers(broker),
+    measureSizes(broker, topics, earlier),
+  ]);
+  const hot = hotQueues(countsOnly ? [] : topics, before);
+  const traffic: TopicTraffic[] = [];
+  for (const counts of topics) {
+    const { topic } = counts;
+    const queue = hot.get(topic);
+    const keys: string[] = [];
+    for (const entry of queue === undefined ? [] : await newestEntries(broker, counts, queue)) {
+      const properties = await view(broker, topic, entry);
+      keys.push(properties.get('__SHARDINGKEY') ?? properties.get('KEYS') ?? '');
+    }
+    const lateMs = Math.max(levels.byTopic.get(topic) ?? 0, timers.get(topic) ?? 0);
+    traffic.push({
+      ...counts,
+      hotKey: queue === undefined ? null : hotKeyOf(queue, keys),
+      overdueMs: lateMs > 0 || levels.isComplete ? lateMs : null,
+      meanBytes: sizes.get(topic) ?? earlier.get(topic)?.meanBytes ?? null,
+      measuredWallMs: sizes.has(topic) ? wallMs : (earlier.get(topic)?.measuredWallMs ?? 0),
+    });
+  }
+  return traffic;
+}

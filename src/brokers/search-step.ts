@@ -1,0 +1,37 @@
+/** What a search asks of one kind of broker. */
+
+import type { MessageLife } from '../core/primitives/message-life.ts';
+import type { Result } from '../core/primitives/refusal.ts';
+import type { Step, Wanted } from '../core/topics/messages/steps.ts';
+import type { Place } from '../worker/node-side/messages.ts';
+
+/** `at` is null at the beginning of a step, and otherwise what the last look has returned. */
+export type Look = {
+  readonly step: Step;
+  readonly wanted: Wanted;
+  readonly at: string | null;
+  readonly limit: number;
+};
+
+export type Looked = {
+  readonly lives: readonly MessageLife[];
+  /** Null when the step is done at this place. */
+  readonly at: string | null;
+  /** The part of the step that is done at this place, from 0 to 1. */
+  readonly share?: number;
+  readonly notes?: readonly string[];
+};
+
+export const NOTHING: Looked = { lives: [], at: null };
+
+/** One look does a bounded amount of work. */
+export type Searcher = { look(place: Place, look: Look): Promise<Result<Looked>> };
+
+/** The part of a step that is done, if its queues are read one after the other. */
+export const shareOf = (
+  { fromWallMs, untilWallMs }: Step,
+  queue: number,
+  queues: number,
+  wallMs: number,
+): number =>
+  (queue + Math.min(1, Math.max(0, (wallMs - fromWallMs) / (untilWallMs - fromWallMs + 1)))) / queues;

@@ -1,0 +1,46 @@
+/** A message of a Stream as a search carries it, wherever it was found. */
+import { z } from 'zod';
+import { SEARCH_LIMITS } from '../../../core/primitives/message-life.ts';
+import { isWanted, type Wanted } from '../../../core/topics/messages/steps.ts';
+
+/** `fields` alternates names and values, with one character for each byte. The id is empty for a delayed message. */
+export const entrySchema = z.object({
+  queue: z.int(),
+  entryId: z.string(),
+  bodyBytes: z.int(),
+  fields: z.array(z.string()),
+});
+export type Entry = z.output<typeof entrySchema>;
+
+export function bytesOf({ fields }: Entry, name: string): Buffer | null {
+  const value = fields.find((_, at) => at % 2 === 1 && fields[at - 1] === name);
+  return value === undefined ? null : Buffer.from(value, 'latin1');
+}
+
+export const textOf = (entry: Entry, name: string): string | null => bytesOf(entry, name)?.toString() ?? null;
+
+export const countOf = (entry: Entry, name: string): number | null => {
+  const text = textOf(entry, name) ?? '';
+  return /^\d{1,15}$/.test(text) ? Number(text) : null;
+};
+
+/** For whole fields that no script has filtered. Null unless the message is wanted. */
+export function wantedEntry(wanted: Wanted, queue: number, entryId: string, fields: string[]): Entry | null {
+  const whole = { queue, entryId, fields, bodyBytes: 0 };
+  const [id, key, properties] = ['id', 'key', 'properties'].map((name) => textOf(whole, name) ?? '');
+  if (!isWanted(wanted, { id: id ?? '', keys: [key ?? ''], properties: properties ?? '' })) return null;
+  const bodyBytes = bytesOf(whole, 'body')?.length ?? 0;
+  return { ...whole, bodyBytes, fields: fields.map((field) => field.slice(0, SEARCH_LIMITS.shownBytes)) };
+}
+
+/** Splits a member of the set of delayed messages (`core/streams/delayed.ts`) into its queue's key and its fields. */
+export function partsOfDelayed(member: string): string[] {
+  const parts: string[] = [];
+  const length = /(\d{1,9}):/y;
+  for (let head = length.exec(member); head !== null; head = length.exec(member)) {
+    const from = length.lastIndex;
+    length.lastIndex += Number(head[1]);
+    parts.push(member.slice(from, length.lastIndex));
+  }
+  return parts;
+}

@@ -1,0 +1,254 @@
+/** Reads one topic at one Redis master for a search: its entries, and what its consumer groups have done with one. */
+import { z } from 'zod';
+import { type Delivery, SEARCH_LIMITS } from '../../../core/primitives/message-life.ts';
+import { accepted, type Result } from '../../../core/primitives/refusal.ts';
+import { SETTLED_LETTERS_KEPT } from '../../../core/streams/dead-letters.ts';
+import { delayedKeys } from '../../../core/streams/delayed.ts';
+import {
+  DEAD_LETTER_FIELDS,
+  deadLettersKey,
+  failureField,
+  ONLY_FOR_FIELD,
+  ownerKey,
+  queueOfKey,
+  settledLettersKey,
+  streamKey,
+} from '../../../core/streams/keys.ts';
+import { OWNER_CONSUMER } from '../../../core/streams/ownership-scripts.ts';
+import { SCAN_SCRIPT } from '../../../core/streams/search-scripts.ts';
+import { delivery, deliveryOnStreams, type StreamEvidence } from '../../../core/topics/messages/fates.ts';
+import { type Wanted, wantedOf } from '../../../core/topics/messages/steps.ts';
+import type { Command } from '../../../redis/connections.ts';
+import type { PlaceFacts } from '../../../worker/node-side/messages.ts';
+import type { StreamsTask } from '../../../worker/ports.ts';
+import type { SearchPace } from '../../search-pace.ts';
+import { consumerGroupsOn, type FoundStream, findStreams } from '../catalog.ts';
+import { allOf, integerReply, script, textReply, wallMsOf } from '../master-session.ts';
+import type { OpenMaster } from '../sample.ts';
+import { countOf, type Entry, partsOfDelayed, textOf, wantedEntry } from './entries.ts';
+
+const scanReply = z.tuple([
+  integerReply,
+  z.string(),
+  z.array(z.tuple([integerReply, z.string(), integerReply, z.array(z.string())])),
+]);
+const pendingReply = z.array(z.tuple([z.string(), textReply, integerReply, integerReply]));
+const textsReply = z.array(textReply.nullable());
+const membersReply = z.tuple([z.string(), z.array(z.string())]);
+
+/** A paced master. `networkMs` is the duration of a request that costs it nothing. */
+export type PacedMaster = OpenMaster & { readonly pace: SearchPace; readonly networkMs: number };
+
+type Scan = {
+  readonly from: string;
+  readonly until: string;
+  readonly after: string;
+  readonly wanted: Wanted;
+  readonly limit: number;
+};
+
+/** The `queue` of an entry is the position of its key. `last` is the id at which the first unfinished key goes on. */
+type Scanned = { readonly finished: number; readonly last: string; readonly entries: Entry[] };
+
+export class StreamReader {
+  readonly #master: PacedMaster;
+  readonly #of: StreamsTask['topics'][number];
+  readonly #facts: PlaceFacts;
+  #streams: Promise<Result<FoundStream[]>> | null = null;
+
+  constructor(master: PacedMaster, of: StreamsTask['topics'][number], facts: PlaceFacts) {
+    this.#master = master;
+    this.#of = of;
+    this.#facts = facts;
+  }
+
+  async scan(keys: readonly string[], { from, until, after, wanted, limit }: Scan): Promise<Result<Scanned>> {
+    const needles = [
+      wanted?.text ?? '',
+      wanted?.byContent ? wanted.text : '',
+      wanted?.traceId ? `-${wanted.traceId}-` : '',
+    ];
+    const values = [from, until, after === '' ? from : `(${after}`, ...needles, String(limit)];
+    const answer = await this.#paced(script(SCAN_SCRIPT, keys, values), scanReply);
+    if (!answer.ok) return answer;
+    const [finished, last, rows] = answer.value;
+    return accepted({
+      finished,
+      last,
+      entries: rows.map(([queue, entryId, bodyBytes, fields]) => ({ queue, entryId, bodyBytes, fields })),
+    });
+  }
+
+  /** The entry with this id, if the queue still has it. */
+  async entryAt(queue: number, entryId: string): Promise<Result<Entry | null>> {
+    const { cluster, name } = this.#of.topic;
+    const found = await this.scan([streamKey(cluster, name, queue)], {
+      from: entryId,
+      until: entryId,
+      after: '',
+      wanted: null,
+      limit: 1,
+    });
+    return found.ok ? accepted(found.value.entries.map((entry) => ({ ...entry, queue }))[0] ?? null) : found;
+  }
+
+  async consumerGroups(): Promise<Result<string[]>> {
+    const streams = await this.#foundStreams();
+    return streams.ok
+      ? accepted([...new Set([...this.#of.declaredGroups, ...consumerGroupsOn(streams.value)])].sort())
+      : streams;
+  }
+
+  /** The wanted dead letters of a consumer group, from a time on. Their number is bounded when they are written. */
+  async deadLetters(consumerGroup: string, wanted: Wanted, from: string): Promise<Result<Entry[]>> {
+    const { cluster, name } = this.#of.topic;
+    const letters: Entry[] = [];
+    for (let after = ''; ; ) {
+      const limit = SEARCH_LIMITS.messagesPerAnswer - letters.length;
+      const page = await this.scan([deadLettersKey(cluster, name, consumerGroup)], {
+        from,
+        until: '+',
+        after,
+        wanted,
+        limit,
+      });
+      if (!page.ok) return page;
+      letters.push(...page.value.entries);
+      after = page.value.last;
+      if (after === '' || page.value.entries.length >= limit) return accepted(letters);
+    }
+  }
+
+  /** The wanted delayed messages that are not due yet. */
+  async delayed(wanted: NonNullable<Wanted>): Promise<Result<Entry[]>> {
+    const { cluster, name } = this.#of.topic;
+    const pattern = `*{${name}}*${(wanted.traceId ?? wanted.text).replaceAll(/[\\*?[\]]/g, '\\$&')}*`;
+    const entries: Entry[] = [];
+    for (let cursor = '0'; ; ) {
+      const page = await this.#paced(
+        [
+          'ZSCAN',
+          delayedKeys(cluster)[0],
+          cursor,
+          'MATCH',
+          pattern,
+          'COUNT',
+          String(SEARCH_LIMITS.perScript.entries),
+        ],
+        membersReply,
+      );
+      if (!page.ok) return page;
+      for (const [key = '', ...fields] of page.value[1].filter((_, at) => at % 2 === 0).map(partsOfDelayed)) {
+        const place = queueOfKey(key);
+        const entry = place?.topic === name ? wantedEntry(wanted, place.queue, '', fields) : null;
+        if (entry !== null) entries.push(entry);
+      }
+      cursor = page.value[0];
+      if (cursor === '0' || entries.length >= SEARCH_LIMITS.messagesPerAnswer)
+        return accepted(entries.slice(0, SEARCH_LIMITS.messagesPerAnswer));
+    }
+  }
+
+  async deliveries(entry: Entry): Promise<Result<Delivery[]>> {
+    const [all, streams] = [await this.consumerGroups(), await this.#foundStreams()];
+    if (!all.ok) return all;
+    if (!streams.ok) return streams;
+    const onlyFor = textOf(entry, ONLY_FOR_FIELD);
+    const positions = streams.value.find(({ queue }) => queue === entry.queue)?.consumerGroups ?? [];
+    const names = all.value
+      .filter((name) => (onlyFor ?? name) === name)
+      .slice(0, SEARCH_LIMITS.consumerGroups);
+    const deliveries: Delivery[] = [];
+    for (const name of names) {
+      const lastDeliveredId = positions.find((one) => one.name === name)?.lastDeliveredId;
+      const evidence =
+        lastDeliveredId === undefined ? null : await this.#evidence(entry, name, lastDeliveredId);
+      if (evidence?.ok === false) return evidence;
+      deliveries.push(
+        evidence === null
+          ? delivery(name, 'waiting', { note: 'The group has never read this queue.' })
+          : deliveryOnStreams(evidence.value),
+      );
+    }
+    return accepted(deliveries);
+  }
+
+  /** It reads in the order in which a message moves on, so that one which moves meanwhile is not missed. */
+  async #evidence(
+    entry: Entry,
+    consumerGroup: string,
+    lastDeliveredId: string,
+  ): Promise<Result<StreamEvidence>> {
+    const { session, time } = this.#master;
+    const { cluster, name } = this.#of.topic;
+    const { entryId, queue } = entry;
+    const [stream, id] = [streamKey(cluster, name, queue), textOf(entry, 'id') ?? ''];
+    const pending = await session.ask(
+      ['XPENDING', stream, consumerGroup, entryId, entryId, '1'],
+      pendingReply,
+    );
+    if (!pending.ok) return pending;
+    const letters = await this.deadLetters(consumerGroup, wantedOf(id, false), String(wallMsOf(entryId)));
+    if (!letters.ok) return letters;
+    const settledKey = settledLettersKey(cluster, name, consumerGroup);
+    const texts = await allOf([
+      session.ask(
+        ['HMGET', ownerKey(stream, consumerGroup), 'member', 'start', failureField(entryId)],
+        textsReply,
+      ),
+      session.ask(['ZMSCORE', settledKey, `resend ${id}`, `drop ${id}`], textsReply),
+      session.ask(
+        ['ZRANGE', settledKey, `-${SETTLED_LETTERS_KEPT}`, `-${SETTLED_LETTERS_KEPT}`, 'WITHSCORES'],
+        textsReply,
+      ),
+    ]);
+    if (!texts.ok) return texts;
+    const [
+      [owner = null, startId = null, lastFailure = null] = [],
+      [resentMs, droppedMs] = [],
+      [, oldestMs] = [],
+    ] = texts.value;
+    const isSince = (wallMs: unknown): boolean => Number(wallMs ?? 0) > wallMsOf(entryId);
+    const letter = letters.value.find(
+      (one) =>
+        textOf(one, DEAD_LETTER_FIELDS.entryId) === entryId &&
+        countOf(one, DEAD_LETTER_FIELDS.queue) === queue,
+    );
+    const [held] = pending.value;
+    return accepted({
+      ...{ consumerGroup, entryId, lastDeliveredId, owner, startId, lastFailure },
+      pending:
+        held === undefined
+          ? null
+          : { consumer: held[1], isOfOwner: held[1] === OWNER_CONSUMER, deliveries: held[3] },
+      deadLetter: letter === undefined ? null : failureOf(letter),
+      settled: isSince(resentMs)
+        ? 'resend'
+        : isSince(droppedMs)
+          ? 'drop'
+          : isSince(oldestMs)
+            ? 'forgotten'
+            : null,
+      wasSkippedSince: isSince(
+        (this.#facts.skippedWallMs.get(consumerGroup) ?? Number.NEGATIVE_INFINITY) + time.offsetMs,
+      ),
+    });
+  }
+
+  /** The groups' positions are read once a request. */
+  #foundStreams(): Promise<Result<FoundStream[]>> {
+    this.#streams ??= findStreams(this.#master.session, this.#of.topic);
+    return this.#streams;
+  }
+
+  #paced<Value>(command: Command, reply: z.ZodType<Value>): Promise<Result<Value>> {
+    const { session, pace, networkMs } = this.#master;
+    return pace.run(session.group.key, networkMs, () => session.ask(command, reply));
+  }
+}
+
+export const failureOf = (letter: Entry): Pick<Delivery, 'member' | 'failures' | 'reason'> => ({
+  member: textOf(letter, DEAD_LETTER_FIELDS.member),
+  failures: countOf(letter, DEAD_LETTER_FIELDS.attempts),
+  reason: textOf(letter, DEAD_LETTER_FIELDS.reason),
+});

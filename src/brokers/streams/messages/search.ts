@@ -1,0 +1,276 @@
+/** Searches topics on Redis Streams, and sends a message again. One instance serves one request, and keeps its connections. */
+
+import {
+  clusterName,
+  type GroupKey,
+  groupKey,
+  groupName,
+  nodeName,
+} from '../../../core/primitives/identifiers.ts';
+import { type Delivery, type MessageLife, SEARCH_LIMITS } from '../../../core/primitives/message-life.ts';
+import { accepted, type Result, refused } from '../../../core/primitives/refusal.ts';
+import { COPY_SCRIPT } from '../../../core/streams/dead-letters.ts';
+import { DEAD_LETTER_FIELDS, ONLY_FOR_FIELD, streamKey } from '../../../core/streams/keys.ts';
+import { ORIGIN_FIELD, parseOrigin } from '../../../core/streams/origin.ts';
+import { delivery, type Fate, fateAtMaster, fateInTail } from '../../../core/topics/messages/fates.ts';
+import type { Wanted } from '../../../core/topics/messages/steps.ts';
+import type { ResendOrder } from '../../../core/topics/messages/views.ts';
+import type { FeaturePorts } from '../../../worker/feature.ts';
+import { type Place, type PlaceFacts, placeKey } from '../../../worker/node-side/messages.ts';
+import type { StreamsTask } from '../../../worker/ports.ts';
+import type { SearchPace } from '../../search-pace.ts';
+import { type Look, type Looked, NOTHING, type Searcher, shareOf } from '../../search-step.ts';
+import { queueCountOn } from '../catalog.ts';
+import { integerReply, script, textReply, wallMsOf } from '../master-session.ts';
+import { openMaster } from '../sample.ts';
+import { bytesOf, countOf, type Entry, textOf } from './entries.ts';
+import { failureOf, type PacedMaster, StreamReader } from './reader.ts';
+import type { TailFinder } from './tails.ts';
+
+type Opened = {
+  readonly place: Place;
+  readonly master: PacedMaster;
+  readonly reader: StreamReader;
+  readonly facts: PlaceFacts;
+  readonly queues: number;
+};
+
+function lifeOf(
+  { place, master: { session, time } }: Opened,
+  entry: Entry,
+  fate: Fate | null,
+  deliveries: Delivery[],
+): MessageLife {
+  const { group } = session;
+  const onlyFor = textOf(entry, ONLY_FOR_FIELD);
+  const origin = parseOrigin(textOf(entry, ORIGIN_FIELD) ?? '');
+  // A copy has the origin of its original.
+  const epoch = onlyFor === null ? (origin?.epoch ?? null) : null;
+  const atMaster = fateAtMaster(epoch, group.epoch, String(group.master));
+  return {
+    ...{
+      ...place,
+      id: textOf(entry, 'id') ?? '',
+      queue: entry.queue,
+      position: fate === null ? entry.entryId : null,
+    },
+    sentWallMs: countOf(entry, 'born'),
+    storedWallMs: entry.entryId === '' ? null : Math.max(0, wallMsOf(entry.entryId) - time.offsetMs),
+    ...{ application: origin?.application ?? null, host: origin?.host ?? null, epoch },
+    broker: group.reigns.find((record) => record.epoch === epoch)?.master ?? null,
+    ...(fate ??
+      (onlyFor === null
+        ? atMaster
+        : {
+            ...atMaster,
+            fateText: `It is a copy that was sent again, only for ${onlyFor}. ${atMaster.fateText}`,
+          })),
+    deliveries,
+    content: {
+      key: textOf(entry, 'key'),
+      properties: textOf(entry, 'properties'),
+      bodyBytes: entry.bodyBytes,
+      bodyBase64: bytesOf(entry, 'body')?.toString('base64') ?? '',
+    },
+  };
+}
+
+async function lookInQueues(opened: Opened, { step, wanted, at, limit }: Look): Promise<Result<Looked>> {
+  const { place, master, reader, queues } = opened;
+  const [first = '0', after = ''] = at?.split(' ') ?? [];
+  const count = Math.max(0, Math.min(SEARCH_LIMITS.perScript.queues, queues - Number(first)));
+  const keys = Array.from({ length: count }, (_, nth) =>
+    streamKey(place.cluster, place.topic, Number(first) + nth),
+  );
+  const idAt = (wallMs: number): string => String(Math.max(0, Math.round(wallMs + master.time.offsetMs)));
+  const scanned = await reader.scan(keys, {
+    from: idAt(step.fromWallMs),
+    until: idAt(step.untilWallMs),
+    after,
+    wanted,
+    limit,
+  });
+  if (!scanned.ok) return scanned;
+  const lives: MessageLife[] = [];
+  for (const found of scanned.value.entries) {
+    const entry = { ...found, queue: Number(first) + found.queue };
+    const deliveries = await reader.deliveries(entry);
+    if (!deliveries.ok) return deliveries;
+    lives.push(lifeOf(opened, entry, null, deliveries.value));
+  }
+  const { finished, last } = scanned.value;
+  const queue = Number(first) + finished;
+  const share = shareOf(step, queue, queues, wallMsOf(last || '0') - master.time.offsetMs);
+  return accepted({ lives, share, at: queue >= queues ? null : `${queue} ${last}` });
+}
+
+/** Delayed messages that are not due, and dead letters whose entry has been trimmed from its queue. */
+async function outsideQueues(opened: Opened, wanted: NonNullable<Wanted>): Promise<Result<MessageLife[]>> {
+  const { reader } = opened;
+  const [delayed, groups] = [await reader.delayed(wanted), await reader.consumerGroups()];
+  if (!delayed.ok) return delayed;
+  if (!groups.ok) return groups;
+  const lives = delayed.value.map((entry) => {
+    const due = new Date(
+      Math.min(8.64e15, (countOf(entry, 'born') ?? 0) + (countOf(entry, 'delay') ?? 0)),
+    ).toISOString();
+    return lifeOf(
+      opened,
+      entry,
+      { fate: 'delayed', fateText: `It is delayed, and joins its queue at about ${due}.` },
+      [],
+    );
+  });
+  const removed = {
+    fate: 'removed',
+    fateText: 'Retention has removed it from its queue, so what other groups did is not known any more.',
+  } as const;
+  for (const name of groups.value.slice(0, SEARCH_LIMITS.consumerGroups)) {
+    const letters = await reader.deadLetters(name, wanted, '-');
+    if (!letters.ok) return letters;
+    for (const letter of letters.value) {
+      const [queue, entryId] = [
+        countOf(letter, DEAD_LETTER_FIELDS.queue) ?? 0,
+        textOf(letter, DEAD_LETTER_FIELDS.entryId) ?? '',
+      ];
+      const original = /^\d{1,15}-\d{1,15}$/.test(entryId) ? await reader.entryAt(queue, entryId) : null;
+      if (original?.ok && original.value === null)
+        lives.push(
+          lifeOf(opened, { ...letter, queue, entryId }, removed, [delivery(name, 'dead', failureOf(letter))]),
+        );
+    }
+  }
+  return accepted(lives);
+}
+
+export class StreamSearch implements Searcher {
+  readonly #ports: FeaturePorts;
+  readonly #pace: SearchPace;
+  readonly #findInTail: TailFinder;
+  readonly #masters = new Map<GroupKey, Result<PacedMaster>>();
+  readonly #places = new Map<string, Result<Opened>>();
+
+  constructor(ports: FeaturePorts, pace: SearchPace, findInTail: TailFinder) {
+    this.#ports = ports;
+    this.#pace = pace;
+    this.#findInTail = findInTail;
+  }
+
+  async look(place: Place, look: Look): Promise<Result<Looked>> {
+    const opened = await this.#open(place);
+    if (!opened.ok) return opened;
+    const { hasKeys } = opened.value.master.session;
+    if (look.step.kind !== 'aside') return hasKeys ? lookInQueues(opened.value, look) : accepted(NOTHING);
+    const outside =
+      hasKeys && look.wanted !== null ? await outsideQueues(opened.value, look.wanted) : accepted([]);
+    if (!outside.ok) return outside;
+    const { lives, notes } = await this.#inTails(opened.value, look);
+    return accepted({ lives: [...outside.value, ...lives], notes, at: null });
+  }
+
+  async resend(
+    place: Place,
+    { id, queue, position, consumerGroup }: ResendOrder,
+  ): Promise<Result<{ count: number }>> {
+    const opened = await this.#open(place);
+    if (!opened.ok) return opened;
+    const {
+      reader,
+      master: { session },
+      queues,
+    } = opened.value;
+    const gone = refused(
+      'unknownRecord',
+      `Queue ${queue} of ${place.topic} on ${place.group} no longer has message ${id} at ${position}. Nothing was sent.`,
+    );
+    if (!session.hasKeys || queue >= queues) return gone;
+    const [entry, groups] = [await reader.entryAt(queue, position), await reader.consumerGroups()];
+    if (!entry.ok) return entry;
+    if (!groups.ok) return groups;
+    if (entry.value === null || textOf(entry.value, 'id') !== id) return gone;
+    if (!groups.value.includes(consumerGroup))
+      return refused(
+        'unknownConsumerGroup',
+        `No consumer group ${consumerGroup} reads topic ${place.topic} on ${place.group}.`,
+        { field: 'consumerGroup' },
+      );
+    const key = streamKey(place.cluster, place.topic, queue);
+    const copied = await session.ask(
+      script(COPY_SCRIPT, [key, key], [entry.value.entryId, consumerGroup]),
+      integerReply,
+    );
+    if (!copied.ok || copied.value === 0) return copied.ok ? gone : copied;
+    return (await session.isConfirmed())
+      ? accepted({ count: 1 })
+      : refused(
+          'timedOut',
+          'The master has the copy, but too few slaves have confirmed it. A failover may undo it.',
+        );
+  }
+
+  close(): void {
+    for (const master of this.#masters.values()) if (master.ok) master.value.session.close();
+  }
+
+  async #inTails(opened: Opened, { step, wanted }: Look): Promise<{ lives: MessageLife[]; notes: string[] }> {
+    const { cluster, topic, group } = opened.place;
+    const [lives, notes]: [MessageLife[], string[]] = [[], []];
+    for (const tail of opened.facts.tails.filter(({ wallMs }) => wallMs >= step.fromWallMs)) {
+      const entries = await this.#findInTail(nodeName(tail.node), {
+        ...step,
+        recordId: tail.recordId,
+        cluster,
+        topic,
+        wanted,
+      });
+      const what = `the writes that ${group} cut off in its failover to epoch ${tail.epoch}`;
+      if (entries === null)
+        notes.push(`Nothing is known of ${what}: ${tail.node} does not answer, or no longer has them.`);
+      if (entries?.length === SEARCH_LIMITS.messagesPerAnswer)
+        notes.push(`Only the first ${entries.length} matches among ${what} are shown.`);
+      lives.push(...(entries ?? []).map((entry) => lifeOf(opened, entry, fateInTail(tail), [])));
+    }
+    return { lives, notes };
+  }
+
+  async #open(place: Place): Promise<Result<Opened>> {
+    const opened = this.#places.get(placeKey(place)) ?? (await this.#openAnew(place));
+    this.#places.set(placeKey(place), opened);
+    return opened;
+  }
+
+  async #openAnew(place: Place): Promise<Result<Opened>> {
+    const { node } = this.#ports;
+    const key = groupKey(clusterName(place.cluster), groupName(place.group));
+    const [task, facts] = await Promise.all([
+      node.streamsTask(key, [place.topic], false),
+      node.placeFacts(place),
+    ]);
+    if (!task.ok) return task;
+    const [of] = task.value.topics;
+    if (of === undefined) return refused('stale', `Topic ${place.topic} has left ${place.group}.`);
+    const master = this.#masters.get(key) ?? (await this.#connect(key, task.value));
+    this.#masters.set(key, master);
+    if (!master.ok) return master;
+    return accepted({
+      place,
+      facts,
+      master: master.value,
+      reader: new StreamReader(master.value, of, facts),
+      queues: queueCountOn(of.topic, key),
+    });
+  }
+
+  async #connect(key: GroupKey, task: StreamsTask): Promise<Result<PacedMaster>> {
+    const opened = await openMaster(this.#ports.brokers, key, task);
+    if (!opened.ok) return opened;
+    // The quicker of two, because one late answer would make every scan look free.
+    let networkMs = Number.POSITIVE_INFINITY;
+    for (const _ of [1, 2]) {
+      const askedMs = this.#pace.nowMs();
+      await opened.value.session.ask(['INFO', 'keyspace'], textReply);
+      networkMs = Math.min(networkMs, this.#pace.nowMs() - askedMs);
+    }
+    return accepted({ ...opened.value, pace: this.#pace, networkMs });
+  }
+}

@@ -1,0 +1,60 @@
+/** Looks for messages in the saved unreplicated writes of an old master. It runs at the node that has the file. */
+import { readFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { z } from 'zod';
+import type { NodeName } from '../../../core/primitives/identifiers.ts';
+import { SEARCH_LIMITS } from '../../../core/primitives/message-life.ts';
+import { commandsOfTail } from '../../../core/promotion/tail-commands.ts';
+import { queueOfKey, streamKey } from '../../../core/streams/keys.ts';
+import type { RemoteNode } from '../../../worker/job-ports.ts';
+import { type Entry, partsOfDelayed, wantedEntry } from './entries.ts';
+
+export const tailQuerySchema = z.object({
+  recordId: z.string(),
+  cluster: z.string(),
+  topic: z.string(),
+  wanted: z.object({ text: z.string(), traceId: z.string().nullable(), byContent: z.boolean() }).nullable(),
+  fromWallMs: z.number(),
+  untilWallMs: z.number(),
+});
+export type TailQuery = z.output<typeof tailQuerySchema>;
+
+/** Null if the node does not answer, or no longer has the file. */
+export type TailFinder = (node: NodeName, query: TailQuery) => Promise<readonly Entry[] | null>;
+
+const latin1 = (word: Uint8Array): string =>
+  Buffer.from(word.buffer, word.byteOffset, word.length).toString('latin1');
+
+/** A master replicates a send as an XADD with the entry's id, and a delayed one as a ZADD. */
+function messageIn(words: readonly Uint8Array[]): readonly string[] {
+  const name = latin1(words[0] ?? new Uint8Array()).toUpperCase();
+  if (name === 'XADD') return words.slice(1).map(latin1);
+  const [key = '', ...fields] =
+    name === 'ZADD' && words[3] !== undefined ? partsOfDelayed(latin1(words[3])) : [];
+  return [key, '', ...fields];
+}
+
+export async function findInOwnTail(
+  node: RemoteNode,
+  dataDirectory: string,
+  query: TailQuery,
+): Promise<Entry[] | null> {
+  const { cluster, topic, wanted, fromWallMs, untilWallMs } = query;
+  const file = await node.tailFile(query.recordId);
+  const bytes = file === null ? null : await readFile(join(dataDirectory, file)).catch(() => null);
+  if (bytes === null) return null;
+  const found: Entry[] = [];
+  if (!bytes.includes(`{${topic}}`) || !bytes.includes(wanted?.traceId ?? wanted?.text ?? '')) return found;
+  for (const words of commandsOfTail(bytes)) {
+    const [key = '', entryId = '', ...fields] = messageIn(words);
+    const { queue = -1 } = queueOfKey(key) ?? {};
+    const storedMs = Number.parseInt(entryId, 10);
+    const isInRange = entryId === '' ? wanted !== null : storedMs >= fromWallMs && storedMs <= untilWallMs;
+    const entry =
+      isInRange && key === streamKey(cluster, topic, queue)
+        ? wantedEntry(wanted, queue, entryId, fields)
+        : null;
+    if (entry !== null && found.push(entry) >= SEARCH_LIMITS.messagesPerAnswer) break;
+  }
+  return found;
+}

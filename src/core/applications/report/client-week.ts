@@ -1,0 +1,179 @@
+/** What producers and consumers did in the last week. Clients come and go, so their figures are summed by day. */
+import type { ClientRow } from '../../leader/session-requests.ts';
+import { counted, durationText } from '../../primitives/figure-text.ts';
+import { type FindingKind, WEEK_MS } from '../../primitives/finding-kinds.ts';
+import type { Application } from '../../state/applications/application.ts';
+import type { Ownership } from '../../state/applications/ownership.ts';
+import { BUCKETS, type Measures, SLOW_MS } from '../../streams/session-messages.ts';
+import type { SetSample } from '../../topics/samples.ts';
+import type { WeighedFinding } from './findings.ts';
+import { WEEKLY_LIMITS } from './limits.ts';
+
+export type VersionRule = { readonly oldest?: string | undefined; readonly barred: readonly string[] };
+export type VersionRules = Readonly<Record<'sdk' | 'rocketmq', VersionRule>>;
+
+/** A consumer group, or the producers that share a name. `topic` is one that such a producer writes. */
+type Subject = {
+  readonly cluster: string;
+  readonly role: 'producer' | 'consumer group';
+  readonly name: string;
+  readonly topic: string | null;
+};
+
+type Counts = { slow: number; all: number };
+
+type Tally = Subject & {
+  /** The counts of sends or handlers, by the number of the day. */
+  readonly days: Map<number, Counts>;
+  lastSlowWallMs: number;
+  /** The highest mean handling time that a RocketMQ consumer reported for one minute. */
+  slowestMean: { readonly durationMs: number; readonly wallMs: number } | null;
+  /** The versions that break a rule, with the time at which each was last seen. */
+  readonly versions: Map<
+    string,
+    { readonly kind: FindingKind; readonly detail: string; readonly wallMs: number }
+  >;
+  seenWallMs: number;
+};
+
+/** A client chooses its version string, so the number kept for one subject is bounded. */
+const VERSIONS_KEPT = 8;
+
+const numbersOf = (version: string): number[] => (version.match(/\d+/g) ?? []).slice(0, 3).map(Number);
+
+function compareVersions(one: string, other: string): number {
+  const [left, right] = [numbersOf(one), numbersOf(other)];
+  return [0, 1, 2].map((at) => (left[at] ?? 0) - (right[at] ?? 0)).find((gap) => gap !== 0) ?? 0;
+}
+
+/** Older clients send no count of slow calls. For them it is the calls in histogram buckets wholly above the bound. */
+function countsOf({ slow, durationMs }: Measures): Counts {
+  const sum = (counts: readonly number[]): number => counts.reduce((total, count) => total + count, 0);
+  const firstSlowBucket = BUCKETS.durationMs.findIndex((bound) => bound >= SLOW_MS) + 1;
+  return { slow: slow ?? sum(durationMs.slice(firstSlowBucket)), all: sum(durationMs) };
+}
+
+export class ClientWeek {
+  readonly #rules: VersionRules;
+  readonly #tallies = new Map<string, Tally>();
+  /** Each session's totals when it was last listed. A new leader lists a session only after its next report. */
+  readonly #sessions = new Map<string, Counts & { readonly wallMs: number }>();
+
+  constructor(rules: VersionRules) {
+    this.#rules = rules;
+  }
+
+  noteSessions(clients: readonly ClientRow[], wallMs: number): void {
+    for (const { cluster, session, application, topics, consumer, version, measures } of clients) {
+      if (session === null || measures === null) continue;
+      const subject: Subject =
+        consumer === null
+          ? { cluster, role: 'producer', name: application ?? '', topic: topics[0] ?? null }
+          : { cluster, role: 'consumer group', name: consumer.consumerGroup, topic: null };
+      const tally = this.#tallyOf(subject, wallMs);
+      if (tally === null) continue;
+      this.#noteVersion(tally, 'sdk', `SDK ${version}`, wallMs);
+      const [before, now] = [this.#sessions.get(session), countsOf(measures)];
+      const slow = Math.max(now.slow, before?.slow ?? 0);
+      this.#sessions.set(session, { slow, all: now.all, wallMs });
+      const day = Math.floor(wallMs / WEEKLY_LIMITS.dayMs);
+      const counts = tally.days.get(day) ?? { slow: 0, all: 0 };
+      tally.days.set(day, counts);
+      counts.slow += slow - (before?.slow ?? 0);
+      counts.all += Math.max(0, now.all - (before?.all ?? 0));
+      if (slow > (before?.slow ?? 0)) tally.lastSlowWallMs = wallMs;
+    }
+    this.#expire(wallMs);
+  }
+
+  noteSample({ cluster, producers, groups }: SetSample, wallMs: number): void {
+    for (const { producerGroup: name, version } of producers) {
+      const tally = this.#tallyOf({ cluster, role: 'producer', name, topic: null }, wallMs);
+      if (tally !== null) this.#noteVersion(tally, 'rocketmq', version, wallMs);
+    }
+    for (const { name, members } of groups)
+      for (const { version, report } of members) {
+        const tally = this.#tallyOf({ cluster, role: 'consumer group', name, topic: null }, wallMs);
+        if (tally === null) continue;
+        this.#noteVersion(tally, 'rocketmq', version, wallMs);
+        const durationMs = report?.handlingMs ?? 0;
+        if (durationMs > (tally.slowestMean?.durationMs ?? SLOW_MS))
+          tally.slowestMean = { durationMs, wallMs };
+      }
+  }
+
+  findings(applications: Ownership & { readonly all: readonly Application[] }): WeighedFinding[] {
+    const byName = new Map(applications.all.map((one) => [`${one.cluster}/${one.name}`, one]));
+    const ownerOf = ({ cluster, role, name, topic }: Subject): Application | undefined =>
+      role === 'consumer group'
+        ? applications.ofConsumerGroup(cluster, name)?.application
+        : (byName.get(`${cluster}/${name}`) ?? applications.ofTopic(cluster, topic ?? '')?.application);
+    return [...this.#tallies.values()].flatMap((tally) => findingsOf(tally, ownerOf(tally) ?? null));
+  }
+
+  #tallyOf(subject: Subject, wallMs: number): Tally | null {
+    const key = `${subject.cluster}/${subject.role}/${subject.name}`;
+    const known = this.#tallies.get(key);
+    if (known === undefined && this.#tallies.size >= WEEKLY_LIMITS.tallies) return null;
+    const empty = { days: new Map(), versions: new Map(), lastSlowWallMs: 0, slowestMean: null };
+    const tally: Tally = {
+      ...(known ?? empty),
+      ...subject,
+      topic: subject.topic ?? known?.topic ?? null,
+      seenWallMs: wallMs,
+    };
+    this.#tallies.set(key, tally);
+    return tally;
+  }
+
+  #noteVersion({ versions }: Tally, family: keyof VersionRules, version: string, wallMs: number): void {
+    // RocketMQ's clients in other languages report no version of their own.
+    if (numbersOf(version).length === 0 || (versions.size >= VERSIONS_KEPT && !versions.has(version))) return;
+    const { oldest, barred } = this.#rules[family];
+    if (barred.some((one) => compareVersions(version, one) === 0))
+      versions.set(version, { kind: 'barredClient', detail: `It runs ${version}, which is barred.`, wallMs });
+    else if (oldest !== undefined && compareVersions(version, oldest) < 0) {
+      const detail = `It runs ${version}; the oldest accepted version is ${oldest}.`;
+      versions.set(version, { kind: 'oldClient', detail, wallMs });
+    }
+  }
+
+  #expire(wallMs: number): void {
+    const isOld = (seenWallMs: number): boolean => wallMs - seenWallMs > WEEK_MS;
+    for (const [session, seen] of this.#sessions)
+      if (wallMs - seen.wallMs > WEEKLY_LIMITS.sessionKeptMs) this.#sessions.delete(session);
+    for (const [key, tally] of this.#tallies) {
+      if (isOld(tally.seenWallMs)) this.#tallies.delete(key);
+      if (isOld(tally.slowestMean?.wallMs ?? wallMs)) tally.slowestMean = null;
+      for (const day of tally.days.keys()) if (isOld((day + 1) * WEEKLY_LIMITS.dayMs)) tally.days.delete(day);
+      for (const [version, seen] of tally.versions) if (isOld(seen.wallMs)) tally.versions.delete(version);
+    }
+  }
+}
+
+function findingsOf(tally: Tally, application: Application | null): WeighedFinding[] {
+  const { cluster, role, name, days, slowestMean } = tally;
+  const about = { cluster, application, subject: `${role} ${name}` };
+  const findings = [...tally.versions.values()].map(
+    ({ kind, detail, wallMs }): WeighedFinding => ({
+      ...about,
+      kind,
+      detail,
+      weight: 0,
+      lastSeenWallMs: wallMs,
+    }),
+  );
+  const total = (field: keyof Counts): number => [...days.values()].reduce((sum, day) => sum + day[field], 0);
+  const share = total('slow') / Math.max(1, total('all'));
+  if (share >= WEEKLY_LIMITS.slowShare) {
+    const [kind, call] =
+      role === 'producer' ? (['slowSending', 'send'] as const) : (['slowHandling', 'handler call'] as const);
+    const detail = `${Math.round(share * 100)} % of ${counted(total('all'), call)} took over ${SLOW_MS} ms.`;
+    findings.push({ ...about, kind, detail, weight: share, lastSeenWallMs: tally.lastSlowWallMs });
+  }
+  if (slowestMean !== null) {
+    const detail = `Handling took ${durationText(slowestMean.durationMs)} on average in its slowest minute.`;
+    findings.push({ ...about, kind: 'slowHandling', detail, weight: 1, lastSeenWallMs: slowestMean.wallMs });
+  }
+  return findings;
+}

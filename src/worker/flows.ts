@@ -1,0 +1,80 @@
+/** Follows backlogs and rates from the readings, and raises the alerts of owners. */
+
+import { JUDGED_ALERTS, OwnerAlarms } from '../core/applications/owner-alarms.ts';
+import { flowViews } from '../core/topics/flows/answers.ts';
+import { FLOW_LIMITS } from '../core/topics/flows/limits.ts';
+import { sumOf } from '../core/topics/flows/meter.ts';
+import { FlowTracker } from '../core/topics/flows/tracker.ts';
+import type { FlowViews, MasterRate, TopicActivity, TopicName } from '../core/topics/flows/views.ts';
+import type { Feature, FeaturePorts } from './feature.ts';
+import type { Readings } from './sampling/readings.ts';
+
+type FlowPorts = Pick<FeaturePorts, 'applications'> & {
+  readonly node: Pick<FeaturePorts['node'], 'raisedIds' | 'setAlerts'>;
+  readonly brokers: Pick<FeaturePorts['brokers'], 'clock'>;
+};
+
+export class Flows implements Feature {
+  readonly views: FlowViews;
+  readonly #ports: FlowPorts;
+  readonly #readings: Pick<Readings, 'takeNew' | 'sources'>;
+  readonly #tracker = new FlowTracker();
+  /** Null unless this node leads. */
+  #alarms: OwnerAlarms | null = null;
+  #joinedAtMs = -Infinity;
+  #overLimit = new Set<string | undefined>();
+  /** Whether the board may hold alerts to owners. If it holds none, the node's thread is not called to say so again. */
+  #mayBeRaised = true;
+
+  constructor(ports: FlowPorts, readings: Pick<Readings, 'takeNew' | 'sources'>) {
+    this.#ports = ports;
+    this.#readings = readings;
+    this.views = flowViews(this.#tracker, ports.applications, () => this.#nowMs());
+  }
+
+  async tick(isLeader: boolean): Promise<void> {
+    const { node, applications } = this.#ports;
+    if (!isLeader) this.#alarms = null;
+    for (const reading of this.#readings.takeNew()) this.#tracker.add(reading);
+    const [sources, nowMs] = [this.#readings.sources(), this.#nowMs()];
+    const { perTopicMs, longestMs } = FLOW_LIMITS.judgingPause;
+    const pauseMs = Math.min(longestMs, perTopicMs * this.#tracker.topics().length);
+    if (sources === null || nowMs - this.#joinedAtMs < Math.max(FLOW_LIMITS.judgeEveryMs, pauseMs)) return;
+    this.#joinedAtMs = nowMs;
+    this.#tracker.join(sources, applications(), nowMs);
+    if (!isLeader) return;
+    if (this.#alarms === null) {
+      this.#alarms = new OwnerAlarms(await node.raisedIds(JUDGED_ALERTS), nowMs);
+      this.#mayBeRaised = true;
+    }
+    const findings = this.#alarms.find(this.#tracker, applications(), nowMs);
+    if (findings.length > 0 || this.#mayBeRaised) await node.setAlerts(JUDGED_ALERTS, findings);
+    this.#mayBeRaised = findings.length > 0;
+    this.#overLimit = new Set(
+      findings.flatMap((one) => (one.name === 'productionOverLimit' ? one.subject.topic : [])),
+    );
+  }
+
+  /** The RocketMQ topics that are alerted for their rate, with their rate between the last two samples. */
+  overLimit(): (TopicName & { readonly perSecond: number })[] {
+    return (this.#overLimit.size === 0 ? [] : this.#tracker.topics())
+      .filter(({ kind, topic }) => kind === 'rocketmq' && this.#overLimit.has(topic))
+      .map(({ cluster, topic, queues }) => ({
+        cluster,
+        topic,
+        perSecond: sumOf(queues, (one) => one.latestPerSecond) ?? 0,
+      }));
+  }
+
+  masterRates(): MasterRate[] {
+    return this.#tracker.masterRates();
+  }
+
+  topicActivity(): TopicActivity[] {
+    return this.#tracker.topicActivity(this.#nowMs());
+  }
+
+  #nowMs(): number {
+    return this.#ports.brokers.clock.now().monotonicMs;
+  }
+}

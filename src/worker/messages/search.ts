@@ -1,0 +1,144 @@
+/**
+ * One request of a search. The node keeps nothing between two requests: the cursor says how far the search has come. So
+ * any node in an IDC can continue it, and a search that is not continued has stopped.
+ */
+import { z } from 'zod';
+import type { Searcher } from '../../brokers/search-step.ts';
+import { type MessageLife, SEARCH_LIMITS } from '../../core/primitives/message-life.ts';
+import { accepted, type Refusal, type Result, refused } from '../../core/primitives/refusal.ts';
+import type { Owned } from '../../core/state/applications/ownership.ts';
+import { type Step, stepsOf, wantedOf } from '../../core/topics/messages/steps.ts';
+import type { SearchPage, SearchQuery } from '../../core/topics/messages/views.ts';
+import type { FeaturePorts } from '../feature.ts';
+import { type Place, placeKey } from '../node-side/messages.ts';
+
+const cursorSchema = z.object({
+  /** The time of the first request, from which the steps follow. */
+  nowMs: z.number().min(0).max(8.64e15),
+  step: z.int().min(0),
+  /** The first place that the step has not finished, and the position within it. */
+  place: z.string(),
+  at: z
+    .string()
+    .regex(/^\d{1,9} \d{0,20}(?:-\d{1,20})?$/)
+    .nullable(),
+  /** The message with the wanted id was found, so no queue is read any further, unless the caller has named a range. */
+  isFound: z.boolean(),
+});
+type Cursor = z.output<typeof cursorSchema>;
+
+function cursorOf(text: string | undefined, nowMs: number): Result<Cursor> {
+  if (text === undefined) return accepted({ nowMs, step: 0, place: '', at: null, isFound: false });
+  try {
+    return accepted(cursorSchema.parse(JSON.parse(Buffer.from(text, 'base64url').toString())));
+  } catch {
+    return refused('invalidRequest', 'The cursor has to be the `next` of an earlier answer.', {
+      field: 'cursor',
+    });
+  }
+}
+
+const weightOf = ({ kind, fromWallMs, untilWallMs }: Step): number =>
+  kind === 'aside' ? 1 : untilWallMs - fromWallMs + 1;
+
+export type Searchers = Readonly<Record<Place['kind'], Searcher>>;
+
+class Search {
+  readonly messages: MessageLife[] = [];
+  readonly notes = new Set<string>();
+  readonly problems = new Map<string, Refusal>();
+  readonly #ports: FeaturePorts;
+  readonly #query: SearchQuery;
+  readonly #searchers: Searchers;
+
+  constructor(ports: FeaturePorts, query: SearchQuery, searchers: Searchers) {
+    this.#ports = ports;
+    this.#query = query;
+    this.#searchers = searchers;
+  }
+
+  /** Moves the cursor until the request's time or limit is reached. Returns the progress, which is 1 at the end. */
+  async run(cursor: Cursor, places: readonly Place[]): Promise<number> {
+    const { clock } = this.#ports.brokers;
+    const untilMs = clock.now().monotonicMs + SEARCH_LIMITS.requestMs;
+    const steps = stepsOf(this.#query, cursor.nowMs);
+    const hasRange = (this.#query.fromWallMs ?? this.#query.untilWallMs) !== undefined;
+    const weightBefore = (count: number): number =>
+      steps.slice(0, count).reduce((sum, step) => sum + weightOf(step), 0);
+    for (let step = steps[cursor.step]; step !== undefined; step = steps[cursor.step]) {
+      const position = places.findIndex((place) => placeKey(place) >= cursor.place);
+      const place = places[position];
+      if (place === undefined || (cursor.isFound && step.kind !== 'aside' && !hasRange)) {
+        Object.assign(cursor, { step: cursor.step + 1, place: '', at: null });
+        continue;
+      }
+      const share = await this.#look(place, step, cursor);
+      if (this.messages.length < this.#query.limit && clock.now().monotonicMs < untilMs) continue;
+      const done = weightBefore(cursor.step) + (weightOf(step) * (position + share)) / places.length;
+      return Math.min(0.99, done / weightBefore(steps.length));
+    }
+    return 1;
+  }
+
+  /** Returns the share of the step that is done at this place. */
+  async #look(place: Place, step: Step, cursor: Cursor): Promise<number> {
+    const { text, limit } = this.#query;
+    const mayRead = this.#mayRead(this.#ports.applications().ofTopic(place.cluster, place.topic));
+    if (!mayRead && text !== undefined)
+      this.notes.add('In topics whose messages your token may not read, only ids were compared.');
+    const at = placeKey(place) === cursor.place ? cursor.at : null;
+    const looked = await this.#searchers[place.kind].look(place, {
+      step,
+      wanted: wantedOf(text, mayRead),
+      at,
+      limit: limit - this.messages.length,
+    });
+    if (!looked.ok) this.problems.set(looked.refusal.message, looked.refusal);
+    const { lives = [], notes = [], at: next = null, share = 1 } = looked.ok ? looked.value : {};
+    for (const note of notes) this.notes.add(note);
+    for (const life of lives) this.messages.push(mayRead ? life : this.#withoutContents(life));
+    cursor.isFound ||= lives.some(({ id, fate }) => id === text && fate !== 'cutOff');
+    // No key sorts between a place and its key with a space appended.
+    Object.assign(cursor, { place: next === null ? `${placeKey(place)} ` : placeKey(place), at: next });
+    return next === null ? 1 : share;
+  }
+
+  #mayRead(owned: Owned | null): boolean {
+    const { readable } = this.#query;
+    return (
+      readable === 'all' ||
+      (owned !== null && readable.includes(`${owned.application.cluster}/${owned.application.name}`))
+    );
+  }
+
+  /** The reason of a failure may quote the message, so only the owners of the topic and of that group see it. */
+  #withoutContents(life: MessageLife): MessageLife {
+    const { ofConsumerGroup } = this.#ports.applications();
+    const deliveries = life.deliveries.map((one) =>
+      this.#mayRead(ofConsumerGroup(life.cluster, one.consumerGroup)) ? one : { ...one, reason: null },
+    );
+    return { ...life, deliveries, content: null };
+  }
+}
+
+export async function search(
+  ports: FeaturePorts,
+  query: SearchQuery,
+  searchers: Searchers,
+): Promise<Result<SearchPage>> {
+  const cursor = cursorOf(query.cursor, Math.floor(ports.brokers.clock.now().wallMs));
+  if (!cursor.ok) return cursor;
+  const places = await ports.node.placesOf({ cluster: query.cluster, topic: query.topic });
+  if (!places.ok) return places;
+  const running = new Search(ports, query, searchers);
+  const progress = await running.run(cursor.value, places.value);
+  return accepted({
+    ...{
+      messages: running.messages,
+      progress,
+      notes: [...running.notes],
+      problems: [...running.problems.values()],
+    },
+    next: progress === 1 ? null : Buffer.from(JSON.stringify(cursor.value)).toString('base64url'),
+  });
+}

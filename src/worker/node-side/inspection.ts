@@ -1,0 +1,167 @@
+/** The parts of the state that the worker needs for probe messages. */
+import { isNamed } from '../../core/alerts/board.ts';
+import type { AlertName } from '../../core/alerts/catalogue.ts';
+import type { ServerFigures } from '../../core/node/server-health.ts';
+import { type GroupKey, groupKey, type NodeName } from '../../core/primitives/identifiers.ts';
+import { accepted, type Result } from '../../core/primitives/refusal.ts';
+import { type Steps, VALUE_WORK_BYTES } from '../../core/primitives/steps.ts';
+import { masterOfCurrentEpoch, standsIn } from '../../core/routing/route.ts';
+import { idcOfSet } from '../../core/state/rocketmq/broker-set-queries.ts';
+import type { BrokerGroup, ExternalCluster, MetadataState } from '../../core/state/state.ts';
+import { GOVERNANCE_LEVEL } from '../../core/state/state-parts.ts';
+import type { InspectedGroup } from '../../core/topics/inspection/probes.ts';
+import type { NodeSide } from './ports.ts';
+
+/** These alerts already say why a master that answers takes no writes. */
+const EXPLAINING_ALERTS: readonly AlertName[] = [
+  ...(['shortage', 'tooFewInSync', 'masterBusy', 'scriptRuns', 'cannotPersist', 'masterFull'] as const),
+  ...(['unprovable', 'masterless', 'automaticStopped', 'coolingDown', 'held'] as const),
+];
+
+export type InspectionPlan = {
+  /** `isExcused`: the IDC is evacuated, or an alert says that one of its nodes is cut off or locked out. */
+  readonly idcs: readonly {
+    readonly idc: string;
+    readonly nodes: readonly NodeName[];
+    readonly isExcused: boolean;
+  }[];
+  readonly groups: readonly InspectedGroup[];
+};
+
+export type ProbeTask = {
+  readonly state: Pick<MetadataState, 'tierId' | 'featureLevel'>;
+  /** The groups that may be written to. */
+  readonly groups: readonly Pick<BrokerGroup, 'key' | 'cluster' | 'name'>[];
+  readonly kafka: readonly ExternalCluster[];
+  readonly sets: readonly {
+    readonly cluster: string;
+    readonly group: string;
+    readonly masterAddress: string | null;
+  }[];
+};
+
+export type InspectionCalls = {
+  inspectionPlan(probesAllSets: boolean): Promise<InspectionPlan>;
+  /** Read after a Raft read barrier, so that a node that lags writes to no former master. */
+  probeTask(probesAllSets: boolean): Promise<Result<ProbeTask>>;
+  /** Null if the group may no longer be written to. */
+  probedGroup(key: GroupKey): BrokerGroup | null;
+};
+
+/** A group without topics is a cache, and is left out. */
+const groupsWithTopics = ({ nodeApi, catalog }: NodeSide): BrokerGroup[] =>
+  [...catalog.topicsByGroup().keys()].flatMap((key) => nodeApi.state().groups.get(key) ?? []);
+
+const kafkaWithTopics = ({ nodeApi, catalog }: NodeSide): ExternalCluster[] =>
+  [...nodeApi.state().externalClusters.values()].filter(
+    ({ key, kind }) => kind === 'kafka' && catalog.topicsByExternal().has(key),
+  );
+
+const mayProbe = ({ watchOnly, kind }: BrokerGroup): boolean => !watchOnly && kind !== 'http';
+
+function* probedSets(side: NodeSide, probesAllSets: boolean): Steps<ReadonlySet<string>> {
+  const { namedSets, declaredTopics, applications, externalClusters } = side.nodeApi.state();
+  if (probesAllSets || namedSets.size === 0) return new Set(namedSets.keys());
+  const sets = new Set<string>([...externalClusters.values()].flatMap(({ brokerSet }) => brokerSet ?? []));
+  for (const { queues } of [...declaredTopics.values()]) {
+    yield VALUE_WORK_BYTES;
+    for (const { set } of queues) sets.add(set);
+  }
+  for (const { cluster, topics } of [...applications.values()]) {
+    yield VALUE_WORK_BYTES * topics.length;
+    const state = side.nodeApi.state();
+    for (const { name } of topics.flatMap((topic) => state.topicQueues.get(topic.name) ?? []))
+      if (state.namedSets.get(name)?.cluster === cluster) sets.add(name);
+  }
+  return sets;
+}
+
+function presenceOf(servers: readonly ServerFigures[]) {
+  const present = servers.filter(({ health }) => !['down', 'silent', 'unknown'].includes(health.state));
+  return {
+    brokers: { present: present.length, expected: servers.length },
+    hasMaster: present.some(({ health }) => health.role === 'master'),
+  };
+}
+
+function idcsOf({ nodeApi, nodesFor }: NodeSide): InspectionPlan['idcs'] {
+  const { sites, members, idcStates, featureLevel } = nodeApi.state();
+  const troubled = nodeApi
+    .alerts()
+    .flatMap((alert) =>
+      isNamed(alert, 'nodeSilent', 'nodeLinkCut', 'brokerAccessRefused') ? (alert.subject.node ?? []) : [],
+    );
+  return [...sites.values()]
+    .filter(({ kind }) => kind === 'idc')
+    .map(({ name: idc }) => {
+      const isThere = (node: NodeName): boolean => members.get(node)?.site === idc;
+      return {
+        idc,
+        nodes: featureLevel < GOVERNANCE_LEVEL ? [] : nodesFor(idc).filter(isThere),
+        isExcused: idcStates.has(idc) || troubled.some(isThere),
+      };
+    });
+}
+
+function* planOf(side: NodeSide, probesAllSets: boolean): Steps<InspectionPlan> {
+  const { nodeApi } = side;
+  const explained = new Set(
+    nodeApi
+      .alerts()
+      .flatMap((alert) => (isNamed(alert, ...EXPLAINING_ALERTS) ? (alert.subject.group ?? []) : [])),
+  );
+  const groups: InspectedGroup[] = [];
+  for (const group of groupsWithTopics(side)) {
+    yield VALUE_WORK_BYTES * group.replicas.length;
+    const { brokers, hasMaster } = presenceOf(nodeApi.figures().ofGroup(group));
+    groups.push({
+      ...{ kind: 'streams', cluster: group.cluster, group: group.name, idc: standsIn(group), brokers },
+      isProbed: mayProbe(group),
+      isKnownDown: !hasMaster || masterOfCurrentEpoch(group) === null || explained.has(group.key),
+    });
+  }
+  const probed = yield* probedSets(side, probesAllSets);
+  for (const { cluster, name, addresses } of [...nodeApi.state().namedSets.values()]) {
+    yield VALUE_WORK_BYTES * addresses.size;
+    const { brokers, hasMaster } = presenceOf(nodeApi.figures().ofBrokerSet(name));
+    groups.push({
+      ...{ kind: 'rocketmq', cluster, group: name, idc: idcOfSet(nodeApi.state(), name), brokers },
+      isProbed: probed.has(name),
+      isKnownDown: !hasMaster || !addresses.has(0) || explained.has(groupKey(cluster, name)),
+    });
+  }
+  for (const { key, addresses } of kafkaWithTopics(side)) {
+    const [cluster = '', group = ''] = key.split('/');
+    // Only the worker knows how many of them answer.
+    const brokers = { present: 0, expected: addresses.length };
+    groups.push({ kind: 'kafka', cluster, group, idc: null, brokers, isProbed: true, isKnownDown: false });
+  }
+  return { idcs: idcsOf(side), groups };
+}
+
+export const inspectionCalls = (side: NodeSide): InspectionCalls => ({
+  inspectionPlan: (probesAllSets) => side.inSlices(planOf(side, probesAllSets)),
+  probedGroup(key) {
+    const group = side.nodeApi.state().groups.get(key);
+    return group !== undefined && mayProbe(group) ? group : null;
+  },
+  async probeTask(probesAllSets) {
+    const probed = await side.inSlices(probedSets(side, probesAllSets));
+    const current = await side.current(GOVERNANCE_LEVEL);
+    if (!current.ok) return current;
+    const { tierId, featureLevel, namedSets } = side.nodeApi.state();
+    const groups = groupsWithTopics(side).filter(mayProbe);
+    return accepted({
+      state: { tierId, featureLevel },
+      groups: groups.map(({ key, cluster, name }) => ({ key, cluster, name })),
+      kafka: kafkaWithTopics(side),
+      sets: [...namedSets.values()]
+        .filter(({ name }) => probed.has(name))
+        .map(({ cluster, name, addresses }) => ({
+          cluster,
+          group: name,
+          masterAddress: addresses.get(0) ?? null,
+        })),
+    });
+  },
+});

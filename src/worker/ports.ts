@@ -1,0 +1,164 @@
+/**
+ * The calls between the governance worker and its node. All arguments and results are copied between the
+ * threads.
+ */
+
+import type { AlertFinding } from '../core/alerts/board.ts';
+import type { AlertName } from '../core/alerts/catalogue.ts';
+import type { Reposition, Repositioned } from '../core/leader/reposition.ts';
+import type { BrokerAnswer } from '../core/leader/rocketmq-port.ts';
+import type { ClusterName, GroupKey, GroupName, NodeName } from '../core/primitives/identifiers.ts';
+import type { Result } from '../core/primitives/refusal.ts';
+import type { Application } from '../core/state/applications/application.ts';
+import type { ServiceHost } from '../core/state/applications/service.ts';
+import type { Command } from '../core/state/command.ts';
+import type { DeclaredTopic } from '../core/state/rocketmq/broker-set-state.ts';
+import type { MetadataState, Topic } from '../core/state/state.ts';
+import type { BacklogPage, BacklogQuery } from '../core/topics/backlogs.ts';
+import type { ClientQuery, SampledClients } from '../core/topics/clients.ts';
+import type { Declaration } from '../core/topics/consumer-groups.ts';
+import type { Finding, Job } from '../core/topics/samples.ts';
+import type { QueueChangeTask, SetTask } from '../core/topics/tasks.ts';
+import type { Views } from './governance-port.ts';
+import type { ExternalCalls } from './node-side/external.ts';
+import type { InspectionCalls } from './node-side/inspection.ts';
+import type { MessageCalls } from './node-side/messages.ts';
+import type { NotificationCalls } from './node-side/notifications.ts';
+import type { ReportCalls } from './node-side/report.ts';
+import type { SamplingCalls } from './node-side/sampling.ts';
+
+/** A job, and the nodes that may run it, the most suitable first. */
+export type Order<Of extends Job = Job> = { readonly job: Of; readonly nodes: readonly NodeName[] };
+
+export type QueueChangeOrder = Order<Extract<Job, { kind: 'queueChange' }>>;
+
+export type SetPlace = {
+  readonly cluster: ClusterName;
+  readonly set: GroupName;
+  readonly nodes: readonly NodeName[];
+};
+
+/**
+ * A RocketMQ broker set that has a master. `master` and `topics` are fingerprints that change when the master or its
+ * topics do.
+ */
+export type WatchedSet = SetPlace & { readonly master: string; readonly topics: string };
+
+export type StreamsTask = {
+  readonly state: Pick<MetadataState, 'tierId' | 'featureLevel' | 'groups'>;
+  readonly topics: readonly { readonly topic: Topic; readonly declaredGroups: readonly string[] }[];
+  /** The owners of all declared consumer groups of the cluster, by the group's name. Empty without `withOwners`. */
+  readonly owners: ReadonlyMap<string, string>;
+};
+
+export type AlertContext = {
+  readonly declarations: readonly Declaration[];
+  readonly raisedIds: ReadonlySet<string>;
+  /** The sets for which a topic, a consumer group or a pause is declared. */
+  readonly declaredSets: ReadonlySet<GroupName>;
+};
+
+/** The functions of the node that the worker thread can call. */
+export type NodeCalls = SamplingCalls &
+  NotificationCalls &
+  InspectionCalls &
+  MessageCalls &
+  WriteStopCalls &
+  ExternalCalls &
+  ReportCalls & {
+    /** `applications` is null if they have not changed since the `revision` that the worker passes as `known`. */
+    standing(known: number | null): {
+      readonly isLeader: boolean;
+      readonly revision: number;
+      readonly applications: readonly Application[] | null;
+    };
+    /** The ids of the raised alerts that have one of these names. */
+    raisedIds(names: readonly AlertName[]): ReadonlySet<string>;
+    /** The broker sets to sample and reconcile periodically; null unless this node is the Raft leader. */
+    watchedSets(): readonly WatchedSet[] | null;
+    /**
+     * The part of the state that a job at one broker set needs. Jobs that write pass `mustBeCurrent`, so that the state
+     * is read after a Raft read barrier.
+     */
+    setTask(set: GroupName, mustBeCurrent: boolean): Promise<Result<SetTask>>;
+    /** One job for each running change of a RocketMQ topic's queues; empty unless this node is the Raft leader. */
+    queueChanges(): readonly QueueChangeOrder[];
+    queueChangeTask(topic: string): Promise<Result<QueueChangeTask>>;
+    streamsTask(
+      group: GroupKey,
+      topics: readonly string[],
+      withOwners: boolean,
+    ): Promise<Result<StreamsTask>>;
+    /** The hosts of one application by its `cluster/name`, or of all. */
+    serviceHosts(application: string | null): readonly ServiceHost[];
+    alertContext(): AlertContext;
+    /** Replaces all alerts that have one of these names. */
+    setAlerts(names: readonly AlertName[], alerts: readonly AlertFinding[]): Promise<void>;
+    propose(command: Command): Promise<Result<unknown>>;
+    /** Sends to the worker of another node. Delivery is not guaranteed. */
+    send(to: NodeName, bytes: Uint8Array): void;
+    log(level: 'info' | 'warn' | 'error', fields: Readonly<Record<string, unknown>>, message: string): void;
+  };
+
+export type BacklogOrder = {
+  readonly query: BacklogQuery;
+  /** The last topic that the page may include. */
+  readonly last: string | null;
+  readonly streams: readonly Order<Extract<Job, { kind: 'streams' }>>[];
+  readonly sets: readonly SetPlace[];
+  readonly declarations: readonly Declaration[];
+};
+
+/**
+ * A request to wait until a slave has copied its master's topics, groups and offsets. The cluster determines the
+ * account and certificates that are used for the brokers.
+ */
+export type CopyOrder = {
+  readonly cluster: string | null;
+  readonly slaveAddress: string;
+  readonly masterAddress: string;
+};
+
+/**
+ * One topic on one broker set. `isDeclared`: the declaration of the consumer group that is being rewound or skipped
+ * lists this topic.
+ */
+export type TopicAtSet = Pick<SetTask, 'cluster' | 'set' | 'masterAddress' | 'slaveAddresses'> & {
+  readonly topic: string;
+  readonly writeQueues: number;
+  readonly isDeclared: boolean;
+};
+
+/** The functions of the worker thread that its node can call. */
+export type WorkerCalls = {
+  view(name: keyof Views, query: unknown): Promise<Result<unknown>>;
+  backlogs(order: BacklogOrder): Promise<Result<BacklogPage>>;
+  clients(
+    query: ClientQuery,
+    sets: readonly SetPlace[],
+    declarations: readonly Declaration[],
+  ): Promise<Result<SampledClients>>;
+  reconcile(sets: readonly SetPlace[]): Promise<Result<null>>;
+  queueChangeObstacles(order: QueueChangeOrder): Promise<Result<readonly string[]>>;
+  reposition(places: readonly TopicAtSet[], order: Reposition): Promise<Result<Repositioned>>;
+  awaitCopy(order: CopyOrder): Promise<BrokerAnswer>;
+  receive(from: NodeName, bytes: Uint8Array): void;
+  /** A liveness check of the thread. */
+  ping(): void;
+};
+
+/** The result of a job. `restMs` is the rate limit: the time from the job's start before it may run again. */
+export type JobOutcome = { readonly finding: Result<Finding>; readonly restMs: number };
+
+/** Runs a job at any kind of broker. The promise never rejects: a failure is part of the outcome. */
+export type JobRunner = (job: Job) => Promise<JobOutcome>;
+
+export type WriteStop = NonNullable<DeclaredTopic['writeStop']> & {
+  readonly topic: string;
+  readonly cluster: string;
+};
+
+export type WriteStopCalls = {
+  writeStops(): readonly WriteStop[];
+  setsOfTopic(topic: string): readonly SetPlace[];
+};

@@ -1,0 +1,90 @@
+/** Fetches the calls of a service's hosts while somebody looks at them. Each client keeps its own log of metrics. */
+import pLimit from 'p-limit';
+import { SERVICE_LIMITS } from '../../core/applications/services/limits.ts';
+import { sentinelRulesOf } from '../../core/applications/services/sentinel-rules.ts';
+import { type HostTraffic, type ServiceViews, trafficOf } from '../../core/applications/services/traffic.ts';
+import type { Service, ServiceHost } from '../../core/state/applications/service.ts';
+import type { Feature, FeaturePorts } from '../feature.ts';
+import { isDoneWithin } from '../shared-results.ts';
+import { CommandPort } from './command-port.ts';
+
+type Kept = { traffic: HostTraffic; askedMs: number; fetching: Promise<void> | null };
+
+export class TrafficReader implements Feature {
+  readonly views: ServiceViews;
+  readonly #ports: FeaturePorts;
+  readonly #inTurn = pLimit(SERVICE_LIMITS.callsAtOnce);
+  readonly #kept = new Map<string, Kept>();
+
+  constructor(ports: FeaturePorts) {
+    this.#ports = ports;
+    this.views = {
+      serviceTraffic: async (query) => {
+        const { service = {} } =
+          ports.applications().all.find(({ cluster, name }) => `${cluster}/${name}` === query.application) ??
+          {};
+        const hosts = (await ports.node.serviceHosts(query.application)).map((host) =>
+          this.#refreshed(host, service),
+        );
+        await isDoneWithin(Promise.all(hosts.map(({ fetching }) => fetching)), SERVICE_LIMITS.trafficWaitMs);
+        return trafficOf(
+          service,
+          hosts.map(({ traffic }) => traffic),
+          query,
+        );
+      },
+    };
+  }
+
+  async tick(): Promise<void> {
+    const nowMs = this.#ports.brokers.clock.now().monotonicMs;
+    for (const [key, { askedMs }] of this.#kept)
+      if (nowMs - askedMs > SERVICE_LIMITS.windowMs) this.#kept.delete(key);
+  }
+
+  #refreshed(host: ServiceHost, service: Service): Kept {
+    const { address, hostname } = host;
+    const key = JSON.stringify(host);
+    const nowMs = this.#ports.brokers.clock.now().monotonicMs;
+    const unasked: HostTraffic = {
+      address,
+      hostname,
+      state: 'unreachable',
+      problem: `${address} has not answered yet.`,
+      lines: [],
+    };
+    const kept = this.#kept.get(key) ?? {
+      traffic: unasked,
+      askedMs: Number.NEGATIVE_INFINITY,
+      fetching: null,
+    };
+    this.#kept.set(key, kept);
+    if (kept.fetching !== null || nowMs - kept.askedMs < SERVICE_LIMITS.trafficEveryMs) return kept;
+    kept.askedMs = nowMs;
+    kept.fetching = this.#inTurn(async () => {
+      kept.traffic = await this.#fetch(host, service, kept.traffic);
+      kept.fetching = null;
+    });
+    return kept;
+  }
+
+  async #fetch(host: ServiceHost, service: Service, before: HostTraffic): Promise<HostTraffic> {
+    const { isServiceAddress, clock } = this.#ports.brokers;
+    const port = new CommandPort(host, isServiceAddress);
+    const fromWallMs = clock.now().wallMs - SERVICE_LIMITS.windowMs;
+    const recent = before.lines.filter(({ wallMs }) => wallMs >= fromWallMs);
+    const nextWallMs = (recent.at(-1)?.wallMs ?? fromWallMs) + 1_000;
+    const differing = await port.differences(sentinelRulesOf(service));
+    const added = differing.ok ? await port.metrics(nextWallMs) : differing;
+    if (!added.ok) return { ...before, state: 'unreachable', problem: added.refusal.message, lines: recent };
+    const lines = [...recent, ...added.value.filter(({ wallMs }) => wallMs >= nextWallMs)].slice(
+      -SERVICE_LIMITS.linesPerHost,
+    );
+    return {
+      ...before,
+      state: differing.ok && differing.value.length === 0 ? 'current' : 'outdated',
+      problem: null,
+      lines,
+    };
+  }
+}

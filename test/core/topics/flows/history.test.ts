@@ -1,0 +1,26 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { FlowHistory } from '../../../../src/core/topics/flows/history.ts';
+import type { Figures } from '../../../../src/core/topics/flows/views.ts';
+
+const MINUTE_MS = 60_000;
+const UNKNOWN = { oldestAgeMs: null, writtenPerSecond: null, consumedPerSecond: null } as const;
+const figures = (backlog: number): Figures => ({ ...UNKNOWN, backlog, timeToZeroMs: null, cause: 'slow' });
+
+test('the history keeps the last hour, oldest first, and unknown figures stay unknown', () => {
+  const history = new FlowHistory();
+  for (let minute = 0; minute <= 90; minute += 1) history.record(figures(minute), minute * MINUTE_MS);
+  const points = history.points(90 * MINUTE_MS);
+  assert.equal(points.length, 60);
+  assert.deepEqual(points[0], { ...UNKNOWN, agoMs: 59 * MINUTE_MS, backlog: 31, cause: 'slow' });
+});
+
+test('points of an earlier hour do not reappear in a gap', () => {
+  const history = new FlowHistory();
+  history.record(figures(1), 10 * MINUTE_MS);
+  history.record(figures(2), 80 * MINUTE_MS);
+  assert.deepEqual(
+    history.points(80 * MINUTE_MS).map(({ backlog }) => backlog),
+    [2],
+  );
+});

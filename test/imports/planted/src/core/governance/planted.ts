@@ -1,3 +1,0 @@
-// caught by: core-governance-imports
-import type { Thing } from '../promotion/thing.ts';
-export type Planted = Thing;

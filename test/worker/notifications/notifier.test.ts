@@ -1,0 +1,182 @@
+/** The notifier with the real node side and the real rules of the state. Only Raft and the clock are replaced. */
+import assert from 'node:assert/strict';
+import { type TestContext, test } from 'node:test';
+import type { Alert, AlertFinding } from '../../../src/core/alerts/board.ts';
+import type { ClientRequest } from '../../../src/core/leader/requests.ts';
+import { accepted, refused } from '../../../src/core/primitives/refusal.ts';
+import { NOTIFICATION_LIMITS } from '../../../src/core/state/applications/notifications.ts';
+import { ownershipOf } from '../../../src/core/state/applications/ownership.ts';
+import { webhookSettingsOf, webhooksSection } from '../../../src/main/governance-settings/webhooks.ts';
+import { notificationCalls } from '../../../src/worker/node-side/notifications.ts';
+import type { NodeSide } from '../../../src/worker/node-side/ports.ts';
+import { Notifier } from '../../../src/worker/notifications/notifier.ts';
+import { alertFor, ledgerWith, silenceOf } from '../../core/applications/owner-fixture.ts';
+import { eventually } from '../../support/eventually.ts';
+import { isSigned, startReceiver } from '../../support/webhook-receiver.ts';
+
+const [large, gone] = [alertFor('billing', 'backlogTooLarge'), alertFor('billing', 'consumerGone')];
+
+async function rig(t: TestContext, allowedHosts = ['127.0.0.1']) {
+  const [billing, shop] = [await startReceiver(), await startReceiver()];
+  t.after(() => [billing.close(), shop.close()]);
+  const ledger = ledgerWith({ billing: billing.url, shop: shop.url });
+  const world = {
+    nowMs: 0,
+    alerts: [] as Alert[],
+    recordsFail: false,
+    failing: [] as string[],
+    log: [] as string[],
+  };
+  const clock = { now: () => ({ monotonicMs: world.nowMs, wallMs: world.nowMs }) };
+  const submit = async (request: ClientRequest) => {
+    assert.equal(request.type, 'propose');
+    const isLost = world.recordsFail && request.command.type === 'notice.delivered';
+    return isLost ? refused('timedOut', '') : ledger.apply(request.command);
+  };
+  const status = () => ({ role: 'leader', term: 1 });
+  const nodeApi = { state: () => ledger.store, alerts: () => world.alerts, status, submit };
+  const elect = (): Notifier => {
+    const side = {
+      nodeApi: nodeApi as unknown as NodeSide['nodeApi'],
+      clock,
+      current: async () => accepted(null),
+    };
+    const node = {
+      ...notificationCalls(side),
+      raisedIds: async () => new Set<string>(),
+      setAlerts: async (_: unknown, found: readonly AlertFinding[]) => {
+        world.failing = found.map(({ message }) => message);
+      },
+      log: (...line: unknown[]) => world.log.push(JSON.stringify(line)),
+    };
+    return new Notifier({
+      node: node as unknown as ConstructorParameters<typeof Notifier>[0]['node'],
+      brokers: { clock, webhooks: webhookSettingsOf(webhooksSection.parse({ allowedHosts }), 'secret') },
+      applications: () => ({ all: [...ledger.store.applications.values()], ...ownershipOf([]) }),
+    });
+  };
+  const leader = { notifier: elect() };
+  /** Ticks until the condition holds, and lets `stepMs` pass before each tick. */
+  const until = (condition: () => boolean, stepMs = 0) =>
+    eventually(String(condition), async () => {
+      world.nowMs += stepMs;
+      await leader.notifier.tick(true);
+      return condition();
+    });
+  const notices = () => [...ledger.store.notices.values()];
+  const settled = () => until(() => notices().every(({ raised, cleared }) => !raised && !cleared));
+  return { billing, shop, ledger, world, leader, elect, until, settled, notices };
+}
+
+test('tells only the owner of a raised and a cleared alert, signed with its own secret', async (t) => {
+  const { billing, shop, world, leader, settled, notices } = await rig(t);
+  world.alerts = [large];
+  await settled();
+  world.alerts = [];
+  await settled();
+  assert.deepEqual(
+    [billing.heard(), shop.heard()],
+    [['alert.raised backlogTooLarge', 'alert.cleared backlogTooLarge'], []],
+  );
+  const secret = leader.notifier.views.webhookSecret({ application: 'main/billing' });
+  assert.ok(billing.calls.every((call) => isSigned(call, secret)));
+  assert.notEqual(billing.calls[0]?.id, billing.calls[1]?.id);
+  assert.deepEqual(billing.calls[0]?.data, {
+    ...{
+      id: large.id,
+      name: 'backlogTooLarge',
+      severity: large.severity,
+      cluster: 'main',
+      application: 'billing',
+    },
+    ...{
+      owner: 'team-billing',
+      contact: '',
+      businessLine: '',
+      class: 'S2',
+      topic: 'orders',
+      consumerGroup: 'readers',
+    },
+    ...{ message: 'Why.', sinceWallMs: 7 },
+  });
+  assert.deepEqual(notices(), []);
+});
+
+test('retries with the same id after a delay, raises webhookFails, and then delivers everything in order', async (t) => {
+  const { billing, world, leader, until, settled } = await rig(t);
+  billing.answer.status = 503;
+  world.alerts = [large];
+  await until(() => world.log.length === 1);
+  world.alerts = [gone];
+  for (let count = 0; count < 3; count += 1) await leader.notifier.tick(true);
+  assert.deepEqual([billing.calls.length, world.failing], [1, []]);
+  await until(() => world.failing.length === 1 && billing.calls.length > 1, 10_000);
+  assert.match(world.failing[0] ?? '', /main\/billing fails: 127\.0\.0\.1:\d+ answered with status 503/);
+  assert.doesNotMatch([...world.failing, ...world.log].join(), /credential/);
+  billing.answer.status = 200;
+  await until(() => world.failing.length === 0, 60_000);
+  await settled();
+  assert.equal(new Set(billing.calls.slice(0, -2).map(({ id, body }) => id + body)).size, 1);
+  assert.deepEqual(billing.heard().slice(-3), [
+    'alert.raised backlogTooLarge',
+    'alert.cleared backlogTooLarge',
+    'alert.raised consumerGone',
+  ]);
+});
+
+test('a receiver that hangs delays no other', async (t) => {
+  const { billing, shop, world, until } = await rig(t);
+  billing.answer.status = null;
+  world.alerts = [large];
+  await until(() => billing.calls.length === 1);
+  world.alerts = [alertFor('shop', 'consumerGone'), large];
+  await until(() => shop.calls.length === 1);
+  assert.deepEqual([billing.calls.length, world.log], [1, []]);
+});
+
+test('a new leader repeats no call, and clears an alert that it never saw only after the recheck time', async (t) => {
+  const { billing, world, leader, elect, until, settled } = await rig(t);
+  world.alerts = [gone, large];
+  await settled();
+  [leader.notifier, world.alerts] = [elect(), []];
+  await settled();
+  world.alerts = [{ ...gone, sinceWallMs: 99 }];
+  await settled();
+  assert.equal(billing.calls.length, 2);
+  await until(() => billing.calls.length > 2, 60_000);
+  assert.deepEqual(billing.heard().slice(2), ['alert.cleared backlogTooLarge']);
+});
+
+test('a call whose record was lost is repeated with the same id', async (t) => {
+  const { billing, world, leader, elect, until } = await rig(t);
+  Object.assign(world, { alerts: [large], recordsFail: true });
+  await until(() => billing.calls.length > 0);
+  leader.notifier = elect();
+  await until(() => billing.calls.length > 2);
+  assert.equal(new Set(billing.calls.map(({ id }) => id)).size, 1);
+});
+
+test('a silenced alert is told when the silence ends', async (t) => {
+  const { billing, ledger, world, settled } = await rig(t);
+  ledger.accept({ type: 'silence.add', silence: silenceOf({ alert: 'backlogTooLarge' }) });
+  world.alerts = [gone, large];
+  await settled();
+  assert.deepEqual(billing.heard(), ['alert.raised consumerGone']);
+  world.nowMs = 60_000;
+  await settled();
+  assert.deepEqual(billing.heard().slice(1), ['alert.raised backlogTooLarge']);
+});
+
+test('a host that is not allowed is an alert at once, and its queue stays bounded', async (t) => {
+  const { billing, ledger, world, leader, notices } = await rig(t, []);
+  await leader.notifier.tick(true);
+  assert.match(world.failing[0] ?? '', /is not called: .* is not in governance.webhooks.allowedHosts/);
+  for (let count = 0; count < 100; count += 1) {
+    world.alerts = [alertFor('billing', 'consumerGone', `topic-${count}`)];
+    await leader.notifier.tick(true);
+  }
+  assert.deepEqual([notices().length, billing.calls], [NOTIFICATION_LIMITS.missedPerApplication + 2, []]);
+  ledger.store.applications.clear();
+  await leader.notifier.tick(true);
+  assert.deepEqual([notices(), world.failing], [[], []]);
+});
