@@ -82,7 +82,6 @@ const mayImport = {
     inbound,
     ...edge,
     ...core('topics'),
-    '^src/worker/',
     '^src/redis/',
     '^src/rocketmq/(wire|client)/',
     ...npm('p-limit', 'zod', '@platformatic'),

@@ -33,12 +33,12 @@ usage: deploy/test.sh [--all] [--long [PART...]]
     rocketmq         The slow rows with real brokers: outages, restore, rotation, migration, older releases.
                      After a change to src/rocketmq or src/core/failover/rocketmq.
     nearness         Real RocketMQ producers and consumers in two IDCs, through rules, faults, pauses and drills.
-                     After a change to src/worker, src/core/routing or the Java library.
+                     After a change to src/worker, src/brokers/rocketmq, src/core/routing or the Java library.
     governance       Every alert to owners, the search for messages, rate limits and services on real Redis and RocketMQ;
                      twenty minutes of traffic that must raise no alert.
-                     After a change to src/worker, src/core/topics or deploy/observe.
+                     After a change to src/worker, src/brokers, src/core/topics, src/core/applications or deploy/observe.
     topics           The SDK and the gateway on real Redis, RocketMQ and Kafka, and topics that move between them.
-                     After a change to src/sdk, src/gateway or src/worker/external.
+                     After a change to src/sdk, src/gateway, src/brokers or src/worker/external.
     tools            The API pages, and the tests of developers' commands: test runner, simulator, benchmarks, import rules.
                      After a change to one of them, or to what the package exports.
 

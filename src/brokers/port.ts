@@ -1,7 +1,17 @@
 /** What the tier needs of a kind of broker in order to keep a topic there, to sample it, and to move it away. */
 
 import type { Result } from '../core/primitives/refusal.ts';
+import type { TopicPlace } from '../core/state/topic-view.ts';
+import type {
+  DeadLetter,
+  DeadLetterPage,
+  DeadLetterQuery,
+  SettleAction,
+} from '../core/topics/messages/dead-letters.ts';
+import type { Counted, ResendOrder } from '../core/topics/messages/views.ts';
+import type { Reposition, Repositioned } from '../core/topics/reposition.ts';
 import type { QueuesSample } from '../core/topics/samples.ts';
+import type { Searcher } from './search-step.ts';
 
 export const EXTERNAL_LIMITS = {
   requestTimeoutMs: 5_000,
@@ -57,3 +67,28 @@ export const positionOf = (consumerGroup: string, backlog: number, oldestAgeMs: 
   readers: null,
   renewals: 0,
 });
+
+/** One consumer group on those places of one topic that are of the same kind. */
+export type Subscription = {
+  readonly topic: string;
+  readonly places: readonly TopicPlace[];
+  readonly consumerGroup: string;
+};
+
+/**
+ * What an operator can ask of any kind. An instance serves one request, and no call rejects. An operation that the kind
+ * lacks is declared in `core/primitives/broker-kinds.ts`, and answers with `refuseOperation`.
+ */
+export type TopicBroker = Searcher & {
+  /** Delivers a stored message again, to one consumer group only. */
+  resend(place: TopicPlace, order: ResendOrder): Promise<Result<Counted>>;
+  /** Reads all places before it changes any. They may belong to several topics. */
+  reposition(places: readonly TopicPlace[], order: Reposition): Promise<Result<Repositioned>>;
+  deadLetters(of: Subscription, query: DeadLetterQuery): Promise<Result<DeadLetterPage>>;
+  deadLetter(of: Subscription, id: string): Promise<Result<DeadLetter>>;
+  settleDeadLetters(of: Subscription, action: SettleAction, ids: readonly string[]): Promise<Result<Counted>>;
+  /** Removes an abandoned consumer group from the topic's queues, and returns from how many. */
+  forget(of: Subscription): Promise<Result<{ readonly queues: number }>>;
+  /** Closes the connections that the request has opened. */
+  close(): void;
+};

@@ -2,8 +2,8 @@
 
 import type { MessageLife } from '../core/primitives/message-life.ts';
 import type { Result } from '../core/primitives/refusal.ts';
+import type { TopicPlace } from '../core/state/topic-view.ts';
 import type { Step, Wanted } from '../core/topics/messages/steps.ts';
-import type { Place } from '../worker/node-side/messages.ts';
 
 /** `at` is null at the beginning of a step, and otherwise what the last look has returned. */
 export type Look = {
@@ -25,7 +25,7 @@ export type Looked = {
 export const NOTHING: Looked = { lives: [], at: null };
 
 /** One look does a bounded amount of work. */
-export type Searcher = { look(place: Place, look: Look): Promise<Result<Looked>> };
+export type Searcher = { look(place: TopicPlace, look: Look): Promise<Result<Looked>> };
 
 /** The part of a step that is done, if its queues are read one after the other. */
 export const shareOf = (

@@ -1,6 +1,7 @@
 /** Flows: how far one consumer group is behind in one topic, and why. Also the rates of topics. */
 import { z } from 'zod';
 import { CAUSES } from '../core/primitives/backlog-causes.ts';
+import { BROKER_KINDS } from '../core/primitives/broker-kinds.ts';
 import { type EndpointEntry, none, read } from './endpoint-shapes.ts';
 import {
   brokerNameSchema,
@@ -24,7 +25,7 @@ const readerSchema = z.object({ member: z.string(), idc: idcSchema });
 const topicShape = {
   cluster: knownNameSchema,
   topic: knownNameSchema,
-  kind: z.enum(['streams', 'rocketmq', 'kafka']),
+  kind: z.enum(BROKER_KINDS),
   application: z.string().nullable().meta({ description: 'null if no application owns it' }),
   owner: z.string().nullable(),
   businessLine: z.string().nullable(),

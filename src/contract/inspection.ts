@@ -1,5 +1,6 @@
 /** The inspection: probe messages from each IDC, and the health of each broker group that carries topics. */
 import { z } from 'zod';
+import { BROKER_KINDS } from '../core/primitives/broker-kinds.ts';
 import { type EndpointEntry, none, read } from './endpoint-shapes.ts';
 import { countSchema, countText, knownNameSchema, millisecondsSchema, nameSchema } from './scalars.ts';
 
@@ -54,7 +55,7 @@ const healthShape = {
 const groupSchema = z.object({
   cluster: knownNameSchema,
   group: knownNameSchema.meta({ description: 'the broker group or broker set' }),
-  kind: z.enum(['streams', 'rocketmq', 'kafka']),
+  kind: z.enum(BROKER_KINDS),
   idc: z.string().nullable().meta({ description: "the master's IDC" }),
   probes: z.array(probeSchema).meta({ description: 'one for each IDC; empty if the group is not probed' }),
   ...healthShape,

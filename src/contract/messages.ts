@@ -1,5 +1,6 @@
 /** Finds messages, tells their lives, and sends one again. */
 import { z } from 'zod';
+import { BROKER_KINDS } from '../core/primitives/broker-kinds.ts';
 import {
   DELIVERY_STATES,
   MESSAGE_FATES,
@@ -33,7 +34,7 @@ const deliverySchema = z.object({
 });
 
 const lifeSchema = z.object({
-  kind: z.enum(['streams', 'rocketmq']),
+  kind: z.enum(BROKER_KINDS),
   cluster: knownNameSchema,
   topic: knownNameSchema,
   id: z.string(),

@@ -13,7 +13,6 @@ import type { SentinelPort } from '../core/adoption/sentinel-port.ts';
 import type { ServerPort } from '../core/adoption/server-port.ts';
 import type { Alert } from '../core/alerts/board.ts';
 import type { ClientRequest, ReplyValue } from '../core/leader/requests.ts';
-import type { StreamsPort } from '../core/leader/streams-port.ts';
 import type { NodeApi } from '../core/node/node-api.ts';
 import type { NodeFinding } from '../core/node/node-health.ts';
 import type { ClockPort, TimerPort } from '../core/node/ports.ts';
@@ -33,6 +32,7 @@ import type { SealedPassword } from '../core/state/groups/user-record.ts';
 import { findGroup, findTopic } from '../core/state/queries.ts';
 import type { BrokerGroup, MetadataState, OperatorToken, TierMember, Topic } from '../core/state/state.ts';
 import type { PeerRelease } from '../core/state/tier/upgrade.ts';
+import { refuseUnknownTopic } from '../core/state/topic-view.ts';
 import type { AddressFilter } from '../net/inbound/address-ranges.ts';
 import type { ListenerGuard } from '../net/inbound/budget.ts';
 import type { ListenerTls } from '../net/inbound/handshaker.ts';
@@ -91,8 +91,6 @@ export type HttpListenerPorts = {
   readonly sentinels: SentinelPort;
   /** Requests that this node carries out at Redis servers itself; missing on a node without settings for Redis. */
   readonly servers?: ServerPort | undefined;
-  /** Access to the Streams on Redis masters; missing on a node without settings for Redis. */
-  readonly streams?: StreamsPort | undefined;
   readonly governance: GovernancePort;
   /** Whether an Alibaba Sentinel client may have this IP address. Without this, none may. */
   readonly isServiceAddress?: AddressFilter;
@@ -301,12 +299,6 @@ export async function readBarrier(ports: HttpListenerPorts): Promise<Result<null
 export const keyOf = (query: { readonly cluster: string }, group: string): GroupKey =>
   groupKey(clusterName(query.cluster), groupName(group));
 
-/** A group key as the two names that an answer shows. */
-export function keyParts(key: GroupKey): { readonly cluster: string; readonly group: string } {
-  const slash = key.indexOf('/');
-  return { cluster: key.slice(0, slash), group: key.slice(slash + 1) };
-}
-
 export function requireGroup(state: MetadataState, key: GroupKey): Result<BrokerGroup> {
   const group = findGroup(state, key);
   return group === null
@@ -318,19 +310,7 @@ export function requireGroup(state: MetadataState, key: GroupKey): Result<Broker
 
 export function requireTopic(state: MetadataState, cluster: string, name: string): Result<Topic> {
   const topic = findTopic(state, clusterName(cluster), topicName(name));
-  return topic === null
-    ? refused('unknownTopic', `Cluster ${cluster} has no topic ${name}; \`pollux topic list\` shows all.`, {
-        field: 'topic',
-      })
-    : accepted(topic);
-}
-
-/** For what works on Streams only. A topic that is moving still has its Streams. */
-export function requireStreamsTopic(state: MetadataState, cluster: string, name: string): Result<Topic> {
-  const topic = requireTopic(state, cluster, name);
-  if (!topic.ok || topic.value.queues.some(({ group }) => state.groups.has(group))) return topic;
-  const why = `This works on Streams only, and ${name} is on an external cluster. \`pollux flows\` shows its backlogs and counts its dead letters.`;
-  return refused('invalidRequest', why, { field: 'topic' });
+  return topic === null ? refuseUnknownTopic(cluster, name) : accepted(topic);
 }
 
 /** Refuses a name that is no IDC. `field` is its path in the request. */

@@ -8,11 +8,11 @@ import type { AlertEventAnswer } from '../contract/alerts.ts';
 import type { TierEventAnswer } from '../contract/events.ts';
 import type { TierEvent } from '../core/leader/effects.ts';
 import type { NodeApi } from '../core/node/node-api.ts';
+import { keyParts } from '../core/primitives/identifiers.ts';
 import { LIMITS } from '../core/primitives/limits.ts';
 import { accepted, type Result, refused } from '../core/primitives/refusal.ts';
 import { visibleJson } from '../core/primitives/visible-text.ts';
 import { pushTo } from '../core/routing/allocate.ts';
-import { keyParts } from './endpoint.ts';
 import { alertAnswer } from './endpoints/alerts.ts';
 
 /** The limits of one event stream. `of` is the stream's name in the refusal message, such as `events`. */

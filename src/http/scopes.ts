@@ -11,8 +11,9 @@ import { LIMITS } from '../core/primitives/limits.ts';
 import { accepted, type Result, refused } from '../core/primitives/refusal.ts';
 import type { Application } from '../core/state/applications/application.ts';
 import type { MetadataState } from '../core/state/state.ts';
+import { findTopicView } from '../core/state/topic-view.ts';
 import { isProvenSessionId, provenSessionId, SESSION_SECRET_HEADER } from '../core/streams/session-proof.ts';
-import { heldOnRocketmq, heldOnStreams, heldTopic } from './applications/declarations.ts';
+import { heldTopic } from './applications/declarations.ts';
 import type { AccessSettings, Caller } from './endpoint.ts';
 import { brokerSetsOf } from './endpoints/rocketmq-groups.ts';
 
@@ -67,14 +68,16 @@ const ownedOnRocketmq = (question: Question, name: string): string | null =>
   applicationsOf(question).some(
     ({ cluster, topics }) =>
       lists(topics, name) &&
-      heldTopic(question.state, cluster, brokerSetsOf(question.state, cluster), name)?.kind === 'rocketmq',
+      heldTopic(question.state, cluster, brokerSetsOf(question.state, cluster), name)?.record ===
+        'rocketmqTopic',
   )
     ? null
     : `topic ${name}`;
 
 const topic: ScopeRule = (question) => {
   const name = textAt(question.parameters, 'topic');
-  if (heldOnStreams(question.state, question.cluster, name) === null) return ownedOnRocketmq(question, name);
+  if (findTopicView(question.state, question.cluster, name)?.record !== 'topic')
+    return ownedOnRocketmq(question, name);
   return applicationsOf(question).some((one) => one.cluster === question.cluster && lists(one.topics, name))
     ? null
     : `topic ${question.cluster}/${name}`;
@@ -98,9 +101,7 @@ const declaration: ScopeRule = (question) => {
       .map((one) => textAt(one, 'name'))
       .filter((one) => !owned.has(one));
   };
-  const takenTopic = added('topics').find(
-    (one) => heldOnStreams(state, cluster, one) ?? heldOnRocketmq(state, one),
-  );
+  const takenTopic = added('topics').find((one) => findTopicView(state, cluster, one) !== null);
   const takenGroup = added('consumerGroups').find((one) => state.consumerGroups.has(`${cluster}/${one}`));
   return (
     listed('application', question, name) ??

@@ -1,7 +1,6 @@
 /** Builds a node's HTTP, Sentinel and RocketMQ listeners, and binds their ports. */
 
 import { resolve } from 'node:path';
-import { createStreamsPort } from '../brokers/streams/requests.ts';
 import type { RocketmqPort } from '../core/leader/rocketmq-port.ts';
 import type { ClockPort } from '../core/node/ports.ts';
 import { type NodeName, nodeName } from '../core/primitives/identifiers.ts';
@@ -14,7 +13,6 @@ import { tuneForMuchReading } from '../platform/garbage-collection.ts';
 import { bugLog, createLogThrottle } from '../platform/log-throttle.ts';
 import type { Logger } from '../platform/logger.ts';
 import type { TcpTransport } from '../platform/peers/transport.ts';
-import { openConnection } from '../redis/connections.ts';
 import { type RedisDriverOptions, settingsFrom } from '../redis/redis-driver.ts';
 import { sealText } from '../redis/sealed-text.ts';
 import { createSentinelClient } from '../redis/sentinel-client.ts';
@@ -184,7 +182,6 @@ function httpListenerOf(
     rocketmqAccess: guards.rocketmqAccess(),
     nodeFindings: () => runtime.nodeFindings(),
     sealPassword: settings && ((group, password) => sealPassword({ settings, target: { group } }, password)),
-    streams: settings === null ? undefined : createStreamsPort(settings, { nodeApi, clock, openConnection }),
     governance: ports.governance,
     nodeAlerts: ports.alerts.list,
     peers: () => transport.peers(),

@@ -1,5 +1,7 @@
 /** The list of the worker's features, and the tick that drives them. */
 
+import { withBrokers } from '../brokers/kinds.ts';
+import { SearchPace } from '../brokers/search-pace.ts';
 import type { TailFinder } from '../brokers/streams/messages/tails.ts';
 import { ownershipOf } from '../core/state/applications/ownership.ts';
 import { HostedTopics } from './external/hosted-topics.ts';
@@ -8,7 +10,7 @@ import type { Applications, Feature, FeaturePorts } from './feature.ts';
 import { Flows } from './flows.ts';
 import type { Views } from './governance-port.ts';
 import { Inspection } from './inspection/inspection.ts';
-import { messageViews } from './messages/views.ts';
+import { messageViews } from './messages/requests.ts';
 import { Notifier } from './notifications/notifier.ts';
 import { Reporter } from './report/reporter.ts';
 import { Readings } from './sampling/readings.ts';
@@ -34,6 +36,7 @@ export class Features {
     const report = new Reporter(ports, flows, inspection);
     const notifier = new Notifier(ports);
     const traffic = new TrafficReader(ports);
+    const host = { ...ports, pace: new SearchPace(ports.brokers.clock), findInTail };
     this.#node = ports.node;
     this.#all = [
       readings,
@@ -55,7 +58,7 @@ export class Features {
       ...notifier.views,
       ...traffic.views,
       ...external.views,
-      ...messageViews(ports, findInTail),
+      ...messageViews(ports, (request) => withBrokers(host, request)),
     };
   }
 

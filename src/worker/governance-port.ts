@@ -3,7 +3,6 @@
 import type { NotificationViews } from '../core/applications/notices.ts';
 import type { ReportViews } from '../core/applications/report/views.ts';
 import type { ServiceViews } from '../core/applications/services/traffic.ts';
-import type { Reposition, Repositioned } from '../core/leader/reposition.ts';
 import type { BrokerAnswer } from '../core/leader/rocketmq-port.ts';
 import type { GroupKey } from '../core/primitives/identifiers.ts';
 import type { Result } from '../core/primitives/refusal.ts';
@@ -44,8 +43,6 @@ export type GovernancePort = {
   reconcile(sets: readonly string[]): Promise<Result<null>>;
   /** The conditions that a running change of a RocketMQ topic's queues is still waiting for. */
   queueChangeObstacles(topic: string): Promise<Result<readonly string[]>>;
-  /** Rewinds or skips a consumer group in topics of RocketMQ. */
-  reposition(topics: readonly string[], order: Reposition): Promise<Result<Repositioned>>;
   /**
    * Waits until a slave has copied its master's topics, groups and offsets. See `awaitCopy` in
    * `context/rocketmq-port.ts`.

@@ -1,14 +1,10 @@
 /** What a job may use: the connections to brokers, its node, and the results of other jobs. */
 
 import type { BirpcReturn } from 'birpc';
-import type { Connect } from '../brokers/rocketmq/requests.ts';
+import type { BrokerAccessPorts } from '../brokers/host.ts';
 import type { SamplePorts } from '../brokers/rocketmq/sample.ts';
-import type { StreamsPorts } from '../brokers/streams/sample.ts';
 import type { NodeName } from '../core/primitives/identifiers.ts';
-import { GOVERNANCE_LIMITS } from '../core/topics/limits.ts';
 import type { AddressFilter } from '../net/inbound/address-ranges.ts';
-import { AdminConnection } from '../rocketmq/client/admin-connection.ts';
-import type { BrokerAccess } from '../rocketmq/client/broker-access.ts';
 import type { ProbeSettings } from './inspection/settings.ts';
 import type { WebhookSettings } from './notifications/settings.ts';
 import type { NodeCalls } from './ports.ts';
@@ -18,10 +14,8 @@ import type { SharedResults } from './shared-results.ts';
 export type RemoteNode = Pick<BirpcReturn<NodeCalls>, keyof NodeCalls>;
 
 /** How this node reaches brokers. */
-export type BrokerPorts = StreamsPorts &
+export type BrokerPorts = BrokerAccessPorts &
   Pick<SamplePorts, 'idcOfClient'> & {
-    readonly accessOfCluster: (cluster: string | null) => BrokerAccess;
-    readonly mayDial: AddressFilter;
     /** False for the witness, which neither reads messages nor is told their keys. */
     readonly mayReadMessages: (node: NodeName) => boolean;
     readonly isServiceAddress: AddressFilter;
@@ -35,11 +29,3 @@ export type BrokerPorts = StreamsPorts &
   };
 
 export type JobPorts = BrokerPorts & { readonly node: RemoteNode; readonly results: () => SharedResults };
-
-export const connectorOf =
-  ({ accessOfCluster, mayDial }: BrokerPorts, cluster: string | null): Connect =>
-  (address, work) =>
-    AdminConnection.use(
-      { address, access: accessOfCluster(cluster), mayDial, timeoutMs: GOVERNANCE_LIMITS.requestTimeoutMs },
-      work,
-    );

@@ -4,6 +4,7 @@ import { EXTERNAL_LIMITS } from '../brokers/port.ts';
 import { runQueueChange } from '../brokers/rocketmq/queue-change.ts';
 import { reconcileSet } from '../brokers/rocketmq/reconcile.ts';
 import type { Connect } from '../brokers/rocketmq/requests.ts';
+import { connectorOf } from '../brokers/rocketmq/requests.ts';
 import { type SamplePorts, sampleSet } from '../brokers/rocketmq/sample.ts';
 import { atMaster, sampleStreams } from '../brokers/streams/sample.ts';
 import { sampleQueues } from '../brokers/streams/sampling/queues.ts';
@@ -17,7 +18,7 @@ import type { SetTask } from '../core/topics/tasks.ts';
 import type { AdminConnection } from '../rocketmq/client/admin-connection.ts';
 import { sampleExternal } from './external/watch.ts';
 import { runProbes } from './inspection/probe-round.ts';
-import { connectorOf, type JobPorts } from './job-ports.ts';
+import type { JobPorts } from './job-ports.ts';
 import type { JobOutcome } from './ports.ts';
 
 /**

@@ -3,22 +3,21 @@
  * threads.
  */
 
+import type { HostCalls } from '../brokers/host.ts';
+import type { CopyOrder } from '../brokers/rocketmq/slave-copy.ts';
 import type { AlertFinding } from '../core/alerts/board.ts';
 import type { AlertName } from '../core/alerts/catalogue.ts';
-import type { Reposition, Repositioned } from '../core/leader/reposition.ts';
 import type { BrokerAnswer } from '../core/leader/rocketmq-port.ts';
-import type { ClusterName, GroupKey, GroupName, NodeName } from '../core/primitives/identifiers.ts';
+import type { ClusterName, GroupName, NodeName } from '../core/primitives/identifiers.ts';
 import type { Result } from '../core/primitives/refusal.ts';
 import type { Application } from '../core/state/applications/application.ts';
 import type { ServiceHost } from '../core/state/applications/service.ts';
-import type { Command } from '../core/state/command.ts';
 import type { DeclaredTopic } from '../core/state/rocketmq/broker-set-state.ts';
-import type { MetadataState, Topic } from '../core/state/state.ts';
 import type { BacklogPage, BacklogQuery } from '../core/topics/backlogs.ts';
 import type { ClientQuery, SampledClients } from '../core/topics/clients.ts';
 import type { Declaration } from '../core/topics/consumer-groups.ts';
 import type { Finding, Job } from '../core/topics/samples.ts';
-import type { QueueChangeTask, SetTask } from '../core/topics/tasks.ts';
+import type { QueueChangeTask } from '../core/topics/tasks.ts';
 import type { Views } from './governance-port.ts';
 import type { ExternalCalls } from './node-side/external.ts';
 import type { InspectionCalls } from './node-side/inspection.ts';
@@ -44,13 +43,6 @@ export type SetPlace = {
  */
 export type WatchedSet = SetPlace & { readonly master: string; readonly topics: string };
 
-export type StreamsTask = {
-  readonly state: Pick<MetadataState, 'tierId' | 'featureLevel' | 'groups'>;
-  readonly topics: readonly { readonly topic: Topic; readonly declaredGroups: readonly string[] }[];
-  /** The owners of all declared consumer groups of the cluster, by the group's name. Empty without `withOwners`. */
-  readonly owners: ReadonlyMap<string, string>;
-};
-
 export type AlertContext = {
   readonly declarations: readonly Declaration[];
   readonly raisedIds: ReadonlySet<string>;
@@ -59,7 +51,8 @@ export type AlertContext = {
 };
 
 /** The functions of the node that the worker thread can call. */
-export type NodeCalls = SamplingCalls &
+export type NodeCalls = HostCalls &
+  SamplingCalls &
   NotificationCalls &
   InspectionCalls &
   MessageCalls &
@@ -76,25 +69,14 @@ export type NodeCalls = SamplingCalls &
     raisedIds(names: readonly AlertName[]): ReadonlySet<string>;
     /** The broker sets to sample and reconcile periodically; null unless this node is the Raft leader. */
     watchedSets(): readonly WatchedSet[] | null;
-    /**
-     * The part of the state that a job at one broker set needs. Jobs that write pass `mustBeCurrent`, so that the state
-     * is read after a Raft read barrier.
-     */
-    setTask(set: GroupName, mustBeCurrent: boolean): Promise<Result<SetTask>>;
     /** One job for each running change of a RocketMQ topic's queues; empty unless this node is the Raft leader. */
     queueChanges(): readonly QueueChangeOrder[];
     queueChangeTask(topic: string): Promise<Result<QueueChangeTask>>;
-    streamsTask(
-      group: GroupKey,
-      topics: readonly string[],
-      withOwners: boolean,
-    ): Promise<Result<StreamsTask>>;
     /** The hosts of one application by its `cluster/name`, or of all. */
     serviceHosts(application: string | null): readonly ServiceHost[];
     alertContext(): AlertContext;
     /** Replaces all alerts that have one of these names. */
     setAlerts(names: readonly AlertName[], alerts: readonly AlertFinding[]): Promise<void>;
-    propose(command: Command): Promise<Result<unknown>>;
     /** Sends to the worker of another node. Delivery is not guaranteed. */
     send(to: NodeName, bytes: Uint8Array): void;
     log(level: 'info' | 'warn' | 'error', fields: Readonly<Record<string, unknown>>, message: string): void;
@@ -109,26 +91,6 @@ export type BacklogOrder = {
   readonly declarations: readonly Declaration[];
 };
 
-/**
- * A request to wait until a slave has copied its master's topics, groups and offsets. The cluster determines the
- * account and certificates that are used for the brokers.
- */
-export type CopyOrder = {
-  readonly cluster: string | null;
-  readonly slaveAddress: string;
-  readonly masterAddress: string;
-};
-
-/**
- * One topic on one broker set. `isDeclared`: the declaration of the consumer group that is being rewound or skipped
- * lists this topic.
- */
-export type TopicAtSet = Pick<SetTask, 'cluster' | 'set' | 'masterAddress' | 'slaveAddresses'> & {
-  readonly topic: string;
-  readonly writeQueues: number;
-  readonly isDeclared: boolean;
-};
-
 /** The functions of the worker thread that its node can call. */
 export type WorkerCalls = {
   view(name: keyof Views, query: unknown): Promise<Result<unknown>>;
@@ -140,7 +102,6 @@ export type WorkerCalls = {
   ): Promise<Result<SampledClients>>;
   reconcile(sets: readonly SetPlace[]): Promise<Result<null>>;
   queueChangeObstacles(order: QueueChangeOrder): Promise<Result<readonly string[]>>;
-  reposition(places: readonly TopicAtSet[], order: Reposition): Promise<Result<Repositioned>>;
   awaitCopy(order: CopyOrder): Promise<BrokerAnswer>;
   receive(from: NodeName, bytes: Uint8Array): void;
   /** A liveness check of the thread. */

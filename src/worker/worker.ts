@@ -1,7 +1,7 @@
 /** The governance worker: it answers its node's requests from shared samples, and runs the periodic jobs. */
 import type { MessagePort } from 'node:worker_threads';
 import { type BirpcReturn, createBirpc } from 'birpc';
-import { reposition } from '../brokers/rocketmq/reposition.ts';
+import { connectorOf } from '../brokers/rocketmq/requests.ts';
 import { awaitCopy } from '../brokers/rocketmq/slave-copy.ts';
 import { findInOwnTail, type TailQuery } from '../brokers/streams/messages/tails.ts';
 import { messageOf } from '../core/primitives/error-message.ts';
@@ -11,7 +11,7 @@ import { pageOf, rocketmqRows, streamsRows } from '../core/topics/backlogs.ts';
 import { sampledClients } from '../core/topics/clients.ts';
 import { GOVERNANCE_LIMITS } from '../core/topics/limits.ts';
 import { Features } from './features.ts';
-import { type BrokerPorts, connectorOf } from './job-ports.ts';
+import type { BrokerPorts } from './job-ports.ts';
 import { runJob } from './jobs.ts';
 import { PeerWorkers } from './peer-workers.ts';
 import type { JobRunner, NodeCalls, SetPlace, WorkerCalls } from './ports.ts';
@@ -72,7 +72,6 @@ const callsOf = (
       ...problems.map(({ message }) => message),
     ]);
   },
-  reposition: (places, order) => reposition((cluster) => connectorOf(brokers, cluster), places, order),
   awaitCopy: (order) => awaitCopy(connectorOf(brokers, order.cluster), order),
   receive: (from, bytes) => peers.receive(from, bytes),
   ping: () => undefined,

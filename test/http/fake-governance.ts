@@ -8,7 +8,6 @@ export const IDLE_GOVERNANCE: GovernancePort = {
   backlogs: async () => accepted({ backlogs: [], next: null, problems: [] }),
   clients: async () => accepted({ clients: [], leftOff: 0, undeclared: [], problems: [] }),
   reconcile: async () => accepted(null),
-  reposition: async () => accepted({ queues: [], notes: [], problems: [] }),
   queueChangeObstacles: async () => accepted([]),
   awaitCopy: async () => ({ kind: 'silent', waitedMs: 0 }),
 };

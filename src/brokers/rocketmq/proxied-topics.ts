@@ -6,8 +6,7 @@ import type { ExternalCluster } from '../../core/state/state.ts';
 import type { AdminConnection, AdminRequest } from '../../rocketmq/client/admin-connection.ts';
 import { ADMIN_REQUEST } from '../../rocketmq/wire/codes.ts';
 import { allOffsetsSchema } from '../../rocketmq/wire/messages/admin.ts';
-import { type BrokerPorts, connectorOf, type RemoteNode } from '../../worker/job-ports.ts';
-import type { CopyOrder } from '../../worker/ports.ts';
+import type { BrokerAccessPorts, HostNode } from '../host.ts';
 import {
   EXTERNAL_LIMITS,
   type ExternalBroker,
@@ -21,12 +20,14 @@ import {
   askEach,
   askForEach,
   type Connect,
+  connectorOf,
   readExtents,
   readGroups,
   readTopics,
   updateGroup,
   updateTopic,
 } from './requests.ts';
+import type { CopyOrder } from './slave-copy.ts';
 import { awaitCopy } from './slave-copy.ts';
 import { readQueue } from './stored-messages.ts';
 
@@ -162,8 +163,8 @@ async function setPermission(master: AdminConnection, topic: string, perm: numbe
 
 export function rocketmqBroker(
   external: ExternalCluster,
-  node: RemoteNode,
-  brokers: BrokerPorts,
+  node: HostNode,
+  brokers: BrokerAccessPorts,
 ): ExternalBroker {
   const set = must(external.brokerSet, 'an external cluster of RocketMQ names its broker set');
   /** `atSlave` runs after `work`, so that a failover keeps the result. */

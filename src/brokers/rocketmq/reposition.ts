@@ -6,18 +6,24 @@
  * queue, and the member gets it with its next pull. Other brokers take only a time for all write queues, and send the
  * offsets to the members that are connected.
  */
-import {
-  type QueueReposition,
-  type Reposition,
-  type Repositioned,
-  refuseUnreadTopic,
-} from '../../core/leader/reposition.ts';
 import { accepted, type Refusal, type Result, refused } from '../../core/primitives/refusal.ts';
+import type { QueueReposition, Reposition, Repositioned } from '../../core/topics/reposition.ts';
+import { refuseUnreadTopic } from '../../core/topics/reposition.ts';
+import type { SetTask } from '../../core/topics/tasks.ts';
 import type { AdminConnection, AdminRequest } from '../../rocketmq/client/admin-connection.ts';
 import { ADMIN_REQUEST } from '../../rocketmq/wire/codes.ts';
 import { allOffsetsSchema, consumeStatsSchema } from '../../rocketmq/wire/messages/admin.ts';
-import type { TopicAtSet } from '../../worker/ports.ts';
 import { askEach, askForEach, type Connect, readExtents, readMembers } from './requests.ts';
+
+/**
+ * One topic on one broker set. `isDeclared`: the declaration of the consumer group that is being rewound or skipped
+ * lists this topic.
+ */
+export type TopicAtSet = Pick<SetTask, 'cluster' | 'set' | 'masterAddress' | 'slaveAddresses'> & {
+  readonly topic: string;
+  readonly writeQueues: number;
+  readonly isDeclared: boolean;
+};
 
 /**
  * How offsets are moved. `commit` just commits them. `serverSide` and `clientSide` are the reset request (222) with and

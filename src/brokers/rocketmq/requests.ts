@@ -2,7 +2,7 @@
 import pLimit from 'p-limit';
 import { accepted, type Result } from '../../core/primitives/refusal.ts';
 import { GOVERNANCE_LIMITS } from '../../core/topics/limits.ts';
-import type { AdminConnection, AdminRequest } from '../../rocketmq/client/admin-connection.ts';
+import { AdminConnection, type AdminRequest } from '../../rocketmq/client/admin-connection.ts';
 import { ADMIN_REQUEST, RESPONSE } from '../../rocketmq/wire/codes.ts';
 import {
   allGroupsSchema,
@@ -14,6 +14,7 @@ import {
 } from '../../rocketmq/wire/messages/admin.ts';
 
 import { jsonBody } from '../../rocketmq/wire/parse.ts';
+import type { BrokerAccessPorts } from '../host.ts';
 
 /** Brokers make these groups for themselves and for their tools. */
 export const SYSTEM_GROUP =
@@ -94,3 +95,14 @@ export const updateGroup = (groupName: string, config: GroupConfig | undefined):
   code: ADMIN_REQUEST.updateGroup,
   body: jsonBody({ ...config, groupName, attributes: {} }),
 });
+
+export const connectorOf =
+  (
+    { accessOfCluster, mayDial }: Pick<BrokerAccessPorts, 'accessOfCluster' | 'mayDial'>,
+    cluster: string | null,
+  ): Connect =>
+  (address, work) =>
+    AdminConnection.use(
+      { address, access: accessOfCluster(cluster), mayDial, timeoutMs: GOVERNANCE_LIMITS.requestTimeoutMs },
+      work,
+    );

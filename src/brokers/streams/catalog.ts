@@ -15,7 +15,7 @@ import { allOf, entryIdReply, integerReply, type MasterSession, textReply } from
 
 export const sum = (values: readonly number[]): number => values.reduce((total, value) => total + value, 0);
 
-export const managedGroupsOf = (state: MetadataState, topic: Topic): readonly GroupKey[] =>
+export const managedGroupsOf = (state: Pick<MetadataState, 'groups'>, topic: Topic): readonly GroupKey[] =>
   topic.queues.map(({ group }) => group).filter((key) => isManagedRedis(state, key));
 
 export function queueCountOn(topic: Topic, key: GroupKey): number {
@@ -24,8 +24,11 @@ export function queueCountOn(topic: Topic, key: GroupKey): number {
 }
 
 /** The declared owner of a consumer group; null if nobody has declared the group. */
-export const ownerOf = (state: MetadataState, { cluster }: Topic, consumerGroup: string): string | null =>
-  state.consumerGroups.get(`${cluster}/${consumerGroup}`)?.owner ?? null;
+export const ownerOf = (
+  state: Pick<MetadataState, 'consumerGroups'>,
+  { cluster }: Topic,
+  consumerGroup: string,
+): string | null => state.consumerGroups.get(`${cluster}/${consumerGroup}`)?.owner ?? null;
 
 /** What lies between the common beginning and the common end of two lists, in the first and in the second. */
 function differenceOf<Value>(before: readonly Value[], after: readonly Value[]): [Value[], Value[]] {

@@ -1,13 +1,15 @@
 /** The dead letters of a consumer group on one master. */
 import { z } from 'zod';
-import type { DeadLetter, Subscription } from '../../core/leader/streams-port.ts';
 import { accepted, type Result, refused } from '../../core/primitives/refusal.ts';
+import type { Topic } from '../../core/state/state.ts';
 import {
   NOTE_SETTLED_SCRIPT,
   READ_DEAD_LETTERS_SCRIPT,
   RESEND_SCRIPT,
 } from '../../core/streams/dead-letters.ts';
 import { DEAD_LETTER_FIELDS, deadLettersKey, settledLettersKey, streamKey } from '../../core/streams/keys.ts';
+import type { DeadLetter } from '../../core/topics/messages/dead-letters.ts';
+import { partsOfId } from '../../core/topics/messages/dead-letters.ts';
 import type { Command } from '../../redis/connections.ts';
 import { STREAM_LIMITS } from './limits.ts';
 import {
@@ -19,16 +21,13 @@ import {
   wallMsOf,
 } from './master-session.ts';
 
+export type StreamSubscription = { readonly topic: Topic; readonly consumerGroup: string };
+
 const rowReply = z.tuple([entryIdReply, integerReply, z.array(bytesReply)]);
 const rowsReply = z.array(rowReply);
 
-const keyOf = ({ topic, consumerGroup }: Subscription): string =>
+const keyOf = ({ topic, consumerGroup }: StreamSubscription): string =>
   deadLettersKey(topic.cluster, topic.name, consumerGroup);
-
-export function partsOfId(id: string): { readonly group: string; readonly entryId: string } {
-  const colon = id.lastIndexOf(':');
-  return { group: id.slice(0, colon), entryId: id.slice(colon + 1) };
-}
 
 /** Sorts dead letters by entry id, and then by broker group. */
 export function inListOrder(one: DeadLetter, other: DeadLetter): number {
@@ -67,7 +66,11 @@ type Range = {
   readonly isWhole?: boolean;
 };
 
-async function read(session: MasterSession, of: Subscription, range: Range): Promise<Result<DeadLetter[]>> {
+async function read(
+  session: MasterSession,
+  of: StreamSubscription,
+  range: Range,
+): Promise<Result<DeadLetter[]>> {
   if (!session.hasKeys) return accepted([]);
   const values = [range.from, range.to, range.count, range.isWhole ? -1 : STREAM_LIMITS.previewBytes];
   const rows = await session.ask(
@@ -83,7 +86,7 @@ async function read(session: MasterSession, of: Subscription, range: Range): Pro
  */
 export async function listDeadLetters(
   session: MasterSession,
-  of: Subscription,
+  of: StreamSubscription,
   after: string | undefined,
   count: number,
 ): Promise<Result<DeadLetter[]>> {
@@ -99,7 +102,10 @@ export async function listDeadLetters(
   return accepted(found);
 }
 
-export const refuseUnknownDeadLetter = ({ topic, consumerGroup }: Subscription, id: string): Result<never> =>
+export const refuseUnknownDeadLetter = (
+  { topic, consumerGroup }: StreamSubscription,
+  id: string,
+): Result<never> =>
   refused(
     'unknownDeadLetter',
     `${consumerGroup} has no dead letter ${id} of topic ${topic.name}, so nothing was changed. \`pollux topic dead-letters list\` shows what there is.`,
@@ -107,7 +113,7 @@ export const refuseUnknownDeadLetter = ({ topic, consumerGroup }: Subscription, 
 
 export async function findDeadLetter(
   session: MasterSession,
-  of: Subscription,
+  of: StreamSubscription,
   id: string,
   { isWhole }: { readonly isWhole: boolean },
 ): Promise<Result<DeadLetter>> {
@@ -122,7 +128,7 @@ export async function findDeadLetter(
  */
 export function settleCommand(
   { group }: MasterSession,
-  of: Subscription,
+  of: StreamSubscription,
   action: 'resend' | 'drop',
   { id, queue }: DeadLetter,
 ): Command {
@@ -136,7 +142,7 @@ export function settleCommand(
 
 /** The command that records what became of a dead letter, for searches. It answers 0. */
 export const noteSettledCommand = (
-  { topic, consumerGroup }: Subscription,
+  { topic, consumerGroup }: StreamSubscription,
   action: 'resend' | 'drop',
   { messageId }: DeadLetter,
 ): Command =>

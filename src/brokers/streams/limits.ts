@@ -100,8 +100,6 @@ export const STREAM_LIMITS = {
   measuredBytesPerSecond: 100_000_000,
   /** A Stream takes about this much however few messages it has, so no size limit trims it below this. */
   leastQueueBytes: 8 * 1024,
-  /** Most operator requests that one node serves at once. */
-  requestsAtOnce: 4,
   /** Time for counting a backlog in one sample. The rest is estimated. */
   countingMs: 3_000,
   /** A list of dead letters shows this many bytes of each field. */

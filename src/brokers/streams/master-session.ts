@@ -33,7 +33,7 @@ export type AccessPorts = {
  * The part of the node API that this connection needs. The governance worker thread also uses this class, and has
  * only this part.
  */
-type SessionPorts = Omit<AccessPorts, 'nodeApi'> & {
+export type SessionPorts = Omit<AccessPorts, 'nodeApi'> & {
   readonly nodeApi: Pick<NodeApi, 'isCurrent'> & {
     state(): Pick<MetadataState, 'tierId' | 'featureLevel' | 'groups'>;
     status(): Pick<NodeStatus, 'node'>;

@@ -1,35 +1,31 @@
 /** Rewinds or skips a consumer group on the Streams of some topics. It reads every queue before it changes any. */
 import pLimit from 'p-limit';
 import { z } from 'zod';
-import {
-  type QueueReposition,
-  type Reposition,
-  type Repositioned,
-  refuseUnreadTopic,
-} from '../../core/leader/reposition.ts';
 import type { GroupKey } from '../../core/primitives/identifiers.ts';
 import { accepted, type Refusal, type Result, refused } from '../../core/primitives/refusal.ts';
 import type { Topic } from '../../core/state/state.ts';
 import { ownerKey } from '../../core/streams/keys.ts';
 import { FIND_TARGET_SCRIPT, MOST_PENDING_ENTRIES, MOVE_SCRIPT } from '../../core/streams/reposition.ts';
 import { COUNT_SCRIPT } from '../../core/streams/trimming.ts';
-import { type Catalog, consumerGroupsOn, type FoundStream, findStreams, managedGroupsOf } from './catalog.ts';
+import type { QueueReposition, Reposition, Repositioned } from '../../core/topics/reposition.ts';
+import { refuseUnreadTopic } from '../../core/topics/reposition.ts';
+import type { StreamsState } from '../host.ts';
+import { consumerGroupsOn, type FoundStream, findStreams, managedGroupsOf } from './catalog.ts';
 import { STREAM_LIMITS } from './limits.ts';
-import {
-  type AccessPorts,
-  allOf,
-  entryIdReply,
-  integerReply,
-  type MasterSession,
-  script,
-  wallMsOf,
-} from './master-session.ts';
+import type { SessionPorts } from './master-session.ts';
+import { allOf, entryIdReply, integerReply, type MasterSession, script, wallMsOf } from './master-session.ts';
 
 /** An entry id that is more than this far ahead of this node's clock does not show when its message was written. */
 const FUTURE_ID_MS = 60_000;
 
-type Masters = AccessPorts & {
-  readonly catalog: Catalog;
+export type RequestPorts = Omit<SessionPorts, 'nodeApi'> & {
+  readonly nodeApi: Omit<SessionPorts['nodeApi'], 'state'> & { state(): StreamsState };
+};
+
+/** The ports and connections of one request. */
+export type Visit = RequestPorts & {
+  /** The consumer groups that are declared with this topic. */
+  declaredFor(topic: Topic): readonly string[];
   atMaster<Value>(
     key: GroupKey,
     work: (session: MasterSession) => Promise<Result<Value>>,
@@ -68,10 +64,10 @@ const keysOf = ({ stream }: Queue, { consumerGroup }: Reposition): string[] => [
   ownerKey(stream.key, consumerGroup),
 ];
 
-async function queuesOf(masters: Masters, topic: Topic, consumerGroup: string): Promise<Result<Queue[]>> {
+async function queuesOf(visit: Visit, topic: Topic, consumerGroup: string): Promise<Result<Queue[]>> {
   const parts = await allOf(
-    managedGroupsOf(masters.nodeApi.state(), topic).map((key) =>
-      masters.atMaster(key, async (session) => {
+    managedGroupsOf(visit.nodeApi.state(), topic).map((key) =>
+      visit.atMaster(key, async (session) => {
         const streams = await findStreams(session, topic);
         return streams.ok ? accepted(streams.value.map((stream) => ({ session, topic, stream }))) : streams;
       }),
@@ -80,7 +76,7 @@ async function queuesOf(masters: Masters, topic: Topic, consumerGroup: string): 
   if (!parts.ok) return parts;
   const queues = parts.value.flat();
   const streams = queues.map(({ stream }) => stream);
-  if (![...consumerGroupsOn(streams), ...masters.catalog.declaredFor(topic)].includes(consumerGroup))
+  if (![...consumerGroupsOn(streams), ...visit.declaredFor(topic)].includes(consumerGroup))
     return refuseUnreadTopic(consumerGroup, topic.name);
   const isOverfull = streams.some(({ consumerGroups }) =>
     consumerGroups.some(({ name, pending }) => name === consumerGroup && pending > MOST_PENDING_ENTRIES),
@@ -163,15 +159,14 @@ async function move(queues: readonly PlannedQueue[], order: Reposition): Promise
 }
 
 export async function reposition(
-  masters: Masters,
+  visit: Visit,
   topics: readonly Topic[],
   order: Reposition,
 ): Promise<Result<Repositioned>> {
-  const found = await allOf(topics.map((topic) => queuesOf(masters, topic, order.consumerGroup)));
+  const found = await allOf(topics.map((topic) => queuesOf(visit, topic, order.consumerGroup)));
   if (!found.ok) return found;
-  const began = masters.clock.now();
-  const hasTime = (): boolean =>
-    masters.clock.now().monotonicMs - began.monotonicMs < STREAM_LIMITS.countingMs;
+  const began = visit.clock.now();
+  const hasTime = (): boolean => visit.clock.now().monotonicMs - began.monotonicMs < STREAM_LIMITS.countingMs;
   const inTurn = pLimit(STREAM_LIMITS.countsAtOnce);
   const planned = await allOf(found.value.flat().map((queue) => inTurn(() => plan(queue, order, hasTime))));
   if (!planned.ok) return planned;

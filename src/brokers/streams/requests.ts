@@ -3,71 +3,55 @@
  * them.
  */
 
-import type {
-  DeadLetterPage,
-  DeadLetterQuery,
-  StreamsPort,
-  Subscription,
-} from '../../core/leader/streams-port.ts';
 import { commandFor, optionsText } from '../../core/primitives/command-line.ts';
 import type { GroupKey } from '../../core/primitives/identifiers.ts';
 import { accepted, type Refusal, type Result, refused } from '../../core/primitives/refusal.ts';
 import type { Topic } from '../../core/state/state.ts';
 import { deadLettersKey, ownerKey, settledLettersKey } from '../../core/streams/keys.ts';
+import type {
+  DeadLetter,
+  DeadLetterPage,
+  DeadLetterQuery,
+  SettleAction,
+} from '../../core/topics/messages/dead-letters.ts';
+import { partsOfId } from '../../core/topics/messages/dead-letters.ts';
+import type { Counted } from '../../core/topics/messages/views.ts';
+import type { Reposition, Repositioned } from '../../core/topics/reposition.ts';
 import type { Command } from '../../redis/connections.ts';
 import { countDeadLetters } from './backlogs.ts';
-import {
-  type Catalog,
-  catalogOf,
-  consumerGroupsOn,
-  type FoundStream,
-  findStreams,
-  managedGroupsOf,
-  ownerOf,
-  sum,
-} from './catalog.ts';
+import { consumerGroupsOn, type FoundStream, findStreams, managedGroupsOf, ownerOf, sum } from './catalog.ts';
 import { obstaclesOf, type SessionOf, surveyOf } from './changes/survey.ts';
+import type { StreamSubscription } from './dead-letters.ts';
 import {
   findDeadLetter,
   inListOrder,
   listDeadLetters,
   noteSettledCommand,
-  partsOfId,
   refuseUnknownDeadLetter,
   settleCommand,
 } from './dead-letters.ts';
-import { STREAM_LIMITS } from './limits.ts';
-import {
-  type AccessPorts,
-  type AccessSettings,
-  allOf,
-  integerReply,
-  MasterSession,
-} from './master-session.ts';
+import { type AccessSettings, allOf, integerReply, MasterSession } from './master-session.ts';
+import type { RequestPorts, Visit } from './reposition.ts';
 import { reposition } from './reposition.ts';
 
 type Work<Value> = (session: MasterSession) => Promise<Result<Value>>;
 
-/** The ports and connections of one request. */
-type Visit = AccessPorts & {
-  readonly catalog: Catalog;
-  atMaster<Value>(key: GroupKey, work: Work<Value>): Promise<Result<Value>>;
-};
-
-function withOtherNodes({ nodeApi }: AccessPorts, refusal: Refusal): Result<never> {
+function withOtherNodes({ nodeApi }: RequestPorts, refusal: Refusal): Result<never> {
   if (refusal.code !== 'brokerUnreachable') return { ok: false, refusal };
   const { sites, members } = nodeApi.state();
-  const { node, site } = nodeApi.status();
-  const other = [...members.values()].find((one) => one.name !== node && sites.get(one.site)?.kind === 'idc');
-  const why =
-    sites.get(site)?.kind === 'witness' ? ' It is the witness, which may have no route to servers.' : '';
+  const { node } = nodeApi.status();
+  const inIdcs = [...members.values()].filter(({ site }) => sites.get(site)?.kind === 'idc');
+  const other = inIdcs.find(({ name }) => name !== node);
+  const why = inIdcs.some(({ name }) => name === node)
+    ? ''
+    : ' It is the witness, which may have no route to servers.';
   const next = other === undefined ? '' : ` Ask another node: ${optionsText({ node: other.httpUrl })}`;
   return refused(refusal.code, `${refusal.message}${why}${next}`);
 }
 
 async function enter(
   settings: AccessSettings,
-  ports: AccessPorts,
+  ports: RequestPorts,
   key: GroupKey,
 ): Promise<Result<MasterSession>> {
   const opened = await MasterSession.open(settings, ports, key);
@@ -78,30 +62,28 @@ async function enter(
   return looked;
 }
 
-/** Runs a bounded number of requests at once. */
-function visitsOf(settings: AccessSettings, ports: AccessPorts, catalog: Catalog) {
-  let running = 0;
-  return async <Value>(request: (visit: Visit) => Promise<Result<Value>>): Promise<Result<Value>> => {
-    if (running >= STREAM_LIMITS.requestsAtOnce)
-      return refused(
-        'overloaded',
-        `This node reads Streams for ${running} requests already. Try again shortly.`,
-      );
-    running += 1;
-    const sessions = new Map<GroupKey, Promise<Result<MasterSession>>>();
-    const atMaster: Visit['atMaster'] = async (key, work) => {
-      const opening = sessions.get(key) ?? enter(settings, ports, key);
-      sessions.set(key, opening);
-      const session = await opening;
-      return session.ok ? work(session.value) : session;
-    };
-    try {
-      return await request({ ...ports, catalog, atMaster });
-    } finally {
-      running -= 1;
-      for (const session of await Promise.all(sessions.values())) if (session.ok) session.value.close();
-    }
+/** Runs one request, and closes the connections that it has opened. */
+async function visiting<Value>(
+  settings: AccessSettings,
+  ports: RequestPorts,
+  request: (visit: Visit) => Promise<Result<Value>>,
+): Promise<Result<Value>> {
+  const sessions = new Map<GroupKey, Promise<Result<MasterSession>>>();
+  const atMaster: Visit['atMaster'] = async (key, work) => {
+    const opening = sessions.get(key) ?? enter(settings, ports, key);
+    sessions.set(key, opening);
+    const session = await opening;
+    return session.ok ? work(session.value) : session;
   };
+  const declaredFor: Visit['declaredFor'] = ({ cluster, name }) =>
+    [...ports.nodeApi.state().consumerGroups.values()].flatMap((group) =>
+      group.cluster === cluster && group.topics?.includes(name) ? [group.name] : [],
+    );
+  try {
+    return await request({ ...ports, declaredFor, atMaster });
+  } finally {
+    for (const session of await Promise.all(sessions.values())) if (session.ok) session.value.close();
+  }
 }
 
 const atEachMaster = <Value>(visit: Visit, topic: Topic, work: Work<Value>): Promise<Result<Value>>[] =>
@@ -151,7 +133,7 @@ async function change(changes: readonly Change[]): Promise<Result<number>> {
     : accepted(count);
 }
 
-const refuseUnknownGroup = ({ topic, consumerGroup }: Subscription): Result<never> =>
+const refuseUnknownGroup = ({ topic, consumerGroup }: StreamSubscription): Result<never> =>
   refused(
     'unknownConsumerGroup',
     `No queue of topic ${topic.name} has a consumer group ${consumerGroup}; \`${commandFor(topic, 'topic backlog')}\` shows all.`,
@@ -159,9 +141,9 @@ const refuseUnknownGroup = ({ topic, consumerGroup }: Subscription): Result<neve
 
 async function forget(
   visit: Visit,
-  { topic, consumerGroup }: Subscription,
+  { topic, consumerGroup }: StreamSubscription,
 ): Promise<Result<{ queues: number }>> {
-  if (visit.catalog.declaredFor(topic).includes(consumerGroup))
+  if (visit.declaredFor(topic).includes(consumerGroup))
     return refused(
       'invalidRequest',
       `${consumerGroup} is declared with topic ${topic.name}, and would still keep it from being trimmed. First change its topics with \`pollux consumer-group set\`, or run: ${commandFor({ ...topic, name: consumerGroup }, 'consumer-group remove')}`,
@@ -204,7 +186,7 @@ async function forget(
 
 async function deadLetters(
   visit: Visit,
-  of: Subscription,
+  of: StreamSubscription,
   { after, limit }: DeadLetterQuery,
 ): Promise<Result<DeadLetterPage>> {
   const results = await Promise.all(
@@ -234,7 +216,7 @@ async function deadLetters(
 
 async function atMasterOf<Value>(
   visit: Visit,
-  of: Subscription,
+  of: StreamSubscription,
   id: string,
   work: Work<Value>,
 ): Promise<Result<Value>> {
@@ -247,8 +229,8 @@ async function atMasterOf<Value>(
 /** Resends or drops dead letters. It finds all of them before it changes any. */
 async function settle(
   visit: Visit,
-  of: Subscription,
-  action: 'resend' | 'drop',
+  of: StreamSubscription,
+  action: SettleAction,
   ids: readonly string[],
 ): Promise<Result<{ count: number }>> {
   const changes = await allOf(
@@ -271,28 +253,33 @@ async function settle(
 }
 
 async function changeObstacles(
-  { catalog, atMaster }: Visit,
+  { declaredFor, atMaster }: Visit,
   topic: Topic,
 ): Promise<Result<readonly string[]>> {
   const { change } = topic;
   if (change === undefined) return accepted([]);
   const sessionOf: SessionOf = (key) => atMaster(key, async (session) => accepted(session));
-  const survey = await surveyOf({ ...topic, change }, catalog.declaredFor(topic), sessionOf);
+  const survey = await surveyOf({ ...topic, change }, declaredFor(topic), sessionOf);
   return survey.ok ? accepted(change.phase === 'draining' ? obstaclesOf(topic, survey.value) : []) : survey;
 }
 
-export function createStreamsPort(settings: AccessSettings, ports: AccessPorts): StreamsPort {
-  const catalog = catalogOf(() => ports.nodeApi.state());
-  const forOperator = visitsOf(settings, ports, catalog);
-  return {
-    changeObstacles: (topic) => forOperator((visit) => changeObstacles(visit, topic)),
-    forget: (of) => forOperator((visit) => forget(visit, of)),
-    reposition: (topics, order) => forOperator((visit) => reposition(visit, topics, order)),
-    deadLetters: (of, query) => forOperator((visit) => deadLetters(visit, of, query)),
-    deadLetter: (of, id) =>
-      forOperator((visit) =>
-        atMasterOf(visit, of, id, (session) => findDeadLetter(session, of, id, { isWhole: true })),
-      ),
-    settle: (of, action, ids) => forOperator((visit) => settle(visit, of, action, ids)),
-  };
-}
+export type StreamRequests = {
+  changeObstacles(topic: Topic): Promise<Result<readonly string[]>>;
+  forget(of: StreamSubscription): Promise<Result<{ readonly queues: number }>>;
+  reposition(topics: readonly Topic[], order: Reposition): Promise<Result<Repositioned>>;
+  deadLetters(of: StreamSubscription, query: DeadLetterQuery): Promise<Result<DeadLetterPage>>;
+  deadLetter(of: StreamSubscription, id: string): Promise<Result<DeadLetter>>;
+  settle(of: StreamSubscription, action: SettleAction, ids: readonly string[]): Promise<Result<Counted>>;
+};
+
+export const streamRequests = (settings: AccessSettings, ports: RequestPorts): StreamRequests => ({
+  changeObstacles: (topic) => visiting(settings, ports, (visit) => changeObstacles(visit, topic)),
+  forget: (of) => visiting(settings, ports, (visit) => forget(visit, of)),
+  reposition: (topics, order) => visiting(settings, ports, (visit) => reposition(visit, topics, order)),
+  deadLetters: (of, query) => visiting(settings, ports, (visit) => deadLetters(visit, of, query)),
+  deadLetter: (of, id) =>
+    visiting(settings, ports, (visit) =>
+      atMasterOf(visit, of, id, (session) => findDeadLetter(session, of, id, { isWhole: true })),
+    ),
+  settle: (of, action, ids) => visiting(settings, ports, (visit) => settle(visit, of, action, ids)),
+});

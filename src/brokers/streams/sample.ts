@@ -1,26 +1,19 @@
 /** Samples the Streams of some topics at the master of one Redis group. */
 import pLimit from 'p-limit';
 import type { ClockPort } from '../../core/node/ports.ts';
-import type { GroupKey, NodeName } from '../../core/primitives/identifiers.ts';
+import type { GroupKey } from '../../core/primitives/identifiers.ts';
 import { accepted, type Result, refused } from '../../core/primitives/refusal.ts';
 import type { MasterTime } from '../../core/streams/master-clock.ts';
 import { ABSENT_GROUP, type FindingOf, type StreamsBacklog } from '../../core/topics/samples.ts';
-import type { OpenConnection } from '../../redis/connections.ts';
-import type { StreamsTask } from '../../worker/ports.ts';
+import type { BrokerAccessPorts, StreamsTask } from '../host.ts';
 import { readBacklog } from './backlogs.ts';
 import { consumerGroupsOn, findQueues, queueCountOn } from './catalog.ts';
 import { recordedTime } from './clock-watch.ts';
 import { STREAM_LIMITS } from './limits.ts';
-import { type AccessSettings, allOf, MasterSession } from './master-session.ts';
+import { allOf, MasterSession } from './master-session.ts';
 import { placeholderTopic, readUndeclared, type UndeclaredQueues } from './undeclared.ts';
 
-export type StreamsPorts = {
-  readonly self: NodeName;
-  readonly clock: ClockPort;
-  readonly openConnection: OpenConnection;
-  /** The settings for connecting to Redis servers; null if this node has none. */
-  readonly redis: AccessSettings | null;
-};
+type StreamsPorts = Pick<BrokerAccessPorts, 'self' | 'clock' | 'openConnection' | 'redis'>;
 
 export type OpenMaster = { readonly session: MasterSession; readonly time: MasterTime };
 

@@ -56,3 +56,9 @@ export const parseGroupKey = (value: string): GroupKey => value as GroupKey;
 
 /** The largest epoch. RocketMQ's protocol carries epochs as signed 32-bit integers. */
 export const MAX_EPOCH = 2 ** 31 - 1;
+
+/** A group key as the two names that it is made of. */
+export function keyParts(key: GroupKey): { readonly cluster: string; readonly group: string } {
+  const slash = key.indexOf('/');
+  return { cluster: key.slice(0, slash), group: key.slice(slash + 1) };
+}

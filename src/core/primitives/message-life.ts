@@ -1,4 +1,5 @@
 /** What a search knows of one message. `contract/messages.ts` explains the fields. This file loads no schema. */
+import type { BrokerKind } from './broker-kinds.ts';
 
 export const MESSAGE_FATES = ['stored', 'survived', 'cutOff', 'delayed', 'removed'] as const;
 export const DELIVERY_STATES = [
@@ -21,7 +22,7 @@ export type Delivery = {
 };
 
 export type MessageLife = {
-  readonly kind: 'streams' | 'rocketmq';
+  readonly kind: BrokerKind;
   readonly cluster: string;
   readonly topic: string;
   readonly id: string;

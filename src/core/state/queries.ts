@@ -149,7 +149,7 @@ export const awaitsRestoredMaster = ({ restored, phase }: BrokerGroup): boolean 
 export const isBeingRestored = ({ restored, master }: BrokerGroup): boolean =>
   restored !== undefined && master === null;
 
-export function isManagedRedis(state: MetadataState, key: GroupKey): boolean {
+export function isManagedRedis(state: Pick<MetadataState, 'groups'>, key: GroupKey): boolean {
   const group = state.groups.get(key);
   return group?.kind === 'redis' && !group.watchOnly;
 }

@@ -2,6 +2,7 @@
  * What one master says about its topics at one moment, in the same form for every kind of broker. The rules about
  * backlogs and rates know only this form.
  */
+import type { BrokerKind } from '../primitives/broker-kinds.ts';
 
 export type Reader = { readonly member: string; readonly idc: string | null };
 
@@ -48,7 +49,7 @@ export type TopicReading = {
 };
 
 export type Reading = {
-  readonly kind: 'streams' | 'rocketmq' | 'kafka';
+  readonly kind: BrokerKind;
   readonly cluster: string;
   /** The name of the broker group or broker set. */
   readonly group: string;

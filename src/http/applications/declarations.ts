@@ -1,72 +1,27 @@
-/** Reads topics and consumer groups of either kind of broker from the state, as an application would declare them. */
-import type {
-  ConsumerGroupOfApplication,
-  PlacedTopic,
-  TopicOfApplication,
-} from '../../contract/applications.ts';
-import { clusterName, topicName } from '../../core/primitives/identifiers.ts';
-import type { QueueCounts } from '../../core/primitives/queue-counts.ts';
-import { findTopic } from '../../core/state/queries.ts';
-import {
-  isOrderedTopic,
-  requireRocketmqTopic,
-  ruleOfTopic,
-} from '../../core/state/rocketmq/topic-queries.ts';
+/** Topics and consumer groups as an application would declare them. */
+import type { ConsumerGroupOfApplication, PlacedTopic } from '../../contract/applications.ts';
 import type { ConsumerGroup, MetadataState } from '../../core/state/state.ts';
-import { queuesView } from '../endpoints/topics.ts';
+import type { TopicView } from '../../core/state/topic-view.ts';
+import { findTopicView } from '../../core/state/topic-view.ts';
 
-export type HeldTopic = Required<Pick<TopicOfApplication, 'name' | 'retention'>> & {
-  readonly kind: 'streams' | 'rocketmq';
-  /** While the queues are being changed, this is the layout that the change leads to. */
-  readonly layout: readonly QueueCounts[];
-  readonly owner: string;
-  readonly labels: Readonly<Record<string, string>>;
-  readonly traits: {
-    readonly [Name in 'permission' | 'order' | 'near' | 'attributes']: NonNullable<TopicOfApplication[Name]>;
-  };
-};
+/** What an application's file says about a topic. */
+export type TopicSettings = Omit<TopicView, 'places' | 'isChanging' | 'kind'>;
 
-export function heldOnStreams(state: MetadataState, cluster: string, name: string): HeldTopic | null {
-  const topic = findTopic(state, clusterName(cluster), topicName(name));
-  if (topic === null) return null;
-  const { owner, labels, retention, permission, order, near, attributes, change } = topic;
-  const target = change?.abort === 'requested' ? change.from : change?.to;
-  const [layout, traits] = [queuesView(target ?? topic.queues), { permission, order, near, attributes }];
-  return { kind: 'streams', name, layout, owner, labels, retention, traits };
-}
-
-/** A RocketMQ topic has the same name in all clusters, so this finds it in any of them. */
-export function heldOnRocketmq(state: MetadataState, name: string): HeldTopic | null {
-  const topic = requireRocketmqTopic(state, name);
-  if (!topic.ok) return null;
-  const { queues, owner, labels, permission, attributes } = topic.value;
-  const layout =
-    state.rocketmqQueueChanges.get(name)?.to ??
-    queues.map(({ set: group, ...counts }) => ({ group, ...counts }));
-  const traits = {
-    permission,
-    order: isOrderedTopic(state, name),
-    near: ruleOfTopic(state, name),
-    attributes,
-  };
-  return { kind: 'rocketmq', name, layout, owner, labels, retention: undefined, traits };
-}
-
-/** `sets` are the broker sets of the cluster. */
+/** The topic as an application of this cluster may have it. `sets` are the broker sets of the cluster. */
 export function heldTopic(
   state: MetadataState,
   cluster: string,
   sets: readonly string[],
   name: string,
-): HeldTopic | null {
-  const topic = heldOnStreams(state, cluster, name) ?? heldOnRocketmq(state, name);
-  return topic?.kind === 'streams' || topic?.layout.some(({ group }) => sets.includes(group)) ? topic : null;
+): TopicView | null {
+  const topic = findTopicView(state, cluster, name);
+  return topic?.record === 'topic' || topic?.layout.some(({ group }) => sets.includes(group)) ? topic : null;
 }
 
 export const isFilled = (values: object | undefined): boolean => Object.keys(values ?? {}).length > 0;
 
 /** Defaults are left out, so that an exported file is as short as one that a person would write. */
-export function topicDeclaration({ name, layout, labels, retention, traits }: HeldTopic): PlacedTopic {
+export function topicDeclaration({ name, layout, labels, retention, traits }: TopicSettings): PlacedTopic {
   const { permission, order, near, attributes } = traits;
   const queues = layout.map(
     ({ group, readQueues, writeQueues }) =>

@@ -2,12 +2,13 @@
 import type { ApplicationDeclaration, PlacedTopic, TopicOfApplication } from '../../contract/applications.ts';
 import { laneOf } from '../../core/primitives/applications.ts';
 import { commandLine } from '../../core/primitives/command-line.ts';
+import { keyParts } from '../../core/primitives/identifiers.ts';
 import { groupsOf } from '../../core/primitives/queue-counts.ts';
 import { accepted, type Result, refused } from '../../core/primitives/refusal.ts';
 import type { Application } from '../../core/state/applications/application.ts';
 import { lanesInUse } from '../../core/state/applications/lanes.ts';
 import type { MetadataState } from '../../core/state/state.ts';
-import { keyOf, keyParts } from '../endpoint.ts';
+import { keyOf } from '../endpoint.ts';
 import { brokerSetsOf } from '../endpoints/rocketmq-groups.ts';
 import { heldTopic } from './declarations.ts';
 

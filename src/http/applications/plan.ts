@@ -100,7 +100,7 @@ function removalOf({ state, cluster, author }: Planning, { kind, name }: Dropped
   }
   const topic = heldTopic(state, cluster, brokerSetsOf(state, cluster), name);
   if (topic === null) return null;
-  return topic.kind === 'streams'
+  return topic.record === 'topic'
     ? step({ type: 'topic.remove', cluster, name: topicName(name) }, 'Its messages stay on the brokers.')
     : step(
         { type: 'rocketmqTopic.remove', name, ...author },

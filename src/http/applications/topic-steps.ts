@@ -11,20 +11,21 @@ import type { Command } from '../../core/state/command.ts';
 import { findTopic } from '../../core/state/queries.ts';
 import { EVERY_TOPIC } from '../../core/state/rocketmq/broker-set-state.ts';
 import { patched, patchTo } from '../../core/state/tier/patches.ts';
+import { findTopicView } from '../../core/state/topic-view.ts';
 import { keyOf, parsePart } from '../endpoint.ts';
 import { planOfMove } from '../endpoints/external-clusters.ts';
 import { brokerSetsOf } from '../endpoints/rocketmq-groups.ts';
-import { type HeldTopic, heldOnRocketmq, heldOnStreams, topicDeclaration } from './declarations.ts';
+import { type TopicSettings, topicDeclaration } from './declarations.ts';
 import { actionOf, differences, differs, type Planning, type Step } from './steps.ts';
 
-type Kind = HeldTopic['kind'];
+type TopicRecord = TopicSettings['record'];
 
 const RULES = {
-  streams: {
+  topic: {
     schema: z.object({ name: topicDeclarationSchema.shape.name, near: topicDeclarationSchema.shape.near }),
     fixed: ['permission', 'order', 'near', 'attributes'],
   },
-  rocketmq: {
+  rocketmqTopic: {
     schema: z.object({ name: newTopicNameSchema, attributes: rocketmqAttributesSchema.optional() }),
     fixed: ['order', 'attributes'],
   },
@@ -41,15 +42,15 @@ const layoutOf = ({ queues }: PlacedTopic): QueueCounts[] =>
     ...(typeof counts === 'number' ? { readQueues: counts, writeQueues: counts } : counts),
   }));
 
-/** The kind of broker follows from the names of the broker groups or broker sets. */
-function kindOf({ state, cluster }: Planning, layout: readonly QueueCounts[]): Result<Kind> {
+/** The record of a topic follows from the names of the broker groups or broker sets. */
+function recordOf({ state, cluster }: Planning, layout: readonly QueueCounts[]): Result<TopicRecord> {
   const sets = brokerSetsOf(state, cluster);
   // A topic on an external cluster is declared and moved as one on broker groups is.
   const isGroup = (name: string): boolean =>
     [state.groups, state.externalClusters].some((all) => all.has(keyOf({ cluster }, name)));
   const names = groupsOf(layout);
-  if (names.every(isGroup)) return accepted('streams');
-  if (names.every((name) => sets.includes(name))) return accepted('rocketmq');
+  if (names.every(isGroup)) return accepted('topic');
+  if (names.every((name) => sets.includes(name))) return accepted('rocketmqTopic');
   const unknown = names.find((name) => !isGroup(name) && !sets.includes(name));
   if (unknown === undefined)
     return refused('invalidRequest', 'A topic is either on Redis Streams or on RocketMQ.', {
@@ -59,23 +60,38 @@ function kindOf({ state, cluster }: Planning, layout: readonly QueueCounts[]): R
   return refused('unknownGroup', why, { field: `queues.${unknown}` });
 }
 
-function wantedTopic(planning: Planning, topic: PlacedTopic, kind: Kind, held: HeldTopic | null): HeldTopic {
+function wantedTopic(
+  planning: Planning,
+  topic: PlacedTopic,
+  record: TopicRecord,
+  held: TopicSettings | null,
+): TopicSettings {
   const { name, labels = {}, retention, permission, order, near, attributes } = topic;
   const { topicNears } = planning.state;
-  const inherited = kind === 'rocketmq' ? (topicNears.get(name) ?? topicNears.get(EVERY_TOPIC)) : undefined;
+  const inherited =
+    record === 'rocketmqTopic' ? (topicNears.get(name) ?? topicNears.get(EVERY_TOPIC)) : undefined;
   const fresh = {
     permission: 'readWrite',
     order: false,
     near: inherited ?? 'prefer',
     attributes: {},
   } as const;
-  const traits = patched<HeldTopic['traits']>(held?.traits ?? fresh, { permission, order, near, attributes });
-  return { kind, name, layout: layoutOf(topic), owner: planning.owner, labels, retention, traits };
+  const traits = patched<TopicSettings['traits']>(held?.traits ?? fresh, {
+    permission,
+    order,
+    near,
+    attributes,
+  });
+  return { record, name, layout: layoutOf(topic), owner: planning.owner, labels, retention, traits };
 }
 
-function checkTopic({ state, cluster }: Planning, wanted: HeldTopic, held: HeldTopic | null): Result<null> {
-  const { kind, name, layout, traits } = wanted;
-  if (kind === 'rocketmq' && wanted.retention !== undefined)
+function checkTopic(
+  { state, cluster }: Planning,
+  wanted: TopicSettings,
+  held: TopicSettings | null,
+): Result<null> {
+  const { record, name, layout, traits } = wanted;
+  if (record === 'rocketmqTopic' && wanted.retention !== undefined)
     return refused('invalidRequest', 'RocketMQ brokers have one retention for all their topics.', {
       field: 'retention',
     });
@@ -85,7 +101,7 @@ function checkTopic({ state, cluster }: Planning, wanted: HeldTopic, held: HeldT
       field: 'queues',
     });
   if (held === null) return accepted(null);
-  if (held.kind !== kind)
+  if (held.record !== record)
     return refused(
       'invalidRequest',
       `${name} can move to RocketMQ only behind its proxies. Declare them with \`pollux external-cluster set\`, and name that cluster.`,
@@ -94,23 +110,30 @@ function checkTopic({ state, cluster }: Planning, wanted: HeldTopic, held: HeldT
       },
     );
   const sets = brokerSetsOf(state, cluster);
-  const foreign = kind === 'rocketmq' ? groupsOf(held.layout).find((set) => !sets.includes(set)) : undefined;
+  const foreign =
+    record === 'rocketmqTopic' ? groupsOf(held.layout).find((set) => !sets.includes(set)) : undefined;
   if (foreign !== undefined) {
     const why = `RocketMQ topic ${name} has queues on ${foreign}, which is not in cluster ${cluster}. A topic's name is the same in all RocketMQ clusters of a tier.`;
     return refused('duplicateName', why, { field: 'name' });
   }
-  const field = RULES[kind].fixed.find((one) => differs({ [one]: held.traits[one] }, { [one]: traits[one] }));
+  const field = RULES[record].fixed.find((one) =>
+    differs({ [one]: held.traits[one] }, { [one]: traits[one] }),
+  );
   if (field === undefined) return accepted(null);
   const why = `Topic ${name} has ${field} ${JSON.stringify(held.traits[field])}, which cannot be changed. Keep that, or declare a new topic.`;
   return refused('invalidRequest', why, { field });
 }
 
-const settingsOf = ({ owner, labels, retention }: HeldTopic) => ({ owner, labels, retention });
+const settingsOf = ({ owner, labels, retention }: TopicSettings) => ({ owner, labels, retention });
 
-const queuesOf = (cluster: string, { layout }: HeldTopic) =>
+const queuesOf = (cluster: string, { layout }: TopicSettings) =>
   layout.map((one) => ({ ...one, group: keyOf({ cluster }, one.group) }));
 
-function onStreams({ cluster, author }: Planning, wanted: HeldTopic, held: HeldTopic | null): Command[] {
+function topicCommands(
+  { cluster, author }: Planning,
+  wanted: TopicSettings,
+  held: TopicSettings | null,
+): Command[] {
   const { owner, labels, retention, traits } = wanted;
   const named = { cluster, name: topicName(wanted.name) };
   const queues = queuesOf(cluster, wanted);
@@ -129,7 +152,11 @@ function onStreams({ cluster, author }: Planning, wanted: HeldTopic, held: HeldT
   return commands;
 }
 
-function onRocketmq({ author }: Planning, wanted: HeldTopic, held: HeldTopic | null): Command[] {
+function rocketmqTopicCommands(
+  { author }: Planning,
+  wanted: TopicSettings,
+  held: TopicSettings | null,
+): Command[] {
   const { name, owner, labels } = wanted;
   const { near, ...traits } = wanted.traits;
   const { permission } = traits;
@@ -151,7 +178,7 @@ function onRocketmq({ author }: Planning, wanted: HeldTopic, held: HeldTopic | n
   return commands;
 }
 
-const shown = (topic: HeldTopic) => ({
+const shown = (topic: TopicSettings) => ({
   queues: layoutText(topic.layout.toSorted((one, other) => (one.group < other.group ? -1 : 1))),
   ...topic.traits,
   ...settingsOf(topic),
@@ -160,12 +187,12 @@ const shown = (topic: HeldTopic) => ({
 /** What the plan says about a topic that gets other queues. */
 function remarksOnQueues(
   { state, cluster }: Planning,
-  wanted: HeldTopic,
+  wanted: TopicSettings,
 ): Pick<ApplicationChange, 'notes' | 'closesOn'> {
   const topic = findTopic(state, cluster, topicName(wanted.name));
   const move = topic && planOfMove(state, topic, queuesOf(cluster, wanted), false);
   if (move === null) {
-    const breaksOrder = wanted.kind === 'rocketmq' && wanted.traits.order;
+    const breaksOrder = wanted.record === 'rocketmqTopic' && wanted.traits.order;
     return { notes: [QUEUE_CHANGE_NOTE, ...(breaksOrder ? [ORDER_WARNING] : [])] };
   }
   const { notes, warnings, closesOn } = move;
@@ -175,19 +202,20 @@ function remarksOnQueues(
 export function topicStep(planning: Planning, topic: PlacedTopic): Result<Step> {
   const { state, cluster, former } = planning;
   const { name } = topic;
-  const found = kindOf(planning, layoutOf(topic));
+  const found = recordOf(planning, layoutOf(topic));
   if (!found.ok) return found;
-  const kind = found.value;
-  const parsed = parsePart<z.ZodType>('body', RULES[kind].schema, topic);
+  const record = found.value;
+  const parsed = parsePart<z.ZodType>('body', RULES[record].schema, topic);
   if (!parsed.ok) return parsed;
-  const held =
-    heldOnStreams(state, cluster, name) ?? (kind === 'rocketmq' ? heldOnRocketmq(state, name) : null);
-  const wanted = wantedTopic(planning, topic, kind, held);
+  const existing = findTopicView(state, cluster, name);
+  // A topic on broker groups may have the name of a RocketMQ topic.
+  const held = existing?.record === 'rocketmqTopic' && record === 'topic' ? null : existing;
+  const wanted = wantedTopic(planning, topic, record, held);
   const checked = checkTopic(planning, wanted, held);
   if (!checked.ok) return checked;
   const owned = former?.topics.find((one) => one.name === name);
   const { bounds, limits } = topic;
-  if (limits?.stopWritesForMs !== undefined && (kind !== 'rocketmq' || limits.perSecond === undefined))
+  if (limits?.stopWritesForMs !== undefined && (record !== 'rocketmqTopic' || limits.perSecond === undefined))
     return refused(
       'invalidRequest',
       'stopWritesFor needs perSecond, and a topic on RocketMQ. On Streams the SDK keeps to the limit itself.',
@@ -204,7 +232,7 @@ export function topicStep(planning: Planning, topic: PlacedTopic): Result<Step> 
       : remarksOnQueues(planning, wanted);
   return accepted({
     change: { kind: 'topic', name, action: actionOf(held !== null, owned !== undefined), fields, ...remarks },
-    commands: (kind === 'streams' ? onStreams : onRocketmq)(planning, wanted, held),
-    sets: kind === 'streams' ? [] : groupsOf((held ?? wanted).layout),
+    commands: (record === 'topic' ? topicCommands : rocketmqTopicCommands)(planning, wanted, held),
+    sets: record === 'topic' ? [] : groupsOf((held ?? wanted).layout),
   });
 }

@@ -6,8 +6,9 @@ import { type Steps, VALUE_WORK_BYTES } from '../../core/primitives/steps.ts';
 import { ownershipOf } from '../../core/state/applications/ownership.ts';
 import { isSystemTopic } from '../../core/state/rocketmq/topic-queries.ts';
 import type { MetadataState } from '../../core/state/state.ts';
+import { viewOfRocketmqTopic, viewOfTopic } from '../../core/state/topic-view.ts';
 import type { Inventory } from '../../core/topics/inventory.ts';
-import { consumerGroupDeclaration, heldOnRocketmq, heldOnStreams, topicDeclaration } from './declarations.ts';
+import { consumerGroupDeclaration, topicDeclaration } from './declarations.ts';
 
 type Unowned = Omit<AnswerOf<'unownedList'>, 'problems'>;
 
@@ -27,9 +28,14 @@ export function* unownedOf(
     if (rows.length < APPLICATION_LIMITS.unownedListed) rows.push(row);
     else found.leftOff += 1;
   };
-  for (const { cluster, name, owner } of state.topics.values()) {
-    const held = heldOnStreams(state, cluster, name);
-    if (held) add(found.topics, { cluster, source: 'declared', owner, declaration: topicDeclaration(held) });
+  for (const topic of state.topics.values()) {
+    const { cluster, owner } = topic;
+    add(found.topics, {
+      cluster,
+      source: 'declared',
+      owner,
+      declaration: topicDeclaration(viewOfTopic(state, topic)),
+    });
     yield VALUE_WORK_BYTES;
   }
   for (const names of [state.declaredTopics, state.topicQueues]) {
@@ -37,7 +43,7 @@ export function* unownedOf(
     for (const name of names.keys()) {
       yield VALUE_WORK_BYTES;
       if (isSystemTopic(state, name) || (source === 'brokers' && state.declaredTopics.has(name))) continue;
-      const held = heldOnRocketmq(state, name);
+      const held = viewOfRocketmqTopic(state, name);
       const cluster = state.namedSets.get(groupName(held?.layout[0]?.group ?? name))?.cluster;
       if (held && cluster)
         add(found.topics, { cluster, source, owner: held.owner, declaration: topicDeclaration(held) });

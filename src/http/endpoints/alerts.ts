@@ -6,12 +6,12 @@ import { type Alert, mostSevere } from '../../core/alerts/board.ts';
 import { releasedGroup, releasedName } from '../../core/alerts/released.ts';
 import type { AlertSubject } from '../../core/alerts/subject.ts';
 import { ownerOfAlerts } from '../../core/applications/alert-owners.ts';
-import { parseGroupKey } from '../../core/primitives/identifiers.ts';
+import { keyParts, parseGroupKey } from '../../core/primitives/identifiers.ts';
 import { LIMITS } from '../../core/primitives/limits.ts';
 import { accepted } from '../../core/primitives/refusal.ts';
 import type { Steps } from '../../core/primitives/steps.ts';
 import { inSlices, mapInSteps } from '../../platform/turns.ts';
-import { type HttpListenerPorts, keyParts, serve } from '../endpoint.ts';
+import { type HttpListenerPorts, serve } from '../endpoint.ts';
 
 /** The two names in an application's key `cluster/name`. */
 export function applicationParts(key: string): { readonly cluster: string; readonly application: string } {

@@ -1,11 +1,11 @@
 /** External clusters: list, declare, remove; and what the plan of a move to or from one says. */
 import { ENDPOINTS } from '../../contract/endpoints.ts';
-import { groupName, siteName } from '../../core/primitives/identifiers.ts';
+import { groupName, keyParts, siteName } from '../../core/primitives/identifiers.ts';
 import { groupsOf } from '../../core/primitives/queue-counts.ts';
 import { accepted, refused } from '../../core/primitives/refusal.ts';
 import type { ExternalCluster, MetadataState, Topic } from '../../core/state/state.ts';
 import { externalsOf } from '../../core/state/tier/external-clusters.ts';
-import { keyOf, keyParts, propose, serve, serveBody } from '../endpoint.ts';
+import { keyOf, propose, serve, serveBody } from '../endpoint.ts';
 
 export const externalClusterList = serve(ENDPOINTS.externalClusterList, async ({ query, ports }) => {
   const state = ports.nodeApi.state();

@@ -3,11 +3,12 @@
 import { setImmediate as pause } from 'node:timers/promises';
 import { ENDPOINTS } from '../../contract/endpoints.ts';
 import type { HistoryRecordAnswer } from '../../contract/history.ts';
+import { keyParts } from '../../core/primitives/identifiers.ts';
 import { LIMITS } from '../../core/primitives/limits.ts';
 import { accepted, refused } from '../../core/primitives/refusal.ts';
 import { type ParsedTail, TailParser } from '../../core/promotion/tail-commands.ts';
 import type { HistoryChange, HistoryRecord, KeptTail } from '../../core/state/state.ts';
-import { keyOf, keyParts, requireGroup, serve } from '../endpoint.ts';
+import { keyOf, requireGroup, serve } from '../endpoint.ts';
 import { scopeView } from './stops.ts';
 
 const tailView = ({ cut, offset, ...tail }: KeptTail) => ({

@@ -7,7 +7,7 @@ import type { ViewQuery } from '../../worker/governance-port.ts';
 import { type HttpListenerPorts, serveBody } from '../endpoint.ts';
 
 /** Messages do not pass through the witness site. */
-export function checkInIdc({ nodeApi }: HttpListenerPorts): Result<null> {
+function checkInIdc({ nodeApi }: HttpListenerPorts): Result<null> {
   const { node, site } = nodeApi.status();
   return nodeApi.state().sites.get(site)?.kind === 'witness'
     ? refused('witnessNode', `${node} is the witness, which does not read messages. Ask a node in an IDC.`)
@@ -16,15 +16,24 @@ export function checkInIdc({ nodeApi }: HttpListenerPorts): Result<null> {
 
 type Answer<Name extends keyof MessageViews> = Awaited<ReturnType<MessageViews[Name]>>;
 
-export async function askForMessages<Name extends keyof MessageViews>(
+/** Asks the worker for something that reads no message's contents, which the witness can do too. */
+export async function askBrokers<Name extends keyof MessageViews>(
   ports: HttpListenerPorts,
   name: Name,
   query: ViewQuery<Name>,
 ): Promise<Answer<Name>> {
-  const inIdc = checkInIdc(ports);
-  const answer = inIdc.ok ? await ports.governance.view(name, query) : inIdc;
+  const answer = await ports.governance.view(name, query);
   // Each of these answers is a result itself.
   return (answer.ok ? answer.value : answer) as Answer<Name>;
+}
+
+export async function askForMessages<Name extends keyof MessageViews>(
+  ports: HttpListenerPorts,
+  name: Name,
+  query: ViewQuery<Name>,
+): Promise<Answer<Name> | Result<never>> {
+  const inIdc = checkInIdc(ports);
+  return inIdc.ok ? askBrokers(ports, name, query) : inIdc;
 }
 
 export const messageSearch = serveBody(ENDPOINTS.messageSearch, ({ query, body, caller, ports }) => {

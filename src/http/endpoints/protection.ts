@@ -2,13 +2,14 @@
 import { ENDPOINTS } from '../../contract/endpoints.ts';
 import type { ServiceClass } from '../../core/primitives/applications.ts';
 import { commandLine } from '../../core/primitives/command-line.ts';
-import { groupName } from '../../core/primitives/identifiers.ts';
+import { groupName, keyParts } from '../../core/primitives/identifiers.ts';
 import { accepted, refused } from '../../core/primitives/refusal.ts';
 import { checkLaneGroup, lanesInUse } from '../../core/state/applications/lanes.ts';
 import { ownershipOf } from '../../core/state/applications/ownership.ts';
 import { requireRocketmqTopic } from '../../core/state/rocketmq/topic-queries.ts';
+import { checkOperation, viewOfTopic } from '../../core/state/topic-view.ts';
 import { tenantsOf } from '../applications/placement.ts';
-import { keyOf, keyParts, propose, proposeForSets, serve, serveBody } from '../endpoint.ts';
+import { keyOf, propose, proposeForSets, serve, serveBody } from '../endpoint.ts';
 import { inCluster } from './topics.ts';
 
 export const laneList = serve(ENDPOINTS.laneList, ({ query, ports }) => {
@@ -42,9 +43,10 @@ export const writeStopSet = serveBody(
     const state = ports.nodeApi.state();
     const topic = requireRocketmqTopic(state, name);
     if (!topic.ok) {
-      const isOfStreams = [...state.topics.values()].some((one) => one.name === name);
-      const why = `${name} is on Redis Streams, where the SDK keeps to \`limits.perSecond\` of the application's file. Lower that instead.`;
-      return isOfStreams ? refused('invalidRequest', why, { field: 'topic' }) : topic;
+      const other = [...state.topics.values()].find((one) => one.name === name);
+      const able = other === undefined ? topic : checkOperation(viewOfTopic(state, other), 'stopWrites');
+      const why = `${name} is declared behind proxies, where its writes cannot be stopped. Lower \`limits.perSecond\` in the application's file instead.`;
+      return able.ok ? refused('invalidRequest', why, { field: 'topic' }) : able;
     }
     const sets = topic.value.queues.map(({ set }) => set);
     const { ofTopic } = ownershipOf(state.applications.values());

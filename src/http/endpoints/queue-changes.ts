@@ -16,6 +16,7 @@ import { requireRocketmqTopic } from '../../core/state/rocketmq/topic-queries.ts
 import type { Topic } from '../../core/state/state.ts';
 import { externalsOf } from '../../core/state/tier/external-clusters.ts';
 import { beginningOf, declaredQueuesOf, needsCut } from '../../core/state/tier/topic-changes.ts';
+import { viewOfTopic } from '../../core/state/topic-view.ts';
 import {
   type HttpListenerPorts,
   keyOf,
@@ -26,9 +27,9 @@ import {
   serveBody,
 } from '../endpoint.ts';
 import { closingOf, planOfMove } from './external-clusters.ts';
+import { askBrokers } from './messages.ts';
 import { abortOnRocketmq, beginOnRocketmq, progressOnRocketmq } from './rocketmq-queue-changes.ts';
 import { listClients } from './sessions.ts';
-import { currentStreams } from './streams.ts';
 import { queuesView } from './topics.ts';
 
 const CLIENTS_NAMED = 10;
@@ -149,8 +150,8 @@ export const queueChangeBegin = serveBody(ENDPOINTS.queueChangeBegin, async (cal
 });
 
 async function obstaclesAt(ports: HttpListenerPorts, topic: Topic): Promise<readonly string[]> {
-  const streams = await currentStreams(ports);
-  const found = streams.ok ? await streams.value.changeObstacles(topic) : streams;
+  const { places } = viewOfTopic(ports.nodeApi.state(), topic);
+  const found = await askBrokers(ports, 'streamChangeObstacles', { places });
   return found.ok ? found.value : [found.refusal.message];
 }
 

@@ -4,6 +4,7 @@ import type { DrillReport, ReportGroup, ReportStep, ReportSummary } from '../../
 import { commandLine } from '../../core/primitives/command-line.ts';
 import { counted, durationText } from '../../core/primitives/figure-text.ts';
 import type { SiteName } from '../../core/primitives/identifiers.ts';
+import { keyParts } from '../../core/primitives/identifiers.ts';
 import { accepted, type Result, refused } from '../../core/primitives/refusal.ts';
 import { sizeText } from '../../core/primitives/size-text.ts';
 import { stalledWaitCount } from '../../core/promotion/draining.ts';
@@ -28,7 +29,7 @@ import type {
   Totals,
 } from '../../core/state/rotations/report-state.ts';
 import type { MetadataState } from '../../core/state/state.ts';
-import { type HttpListenerPorts, keyParts } from '../endpoint.ts';
+import type { HttpListenerPorts } from '../endpoint.ts';
 
 export const termsView = (terms: RotationTerms): NonNullable<DrillReport['terms']> => ({
   ...terms,

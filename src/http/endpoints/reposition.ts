@@ -1,7 +1,6 @@
-/** Rewinds or skips a consumer group, on Streams and on RocketMQ, and writes that into the history. */
+/** Rewinds or skips a consumer group, on every kind of broker, and writes that into the history. */
 import type { z } from 'zod';
 import { type AnswerOf, ENDPOINTS } from '../../contract/endpoints.ts';
-import type { Reposition, Repositioned } from '../../core/leader/reposition.ts';
 import { optionsText } from '../../core/primitives/command-line.ts';
 import { counted } from '../../core/primitives/figure-text.ts';
 import { LIMITS } from '../../core/primitives/limits.ts';
@@ -9,10 +8,13 @@ import { accepted, type Result, refused } from '../../core/primitives/refusal.ts
 import { repositionDetail } from '../../core/primitives/stored-details.ts';
 import { setsMeantBy } from '../../core/state/rocketmq/broker-set-queries.ts';
 import { RETRY_PREFIX } from '../../core/state/rocketmq/topic-queries.ts';
-import type { MetadataState, Topic } from '../../core/state/state.ts';
+import type { MetadataState } from '../../core/state/state.ts';
 import { GOVERNANCE_LEVEL } from '../../core/state/state-parts.ts';
-import { type HttpListenerPorts, propose, readBarrier, requireStreamsTopic, serveBody } from '../endpoint.ts';
-import { currentStreams } from './streams.ts';
+import type { TopicView } from '../../core/state/topic-view.ts';
+import { findTopicView, refuseUnknownTopic } from '../../core/state/topic-view.ts';
+import type { Reposition, Repositioned } from '../../core/topics/reposition.ts';
+import { type HttpListenerPorts, propose, readBarrier, serveBody } from '../endpoint.ts';
+import { askBrokers } from './messages.ts';
 
 type Body = z.output<typeof ENDPOINTS.consumerGroupRewind.body>;
 type Call = {
@@ -40,7 +42,9 @@ function timeOf(to: Body['to'], nowMs: number): Result<Reposition['to']> {
  */
 async function topicsReadBy({ ports, query, parameters }: Call): Promise<Result<readonly string[]>> {
   const { consumerGroup } = parameters;
-  const topics = new Set<string>();
+  const state = ports.nodeApi.state();
+  const declared = state.consumerGroups.get(`${query.cluster}/${consumerGroup}`)?.topics ?? [];
+  const topics = new Set<string>(declared.filter((name) => topicsNamed(state, query.cluster, [name]).ok));
   const nameThem = `Name the topics with ${optionsText({ topic: 'TOPIC' })}.`;
   for (let after: string | null | undefined; after !== null; ) {
     const page = await ports.governance.backlogs({ cluster: query.cluster, consumerGroup, after });
@@ -67,39 +71,17 @@ async function topicsReadBy({ ports, query, parameters }: Call): Promise<Result<
       );
 }
 
-type ByKind = { readonly streams: Topic[]; readonly rocketmq: string[] };
-
-function byKind(state: MetadataState, cluster: string, names: readonly string[]): Result<ByKind> {
-  const sets = new Set(setsMeantBy(state, cluster).map(({ name }) => name));
-  const topics: ByKind = { streams: [], rocketmq: [] };
+/** A RocketMQ topic counts only if it has queues on a broker set that the request's cluster stands for. */
+function topicsNamed(state: MetadataState, cluster: string, names: readonly string[]): Result<TopicView[]> {
+  const sets = new Set<string>(setsMeantBy(state, cluster).map(({ name }) => name));
+  const topics: TopicView[] = [];
   for (const name of new Set(names)) {
-    const topic = requireStreamsTopic(state, cluster, name);
-    if (topic.ok) topics.streams.push(topic.value);
-    else if (topic.refusal.code !== 'unknownTopic') return topic;
-    else if (!state.topicQueues.get(name)?.some((place) => sets.has(place.name))) return topic;
-    else if (state.staticTopics.has(name))
-      return refused('invalidRequest', `${name} is a static topic; use mqadmin resetOffsetByTime for it.`);
-    else topics.rocketmq.push(name);
+    const topic = findTopicView(state, cluster, name);
+    if (!topic?.places.some((place) => place.cluster === cluster || sets.has(place.group)))
+      return refuseUnknownTopic(cluster, name);
+    topics.push(topic);
   }
   return accepted(topics);
-}
-
-const changingTopic = (state: MetadataState, { streams, rocketmq }: ByKind): string | undefined =>
-  streams.find(({ change }) => change !== undefined)?.name ??
-  rocketmq.find((name) => state.rocketmqQueueChanges.has(name));
-
-async function atBrokers(
-  ports: HttpListenerPorts,
-  { streams, rocketmq }: ByKind,
-  order: Reposition,
-): Promise<Result<Repositioned>> {
-  if (streams.length === 0) return ports.governance.reposition(rocketmq, order);
-  if (rocketmq.length > 0) {
-    const why = `${order.consumerGroup} reads topics of Streams and of RocketMQ. Name those of one kind at a time, with ${optionsText({ topic: 'TOPIC' })}.`;
-    return refused('invalidRequest', why, { field: 'topics' });
-  }
-  const port = await currentStreams(ports);
-  return port.ok ? port.value.reposition(streams, order) : port;
 }
 
 /** Writes the rewind or skip into the history. Returns a note for the operator if that failed. */
@@ -144,16 +126,18 @@ async function reposition(
   if (ports.nodeApi.state().featureLevel < GOVERNANCE_LEVEL)
     return refused('upgradeUnfinished', 'Nodes rewind and skip only after `pollux tier upgrade finish`.');
   const names = body.topics === undefined ? await topicsReadBy(call) : accepted(body.topics);
-  const topics = names.ok ? byKind(ports.nodeApi.state(), query.cluster, names.value) : names;
+  const topics = names.ok ? topicsNamed(ports.nodeApi.state(), query.cluster, names.value) : names;
   if (!topics.ok) return topics;
-  const changing = direction === 'rewind' ? changingTopic(ports.nodeApi.state(), topics.value) : undefined;
+  const changing =
+    direction === 'rewind' ? topics.value.find(({ isChanging }) => isChanging)?.name : undefined;
   if (changing !== undefined)
     return refused(
       'busy',
       `The queues of ${changing} are being changed, and its old ones may be deleted at any moment. Rewind once that is over.`,
     );
   const order = { direction, consumerGroup: parameters.consumerGroup, to: to.value, isPlan: body.plan };
-  const done = await atBrokers(ports, topics.value, order);
+  const places = topics.value.flatMap((topic) => topic.places);
+  const done = await askBrokers(ports, 'consumerGroupReposition', { places, order });
   if (!done.ok) return done;
   const { queues, notes, problems } = done.value;
   const unrecorded = body.plan ? [] : await record(call, order, done.value);

@@ -6,6 +6,7 @@ import type { RotationPlanAnswer } from '../../contract/rotations.ts';
 import { interruptedTopics } from '../../core/failover/redis/site-moves/set-redirects.ts';
 import type { DrillPlanRow, ReplyValue } from '../../core/leader/requests.ts';
 import { counted, durationText } from '../../core/primitives/figure-text.ts';
+import { keyParts } from '../../core/primitives/identifiers.ts';
 import { accepted, type Result, refused } from '../../core/primitives/refusal.ts';
 import { stalledWaitCount } from '../../core/promotion/draining.ts';
 import { checkLevel } from '../../core/state/command.ts';
@@ -24,7 +25,6 @@ import type { MetadataState } from '../../core/state/state.ts';
 import { inSlices } from '../../platform/turns.ts';
 import {
   type HttpListenerPorts,
-  keyParts,
   propose,
   readBarrier,
   serve,

@@ -15,7 +15,7 @@ import {
   interruptedTopics,
 } from '../../core/failover/redis/site-moves/set-redirects.ts';
 import type { ClientRequest, ReplyValue } from '../../core/leader/requests.ts';
-import { parseGroupKey, siteName } from '../../core/primitives/identifiers.ts';
+import { keyParts, parseGroupKey, siteName } from '../../core/primitives/identifiers.ts';
 import { accepted, refused } from '../../core/primitives/refusal.ts';
 import { PROGRAM_STEPS, programErrorsIn } from '../../core/promotion/programs.ts';
 import {
@@ -29,7 +29,6 @@ import { inSlices } from '../../platform/turns.ts';
 import {
   type HttpListenerPorts,
   keyOf,
-  keyParts,
   propose,
   serve,
   serveBody,

@@ -4,10 +4,10 @@ import type { z } from 'zod';
 import { ENDPOINTS } from '../../contract/endpoints.ts';
 import type { StopAnswer, stopScopeSchema } from '../../contract/stops.ts';
 import { unreachable } from '../../core/primitives/assert.ts';
-import { siteName } from '../../core/primitives/identifiers.ts';
+import { keyParts, siteName } from '../../core/primitives/identifiers.ts';
 import { accepted } from '../../core/primitives/refusal.ts';
 import type { AutomaticStop, StopScope } from '../../core/state/state.ts';
-import { keyOf, keyParts, propose, serve, serveBody } from '../endpoint.ts';
+import { keyOf, propose, serve, serveBody } from '../endpoint.ts';
 
 export const scopeView = (scope: StopScope): StopAnswer['scope'] =>
   scope.kind === 'group' ? { kind: 'group', ...keyParts(scope.group) } : scope;

@@ -2,7 +2,7 @@
 
 import { ENDPOINTS } from '../../contract/endpoints.ts';
 import type { TopicAnswer } from '../../contract/topics.ts';
-import { clusterName, topicName } from '../../core/primitives/identifiers.ts';
+import { clusterName, keyParts, topicName } from '../../core/primitives/identifiers.ts';
 import { pageOf } from '../../core/primitives/pages.ts';
 import { accepted } from '../../core/primitives/refusal.ts';
 import { checkMayCreate } from '../../core/state/applications/ownership.ts';
@@ -11,7 +11,7 @@ import { CONSUMERS_LEVEL } from '../../core/state/state-parts.ts';
 import { declaredQueuesOf } from '../../core/state/tier/topic-changes.ts';
 import { retentionOf } from '../../core/state/tier/topics.ts';
 import { inSlices, mapInSteps } from '../../platform/turns.ts';
-import { keyOf, keyParts, propose, requireTopic, serve, serveBody, withFieldNamed } from '../endpoint.ts';
+import { keyOf, propose, requireTopic, serve, serveBody, withFieldNamed } from '../endpoint.ts';
 
 export const queuesView = (queues: Topic['queues']): TopicAnswer['queues'] =>
   queues.map((one) => ({ ...one, group: keyParts(one.group).group }));

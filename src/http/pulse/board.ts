@@ -17,6 +17,7 @@ import { isServerWell } from '../../core/node/tier-health.ts';
 import {
   type GroupKey,
   type GroupName,
+  keyParts,
   parseGroupKey,
   type SiteName,
 } from '../../core/primitives/identifiers.ts';
@@ -25,7 +26,7 @@ import { type Steps, sortedPositions, VALUE_WORK_BYTES } from '../../core/primit
 import type { MetadataState } from '../../core/state/state.ts';
 import { type Present, presentOf } from '../../core/what-if/present.ts';
 import { LARGE_STEP } from '../../platform/turns.ts';
-import { type HttpListenerPorts, keyParts } from '../endpoint.ts';
+import type { HttpListenerPorts } from '../endpoint.ts';
 import { FailureCosts } from './costs.ts';
 import { PULSE_LIMITS } from './limits.ts';
 import {

@@ -5,6 +5,7 @@ import pLimit from 'p-limit';
 import { probeKafka } from '../../brokers/kafka/cluster.ts';
 import { Attempt } from '../../brokers/probe-attempt.ts';
 import { probeBrokerSet } from '../../brokers/rocketmq/probe.ts';
+import { connectorOf } from '../../brokers/rocketmq/requests.ts';
 import { MasterSession } from '../../brokers/streams/master-session.ts';
 import { probeStreams } from '../../brokers/streams/probe.ts';
 import type { GroupKey } from '../../core/primitives/identifiers.ts';
@@ -12,7 +13,7 @@ import { accepted, type Result, refused } from '../../core/primitives/refusal.ts
 import { INSPECTION_LIMITS } from '../../core/topics/inspection/limits.ts';
 import { type Probe, targetKey } from '../../core/topics/inspection/probes.ts';
 import type { Job } from '../../core/topics/samples.ts';
-import { connectorOf, type JobPorts } from '../job-ports.ts';
+import type { JobPorts } from '../job-ports.ts';
 import type { ProbeTask } from '../node-side/inspection.ts';
 import type { JobOutcome } from '../ports.ts';
 

@@ -3,14 +3,17 @@
  * any node in an IDC can continue it, and a search that is not continued has stopped.
  */
 import { z } from 'zod';
+import { placeKey } from '../../brokers/host.ts';
 import type { Searcher } from '../../brokers/search-step.ts';
+import type { BrokerKind } from '../../core/primitives/broker-kinds.ts';
 import { type MessageLife, SEARCH_LIMITS } from '../../core/primitives/message-life.ts';
 import { accepted, type Refusal, type Result, refused } from '../../core/primitives/refusal.ts';
 import type { Owned } from '../../core/state/applications/ownership.ts';
+import { GOVERNANCE_LEVEL } from '../../core/state/state-parts.ts';
+import type { TopicPlace } from '../../core/state/topic-view.ts';
 import { type Step, stepsOf, wantedOf } from '../../core/topics/messages/steps.ts';
 import type { SearchPage, SearchQuery } from '../../core/topics/messages/views.ts';
 import type { FeaturePorts } from '../feature.ts';
-import { type Place, placeKey } from '../node-side/messages.ts';
 
 const cursorSchema = z.object({
   /** The time of the first request, from which the steps follow. */
@@ -41,7 +44,7 @@ function cursorOf(text: string | undefined, nowMs: number): Result<Cursor> {
 const weightOf = ({ kind, fromWallMs, untilWallMs }: Step): number =>
   kind === 'aside' ? 1 : untilWallMs - fromWallMs + 1;
 
-export type Searchers = Readonly<Record<Place['kind'], Searcher>>;
+type Searchers = (kind: BrokerKind) => Searcher;
 
 class Search {
   readonly messages: MessageLife[] = [];
@@ -58,7 +61,7 @@ class Search {
   }
 
   /** Moves the cursor until the request's time or limit is reached. Returns the progress, which is 1 at the end. */
-  async run(cursor: Cursor, places: readonly Place[]): Promise<number> {
+  async run(cursor: Cursor, places: readonly TopicPlace[]): Promise<number> {
     const { clock } = this.#ports.brokers;
     const untilMs = clock.now().monotonicMs + SEARCH_LIMITS.requestMs;
     const steps = stepsOf(this.#query, cursor.nowMs);
@@ -81,13 +84,13 @@ class Search {
   }
 
   /** Returns the share of the step that is done at this place. */
-  async #look(place: Place, step: Step, cursor: Cursor): Promise<number> {
+  async #look(place: TopicPlace, step: Step, cursor: Cursor): Promise<number> {
     const { text, limit } = this.#query;
     const mayRead = this.#mayRead(this.#ports.applications().ofTopic(place.cluster, place.topic));
     if (!mayRead && text !== undefined)
       this.notes.add('In topics whose messages your token may not read, only ids were compared.');
     const at = placeKey(place) === cursor.place ? cursor.at : null;
-    const looked = await this.#searchers[place.kind].look(place, {
+    const looked = await this.#searchers(place.kind).look(place, {
       step,
       wanted: wantedOf(text, mayRead),
       at,
@@ -128,7 +131,7 @@ export async function search(
 ): Promise<Result<SearchPage>> {
   const cursor = cursorOf(query.cursor, Math.floor(ports.brokers.clock.now().wallMs));
   if (!cursor.ok) return cursor;
-  const places = await ports.node.placesOf({ cluster: query.cluster, topic: query.topic });
+  const places = await ports.node.placesOf({ cluster: query.cluster, topic: query.topic }, GOVERNANCE_LEVEL);
   if (!places.ok) return places;
   const running = new Search(ports, query, searchers);
   const progress = await running.run(cursor.value, places.value);

@@ -4,10 +4,10 @@
  */
 
 import type { Worker } from 'node:worker_threads';
+import type { StreamsTask } from '../../brokers/host.ts';
 import { type Catalog, catalogOf } from '../../brokers/streams/catalog.ts';
 import { isNamed } from '../../core/alerts/board.ts';
 import type { AlertName } from '../../core/alerts/catalogue.ts';
-import type { Reposition, Repositioned } from '../../core/leader/reposition.ts';
 import type { BrokerAnswer } from '../../core/leader/rocketmq-port.ts';
 import { SAMPLED_ALERTS } from '../../core/leader/session-requests.ts';
 import type { ClockPort } from '../../core/node/ports.ts';
@@ -22,12 +22,12 @@ import type { ClientQuery, SampledClients } from '../../core/topics/clients.ts';
 import { GOVERNANCE_LIMITS } from '../../core/topics/limits.ts';
 import { nodesFor, queueChangeTaskOf, setTaskOf } from '../../core/topics/tasks.ts';
 import type { GovernancePort, ViewAnswer, ViewQuery, Views } from '../governance-port.ts';
-import type { AlertContext, NodeCalls, QueueChangeOrder, StreamsTask, WatchedSet } from '../ports.ts';
+import type { AlertContext, NodeCalls, QueueChangeOrder, WatchedSet } from '../ports.ts';
 import { externalCalls } from './external.ts';
 import { inspectionCalls } from './inspection.ts';
 import { messageCalls } from './messages.ts';
 import { notificationCalls } from './notifications.ts';
-import { backlogOrderOf, declarationsFor, type NodesFor, placesOf, topicsAtSets } from './orders.ts';
+import { backlogOrderOf, declarationsFor, type NodesFor, placesOf } from './orders.ts';
 import type { NodeSide } from './ports.ts';
 import { reportCalls } from './report.ts';
 import { samplingCalls } from './sampling.ts';
@@ -160,11 +160,6 @@ export class Governance implements GovernancePort {
 
   queueChangeObstacles(topic: string): Promise<Result<readonly string[]>> {
     return this.#forReader((worker) => worker.queueChangeObstacles(this.#queueChangeOrder(topic)));
-  }
-
-  async reposition(topics: readonly string[], order: Reposition): Promise<Result<Repositioned>> {
-    const places = topicsAtSets(this.#ports.nodeApi.state(), topics, order.consumerGroup);
-    return places.ok ? this.#forReader((worker) => worker.reposition(places.value, order)) : places;
   }
 
   async awaitCopy(slaveAddress: string, masterAddress: string): Promise<BrokerAnswer> {

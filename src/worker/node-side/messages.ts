@@ -1,84 +1,58 @@
 /** The node's side of searches: where a topic's messages are, and what failovers and operators have done there. */
 
-import { managedGroupsOf } from '../../brokers/streams/catalog.ts';
-import { groupName } from '../../core/primitives/identifiers.ts';
+import type { HostCalls, PlaceFacts, SetFacts } from '../../brokers/host.ts';
+import { placeKey } from '../../brokers/host.ts';
+import { clusterName, groupKey, groupName, topicName } from '../../core/primitives/identifiers.ts';
 import { SEARCH_LIMITS } from '../../core/primitives/message-life.ts';
 import { accepted, type Result, refused } from '../../core/primitives/refusal.ts';
 import { repositionedGroup } from '../../core/primitives/stored-details.ts';
-import type { SettledLetters } from '../../core/state/rocketmq/broker-set-state.ts';
-import { DEAD_LETTER_PREFIX, isSystemTopic, RETRY_PREFIX } from '../../core/state/rocketmq/topic-queries.ts';
+import { findTopic, isManagedRedis } from '../../core/state/queries.ts';
+import { placeOf } from '../../core/state/rocketmq/topic-places.ts';
+import { isSystemTopic, TRACE_TOPIC } from '../../core/state/rocketmq/topic-queries.ts';
 import type { MetadataState } from '../../core/state/state.ts';
 import { GOVERNANCE_LEVEL } from '../../core/state/state-parts.ts';
-import { externalsOf } from '../../core/state/tier/external-clusters.ts';
-import type { KeptTailOf } from '../../core/topics/messages/fates.ts';
+import type { TopicPlace, TopicView } from '../../core/state/topic-view.ts';
+import { findTopicView, viewOfRocketmqTopic, viewOfTopic } from '../../core/state/topic-view.ts';
 import { brokersOf } from '../../core/topics/tasks.ts';
 import type { NodeSide } from './ports.ts';
 
-export const TRACE_TOPIC = 'RMQ_SYS_TRACE_TOPIC';
-
-/** One topic on one broker group or broker set. */
-export type Place = {
-  readonly kind: 'streams' | 'rocketmq';
-  readonly cluster: string;
-  readonly topic: string;
-  readonly group: string;
-};
-
-export type PlaceFacts = {
-  readonly tails: readonly KeptTailOf[];
-  /** When each consumer group was last made to skip messages. */
-  readonly skippedWallMs: ReadonlyMap<string, number>;
-};
-
-export type SetFacts = PlaceFacts & {
-  readonly cluster: string;
-  readonly masterAddress: string;
-  readonly declaredGroups: readonly string[];
-  readonly traceMasters: readonly string[];
-  readonly settled: readonly SettledLetters[];
-};
-
 type Where = { readonly cluster?: string | undefined; readonly topic?: string | undefined };
 
-export type MessageCalls = {
-  /** Passes a read barrier. The places are sorted, so that a cursor can name one. */
-  placesOf(where: Where): Promise<Result<readonly Place[]>>;
-  placeFacts(place: Place): PlaceFacts;
-  setFacts(place: Place): Result<SetFacts>;
-  /** The path of the saved writes of a history record, within this node's data directory. */
-  tailFile(recordId: string): string | null;
+export type MessageCalls = Pick<HostCalls, 'streamsState' | 'placeFacts' | 'setFacts' | 'tailFile'> & {
+  /** Passes a read barrier, and checks the tier's feature level. The places are sorted, so that a cursor can name one. */
+  placesOf(where: Where, level: number): Promise<Result<readonly TopicPlace[]>>;
 };
 
-export const placeKey = ({ cluster, topic, group }: Place): string => `${cluster} ${topic} ${group}`;
-
-function* placesIn(state: MetadataState, { cluster, topic }: Where): Generator<Place> {
-  let isOfStreams = false;
+/** The topics that a search covers. RocketMQ's system topics are searched only by name. */
+function* topicsIn(state: MetadataState, { cluster, topic }: Where): Generator<TopicView | null> {
+  if (cluster !== undefined && topic !== undefined) return yield findTopicView(state, cluster, topic);
+  // Brokers also register the topics that are declared behind their proxies.
+  const proxied = new Set<string>();
   for (const one of state.topics.values()) {
     if ((cluster ?? one.cluster) !== one.cluster || (topic ?? one.name) !== one.name) continue;
-    isOfStreams ||= externalsOf(state, one.queues).length === 0;
-    for (const key of managedGroupsOf(state, one))
-      yield {
-        kind: 'streams',
-        cluster: one.cluster,
-        topic: one.name,
-        group: key.slice(key.indexOf('/') + 1),
-      };
+    const view = viewOfTopic(state, one);
+    if (view.places.some(({ kind }) => kind === 'rocketmq')) proxied.add(one.name);
+    yield view;
   }
-  // A RocketMQ topic has one name in all clusters, so a topic that is named is found in any.
-  const isNamed = topic !== undefined && (cluster === undefined || !isOfStreams);
-  for (const name of topic === undefined ? state.topicQueues.keys() : isNamed ? [topic] : []) {
-    const isOfGroup = name.startsWith(RETRY_PREFIX) || name.startsWith(DEAD_LETTER_PREFIX);
-    if (!isNamed && (isOfGroup || isSystemTopic(state, name))) continue;
-    for (const { name: group } of state.topicQueues.get(name) ?? []) {
-      const set = state.namedSets.get(group);
-      if (set !== undefined && (isNamed || (cluster ?? set.cluster) === set.cluster))
-        yield { kind: 'rocketmq', cluster: set.cluster, topic: name, group };
-    }
-  }
+  for (const name of topic === undefined ? state.topicQueues.keys() : [topic])
+    if (!proxied.has(name) && (name === topic || !isSystemTopic(state, name)))
+      yield viewOfRocketmqTopic(state, name);
 }
 
-function listPlaces(state: MetadataState, where: Where): Result<Place[]> {
-  const places: Place[] = [];
+function* placesIn(state: MetadataState, where: Where): Generator<TopicPlace> {
+  // A RocketMQ topic has one name in all clusters, so a topic that is named is found in any.
+  const cluster = where.topic === undefined ? where.cluster : undefined;
+  for (const view of topicsIn(state, where))
+    for (const place of view?.places ?? []) {
+      // The nodes have no login at the servers of other broker groups.
+      const key = groupKey(clusterName(place.cluster), groupName(place.group));
+      const isReadable = place.kind !== 'streams' || isManagedRedis(state, key);
+      if (isReadable && (cluster ?? place.cluster) === place.cluster) yield place;
+    }
+}
+
+function listPlaces(state: MetadataState, where: Where): Result<TopicPlace[]> {
+  const places: TopicPlace[] = [];
   for (const place of placesIn(state, where))
     if (places.push(place) > SEARCH_LIMITS.places && where.topic === undefined)
       return refused('invalidRequest', 'The tier has too many topics to search them all. Name the topic.', {
@@ -87,13 +61,13 @@ function listPlaces(state: MetadataState, where: Where): Result<Place[]> {
   return places.length === 0 && where.topic !== undefined
     ? refused(
         'unknownTopic',
-        `No broker group or broker set has a topic ${where.topic}, and Kafka is not searched; \`pollux topic list\` shows all.`,
+        `No broker that pollux can read has a topic ${where.topic}; \`pollux topic list\` shows all.`,
         { field: 'topic' },
       )
     : accepted(places.sort((one, other) => (placeKey(one) < placeKey(other) ? -1 : 1)));
 }
 
-function factsOf({ history, changes }: MetadataState, { cluster, group }: Place): PlaceFacts {
+function factsOf({ history, changes }: MetadataState, { cluster, group }: TopicPlace): PlaceFacts {
   const tails = history.flatMap(({ id: recordId, group: key, epoch, tail, loss, steps }) =>
     tail === null || key !== `${cluster}/${group}`
       ? []
@@ -114,29 +88,60 @@ function factsOf({ history, changes }: MetadataState, { cluster, group }: Place)
   return { tails, skippedWallMs };
 }
 
-function setFactsOf(state: MetadataState, place: Place): Result<SetFacts> {
+function setFactsOf(state: MetadataState, place: TopicPlace): Result<SetFacts> {
   const brokers = brokersOf(state, groupName(place.group));
   if (!brokers.ok) return brokers;
-  const { cluster, masterAddress } = brokers.value;
+  if (state.featureLevel < GOVERNANCE_LEVEL)
+    return refused('upgradeUnfinished', 'This is available only after `pollux tier upgrade finish`.');
+  const { cluster, set } = brokers.value;
   const groups = [...state.consumerGroups.values()].filter(
-    (one) => one.cluster === cluster && one.topics?.some((topic) => topic === place.topic),
+    (one) => one.cluster === place.cluster && one.topics?.some((topic) => topic === place.topic),
   );
   const traceSets = (state.topicQueues.get(TRACE_TOPIC) ?? []).flatMap(
     ({ name }) => state.namedSets.get(name) ?? [],
   );
   return accepted({
-    ...{ ...factsOf(state, place), cluster, masterAddress },
+    ...factsOf(state, place),
+    ...brokers.value,
+    writeQueues: placeOf(state.topicQueues.get(place.topic), set)?.writeQueues ?? 0,
+    isStatic: state.staticTopics.has(place.topic),
     declaredGroups: groups.map(({ name }) => name),
-    traceMasters: traceSets.flatMap((set) => (set.cluster === cluster && set.addresses.get(0)) || []),
-    settled: [...state.settledLetters.values()].filter(({ set }) => set === place.group),
+    traceMasters: traceSets.flatMap((one) => (one.cluster === cluster && one.addresses.get(0)) || []),
+    settled: [...state.settledLetters.values()].filter((letters) => letters.set === set),
   });
 }
 
+function streamsStateOf(
+  state: MetadataState,
+  places: readonly TopicPlace[],
+  consumerGroup: string | null,
+): ReturnType<HostCalls['streamsState']> {
+  const { tierId, featureLevel, sites, members } = state;
+  const topics = [
+    ...new Set(
+      places.flatMap(({ cluster, topic }) => findTopic(state, clusterName(cluster), topicName(topic)) ?? []),
+    ),
+  ];
+  const groups = topics.flatMap(({ queues }) => queues.flatMap(({ group }) => state.groups.get(group) ?? []));
+  const readers = [...state.consumerGroups].filter(([, one]) =>
+    topics.some(
+      ({ cluster, name }) =>
+        one.cluster === cluster && (one.name === consumerGroup || one.topics?.includes(name)),
+    ),
+  );
+  const slice = {
+    groups: new Map(groups.map((group) => [group.key, group])),
+    consumerGroups: new Map(readers),
+  };
+  return { state: { tierId, featureLevel, sites, members, ...slice }, topics };
+}
+
 export const messageCalls = ({ nodeApi, current }: NodeSide): MessageCalls => ({
-  async placesOf(where) {
-    const passed = await current(GOVERNANCE_LEVEL);
+  async placesOf(where, level) {
+    const passed = await current(level);
     return passed.ok ? listPlaces(nodeApi.state(), where) : passed;
   },
+  streamsState: (places, consumerGroup) => streamsStateOf(nodeApi.state(), places, consumerGroup),
   placeFacts: (place) => factsOf(nodeApi.state(), place),
   setFacts: (place) => setFactsOf(nodeApi.state(), place),
   tailFile: (recordId) => nodeApi.state().history.find(({ id }) => id === recordId)?.tail?.file ?? null,

@@ -2,18 +2,18 @@
 
 import { type Catalog, managedGroupsOf, queueCountOn, sum } from '../../brokers/streams/catalog.ts';
 import type { Alert } from '../../core/alerts/board.ts';
-import type { GroupKey, GroupName, NodeName, SiteName } from '../../core/primitives/identifiers.ts';
-import { accepted, type Result } from '../../core/primitives/refusal.ts';
+import type { GroupKey, NodeName, SiteName } from '../../core/primitives/identifiers.ts';
+import { groupName } from '../../core/primitives/identifiers.ts';
 import { standsIn } from '../../core/routing/route.ts';
 import { idcOfSet, setsMeantBy } from '../../core/state/rocketmq/broker-set-queries.ts';
 import type { NamedSet } from '../../core/state/rocketmq/broker-set-state.ts';
 import type { MetadataState, Topic } from '../../core/state/state.ts';
+import { findTopicView } from '../../core/state/topic-view.ts';
 import type { BacklogQuery } from '../../core/topics/backlogs.ts';
 import { groupsWithUndeclaredStreams } from '../../core/topics/backlogs.ts';
 import type { Declaration } from '../../core/topics/consumer-groups.ts';
 import { GOVERNANCE_LIMITS } from '../../core/topics/limits.ts';
-import { brokersOf } from '../../core/topics/tasks.ts';
-import type { BacklogOrder, SetPlace, TopicAtSet } from '../ports.ts';
+import type { BacklogOrder, SetPlace } from '../ports.ts';
 
 /** The nodes that can be asked to run a job at a master in this IDC. */
 export type NodesFor = (idc: SiteName | null) => readonly NodeName[];
@@ -29,28 +29,6 @@ export function declarationsFor(
   return clusters.size === 0
     ? []
     : [...consumerGroups.values()].filter(({ cluster }) => clusters.has(cluster));
-}
-
-/**
- * Lists each topic on each of its broker sets, with the brokers' addresses. Refuses while any of those sets has no
- * master.
- */
-export function topicsAtSets(
-  state: MetadataState,
-  topics: readonly string[],
-  consumerGroup: string,
-): Result<TopicAtSet[]> {
-  const places: TopicAtSet[] = [];
-  for (const topic of topics) {
-    for (const { name, writeQueues } of state.topicQueues.get(topic) ?? []) {
-      const brokers = brokersOf(state, name);
-      if (!brokers.ok) return brokers;
-      const declared = state.consumerGroups.get(`${brokers.value.cluster}/${consumerGroup}`)?.topics;
-      const isDeclared = declared?.some((one) => one === topic) ?? false;
-      places.push({ ...brokers.value, topic, writeQueues, isDeclared });
-    }
-  }
-  return accepted(places);
 }
 
 const byName = (one: Topic, other: Topic): number => (one.name < other.name ? -1 : 1);
@@ -98,15 +76,10 @@ function jobsOf(group: GroupKey, topics: readonly Topic[]): string[][] {
  * all sets of the clusters that have the topic: any of them may be the one at which its consumers were asked for their
  * queues.
  */
-function setsOfQuery(
-  state: MetadataState,
-  { cluster, topic }: BacklogQuery,
-  isOfStreams: boolean,
-): NamedSet[] {
+function setsOfQuery(state: MetadataState, { cluster, topic }: BacklogQuery): NamedSet[] {
   if (topic === undefined) return setsMeantBy(state, cluster);
-  const holders: readonly GroupName[] = isOfStreams
-    ? []
-    : (state.topicQueues.get(topic)?.map(({ name }) => name) ?? []);
+  const places = findTopicView(state, cluster, topic)?.places ?? [];
+  const holders = places.flatMap(({ kind, group }) => (kind === 'rocketmq' ? groupName(group) : []));
   const clusters = new Set(holders.map((name) => state.namedSets.get(name)?.cluster));
   return [...state.namedSets.values()].filter((set) => clusters.has(set.cluster));
 }
@@ -134,7 +107,7 @@ export function backlogOrderOf(
         .map((job) => orderOf(group, job)),
     ),
   ];
-  const sets = setsOfQuery(state, query, topics.length > 0);
+  const sets = setsOfQuery(state, query);
   return {
     query,
     last,

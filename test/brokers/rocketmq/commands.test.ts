@@ -153,7 +153,7 @@ test('what RocketMQ cannot do is refused, and changes nothing', async (t) => {
     ['topic add paid.eu --queues broker-a=4', 1, /letters, digits/],
     ['topic set orders --max-age 1d', 2, /no retention for one topic/],
     ['consumer-group add billing --max-in-flight 3', 1, /their own settings/],
-    ['backlog forget orders billing', 1, /works on Streams only/],
+    ['backlog forget orders billing', 1, /On RocketMQ, pollux cannot forget/],
   ] as const;
   for (const [line, exit, message] of refusals) assert.match(await pollux(line, exit), message);
   assert.deepEqual([node.store.declaredTopics.size, node.store.consumerGroups.size], [0, 0]);

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import type { TestContext } from 'node:test';
 import type { Redis } from 'ioredis';
 import { startStreamMaintenance } from '../../../src/brokers/streams/maintenance.ts';
-import { createStreamsPort } from '../../../src/brokers/streams/requests.ts';
+import { streamRequests } from '../../../src/brokers/streams/requests.ts';
 import { consumerGroupName, incarnation, replicaId } from '../../../src/core/primitives/identifiers.ts';
 import { accepted } from '../../../src/core/primitives/refusal.ts';
 import type { BrokerGroup, Topic } from '../../../src/core/state/state.ts';
@@ -107,7 +107,7 @@ export async function streamsFixture(t: TestContext, config: readonly string[] =
     ...{ sent, alerts: () => alerts },
     alert: (cause: string, text: RegExp) =>
       eventually(cause, () => assert.match(alerts[cause] ?? JSON.stringify(Object.keys(alerts)), text)),
-    port: createStreamsPort(settings, ports),
+    port: streamRequests(settings, ports),
     brokerPorts: { redis: settings, clock: ports.clock, openConnection: ports.openConnection },
     /** Returns the function that ends this leader's term. */
     start: (): (() => Promise<void>) => {

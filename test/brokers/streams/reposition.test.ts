@@ -1,7 +1,7 @@
 /** Rewinding and skipping a consumer group on real servers, also under a running member of the SDK. */
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
-import type { Reposition } from '../../../src/core/leader/reposition.ts';
+import type { Reposition } from '../../../src/core/topics/reposition.ts';
 import type { Handler } from '../../../src/sdk/consuming/delivery.ts';
 import { gate, RETRY, TestMember } from '../../sdk/consuming/member-stage.ts';
 import { routeAnswer, routeGroup } from '../../sdk/fake-node.ts';

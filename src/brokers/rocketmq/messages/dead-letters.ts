@@ -3,23 +3,29 @@
  * `SET:STORED-OFFSET`. Brokers keep a letter that was resent or dropped, so the replicated state lists those.
  */
 
-import type { DeadLetter, DeadLetterPage, DeadLetterQuery } from '../../../core/leader/streams-port.ts';
 import { groupName } from '../../../core/primitives/identifiers.ts';
 import { LIMITS } from '../../../core/primitives/limits.ts';
 import { SEARCH_LIMITS } from '../../../core/primitives/message-life.ts';
 import { accepted, type Refusal, type Result, refused } from '../../../core/primitives/refusal.ts';
 import type { SettledLetters } from '../../../core/state/rocketmq/broker-set-state.ts';
 import { DEAD_LETTER_PREFIX } from '../../../core/state/rocketmq/topic-queries.ts';
+import type { TopicPlace } from '../../../core/state/topic-view.ts';
+import type {
+  DeadLetter,
+  DeadLetterPage,
+  DeadLetterQuery,
+  SettleAction,
+} from '../../../core/topics/messages/dead-letters.ts';
+import { partsOfId } from '../../../core/topics/messages/dead-letters.ts';
 import {
   countFrom,
   nextOutside,
   type Ranges,
   withOffsets,
 } from '../../../core/topics/messages/offset-ranges.ts';
-import type { RocketmqSubscription } from '../../../core/topics/messages/views.ts';
 import type { StoredMessage } from '../../../rocketmq/wire/messages/stored.ts';
-import type { FeaturePorts } from '../../../worker/feature.ts';
-import { partsOfId } from '../../streams/dead-letters.ts';
+import type { BrokerHost } from '../../host.ts';
+import type { Subscription } from '../../port.ts';
 import { readExtents } from '../requests.ts';
 import { bodyOf, idOf, propertiesText, readQueue, sendAgain, settledOffsets } from '../stored-messages.ts';
 import type { AtSet } from './life.ts';
@@ -59,11 +65,11 @@ function letterOf(set: string, message: StoredMessage, isWhole = false): DeadLet
 }
 
 export class RocketmqLetters {
-  readonly #ports: FeaturePorts;
-  readonly #of: RocketmqSubscription;
+  readonly #ports: BrokerHost;
+  readonly #of: Subscription;
   readonly #deadTopic: string;
 
-  constructor(ports: FeaturePorts, of: RocketmqSubscription) {
+  constructor(ports: BrokerHost, of: Subscription) {
     this.#ports = ports;
     this.#of = of;
     this.#deadTopic = DEAD_LETTER_PREFIX + of.consumerGroup;
@@ -71,13 +77,12 @@ export class RocketmqLetters {
 
   /** Set by set, each oldest first. `total` includes the group's letters of other topics. */
   async list({ after, limit }: DeadLetterQuery): Promise<Result<DeadLetterPage>> {
-    const sets = await this.#sets();
-    if (!sets.ok) return sets;
     const [letters, problems]: [DeadLetter[], Refusal[]] = [[], []];
     const afterSet = after === undefined ? '' : partsOfId(after).group;
     let total = 0;
-    for (const set of sets.value) {
-      const read = await this.#atQueue(set, (queue) => {
+    for (const place of this.#of.places.toSorted((one, other) => (one.group < other.group ? -1 : 1))) {
+      const set = place.group;
+      const read = await this.#atQueue(place, (queue) => {
         total += queue.maxOffset - queue.minOffset - countFrom(queue.settled, queue.minOffset);
         const from = set < afterSet ? queue.maxOffset : set === afterSet ? offsetOf(after ?? '') + 1 : 0;
         return this.#read(queue, from, limit + 1, letters);
@@ -95,7 +100,7 @@ export class RocketmqLetters {
     });
   }
 
-  async settle(action: 'resend' | 'drop', ids: readonly string[]): Promise<Result<{ count: number }>> {
+  async settle(action: SettleAction, ids: readonly string[]): Promise<Result<{ count: number }>> {
     let count = 0;
     for (const set of new Set(ids.map((id) => partsOfId(id).group))) {
       const own = [...new Set(ids)].filter((id) => partsOfId(id).group === set);
@@ -113,7 +118,7 @@ export class RocketmqLetters {
   }
 
   /** Sends first and records afterwards, so that a failure may repeat a message but loses none. */
-  async #settleAt(queue: Queue, action: 'resend' | 'drop', ids: readonly string[]): Promise<Result<unknown>> {
+  async #settleAt(queue: Queue, action: SettleAction, ids: readonly string[]): Promise<Result<unknown>> {
     const { topic, consumerGroup } = this.#of;
     const letters: StoredMessage[] = [];
     for (const id of ids) {
@@ -204,30 +209,18 @@ export class RocketmqLetters {
     );
   }
 
-  /** The sets that have the topic. A failed message stays on the set from which it was read. */
-  async #sets(): Promise<Result<string[]>> {
-    const places = await this.#ports.node.placesOf(this.#of);
-    if (!places.ok) return places;
-    // The caller's scope was checked for the consumer group of this cluster.
-    const { cluster, topic } = this.#of;
-    const sets = places.value.filter((place) => place.cluster === cluster).map(({ group }) => group);
-    const why = `Topic ${topic} is in the RocketMQ cluster ${places.value[0]?.cluster}; name that with --cluster.`;
-    return sets.length > 0 ? accepted(sets.sort()) : refused('unknownTopic', why, { field: 'cluster' });
-  }
-
+  /** A failed message stays on the set from which it was read. */
   async #atQueueOf<Value>(
     id: string,
     work: (queue: Queue) => Promise<Result<Value>>,
   ): Promise<Result<Value>> {
-    const sets = await this.#sets();
-    if (!sets.ok) return sets;
-    const { group } = partsOfId(id);
-    return sets.value.includes(group) ? this.#atQueue(group, work) : this.#unknown(id);
+    const place = this.#of.places.find(({ group }) => group === partsOfId(id).group);
+    return place === undefined ? this.#unknown(id) : this.#atQueue(place, work);
   }
 
-  #atQueue<Value>(group: string, work: (queue: Queue) => Promise<Result<Value>>): Promise<Result<Value>> {
-    const { cluster, topic, consumerGroup } = this.#of;
-    return atSet(this.#ports, { kind: 'rocketmq', cluster, topic, group }, async (at) => {
+  #atQueue<Value>(place: TopicPlace, work: (queue: Queue) => Promise<Result<Value>>): Promise<Result<Value>> {
+    const { consumerGroup } = this.#of;
+    return atSet(this.#ports, place, async (at) => {
       const extents = await readExtents(at.broker, this.#deadTopic);
       if (!extents.ok) return extents;
       const extent = extents.value.get(0) ?? { minOffset: 0, maxOffset: 0 };

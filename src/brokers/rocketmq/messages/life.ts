@@ -6,7 +6,8 @@
 
 import { type Delivery, type MessageLife, SEARCH_LIMITS } from '../../../core/primitives/message-life.ts';
 import { accepted, type Result } from '../../../core/primitives/refusal.ts';
-import { DEAD_LETTER_PREFIX, RETRY_PREFIX } from '../../../core/state/rocketmq/topic-queries.ts';
+import { DEAD_LETTER_PREFIX, RETRY_PREFIX, TRACE_TOPIC } from '../../../core/state/rocketmq/topic-queries.ts';
+import type { TopicPlace } from '../../../core/state/topic-view.ts';
 import { delivery, type Fate, fateAtMaster } from '../../../core/topics/messages/fates.ts';
 import { nextOutside } from '../../../core/topics/messages/offset-ranges.ts';
 import type { AdminConnection } from '../../../rocketmq/client/admin-connection.ts';
@@ -14,14 +15,14 @@ import { ADMIN_REQUEST } from '../../../rocketmq/wire/codes.ts';
 import { consumeStatsSchema, groupListSchema } from '../../../rocketmq/wire/messages/admin.ts';
 import { decodeBrokerEpochCache } from '../../../rocketmq/wire/messages/broker.ts';
 import type { StoredMessage } from '../../../rocketmq/wire/messages/stored.ts';
-import { type Place, type SetFacts, TRACE_TOPIC } from '../../../worker/node-side/messages.ts';
+import type { SetFacts } from '../../host.ts';
 import { SCHEDULE_TOPIC } from '../old-queues.ts';
 import { askForEach, type Connect, readMembers, SYSTEM_GROUP } from '../requests.ts';
 import { bodyOf, idOf, propertiesText, readIndex } from '../stored-messages.ts';
 import { type TracedCall, type Traces, tracesOf } from './traces.ts';
 
 export type AtSet = {
-  readonly place: Place;
+  readonly place: TopicPlace;
   readonly facts: SetFacts;
   readonly broker: AdminConnection;
   readonly connect: Connect;

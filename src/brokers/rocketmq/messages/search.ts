@@ -3,25 +3,24 @@
 import { type MessageLife, SEARCH_LIMITS } from '../../../core/primitives/message-life.ts';
 import { accepted, type Result, refused } from '../../../core/primitives/refusal.ts';
 import { RETRY_PREFIX } from '../../../core/state/rocketmq/topic-queries.ts';
+import type { TopicPlace } from '../../../core/state/topic-view.ts';
 import { isWanted, type Wanted } from '../../../core/topics/messages/steps.ts';
 import type { ResendOrder } from '../../../core/topics/messages/views.ts';
 import { ADMIN_REQUEST } from '../../../rocketmq/wire/codes.ts';
 import type { StoredMessage } from '../../../rocketmq/wire/messages/stored.ts';
-import type { FeaturePorts } from '../../../worker/feature.ts';
-import { connectorOf } from '../../../worker/job-ports.ts';
-import type { Place } from '../../../worker/node-side/messages.ts';
+import type { BrokerHost } from '../../host.ts';
 import type { SearchPace } from '../../search-pace.ts';
 import { type Look, type Looked, NOTHING, type Searcher, shareOf } from '../../search-step.ts';
 import { SCHEDULE_TOPIC } from '../old-queues.ts';
-import { readExtents } from '../requests.ts';
+import { connectorOf, readExtents } from '../requests.ts';
 import { idOf, keysOf, propertiesText, readIndex, readQueue, sendAgain } from '../stored-messages.ts';
 import { type AtSet, lifeAtSet } from './life.ts';
 
 const TIMER_TOPIC = 'rmq_sys_wheel_timer';
 
 export async function atSet<Value>(
-  ports: FeaturePorts,
-  place: Place,
+  ports: BrokerHost,
+  place: TopicPlace,
   work: (at: AtSet) => Promise<Result<Value>>,
 ): Promise<Result<Value>> {
   const facts = await ports.node.setFacts(place);
@@ -126,7 +125,7 @@ async function lookInQueues(
   });
 }
 
-export const rocketmqSearch = (ports: FeaturePorts, pace: SearchPace): Searcher => ({
+export const rocketmqSearch = (ports: BrokerHost, pace: SearchPace): Searcher => ({
   async look(place, look) {
     const { step, wanted } = look;
     if (step.kind === 'aside' && wanted !== null)

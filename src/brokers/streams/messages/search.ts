@@ -9,15 +9,15 @@ import {
 } from '../../../core/primitives/identifiers.ts';
 import { type Delivery, type MessageLife, SEARCH_LIMITS } from '../../../core/primitives/message-life.ts';
 import { accepted, type Result, refused } from '../../../core/primitives/refusal.ts';
+import type { TopicPlace } from '../../../core/state/topic-view.ts';
 import { COPY_SCRIPT } from '../../../core/streams/dead-letters.ts';
 import { DEAD_LETTER_FIELDS, ONLY_FOR_FIELD, streamKey } from '../../../core/streams/keys.ts';
 import { ORIGIN_FIELD, parseOrigin } from '../../../core/streams/origin.ts';
 import { delivery, type Fate, fateAtMaster, fateInTail } from '../../../core/topics/messages/fates.ts';
 import type { Wanted } from '../../../core/topics/messages/steps.ts';
 import type { ResendOrder } from '../../../core/topics/messages/views.ts';
-import type { FeaturePorts } from '../../../worker/feature.ts';
-import { type Place, type PlaceFacts, placeKey } from '../../../worker/node-side/messages.ts';
-import type { StreamsTask } from '../../../worker/ports.ts';
+import type { BrokerHost, PlaceFacts, StreamsTask } from '../../host.ts';
+import { placeKey } from '../../host.ts';
 import type { SearchPace } from '../../search-pace.ts';
 import { type Look, type Looked, NOTHING, type Searcher, shareOf } from '../../search-step.ts';
 import { queueCountOn } from '../catalog.ts';
@@ -28,7 +28,7 @@ import { failureOf, type PacedMaster, StreamReader } from './reader.ts';
 import type { TailFinder } from './tails.ts';
 
 type Opened = {
-  readonly place: Place;
+  readonly place: TopicPlace;
   readonly master: PacedMaster;
   readonly reader: StreamReader;
   readonly facts: PlaceFacts;
@@ -144,19 +144,19 @@ async function outsideQueues(opened: Opened, wanted: NonNullable<Wanted>): Promi
 }
 
 export class StreamSearch implements Searcher {
-  readonly #ports: FeaturePorts;
+  readonly #ports: BrokerHost;
   readonly #pace: SearchPace;
   readonly #findInTail: TailFinder;
   readonly #masters = new Map<GroupKey, Result<PacedMaster>>();
   readonly #places = new Map<string, Result<Opened>>();
 
-  constructor(ports: FeaturePorts, pace: SearchPace, findInTail: TailFinder) {
+  constructor(ports: BrokerHost, pace: SearchPace, findInTail: TailFinder) {
     this.#ports = ports;
     this.#pace = pace;
     this.#findInTail = findInTail;
   }
 
-  async look(place: Place, look: Look): Promise<Result<Looked>> {
+  async look(place: TopicPlace, look: Look): Promise<Result<Looked>> {
     const opened = await this.#open(place);
     if (!opened.ok) return opened;
     const { hasKeys } = opened.value.master.session;
@@ -169,7 +169,7 @@ export class StreamSearch implements Searcher {
   }
 
   async resend(
-    place: Place,
+    place: TopicPlace,
     { id, queue, position, consumerGroup }: ResendOrder,
   ): Promise<Result<{ count: number }>> {
     const opened = await this.#open(place);
@@ -233,13 +233,13 @@ export class StreamSearch implements Searcher {
     return { lives, notes };
   }
 
-  async #open(place: Place): Promise<Result<Opened>> {
+  async #open(place: TopicPlace): Promise<Result<Opened>> {
     const opened = this.#places.get(placeKey(place)) ?? (await this.#openAnew(place));
     this.#places.set(placeKey(place), opened);
     return opened;
   }
 
-  async #openAnew(place: Place): Promise<Result<Opened>> {
+  async #openAnew(place: TopicPlace): Promise<Result<Opened>> {
     const { node } = this.#ports;
     const key = groupKey(clusterName(place.cluster), groupName(place.group));
     const [task, facts] = await Promise.all([

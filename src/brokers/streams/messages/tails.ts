@@ -6,7 +6,7 @@ import type { NodeName } from '../../../core/primitives/identifiers.ts';
 import { SEARCH_LIMITS } from '../../../core/primitives/message-life.ts';
 import { commandsOfTail } from '../../../core/promotion/tail-commands.ts';
 import { queueOfKey, streamKey } from '../../../core/streams/keys.ts';
-import type { RemoteNode } from '../../../worker/job-ports.ts';
+import type { HostNode } from '../../host.ts';
 import { type Entry, partsOfDelayed, wantedEntry } from './entries.ts';
 
 export const tailQuerySchema = z.object({
@@ -35,7 +35,7 @@ function messageIn(words: readonly Uint8Array[]): readonly string[] {
 }
 
 export async function findInOwnTail(
-  node: RemoteNode,
+  node: HostNode,
   dataDirectory: string,
   query: TailQuery,
 ): Promise<Entry[] | null> {

@@ -10,7 +10,7 @@ import { ageOf, type MasterTime } from '../../../core/streams/master-clock.ts';
 import { hotKeyOf, hotQueues } from '../../../core/topics/hot-queues.ts';
 import { GOVERNANCE_LIMITS } from '../../../core/topics/limits.ts';
 import type { QueuesSample, SampledStream, StreamPosition } from '../../../core/topics/samples.ts';
-import type { StreamsTask } from '../../../worker/ports.ts';
+import type { StreamsTask } from '../../host.ts';
 import { queueCountOn, sum } from '../catalog.ts';
 import { allOf, integerReply, type MasterSession, script, textReply } from '../master-session.ts';
 import { readSightings } from '../retention.ts';

@@ -13,6 +13,7 @@ import {
 
 export const RETRY_PREFIX = '%RETRY%';
 export const DEAD_LETTER_PREFIX = '%DLQ%';
+export const TRACE_TOPIC = 'RMQ_SYS_TRACE_TOPIC';
 
 const SYSTEM_TOPIC =
   /^(%RETRY%|%DLQ%|rmq_sys_|RMQ_SYS_|(TBW102|SCHEDULE_TOPIC_XXXX|SELF_TEST_TOPIC|OFFSET_MOVED_EVENT|BenchmarkTest|TRANS_CHECK_MAX_TIME_TOPIC|CHECKPOINT_TOPIC|DefaultHeartBeatSyncerTopic)$)/;

@@ -1,5 +1,6 @@
 /** The job that sends probe messages from one IDC, and its result. */
 import { z } from 'zod';
+import type { BrokerKind } from '../../primitives/broker-kinds.ts';
 
 export const probeJobSchema = z.object({ kind: z.literal('probes'), idc: z.string() });
 
@@ -30,7 +31,7 @@ export const probeRoundSchema = z.object({
 });
 
 type Target = {
-  readonly kind: 'streams' | 'rocketmq' | 'kafka';
+  readonly kind: BrokerKind;
   readonly cluster: string;
   readonly group: string;
 };

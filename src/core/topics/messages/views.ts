@@ -1,7 +1,9 @@
-/** What a listener may ask the worker about single messages. `contract/messages.ts` describes the fields. */
-import type { DeadLetter, DeadLetterPage, DeadLetterQuery } from '../../leader/streams-port.ts';
+/** What a listener may ask the worker about a topic's messages and consumer groups. `contract/messages.ts` describes the fields. */
 import type { MessageLife } from '../../primitives/message-life.ts';
 import type { Refusal, Result } from '../../primitives/refusal.ts';
+import type { TopicPlace } from '../../state/topic-view.ts';
+import type { Reposition, Repositioned } from '../reposition.ts';
+import type { DeadLetter, DeadLetterPage, DeadLetterQuery, SettleAction } from './dead-letters.ts';
 
 export type SearchQuery = {
   readonly cluster?: string | undefined;
@@ -23,23 +25,32 @@ export type SearchPage = {
   readonly problems: Refusal[];
 };
 
-export type RocketmqSubscription = {
+export type SubscriptionNames = {
   readonly cluster: string;
   readonly topic: string;
   readonly consumerGroup: string;
 };
 
-export type ResendOrder = RocketmqSubscription &
+export type ResendOrder = SubscriptionNames &
   Pick<MessageLife, 'id' | 'group' | 'queue'> & { readonly position: string };
 
-type Counted = Promise<Result<{ readonly count: number }>>;
+export type Counted = { readonly count: number };
 
 export type MessageViews = {
   messageSearch(query: SearchQuery): Promise<Result<SearchPage>>;
-  messageResend(order: ResendOrder): Counted;
-  rocketmqLetters(query: RocketmqSubscription & DeadLetterQuery): Promise<Result<DeadLetterPage>>;
-  rocketmqLetter(query: RocketmqSubscription & { readonly id: string }): Promise<Result<DeadLetter>>;
-  rocketmqLettersSettle(
-    order: RocketmqSubscription & { readonly action: 'resend' | 'drop'; readonly ids: readonly string[] },
-  ): Counted;
+  messageResend(order: ResendOrder): Promise<Result<Counted>>;
+  deadLetterList(query: SubscriptionNames & DeadLetterQuery): Promise<Result<DeadLetterPage>>;
+  deadLetterGet(query: SubscriptionNames & { readonly id: string }): Promise<Result<DeadLetter>>;
+  deadLetterSettle(
+    order: SubscriptionNames & { readonly action: SettleAction; readonly ids: readonly string[] },
+  ): Promise<Result<Counted>>;
+  consumerGroupForget(order: SubscriptionNames): Promise<Result<{ readonly queues: number }>>;
+  consumerGroupReposition(request: {
+    readonly places: readonly TopicPlace[];
+    readonly order: Reposition;
+  }): Promise<Result<Repositioned>>;
+  /** Why a change of queues within Streams cannot finish yet. */
+  streamChangeObstacles(query: {
+    readonly places: readonly TopicPlace[];
+  }): Promise<Result<readonly string[]>>;
 };

@@ -1,4 +1,4 @@
-/** Requests and results for rewinding or skipping a consumer group. Redis Streams and RocketMQ share them. */
+/** Requests and results for rewinding or skipping a consumer group. All kinds of broker share them. */
 import { type Refusal, type Result, refused } from '../primitives/refusal.ts';
 
 export type Reposition = {

@@ -1,0 +1,44 @@
+/** The port for topics on RocketMQ. Each operation opens its own connections to the masters. */
+
+import { refuseOperation } from '../../core/primitives/broker-kinds.ts';
+import type { Result } from '../../core/primitives/refusal.ts';
+import { accepted, refused } from '../../core/primitives/refusal.ts';
+import type { TopicPlace } from '../../core/state/topic-view.ts';
+import type { BrokerHost } from '../host.ts';
+import type { TopicBroker } from '../port.ts';
+import type { SearchPace } from '../search-pace.ts';
+import { RocketmqLetters } from './messages/dead-letters.ts';
+import { atSet, resendAtSet, rocketmqSearch } from './messages/search.ts';
+import { reposition, type TopicAtSet } from './reposition.ts';
+import { connectorOf } from './requests.ts';
+
+async function topicsAtSets(
+  { node }: BrokerHost,
+  places: readonly TopicPlace[],
+  consumerGroup: string,
+): Promise<Result<TopicAtSet[]>> {
+  const found: TopicAtSet[] = [];
+  for (const place of places) {
+    const { topic } = place;
+    const facts = await node.setFacts(place);
+    if (!facts.ok) return facts;
+    if (facts.value.isStatic)
+      return refused('invalidRequest', `${topic} is a static topic; use mqadmin resetOffsetByTime for it.`);
+    found.push({ ...facts.value, topic, isDeclared: facts.value.declaredGroups.includes(consumerGroup) });
+  }
+  return accepted(found);
+}
+
+export const openRocketmq = (host: BrokerHost, pace: SearchPace): TopicBroker => ({
+  ...rocketmqSearch(host, pace),
+  resend: (place, order) => atSet(host, place, (at) => resendAtSet(at, order)),
+  async reposition(places, order) {
+    const found = await topicsAtSets(host, places, order.consumerGroup);
+    return found.ok ? reposition((cluster) => connectorOf(host.brokers, cluster), found.value, order) : found;
+  },
+  deadLetters: (of, query) => new RocketmqLetters(host, of).list(query),
+  deadLetter: (of, id) => new RocketmqLetters(host, of).get(id),
+  settleDeadLetters: (of, action, ids) => new RocketmqLetters(host, of).settle(action, ids),
+  forget: async () => refuseOperation('rocketmq', 'forget'),
+  close: () => undefined,
+});

@@ -1,0 +1,202 @@
+/**
+ * Serves the requests about a topic's messages and consumer groups, on every kind of broker. While a topic moves between
+ * kinds it has places on two of them, and a request covers both.
+ */
+
+import type { Subscription, TopicBroker } from '../../brokers/port.ts';
+import { changeObstacles } from '../../brokers/streams/broker.ts';
+import type { BrokerKind, TopicOperation } from '../../core/primitives/broker-kinds.ts';
+import { BROKER_KINDS, whyNot } from '../../core/primitives/broker-kinds.ts';
+import { SEARCH_LIMITS } from '../../core/primitives/message-life.ts';
+import type { Result } from '../../core/primitives/refusal.ts';
+import { accepted, refused } from '../../core/primitives/refusal.ts';
+import { pushTo } from '../../core/routing/allocate.ts';
+import { CONSUMERS_LEVEL } from '../../core/state/state-parts.ts';
+import type { TopicPlace } from '../../core/state/topic-view.ts';
+import type {
+  DeadLetter,
+  DeadLetterPage,
+  DeadLetterQuery,
+  SettleAction,
+} from '../../core/topics/messages/dead-letters.ts';
+import { partsOfId } from '../../core/topics/messages/dead-letters.ts';
+import type {
+  Counted,
+  MessageViews,
+  ResendOrder,
+  SubscriptionNames,
+} from '../../core/topics/messages/views.ts';
+import type { Reposition, Repositioned } from '../../core/topics/reposition.ts';
+import type { FeaturePorts } from '../feature.ts';
+import { search } from './search.ts';
+
+type BrokerOf = (kind: BrokerKind) => TopicBroker;
+type Part = Subscription & { readonly broker: TopicBroker };
+
+/** The places of each kind. A kind that lacks the operation is left out, unless no kind has it. */
+function byKind(places: readonly TopicPlace[], operation: TopicOperation): [BrokerKind, TopicPlace[]][] {
+  const kinds = new Map<BrokerKind, TopicPlace[]>();
+  for (const place of places) pushTo(kinds, place.kind, place);
+  const able = [...kinds].filter(([kind]) => whyNot(kind, operation) === null);
+  return able.length > 0 ? able : [...kinds];
+}
+
+/** The caller's scope was checked for the consumer group of this cluster, so places in other clusters do not count. */
+async function partsOf(
+  { node }: FeaturePorts,
+  brokerOf: BrokerOf,
+  { cluster, topic, consumerGroup }: SubscriptionNames,
+  operation: TopicOperation,
+): Promise<Result<readonly [Part, ...Part[]]>> {
+  const places = await node.placesOf({ cluster, topic }, CONSUMERS_LEVEL);
+  if (!places.ok) return places;
+  const own = places.value.filter((place) => place.cluster === cluster);
+  const [first, ...others] = byKind(own, operation).map(([kind, ofKind]) => ({
+    broker: brokerOf(kind),
+    topic,
+    places: ofKind,
+    consumerGroup,
+  }));
+  const why = `Topic ${topic} is in the RocketMQ cluster ${places.value[0]?.cluster}; name that with --cluster.`;
+  return first === undefined
+    ? refused('unknownTopic', why, { field: 'cluster' })
+    : accepted([first, ...others]);
+}
+
+/** An id that names no place goes to the first kind, which refuses it as unknown. */
+const partOfLetter = (parts: readonly [Part, ...Part[]], id: string): Part =>
+  parts.find(({ places }) => places.some(({ group }) => group === partsOfId(id).group)) ?? parts[0];
+
+/** Lists the letters kind by kind. The kinds before the one that `after` names only add to the total. */
+async function listDeadLetters(
+  parts: readonly [Part, ...Part[]],
+  { after, limit }: DeadLetterQuery,
+): Promise<Result<DeadLetterPage>> {
+  const start = after === undefined ? 0 : parts.indexOf(partOfLetter(parts, after));
+  const read = await Promise.all(
+    parts.map((part, at) =>
+      part.broker.deadLetters(part, { after: at === start ? after : undefined, limit }),
+    ),
+  );
+  const pages = read.flatMap((one) => (one.ok ? [one.value] : []));
+  const failures = read.flatMap((one) => (one.ok ? [] : [one.refusal]));
+  if (pages.length === 0 && failures[0] !== undefined) return { ok: false, refusal: failures[0] };
+  const letters: DeadLetter[] = [];
+  let hasMore = false;
+  for (const page of read.slice(start)) {
+    if (!page.ok || hasMore) continue;
+    letters.push(...page.value.deadLetters);
+    hasMore = page.value.next !== null || letters.length > limit;
+  }
+  const deadLetters = letters.slice(0, limit);
+  return accepted({
+    deadLetters,
+    total: pages.reduce((sum, { total }) => sum + total, 0),
+    next: hasMore ? (deadLetters.at(-1)?.id ?? null) : null,
+    problems: [...failures, ...pages.flatMap(({ problems }) => problems)],
+  });
+}
+
+async function settleDeadLetters(
+  parts: readonly [Part, ...Part[]],
+  action: SettleAction,
+  ids: readonly string[],
+): Promise<Result<Counted>> {
+  let count = 0;
+  for (const part of parts) {
+    const own = ids.filter((id) => partOfLetter(parts, id) === part);
+    const settled = own.length === 0 ? null : await part.broker.settleDeadLetters(part, action, own);
+    if (settled?.ok === false)
+      return count === 0
+        ? settled
+        : refused(
+            'timedOut',
+            `${settled.refusal.message} ${count} letters on other brokers were done before.`,
+          );
+    count += settled?.value.count ?? 0;
+  }
+  return accepted({ count });
+}
+
+/** With several kinds, each first plans its part, so that one kind's refusal leaves all positions as they are. */
+async function reposition(
+  brokerOf: BrokerOf,
+  places: readonly TopicPlace[],
+  order: Reposition,
+): Promise<Result<Repositioned>> {
+  const kinds = BROKER_KINDS.filter((kind) => places.some((place) => place.kind === kind));
+  const at = (kind: BrokerKind, isPlan: boolean) =>
+    brokerOf(kind).reposition(
+      places.filter((place) => place.kind === kind),
+      { ...order, isPlan },
+    );
+  for (const kind of kinds.length > 1 && !order.isPlan ? kinds : []) {
+    const planned = await at(kind, true);
+    if (!planned.ok) return planned;
+  }
+  const done: Repositioned[] = [];
+  for (const kind of kinds) {
+    const moved = await at(kind, order.isPlan);
+    if (!moved.ok && (order.isPlan || done.length === 0)) return moved;
+    done.push(moved.ok ? moved.value : { queues: [], notes: [], problems: [moved.refusal] });
+  }
+  return accepted({
+    queues: done.flatMap(({ queues }) => queues),
+    notes: done.flatMap(({ notes }) => notes),
+    problems: done.flatMap(({ problems }) => problems),
+  });
+}
+
+async function resend(parts: readonly Part[], order: ResendOrder): Promise<Result<Counted>> {
+  for (const { broker, places } of parts) {
+    const place = places.find(({ group }) => group === order.group);
+    if (place !== undefined) return broker.resend(place, order);
+  }
+  const why = `Topic ${order.topic} has no queues on ${order.group} in cluster ${order.cluster}.`;
+  return refused('unknownGroup', why, { field: 'group' });
+}
+
+/** `brokersFor` runs one request with its connections to the brokers. */
+export function messageViews(
+  ports: FeaturePorts,
+  brokersFor: <Value>(request: (brokerOf: BrokerOf) => Promise<Value>) => Promise<Value>,
+): MessageViews {
+  let running = 0;
+  const serve = async <Value>(
+    work: (brokerOf: BrokerOf) => Promise<Result<Value>>,
+  ): Promise<Result<Value>> => {
+    if (running >= SEARCH_LIMITS.searchesAtOnce)
+      return refused(
+        'overloaded',
+        `This node reads messages for ${running} requests already. Try again shortly.`,
+      );
+    running += 1;
+    return brokersFor(work).finally(() => {
+      running -= 1;
+    });
+  };
+  const about = <Value>(
+    names: SubscriptionNames,
+    operation: TopicOperation,
+    work: (parts: readonly [Part, ...Part[]]) => Promise<Result<Value>>,
+  ): Promise<Result<Value>> =>
+    serve(async (brokerOf) => {
+      const parts = await partsOf(ports, brokerOf, names, operation);
+      return parts.ok ? work(parts.value) : parts;
+    });
+  return {
+    messageSearch: (query) => serve((brokerOf) => search(ports, query, brokerOf)),
+    messageResend: (order) => about(order, 'resend', (parts) => resend(parts, order)),
+    deadLetterList: (query) => about(query, 'readDeadLetters', (parts) => listDeadLetters(parts, query)),
+    deadLetterGet: (query) =>
+      about(query, 'readDeadLetters', (parts) => {
+        const part = partOfLetter(parts, query.id);
+        return part.broker.deadLetter(part, query.id);
+      }),
+    deadLetterSettle: (order) =>
+      about(order, 'settleDeadLetters', (parts) => settleDeadLetters(parts, order.action, order.ids)),
+    consumerGroupForget: (order) => about(order, 'forget', ([part]) => part.broker.forget(part)),
+    consumerGroupReposition: ({ places, order }) => serve((brokerOf) => reposition(brokerOf, places, order)),
+    streamChangeObstacles: ({ places }) => serve(() => changeObstacles(ports, places)),
+  };
+}
