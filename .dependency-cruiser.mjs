@@ -179,6 +179,15 @@ const mayImport = {
   'src/main': ['^src/', ...npm('commander', 'pino', 'zod'), node],
 };
 
+/**
+ * The folders of `core` that build answers infer their types from the contract. The others may not: the contract imports
+ * them, or their types are stored, and a stored form must be free to differ from the HTTP interface.
+ */
+const withoutContract = /^src\/core\/(primitives|access|alerts|streams|raft|state|detection|promotion)$/;
+for (const [folder, allowed] of Object.entries(mayImport)) {
+  if (folder.startsWith('src/core/') && !withoutContract.test(folder)) allowed.push('^src/contract/');
+}
+
 const folders = Object.keys(mayImport);
 
 const folderRules = Object.entries(mayImport).map(([folder, allowed]) => ({
@@ -201,6 +210,13 @@ export default {
       severity: 'error',
       from: { pathNot: '^src/main/' },
       to: { path: '^src/main/' },
+    },
+    {
+      name: 'core-imports-only-types-of-contract',
+      comment: 'Only the listener parses HTTP requests, so core needs no schema of the contract at run time.',
+      severity: 'error',
+      from: { path: '^src/core/' },
+      to: { path: '^src/contract/', dependencyTypesNot: ['type-only'] },
     },
     {
       name: 'no-cycles',

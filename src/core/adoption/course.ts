@@ -3,16 +3,16 @@
  * leader.
  */
 
+import type { AdoptionAnswer } from '../../contract/adoption.ts';
 import type { ClientReply, GroupDeclaration, GroupPlan } from '../leader/requests.ts';
 import type { NodeApi } from '../node/node-api.ts';
 import type { TimerPort } from '../node/ports.ts';
 import { InvariantError, must } from '../primitives/assert.ts';
-import { type GroupKey, type ReplicaId, replicaId, type SiteName } from '../primitives/identifiers.ts';
+import { type GroupKey, replicaId, type SiteName } from '../primitives/identifiers.ts';
 import { accepted, type Result, refused } from '../primitives/refusal.ts';
 import type { GroupAccess } from '../state/groups/access-state.ts';
 import { type GroupSettings, settingsOf } from '../state/groups/settings.ts';
-import type { BrokerGroup, WritePolicy } from '../state/state.ts';
-import type { OnShortage } from '../state/state-parts.ts';
+import type { BrokerGroup } from '../state/state.ts';
 import type { SentinelPort } from './sentinel-port.ts';
 import { type Finding, type Placed, type Places, placeOf, type Survey, slavesIn } from './survey.ts';
 
@@ -92,41 +92,10 @@ export type AdoptionOrder = {
 };
 
 /** One setting of the Sentinels, and what replaces it under pollux. */
-export type SentinelSetting = {
-  readonly name: string;
-  /**
-   * The setting's values, each with the Sentinels that have it: several if they disagree, none if Sentinel does not
-   * reveal it.
-   */
-  readonly values: { readonly value: string; readonly sentinels: string[] }[];
-  readonly becomes: string;
-};
+export type SentinelSetting = NonNullable<AdoptionAnswer['settings']>[number];
 
-export type Adoption = {
-  readonly group: string;
-  /** The name under which clients find the group at the Sentinel listener. */
-  readonly masterName: string;
-  readonly settings: readonly SentinelSetting[];
-  readonly policy: WritePolicy;
-  readonly onShortage: OnShortage;
-  /** Address of the master now. */
-  readonly master: string;
-  readonly servers: readonly {
-    readonly replica: ReplicaId;
-    readonly address: string;
-    readonly site: SiteName;
-    readonly placedBy: 'site' | 'addressRange' | 'declared';
-  }[];
-  readonly sentinels: readonly {
-    readonly address: string;
-    readonly id: string;
-    /** The commands sent to this Sentinel. Empty for a watch-only adoption. */
-    readonly told: readonly string[];
-    /** The commands that make this Sentinel monitor the master again. */
-    readonly putBack: readonly string[];
-  }[];
-  readonly findings: readonly Finding[];
-};
+/** The contract's optional fields are missing only in the answers of older releases. */
+export type Adoption = Readonly<AdoptionAnswer & { masterName: string; settings: SentinelSetting[] }>;
 
 export type AdoptionReply =
   | {

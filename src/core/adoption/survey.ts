@@ -4,6 +4,7 @@
  * any of them knows. One that is overlooked would keep controlling the master.
  */
 
+import type { AdoptionAnswer } from '../../contract/adoption.ts';
 import { splitAddress } from '../primitives/address.ts';
 import { optionsText } from '../primitives/command-line.ts';
 import type { SiteName } from '../primitives/identifiers.ts';
@@ -149,15 +150,7 @@ export const isLoopback = (address: string): boolean => {
 };
 
 /** What an operator has to know of a master before it is taken over from its Sentinels. */
-export type Finding = {
-  readonly code: string;
-  readonly message: string;
-  /**
-   * What this finding prevents. `takeover` still allows a watch-only adoption, which changes nothing and only needs the
-   * right list of servers.
-   */
-  readonly forbids: 'nothing' | 'takeover' | 'everything';
-};
+export type Finding = AdoptionAnswer['findings'][number];
 
 const finding = (forbids: Finding['forbids'], code: string, message: string): Finding => ({
   code,

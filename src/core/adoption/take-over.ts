@@ -7,7 +7,7 @@ import type { GroupDeclaration } from '../leader/requests.ts';
 import { splitAddress } from '../primitives/address.ts';
 import { must } from '../primitives/assert.ts';
 import { commandFor, commandLine, optionsText } from '../primitives/command-line.ts';
-import { type GroupName, groupKey, type SiteName } from '../primitives/identifiers.ts';
+import { type GroupName, groupKey, type SiteName, siteName } from '../primitives/identifiers.ts';
 import { accepted, type Refusal, type RefusalCode, type Result, refused } from '../primitives/refusal.ts';
 import { type FromSentinels, masterNameOf } from '../state/groups/from-sentinels.ts';
 import { masterOf } from '../state/queries.ts';
@@ -48,7 +48,7 @@ const removal = (master: string): string => `SENTINEL REMOVE ${quoted(master)}`;
 export function putBack(
   master: string,
   { address, quorum, settings }: Pick<MasterSeen, 'address' | 'quorum' | 'settings'>,
-): readonly string[] {
+): string[] {
   const { host, port } = splitAddress(address);
   const monitor = `SENTINEL MONITOR ${quoted(master)} ${host} ${port} ${quorum}`;
   if (settings.length === 0) return [monitor];
@@ -60,7 +60,7 @@ export function putBack(
 export function handBack(group: BrokerGroup, { name, sentinels }: FromSentinels) {
   const address = masterOf(group)?.endpoints.client;
   const linesOf = (one: (typeof sentinels)[number]): string[] =>
-    address === undefined ? [] : [...putBack(name, { ...one, address })];
+    address === undefined ? [] : putBack(name, { ...one, address });
   return { name, sentinels: sentinels.map((one) => ({ address: one.address, putBack: linesOf(one) })) };
 }
 
@@ -89,7 +89,7 @@ export async function lookAgain({ order, ports, adoption }: Course, before: Surv
       .map(({ sentinel }) => sentinel.id)
       .sort()
       .join();
-  const said = new Map(adoption.servers.map(({ address, site }) => [address, site]));
+  const said = new Map(adoption.servers.map(({ address, site }) => [address, siteName(site)]));
   const again = await withOneAddressEach(ports.sentinels, told.value, [...said.keys()]);
   const findings = judgeSurvey(again, { said, idcOfAddress: ports.idcOfAddress });
   const forbidden = findings.filter((one) => forbids(one, false));

@@ -211,7 +211,7 @@ function optionFindings({ order, watched, featureLevel }: Sources, terms: Adopti
 
 export function termsOf(sources: Sources): {
   readonly terms: AdoptionTerms;
-  readonly settings: readonly SentinelSetting[];
+  readonly settings: SentinelSetting[];
   readonly findings: readonly Finding[];
 } {
   const { order, name, survey, watched, featureLevel } = sources;

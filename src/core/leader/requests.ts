@@ -4,6 +4,8 @@
  */
 
 import { z } from 'zod';
+import type { AlignmentPlanAnswer } from '../../contract/alignment.ts';
+import type { FailoverPlanAnswer } from '../../contract/forced-failover.ts';
 import { replicaRefSchema, type ServerReport, serverReportSchema } from '../detection/evidence.ts';
 import { type Message, millisecondsSchema, unchecked } from '../detection/message-parts.ts';
 import type { Epoch, GroupKey, Lineage, ReplicaId, SiteName } from '../primitives/identifiers.ts';
@@ -119,17 +121,7 @@ export type GroupPlan = {
   readonly waitCount: number;
 };
 
-export type AlignmentPlan = {
-  readonly master: ReplicaId;
-  readonly servers: readonly {
-    readonly replica: ReplicaId;
-    readonly changes: readonly string[];
-    /** Differences that aligning does not repair, each with its remedy. */
-    readonly left: readonly string[];
-    /** Why the server's settings could not be read, or null. */
-    readonly error: string | null;
-  }[];
-};
+export type AlignmentPlan = Readonly<AlignmentPlanAnswer>;
 
 /** The report of a self-registering broker. The reply may be held open for up to `holdMs`. */
 const heartbeatSchema = replicaRefSchema.extend({
@@ -192,24 +184,7 @@ export type DrillPlanRow = {
 export type DrillPreview = { readonly rows: readonly DrillPlanRow[]; readonly leftOff: number };
 
 /** What a forced failover would do now. `contract/forced-failover.ts` explains the fields. */
-export type FailoverPlan = {
-  readonly kind: 'failoverPlan';
-  readonly chosen: ReplicaId | null;
-  readonly detail: string;
-  readonly retained: readonly ReplicaId[];
-  readonly blocked: boolean;
-  readonly servers: readonly (Place & {
-    readonly membership: string;
-    readonly holds: {
-      readonly restarted: boolean;
-      readonly offset: string;
-      readonly keys: number | null;
-      readonly appendOnlyBytes: number | null;
-      readonly lastSave: string | null;
-    } | null;
-    readonly cost: string;
-  })[];
-};
+export type FailoverPlan = Readonly<FailoverPlanAnswer>;
 
 /** A forwarded command is validated on arrival, because an invalid one would crash the leader that proposes it. */
 const commandSchema = z.custom<Command>((value) => checkCommand(value as Command).ok, 'expected a command');

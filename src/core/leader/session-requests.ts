@@ -1,19 +1,13 @@
 /** Requests about producers, consumers and their Streams. `core/sessions` answers them at the leader. */
 
 import { z } from 'zod';
+import type { ClientListAnswer } from '../../contract/sessions.ts';
 import type { AlertFinding } from '../alerts/board.ts';
 import type { AlertName } from '../alerts/catalogue.ts';
 import type { Message } from '../detection/message-parts.ts';
 import type { GroupKey } from '../primitives/identifiers.ts';
-import type { Refusal } from '../primitives/refusal.ts';
 import { clusterNameSchema, countSchema } from '../state/state-parts.ts';
-import type {
-  Measures,
-  QueueSet,
-  RateShare,
-  SessionAssignment,
-  SessionReport,
-} from '../streams/session-messages.ts';
+import type { QueueSet, RateShare, SessionAssignment, SessionReport } from '../streams/session-messages.ts';
 
 const countsSchema = z.array(countSchema);
 const queuesSchema = z.array(z.object({ topic: z.string(), group: z.string(), queues: countsSchema }));
@@ -171,40 +165,9 @@ export type MaintenanceRequest =
   | { readonly type: 'queuesSeen'; readonly group: GroupKey; readonly queues: readonly QueueSeen[] };
 
 /** `contract/sessions.ts` explains the fields. */
-export type ClientRow = {
-  readonly kind?: 'rocketmq';
-  readonly cluster: string;
-  readonly session: string | null;
-  readonly application: string | null;
-  readonly version: string | null;
-  readonly idc: string | null;
-  readonly topics: readonly string[];
-  readonly heardMsAgo: number;
-  readonly measures: Measures | null;
-  readonly perSecond: number | null;
-  readonly problems: readonly Refusal[];
-  readonly consumer: {
-    readonly consumerGroup: string;
-    readonly member: string;
-    readonly allocationRule: number;
-    readonly isDeclared: boolean;
-    readonly isPaused: boolean;
-    readonly isActive: boolean;
-    readonly isDrained: boolean;
-    readonly assigned: readonly QueueSet[];
-    readonly held: readonly QueueSet[];
-    readonly runningHandlers: number | null;
-    readonly areQueuesKnown?: boolean;
-  } | null;
-};
+export type ClientRow = ClientList['clients'][number];
 
-export type ClientList = {
-  readonly isComplete: boolean;
-  readonly isDealt: boolean;
-  readonly clients: readonly ClientRow[];
-  readonly leftOff: number;
-  readonly undeclared: readonly { readonly cluster: string; readonly consumerGroup: string }[];
-};
+export type ClientList = Readonly<Omit<ClientListAnswer, 'problems'>>;
 
 export type PolledShare = { readonly member: string; readonly queues: readonly QueueSet[] };
 

@@ -1,18 +1,10 @@
 /** The part of a topic's route that is about external clusters. `contract/routes.ts` explains the fields. */
+import type { RouteAnswer } from '../../contract/routes.ts';
 import type { SiteName } from '../primitives/identifiers.ts';
 import { groupsOf } from '../primitives/queue-counts.ts';
-import type { ExternalCluster, MetadataState, Topic } from '../state/state.ts';
+import type { MetadataState, Topic } from '../state/state.ts';
 
-export type ExternalRoute = {
-  readonly clusters: {
-    readonly name: string;
-    readonly kind: ExternalCluster['kind'];
-    readonly addresses: string[];
-    readonly writable: boolean;
-  }[];
-  readonly readers: { readonly name: string; readonly hasMoved: boolean }[];
-  readonly closed: { readonly groups: string[]; readonly exceptFor: string[] } | null;
-};
+export type ExternalRoute = NonNullable<RouteAnswer['external']>;
 
 const nameOf = (key: Topic['queues'][number]['group']): string => key.slice(key.indexOf('/') + 1);
 

@@ -3,6 +3,7 @@
  * in the masters' replication streams.
  */
 
+import type { WhatIfAnswer } from '../../contract/what-if.ts';
 import { commandLine } from '../primitives/command-line.ts';
 import type { SiteName } from '../primitives/identifiers.ts';
 import { sizeText } from '../primitives/size-text.ts';
@@ -16,15 +17,7 @@ export type Capacity = {
 /** The number of an IDC's masters, and the sum of their write rates as far as those are measured. */
 export type Load = { masters: number; unmeasured: number; bytesPerSecond: number };
 
-export type IdcLoad = Capacity & {
-  readonly idc: SiteName;
-  readonly masters: number;
-  readonly mastersAfter: number;
-  readonly bytesPerSecond: number | null;
-  readonly bytesPerSecondAfter: number | null;
-  readonly carries: 'yes' | 'no' | 'unknown';
-  readonly detail: string;
-};
+export type IdcLoad = WhatIfAnswer['idcs'][number];
 
 const rateText = (bytesPerSecond: number): string => `${sizeText(bytesPerSecond)}/s`;
 

@@ -3,6 +3,7 @@
  * verdict.
  */
 
+import type { WhatIfAnswer } from '../../contract/what-if.ts';
 import { counted, durationText } from '../primitives/figure-text.ts';
 import type { NodeName, SiteName } from '../primitives/identifiers.ts';
 import { sizeText } from '../primitives/size-text.ts';
@@ -68,30 +69,17 @@ export type Row = Outlook & {
   readonly isDownAlready: boolean;
 };
 
-type TierForecast = {
-  readonly keepsMajority: boolean;
-  readonly nodes: number;
-  readonly nodesLeft: NodeName[];
-  readonly leader: NodeName | null;
-  readonly nextLeaders: NodeName[];
-  readonly leaderlessMs: number | null;
-  readonly detail: string;
-};
+type TierForecast = WhatIfAnswer['tier'];
 
-export type Forecast = {
-  readonly level: 'ok' | 'warning' | 'critical';
-  readonly verdict: string;
-  readonly tier: TierForecast;
-  readonly counts: Record<Outcome, number>;
-  readonly longestPauseMs: number | null;
-  readonly loss: { readonly groups: number; readonly bytes: number | null };
+export type Forecast = Pick<
+  WhatIfAnswer,
+  'level' | 'verdict' | 'tier' | 'counts' | 'longestPauseMs' | 'loss' | 'idcs' | 'notes'
+> & {
   /**
    * One row per group: first those that do not recover, then the others by their pause, then the unaffected
    * ones.
    */
   readonly rows: readonly Row[];
-  readonly idcs: IdcLoad[];
-  readonly notes: string[];
 };
 
 function tierForecast(after: Aftermath): TierForecast {

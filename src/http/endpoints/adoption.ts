@@ -1,8 +1,7 @@
 /** Groups that real Sentinels watch: list their names, and adopt one. */
-import type { AdoptionAnswer } from '../../contract/adoption.ts';
 import { ENDPOINTS } from '../../contract/endpoints.ts';
 import { adopt } from '../../core/adoption/adopt.ts';
-import type { Adoption, AdoptionOrder } from '../../core/adoption/course.ts';
+import type { AdoptionOrder } from '../../core/adoption/course.ts';
 import type { SentinelPort } from '../../core/adoption/sentinel-port.ts';
 import { DEFAULT_CLUSTER } from '../../core/primitives/command-line.ts';
 import { clusterName, groupKey, groupName, siteName } from '../../core/primitives/identifiers.ts';
@@ -12,19 +11,6 @@ import { checkBusyTimeout } from '../../core/state/groups/settings.ts';
 import { type HttpListenerPorts, serveBody } from '../endpoint.ts';
 import { sealerOf } from './group-access.ts';
 import { planView } from './groups.ts';
-
-const adoptionView = (found: Adoption): AdoptionAnswer => ({
-  ...found,
-  settings: [...found.settings],
-  servers: [...found.servers],
-  sentinels: found.sentinels.map(({ address, id, told, putBack }) => ({
-    address,
-    id,
-    told: [...told],
-    putBack: [...putBack],
-  })),
-  findings: [...found.findings],
-});
 
 /** The group has no name until its Sentinels were asked, so the settings for asking them are encrypted for this one. */
 const UNNAMED = groupKey(clusterName(DEFAULT_CLUSTER), groupName('unnamed'));
@@ -71,7 +57,7 @@ export const groupAdopt = serveBody(ENDPOINTS.groupAdopt, async ({ query, body, 
   const reply = await adopt(order, { ...ports, sentinels: sentinelsFor(ports, seal.value) });
   if (!reply.ok) return reply;
   const { value } = reply;
-  const adoption = adoptionView(value.adoption);
+  const { adoption } = value;
   if (value.kind === 'committed') return accepted({ kind: value.kind, index: value.index, adoption });
   const plan = value.plan === null ? null : planView(value.plan);
   return { ...accepted({ kind: value.kind, adoption, fit: value.fit, plan }), lookedOnly: true as const };

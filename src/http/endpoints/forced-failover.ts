@@ -36,8 +36,7 @@ export const failoverPlan = serveBody(
     });
     if (!reply.ok) return withFieldNamed(reply, 'key', 'group');
     const plan = reply.value;
-    if (plan.kind !== 'failoverPlan') return unexpectedReply('failoverPlan', plan);
-    return accepted({ ...plan, retained: [...plan.retained], servers: [...plan.servers] });
+    return plan.kind === 'failoverPlan' ? accepted(plan) : unexpectedReply('failoverPlan', plan);
   },
 );
 

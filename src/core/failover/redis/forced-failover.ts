@@ -146,7 +146,7 @@ function outcomeOf(
     return {
       chosen: candidate,
       detail: LOSS[ground],
-      retained,
+      retained: [...retained],
       blocked: wouldBlock(group, candidate, followers),
     };
   }

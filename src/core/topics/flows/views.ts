@@ -1,57 +1,24 @@
 /** What a listener may ask the worker about backlogs and rates. `contract/flows.ts` describes the fields. */
-import type { Cause } from '../../primitives/backlog-causes.ts';
-import type { Reader, Reading } from '../readings.ts';
+import type { FlowAnswer, FlowDetailAnswer, TopicRateAnswer } from '../../../contract/flows.ts';
+import type { Reading } from '../readings.ts';
 
-export type Figures = {
-  readonly backlog: number;
-  readonly oldestAgeMs: number | null;
-  readonly writtenPerSecond: number | null;
-  readonly consumedPerSecond: number | null;
-  readonly timeToZeroMs: number | null;
-  readonly cause: Cause;
-};
+export type Figures = Readonly<Omit<FlowDetail['idcs'][number], 'idc' | 'queues'>>;
 
 export type TopicName = { readonly cluster: string; readonly topic: string };
 export type FlowName = TopicName & { readonly consumerGroup: string };
 
-export type Owner = {
-  readonly application: string | null;
-  readonly owner: string | null;
-  readonly businessLine: string | null;
-};
-
-type Sampled = { readonly kind: Reading['kind']; readonly sampledMsAgo: number };
+export type Owner = Pick<FlowRow, 'application' | 'owner' | 'businessLine'>;
 
 /** The owner of a flow is the owner of its consumer group. */
-export type FlowRow = FlowName &
-  Owner &
-  Sampled &
-  Figures & { readonly causeText: string; readonly deadLetters: number };
+export type FlowRow = Readonly<FlowAnswer>;
 
-export type QueuePlace = { readonly group: string; readonly queue: number; readonly idc: string | null };
-export type QueueRow = QueuePlace & Figures & { readonly readers: Reader[] | null };
-export type HistoryPoint = Omit<Figures, 'timeToZeroMs'> & { readonly agoMs: number };
+export type QueuePlace = Pick<FlowDetail['queues'][number], 'group' | 'queue' | 'idc'>;
 
-export type FlowDetail = FlowRow & {
-  readonly queues: QueueRow[];
-  readonly idcs: (Figures & { readonly idc: string | null; readonly queues: number })[];
-  readonly members: Reader[] | null;
-  readonly history: HistoryPoint[];
-};
+export type HistoryPoint = FlowDetail['history'][number];
 
-export type TopicRate = TopicName &
-  Owner &
-  Sampled & {
-    readonly writtenPerSecond: number | null;
-    readonly meanBytes: number | null;
-    readonly overdueMs: number | null;
-    readonly consumerGroups: string[];
-    readonly queues: (QueuePlace & {
-      readonly writtenPerSecond: number | null;
-      readonly share: number | null;
-    })[];
-    readonly hotKey: { readonly group: string; readonly queue: number; readonly key: string } | null;
-  };
+export type FlowDetail = Readonly<FlowDetailAnswer>;
+
+export type TopicRate = Readonly<TopicRateAnswer>;
 
 export type FlowFilter = {
   readonly [Field in keyof (FlowName & Owner)]?: string | undefined;
