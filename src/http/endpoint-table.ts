@@ -29,7 +29,7 @@ import * as queueChanges from './endpoints/queue-changes.ts';
 import * as readers from './endpoints/readers.ts';
 import * as releases from './endpoints/releases.ts';
 import * as reportExports from './endpoints/report-exports.ts';
-import { repositionHandlers } from './endpoints/reposition.ts';
+import * as reposition from './endpoints/reposition.ts';
 import * as rocketmqTopics from './endpoints/rocketmq-topics.ts';
 import * as rotations from './endpoints/rotations.ts';
 import * as schedules from './endpoints/schedules.ts';
@@ -39,7 +39,7 @@ import * as sessions from './endpoints/sessions.ts';
 import * as siteMoves from './endpoints/site-moves.ts';
 import * as status from './endpoints/status.ts';
 import * as stops from './endpoints/stops.ts';
-import { streamHandlers } from './endpoints/streams.ts';
+import * as streams from './endpoints/streams.ts';
 import * as tokens from './endpoints/tokens.ts';
 import * as topics from './endpoints/topics.ts';
 import * as upgrade from './endpoints/upgrade.ts';
@@ -80,7 +80,7 @@ const HANDLERS: Readonly<Record<StatelessName, ServedEndpoint>> = {
   ...readers,
   ...releases,
   ...reportExports,
-  ...repositionHandlers,
+  ...reposition,
   ...rocketmqTopics,
   ...rotations,
   ...schedules,
@@ -90,7 +90,7 @@ const HANDLERS: Readonly<Record<StatelessName, ServedEndpoint>> = {
   ...siteMoves,
   ...status,
   ...stops,
-  ...streamHandlers,
+  ...streams,
   ...tokens,
   ...topics,
   ...upgrade,

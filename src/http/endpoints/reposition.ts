@@ -152,7 +152,8 @@ async function reposition(
   return accepted({ isPlan: body.plan, toWallMs, queues: [...queues], notes: [...notes, ...unrecorded] });
 }
 
-export const repositionHandlers = {
-  consumerGroupRewind: serveBody(ENDPOINTS.consumerGroupRewind, (call) => reposition('rewind', call)),
-  consumerGroupSkip: serveBody(ENDPOINTS.consumerGroupSkip, (call) => reposition('skip', call)),
-};
+export const consumerGroupRewind = serveBody(ENDPOINTS.consumerGroupRewind, (call) =>
+  reposition('rewind', call),
+);
+
+export const consumerGroupSkip = serveBody(ENDPOINTS.consumerGroupSkip, (call) => reposition('skip', call));

@@ -48,7 +48,7 @@ async function checkAbandoned(
       );
 }
 
-const backlogForget = serve(ENDPOINTS.backlogForget, async (call) => {
+export const backlogForget = serve(ENDPOINTS.backlogForget, async (call) => {
   const [{ ports }, names] = [call, namesOf(call)];
   const current = await readBarrier(ports);
   const topic = current.ok ? requireTopicView(ports.nodeApi.state(), names.cluster, names.topic) : current;
@@ -57,7 +57,7 @@ const backlogForget = serve(ENDPOINTS.backlogForget, async (call) => {
   return abandoned.ok ? askBrokers(ports, 'consumerGroupForget', names) : abandoned;
 });
 
-const backlogList = serve(ENDPOINTS.backlogList, async ({ query, ports }) => {
+export const backlogList = serve(ENDPOINTS.backlogList, async ({ query, ports }) => {
   const { cluster, topic } = query;
   // The read barrier finds a topic that was just declared through another node. If the barrier fails, RocketMQ
   // backlogs are served anyway.
@@ -85,15 +85,18 @@ const backlogList = serve(ENDPOINTS.backlogList, async ({ query, ports }) => {
 const settle = (action: SettleAction, call: SubscriptionCall, ids: readonly string[]) =>
   askForMessages(call.ports, 'deadLetterSettle', { ...namesOf(call), action, ids });
 
-export const streamHandlers = {
-  backlogList,
-  backlogForget,
-  deadLetterList: serve(ENDPOINTS.deadLetterList, (call) =>
-    askForMessages(call.ports, 'deadLetterList', { ...call.query, ...namesOf(call) }),
-  ),
-  deadLetterGet: serve(ENDPOINTS.deadLetterGet, (call) =>
-    askForMessages(call.ports, 'deadLetterGet', { ...namesOf(call), id: call.parameters.id }),
-  ),
-  deadLetterResend: serveBody(ENDPOINTS.deadLetterResend, (call) => settle('resend', call, call.body.ids)),
-  deadLetterDrop: serveBody(ENDPOINTS.deadLetterDrop, (call) => settle('drop', call, call.body.ids)),
-};
+export const deadLetterList = serve(ENDPOINTS.deadLetterList, (call) =>
+  askForMessages(call.ports, 'deadLetterList', { ...call.query, ...namesOf(call) }),
+);
+
+export const deadLetterGet = serve(ENDPOINTS.deadLetterGet, (call) =>
+  askForMessages(call.ports, 'deadLetterGet', { ...namesOf(call), id: call.parameters.id }),
+);
+
+export const deadLetterResend = serveBody(ENDPOINTS.deadLetterResend, (call) =>
+  settle('resend', call, call.body.ids),
+);
+
+export const deadLetterDrop = serveBody(ENDPOINTS.deadLetterDrop, (call) =>
+  settle('drop', call, call.body.ids),
+);
