@@ -2,7 +2,9 @@
  * Fetches the status, which matters most when nodes are failing. Requests are hedged: a frozen node delays the answer
  * only briefly, and a partitioned node's stale answer is used only if no node has a current one.
  */
+
 import type { StatusAnswer } from '../contract/status.ts';
+import { sortedBy } from '../core/primitives/lists.ts';
 import { type AdminAnswer, AdminClient, type AdminClientOptions } from '../sdk/admin-client.ts';
 
 /** After this time without an answer the next node is asked as well. */
@@ -24,7 +26,7 @@ function bestOf(answers: readonly Answer[]): Answer {
   );
   return (
     answers.find(isCurrent) ??
-    answers.toSorted((one, other) => nodesUp(other) - nodesUp(one)).find(({ ok }) => ok) ??
+    sortedBy(answers, (one) => -nodesUp(one)).find(({ ok }) => ok) ??
     answers.find((one) => !one.ok && one.failure.kind !== 'unreachable') ?? {
       ok: false,
       failure: { kind: 'unreachable', details },

@@ -1,12 +1,14 @@
 /** `--all` and `--label`: runs a command whose first argument is a group for many groups, one after the other. */
+
 import { type Command, Option } from 'commander';
 import type { GroupSummary } from '../contract/groups.ts';
 import { counted } from '../core/primitives/figure-text.ts';
 import type { AdminAnswer } from '../sdk/admin-client.ts';
+import { orFail, outcomeOf } from './ask.ts';
 import { usage } from './connection.ts';
 import { listGroups } from './lists.ts';
 import { collect, type Pair, readPair } from './option-values.ts';
-import { done, EXIT, failureOutcome, type Outcome } from './outcome.ts';
+import { done, EXIT, type Outcome } from './outcome.ts';
 import type { Invocation, Register } from './register.ts';
 import { oneLine, section } from './terminal.ts';
 
@@ -97,7 +99,7 @@ async function runForEach(
 ): Promise<Outcome> {
   const results: Result[] = [];
   for (const group of groups) {
-    const outcome = await run(group);
+    const outcome = await outcomeOf(() => run(group));
     results.push({ group, outcome });
     const hasFailed = outcome.exit !== EXIT.done;
     invocation.progress.note(
@@ -129,14 +131,12 @@ export const forGroups =
           `name one group, or give --all or --label${others.map((name) => `; then the ${name}`).join('')}`,
         );
       if (!isMany) return body(invocation, { positionals, options });
-      const groups = await invocation.progress.during(
-        'asking for the groups',
-        selectedGroups(invocation, options, scope),
+      const groups = orFail(
+        await invocation.progress.during('asking for the groups', selectedGroups(invocation, options, scope)),
       );
-      if (!groups.ok) return failureOutcome(groups.failure);
       return runForEach(
         invocation,
-        groups.value,
+        groups,
         !stops || options.keepGoing === true || options.plan === true,
         (group) => body(invocation, { positionals: [group, ...positionals], options }),
       );

@@ -1,12 +1,14 @@
 /** Reads the lists that grow with the tier, page by page. */
+
 import type { AnswerOf } from '../contract/endpoints.ts';
 import { readPages } from '../core/primitives/pages.ts';
 import type { AdminAnswer, AdminClient } from '../sdk/admin-client.ts';
+import { isRefusedWith } from './ask.ts';
 
 type Client = Pick<AdminClient, 'call'>;
 
 const isInvalid = (answer: AdminAnswer<unknown>): boolean =>
-  !answer.ok && answer.failure.kind === 'refused' && answer.failure.refusal.code === 'invalidRequest';
+  !answer.ok && isRefusedWith(answer.failure, 'invalidRequest');
 
 /** Without `cluster`, the groups of all clusters. */
 export const listGroups = (client: Client, cluster?: string): Promise<AdminAnswer<AnswerOf<'groupList'>>> =>

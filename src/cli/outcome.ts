@@ -76,23 +76,31 @@ const NEXT_STEPS: Readonly<Record<string, string>> = {
 /** Refusal codes after which the change may have been made, wholly or in part. They exit with `outcomeUnknown`. */
 const OUTCOME_UNKNOWN = new Set(['notLeader', 'timedOut', 'adoptionStopped']);
 
-export function failureOutcome(failure: AdminFailure): Outcome {
+/** What a command words differently in a failure, because it knows more than the node. */
+type Wording = {
+  /** The place of the refused field in the user's file. It is printed instead of the field's name. */
+  readonly place?: string | undefined;
+  /** Replaces the usual next step. */
+  readonly next?: string | undefined;
+};
+
+export function failureOutcome(failure: AdminFailure, wording: Wording = {}): Outcome {
   switch (failure.kind) {
     case 'refused': {
       const { code, message, field, expected } = failure.refusal;
+      const { place, next = NEXT_STEPS[code] } = wording;
       const lines = [`pollux: ${code}: ${message}`];
-      if (field !== undefined) lines.push(`  field: ${field}`);
+      if (field !== undefined) lines.push(place === undefined ? `  field: ${field}` : `  at: ${place}`);
       if (expected !== undefined) lines.push(`  expected: ${expected}`);
-      const next = NEXT_STEPS[code];
       if (next !== undefined) lines.push(`  next: ${next}`);
       const exit = OUTCOME_UNKNOWN.has(code) ? EXIT.outcomeUnknown : EXIT.refused;
       return { exit, json: { error: failure.refusal }, text: lineList(lines) };
     }
-    case 'unreachable':
-      return failed(
-        'unreachable',
-        `no node answered; nothing was changed\n${failure.details.map((line) => `  ${oneLine(line)}`).join('\n')}\n  next: check --node or POLLUX_NODES, and that a node runs there`,
-      );
+    case 'unreachable': {
+      const { next = 'check --node or POLLUX_NODES, and that a node runs there' } = wording;
+      const details = failure.details.map((line) => `  ${oneLine(line)}`).join('\n');
+      return failed('unreachable', `no node answered; nothing was changed\n${details}\n  next: ${next}`);
+    }
     case 'outcomeUnknown':
       return failed(
         'outcomeUnknown',

@@ -8,9 +8,11 @@ import type { ClientListAnswer } from '../contract/sessions.ts';
 import type { BacklogAnswer } from '../contract/streams.ts';
 import { counted } from '../core/primitives/figure-text.ts';
 import { LIMITS } from '../core/primitives/limits.ts';
+import { firstNames, sum } from '../core/primitives/lists.ts';
 import { coversClient } from '../core/streams/client-ids.ts';
 import { coversMember, type PauseScope, pauseScopeText } from '../core/streams/pauses.ts';
 import type { QueueSet } from '../core/streams/session-messages.ts';
+import { isRefusedWith } from './ask.ts';
 import { askForBacklogs } from './commands/backlog.ts';
 import { failureText } from './outcome.ts';
 import type { Invocation } from './register.ts';
@@ -30,11 +32,8 @@ type Reader = BacklogAnswer['consumerGroups'][number]['readers'][number];
 
 const MEMBERS_NAMED = 5;
 
-function namesOf(members: readonly { readonly member: string }[]): string {
-  const names = [...new Set(members.map(({ member }) => member))].sort();
-  const more = names.length > MEMBERS_NAMED ? ` and ${names.length - MEMBERS_NAMED} more` : '';
-  return names.slice(0, MEMBERS_NAMED).join(', ') + more;
-}
+const namesOf = (members: readonly { readonly member: string }[]): string =>
+  firstNames([...new Set(members.map(({ member }) => member))].sort(), MEMBERS_NAMED);
 
 const waiting = (text: string): Finding => ({ kind: 'waiting', text });
 
@@ -76,7 +75,7 @@ export class PauseWatch {
       return { kind: 'overruled', text: 'somebody has lifted the pause meanwhile' };
     const busy = covered.filter(({ isDrained }) => !isDrained);
     if (busy.length === 0) return this.#drainedOnStreams(members, nowMs);
-    const handlers = busy.reduce((sum, { runningHandlers }) => sum + (runningHandlers ?? 0), 0);
+    const handlers = sum(busy.map(({ runningHandlers }) => runningHandlers ?? 0));
     const queues = queuesOf(busy.flatMap(({ held }) => held)).length;
     return waiting(
       `${counted(handlers, 'handler')} and ${counted(queues, 'queue')} left at ${namesOf(busy)}`,
@@ -125,8 +124,7 @@ export class PauseWatch {
       parameters: { consumerGroup: this.#consumerGroup },
       query: { cluster },
     });
-    if (!group.ok)
-      return group.failure.kind === 'refused' && group.failure.refusal.code === 'unknownConsumerGroup';
+    if (!group.ok) return isRefusedWith(group.failure, 'unknownConsumerGroup');
     return !group.value.pauses?.some(({ scope }) => pauseScopeText(scope) === pauseScopeText(this.#scope));
   }
 
@@ -163,7 +161,7 @@ export class PauseWatch {
           kind: 'unknowable',
           text: `the paused members have no queues any more, but ${why}; some may still run`,
         };
-      const pending = onStreams.reduce((sum, one) => sum + one.pending, 0);
+      const pending = sum(onStreams.map((one) => one.pending));
       if (pending > 0) return waiting(`${counted(pending, 'message')} not acknowledged yet, and ${why}`);
     }
     const warnings = [

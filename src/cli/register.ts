@@ -1,11 +1,14 @@
 /** How a command joins the command line: it declares its arguments and options, and a body that returns an outcome. */
 import type { Command } from 'commander';
 import type { AdminClient, AdminClientOptions } from '../sdk/admin-client.ts';
+import type { Ask } from './ask.ts';
 import type { Interruption } from './interruption.ts';
 import type { Outcome } from './outcome.ts';
 import type { CliIo, Confirm, Paint, Progress } from './terminal.ts';
 
 export type Invocation = {
+  readonly ask: Ask;
+  /** For requests whose failure the command handles itself. */
   readonly client: AdminClient;
   /** The client's options, for commands that make their own requests, such as streamed downloads. */
   readonly connection: AdminClientOptions;

@@ -2,8 +2,10 @@
  * The `pollux` command without its process: arguments and I/O go in, an exit code comes out. Under `--json`
  * exactly one JSON value is written to stdout, whatever happens, errors included.
  */
+
 import { Argument, Command, CommanderError, Help } from 'commander';
 import { DEFAULT_CLUSTER } from '../core/primitives/command-line.ts';
+import { askThrough, outcomeOf } from './ask.ts';
 import { addCommands } from './command-tree.ts';
 import { type ConnectionOptions, connectionOf } from './connection.ts';
 import { InterruptibleClient, Interruption } from './interruption.ts';
@@ -133,18 +135,21 @@ const registerOn =
       const options = self.optsWithGlobals<GlobalOptions>();
       const connection = connectionOf(io, options);
       const interruption = interruptionOn(io, options.json === true);
+      const client = new InterruptibleClient(connection, interruption);
+      const progress = progressOn(io);
       const invocation = {
-        client: new InterruptibleClient(connection, interruption),
+        ask: askThrough(client, progress),
+        client,
         interruption,
         connection,
         cluster: options.cluster,
         environment: io.env,
         recoverNode: io.recoverNode,
         paint: paintFor(io.isTTY && options.json !== true && (io.env['NO_COLOR'] ?? '') === ''),
-        progress: progressOn(io),
+        progress,
         confirm: options.json === true ? null : confirmOn(io),
       };
-      end(await body(invocation, { positionals: self.args, options: self.opts() }));
+      end(await outcomeOf(() => body(invocation, { positionals: self.args, options: self.opts() })));
     });
 
 /** Adds commands that contact no node to the last section of the help. */

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { askThrough } from '../../src/cli/ask.ts';
 import { Interruption } from '../../src/cli/interruption.ts';
 import { PauseWatch } from '../../src/cli/pause-watch.ts';
 import { NO_PROGRESS, paintFor } from '../../src/cli/terminal.ts';
@@ -28,8 +29,10 @@ function watching(scope: PauseScope = { kind: 'group' }) {
     timeoutMs: 60_000,
     fetch: fetchWith(answers),
   };
+  const client = new AdminClient(connection);
   const invocation = {
-    client: new AdminClient(connection),
+    ask: askThrough(client, NO_PROGRESS),
+    client,
     connection,
     cluster: 'default',
     environment: {},

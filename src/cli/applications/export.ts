@@ -1,8 +1,10 @@
 /** `pollux application export`: writes the file of an application, with topics and consumer groups that it is to adopt. */
+
 import { applicationText } from '../../contract/application-text.ts';
 import type { ApplicationDeclaration } from '../../contract/applications.ts';
 import { type ServiceClass, WITHHELD } from '../../core/primitives/applications.ts';
 import { commandLine } from '../../core/primitives/command-line.ts';
+import { isRefusedWith } from '../ask.ts';
 import { done, EXIT, failureOutcome, type Outcome } from '../outcome.ts';
 import type { Invocation } from '../register.ts';
 import { lineList } from '../terminal.ts';
@@ -23,16 +25,13 @@ const refusal = (code: string, message: string, next: string): Outcome => ({
 });
 
 async function withUnowned(
-  { client, cluster, progress }: Invocation,
+  { ask, cluster, progress }: Invocation,
   application: ApplicationDeclaration,
   options: ExportOptions,
 ): Promise<ApplicationDeclaration | Outcome> {
-  const answer = await progress.during(
-    'asking the brokers',
-    client.call('unownedList', { query: { cluster } }),
-  );
-  if (!answer.ok) return failureOutcome(answer.failure);
-  const { topics, consumerGroups, problems, leftOff } = answer.value;
+  const { topics, consumerGroups, problems, leftOff } = await ask('asking the brokers', 'unownedList', {
+    query: { cluster },
+  });
   for (const problem of problems) progress.note(`pollux: the file may be incomplete: ${problem}`);
   if (leftOff > 0)
     progress.note(`pollux: the file may be incomplete: the node left ${leftOff} names off its list`);
@@ -67,8 +66,7 @@ export async function exportFile(
   const adopts = Boolean(options.unowned || options.topic || options.consumerGroup);
   const request = { parameters: { application: name }, query: { cluster } };
   const held = await progress.during(`asking for ${name}`, client.call('applicationGet', request));
-  const isNew =
-    !held.ok && held.failure.kind === 'refused' && held.failure.refusal.code === 'unknownApplication';
+  const isNew = !held.ok && isRefusedWith(held.failure, 'unknownApplication');
   if (!held.ok && !(isNew && adopts)) return failureOutcome(held.failure);
   const before: ApplicationDeclaration = held.ok
     ? held.value.declaration

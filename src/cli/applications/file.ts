@@ -1,9 +1,11 @@
 /** Reads an application's file, and resolves it into one declaration for each environment. */
+
 import { createReadStream } from 'node:fs';
 import { InvalidArgumentError } from 'commander';
 import { type ApplicationFile, applicationFileSchema, FILE_LIMITS } from '../../contract/application-file.ts';
 import { fileKeyOf, isSection } from '../../contract/application-text.ts';
 import { type ApplicationDeclaration, applicationDeclarationSchema } from '../../contract/applications.ts';
+import { sortedBy } from '../../core/primitives/lists.ts';
 import { accepted, type Result, refused } from '../../core/primitives/refusal.ts';
 import { decodeText } from '../../core/primitives/saved-text.ts';
 import { type Checked, checkSettings, type Mistake, suggestion } from '../../yaml/mistakes.ts';
@@ -173,12 +175,10 @@ export function parseApplicationFile(fileName: string, bytes: Uint8Array): Resul
     );
   const invalid = (mistakes: readonly Mistake[]) => {
     const lineOf = ({ path }: Mistake): number => yaml.value.positionOf(path)?.line ?? 0;
-    const lines = mistakes
-      .toSorted((one, other) => lineOf(one) - lineOf(other))
-      .map(
-        ({ path, message }) =>
-          `  ${placeIn(fileName, yaml.value, path)}: ${predicateOf(yaml.value.content, path, message)}`,
-      );
+    const lines = sortedBy(mistakes, lineOf).map(
+      ({ path, message }) =>
+        `  ${placeIn(fileName, yaml.value, path)}: ${predicateOf(yaml.value.content, path, message)}`,
+    );
     return refused(
       'invalidRequest',
       lineList([`${fileName} is not a valid application; nothing was changed`, ...lines]),

@@ -1,6 +1,8 @@
 /** The head of a plan for many masters: one row for each, and every problem or warning once. */
+
 import type { AdoptionPlanAnswer } from '../../contract/adoption.ts';
 import { counted } from '../../core/primitives/figure-text.ts';
+import { firstNames, sortedBy } from '../../core/primitives/lists.ts';
 import { facts, lineList, type Paint, section, table } from '../terminal.ts';
 import { problemsOf, withoutMajorityLines } from './group-add.ts';
 
@@ -9,18 +11,15 @@ const NAMES_SHOWN = 5;
 
 type Line = { readonly subject: string; readonly text: string };
 
-function namesText(names: readonly string[]): string {
-  const more = names.length > NAMES_SHOWN ? ` and ${names.length - NAMES_SHOWN} more` : '';
-  return `${names.slice(0, NAMES_SHOWN).join(', ')}${more}`;
-}
-
 /** Each text once, after the subjects that have it. The rarest come first, because they are the ones to read. */
 function merged(mark: string, lines: readonly Line[]): string {
   const subjectsOf = new Map<string, Set<string>>();
   for (const { subject, text } of lines)
     subjectsOf.set(text, (subjectsOf.get(text) ?? new Set()).add(subject));
-  const sorted = [...subjectsOf].sort(([, one], [, other]) => one.size - other.size);
-  return lineList(sorted.map(([text, subjects]) => `${mark} ${namesText([...subjects])}: ${text}`));
+  const sorted = sortedBy([...subjectsOf], ([, subjects]) => subjects.size);
+  return lineList(
+    sorted.map(([text, subjects]) => `${mark} ${firstNames([...subjects], NAMES_SHOWN)}: ${text}`),
+  );
 }
 
 function findingsOf({ adoption: { group, findings }, plan }: AdoptionPlanAnswer) {

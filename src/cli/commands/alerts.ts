@@ -1,10 +1,12 @@
 /** `pollux alerts`: what needs an operator now, and what each alert of the catalogue means. */
+
 import { Command, Option } from 'commander';
 import { nameAndSeverity } from '../../contract/alert-fields.ts';
 import { ALERTS, type AlertEntry, entryOf, SEVERITIES, type Severity } from '../../core/alerts/catalogue.ts';
 import { counted } from '../../core/primitives/figure-text.ts';
+import { orFail } from '../ask.ts';
 import { askForStatus } from '../ask-for-status.ts';
-import { done, failed, failureOutcome, type Outcome } from '../outcome.ts';
+import { done, failed, type Outcome } from '../outcome.ts';
 import { addDefaultSubcommand, type Complete, type Invocation } from '../register.ts';
 import { facts, oneLine, type Paint, table } from '../terminal.ts';
 import { alertLines, severityText } from '../words.ts';
@@ -16,11 +18,10 @@ async function list(
   { connection, paint, progress }: Invocation,
   { severity = 'notice', owner, application }: ListOptions,
 ): Promise<Outcome> {
-  const answer = await progress.during('asking for the alerts', askForStatus(connection));
-  if (!answer.ok) return failureOutcome(answer.failure);
-  const { stale, node, health } = answer.value;
-  const leftOut = answer.value.leftOut?.alerts ?? 0;
-  const alerts = answer.value.alerts
+  const answer = orFail(await progress.during('asking for the alerts', askForStatus(connection)));
+  const { stale, node, health } = answer;
+  const leftOut = answer.leftOut?.alerts ?? 0;
+  const alerts = answer.alerts
     .map((alert) => ({ ...alert, ...nameAndSeverity(alert) }))
     .filter((alert) => SEVERITIES.indexOf(alert.severity) <= SEVERITIES.indexOf(severity))
     .filter((alert) => owner === undefined || alert.owner === owner)

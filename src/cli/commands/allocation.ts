@@ -11,12 +11,13 @@ import { must } from '../../core/primitives/assert.ts';
 import { counted, runsText } from '../../core/primitives/figure-text.ts';
 import { decodeText } from '../../core/primitives/saved-text.ts';
 import type { AdminFailure } from '../../sdk/admin-client.ts';
+import { isRefusedWith, orFail } from '../ask.ts';
 import { collect, readMember } from '../option-values.ts';
 import { done, EXIT, failed, failureOutcome, type Outcome } from '../outcome.ts';
 import type { Complete, Invocation } from '../register.ts';
 import { facts, oneLine, type Paint, section, table } from '../terminal.ts';
 import { countText, yesNo } from '../words.ts';
-import { isRefusedWith, orOnRocketmq } from './rocketmq-topic.ts';
+import { orOnRocketmq } from './rocketmq-topic.ts';
 
 /** Formats queue numbers by broker group or broker set, such as `orders-a: 0-3 7; orders-b: 0`. */
 function queuesText(queues: readonly { readonly holder: string; readonly queue: number }[]): string {
@@ -40,23 +41,15 @@ export const allocation: Complete = (command, register) =>
       .argument('<topic>')
       .requiredOption('--member <member@idc>', 'a consumer and its IDC, repeatable', collect(readMember))
       .option('--consumer-group <name>', 'the consumer group that the members belong to'),
-    async (
-      { client, cluster, paint, progress },
-      { positionals: [name], options: { member, consumerGroup } },
-    ) => {
+    async ({ ask, cluster, paint }, { positionals: [name], options: { member, consumerGroup } }) => {
       const topic = must(name, 'commander requires the topic');
-      const answer = await progress.during(
-        `allocating the queues of ${topic}`,
-        client.call('allocate', {
-          parameters: { topic },
-          query: { cluster },
-          // `previous` marks the request as a query. Without it the tier could mistake it for a running consumer's.
-          body: { members: member, previous: [], ...(consumerGroup === undefined ? {} : { consumerGroup }) },
-        }),
-      );
-      return answer.ok
-        ? done(answer.value, allocationText(paint, answer.value))
-        : failureOutcome(answer.failure);
+      const answer = await ask(`allocating the queues of ${topic}`, 'allocate', {
+        parameters: { topic },
+        query: { cluster },
+        // `previous` marks the request as a query. Without it the tier could mistake it for a running consumer's.
+        body: { members: member, previous: [], ...(consumerGroup === undefined ? {} : { consumerGroup }) },
+      });
+      return done(answer, allocationText(paint, answer));
     },
   );
 
@@ -268,8 +261,8 @@ async function planRocketmqGroup(
   const staying = members.filter(
     ({ clientId, idc }) => !leave.includes(clientId) && !leaveIdc.includes(idc ?? ''),
   );
-  const plan = await askForRocketmqPlan(invocation, topic.name, staying, options);
-  return plan.ok ? planOutcome(invocation.paint, plan.value) : failureOutcome(plan.failure);
+  const plan = orFail(await askForRocketmqPlan(invocation, topic.name, staying, options));
+  return planOutcome(invocation.paint, plan);
 }
 
 /**

@@ -6,7 +6,7 @@ import { SERVICE_CLASSES } from '../../core/primitives/applications.ts';
 import { commandLine } from '../../core/primitives/command-line.ts';
 import { type ExportOptions, exportFile } from '../applications/export.ts';
 import { collect } from '../option-values.ts';
-import { done, EXIT, failureOutcome } from '../outcome.ts';
+import { done, EXIT } from '../outcome.ts';
 import { type Register, subcommands } from '../register.ts';
 import { facts, lineList, oneLine, type Paint, section, table } from '../terminal.ts';
 import { timeText } from '../words.ts';
@@ -30,13 +30,9 @@ const list = (register: Register): Command =>
       .description('list the applications of all clusters, the least healthy first')
       .option('--owner <team>', 'only those of this team')
       .option('--business-line <name>', 'only those of this business line'),
-    async ({ client, paint, progress }, { options }) => {
-      const answer = await progress.during(
-        'asking for the applications',
-        client.call('applicationList', { query: options }),
-      );
-      if (!answer.ok) return failureOutcome(answer.failure);
-      const rows = answer.value.applications.map((one) => [
+    async ({ ask, paint }, { options }) => {
+      const answer = await ask('asking for the applications', 'applicationList', { query: options });
+      const rows = answer.applications.map((one) => [
         `${one.cluster}/${one.name}`,
         ...[one.class, one.owner, one.businessLine, String(one.topicCount), String(one.consumerGroupCount)],
         healthText(paint, one),
@@ -44,32 +40,22 @@ const list = (register: Register): Command =>
       const head = ['APPLICATION', 'CLASS', 'OWNER', 'BUSINESS LINE', 'TOPICS', 'CONSUMER GROUPS', 'HEALTH'];
       const listed =
         rows.length === 0 ? "no applications; 'pollux apply FILE' creates one" : table(paint, head, rows);
-      return done(
-        answer.value,
-        answer.value.requiresApplication ? `${listed}\n\n${policyText(true)}` : listed,
-      );
+      return done(answer, answer.requiresApplication ? `${listed}\n\n${policyText(true)}` : listed);
     },
   );
 
 const show = (register: Register): Command =>
   register(
     new Command('show').description("show an application's health and declaration").argument('<application>'),
-    async ({ client, cluster, paint, progress }, { positionals: [name = ''] }) => {
-      const answer = await progress.during(
-        `asking for ${name}`,
-        client.call('applicationGet', about(name, cluster)),
-      );
-      if (!answer.ok) return failureOutcome(answer.failure);
+    async ({ ask, cluster, paint }, { positionals: [name = ''] }) => {
+      const answer = await ask(`asking for ${name}`, 'applicationGet', about(name, cluster));
       const head = facts([
         ['application', `${cluster}/${name}`],
-        ['health', healthText(paint, answer.value)],
-        ['last changed', timeText(answer.value.appliedWallMs)],
+        ['health', healthText(paint, answer)],
+        ['last changed', timeText(answer.appliedWallMs)],
         ['backlogs', commandLine('flows', [], { application: name, cluster })],
       ]);
-      return done(
-        answer.value,
-        `${head}\n${section(paint, 'DECLARATION', applicationText(answer.value.declaration))}`,
-      );
+      return done(answer, `${head}\n${section(paint, 'DECLARATION', applicationText(answer.declaration))}`);
     },
   );
 
@@ -98,14 +84,10 @@ const remove = (register: Register): Command =>
     new Command('remove')
       .description('remove an application; its topics and consumer groups stay, without an owner to alert')
       .argument('<application>'),
-    async ({ client, cluster, progress }, { positionals: [name = ''] }) => {
-      const answer = await progress.during(
-        `removing ${name}`,
-        client.call('applicationRemove', about(name, cluster)),
-      );
-      if (!answer.ok) return failureOutcome(answer.failure);
+    async ({ ask, cluster }, { positionals: [name = ''] }) => {
+      const answer = await ask(`removing ${name}`, 'applicationRemove', about(name, cluster));
       const text = `removed application ${cluster}/${name}; its topics and consumer groups stay, and 'pollux application unowned' lists them`;
-      return done(answer.value, oneLine(text));
+      return done(answer, oneLine(text));
     },
   );
 
@@ -114,10 +96,9 @@ const unowned = (register: Register): Command =>
     new Command('unowned').description(
       'list the topics and consumer groups of all clusters that have no application',
     ),
-    async ({ client, paint, progress }) => {
-      const answer = await progress.during('asking the brokers', client.call('unownedList', {}));
-      if (!answer.ok) return failureOutcome(answer.failure);
-      const { topics, consumerGroups, leftOff, problems } = answer.value;
+    async ({ ask, paint }) => {
+      const answer = await ask('asking the brokers', 'unownedList', {});
+      const { topics, consumerGroups, leftOff, problems } = answer;
       const rowsOf = (kind: string, found: typeof topics | typeof consumerGroups): string[][] =>
         found.map(({ cluster, declaration, source, owner }) => [
           ...[kind, `${cluster}/${declaration.name}`],
@@ -128,15 +109,12 @@ const unowned = (register: Register): Command =>
         "'pollux application export APPLICATION --topic TOPIC --consumer-group GROUP' writes a file that adopts them";
       const listed = `${table(paint, ['KIND', 'NAME', 'SOURCE', 'NOTED OWNER'], rows)}\n${leftOff > 0 ? `and ${leftOff} more\n` : ''}\n${next}`;
       if (problems.length === 0)
-        return done(
-          answer.value,
-          rows.length > 0 ? listed : 'every topic and consumer group has an application',
-        );
+        return done(answer, rows.length > 0 ? listed : 'every topic and consumer group has an application');
       const text = lineList([
         'pollux: the list may be incomplete',
         ...problems.map((problem) => `  ${problem}`),
       ]);
-      return { exit: EXIT.refused, json: answer.value, text, ...(rows.length > 0 && { shown: listed }) };
+      return { exit: EXIT.refused, json: answer, text, ...(rows.length > 0 && { shown: listed }) };
     },
   );
 
@@ -146,9 +124,10 @@ const policy =
     register<{ readonly force?: boolean }>(command(), async (invocation, { options }) => {
       const against = requiresApplication && !options.force ? await objectionToRefusing(invocation) : null;
       if (against !== null) return against;
-      const setting = invocation.client.call('applicationPolicySet', { body: { requiresApplication } });
-      const answer = await invocation.progress.during('changing the policy', setting);
-      return answer.ok ? done(answer.value, policyText(requiresApplication)) : failureOutcome(answer.failure);
+      const answer = await invocation.ask('changing the policy', 'applicationPolicySet', {
+        body: { requiresApplication },
+      });
+      return done(answer, policyText(requiresApplication));
     });
 
 const requireCommand = (): Command =>
@@ -164,12 +143,9 @@ const webhookSecret = (register: Register): Command =>
     new Command('webhook-secret')
       .description("print the secret with which a receiver verifies the calls of an application's webhook")
       .argument('<application>'),
-    async ({ client, cluster, progress }, { positionals: [name = ''] }) => {
-      const answer = await progress.during(
-        'asking for the secret',
-        client.call('webhookSecret', about(name, cluster)),
-      );
-      return answer.ok ? done(answer.value, answer.value.secret) : failureOutcome(answer.failure);
+    async ({ ask, cluster }, { positionals: [name = ''] }) => {
+      const answer = await ask('asking for the secret', 'webhookSecret', about(name, cluster));
+      return done(answer, answer.secret);
     },
   );
 

@@ -1,4 +1,5 @@
 /** `pollux apply`: plans an application's file in every environment, and then applies it in the file's order. */
+
 import type { ApplicationChange, ApplicationRequest } from '../../contract/applications.ts';
 import { grantText, permits } from '../../core/access/roles.ts';
 import { DEFAULT_CLUSTER } from '../../core/primitives/command-line.ts';
@@ -7,6 +8,7 @@ import type { Refusal } from '../../core/primitives/refusal.ts';
 import type { AdminClient, AdminFailure } from '../../sdk/admin-client.ts';
 import type { Environment } from '../applications/file.ts';
 import { isChange, planText, subjectOf } from '../applications/plan-text.ts';
+import { isRefusedWith } from '../ask.ts';
 import { tokenOfText, usage } from '../connection.ts';
 import { InterruptibleClient } from '../interruption.ts';
 import { collect } from '../option-values.ts';
@@ -79,22 +81,22 @@ function targetsOf(
   return targets;
 }
 
+/** The next step after a failure, where an environment needs another one than a plain command. */
+function nextStepIn({ name, nodes }: Target, failure: AdminFailure): string | undefined {
+  if (name !== null && isRefusedWith(failure, 'unauthorized'))
+    return `put a token of this environment's tier into ${tokenVariable(name)}`;
+  if (nodes !== undefined && failure.kind === 'unreachable')
+    return "check the environment's nodes in the file; --environment chooses the others";
+  return undefined;
+}
+
 /** Words a failure with its environment, and with its place in the file if a setting was refused. */
 function failureIn(target: Target, failure: AdminFailure, subject?: string): Outcome {
-  const refusal = failure.kind === 'refused' ? failure.refusal : undefined;
-  const outcome = failureOutcome(failure);
-  const place = refusal?.field && target.placeOf(refusal.field);
-  let lines = outcome.text.replace(/^pollux: /, '').split('\n');
-  if (place) lines = lines.map((line) => (line.startsWith('  field: ') ? `  at: ${place}` : line));
-  if (target.name !== null && refusal?.code === 'unauthorized')
-    lines = [
-      lines[0] ?? '',
-      `  next: put a token of this environment's tier into ${tokenVariable(target.name)}`,
-    ];
-  if (target.nodes !== undefined && failure.kind === 'unreachable')
-    lines[lines.length - 1] =
-      "  next: check the environment's nodes in the file; --environment chooses the others";
+  const field = failure.kind === 'refused' ? failure.refusal.field : undefined;
+  const place = (field && target.placeOf(field)) || undefined;
+  const outcome = failureOutcome(failure, { place, next: nextStepIn(target, failure) });
   const where = oneLine([target.title, subject].filter(Boolean).join(', '));
+  const lines = outcome.text.replace(/^pollux: /, '').split('\n');
   return { ...outcome, text: `pollux: ${where}: ${lineList(lines)}` };
 }
 

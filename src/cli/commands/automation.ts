@@ -7,7 +7,7 @@ import type { StopScopeRequest } from '../../contract/stops.ts';
 import { commandLine } from '../../core/primitives/command-line.ts';
 import { durationText } from '../../core/primitives/figure-text.ts';
 import { readDuration } from '../option-values.ts';
-import { done, failed, failureOutcome, type Outcome } from '../outcome.ts';
+import { done, failed, type Outcome } from '../outcome.ts';
 import { type Complete, type Invocation, type Register, subcommands } from '../register.ts';
 import { stopTable } from '../words.ts';
 
@@ -86,44 +86,35 @@ function meant(scope: StopScopeRequest, cluster: string): string {
   return scope.kind === 'idc' ? `for the IDC ${scope.site}` : `for the group ${cluster}/${scope.group}`;
 }
 
-async function list({ client, paint, progress }: Invocation): Promise<Outcome> {
-  const answer = await progress.during('asking for the stops', client.call('stopList', {}));
-  if (!answer.ok) return failureOutcome(answer.failure);
-  const { stops } = answer.value;
-  return done(
-    answer.value,
-    stops.length === 0 ? 'automatic action is stopped nowhere' : stopTable(paint, stops),
-  );
+async function list({ ask, paint }: Invocation): Promise<Outcome> {
+  const answer = await ask('asking for the stops', 'stopList', {});
+  const { stops } = answer;
+  return done(answer, stops.length === 0 ? 'automatic action is stopped nowhere' : stopTable(paint, stops));
 }
 
 async function stop(
-  { client, cluster, progress }: Invocation,
+  { ask, cluster }: Invocation,
   scope: StopScopeRequest,
   { reason, for: forMs, all, idc, group }: Options,
 ): Promise<Outcome> {
-  const answer = await progress.during(
-    'stopping automatic action',
-    client.call('stopAdd', {
-      query: { cluster },
-      body: {
-        scope,
-        ...(reason === undefined ? {} : { reason }),
-        ...(forMs === undefined ? {} : { forMs }),
-      },
-    }),
-  );
-  if (!answer.ok) return failureOutcome(answer.failure);
+  const answer = await ask('stopping automatic action', 'stopAdd', {
+    query: { cluster },
+    body: {
+      scope,
+      ...(reason === undefined ? {} : { reason }),
+      ...(forMs === undefined ? {} : { forMs }),
+    },
+  });
   const span = forMs === undefined ? '' : ` for ${durationText(forMs)}`;
   const lift = commandLine('automation resume', [], { all, idc, group, cluster });
   const text = `automatic action is stopped ${meant(scope, cluster)}${span}; '${lift}' lifts that`;
-  return done(answer.value, text);
+  return done(answer, text);
 }
 
-async function resume({ client, cluster, progress }: Invocation, scope: StopScopeRequest): Promise<Outcome> {
-  const answer = await progress.during(
-    'resuming automatic action',
-    client.call('stopResume', { query: { cluster }, body: { scope } }),
-  );
-  if (!answer.ok) return failureOutcome(answer.failure);
-  return done(answer.value, `the stop of automatic action ${meant(scope, cluster)} is lifted`);
+async function resume({ ask, cluster }: Invocation, scope: StopScopeRequest): Promise<Outcome> {
+  const answer = await ask('resuming automatic action', 'stopResume', {
+    query: { cluster },
+    body: { scope },
+  });
+  return done(answer, `the stop of automatic action ${meant(scope, cluster)} is lifted`);
 }

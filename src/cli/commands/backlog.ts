@@ -1,11 +1,13 @@
 /** `pollux topic backlog`: the messages that topics hold, and which consumer groups have not acknowledged them. */
+
 import { Command } from 'commander';
 import type { AnswerOf, QueryInputOf } from '../../contract/endpoints.ts';
 import type { BacklogAnswer } from '../../contract/streams.ts';
 import { counted, durationText, runsText } from '../../core/primitives/figure-text.ts';
 import { sizeText } from '../../core/primitives/size-text.ts';
 import type { AdminAnswer } from '../../sdk/admin-client.ts';
-import { done, EXIT, failureOutcome, type Outcome } from '../outcome.ts';
+import { orFail } from '../ask.ts';
+import { done, EXIT, type Outcome } from '../outcome.ts';
 import { addDefaultSubcommand, type Complete, type Invocation, type Register } from '../register.ts';
 import { lineList, type Paint, section, table } from '../terminal.ts';
 
@@ -130,12 +132,11 @@ const backlogList = (register: Register): Command =>
       .argument('[topic]')
       .option('--consumer-group <name>', 'only this consumer group'),
     async (invocation, { positionals: [topic], options: { consumerGroup } }) => {
-      const answer = await askForBacklogs(invocation, { topic, consumerGroup });
-      if (!answer.ok) return failureOutcome(answer.failure);
-      const { backlogs } = answer.value;
+      const answer = orFail(await askForBacklogs(invocation, { topic, consumerGroup }));
+      const { backlogs } = answer;
       const nothing = `found no queues ${consumerGroup === undefined ? 'on managed Redis groups or RocketMQ' : `that ${consumerGroup} reads`} in the cluster '${invocation.cluster}'`;
       return doneAsFarAsRead(
-        answer.value,
+        answer,
         backlogs.length === 0 ? nothing : backlogText(invocation.paint, backlogs),
       );
     },
@@ -149,17 +150,12 @@ const backlogForget = (register: Register): Command =>
       )
       .argument('<topic>')
       .argument('<consumer-group>'),
-    async ({ client, cluster, progress }, { positionals: [topic = '', consumerGroup = ''] }) => {
-      const answer = await progress.during(
-        `forgetting ${consumerGroup}`,
-        client.call('backlogForget', { parameters: { topic, consumerGroup }, query: { cluster } }),
-      );
-      return answer.ok
-        ? done(
-            answer.value,
-            `${consumerGroup} is forgotten on ${counted(answer.value.queues, 'queue')} of ${topic}`,
-          )
-        : failureOutcome(answer.failure);
+    async ({ ask, cluster }, { positionals: [topic = '', consumerGroup = ''] }) => {
+      const answer = await ask(`forgetting ${consumerGroup}`, 'backlogForget', {
+        parameters: { topic, consumerGroup },
+        query: { cluster },
+      });
+      return done(answer, `${consumerGroup} is forgotten on ${counted(answer.queues, 'queue')} of ${topic}`);
     },
   );
 

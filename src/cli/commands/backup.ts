@@ -2,6 +2,7 @@
  * `pollux tier backup` and `pollux tier restore`. The command line plans the restore itself, so that no node is blocked
  * by parsing a whole backup.
  */
+
 import { createReadStream } from 'node:fs';
 import { setTimeout as pause } from 'node:timers/promises';
 import { Option } from 'commander';
@@ -10,6 +11,7 @@ import { planRestore, type RestorePlan, type RestoreStep } from '../../backup/re
 import { counted } from '../../core/primitives/figure-text.ts';
 import { LIMITS } from '../../core/primitives/limits.ts';
 import type { AdminClient, AdminFailure } from '../../sdk/admin-client.ts';
+import { orFail } from '../ask.ts';
 import { downloadBackup } from '../backup-download.ts';
 import { collect, readCount } from '../option-values.ts';
 import { done, EXIT, failed, failureOutcome, type Outcome } from '../outcome.ts';
@@ -41,13 +43,14 @@ export const backup: Complete = (command, register) => {
     );
   register<{ readonly allowStale?: true }>(command, async ({ connection, paint, progress }, line) => {
     const [file = ''] = line.positionals;
-    const answer = await progress.during(
-      'taking the backup',
-      downloadBackup(connection, line.options.allowStale === true, (chunks) => storeBackup(file, chunks)),
+    const answer = orFail(
+      await progress.during(
+        'taking the backup',
+        downloadBackup(connection, line.options.allowStale === true, (chunks) => storeBackup(file, chunks)),
+      ),
     );
-    if (!answer.ok) return failureOutcome(answer.failure);
-    if (!answer.value.ok) return failed('usage', `${file} was not written: ${answer.value.refusal.message}`);
-    const stored = answer.value.value;
+    if (!answer.ok) return failed('usage', `${file} was not written: ${answer.refusal.message}`);
+    const stored = answer.value;
     const written = `${file}, ${counted(stored.bytes, 'byte')}, checksum verified`;
     return done({ file, ...stored }, facts([...headerFacts(paint, stored), ['written', written]]));
   });

@@ -9,9 +9,10 @@ import { commandLine } from '../../core/primitives/command-line.ts';
 import { durationText } from '../../core/primitives/figure-text.ts';
 import { LIMITS } from '../../core/primitives/limits.ts';
 import { AdminClient } from '../../sdk/admin-client.ts';
+import { orFail } from '../ask.ts';
 import { listBrokerSets } from '../lists.ts';
 import { readCount } from '../option-values.ts';
-import { done, failed, failureOutcome } from '../outcome.ts';
+import { done, failed } from '../outcome.ts';
 import { type Register, subcommands } from '../register.ts';
 import { facts, type Paint, section, table } from '../terminal.ts';
 import { alertSection, protectionSection, timeText } from '../words.ts';
@@ -32,14 +33,15 @@ const brokerSetElect = (register: Register): Command =>
       const brokerSet = must(name, 'commander requires the name');
       const body = { unsafe: false, ...options };
       const client = new AdminClient({ ...connection, timeoutMs: connection.timeoutMs + LIMITS.slaveCopyMs });
-      const answer = await progress.during(
-        `electing broker ${body.to} of ${brokerSet}, once it has copied topics, groups and offsets`,
-        interruption.during(() => client.call('brokerSetElect', { parameters: { brokerSet }, body })),
+      const answer = orFail(
+        await progress.during(
+          `electing broker ${body.to} of ${brokerSet}, once it has copied topics, groups and offsets`,
+          interruption.during(() => client.call('brokerSetElect', { parameters: { brokerSet }, body })),
+        ),
       );
-      if (!answer.ok) return failureOutcome(answer.failure);
-      const { changed, master, masterEpoch } = answer.value;
+      const { changed, master, masterEpoch } = answer;
       const verb = changed ? 'is' : 'was already';
-      return done(answer.value, `broker ${master} ${verb} the master of ${brokerSet}, epoch ${masterEpoch}`);
+      return done(answer, `broker ${master} ${verb} the master of ${brokerSet}, epoch ${masterEpoch}`);
     },
   );
 
@@ -119,15 +121,10 @@ const brokerSetElection = (register: Register): Command =>
     new Command('election')
       .description('show one election: what each node observed, the candidates, and the timed steps')
       .argument('<record>'),
-    async ({ client, paint, progress }, { positionals: [record] }) => {
+    async ({ ask, paint }, { positionals: [record] }) => {
       const id = must(record, 'commander requires the record');
-      const answer = await progress.during(
-        `asking for ${id}`,
-        client.call('brokerSetHistoryGet', { parameters: { id } }),
-      );
-      return answer.ok
-        ? done(answer.value, electionText(paint, answer.value))
-        : failureOutcome(answer.failure);
+      const answer = await ask(`asking for ${id}`, 'brokerSetHistoryGet', { parameters: { id } });
+      return done(answer, electionText(paint, answer));
     },
   );
 
@@ -138,18 +135,14 @@ const brokerSetHistory = (register: Register): Command =>
       .description('list the elections of broker sets, newest first')
       .argument('[name]', 'only the elections of this broker set')
       .option('--limit <count>', 'maximum number of entries', readCount(1), 20),
-    async ({ client, paint, progress }, { positionals: [name], options: { limit } }) => {
-      const answer = await progress.during(
-        'asking for the history',
-        client.call('brokerSetHistory', {
-          query: { limit: String(limit), ...(name === undefined ? {} : { brokerSet: name }) },
-        }),
-      );
-      if (!answer.ok) return failureOutcome(answer.failure);
-      const { records } = answer.value;
-      if (records.length === 0) return done(answer.value, 'no master was ever elected here');
+    async ({ ask, paint }, { positionals: [name], options: { limit } }) => {
+      const answer = await ask('asking for the history', 'brokerSetHistory', {
+        query: { limit: String(limit), ...(name === undefined ? {} : { brokerSet: name }) },
+      });
+      const { records } = answer;
+      if (records.length === 0) return done(answer, 'no master was ever elected here');
       const hint = "'pollux broker-set election RECORD' shows who saw what, and who else could be chosen";
-      return done(answer.value, `${electionTable(paint, records)}\n${hint}`);
+      return done(answer, `${electionTable(paint, records)}\n${hint}`);
     },
   );
 
@@ -168,12 +161,11 @@ const brokerSetList = (register: Register): Command =>
   register(
     new Command('list').description('list the broker sets of all clusters'),
     async ({ client, paint, progress }) => {
-      const answer = await progress.during('asking for the broker sets', listBrokerSets(client));
-      if (!answer.ok) return failureOutcome(answer.failure);
-      const { brokerSets, stale } = answer.value;
+      const answer = orFail(await progress.during('asking for the broker sets', listBrokerSets(client)));
+      const { brokerSets, stale } = answer;
       if (brokerSets.length === 0) {
         return done(
-          answer.value,
+          answer,
           'no broker sets; a set appears once a RocketMQ broker starts with the pollux nodes as namesrvAddr and controllerAddr',
         );
       }
@@ -196,7 +188,7 @@ const brokerSetList = (register: Register): Command =>
       const note = stale
         ? `\n${paint.warning('this may be old: the node cannot confirm that it is current')}`
         : '';
-      return done(answer.value, `${table(paint, [...headings, 'ON SHORTAGE', 'AUTOMATIC'], rows)}${note}`);
+      return done(answer, `${table(paint, [...headings, 'ON SHORTAGE', 'AUTOMATIC'], rows)}${note}`);
     },
   );
 
@@ -246,7 +238,7 @@ const brokerSetSet = (register: Register): Command =>
           'if on, elect any broker when no member of the sync state set is reachable, which can lose messages',
         ).choices(['on', 'off']),
       ),
-    async ({ client, progress }, { positionals: [name], options }) => {
+    async ({ ask }, { positionals: [name], options }) => {
       const brokerSet = must(name, 'commander requires the name');
       if (Object.keys(options).length === 0)
         return failed(
@@ -255,13 +247,11 @@ const brokerSetSet = (register: Register): Command =>
         );
       const { uncleanElection, ...others } = options;
       const body = { ...others, ...(uncleanElection && { uncleanElection: uncleanElection === 'on' }) };
-      const answer = await progress.during(
-        `changing ${brokerSet}`,
-        client.call('brokerSetChange', { parameters: { brokerSet }, body }),
-      );
-      return answer.ok
-        ? done(answer.value, `broker set ${brokerSet} has ${changeText(options)}`)
-        : failureOutcome(answer.failure);
+      const answer = await ask(`changing ${brokerSet}`, 'brokerSetChange', {
+        parameters: { brokerSet },
+        body,
+      });
+      return done(answer, `broker set ${brokerSet} has ${changeText(options)}`);
     },
   );
 
@@ -277,13 +267,10 @@ const brokerSetShow = (register: Register): Command =>
         "show a broker set's brokers, registrations and elections, and which clients are protected from loss",
       )
       .argument('<name>'),
-    async ({ client, paint, progress }, { positionals: [name] }) => {
+    async ({ ask, paint }, { positionals: [name] }) => {
       const brokerSet = must(name, 'commander requires the name');
-      const answer = await progress.during(
-        `asking for ${brokerSet}`,
-        client.call('brokerSetGet', { parameters: { brokerSet } }),
-      );
-      return answer.ok ? done(answer.value, pageText(paint, answer.value)) : failureOutcome(answer.failure);
+      const answer = await ask(`asking for ${brokerSet}`, 'brokerSetGet', { parameters: { brokerSet } });
+      return done(answer, pageText(paint, answer));
     },
   );
 

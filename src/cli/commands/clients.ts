@@ -2,11 +2,13 @@
  * `pollux topic clients`: the producers and consumers that report to pollux's leader, and those that are connected to
  * RocketMQ's master brokers.
  */
+
 import type { ClientListAnswer } from '../../contract/sessions.ts';
 import { commandFor } from '../../core/primitives/command-line.ts';
 import { counted, runsText } from '../../core/primitives/figure-text.ts';
+import { sum } from '../../core/primitives/lists.ts';
 import { BUCKETS, type QueueSet, queueCount } from '../../core/streams/session-messages.ts';
-import { done, failureOutcome } from '../outcome.ts';
+import { done } from '../outcome.ts';
 import type { Complete } from '../register.ts';
 import { lineList, type Paint, section, table } from '../terminal.ts';
 import { countText } from '../words.ts';
@@ -21,16 +23,14 @@ export const clients: Complete = (command, register) =>
     command
       .option('--consumer-group <name>', 'only the members of this consumer group')
       .option('--queues', 'also show which queues each member reads'),
-    async ({ client, cluster, paint, progress }, { options }) => {
+    async ({ ask, cluster, paint }, { options }) => {
       const query = { cluster, consumerGroup: options.consumerGroup };
-      const answer = await progress.during('asking the leader', client.call('clientList', { query }));
-      return answer.ok
-        ? done(answer.value, clientsText(paint, answer.value, cluster, options))
-        : failureOutcome(answer.failure);
+      const answer = await ask('asking the leader', 'clientList', { query });
+      return done(answer, clientsText(paint, answer, cluster, options));
     },
   );
 
-const sortedBy = <Row>(rows: readonly Row[], keyOf: (row: Row) => string): Row[] => {
+const sortedByName = <Row>(rows: readonly Row[], keyOf: (row: Row) => string): Row[] => {
   const { compare } = new Intl.Collator('en', { numeric: true });
   return rows.toSorted((left, right) => compare(keyOf(left), keyOf(right)));
 };
@@ -38,11 +38,11 @@ const sortedBy = <Row>(rows: readonly Row[], keyOf: (row: Row) => string): Row[]
 const MEASURE_HEADINGS = ['PER S', 'DONE', 'FAILED', 'RETRIED', 'P50', 'P99', 'SIZE P99'];
 
 function clientsText(paint: Paint, list: ClientListAnswer, cluster: string, options: Options): string {
-  const consumers = sortedBy(
+  const consumers = sortedByName(
     list.clients.flatMap((one): Consumer[] => (one.consumer === null ? [] : [{ ...one, ...one.consumer }])),
     ({ consumerGroup, idc, member }) => `${consumerGroup} ${idc} ${member}`,
   );
-  const producers = sortedBy(
+  const producers = sortedByName(
     list.clients.filter(({ consumer }) => consumer === null),
     ({ application, idc }) => `${application} ${idc}`,
   );
@@ -161,7 +161,7 @@ function measureCells({ measures, perSecond }: Client): string[] {
 
 /** Formats a quantile as the bound of its bucket, such as `<=5 ms`, because a histogram gives no exact value. */
 function quantileText(counts: readonly number[], bounds: readonly string[], share: number): string {
-  let missing = Math.ceil(share * counts.reduce((sum, count) => sum + count, 0));
+  let missing = Math.ceil(share * sum(counts));
   if (missing === 0) return '';
   for (const [bucket, bound] of bounds.entries()) {
     missing -= counts[bucket] ?? 0;

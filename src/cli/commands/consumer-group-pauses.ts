@@ -2,15 +2,16 @@
  * `pollux consumer-group pause` and `resume`: stop consumers from reading, as for a deployment, and let them read again
  * afterwards.
  */
-import { setTimeout as sleep } from 'node:timers/promises';
+
 import { Command, Option } from 'commander';
 import type { ConsumerGroupAnswer } from '../../contract/consumer-groups.ts';
 import type { Committed } from '../../contract/scalars.ts';
 import { must } from '../../core/primitives/assert.ts';
 import { commandFor } from '../../core/primitives/command-line.ts';
 import { type PauseScope, pauseScopeText } from '../../core/streams/pauses.ts';
+import { follow } from '../ask.ts';
 import { readSeconds } from '../option-values.ts';
-import { done, EXIT, failed, failureOutcome, type Outcome } from '../outcome.ts';
+import { done, EXIT, failed, type Outcome } from '../outcome.ts';
 import { type Finding, PauseWatch } from '../pause-watch.ts';
 import type { Invocation, Register } from '../register.ts';
 import { lineList, oneLine, type Paint, section, table } from '../terminal.ts';
@@ -61,23 +62,20 @@ export function pauseTable(paint: Paint, { pauses = [] }: Pick<ConsumerGroupAnsw
 }
 
 /** Calls `look` until its result is no longer `waiting` or the wait times out, and prints what it is waiting for. */
-async function follow(
+async function awaitFinding(
   { progress }: Invocation,
   waitSeconds: number,
   look: () => Promise<Finding>,
 ): Promise<Finding> {
-  const startedMs = performance.now();
-  let said = { text: '', atMs: startedMs };
-  for (;;) {
-    const finding = await look();
-    const nowMs = performance.now();
-    if (finding.kind !== 'waiting' || nowMs - startedMs >= waitSeconds * 1_000) return finding;
-    if (finding.text !== said.text && nowMs - said.atMs >= NOTE_INTERVAL_MS) {
-      progress.note(finding.text);
-      said = { text: finding.text, atMs: nowMs };
-    }
-    await sleep(LOOK_INTERVAL_MS);
+  let said = { text: '', atMs: performance.now() };
+  let finding: Finding = { kind: 'waiting', text: '' };
+  for await (finding of follow(look, { everyMs: LOOK_INTERVAL_MS, forMs: waitSeconds * 1_000 })) {
+    if (finding.kind !== 'waiting') break;
+    if (finding.text === said.text || performance.now() - said.atMs < NOTE_INTERVAL_MS) continue;
+    progress.note(finding.text);
+    said = { text: finding.text, atMs: performance.now() };
   }
+  return finding;
 }
 
 /** `shown` describes the committed change. It is printed regardless of how the wait ended. */
@@ -114,26 +112,22 @@ export const pause = (register: Register): Command =>
       .description('stop all or some members from reading; the remaining members take over their queues')
       .option('--reason <text>', 'why; shown with the pause'),
     async (invocation, { positionals: [name], options }) => {
-      const { client, cluster, paint, progress } = invocation;
+      const { ask, cluster, paint, progress } = invocation;
       const consumerGroup = must(name, 'commander requires the consumer group');
       const scope = scopeOf(options);
-      const answer = await progress.during(
-        `pausing ${consumerGroup}`,
-        client.call('consumerGroupPause', {
-          parameters: { consumerGroup },
-          query: { cluster },
-          body: { scope, reason: options.reason },
-        }),
-      );
-      if (!answer.ok) return failureOutcome(answer.failure);
+      const answer = await ask(`pausing ${consumerGroup}`, 'consumerGroupPause', {
+        parameters: { consumerGroup },
+        query: { cluster },
+        body: { scope, reason: options.reason },
+      });
       const shown = `${cluster}/${consumerGroup} is paused for ${pauseScopeText(scope)}; '${resumeCommand(cluster, consumerGroup, scope)}' lifts that`;
-      if (!options.wait) return done(answer.value, shown);
+      if (!options.wait) return done(answer, shown);
       invocation.interruption.say(`handlers may still run, and the same command waits for them; ${shown}`);
       const watch = new PauseWatch(invocation, consumerGroup, scope);
-      const following = follow(invocation, options.waitSeconds, () => watch.drained(performance.now()));
+      const following = awaitFinding(invocation, options.waitSeconds, () => watch.drained(performance.now()));
       return outcomeOf(
         paint,
-        answer.value,
+        answer,
         shown,
         await progress.during('waiting for the last handler', following),
       );
@@ -146,35 +140,25 @@ export const resume = (register: Register): Command =>
       .description('lift the pause that was set with the same --idc or --member')
       .addOption(new Option('--all', 'lift every pause of the group').conflicts(['idc', 'member'])),
     async (invocation, { positionals: [name], options }) => {
-      const { client, cluster, paint, progress } = invocation;
+      const { ask, cluster, paint, progress } = invocation;
       const consumerGroup = must(name, 'commander requires the consumer group');
       const scope = scopeOf(options);
       const request = { parameters: { consumerGroup }, query: { cluster } };
-      const before = await progress.during(
-        `asking for ${consumerGroup}`,
-        client.call('consumerGroupGet', request),
-      );
-      if (!before.ok) return failureOutcome(before.failure);
-      const answer = await progress.during(
-        `resuming ${consumerGroup}`,
-        client.call('consumerGroupResume', { ...request, body: { scope: options.all ? null : scope } }),
-      );
-      if (!answer.ok) return failureOutcome(answer.failure);
-      const { pauses = [] } = before.value;
+      const before = await ask(`asking for ${consumerGroup}`, 'consumerGroupGet', request);
+      const answer = await ask(`resuming ${consumerGroup}`, 'consumerGroupResume', {
+        ...request,
+        body: { scope: options.all ? null : scope },
+      });
+      const { pauses = [] } = before;
       const who = pauseScopeText(scope);
       const left = options.all ? [] : pauses.filter((one) => pauseScopeText(one.scope) !== who);
       const head = `${cluster}/${consumerGroup} ${left.length < pauses.length ? 'is resumed' : 'had no pause'} for ${who}`;
       const shown =
         `${head}\n${section(paint, 'STILL PAUSED (--all lifts every pause)', pauseTable(paint, { pauses: left }))}`.trimEnd();
-      if (!options.wait) return done(answer.value, shown);
+      if (!options.wait) return done(answer, shown);
       invocation.interruption.say(`${head}; 'pollux topic clients' shows which members read`);
       const watch = new PauseWatch(invocation, consumerGroup, scope);
-      const following = follow(invocation, options.waitSeconds, () => watch.reading());
-      return outcomeOf(
-        paint,
-        answer.value,
-        shown,
-        await progress.during('waiting for the members', following),
-      );
+      const following = awaitFinding(invocation, options.waitSeconds, () => watch.reading());
+      return outcomeOf(paint, answer, shown, await progress.during('waiting for the members', following));
     },
   );

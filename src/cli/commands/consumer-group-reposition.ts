@@ -1,11 +1,13 @@
 /** `pollux consumer-group rewind` and `skip`: move a group's position in its queues to a time. */
+
 import { Command } from 'commander';
 import type { AnswerOf } from '../../contract/endpoints.ts';
 import { must } from '../../core/primitives/assert.ts';
 import { commandFor } from '../../core/primitives/command-line.ts';
 import { counted } from '../../core/primitives/figure-text.ts';
+import { sum } from '../../core/primitives/lists.ts';
 import { type Moment, readMoment } from '../moment-values.ts';
-import { done, failureOutcome } from '../outcome.ts';
+import { done } from '../outcome.ts';
 import type { Register } from '../register.ts';
 import { lineList, type Paint, table } from '../terminal.ts';
 import { timeText } from '../words.ts';
@@ -70,22 +72,18 @@ const commandOf =
         )
         .option('--plan', 'only count the affected messages of each queue; change nothing')
         .addHelpText('after', TIME_HELP),
-      async ({ client, cluster, paint, progress }, { positionals, options }) => {
+      async ({ ask, cluster, paint }, { positionals, options }) => {
         const words = DIRECTIONS[direction];
         const name = must(positionals[0], 'commander requires the consumer group');
         const { to, topic: topics, plan = false } = options;
-        const answer = await progress.during(
-          `reading the queues of ${name}`,
-          client.call(words.endpoint, {
-            parameters: { consumerGroup: name },
-            query: { cluster },
-            body: { to, topics, plan },
-          }),
-        );
-        if (!answer.ok) return failureOutcome(answer.failure);
-        const { queues, notes, toWallMs } = answer.value;
+        const answer = await ask(`reading the queues of ${name}`, words.endpoint, {
+          parameters: { consumerGroup: name },
+          query: { cluster },
+          body: { to, topics, plan },
+        });
+        const { queues, notes, toWallMs } = answer;
         const time = toWallMs === null ? String(to) : new Date(toWallMs).toISOString();
-        const total = queues.reduce((sum, { messages }) => sum + messages, 0);
+        const total = sum(queues.map(({ messages }) => messages));
         const count = `${queues.some(({ isLowerBound }) => isLowerBound) ? 'at least ' : ''}${counted(total, 'message')}`;
         const command = commandFor({ cluster, name }, words.verb, {
           to: time,
@@ -97,7 +95,7 @@ const commandOf =
             : plan
               ? `${count} ${words.planned}; nothing was changed, and '${command}' does it`
               : `consumer group ${cluster}/${name} is moved to ${time}: ${count} ${words.done}`;
-        return done(answer.value, queueTable(paint, words.column, queues) + lineList([...notes, summary]));
+        return done(answer, queueTable(paint, words.column, queues) + lineList([...notes, summary]));
       },
     );
 

@@ -8,6 +8,7 @@ import { counted } from '../../core/primitives/figure-text.ts';
 import { pauseScopeText } from '../../core/streams/pauses.ts';
 import { DEFAULT_RETRY_POLICY, type RetryPolicy } from '../../core/streams/session-messages.ts';
 import type { AdminFailure } from '../../sdk/admin-client.ts';
+import { orFail } from '../ask.ts';
 import { listConsumerGroups, listGroups } from '../lists.ts';
 import { readCount, readDuration } from '../option-values.ts';
 import { done, EXIT, failed, failureOutcome, failureText, type Outcome } from '../outcome.ts';
@@ -98,7 +99,7 @@ const settingsFrom = <Value>(options: SettingOptions, convert: (setting: Setting
 const add = (register: Register): Command =>
   register<SettingOptions>(
     withSettings(withOwner(new Command('add').description('declare a consumer group'))),
-    async ({ client, cluster, progress }, line) => {
+    async ({ ask, cluster }, line) => {
       const name = nameOf(line);
       const { owner, label = [] } = line.options;
       const body = {
@@ -107,12 +108,8 @@ const add = (register: Register): Command =>
         labels: Object.fromEntries(label),
         ...settingsFrom(line.options, inDeclaration),
       };
-      const answer = await progress.during(
-        `declaring ${name}`,
-        client.call('consumerGroupAdd', { query: { cluster }, body }),
-      );
-      if (!answer.ok) return failureOutcome(answer.failure);
-      return done(answer.value, `consumer group ${cluster}/${name} is declared`);
+      const answer = await ask(`declaring ${name}`, 'consumerGroupAdd', { query: { cluster }, body });
+      return done(answer, `consumer group ${cluster}/${name} is declared`);
     },
   );
 
@@ -128,18 +125,18 @@ const set = (register: Register): Command =>
         'after',
         "\n--topic replaces all topics of the group. 'default' in place of a count or duration resets it.",
       ),
-    async ({ client, cluster, progress }, line) => {
+    async ({ ask, cluster }, line) => {
       const consumerGroup = nameOf(line);
       const body = ifAnySet({ ...ownerChangeOf(line.options), ...settingsFrom(line.options, inChange) });
       if (body === undefined) return failed('usage', 'say what is to change; --help lists the settings');
-      const answer = await progress.during(
-        `changing ${consumerGroup}`,
-        client.call('consumerGroupChange', { parameters: { consumerGroup }, query: { cluster }, body }),
-      );
-      if (!answer.ok) return failureOutcome(answer.failure);
+      const answer = await ask(`changing ${consumerGroup}`, 'consumerGroupChange', {
+        parameters: { consumerGroup },
+        query: { cluster },
+        body,
+      });
       const topics =
         body.topics === undefined ? '' : `; its topics are now: ${body.topics.join(', ') || 'none'}`;
-      return done(answer.value, `consumer group ${cluster}/${consumerGroup} is changed${topics}`);
+      return done(answer, `consumer group ${cluster}/${consumerGroup} is changed${topics}`);
     },
   );
 
@@ -150,19 +147,18 @@ const remove = (register: Register): Command =>
         'remove a consumer group with its settings and pauses; its position in the Streams is kept',
       )
       .argument('<consumer-group>'),
-    async ({ client, cluster, progress }, line) => {
+    async ({ ask, cluster }, line) => {
       const name = nameOf(line);
-      const answer = await progress.during(
-        `removing ${name}`,
-        client.call('consumerGroupRemove', { parameters: { consumerGroup: name }, query: { cluster } }),
-      );
-      if (!answer.ok) return failureOutcome(answer.failure);
+      const answer = await ask(`removing ${name}`, 'consumerGroupRemove', {
+        parameters: { consumerGroup: name },
+        query: { cluster },
+      });
       const lines = [
         `consumer group ${cluster}/${name} is no longer declared`,
         `Streams that it has read keep their messages for it until '${commandLine('topic backlog forget', ['TOPIC', name], { cluster })}'`,
         'RocketMQ brokers keep the group until mqadmin deleteSubGroup',
       ];
-      return done(answer.value, lineList(lines));
+      return done(answer, lineList(lines));
     },
   );
 
@@ -191,14 +187,12 @@ const show = (register: Register): Command =>
     new Command('show')
       .description('show the settings and pauses of a consumer group')
       .argument('<consumer-group>'),
-    async ({ client, cluster, paint, progress }, line) => {
+    async ({ ask, cluster, paint }, line) => {
       const consumerGroup = nameOf(line);
-      const answer = await progress.during(
-        `asking for ${consumerGroup}`,
-        client.call('consumerGroupGet', { parameters: { consumerGroup }, query: { cluster } }),
-      );
-      if (!answer.ok) return failureOutcome(answer.failure);
-      const group = answer.value;
+      const group = await ask(`asking for ${consumerGroup}`, 'consumerGroupGet', {
+        parameters: { consumerGroup },
+        query: { cluster },
+      });
       const head = facts([
         ['consumer group', `${cluster}/${group.name}`],
         ['owner', group.owner || '-'],
@@ -286,12 +280,10 @@ const list = (register: Register): Command =>
     new Command('list').description('list the consumer groups of the cluster, including undeclared ones'),
     async (invocation) => {
       const { client, cluster, paint, progress } = invocation;
-      const answer = await progress.during(
-        'asking for the consumer groups',
-        listConsumerGroups(client, cluster),
+      const answer = orFail(
+        await progress.during('asking for the consumer groups', listConsumerGroups(client, cluster)),
       );
-      if (!answer.ok) return failureOutcome(answer.failure);
-      const { consumerGroups, refusesUndeclared = false } = answer.value;
+      const { consumerGroups, refusesUndeclared = false } = answer;
       const search = await findUndeclared(invocation);
       const rows = consumerGroups
         .toSorted(byName)
@@ -307,7 +299,7 @@ const list = (register: Register): Command =>
           : table(paint, ['CONSUMER GROUP', 'TOPICS', 'PAUSED', 'OWNER'], rows);
       const next = search.undeclared.length === 0 ? '' : `; ${adoptHint(cluster)}`;
       return done(
-        { ...answer.value, ...search },
+        { ...answer, ...search },
         `${declared}\n${searchText(paint, search)}\n${policyText(refusesUndeclared)}${next}`,
       );
     },
@@ -319,11 +311,9 @@ const list = (register: Register): Command =>
  */
 async function adoptAll(invocation: Invocation, { owner, label = [] }: OwnerOptions): Promise<Outcome> {
   const { client, cluster, paint, progress } = invocation;
-  const reached = await progress.during(
-    'asking for the consumer groups',
-    listConsumerGroups(client, cluster),
+  const reached = orFail(
+    await progress.during('asking for the consumer groups', listConsumerGroups(client, cluster)),
   );
-  if (!reached.ok) return failureOutcome(reached.failure);
   const { undeclared, gaps } = await findUndeclared(invocation);
   const adopted: string[] = [];
   const problems = [...gaps];
@@ -352,7 +342,7 @@ async function adoptAll(invocation: Invocation, { owner, label = [] }: OwnerOpti
     const text = section(paint, 'UNDECLARED GROUPS MAY BE LEFT', lineList(problems));
     return { exit: EXIT.refused, json: { adopted, problems }, shown, text };
   }
-  const next = reached.value.refusesUndeclared
+  const next = reached.refusesUndeclared
     ? ''
     : "; 'pollux consumer-group undeclared refuse' rejects undeclared groups from now on";
   return done(
@@ -369,14 +359,12 @@ const adopt = (register: Register): Command =>
 
 /** Returns a failure if refusing undeclared consumer groups might stop an application in any cluster, or else null. */
 export async function objectionToRefusing(invocation: Invocation, isChecked = true): Promise<Outcome | null> {
-  const { client, paint, progress } = invocation;
+  const { ask, client, paint, progress } = invocation;
   const query = { cluster: invocation.cluster };
-  const before = await progress.during('asking for the policy', client.call('consumerGroupList', { query }));
-  if (!before.ok) return failureOutcome(before.failure);
-  if (!isChecked || before.value.refusesUndeclared !== false) return null;
-  const groups = await progress.during('asking for the clusters', listGroups(client));
-  if (!groups.ok) return failureOutcome(groups.failure);
-  for (const cluster of new Set(groups.value.groups.map((group) => group.cluster))) {
+  const before = await ask('asking for the policy', 'consumerGroupList', { query });
+  if (!isChecked || before.refusesUndeclared !== false) return null;
+  const groups = orFail(await progress.during('asking for the clusters', listGroups(client)));
+  for (const cluster of new Set(groups.groups.map((group) => group.cluster))) {
     const search = await findUndeclared({ ...invocation, cluster });
     if (search.undeclared.length + search.gaps.length === 0) continue;
     const next = search.undeclared.length > 0 ? adoptHint(cluster) : 'try again when that is put right';
@@ -398,15 +386,14 @@ const undeclared = (register: Register): Command =>
       )
       .option('--force', 'refuse undeclared groups even if some exist; those stop reading'),
     async (invocation, { positionals: [policy], options: { force = false } }) => {
-      const { client, progress } = invocation;
+      const { ask } = invocation;
       const refusesUndeclared = policy === 'refuse';
       const against = await objectionToRefusing(invocation, refusesUndeclared && !force);
       if (against !== null) return against;
-      const answer = await progress.during(
-        'changing the policy',
-        client.call('consumerGroupPolicySet', { body: { refusesUndeclared } }),
-      );
-      return answer.ok ? done(answer.value, policyText(refusesUndeclared)) : failureOutcome(answer.failure);
+      const answer = await ask('changing the policy', 'consumerGroupPolicySet', {
+        body: { refusesUndeclared },
+      });
+      return done(answer, policyText(refusesUndeclared));
     },
   );
 

@@ -1,10 +1,12 @@
 /** `pollux topic dead-letters`: messages that a consumer group gave up on after its last failed attempt. */
+
 import { Command } from 'commander';
 import type { DeadLetterAnswer } from '../../contract/streams.ts';
 import { commandFor } from '../../core/primitives/command-line.ts';
 import { counted } from '../../core/primitives/figure-text.ts';
 import { DEAD_LETTERS_PER_REQUEST } from '../../core/streams/dead-letters.ts';
 import type { AdminFailure } from '../../sdk/admin-client.ts';
+import { orFail } from '../ask.ts';
 import { bodySection } from '../message-body.ts';
 import { readCount } from '../option-values.ts';
 import { done, failed, failureOutcome, type Outcome } from '../outcome.ts';
@@ -18,9 +20,8 @@ const SHOWN = { reasonCharacters: 80 } as const;
 type Subscription = { readonly topic: string; readonly consumerGroup: string };
 
 async function overview(invocation: Invocation, topic: string | undefined): Promise<Outcome> {
-  const answer = await askForBacklogs(invocation, { topic });
-  if (!answer.ok) return failureOutcome(answer.failure);
-  const counts = answer.value.backlogs.flatMap((backlog) =>
+  const answer = orFail(await askForBacklogs(invocation, { topic }));
+  const counts = answer.backlogs.flatMap((backlog) =>
     backlog.consumerGroups
       .filter((one) => one.deadLetters > 0)
       .map(({ consumerGroup, owner, deadLetters: count }) => ({
@@ -37,7 +38,7 @@ async function overview(invocation: Invocation, topic: string | undefined): Prom
     counts.map((one) => [one.topic, one.consumerGroup, one.group, String(one.count), ownerText(one.owner)]),
   );
   return doneAsFarAsRead(
-    { counts, problems: answer.value.problems },
+    { counts, problems: answer.problems },
     counts.length === 0
       ? 'found no dead letters'
       : `${rows}\n'pollux topic dead-letters list TOPIC CONSUMER-GROUP' lists them`,
@@ -69,22 +70,21 @@ const list = (register: Register): Command =>
       .option('--after <id>', 'continue the list after this dead letter'),
     async (invocation, { positionals: [topic, consumerGroup], options: { limit, after } }) => {
       if (topic === undefined || consumerGroup === undefined) return overview(invocation, topic);
-      const { client, cluster, paint, progress } = invocation;
+      const { ask, cluster, paint } = invocation;
       const query = { cluster, limit: String(limit), after };
-      const answer = await progress.during(
-        'reading dead letters',
-        client.call('deadLetterList', { parameters: { topic, consumerGroup }, query }),
-      );
-      if (!answer.ok) return failureOutcome(answer.failure);
-      const { deadLetters: found, total, next } = answer.value;
+      const answer = await ask('reading dead letters', 'deadLetterList', {
+        parameters: { topic, consumerGroup },
+        query,
+      });
+      const { deadLetters: found, total, next } = answer;
       if (found.length === 0)
-        return doneAsFarAsRead(answer.value, `found no ${total > 0 ? 'further ' : ''}dead letters`);
+        return doneAsFarAsRead(answer, `found no ${total > 0 ? 'further ' : ''}dead letters`);
       const rows = table(paint, ['ID', 'PUT ASIDE', 'ATTEMPTS', 'MESSAGE', 'REASON'], found.map(rowOf));
       const more = commandFor({ name: topic, cluster }, 'topic dead-letters list', consumerGroup, {
         after: next ?? undefined,
       });
       return doneAsFarAsRead(
-        answer.value,
+        answer,
         `${rows}\n${found.length} of ${total}${next === null ? '' : `; more: ${more}`}`,
       );
     },
@@ -96,16 +96,11 @@ const ofSubscription = (name: string, description: string): Command =>
 const show = (register: Register): Command =>
   register(
     ofSubscription('show', 'show a dead letter with its failure reason and its body').argument('<id>'),
-    async (
-      { client, cluster, paint, progress },
-      { positionals: [topic = '', consumerGroup = '', id = ''] },
-    ) => {
-      const answer = await progress.during(
-        `reading ${id}`,
-        client.call('deadLetterGet', { parameters: { topic, consumerGroup, id }, query: { cluster } }),
-      );
-      if (!answer.ok) return failureOutcome(answer.failure);
-      const letter = answer.value;
+    async ({ ask, cluster, paint }, { positionals: [topic = '', consumerGroup = '', id = ''] }) => {
+      const letter = await ask(`reading ${id}`, 'deadLetterGet', {
+        parameters: { topic, consumerGroup, id },
+        query: { cluster },
+      });
       const head = facts([
         ['dead letter', letter.id],
         [
@@ -178,18 +173,13 @@ const settling =
       ) => {
         const hasIds = ids.length > 0;
         if (all === hasIds) return failed('usage', 'give either ids of dead letters or --all');
-        const { client, cluster, progress } = invocation;
+        const { ask, cluster, progress } = invocation;
         const action = ACTIONS[name];
         const parameters = { topic, consumerGroup };
         const doing = `${action.doing} dead letters`;
         if (all) return progress.during(doing, settleAll(invocation, action, parameters));
-        const answer = await progress.during(
-          doing,
-          client.call(action.endpoint, { parameters, query: { cluster }, body: { ids } }),
-        );
-        return answer.ok
-          ? done(answer.value, settledText(action, answer.value.count))
-          : failureOutcome(answer.failure);
+        const answer = await ask(doing, action.endpoint, { parameters, query: { cluster }, body: { ids } });
+        return done(answer, settledText(action, answer.count));
       },
     );
 

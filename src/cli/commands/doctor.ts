@@ -1,12 +1,15 @@
 /** `pollux doctor`: checks a running tier and its surroundings from every node, and says what to change. */
+
 import type { AnswerOf } from '../../contract/endpoints.ts';
 import type { StatusAnswer } from '../../contract/status.ts';
 import { commandLine } from '../../core/primitives/command-line.ts';
 import { counted } from '../../core/primitives/figure-text.ts';
+import { firstNames } from '../../core/primitives/lists.ts';
 import { sizeText } from '../../core/primitives/size-text.ts';
 import { AdminClient } from '../../sdk/admin-client.ts';
+import { isRefusedWith, orFail } from '../ask.ts';
 import { askForStatus } from '../ask-for-status.ts';
-import { done, EXIT, failureOutcome, failureText, type Outcome } from '../outcome.ts';
+import { done, EXIT, failureText, type Outcome } from '../outcome.ts';
 import type { Complete, Invocation } from '../register.ts';
 import { lineList, type Paint } from '../terminal.ts';
 
@@ -106,12 +109,8 @@ function spaceFindings({ node, machine }: NodeChecks): Finding[] {
 
 function reachFindings({ node, unreached, examples }: NodeChecks): Finding[] {
   if (unreached === 0) return [];
-  const more = unreached > examples.length ? ` and ${unreached - examples.length} more` : '';
-  return [
-    problem(
-      `${node} does not reach ${examples.join(', ')}${more}. Start them, or open the firewall to this node.`,
-    ),
-  ];
+  const named = firstNames(examples, examples.length, unreached);
+  return [problem(`${node} does not reach ${named}. Start them, or open the firewall to this node.`)];
 }
 
 /** One finding for each gap, with the nodes that have it. */
@@ -139,10 +138,9 @@ async function askNodes(
     answers: asked.flatMap(({ answer }) => (answer.ok ? answer.value : [])),
     missing: asked.flatMap(({ node: { name, httpUrl }, answer }) => {
       if (answer.ok) return [];
-      const why =
-        answer.failure.kind === 'refused' && answer.failure.refusal.code === 'unknownPath'
-          ? 'runs an older release'
-          : `does not answer this machine at ${httpUrl} (${failureText(answer.failure)})`;
+      const why = isRefusedWith(answer.failure, 'unknownPath')
+        ? 'runs an older release'
+        : `does not answer this machine at ${httpUrl} (${failureText(answer.failure)})`;
       return problem(`${name} ${why}, so it was not checked.`);
     }),
   };
@@ -223,13 +221,12 @@ function checksText(paint: Paint, checks: readonly Check[]): string {
 
 async function examine(invocation: Invocation): Promise<Outcome> {
   const { connection, paint, progress } = invocation;
-  const status = await progress.during('asking for the status', askForStatus(connection));
-  if (!status.ok) return failureOutcome(status.failure);
+  const status = orFail(await progress.during('asking for the status', askForStatus(connection)));
   const [{ answers, missing }, ofIdcs] = await progress.during(
     'asking every node',
-    Promise.all([askNodes(invocation, status.value), idcFindings(invocation, status.value)]),
+    Promise.all([askNodes(invocation, status), idcFindings(invocation, status)]),
   );
-  const checks = checksOf({ status: status.value, nodes: answers }, missing, ofIdcs);
+  const checks = checksOf({ status: status, nodes: answers }, missing, ofIdcs);
   const json = {
     checks: checks.map((check) => ({ name: check.name, level: levelOf(check), findings: check.findings })),
   };

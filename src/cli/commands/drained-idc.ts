@@ -1,7 +1,8 @@
 /** Says whether an evacuated IDC can be switched off: at the end of `pollux idc evacuate`, and in `pollux status`. */
-import { setTimeout as pause } from 'node:timers/promises';
+
 import type { IdcAnswer } from '../../contract/drills.ts';
 import { commandLine } from '../../core/primitives/command-line.ts';
+import { follow } from '../ask.ts';
 import { done, type Outcome } from '../outcome.ts';
 import type { Invocation } from '../register.ts';
 import { lineList, type Paint } from '../terminal.ts';
@@ -23,14 +24,13 @@ export function drainedText(paint: Paint, { name, neededBy }: IdcAnswer): string
 
 /** Polls until the IDC is drained, needs an operator, or the wait times out. Null if no node returns the IDC. */
 async function settledIdc({ client }: Invocation, name: string): Promise<IdcAnswer | null> {
-  const deadlineMs = performance.now() + DRAINS_WITHIN_MS;
-  for (;;) {
-    const answer = await client.call('status', {});
-    const idc = answer.ok ? (answer.value.idcs.find((one) => one.name === name) ?? null) : null;
-    const goesOn = idc?.neededBy?.some(({ needsOperator }) => !needsOperator) === true;
-    if (!goesOn || performance.now() >= deadlineMs) return idc;
-    await pause(POLL_MS);
+  let idc: IdcAnswer | null = null;
+  const look = () => client.call('status', {});
+  for await (const answer of follow(look, { everyMs: POLL_MS, forMs: DRAINS_WITHIN_MS })) {
+    idc = answer.ok ? (answer.value.idcs.find((one) => one.name === name) ?? null) : null;
+    if (!idc?.neededBy?.some(({ needsOperator }) => !needsOperator)) break;
   }
+  return idc;
 }
 
 /**

@@ -1,15 +1,18 @@
 /** `pollux drill`: lists and shows rotations, evacuations and returns, and exports their reports. */
+
 import { writeFile } from 'node:fs/promises';
 import { extname } from 'node:path';
 import { Command, InvalidArgumentError } from 'commander';
 import type { DrillReport, ReportSummary } from '../../contract/drill-reports.ts';
 import type { DrillSummary } from '../../contract/drills.ts';
 import { counted } from '../../core/primitives/figure-text.ts';
+import { sortedBy } from '../../core/primitives/lists.ts';
 import { visibleJson } from '../../core/primitives/visible-text.ts';
 import { lossOf, stateOf } from '../../reports/content.ts';
 import { reportHtml } from '../../reports/html.ts';
 import { reportMarkdown } from '../../reports/markdown.ts';
 import type { AdminAnswer } from '../../sdk/admin-client.ts';
+import { isRefusedWith, orFail } from '../ask.ts';
 import { done, EXIT, failed, failureOutcome, type Outcome } from '../outcome.ts';
 import type { Complete, Invocation, Register } from '../register.ts';
 import { painted, reportText } from '../report-text.ts';
@@ -28,14 +31,14 @@ async function askForDrills({ client }: Invocation): Promise<AdminAnswer<Drills>
   if (!drills.ok) return drills;
   const rotations = await client.call('rotationList', {});
   if (rotations.ok) return { ...drills, value: { ...drills.value, ...rotations.value } };
-  const isOlder = rotations.failure.kind === 'refused' && rotations.failure.refusal.code === 'unknownPath';
+  const isOlder = isRefusedWith(rotations.failure, 'unknownPath');
   return isOlder ? { ...drills, value: { ...drills.value, rotations: [] } } : rotations;
 }
 
 /** Merges drills and rotations, newest first. Evacuations and returns that are steps of a rotation are left out. */
 function newestFirst({ drills, rotations }: Drills): (DrillSummary | ReportSummary)[] {
   const single = drills.filter(({ rotationId }) => !rotations.some(({ id }) => id === rotationId));
-  return [...rotations, ...single].sort((one, other) => other.startedWallMs - one.startedWallMs);
+  return sortedBy([...rotations, ...single], (one) => -one.startedWallMs);
 }
 
 function listRow(paint: Paint, drill: DrillSummary | ReportSummary): string[] {
@@ -66,11 +69,10 @@ const listDrills = (register: Register): Command =>
     new Command('list').description('list rotations, evacuations and returns, newest first'),
     async (invocation) => {
       const { paint, progress } = invocation;
-      const answer = await progress.during('asking for the drills', askForDrills(invocation));
-      if (!answer.ok) return failureOutcome(answer.failure);
-      const rows = newestFirst(answer.value).map((drill) => listRow(paint, drill));
-      if (rows.length === 0) return done(answer.value, NO_DRILLS);
-      return done(answer.value, table(paint, ['DRILL', 'BEGAN', 'WHAT', 'BY', 'OUTCOME', 'GROUPS'], rows));
+      const answer = orFail(await progress.during('asking for the drills', askForDrills(invocation)));
+      const rows = newestFirst(answer).map((drill) => listRow(paint, drill));
+      if (rows.length === 0) return done(answer, NO_DRILLS);
+      return done(answer, table(paint, ['DRILL', 'BEGAN', 'WHAT', 'BY', 'OUTCOME', 'GROUPS'], rows));
     },
   );
 
@@ -81,9 +83,8 @@ async function onDrill(
   act: (id: string) => Promise<Outcome>,
 ): Promise<Outcome> {
   if (named !== undefined) return act(named);
-  const answer = await invocation.progress.during('asking for the drills', askForDrills(invocation));
-  if (!answer.ok) return failureOutcome(answer.failure);
-  const [newest] = newestFirst(answer.value);
+  const answer = orFail(await invocation.progress.during('asking for the drills', askForDrills(invocation)));
+  const [newest] = newestFirst(answer);
   if (newest !== undefined) return act(newest.id);
   return {
     exit: EXIT.refused,
@@ -172,7 +173,7 @@ const exportReport = (register: Register): Command =>
       )
       .option('-o, --output <file>', 'write the report to this file, replacing it'),
     async (invocation, { positionals, options: { format, output = '-' } }) => {
-      const { client, paint, progress } = invocation;
+      const { ask, paint } = invocation;
       const render =
         format ?? (output === '-' ? asText : FORMATS.get(extname(output).slice(1).toLowerCase()));
       if (render === undefined)
@@ -181,14 +182,8 @@ const exportReport = (register: Register): Command =>
           oneLine(`the ending of ${output} names no format; add --format with ${FORMAT_NAMES}`),
         );
       return onDrill(invocation, positionals, async (id) => {
-        const answer = await progress.during(
-          'asking for the report',
-          client.call('reportGet', { parameters: { id } }),
-        );
-        if (!answer.ok) return failureOutcome(answer.failure);
-        return output === '-'
-          ? done(answer.value, render(answer.value, paint))
-          : writeReport(answer.value, output, render);
+        const answer = await ask('asking for the report', 'reportGet', { parameters: { id } });
+        return output === '-' ? done(answer, render(answer, paint)) : writeReport(answer, output, render);
       });
     },
   );

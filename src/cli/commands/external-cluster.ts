@@ -2,7 +2,7 @@
 import { Argument, Command, InvalidArgumentError } from 'commander';
 import { commandLine } from '../../core/primitives/command-line.ts';
 import { collect } from '../option-values.ts';
-import { done, failureOutcome } from '../outcome.ts';
+import { done } from '../outcome.ts';
 import { addDefaultSubcommand, type Complete, type Register } from '../register.ts';
 import { lineList, oneLine, table } from '../terminal.ts';
 
@@ -18,18 +18,11 @@ function readPlaced(text: string): Placed {
 const list = (register: Register): Command =>
   register(
     new Command('list').description('list the external clusters, and check each from the node that answers'),
-    async ({ client, cluster, paint, progress }) => {
-      const answer = await progress.during(
-        'checking the clusters',
-        client.call('externalClusterList', { query: { cluster } }),
-      );
-      if (!answer.ok) return failureOutcome(answer.failure);
-      const { externalClusters } = answer.value;
+    async ({ ask, cluster, paint }) => {
+      const answer = await ask('checking the clusters', 'externalClusterList', { query: { cluster } });
+      const { externalClusters } = answer;
       if (externalClusters.length === 0)
-        return done(
-          answer.value,
-          "no external cluster is declared; 'pollux external-cluster set' declares one",
-        );
+        return done(answer, "no external cluster is declared; 'pollux external-cluster set' declares one");
       const rows = externalClusters.map(({ name, kind, brokerSet, addresses, topics, problems }) => [
         name,
         brokerSet === null ? kind : `${kind} (${brokerSet})`,
@@ -41,7 +34,7 @@ const list = (register: Register): Command =>
         problems.map((problem) => `${name}: ${problem}`),
       );
       return done(
-        answer.value,
+        answer,
         `${table(paint, ['NAME', 'KIND', 'ADDRESSES', 'TOPICS', 'STATE'], rows)}\n${lineList(problems)}`.trimEnd(),
       );
     },
@@ -60,32 +53,25 @@ const set = (register: Register): Command =>
       )
       .option('--broker-set <name>', 'RocketMQ: the broker set that stores the topics'),
     async (
-      { client, cluster, progress },
+      { ask, cluster },
       { positionals: [name = '', word], options: { address: addresses, brokerSet } },
     ) => {
       const body = { name, kind: word === 'kafka' ? 'kafka' : 'rocketmq', addresses, brokerSet } as const;
-      const answer = await progress.during(
-        `declaring ${name}`,
-        client.call('externalClusterSet', { query: { cluster }, body }),
-      );
+      const answer = await ask(`declaring ${name}`, 'externalClusterSet', { query: { cluster }, body });
       const next = `'${commandLine('external-cluster list', [], { cluster })}' checks it`;
-      return answer.ok
-        ? done(answer.value, oneLine(`${name} is declared; ${next}`))
-        : failureOutcome(answer.failure);
+      return done(answer, oneLine(`${name} is declared; ${next}`));
     },
   );
 
 const remove = (register: Register): Command =>
   register(
     new Command('remove').description('forget an external cluster that carries no topic').argument('<name>'),
-    async ({ client, cluster, progress }, { positionals: [name = ''] }) => {
-      const answer = await progress.during(
-        `removing ${name}`,
-        client.call('externalClusterRemove', { parameters: { name }, query: { cluster } }),
-      );
-      return answer.ok
-        ? done(answer.value, oneLine(`${name} is removed; its brokers keep their data`))
-        : failureOutcome(answer.failure);
+    async ({ ask, cluster }, { positionals: [name = ''] }) => {
+      const answer = await ask(`removing ${name}`, 'externalClusterRemove', {
+        parameters: { name },
+        query: { cluster },
+      });
+      return done(answer, oneLine(`${name} is removed; its brokers keep their data`));
     },
   );
 

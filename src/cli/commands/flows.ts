@@ -1,12 +1,14 @@
 /** `pollux flows`: how far consumer groups are behind, and why. */
+
 import type { AnswerOf } from '../../contract/endpoints.ts';
 import type { FlowAnswer, FlowDetailAnswer, TopicRateAnswer } from '../../contract/flows.ts';
 import { CAUSE_WORDS, type Cause, isFault, rateText } from '../../core/primitives/backlog-causes.ts';
 import { commandLine } from '../../core/primitives/command-line.ts';
 import { counted, durationText } from '../../core/primitives/figure-text.ts';
 import { sizeText } from '../../core/primitives/size-text.ts';
+import { orFail } from '../ask.ts';
 import { readCount } from '../option-values.ts';
-import { done, EXIT, failureOutcome, type Outcome } from '../outcome.ts';
+import { done, EXIT, type Outcome } from '../outcome.ts';
 import type { Complete, Invocation } from '../register.ts';
 import { facts, lineList, type Paint, section, table } from '../terminal.ts';
 
@@ -160,19 +162,17 @@ async function show(invocation: Invocation, topic: string | undefined, options: 
   const nothing = (what: string): string =>
     `no sample of the cluster '${cluster}' shows such a ${what}; a new one appears within half a minute`;
   if (rates) {
-    const answer = await client.call('topicRateList', { query });
-    if (!answer.ok) return failureOutcome(answer.failure);
-    const { topics } = answer.value;
-    return listOutcome(answer.value, topics.length === 0 ? nothing('topic') : ratesText(paint, topics));
+    const answer = orFail(await client.call('topicRateList', { query }));
+    const { topics } = answer;
+    return listOutcome(answer, topics.length === 0 ? nothing('topic') : ratesText(paint, topics));
   }
   if (topic !== undefined && consumerGroup !== undefined) {
-    const answer = await client.call('flowGet', { query: { cluster, topic, consumerGroup } });
-    return answer.ok ? done(answer.value, detailText(paint, answer.value)) : failureOutcome(answer.failure);
+    const answer = orFail(await client.call('flowGet', { query: { cluster, topic, consumerGroup } }));
+    return done(answer, detailText(paint, answer));
   }
-  const answer = await client.call('flowList', { query: { ...query, consumerGroup } });
-  if (!answer.ok) return failureOutcome(answer.failure);
-  const rows = answer.value.flows;
-  return listOutcome(answer.value, rows.length === 0 ? nothing('consumer group') : listText(paint, rows));
+  const answer = orFail(await client.call('flowList', { query: { ...query, consumerGroup } }));
+  const rows = answer.flows;
+  return listOutcome(answer, rows.length === 0 ? nothing('consumer group') : listText(paint, rows));
 }
 
 export const flows: Complete = (command, register) => {

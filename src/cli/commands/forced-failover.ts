@@ -2,7 +2,7 @@
 import type { FailoverPlanAnswer } from '../../contract/forced-failover.ts';
 import { commandFor } from '../../core/primitives/command-line.ts';
 import { clusterName, groupName } from '../../core/primitives/identifiers.ts';
-import { done, failureOutcome } from '../outcome.ts';
+import { done } from '../outcome.ts';
 import type { Complete, Invocation } from '../register.ts';
 import { facts, table } from '../terminal.ts';
 import { countText, yesNo } from '../words.ts';
@@ -54,14 +54,13 @@ export const serverResync: Complete = (command, register) =>
         '<server-id>',
         'a server that pollux keeps detached because it may hold writes that the master lacks',
       ),
-    async ({ client, cluster, progress }, { positionals: [group = '', replica = ''] }) => {
-      const answer = await progress.during(
-        `starting the resync of ${replica}`,
-        client.call('replicaRelease', { parameters: { group, replica }, query: { cluster } }),
-      );
-      if (!answer.ok) return failureOutcome(answer.failure);
+    async ({ ask, cluster }, { positionals: [group = '', replica = ''] }) => {
+      const answer = await ask(`starting the resync of ${replica}`, 'replicaRelease', {
+        parameters: { group, replica },
+        query: { cluster },
+      });
       return done(
-        answer.value,
+        answer,
         `${replica} is released: the master's data replaces its own, and then it joins the sync set`,
       );
     },

@@ -4,7 +4,7 @@ import { must } from '../../core/primitives/assert.ts';
 import { type AccessOptions, readAccess, withAccessOptions } from '../access-options.ts';
 import { forGroups, SCOPES } from '../group-selection.ts';
 import { collect } from '../option-values.ts';
-import { done, failureOutcome } from '../outcome.ts';
+import { done } from '../outcome.ts';
 import type { Register } from '../register.ts';
 import { oneLine, table } from '../terminal.ts';
 
@@ -37,7 +37,7 @@ export const groupAccess = (register: Register): Command =>
       )
       .option('--announce-port <[id=]port>', 'the port that clients are given, repeatable', collect(readPort))
       .option('--plan', 'only check the change, and show the addresses after it'),
-    async ({ client, cluster, paint, progress }, { positionals, options }) => {
+    async ({ ask, cluster, paint }, { positionals, options }) => {
       const group = must(positionals[0], 'the group is named or selected');
       const body = {
         access: await readAccess(options),
@@ -45,17 +45,19 @@ export const groupAccess = (register: Register): Command =>
         announcedPorts: Object.fromEntries(options.announcePort ?? []),
         plan: options.plan === true,
       };
-      const asked = client.call('groupAccessSet', { parameters: { group }, query: { cluster }, body });
-      const answer = await progress.during(`changing ${group}`, asked);
-      if (!answer.ok) return failureOutcome(answer.failure);
-      const { index, detail, servers } = answer.value;
+      const answer = await ask(`changing ${group}`, 'groupAccessSet', {
+        parameters: { group },
+        query: { cluster },
+        body,
+      });
+      const { index, detail, servers } = answer;
       const head =
         index === null
           ? `plan for ${cluster}/${group} (nothing was changed)`
           : `group ${cluster}/${group} now has`;
       const rows = servers.map(({ replica, address, announced }) => [replica, address, announced]);
       return done(
-        answer.value,
+        answer,
         `${oneLine(`${head}: ${detail}`)}\n\n${table(paint, ['REPLICA', 'POLLUX AND SLAVES USE', 'CLIENTS USE'], rows)}`,
       );
     },

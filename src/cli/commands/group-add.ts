@@ -3,7 +3,6 @@
  * options and the wait for the group's first master are shared with `group adopt` and `group take`.
  */
 
-import { setTimeout as pause } from 'node:timers/promises';
 import { Command, Option } from 'commander';
 import type {
   GroupAddAnswer,
@@ -18,6 +17,7 @@ import { commandFor, commandLine } from '../../core/primitives/command-line.ts';
 import { counted } from '../../core/primitives/figure-text.ts';
 import type { AdminFailure } from '../../sdk/admin-client.ts';
 import { type AccessOptions, accessField, readAccess, withAccessOptions } from '../access-options.ts';
+import { follow } from '../ask.ts';
 import { settingsIn, USE_QUESTION, withSettings } from '../group-settings.ts';
 import { collect, type Pair, readCount, readPair, readReplica } from '../option-values.ts';
 import { done, EXIT, failureOutcome, type Outcome } from '../outcome.ts';
@@ -240,12 +240,11 @@ export async function waitUntilActive(
   name: string,
   timeoutMs: number,
 ): Promise<Waited> {
-  const deadline = performance.now() + timeoutMs;
   let group: GroupDetail | null = null;
   let failure: AdminFailure | null = null;
   let shown = '';
-  for (;;) {
-    const answer = await client.call('groupGet', { parameters: { group: name }, query: { cluster } });
+  const look = () => client.call('groupGet', { parameters: { group: name }, query: { cluster } });
+  for await (const answer of follow(look, { everyMs: POLL_MS, forMs: timeoutMs })) {
     if (answer.ok) {
       group = answer.value;
       failure = null;
@@ -257,9 +256,8 @@ export async function waitUntilActive(
       if (state !== shown) progress.note(`${name}: ${state}`);
       shown = state;
     } else failure = answer.failure;
-    if (performance.now() >= deadline) return { kind: 'late', group, failure };
-    await pause(POLL_MS);
   }
+  return { kind: 'late', group, failure };
 }
 
 export type Waiting = { readonly wait: boolean; readonly waitSeconds: number };
@@ -316,15 +314,11 @@ async function addGroup(
   invocation: Invocation,
   { positionals, options }: CommandLine<Options>,
 ): Promise<Outcome> {
-  const { client, cluster, progress } = invocation;
+  const { ask, cluster } = invocation;
   const name = must(positionals[0], 'commander requires the group');
   const body = { ...declarationOf(name, options), ...accessField(await readAccess(options)) };
-  const answer = await progress.during(
-    'looking at the servers',
-    client.call('groupAdd', { query: { cluster }, body }),
-  );
-  if (!answer.ok) return failureOutcome(answer.failure);
-  return addedOutcome(invocation, { name, ...options }, { ...options, ...settingsIn(options) }, answer.value);
+  const answer = await ask('looking at the servers', 'groupAdd', { query: { cluster }, body });
+  return addedOutcome(invocation, { name, ...options }, { ...options, ...settingsIn(options) }, answer);
 }
 
 /** Shows the plan, or follows the group until it is active. */

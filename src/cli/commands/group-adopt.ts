@@ -257,7 +257,7 @@ async function adoptMasters(invocation: Invocation, line: CommandLine<GivenOptio
   const plans: Planned[] = [];
   const leftOut: { readonly master: string; readonly why: string }[] = [];
   for (const master of masters) {
-    const asked = await ask(invocation, requestOf(master, names.get(master), options, true));
+    const asked = await askToAdopt(invocation, requestOf(master, names.get(master), options, true));
     if (!asked.ok) {
       const outcome = failureOutcome(asked.failure);
       if (masters.length === 1 || !isAboutName(asked.failure))
@@ -338,21 +338,20 @@ async function followPlans(
 const isDeclared = ({ adoption: { findings } }: AdoptionPlanAnswer): boolean =>
   findings.some(({ code }) => code === 'declaredAlready');
 
-const ask = ({ client, cluster, progress }: Invocation, body: AdoptionRequest) =>
+const askToAdopt = ({ client, cluster, progress }: Invocation, body: AdoptionRequest) =>
   progress.during(
     oneLine(body.plan ? `looking at ${body.master}` : `taking ${body.master} over`),
     client.call('groupAdopt', { query: { cluster }, body }),
   );
 
 async function mastersOf(
-  { client, progress }: Invocation,
+  { ask }: Invocation,
   { master, sentinel, accessOf }: Options,
 ): Promise<readonly string[] | Outcome> {
   if (master !== undefined) return [...new Set(master)];
-  const asked = client.call('sentinelMasters', { body: { sentinel, ...accessField(accessOf(null)) } });
-  const answer = await progress.during('asking the Sentinel', asked);
-  if (!answer.ok) return failureOutcome(answer.failure);
-  const { masters, leftOff } = answer.value;
+  const { masters, leftOff } = await ask('asking the Sentinel', 'sentinelMasters', {
+    body: { sentinel, ...accessField(accessOf(null)) },
+  });
   if (masters.length > 0 && leftOff === 0) return masters;
   const text =
     masters.length === 0
@@ -392,7 +391,7 @@ async function adoptAll(
   } of plans) {
     const { group, sentinels } = adoption;
     invocation.interruption.say(interruptedText(cluster, group, plans.length - adopted.length - 1));
-    const answer = await ask(
+    const answer = await askToAdopt(
       invocation,
       requestOf(master, group === master ? undefined : group, options, false),
     );

@@ -9,9 +9,10 @@ import type { AlignmentPlanAnswer, AlignRequest } from '../../contract/alignment
 import type { GroupReplica } from '../../contract/groups.ts';
 import { must } from '../../core/primitives/assert.ts';
 import { commandFor, commandLine } from '../../core/primitives/command-line.ts';
+import { follow, isRefusedWith, orFail } from '../ask.ts';
 import { forGroups, SCOPES } from '../group-selection.ts';
 import { collect, type Pair, readCount, readPair } from '../option-values.ts';
-import { done, EXIT, failureOutcome, type Outcome } from '../outcome.ts';
+import { done, EXIT, type Outcome } from '../outcome.ts';
 import type { CommandLine, Invocation, Register } from '../register.ts';
 import { lineList, type Paint, section } from '../terminal.ts';
 import { POLL_MS } from './group-add.ts';
@@ -63,7 +64,7 @@ const BUSY_TRIES = 25;
 async function askWhenFree({ client, cluster }: Invocation, group: string, body: AlignRequest) {
   for (let tries = 1; ; tries += 1) {
     const answer = await client.call('groupAlign', { parameters: { group }, query: { cluster }, body });
-    const isBusy = !answer.ok && answer.failure.kind === 'refused' && answer.failure.refusal.code === 'busy';
+    const isBusy = !answer.ok && isRefusedWith(answer.failure, 'busy');
     if (!isBusy || tries === BUSY_TRIES) return answer;
     await pause(POLL_MS);
   }
@@ -76,15 +77,13 @@ const isMember = ({ role }: GroupReplica): boolean => role === 'syncSetMember';
  * whose files are still pending, or null if no node answered.
  */
 async function awaitFiles({ client, cluster }: Invocation, group: string, waitSeconds: number) {
-  const deadline = performance.now() + waitSeconds * 1_000;
-  for (;;) {
-    const answer = await client.call('groupGet', { parameters: { group }, query: { cluster } });
-    const pending = answer.ok
-      ? answer.value.replicas.filter(({ alignmentPending }) => alignmentPending)
-      : null;
-    if (pending?.some(isMember) === false || performance.now() >= deadline) return pending;
-    await pause(POLL_MS);
+  let pending: GroupReplica[] | null = null;
+  const look = () => client.call('groupGet', { parameters: { group }, query: { cluster } });
+  for await (const answer of follow(look, { everyMs: POLL_MS, forMs: waitSeconds * 1_000 })) {
+    pending = answer.ok ? answer.value.replicas.filter(({ alignmentPending }) => alignmentPending) : null;
+    if (pending?.some(isMember) === false) break;
   }
+  return pending;
 }
 
 const FILE_FOLLOWS = {
@@ -102,17 +101,15 @@ async function alignGroup(
   const { set = [], replica = null, unsafe = false } = options;
   const ask = (plan: boolean) =>
     askWhenFree(invocation, group, { set: Object.fromEntries(set), replica, unsafe, plan });
-  const planned = await progress.during('looking at the servers', ask(true));
-  if (!planned.ok) return failureOutcome(planned.failure);
-  const plan = must(planned.value.kind === 'plan' ? planned.value.plan : null, 'a plan was asked for');
+  const planned = orFail(await progress.during('looking at the servers', ask(true)));
+  const plan = must(planned.kind === 'plan' ? planned.plan : null, 'a plan was asked for');
   const subject = `${cluster}/${group} with its master ${plan.master}`;
   if (options.plan)
     return done(
-      planned.value,
+      planned,
       `plan to align ${subject} (nothing was changed)\n${planText(paint, 'WOULD CHANGE', plan)}`,
     );
-  const committed = await progress.during(`aligning ${group}`, ask(false));
-  if (!committed.ok) return failureOutcome(committed.failure);
+  const committed = orFail(await progress.during(`aligning ${group}`, ask(false)));
   const show = commandFor({ cluster, name: group }, 'group show');
   invocation.interruption.say(
     `${group} is aligned, and the tier goes on writing the slaves' files; '${show}' shows the group's alerts`,
@@ -123,7 +120,7 @@ async function alignGroup(
   );
   const files = lineList((pending ?? []).map(({ id, role }) => `${id}: ${FILE_FOLLOWS[role]}`));
   const shown = `aligned ${subject}\n${planText(paint, 'CHANGED', plan)}${section(paint, 'FILES TO FOLLOW', files)}`;
-  const json = { plan, committed: committed.value, pending: pending?.map(({ id }) => id) ?? null };
+  const json = { plan, committed: committed, pending: pending?.map(({ id }) => id) ?? null };
   if (pending?.some(isMember) === false) return done(json, shown);
   const text = `pollux: not all slaves wrote their files within ${options.waitSeconds} s; pollux keeps trying\n  next: '${commandLine('group show', [group], { cluster })}' shows the group's alerts`;
   return { exit: EXIT.outcomeUnknown, json, shown, text };

@@ -4,7 +4,7 @@ import type { AnswerOf } from '../../contract/endpoints.ts';
 import { must } from '../../core/primitives/assert.ts';
 import { counted } from '../../core/primitives/figure-text.ts';
 import { forGroups, SCOPES } from '../group-selection.ts';
-import { done, EXIT, failureOutcome } from '../outcome.ts';
+import { done, EXIT } from '../outcome.ts';
 import type { Register } from '../register.ts';
 import { lineList } from '../terminal.ts';
 
@@ -26,29 +26,27 @@ export const groupLiftFence = (register: Register): Command =>
       .description('while the nodes have no majority: let the master take writes although slaves are missing')
       .argument('<group>')
       .option('--unsafe', 'do it, and accept that these writes can be lost; else only show what is given up'),
-    async ({ client, cluster, progress }, { positionals, options: { unsafe = false } }) => {
+    async ({ ask, cluster }, { positionals, options: { unsafe = false } }) => {
       const group = must(positionals[0], 'the group is named or selected');
-      const asked = client.call('groupLiftFence', {
+      const answer = await ask(`asking the master of ${group}`, 'groupLiftFence', {
         parameters: { group },
         query: { cluster },
         body: { unsafe },
       });
-      const answer = await progress.during(`asking the master of ${group}`, asked);
-      if (!answer.ok) return failureOutcome(answer.failure);
-      const { node, master, minimumSlaves, lifted, notRecorded } = answer.value;
-      if (minimumSlaves === 0) return done(answer.value, `${master} has no time fence; nothing was changed`);
+      const { node, master, minimumSlaves, lifted, notRecorded } = answer;
+      if (minimumSlaves === 0) return done(answer, `${master} has no time fence; nothing was changed`);
       if (!lifted) {
-        const shown = lineList([`${stateText(answer.value)}. Without its time fence:`, ...GIVEN_UP]);
+        const shown = lineList([`${stateText(answer)}. Without its time fence:`, ...GIVEN_UP]);
         return {
           exit: EXIT.refused,
-          json: answer.value,
+          json: answer,
           shown,
           text: 'pollux: nothing was changed; add --unsafe to accept this',
         };
       }
       const record = notRecorded === undefined ? '' : `, unless it restarts: its disk fails (${notRecorded})`;
       return done(
-        answer.value,
+        answer,
         lineList([
           `${master} takes writes without its slaves:`,
           ...GIVEN_UP,

@@ -10,6 +10,7 @@ import type { GroupDetail } from '../../contract/groups.ts';
 import type { ReleaseAnswer } from '../../contract/releases.ts';
 import { splitAddress } from '../../core/primitives/address.ts';
 import { must } from '../../core/primitives/assert.ts';
+import { follow, isRefusedWith, orFail } from '../ask.ts';
 import { forGroups, SCOPES } from '../group-selection.ts';
 import { done, EXIT, failureOutcome, type Outcome } from '../outcome.ts';
 import type { Invocation, Register } from '../register.ts';
@@ -108,13 +109,11 @@ async function readRelease({ client }: Invocation, target: Target): Promise<Rele
 
 /** Waits until pollux's changes are undone on each server, or a problem is reported for that server. */
 async function followRelease(invocation: Invocation, target: Target): Promise<ReleaseAnswer | null> {
-  const deadlineMs = performance.now() + WAIT_MS;
-  for (;;) {
-    await pause(POLL_MS);
-    const release = await readRelease(invocation, target);
-    if (release === null || performance.now() >= deadlineMs) return release;
-    if (release.servers.every((server) => server.done || server.problem !== null)) return release;
-  }
+  await pause(POLL_MS);
+  let release: ReleaseAnswer | null = null;
+  for await (release of follow(() => readRelease(invocation, target), { everyMs: POLL_MS, forMs: WAIT_MS }))
+    if (release === null || release.servers.every((server) => server.done || server.problem !== null)) break;
+  return release;
 }
 
 const hasManagedServers = ({ kind, watchOnly }: GroupDetail): boolean => kind === 'redis' && !watchOnly;
@@ -146,10 +145,12 @@ async function giveBack(
   group: GroupDetail | null,
   printsCommands: boolean,
 ): Promise<Outcome> {
-  const { client, progress } = invocation;
-  const asked = client.call(group === null ? 'releaseRetry' : 'groupRemove', target);
-  const answer = await progress.during(`releasing ${target.parameters.group}`, asked);
-  if (!answer.ok) return failureOutcome(answer.failure);
+  const { ask, progress } = invocation;
+  const answer = await ask(
+    `releasing ${target.parameters.group}`,
+    group === null ? 'releaseRetry' : 'groupRemove',
+    target,
+  );
   const monitor = group === null ? [] : monitorLines(group);
   // The group is now deleted, so no later command can print the Sentinel commands. Print them on Ctrl-C too.
   invocation.interruption.say(
@@ -164,17 +165,16 @@ async function giveBack(
       : null;
   if (release !== null)
     return done(
-      { ...answer.value, release },
+      { ...answer, release },
       lineList([...resultLines(target, release), ...(printsCommands ? monitor : [])]),
     );
   const outlook = group === null ? "'pollux status' names the servers that are left" : outlookOf(group);
-  return done(answer.value, lineList([`group ${nameOf(target)} is released: ${outlook}`, ...monitor]));
+  return done(answer, lineList([`group ${nameOf(target)} is released: ${outlook}`, ...monitor]));
 }
 
 async function forgetServers({ client }: Invocation, target: Target): Promise<Outcome> {
-  const answer = await client.call('releaseForget', target);
-  if (!answer.ok) return failureOutcome(answer.failure);
-  return done(answer.value, `the servers that the release of ${nameOf(target)} has left are forgotten`);
+  const answer = orFail(await client.call('releaseForget', target));
+  return done(answer, `the servers that the release of ${nameOf(target)} has left are forgotten`);
 }
 
 async function planOrRelease(
@@ -189,7 +189,7 @@ async function planOrRelease(
       ? showPlan(invocation, target, shown.value, printsCommands)
       : giveBack(invocation, target, shown.value, printsCommands);
   const { failure } = shown;
-  const isRemoved = failure.kind === 'refused' && failure.refusal.code === 'unknownGroup';
+  const isRemoved = isRefusedWith(failure, 'unknownGroup');
   const begun = isRemoved ? await readRelease(invocation, target) : null;
   if (begun === null) return failureOutcome(failure);
   if (begun.servers.every((server) => server.done))
@@ -204,28 +204,27 @@ async function planOrRelease(
 /** Checks the Sentinels, releases the group, and makes them monitor it. It continues a release that was interrupted. */
 async function releaseToSentinels(invocation: Invocation, target: Target, plan: boolean): Promise<Outcome> {
   const { client, progress } = invocation;
-  const ask = (body: { readonly plan: boolean }) =>
+  const askSentinels = (body: { readonly plan: boolean }) =>
     progress.during('asking the Sentinels', client.call('releaseToSentinels', { ...target, body }));
   const problemsIn = ({ sentinels }: AnswerOf<'releaseToSentinels'>): string[] =>
     sentinels.flatMap(({ address, problem }) => (problem === null ? [] : `  ${address}: ${problem}`));
-  const checked = await ask({ plan: true });
-  if (!checked.ok) return failureOutcome(checked.failure);
-  if (problemsIn(checked.value).length > 0) {
+  const checked = orFail(await askSentinels({ plan: true }));
+  if (problemsIn(checked).length > 0) {
     const text = lineList([
       `pollux: nothing was changed, because Sentinels cannot take ${nameOf(target)} back`,
-      ...problemsIn(checked.value),
+      ...problemsIn(checked),
     ]);
-    return { exit: EXIT.refused, json: checked.value, text };
+    return { exit: EXIT.refused, json: checked, text };
   }
   const released = await planOrRelease(invocation, target, plan, false);
   if (released.exit !== EXIT.done) return released;
-  const addresses = checked.value.sentinels.map(({ address }) => address).join(', ');
+  const addresses = checked.sentinels.map(({ address }) => address).join(', ');
   if (plan)
     return done(
-      Object.assign({}, released.json, checked.value),
+      Object.assign({}, released.json, checked),
       `${released.text}\nthen these Sentinels monitor it again: ${addresses}`,
     );
-  const told = await ask({ plan: false });
+  const told = await askSentinels({ plan: false });
   const json = Object.assign({}, released.json, told.ok && told.value);
   const problems = told.ok ? lineList(problemsIn(told.value)) : failureOutcome(told.failure).text;
   if (!told.ok || problems !== '') {

@@ -6,7 +6,7 @@ import { must } from '../../core/primitives/assert.ts';
 import { commandLine } from '../../core/primitives/command-line.ts';
 import { durationText } from '../../core/primitives/figure-text.ts';
 import { settingRows } from '../group-settings.ts';
-import { done, failureOutcome } from '../outcome.ts';
+import { done } from '../outcome.ts';
 import type { Register } from '../register.ts';
 import type { Paint } from '../terminal.ts';
 import { facts, section, table } from '../terminal.ts';
@@ -28,13 +28,13 @@ export const groupShow = (register: Register): Command =>
     new Command('show')
       .description("show a group's master, sync set and alerts, and each node's last probe of each server")
       .argument('<group>'),
-    async ({ client, cluster, paint, progress }, { positionals: [name] }) => {
+    async ({ ask, cluster, paint }, { positionals: [name] }) => {
       const group = must(name, 'commander requires the group');
-      const answer = await progress.during(
-        `asking for ${group}`,
-        client.call('groupGet', { parameters: { group }, query: { cluster } }),
-      );
-      return answer.ok ? done(answer.value, groupText(paint, answer.value)) : failureOutcome(answer.failure);
+      const answer = await ask(`asking for ${group}`, 'groupGet', {
+        parameters: { group },
+        query: { cluster },
+      });
+      return done(answer, groupText(paint, answer));
     },
   );
 

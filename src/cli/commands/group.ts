@@ -3,11 +3,12 @@
 import { Command } from 'commander';
 import { must } from '../../core/primitives/assert.ts';
 import { commandLine } from '../../core/primitives/command-line.ts';
+import { orFail } from '../ask.ts';
 import { forGroups, hasLabels, labelOption, SCOPES, type Selection } from '../group-selection.ts';
 import { SETTING_FLAGS, settingRows, settingsIn, withSettings } from '../group-settings.ts';
 import { listGroups } from '../lists.ts';
 import { readCount } from '../option-values.ts';
-import { done, failed, failureOutcome } from '../outcome.ts';
+import { done, failed } from '../outcome.ts';
 import { type Register, subcommands } from '../register.ts';
 import { groupTable } from '../words.ts';
 import { groupAccess } from './group-access.ts';
@@ -25,18 +26,17 @@ const groupList = (register: Register): Command =>
       .description('list the groups of the cluster')
       .addOption(labelOption('only the groups')),
     async ({ client, cluster, paint, progress }, { options: { label } }) => {
-      const answer = await progress.during('asking for the groups', listGroups(client, cluster));
-      if (!answer.ok) return failureOutcome(answer.failure);
-      const { stale } = answer.value;
-      const groups = answer.value.groups.filter((one) => hasLabels(one, label));
+      const answer = orFail(await progress.during('asking for the groups', listGroups(client, cluster)));
+      const { stale } = answer;
+      const groups = answer.groups.filter((one) => hasLabels(one, label));
       if (groups.length === 0) {
         const why = label === undefined ? "; 'pollux group add' declares one" : ' have these labels';
-        return done({ ...answer.value, groups }, `no groups in the cluster '${cluster}'${why}`);
+        return done({ ...answer, groups }, `no groups in the cluster '${cluster}'${why}`);
       }
       const note = stale
         ? `\n${paint.warning('this may be old: the node cannot confirm that it is current')}`
         : '';
-      return done({ ...answer.value, groups }, `${groupTable(paint, groups)}${note}`);
+      return done({ ...answer, groups }, `${groupTable(paint, groups)}${note}`);
     },
   );
 
@@ -49,16 +49,16 @@ const groupSet = (register: Register): Command =>
         .argument('<group>'),
       'change',
     ),
-    async ({ client, cluster, progress }, { positionals: [name], options }) => {
+    async ({ ask, cluster }, { positionals: [name], options }) => {
       const group = must(name, 'commander requires the group');
       const body = settingsIn(options);
       if (Object.keys(body).length === 0)
         return failed('usage', `nothing to change: give at least one of ${SETTING_FLAGS}`);
-      const answer = await progress.during(
-        `changing ${group}`,
-        client.call('groupChange', { parameters: { group }, query: { cluster }, body }),
-      );
-      if (!answer.ok) return failureOutcome(answer.failure);
+      const answer = await ask(`changing ${group}`, 'groupChange', {
+        parameters: { group },
+        query: { cluster },
+        body,
+      });
       const rule = body.policy ?? body.onShortage;
       const changed = settingRows(body)
         .map((row) => row.join(' '))
@@ -67,7 +67,7 @@ const groupSet = (register: Register): Command =>
         rule === undefined
           ? ''
           : `; '${commandLine('group show', [group], { cluster })}' shows when its sync set has been adjusted`;
-      return done(answer.value, `group ${cluster}/${group} is to have ${changed}${follows}`);
+      return done(answer, `group ${cluster}/${group} is to have ${changed}${follows}`);
     },
   );
 
@@ -88,22 +88,17 @@ const groupTake = (register: Register): Command =>
       .option('--no-wait', 'do not wait until the group is active')
       .option('--wait-seconds <seconds>', 'maximum time to wait until the group is active', readCount(1), 60),
     async (invocation, line) => {
-      const { client, cluster, progress } = invocation;
+      const { ask, client, cluster } = invocation;
       const name = must(line.positionals[0], 'commander requires the group');
       const { preferredMaster = null, plan = false, ...waiting } = line.options;
       const parameters = { group: name };
-      const shown = await client.call('groupGet', { parameters, query: { cluster } });
-      if (!shown.ok) return failureOutcome(shown.failure);
-      const answer = await progress.during(
-        'looking at the servers',
-        client.call('groupTake', {
-          parameters,
-          query: { cluster },
-          body: { preferredMaster, plan, ...alignField(line.options) },
-        }),
-      );
-      if (!answer.ok) return failureOutcome(answer.failure);
-      return addedOutcome(invocation, { name, ...waiting }, shown.value, answer.value);
+      const shown = orFail(await client.call('groupGet', { parameters, query: { cluster } }));
+      const answer = await ask('looking at the servers', 'groupTake', {
+        parameters,
+        query: { cluster },
+        body: { preferredMaster, plan, ...alignField(line.options) },
+      });
+      return addedOutcome(invocation, { name, ...waiting }, shown, answer);
     },
   );
 

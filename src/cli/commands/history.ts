@@ -4,7 +4,7 @@ import type { HistoryRecordAnswer } from '../../contract/history.ts';
 import { must } from '../../core/primitives/assert.ts';
 import { durationText } from '../../core/primitives/figure-text.ts';
 import { readCount } from '../option-values.ts';
-import { done, failureOutcome } from '../outcome.ts';
+import { done } from '../outcome.ts';
 import { type Register, subcommands } from '../register.ts';
 import { facts, type Paint, section, table } from '../terminal.ts';
 import { scopeText, timeText } from '../words.ts';
@@ -16,14 +16,10 @@ const historyChanges = (register: Register): Command =>
         "list operators' changes, newest first: pauses of automation, settings, tokens and acknowledgements",
       )
       .option('--limit <count>', 'maximum number of entries', readCount(1), 20),
-    async ({ client, paint, progress }, { options: { limit } }) => {
-      const answer = await progress.during(
-        'asking for the changes',
-        client.call('changeList', { query: { limit: String(limit) } }),
-      );
-      if (!answer.ok) return failureOutcome(answer.failure);
-      const { changes } = answer.value;
-      if (changes.length === 0) return done(answer.value, 'nothing was changed yet');
+    async ({ ask, paint }, { options: { limit } }) => {
+      const answer = await ask('asking for the changes', 'changeList', { query: { limit: String(limit) } });
+      const { changes } = answer;
+      if (changes.length === 0) return done(answer, 'nothing was changed yet');
       const rows = changes.map(({ wallMs, change, kind, scope, by, detail }) => [
         timeText(wallMs),
         kind ?? change,
@@ -31,7 +27,7 @@ const historyChanges = (register: Register): Command =>
         by,
         detail,
       ]);
-      return done(answer.value, table(paint, ['AT', 'CHANGE', 'WHERE', 'BY', 'DETAIL'], rows));
+      return done(answer, table(paint, ['AT', 'CHANGE', 'WHERE', 'BY', 'DETAIL'], rows));
     },
   );
 
@@ -122,16 +118,12 @@ const historyList = (register: Register): Command =>
       .description('list failovers, switchovers and suspected failures, newest first')
       .option('--group <name>', 'only records of this group')
       .option('--limit <count>', 'maximum number of entries', readCount(1), 20),
-    async ({ client, cluster, paint, progress }, { options: { group, limit } }) => {
-      const answer = await progress.during(
-        'asking for the history',
-        client.call('historyList', {
-          query: { cluster, limit: String(limit), ...(group === undefined ? {} : { group }) },
-        }),
-      );
-      if (!answer.ok) return failureOutcome(answer.failure);
-      const { records } = answer.value;
-      if (records.length === 0) return done(answer.value, 'no master was ever moved or suspected here');
+    async ({ ask, cluster, paint }, { options: { group, limit } }) => {
+      const answer = await ask('asking for the history', 'historyList', {
+        query: { cluster, limit: String(limit), ...(group === undefined ? {} : { group }) },
+      });
+      const { records } = answer;
+      if (records.length === 0) return done(answer, 'no master was ever moved or suspected here');
       const rows = records.map((record) => [
         record.id,
         startedText(record),
@@ -143,7 +135,7 @@ const historyList = (register: Register): Command =>
         paintedOutcome(paint, record.outcome),
       ]);
       const headings = ['RECORD', 'STARTED', 'GROUP', 'REASON', 'EPOCH', 'MOVE', 'BY', 'OUTCOME'];
-      return done(answer.value, table(paint, headings, rows));
+      return done(answer, table(paint, headings, rows));
     },
   );
 
@@ -152,13 +144,10 @@ const historyShow = (register: Register): Command =>
     new Command('show')
       .description('show one record: what each node observed, the timed steps, and the candidates')
       .argument('<record>'),
-    async ({ client, paint, progress }, { positionals: [record] }) => {
+    async ({ ask, paint }, { positionals: [record] }) => {
       const id = must(record, 'commander requires the record');
-      const answer = await progress.during(
-        `asking for ${id}`,
-        client.call('historyGet', { parameters: { id } }),
-      );
-      return answer.ok ? done(answer.value, recordText(paint, answer.value)) : failureOutcome(answer.failure);
+      const answer = await ask(`asking for ${id}`, 'historyGet', { parameters: { id } });
+      return done(answer, recordText(paint, answer));
     },
   );
 

@@ -3,7 +3,7 @@ import type { Command } from 'commander';
 import type { InspectionAnswer } from '../../contract/inspection.ts';
 import { counted, durationText } from '../../core/primitives/figure-text.ts';
 import { sizeText } from '../../core/primitives/size-text.ts';
-import { done, failureOutcome } from '../outcome.ts';
+import { done } from '../outcome.ts';
 import type { Complete } from '../register.ts';
 import { oneLine, type Paint, table } from '../terminal.ts';
 
@@ -90,13 +90,9 @@ export const namesCluster = (command: Command): boolean =>
   ['cli', 'env'].includes(command.getOptionValueSourceWithGlobals('cluster') ?? '');
 
 export const inspectNow: Complete = (command, register) =>
-  register(command, async ({ client, cluster, paint, progress }) => {
+  register(command, async ({ ask, cluster, paint }) => {
     const query = namesCluster(command) ? { cluster } : {};
-    const answer = await progress.during(
-      'asking for the inspection',
-      client.call('inspectionGet', { query }),
-    );
-    if (!answer.ok) return failureOutcome(answer.failure);
+    const answer = await ask('asking for the inspection', 'inspectionGet', { query });
     const none = `no broker group${'cluster' in query ? ` of cluster ${cluster}` : ''} carries topics, so there is nothing to inspect`;
-    return done(answer.value, answer.value.groups.length === 0 ? none : inspectionText(paint, answer.value));
+    return done(answer, answer.groups.length === 0 ? none : inspectionText(paint, answer));
   });

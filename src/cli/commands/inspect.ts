@@ -8,7 +8,7 @@ import type { ReportContent } from '../../reports/content.ts';
 import { pageHtml } from '../../reports/html.ts';
 import { pageMarkdown } from '../../reports/markdown.ts';
 import { weeklyContent } from '../../reports/weekly.ts';
-import { done, failed, failureOutcome } from '../outcome.ts';
+import { done, failed } from '../outcome.ts';
 import { addDefaultSubcommand, type Complete, type Register } from '../register.ts';
 import { pageText } from '../report-text.ts';
 import { forScreen, oneLine } from '../terminal.ts';
@@ -30,17 +30,16 @@ const report = (command: Command, register: Register): Command =>
       .option('--owner <team>', "only this owner's findings")
       .option('--business-line <name>', 'only the findings of this business line')
       .option('-o, --output <file>', 'write the report to this .html, .md or .txt file, replacing it'),
-    async ({ client, cluster, paint, progress }, { options: { owner, businessLine, output } }) => {
+    async ({ ask, cluster, paint }, { options: { owner, businessLine, output } }) => {
       const render = RENDERERS.get(extname(output ?? '').toLowerCase());
       if (output !== undefined && render === undefined)
         return failed('usage', oneLine(`the ending of ${output} names no format; use .html, .md or .txt`));
       const query = { owner, businessLine, cluster: namesCluster(command) ? cluster : undefined };
-      const answer = await progress.during('asking for the report', client.call('weeklyReport', { query }));
-      if (!answer.ok) return failureOutcome(answer.failure);
-      const content = weeklyContent(answer.value);
+      const answer = await ask('asking for the report', 'weeklyReport', { query });
+      const content = weeklyContent(answer);
       if (output === undefined || render === undefined) {
         const restCommand = commandLine('inspect', [], { output: 'report.html' });
-        return done(answer.value, pageText(paint, content, { idcs: [], restCommand }).trimEnd());
+        return done(answer, pageText(paint, content, { idcs: [], restCommand }).trimEnd());
       }
       try {
         await writeFile(output, forScreen(render(content)));

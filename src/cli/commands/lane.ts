@@ -2,27 +2,25 @@
 import { Argument, Command } from 'commander';
 import { LANES, SERVICE_CLASSES } from '../../core/primitives/applications.ts';
 import { DEFAULT_CLUSTER } from '../../core/primitives/command-line.ts';
-import { done, failureOutcome } from '../outcome.ts';
+import { done } from '../outcome.ts';
 import { addDefaultSubcommand, type Complete, type Register } from '../register.ts';
 import { oneLine, table } from '../terminal.ts';
 
 const list = (register: Register): Command =>
   register(
     new Command('list').description('list the broker groups that are in a lane, with their topics by class'),
-    async ({ client, cluster, paint, progress }) => {
-      const answer = await progress.during(
-        'asking for the lanes',
-        client.call('laneList', { query: cluster === DEFAULT_CLUSTER ? {} : { cluster } }),
-      );
-      if (!answer.ok) return failureOutcome(answer.failure);
-      const rows = answer.value.lanes.map((one) => [
+    async ({ ask, cluster, paint }) => {
+      const answer = await ask('asking for the lanes', 'laneList', {
+        query: cluster === DEFAULT_CLUSTER ? {} : { cluster },
+      });
+      const rows = answer.lanes.map((one) => [
         `${one.cluster}/${one.group}`,
         one.lane,
         one.businessLine || '(any)',
         ...SERVICE_CLASSES.map((name) => String(one.topics[name] ?? 0)),
       ]);
       return done(
-        answer.value,
+        answer,
         rows.length === 0
           ? "no broker group is in a lane; 'pollux lane set' puts one there"
           : table(paint, ['GROUP', 'LANE', 'BUSINESS LINE', ...SERVICE_CLASSES], rows),
@@ -42,18 +40,16 @@ const set = (register: Register): Command =>
         ]),
       )
       .option('--business-line <name>', 'only for the applications of this business line'),
-    async (
-      { client, cluster, progress },
-      { positionals: [group = '', word], options: { businessLine = '' } },
-    ) => {
+    async ({ ask, cluster }, { positionals: [group = '', word], options: { businessLine = '' } }) => {
       const lane = LANES.find((one) => one === word) ?? null;
-      const answer = await progress.during(
-        'setting the lane',
-        client.call('laneSet', { parameters: { group }, query: { cluster }, body: { lane, businessLine } }),
-      );
+      const answer = await ask('setting the lane', 'laneSet', {
+        parameters: { group },
+        query: { cluster },
+        body: { lane, businessLine },
+      });
       const where =
         lane === null ? 'in no lane' : `in the lane ${lane}, for ${businessLine || 'any business line'}`;
-      return answer.ok ? done(answer.value, oneLine(`${group} is ${where}`)) : failureOutcome(answer.failure);
+      return done(answer, oneLine(`${group} is ${where}`));
     },
   );
 

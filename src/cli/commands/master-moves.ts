@@ -10,9 +10,10 @@ import type { HistoryRecordAnswer } from '../../contract/history.ts';
 import { must } from '../../core/primitives/assert.ts';
 import { commandLine } from '../../core/primitives/command-line.ts';
 import type { AdminFailure } from '../../sdk/admin-client.ts';
+import { follow, orFail } from '../ask.ts';
 import { forGroups, SCOPES } from '../group-selection.ts';
 import { readCount } from '../option-values.ts';
-import { done, EXIT, failureOutcome, neverShown, type Outcome } from '../outcome.ts';
+import { done, EXIT, neverShown, type Outcome } from '../outcome.ts';
 import type { Complete, Invocation } from '../register.ts';
 import { facts } from '../terminal.ts';
 import { failoverPlanText } from './forced-failover.ts';
@@ -92,13 +93,12 @@ async function lastRecord(
   { recordId }: StartedMove,
   timeoutMs: number,
 ): Promise<{ readonly record: HistoryRecordAnswer | null; readonly lastFailure: AdminFailure | null }> {
-  const deadline = performance.now() + timeoutMs;
   let record: HistoryRecordAnswer | null = null;
   let lastFailure: AdminFailure | null = null;
   let shownSteps = 0;
   let shownWait = '';
-  for (;;) {
-    const answer = await client.call('historyGet', { parameters: { id: recordId } });
+  const look = () => client.call('historyGet', { parameters: { id: recordId } });
+  for await (const answer of follow(look, { everyMs: POLL_MS, forMs: timeoutMs })) {
     if (answer.ok) {
       record = answer.value;
       for (const { step, detail } of record.steps.slice(shownSteps)) progress.note(`${step}: ${detail}`);
@@ -114,9 +114,8 @@ async function lastRecord(
       if (record !== null && lastFailure === null) progress.note('no node shows the move now; asking again');
       lastFailure = answer.failure;
     }
-    if (performance.now() >= deadline) return { record, lastFailure };
-    await pause(POLL_MS);
   }
+  return { record, lastFailure };
 }
 
 type FailoverOptions = Following & {
@@ -157,7 +156,7 @@ export const failover: Complete = (command, register) =>
         60,
       ),
     async (invocation, { positionals: [name], options }) => {
-      const { client, cluster, progress } = invocation;
+      const { ask, client, cluster, progress } = invocation;
       const group = must(name, 'commander requires the group');
       const { to, unsafe = false, plan = false, reason, ...following } = options;
       const wish = { unsafe, ...(to === undefined ? {} : { to }) };
@@ -165,19 +164,14 @@ export const failover: Complete = (command, register) =>
       // The table of servers is printed as progress output, so `--no-wait` omits it, as it omits the steps.
       if (plan || (unsafe && following.wait)) {
         const planned = await progress.during(`looking at ${group}`, client.call('failoverPlan', request));
-        if (plan)
-          return planned.ok ? planOutcome(invocation, group, planned.value) : failureOutcome(planned.failure);
+        if (plan) return planOutcome(invocation, group, orFail(planned));
         // Nodes of an older release cannot plan a failover. The failover is then requested without the table.
         const lines = planned.ok ? `${failoverPlanText(invocation, group, planned.value)}\n`.split('\n') : [];
         for (const line of lines) progress.note(line);
       }
       const body = { ...wish, ...(reason === undefined ? {} : { reason }) };
-      const answer = await progress.during(
-        `failing over ${group}`,
-        client.call('failover', { ...request, body }),
-      );
-      if (!answer.ok) return failureOutcome(answer.failure);
-      return followMove(invocation, answer.value, following);
+      const answer = await ask(`failing over ${group}`, 'failover', { ...request, body });
+      return followMove(invocation, answer, following);
     },
   );
 
@@ -231,21 +225,22 @@ export const switchover: Complete = (command, register) =>
         );
       const answered = new AbortController();
       if (!plan && following.wait) void followToTheFence(invocation, group, answered.signal);
-      const answer = await progress
-        .during(
-          `switching over ${group}`,
-          client.call('switchover', {
-            parameters: { group },
-            query: { cluster },
-            body: { plan, ...(to === undefined ? {} : { to }) },
-          }),
-        )
-        .finally(() => answered.abort());
-      if (!answer.ok) return failureOutcome(answer.failure);
-      if (answer.value.kind === 'movePlan') {
-        return done(answer.value, movePlanText(`${cluster}/${group}`, answer.value));
+      const answer = orFail(
+        await progress
+          .during(
+            `switching over ${group}`,
+            client.call('switchover', {
+              parameters: { group },
+              query: { cluster },
+              body: { plan, ...(to === undefined ? {} : { to }) },
+            }),
+          )
+          .finally(() => answered.abort()),
+      );
+      if (answer.kind === 'movePlan') {
+        return done(answer, movePlanText(`${cluster}/${group}`, answer));
       }
-      return followMove(invocation, answer.value, following);
+      return followMove(invocation, answer, following);
     },
   );
 
@@ -268,13 +263,13 @@ export const acknowledge: Complete = (command, register) =>
     command
       .argument('<group>')
       .option('--note <text>', 'what you found out about the failover; kept in the history'),
-    async ({ client, cluster, progress }, { positionals: [name], options: { note = '' } }) => {
+    async ({ ask, cluster }, { positionals: [name], options: { note = '' } }) => {
       const group = must(name, 'commander requires the group');
-      const answer = await progress.during(
-        `acknowledging the last failover of ${group}`,
-        client.call('groupAcknowledge', { parameters: { group }, query: { cluster }, body: { note } }),
-      );
-      if (!answer.ok) return failureOutcome(answer.failure);
-      return done(answer.value, `group ${cluster}/${group} has no cool-down any more`);
+      const answer = await ask(`acknowledging the last failover of ${group}`, 'groupAcknowledge', {
+        parameters: { group },
+        query: { cluster },
+        body: { note },
+      });
+      return done(answer, `group ${cluster}/${group} has no cool-down any more`);
     },
   );

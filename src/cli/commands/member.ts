@@ -1,6 +1,6 @@
 /** `pollux member`: lists the pollux nodes, and adds, removes, replaces or readdresses one. */
+
 import { resolve } from 'node:path';
-import { setTimeout as pause } from 'node:timers/promises';
 import { Command, InvalidArgumentError, Option } from 'commander';
 import type { MemberAnswer, MemberChangeAnswer } from '../../contract/members.ts';
 import { splitAddress } from '../../core/primitives/address.ts';
@@ -8,6 +8,7 @@ import { must } from '../../core/primitives/assert.ts';
 import { commandLine } from '../../core/primitives/command-line.ts';
 import { messageOf } from '../../core/primitives/error-message.ts';
 import type { AdminAnswer } from '../../sdk/admin-client.ts';
+import { follow, orFail } from '../ask.ts';
 import { usage } from '../connection.ts';
 import {
   changeForJoining,
@@ -154,12 +155,8 @@ async function awaitVote(
   index: number,
   timeoutMs: number,
 ): Promise<boolean> {
-  for (
-    const deadlineMs = performance.now() + timeoutMs;
-    performance.now() < deadlineMs;
-    await pause(POLL_MS)
-  ) {
-    const listed = await client.call('memberList', {});
+  const look = () => client.call('memberList', {});
+  for await (const listed of follow(look, { everyMs: POLL_MS, forMs: timeoutMs })) {
     // A node that has not applied the change yet still lists the former machine as a voter.
     if (!listed.ok || listed.value.appliedIndex < index) continue;
     if (listed.value.members.some((one) => one.name === name && one.learner !== true)) return true;
@@ -227,11 +224,9 @@ const nameIn = (positionals: readonly string[]): string =>
 const memberList = (register: Register): Command =>
   register(
     new Command('list').description('list the nodes with their roles and addresses'),
-    async ({ client, paint, progress }) => {
-      const answer = await progress.during('asking for the members', client.call('memberList', {}));
-      return answer.ok
-        ? done(answer.value, memberTable(paint, answer.value.members))
-        : failureOutcome(answer.failure);
+    async ({ ask, paint }) => {
+      const answer = await ask('asking for the members', 'memberList', {});
+      return done(answer, memberTable(paint, answer.members));
     },
   );
 
@@ -254,9 +249,8 @@ const memberAdd = (register: Register): Command =>
       if (host === undefined && (peer === undefined || http === undefined))
         throw usage('say where the node is: --host, or both --peer and --http');
       const [name, file] = [nameIn(positionals), readNodeFile(options)];
-      const addresses = await addressesOf(invocation, name, options);
-      if (!addresses.ok) return failureOutcome(addresses.failure);
-      const body = { name, site, siteKind, peer: '', httpUrl: '', ...addresses.value, ...termsOf(options) };
+      const addresses = orFail(await addressesOf(invocation, name, options));
+      const body = { name, site, siteKind, peer: '', httpUrl: '', ...addresses, ...termsOf(options) };
       const answer = await invocation.progress.during(
         `adding ${name}`,
         invocation.client.call('memberAdd', { body }),
@@ -275,9 +269,8 @@ const memberReplace = (register: Register): Command =>
       .addOption(waitOption()),
     async (invocation, { positionals, options }) => {
       const [name, file] = [nameIn(positionals), readNodeFile(options)];
-      const addresses = await addressesOf(invocation, name, options);
-      if (!addresses.ok) return failureOutcome(addresses.failure);
-      const request = { parameters: { name }, body: { ...addresses.value, ...termsOf(options) } };
+      const addresses = orFail(await addressesOf(invocation, name, options));
+      const request = { parameters: { name }, body: { ...addresses, ...termsOf(options) } };
       const answer = await invocation.progress.during(
         `replacing ${name}`,
         invocation.client.call('memberReplace', request),
@@ -292,28 +285,27 @@ const memberUpdate = (register: Register): Command =>
       'change the addresses of a node that keeps its data directory',
     ),
     async (invocation, { positionals, options }) => {
-      const { client, paint, progress } = invocation;
+      const { ask, paint } = invocation;
       const name = nameIn(positionals);
-      const addresses = await addressesOf(invocation, name, options);
-      if (!addresses.ok) return failureOutcome(addresses.failure);
-      if (Object.keys(addresses.value).length === 0)
+      const addresses = orFail(await addressesOf(invocation, name, options));
+      if (Object.keys(addresses).length === 0)
         throw usage('give an address: --host, --peer, --http, --sentinel or --rocketmq');
-      const request = { parameters: { name }, body: { ...addresses.value, ...termsOf(options) } };
-      const answer = await progress.during(`updating ${name}`, client.call('memberUpdate', request));
+      const request = { parameters: { name }, body: { ...addresses, ...termsOf(options) } };
+      const answer = await ask(`updating ${name}`, 'memberUpdate', request);
       const next = `If ${name} does not listen there yet, change \`listen\` and its entry in \`nodes\`, and restart only that node.`;
-      return answer.ok ? changeOutcome(paint, answer.value, [next]) : failureOutcome(answer.failure);
+      return changeOutcome(paint, answer, [next]);
     },
   );
 
 const memberRemove = (register: Register): Command =>
   register<Terms>(
     withTerms(new Command('remove')).description('remove a node for good').addOption(oneSiteOption()),
-    async ({ client, paint, progress }, { positionals, options }) => {
+    async ({ ask, paint }, { positionals, options }) => {
       const name = nameIn(positionals);
       const request = { parameters: { name }, body: termsOf(options) };
-      const answer = await progress.during(`removing ${name}`, client.call('memberRemove', request));
+      const answer = await ask(`removing ${name}`, 'memberRemove', request);
       const next = `${name} exits when it next reaches another node. Disable its service, and take it out of the clients' lists.`;
-      return answer.ok ? changeOutcome(paint, answer.value, [next]) : failureOutcome(answer.failure);
+      return changeOutcome(paint, answer, [next]);
     },
   );
 

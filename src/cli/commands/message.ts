@@ -1,8 +1,10 @@
 /** `pollux message`: finds messages and tells their lives, and sends one again. */
+
 import { Command } from 'commander';
 import type { AnswerOf, BodyInputOf } from '../../contract/endpoints.ts';
 import { DEFAULT_CLUSTER } from '../../core/primitives/command-line.ts';
 import { counted } from '../../core/primitives/figure-text.ts';
+import { sortedBy } from '../../core/primitives/lists.ts';
 import { type Delivery, type MessageLife, SEARCH_LIMITS } from '../../core/primitives/message-life.ts';
 import {
   DELIVERY_WORDS,
@@ -55,9 +57,10 @@ async function searchAll(
     pages.flatMap((page) => page.problems.map((problem) => [problem.message, problem] as const)),
   );
   return {
-    messages: pages
-      .flatMap(({ messages }) => messages)
-      .sort((one, other) => (one.storedWallMs ?? 0) - (other.storedWallMs ?? 0)),
+    messages: sortedBy(
+      pages.flatMap(({ messages }) => messages),
+      (one) => one.storedWallMs ?? 0,
+    ),
     ...{ notes: [...new Set(pages.flatMap(({ notes }) => notes))], problems: [...problems.values()] },
     isComplete: pages.at(-1)?.next === null,
   };
@@ -202,13 +205,8 @@ const resend = (register: Register): Command =>
         body: { id, group, queue, position },
       };
       invocation.interruption.say('the copy may have been sent');
-      const answer = await invocation.progress.during(
-        'sending it again',
-        invocation.client.call('messageResend', request),
-      );
-      return answer.ok
-        ? done(answer.value, oneLine(`sent ${id} to ${to} again`))
-        : failureOutcome(answer.failure);
+      const answer = await invocation.ask('sending it again', 'messageResend', request);
+      return done(answer, oneLine(`sent ${id} to ${to} again`));
     },
   );
 

@@ -3,7 +3,6 @@
  * group.
  */
 
-import { setTimeout as pause } from 'node:timers/promises';
 import { Command, Option } from 'commander';
 import type { UserPasswords } from '../../contract/passwords.ts';
 import type { Committed } from '../../contract/scalars.ts';
@@ -12,6 +11,7 @@ import { commandFor } from '../../core/primitives/command-line.ts';
 import { counted, durationText } from '../../core/primitives/figure-text.ts';
 import { LIMITS } from '../../core/primitives/limits.ts';
 import type { AdminAnswer } from '../../sdk/admin-client.ts';
+import { follow, orFail } from '../ask.ts';
 import { usage } from '../connection.ts';
 import { isSelecting, SCOPES, type Selection, selectedGroups, withSelection } from '../group-selection.ts';
 import { listGroups } from '../lists.ts';
@@ -78,19 +78,20 @@ const isCarriedOut = ({ servers }: UserPasswords): boolean =>
   servers.every(({ role, inFile }) => role !== 'slave' || inFile);
 
 /** Polls until the change is carried out or the deadline passes. Returns the last state, or null if there was none. */
-async function follow(
+async function awaitCarriedOut(
   invocation: Invocation,
   group: string,
   name: string,
   deadlineMs: number,
 ): Promise<UserPasswords | null> {
   let shown: UserPasswords | null = null;
-  for (;;) {
-    const answer = await invocation.client.call('passwordList', targetOf(invocation, group));
+  const look = () => invocation.client.call('passwordList', targetOf(invocation, group));
+  const forMs = deadlineMs - performance.now();
+  for await (const answer of follow(look, { everyMs: POLL_INTERVAL_MS, forMs })) {
     if (answer.ok) shown = answer.value.users.find(({ user }) => user === name) ?? null;
-    if ((shown !== null && isCarriedOut(shown)) || performance.now() > deadlineMs) return shown;
-    await pause(POLL_INTERVAL_MS);
+    if (shown !== null && isCarriedOut(shown)) break;
   }
+  return shown;
 }
 
 function serverText({ role, inMemory, inFile }: Server, switchover: string): string {
@@ -130,18 +131,17 @@ async function order(
 ): Promise<Outcome> {
   const { progress } = invocation;
   const { user, wait, waitSeconds } = line.options;
-  const groups = await progress.during('asking for the groups', groupsOf(invocation, line));
-  if (!groups.ok) return failureOutcome(groups.failure);
+  const groups = orFail(await progress.during('asking for the groups', groupsOf(invocation, line)));
   const committed: string[] = [];
   const committedText = (): string => `the change is committed for ${committed.join(', ')}`;
-  for (const group of groups.value) {
+  for (const group of groups) {
     const answer = await progress.during(`changing ${group}`, send(targetOf(invocation, group)));
     if (!answer.ok) {
       if (committed.length > 0) progress.note(`${committedText()}, and goes on there`);
       return failureOutcome(answer.failure);
     }
     committed.push(group);
-    const notBegun = groups.value.length - committed.length;
+    const notBegun = groups.length - committed.length;
     const rest = notBegun === 0 ? '' : `; not confirmed: ${counted(notBegun, 'further group')}`;
     invocation.interruption.say(
       `${committedText()}, and goes on in the tier; '${commandFor({ cluster: invocation.cluster, name: group }, 'group password list')}' follows it${rest}`,
@@ -155,7 +155,7 @@ async function order(
   for (const group of committed) {
     const found = await progress.during(
       `waiting for the servers of ${group}`,
-      follow(invocation, group, user, deadlineMs),
+      awaitCarriedOut(invocation, group, user, deadlineMs),
     );
     if (found !== null) shown.push({ group, ...found });
     if (found === null || !isCarriedOut(found)) late.push(group);
@@ -208,19 +208,15 @@ const passwordList = (register: Register): Command =>
       .description("list a group's users, and the progress of each password change")
       .argument('<group>'),
     async (invocation, { positionals }) => {
-      const { client, paint, progress } = invocation;
+      const { ask, paint } = invocation;
       const group = must(positionals[0], 'commander requires the group');
-      const answer = await progress.during(
-        'asking for the users',
-        client.call('passwordList', targetOf(invocation, group)),
-      );
-      if (!answer.ok) return failureOutcome(answer.failure);
-      if (answer.value.users.length === 0)
+      const answer = await ask('asking for the users', 'passwordList', targetOf(invocation, group));
+      if (answer.users.length === 0)
         return done(
-          answer.value,
+          answer,
           `no users of ${group} are known; pollux reads those of active Redis groups that it manages`,
         );
-      const rows = answer.value.users.map(({ user, passwords, formerEndWallMs, servers }) => [
+      const rows = answer.users.map(({ user, passwords, formerEndWallMs, servers }) => [
         user,
         passwords === null ? paint.warning('none needed') : String(passwords),
         formerEndWallMs === null ? '' : timeText(formerEndWallMs),
@@ -228,7 +224,7 @@ const passwordList = (register: Register): Command =>
         servers.flatMap(({ replica, inFile }) => (inFile ? [] : replica)).join(','),
       ]);
       return done(
-        answer.value,
+        answer,
         table(paint, ['USER', 'PASSWORDS', 'FORMER ONES END', 'NOT YET ON', 'NOT YET IN THE FILE OF'], rows),
       );
     },

@@ -1,6 +1,5 @@
 /** `topic set --queues`, `topic move`, `topic abort` and `group drain`: each shows its plan, begins, and follows the change to its end. */
 
-import { setTimeout as pause } from 'node:timers/promises';
 import { Command } from 'commander';
 import type { QueueChangePlan, QueueChangeProgress } from '../../contract/queue-changes.ts';
 import { must } from '../../core/primitives/assert.ts';
@@ -8,13 +7,14 @@ import { commandLine } from '../../core/primitives/command-line.ts';
 import { counted } from '../../core/primitives/figure-text.ts';
 import { countsOn, groupsOf, isSameLayout, layoutText } from '../../core/primitives/queue-counts.ts';
 import type { AdminRequest } from '../../sdk/admin-client.ts';
+import { follow, isRefusedWith, orFail } from '../ask.ts';
 import { listTopics } from '../lists.ts';
 import { collect, readCount } from '../option-values.ts';
 import { done, EXIT, failed, failureOutcome, type Outcome } from '../outcome.ts';
 import type { Invocation, Register } from '../register.ts';
 import { facts, lineList, NO_PROGRESS, type Paint, section, table } from '../terminal.ts';
 import { askForBacklogs } from './backlog.ts';
-import { isRefusedWith, orOnRocketmq } from './rocketmq-topic.ts';
+import { orOnRocketmq } from './rocketmq-topic.ts';
 
 const POLL_MS = 500;
 /** A line of progress is repeated this often, with a fresh count of messages. */
@@ -83,8 +83,8 @@ async function followOne(
 ): Promise<Outcome | null> {
   const { client, cluster, progress } = invocation;
   let said = { line: '', atMs: 0 };
-  for (; performance.now() < deadlineMs; await pause(POLL_MS)) {
-    const answer = await client.call('queueChangeGet', { parameters: { topic }, query: { cluster } });
+  const look = () => client.call('queueChangeGet', { parameters: { topic }, query: { cluster } });
+  for await (const answer of follow(look, { everyMs: POLL_MS, forMs: deadlineMs - performance.now() })) {
     if (!answer.ok && isRefusedWith(answer.failure, 'unknownTopic')) return failureOutcome(answer.failure);
     if (!answer.ok) continue;
     const { queues, change } = answer.value;
@@ -106,7 +106,7 @@ async function followOne(
   );
 }
 
-async function follow(
+async function followAll(
   invocation: Invocation,
   goals: readonly Goal[],
   json: unknown,
@@ -142,7 +142,7 @@ export async function changeQueues(
   options: ChangeOptions,
 ): Promise<Outcome> {
   const { client, cluster, paint, progress } = invocation;
-  const ask = (topic: string, plan: boolean) =>
+  const askForChange = (topic: string, plan: boolean) =>
     progress.during(
       `${plan ? 'planning' : 'beginning'} the change of ${topic}`,
       client.call('queueChangeBegin', {
@@ -153,16 +153,15 @@ export async function changeQueues(
     );
   const plans: QueueChangePlan[] = [];
   for (const topic of topics) {
-    const plan = await ask(topic, true);
-    if (!plan.ok) return failureOutcome(plan.failure);
-    if (!isSameLayout(plan.value.from, plan.value.to)) plans.push(plan.value);
+    const plan = orFail(await askForChange(topic, true));
+    if (!isSameLayout(plan.from, plan.to)) plans.push(plan);
   }
   if (plans.length === 0) return done({ plans }, 'nothing to do: the queues are as asked');
   if (options.plan) return done({ plans }, `${planText(paint, plans)}\nnothing was changed`);
   for (const line of planText(paint, plans).split('\n')) progress.note(line);
   const begun: QueueChangePlan[] = [];
   for (const { topic } of plans) {
-    const answer = await ask(topic, false);
+    const answer = await askForChange(topic, false);
     if (!answer.ok) {
       if (begun.length > 0)
         progress.note(`the changes of ${begun.map((one) => one.topic).join(', ')} have begun, and go on`);
@@ -171,7 +170,7 @@ export async function changeQueues(
     begun.push(answer.value);
   }
   // An unsafe move ends only when the old brokers are back.
-  return follow(
+  return followAll(
     invocation,
     begun,
     { plans: begun },
@@ -213,14 +212,13 @@ export const topicMove = (register: Register): Command =>
 
 async function drainSet(invocation: Invocation, from: string, options: MoveOptions): Promise<Outcome> {
   const { client, cluster, progress } = invocation;
-  const list = await client.call('rocketmqClusterTopics', { parameters: { cluster } });
-  if (!list.ok) return failureOutcome(list.failure);
-  if (list.value.leftOff > 0)
+  const list = orFail(await client.call('rocketmqClusterTopics', { parameters: { cluster } }));
+  if (list.leftOff > 0)
     return failed(
       'usage',
       `cluster ${cluster} has too many topics to list; move them with 'pollux topic move'`,
     );
-  const topics = list.value.topics.filter(({ queues }) => queues.some(({ set }) => set === from));
+  const topics = list.topics.filter(({ queues }) => queues.some(({ set }) => set === from));
   progress.note(
     `retry and dead-letter topics stay on ${from}; check their backlog before you stop its brokers`,
   );
@@ -273,15 +271,14 @@ export const topicAbort = (register: Register): Command =>
       .description('abort a change of queues, and return the topic to its previous queues')
       .argument('<topic>'),
     async (invocation, { positionals: [name], options }) => {
-      const { client, cluster, paint, progress } = invocation;
+      const { ask, cluster, paint, progress } = invocation;
       const topic = must(name, 'commander requires the topic');
-      const answer = await progress.during(
-        `aborting the change of ${topic}`,
-        client.call('queueChangeAbort', { parameters: { topic }, query: { cluster } }),
-      );
-      if (!answer.ok) return failureOutcome(answer.failure);
-      const { to, warnings = [] } = answer.value;
+      const answer = await ask(`aborting the change of ${topic}`, 'queueChangeAbort', {
+        parameters: { topic },
+        query: { cluster },
+      });
+      const { to, warnings = [] } = answer;
       for (const text of warnings) progress.note(`${paint.warning('warning:')} ${text}`);
-      return follow(invocation, [{ topic, to }], answer.value, { ...options, isAbort: true });
+      return followAll(invocation, [{ topic, to }], answer, { ...options, isAbort: true });
     },
   );

@@ -115,16 +115,15 @@ const readerList = (register: Register): Command =>
     new Command('list')
       .description("list a group's readers, and the slaves that they can replicate from")
       .argument('<group>'),
-    async ({ client, cluster, paint, progress }, { positionals }) => {
+    async ({ ask, cluster, paint }, { positionals }) => {
       const group = must(positionals[0], 'commander requires the group');
-      const answer = await progress.during(
-        'asking for the readers',
-        client.call('readerList', { parameters: { group }, query: { cluster } }),
-      );
-      if (!answer.ok) return failureOutcome(answer.failure);
-      const { readers, sources } = answer.value;
+      const answer = await ask('asking for the readers', 'readerList', {
+        parameters: { group },
+        query: { cluster },
+      });
+      const { readers, sources } = answer;
       if (readers.length === 0)
-        return done(answer.value, `${group} has no readers; 'pollux group reader add' adds one`);
+        return done(answer, `${group} has no readers; 'pollux group reader add' adds one`);
       const rows = readers.map(({ name, role, user, address }) => [name, role, user, address ?? '-']);
       const lines = [
         table(paint, ['NAME', 'ROLE', 'USER', 'ADDRESS'], rows),
@@ -132,7 +131,7 @@ const readerList = (register: Register): Command =>
         oneLine(`slaves to replicate from: ${sources.join(', ') || 'none at the moment'}`),
         ...readers.flatMap(({ alert }) => (alert === null ? [] : [`${paint.bad('!')} ${oneLine(alert)}`])),
       ];
-      return done(answer.value, lines.join('\n'));
+      return done(answer, lines.join('\n'));
     },
   );
 
@@ -142,15 +141,14 @@ const readerRemove = (register: Register): Command =>
       .description("delete a reader's account, and close its connections")
       .argument('<group>')
       .argument('<name>'),
-    async ({ client, cluster, progress }, { positionals }) => {
+    async ({ ask, cluster }, { positionals }) => {
       const group = must(positionals[0], 'commander requires the group');
       const name = must(positionals[1], 'commander requires the name');
-      const answer = await progress.during(
-        `removing ${name}`,
-        client.call('readerRemove', { parameters: { group, name }, query: { cluster } }),
-      );
-      if (!answer.ok) return failureOutcome(answer.failure);
-      return done(answer.value, `reader ${name} is removed; each server that answers deletes its user now`);
+      const answer = await ask(`removing ${name}`, 'readerRemove', {
+        parameters: { group, name },
+        query: { cluster },
+      });
+      return done(answer, `reader ${name} is removed; each server that answers deletes its user now`);
     },
   );
 

@@ -1,14 +1,13 @@
 /** What `pollux topic` and `pollux topic route` do for a topic of RocketMQ. */
+
 import type { AnswerOf } from '../../contract/endpoints.ts';
 import type { RocketmqTopicAnswer } from '../../contract/rocketmq-topics.ts';
 import type { AdminAnswer, AdminFailure } from '../../sdk/admin-client.ts';
+import { isRefusedWith } from '../ask.ts';
 import { done, failureOutcome, type Outcome } from '../outcome.ts';
 import { pairsText } from '../setting-options.ts';
 import { facts, type Paint, section, table } from '../terminal.ts';
 import { yesNo } from '../words.ts';
-
-export const isRefusedWith = (failure: AdminFailure, ...codes: readonly string[]): boolean =>
-  failure.kind === 'refused' && codes.includes(failure.refusal.code);
 
 /**
  * Retries a command on RocketMQ after it failed on Redis Streams (`ofStreams`) because a name is unknown or invalid

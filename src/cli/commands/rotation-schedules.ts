@@ -16,7 +16,7 @@ import {
   type Weekday,
 } from '../calendar-values.ts';
 import { usage } from '../connection.ts';
-import { done, failureOutcome } from '../outcome.ts';
+import { done } from '../outcome.ts';
 import type { Register } from '../register.ts';
 import { facts, type Paint } from '../terminal.ts';
 import { type TermOptions, termsOf, withTermOptions } from './rotation.ts';
@@ -105,7 +105,7 @@ const setSchedule = (register: Register): Command =>
           readQuietDays,
         ),
     ).addHelpText('after', SET_HELP),
-    async ({ client, environment, paint, progress }, { positionals: [name, ...idcs], options }) => {
+    async ({ ask, environment, paint }, { positionals: [name, ...idcs], options }) => {
       const { window, days, timeZone, every, quiet } = options;
       const body = {
         name: must(name, 'commander requires the name'),
@@ -117,22 +117,19 @@ const setSchedule = (register: Register): Command =>
         quietDates: [...(quiet?.dates ?? [])],
         terms: termsOf(idcs, options),
       };
-      const answer = await progress.during('setting the schedule', client.call('scheduleSet', { body }));
-      return answer.ok
-        ? done(answer.value, scheduleText(paint, answer.value))
-        : failureOutcome(answer.failure);
+      const answer = await ask('setting the schedule', 'scheduleSet', { body });
+      return done(answer, scheduleText(paint, answer));
     },
   );
 
 const listSchedules = (register: Register): Command =>
   register(
     new Command('list').description('list the schedules, each with its last run and its next windows'),
-    async ({ client, paint, progress }) => {
-      const answer = await progress.during('asking for the schedules', client.call('scheduleList', {}));
-      if (!answer.ok) return failureOutcome(answer.failure);
-      const texts = answer.value.schedules.map((schedule) => scheduleText(paint, schedule));
+    async ({ ask, paint }) => {
+      const answer = await ask('asking for the schedules', 'scheduleList', {});
+      const texts = answer.schedules.map((schedule) => scheduleText(paint, schedule));
       return done(
-        answer.value,
+        answer,
         texts.join('\n\n') || "no rotation is scheduled; 'pollux drill schedule set --help' says how",
       );
     },
@@ -143,15 +140,11 @@ const removeSchedule = (register: Register): Command =>
     new Command('remove')
       .description('remove a schedule; a rotation that it has started continues')
       .argument('<name>'),
-    async ({ client, progress }, { positionals: [word] }) => {
+    async ({ ask }, { positionals: [word] }) => {
       const name = must(word, 'commander requires the name');
-      const answer = await progress.during(
-        'removing the schedule',
-        client.call('scheduleRemove', { parameters: { name } }),
-      );
-      if (!answer.ok) return failureOutcome(answer.failure);
+      const answer = await ask('removing the schedule', 'scheduleRemove', { parameters: { name } });
       return done(
-        answer.value,
+        answer,
         `schedule ${name} is gone; a rotation that it has begun goes on until 'pollux drill abort'`,
       );
     },

@@ -12,7 +12,7 @@ import { GUARD_DEFAULTS, ROTATION_DEFAULTS } from '../../core/primitives/limits.
 import { sizeText } from '../../core/primitives/size-text.ts';
 import { groupName, KIND_NAMES, placeText, stepName, termsFacts } from '../../reports/content.ts';
 import { readCount, readDuration, readSeconds, readSize } from '../option-values.ts';
-import { done, EXIT, failureOutcome, type Outcome } from '../outcome.ts';
+import { done, EXIT, type Outcome } from '../outcome.ts';
 import type { Invocation, Register } from '../register.ts';
 import { followRotation, hasSucceeded } from '../rotation-watch.ts';
 import { facts, lineList, type Paint, section, table } from '../terminal.ts';
@@ -131,12 +131,11 @@ function planText(paint: Paint, plan: RotationPlanAnswer): string {
   ].join('');
 }
 
-async function showPlan({ client, paint, progress }: Invocation, body: RotationRequest): Promise<Outcome> {
-  const answer = await progress.during('asking for the plan', client.call('rotationPlan', { body }));
-  if (!answer.ok) return failureOutcome(answer.failure);
-  const shown = planText(paint, answer.value);
-  if (answer.value.obstacles.length === 0) return done(answer.value, shown);
-  return { exit: EXIT.refused, json: answer.value, shown, text: 'pollux: the rotation would be refused now' };
+async function showPlan({ ask, paint }: Invocation, body: RotationRequest): Promise<Outcome> {
+  const answer = await ask('asking for the plan', 'rotationPlan', { body });
+  const shown = planText(paint, answer);
+  if (answer.obstacles.length === 0) return done(answer, shown);
+  return { exit: EXIT.refused, json: answer, shown, text: 'pollux: the rotation would be refused now' };
 }
 
 type WaitOptions = { readonly wait: boolean; readonly waitSeconds?: number };
@@ -173,10 +172,8 @@ export const beginRotation = (register: Register): Command =>
     async (invocation, { positionals, options }) => {
       const body = { ...termsOf(positionals, options), allowMissingNode: options.allowMissingNode };
       if (options.plan === true) return showPlan(invocation, body);
-      const { client, progress } = invocation;
-      const answer = await progress.during('asking for the rotation', client.call('rotationBegin', { body }));
-      if (!answer.ok) return failureOutcome(answer.failure);
-      const started = answer.value;
+      const { ask } = invocation;
+      const started = await ask('asking for the rotation', 'rotationBegin', { body });
       const id = started.rotationId;
       if (!options.wait)
         return done(
@@ -196,14 +193,13 @@ const NONE_UNDER_WAY =
 
 /** Acts on the rotation that is named, or else on the one under way. */
 async function onRotation(
-  { client, progress }: Invocation,
+  { ask }: Invocation,
   [named]: readonly string[],
   act: (id: string) => Promise<Outcome>,
 ): Promise<Outcome> {
   if (named !== undefined) return act(named);
-  const answer = await progress.during('asking for the rotations', client.call('rotationList', {}));
-  if (!answer.ok) return failureOutcome(answer.failure);
-  const underWay = answer.value.rotations.find(({ endedWallMs }) => endedWallMs === null);
+  const answer = await ask('asking for the rotations', 'rotationList', {});
+  const underWay = answer.rotations.find(({ endedWallMs }) => endedWallMs === null);
   if (underWay !== undefined) return act(underWay.id);
   const error = { code: 'unknownRecord', message: NONE_UNDER_WAY };
   return { exit: EXIT.refused, json: { error }, text: `pollux: ${NONE_UNDER_WAY}` };
@@ -222,11 +218,12 @@ export const pauseRotation = (register: Register): Command =>
     ),
     (invocation, { positionals, options: { reason } }) =>
       onRotation(invocation, positionals, async (id) => {
-        const asked = invocation.client.call('rotationPause', { parameters: { id }, body: { reason } });
-        const answer = await invocation.progress.during('pausing', asked);
-        if (!answer.ok) return failureOutcome(answer.failure);
+        const answer = await invocation.ask('pausing', 'rotationPause', {
+          parameters: { id },
+          body: { reason },
+        });
         return done(
-          answer.value,
+          answer,
           `rotation ${id} is paused until 'pollux drill resume' or 'pollux drill abort'; masters stay where they are`,
         );
       }),
@@ -235,11 +232,9 @@ export const pauseRotation = (register: Register): Command =>
 export const resumeRotation = (register: Register): Command =>
   register(ofRotation('resume', 'resume a paused rotation'), (invocation, { positionals }) =>
     onRotation(invocation, positionals, async (id) => {
-      const asked = invocation.client.call('rotationResume', { parameters: { id }, body: {} });
-      const answer = await invocation.progress.during('resuming', asked);
-      if (!answer.ok) return failureOutcome(answer.failure);
+      const answer = await invocation.ask('resuming', 'rotationResume', { parameters: { id }, body: {} });
       return done(
-        answer.value,
+        answer,
         `rotation ${id} goes on, unless a stall, lag or failure pauses it again; '${commandLine('drill show', [id], { follow: true })}' follows it`,
       );
     }),
@@ -254,10 +249,10 @@ export const abortRotation = (register: Register): Command =>
     ),
     (invocation, { positionals, options: { reason, stay = false, wait, waitSeconds } }) =>
       onRotation(invocation, positionals, async (id) => {
-        const asked = invocation.client.call('rotationAbort', { parameters: { id }, body: { reason, stay } });
-        const answer = await invocation.progress.during('aborting', asked);
-        if (!answer.ok) return failureOutcome(answer.failure);
-        const committed = answer.value;
+        const committed = await invocation.ask('aborting', 'rotationAbort', {
+          parameters: { id },
+          body: { reason, stay },
+        });
         if (!wait)
           return done(
             committed,

@@ -1,6 +1,5 @@
 /** `pollux server add`, `replace`, `remove`, `drain` and `resume`: each asks for its plan, begins, and follows the change to its end. */
 
-import { setTimeout as pause } from 'node:timers/promises';
 import { Command } from 'commander';
 import { isAboutServer } from '../../contract/alert-fields.ts';
 import type {
@@ -12,6 +11,7 @@ import type {
 import { commandFor, commandLine } from '../../core/primitives/command-line.ts';
 import type { AdminAnswer } from '../../sdk/admin-client.ts';
 import { accessField, type LoginOptions, readLogin, withLoginOptions } from '../access-options.ts';
+import { follow, isRefusedWith, orFail } from '../ask.ts';
 import { usage } from '../connection.ts';
 import { readCount, readReplica } from '../option-values.ts';
 import { done, EXIT, failed, failureOutcome, type Outcome } from '../outcome.ts';
@@ -93,13 +93,12 @@ function outcomeOf(group: GroupDetail, goals: readonly Goal[]): Outcome | null {
 }
 
 /** Polls the group and prints progress until the change ends or the wait times out. Unanswered polls are retried. */
-async function follow(
+async function awaitChange(
   { client, cluster, progress }: Invocation,
   name: string,
   goals: readonly Goal[],
   waitSeconds: number,
 ): Promise<Outcome> {
-  const deadlineMs = performance.now() + waitSeconds * 1_000;
   const said = new Map<string, { readonly line: string; readonly atMs: number }>();
   const say = (line: string): void => {
     const words = line.replace(/ \d+/g, '');
@@ -108,10 +107,9 @@ async function follow(
     said.set(words, { line, atMs: performance.now() });
     progress.note(line);
   };
-  for (; performance.now() < deadlineMs; await pause(POLL_MS)) {
-    const answer = await client.call('groupGet', { parameters: { group: name }, query: { cluster } });
-    if (!answer.ok && answer.failure.kind === 'refused' && answer.failure.refusal.code === 'unknownGroup')
-      return failureOutcome(answer.failure);
+  const look = () => client.call('groupGet', { parameters: { group: name }, query: { cluster } });
+  for await (const answer of follow(look, { everyMs: POLL_MS, forMs: waitSeconds * 1_000 })) {
+    if (!answer.ok && isRefusedWith(answer.failure, 'unknownGroup')) return failureOutcome(answer.failure);
     if (!answer.ok || answer.value.stale) continue;
     const outcome = outcomeOf(answer.value, goals);
     if (outcome !== null) return outcome;
@@ -141,29 +139,27 @@ async function carryOut(
   options: Options,
 ): Promise<Outcome> {
   const { cluster, paint, progress } = invocation;
-  const planned = await progress.during('making the plan', ask(null));
-  if (!planned.ok) return failureOutcome(planned.failure);
-  if (planned.value.kind !== 'plan') return failed('outcomeUnknown', 'the node answered without a plan');
-  const { plan } = planned.value;
+  const planned = orFail(await progress.during('making the plan', ask(null)));
+  if (planned.kind !== 'plan') return failed('outcomeUnknown', 'the node answered without a plan');
+  const { plan } = planned;
   const goals = goalsOf(plan);
   const shown = planText(paint, `${cluster}/${group}`, goals, plan);
   if (!plan.fit)
     return {
       exit: EXIT.refused,
-      json: planned.value,
+      json: planned,
       shown,
       text: 'pollux: nothing was changed; repair the problems above, then try again',
     };
-  if (options.plan) return done(planned.value, shown);
+  if (options.plan) return done(planned, shown);
   for (const { message } of plan.warnings ?? []) progress.note(`warning: ${message}`);
-  const begun = await progress.during('beginning the change', ask(plan));
-  if (!begun.ok) return failureOutcome(begun.failure);
+  const begun = orFail(await progress.during('beginning the change', ask(plan)));
   const goesOn = `the change has begun, and goes on without this command; '${commandLine('group show', [group], { cluster })}' follows it`;
-  if (!options.wait) return done(begun.value, goesOn);
+  if (!options.wait) return done(begun, goesOn);
   const show = commandFor({ cluster, name: group }, 'group show');
   invocation.interruption.say(`the change of ${group} goes on in the tier; '${show}' follows it`);
   progress.note(goesOn);
-  return progress.during('waiting for its end', follow(invocation, group, goals, options.waitSeconds));
+  return progress.during('waiting for its end', awaitChange(invocation, group, goals, options.waitSeconds));
 }
 
 const changeCommand = (name: string, description: string): Command =>

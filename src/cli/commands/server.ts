@@ -1,12 +1,14 @@
 /** `pollux server`: single servers of a group. */
+
 import { readFileSync } from 'node:fs';
 import { Command } from 'commander';
 import type { ReplicaPlan } from '../../contract/replica-take.ts';
 import { clusterName, groupKey, groupName, replicaId } from '../../core/primitives/identifiers.ts';
 import { decodeKey } from '../../core/primitives/saved-text.ts';
 import { type TemplateLines, templateLines } from '../../redis/template-lines.ts';
+import { orFail } from '../ask.ts';
 import { usage } from '../connection.ts';
-import { done, failed, failureOutcome } from '../outcome.ts';
+import { done, failed } from '../outcome.ts';
 import { type Register, subcommands } from '../register.ts';
 import { facts, lineList } from '../terminal.ts';
 import { serverChangeCommands } from './server-changes.ts';
@@ -38,13 +40,14 @@ const replicaTake = (register: Register): Command =>
       .argument('<server-id>')
       .option('--plan', 'only show what the server holds and would lose')
       .option('--unsafe', "accept the loss of keys that are not proven to be the group's"),
-    async ({ client, cluster, progress }, { positionals: [group = '', replica = ''], options }) => {
+    async ({ ask, cluster }, { positionals: [group = '', replica = ''], options }) => {
       const body = { plan: options.plan === true, unsafe: options.unsafe === true };
-      const answer = await progress.during(
-        `looking at ${replica}`,
-        client.call('replicaTake', { parameters: { group, replica }, query: { cluster }, body }),
-      );
-      return answer.ok ? done(answer.value, planText(answer.value)) : failureOutcome(answer.failure);
+      const answer = await ask(`looking at ${replica}`, 'replicaTake', {
+        parameters: { group, replica },
+        query: { cluster },
+        body,
+      });
+      return done(answer, planText(answer));
     },
   );
 
@@ -83,21 +86,18 @@ const replicaConfig = (register: Register): Command =>
     async ({ client, cluster }, { positionals: [group = '', replica = ''], options }) => {
       const secret = secretInFile(options.secretFile);
       if (secret === '') return failed('usage', '--secret-file: the file is empty');
-      const shown = await client.call('groupGet', { parameters: { group }, query: { cluster } });
-      if (!shown.ok) return failureOutcome(shown.failure);
-      const ids = shown.value.replicas.map(({ id }) => id);
+      const shown = orFail(await client.call('groupGet', { parameters: { group }, query: { cluster } }));
+      const ids = shown.replicas.map(({ id }) => id);
       if (!ids.includes(replica)) return failed('usage', `the replicas of ${group} are ${ids.join(', ')}`);
-      const upgrade = await client.call('upgrade', {});
-      if (!upgrade.ok) return failureOutcome(upgrade.failure);
-      if (!upgrade.value.finished)
+      const upgrade = orFail(await client.call('upgrade', {}));
+      if (!upgrade.finished)
         return failed(
           'usage',
           "older nodes cannot control a server with these lines: run 'pollux tier upgrade finish' first",
         );
-      const status = await client.call('status', {});
-      if (!status.ok) return failureOutcome(status.failure);
+      const status = orFail(await client.call('status', {}));
       const target = { group: groupKey(clusterName(cluster), groupName(group)), replica: replicaId(replica) };
-      const lines = templateLines(secret, status.value.tierId ?? '', target);
+      const lines = templateLines(secret, status.tierId ?? '', target);
       return done(lines, templateText(replica, lines));
     },
   );

@@ -7,7 +7,7 @@ import { commandLine } from '../../core/primitives/command-line.ts';
 import { durationText } from '../../core/primitives/figure-text.ts';
 import { usage } from '../connection.ts';
 import { readCount, readDuration } from '../option-values.ts';
-import { done, failureOutcome, type Outcome } from '../outcome.ts';
+import { done, type Outcome } from '../outcome.ts';
 import { type Invocation, type Register, subcommands } from '../register.ts';
 import { lineList, section, table } from '../terminal.ts';
 
@@ -16,18 +16,14 @@ const show = (register: Register): Command =>
     new Command('show')
       .description("show whether a service's hosts have its rules, and their calls")
       .argument('<application>'),
-    async ({ client, cluster, paint, progress }, { positionals: [application = ''] }) => {
-      const answer = await progress.during(
-        'asking the hosts',
-        client.call('serviceTraffic', { parameters: { application }, query: { cluster } }),
-      );
-      if (!answer.ok) return failureOutcome(answer.failure);
-      const { hosts, rows, windowMs } = answer.value;
+    async ({ ask, cluster, paint }, { positionals: [application = ''] }) => {
+      const answer = await ask('asking the hosts', 'serviceTraffic', {
+        parameters: { application },
+        query: { cluster },
+      });
+      const { hosts, rows, windowMs } = answer;
       if (hosts.length === 0)
-        return done(
-          answer.value,
-          `no host of ${application} has sent a heartbeat; see docs/guides/services.md`,
-        );
+        return done(answer, `no host of ${application} has sent a heartbeat; see docs/guides/services.md`);
       const ofHosts = hosts.map(({ address, hostname, state, problem }) => [
         address,
         hostname,
@@ -45,7 +41,7 @@ const show = (register: Register): Command =>
         table(paint, ['RESOURCE', 'HOST', 'PASSED', 'BLOCKED', 'SLOW', 'FAILED'], ofCalls),
       );
       return done(
-        answer.value,
+        answer,
         `${table(paint, ['HOST', 'NAME', 'RULES', 'PROBLEM'], ofHosts)}\n${rows.length === 0 ? '' : calls}`,
       );
     },
@@ -58,18 +54,14 @@ const resolve = (register: Register): Command =>
       .argument('<application>')
       .option('--caller <application>', 'the calling application; an unknown one counts as not core')
       .option('--idc <name>', "the caller's IDC"),
-    async (
-      { client, cluster, paint, progress },
-      { positionals: [application = ''], options: { caller, idc } },
-    ) => {
-      const answer = await progress.during(
-        'resolving',
-        client.call('serviceGet', { parameters: { application }, query: { cluster, caller, idc } }),
-      );
-      if (!answer.ok) return failureOutcome(answer.failure);
-      const { lane, addresses } = answer.value;
+    async ({ ask, cluster, paint }, { positionals: [application = ''], options: { caller, idc } }) => {
+      const answer = await ask('resolving', 'serviceGet', {
+        parameters: { application },
+        query: { cluster, caller, idc },
+      });
+      const { lane, addresses } = answer;
       return done(
-        answer.value,
+        answer,
         table(
           paint,
           ['ADDRESS', 'IDC', 'LANE'],
@@ -80,19 +72,20 @@ const resolve = (register: Register): Command =>
   );
 
 async function setRules(
-  { client, cluster, progress }: Invocation,
+  { ask, cluster }: Invocation,
   application: string,
   body: BodyInputOf<'serviceRulesSet'>,
 ): Promise<Outcome> {
-  const answer = await progress.during(
-    'storing the rule',
-    client.call('serviceRulesSet', { parameters: { application }, query: { cluster }, body }),
-  );
+  const answer = await ask('storing the rule', 'serviceRulesSet', {
+    parameters: { application },
+    query: { cluster },
+    body,
+  });
   const lines = [
     `the change is stored; '${commandLine('service show', [application], { cluster })}' says which hosts have it`,
     "put it into the application's file too, or the next apply undoes it",
   ];
-  return answer.ok ? done(answer.value, lineList(lines)) : failureOutcome(answer.failure);
+  return done(answer, lineList(lines));
 }
 
 const ofResource = (name: string, description: string): Command =>

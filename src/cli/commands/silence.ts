@@ -4,7 +4,7 @@ import type { SilenceAnswer } from '../../contract/notifications.ts';
 import { commandLine } from '../../core/primitives/command-line.ts';
 import { counted } from '../../core/primitives/figure-text.ts';
 import { readDuration } from '../option-values.ts';
-import { done, failureOutcome, type Outcome } from '../outcome.ts';
+import { done, type Outcome } from '../outcome.ts';
 import { addDefaultSubcommand, type Complete, type Invocation } from '../register.ts';
 import { oneLine, table } from '../terminal.ts';
 import { timeText } from '../words.ts';
@@ -28,34 +28,26 @@ function scopeText({ alert, topic, consumerGroup }: SilenceAnswer): string {
 }
 
 async function add(
-  { client, cluster, progress }: Invocation,
+  { ask, cluster }: Invocation,
   application: string,
   { alert, topic, consumerGroup, for: forMs, reason }: AddOptions,
 ): Promise<Outcome> {
   const body = { application, alert, topic, consumerGroup, forMs, reason };
-  const answer = await progress.during(
-    'adding the silence',
-    client.call('silenceAdd', { query: { cluster }, body }),
-  );
-  if (!answer.ok) return failureOutcome(answer.failure);
-  const { silence, alerts } = answer.value;
+  const answer = await ask('adding the silence', 'silenceAdd', { query: { cluster }, body });
+  const { silence, alerts } = answer;
   const lines = [
     oneLine(
       `silenced ${cluster}/${application} (${scopeText(silence)}) until ${timeText(silence.untilWallMs)}`,
     ),
     `it covers ${counted(alerts.length, 'raised alert')} now; '${commandLine('silence remove', [silence.id])}' ends it`,
   ];
-  return done(answer.value, lines.join('\n'));
+  return done(answer, lines.join('\n'));
 }
 
-async function list(
-  { client, cluster, paint, progress }: Invocation,
-  application?: string,
-): Promise<Outcome> {
+async function list({ ask, cluster, paint }: Invocation, application?: string): Promise<Outcome> {
   const query = application === undefined ? {} : { cluster, application };
-  const answer = await progress.during('asking for the silences', client.call('silenceList', { query }));
-  if (!answer.ok) return failureOutcome(answer.failure);
-  const rows = answer.value.silences.map((one) => [
+  const answer = await ask('asking for the silences', 'silenceList', { query });
+  const rows = answer.silences.map((one) => [
     one.id,
     `${one.cluster}/${one.application}`,
     scopeText(one),
@@ -64,15 +56,12 @@ async function list(
     one.reason,
   ]);
   const head = ['ID', 'APPLICATION', 'COVERS', 'UNTIL', 'BY', 'REASON'];
-  return done(answer.value, rows.length === 0 ? 'no silences' : table(paint, head, rows));
+  return done(answer, rows.length === 0 ? 'no silences' : table(paint, head, rows));
 }
 
-async function remove({ client, progress }: Invocation, id: string): Promise<Outcome> {
-  const answer = await progress.during(
-    'ending the silence',
-    client.call('silenceRemove', { parameters: { id } }),
-  );
-  return answer.ok ? done(answer.value, `silence ${id} has ended`) : failureOutcome(answer.failure);
+async function remove({ ask }: Invocation, id: string): Promise<Outcome> {
+  const answer = await ask('ending the silence', 'silenceRemove', { parameters: { id } });
+  return done(answer, `silence ${id} has ended`);
 }
 
 export const silence: Complete = (command, register) => {

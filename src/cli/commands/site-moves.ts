@@ -3,7 +3,6 @@
  * evacuation or return, or a rotation of them (`rotation.ts`).
  */
 
-import { setTimeout as pause } from 'node:timers/promises';
 import { Option } from 'commander';
 import type {
   DrillDetail,
@@ -18,9 +17,11 @@ import type {
 import { must } from '../../core/primitives/assert.ts';
 import { commandLine } from '../../core/primitives/command-line.ts';
 import { durationText } from '../../core/primitives/figure-text.ts';
+import { firstNames } from '../../core/primitives/lists.ts';
 import type { AdminFailure } from '../../sdk/admin-client.ts';
+import { follow } from '../ask.ts';
 import { readCount } from '../option-values.ts';
-import { done, EXIT, failed, failureOutcome, neverShown, type Outcome } from '../outcome.ts';
+import { done, EXIT, failed, neverShown, type Outcome } from '../outcome.ts';
 import type { Complete, Invocation } from '../register.ts';
 import { facts, type Paint, section, table } from '../terminal.ts';
 import { scopeText, timeText } from '../words.ts';
@@ -77,14 +78,7 @@ function drillPlanText(paint: Paint, name: string, leavesIdc: string | null, pla
   );
   const interrupted = plan.rows.flatMap(
     ({ cluster, group, interruptedTopics: { named = [], count = 0 } = {} }) =>
-      count === 0
-        ? []
-        : [
-            [
-              `${cluster}/${group}`,
-              named.join(', ') + (count > named.length ? ` and ${count - named.length} more` : ''),
-            ],
-          ],
+      count === 0 ? [] : [[`${cluster}/${group}`, firstNames(named, named.length, count)]],
   );
   const without = leavesIdc === null ? [] : [`WITHOUT ${leavesIdc}`];
   const headings = ['GROUP', 'FROM', 'TO', 'LAG', 'POLICY AFTERWARDS', ...without, 'WHY THIS ONE'];
@@ -232,12 +226,11 @@ async function lastSeen(
   id: string,
   timeoutMs: number,
 ): Promise<{ readonly drill: DrillDetail | null; readonly lastFailure: AdminFailure | null }> {
-  const deadline = performance.now() + timeoutMs;
   const told = new Map<string, string>();
   let drill: DrillDetail | null = null;
   let lastFailure: AdminFailure | null = null;
-  for (;;) {
-    const answer = await client.call('drillGet', { parameters: { id } });
+  const look = () => client.call('drillGet', { parameters: { id } });
+  for await (const answer of follow(look, { everyMs: POLL_MS, forMs: timeoutMs })) {
     if (answer.ok) {
       drill = answer.value;
       for (const { cluster, group, state, from, to, detail } of drill.moves) {
@@ -253,9 +246,8 @@ async function lastSeen(
       if (drill !== null && lastFailure === null) progress.note('no node shows the drill now; asking again');
       lastFailure = answer.failure;
     }
-    if (performance.now() >= deadline) return { drill, lastFailure };
-    await pause(POLL_MS);
   }
+  return { drill, lastFailure };
 }
 
 /** Shows the preview, or begins the drill and follows it. */
@@ -264,23 +256,18 @@ async function beginDrill(
   request: DrillRequest,
   following: Following,
 ): Promise<Outcome> {
-  const { client, cluster, paint, progress } = invocation;
+  const { ask, cluster, paint } = invocation;
   const name = drillName(request);
-  const answer = await progress.during(
-    `asking for the ${name}`,
-    client.call('drillBegin', { query: { cluster }, body: request }),
-  );
-  if (!answer.ok) return failureOutcome(answer.failure);
-  if (answer.value.kind === 'drillStarted') return followDrill(invocation, answer.value, request, following);
+  const answer = await ask(`asking for the ${name}`, 'drillBegin', { query: { cluster }, body: request });
+  if (answer.kind === 'drillStarted') return followDrill(invocation, answer, request, following);
   const leavesIdc = request.kind === 'evacuation' ? request.idc : null;
-  return done(answer.value, drillPlanText(paint, name, leavesIdc, answer.value));
+  return done(answer, drillPlanText(paint, name, leavesIdc, answer));
 }
 
-async function abortDrill({ client, progress }: Invocation, idc: string): Promise<Outcome> {
-  const answer = await progress.during('aborting', client.call('drillAbort', { body: { idc } }));
-  if (!answer.ok) return failureOutcome(answer.failure);
+async function abortDrill({ ask }: Invocation, idc: string): Promise<Outcome> {
+  const answer = await ask('aborting', 'drillAbort', { body: { idc } });
   const text = `aborted: no further move starts, and moves whose new master is not promoted yet are rolled back; 'pollux drill list' shows the outcome`;
-  return done(answer.value, text);
+  return done(answer, text);
 }
 
 type DrillOptions = Following & {
@@ -444,40 +431,32 @@ const ruleRow = ({ scope, preferredIdc, returnAfterMs }: ReturnRuleAnswer): stri
   returnAfterMs === null ? "by 'pollux idc return'" : `after ${durationText(returnAfterMs)} of health`,
 ];
 
-async function listRules({ client, paint, progress }: Invocation): Promise<Outcome> {
-  const answer = await progress.during('asking for the rules', client.call('returnRuleList', {}));
-  if (!answer.ok) return failureOutcome(answer.failure);
-  const { rules } = answer.value;
-  if (rules.length === 0) return done(answer.value, 'no IDC is preferred');
-  return done(answer.value, table(paint, ['SCOPE', 'PREFERRED', 'COMES BACK'], rules.map(ruleRow)));
+async function listRules({ ask, paint }: Invocation): Promise<Outcome> {
+  const answer = await ask('asking for the rules', 'returnRuleList', {});
+  const { rules } = answer;
+  if (rules.length === 0) return done(answer, 'no IDC is preferred');
+  return done(answer, table(paint, ['SCOPE', 'PREFERRED', 'COMES BACK'], rules.map(ruleRow)));
 }
 
 async function setRule(
-  { client, cluster, progress }: Invocation,
+  { ask, cluster }: Invocation,
   scope: ReturnRuleScope,
   preferredIdc: string,
   afterSeconds: number | undefined,
 ): Promise<Outcome> {
   const returnAfterMs = afterSeconds === undefined ? null : afterSeconds * 1_000;
-  const answer = await progress.during(
-    'setting the rule',
-    client.call('returnRuleSet', { query: { cluster }, body: { scope, preferredIdc, returnAfterMs } }),
-  );
-  if (!answer.ok) return failureOutcome(answer.failure);
+  const answer = await ask('setting the rule', 'returnRuleSet', {
+    query: { cluster },
+    body: { scope, preferredIdc, returnAfterMs },
+  });
   const how =
     returnAfterMs === null
       ? "'pollux idc return' brings masters back"
       : `masters come back by themselves after ${durationText(returnAfterMs)} of health`;
-  return done(answer.value, `${preferredIdc} is preferred; ${how}`);
+  return done(answer, `${preferredIdc} is preferred; ${how}`);
 }
 
-async function removeRule(
-  { client, cluster, progress }: Invocation,
-  scope: ReturnRuleScope,
-): Promise<Outcome> {
-  const answer = await progress.during(
-    'removing the rule',
-    client.call('returnRuleRemove', { query: { cluster }, body: { scope } }),
-  );
-  return answer.ok ? done(answer.value, 'the rule is gone') : failureOutcome(answer.failure);
+async function removeRule({ ask, cluster }: Invocation, scope: ReturnRuleScope): Promise<Outcome> {
+  const answer = await ask('removing the rule', 'returnRuleRemove', { query: { cluster }, body: { scope } });
+  return done(answer, 'the rule is gone');
 }

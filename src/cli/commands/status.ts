@@ -1,7 +1,9 @@
 /** `pollux status`: the health of all nodes, groups and servers as one node sees it, and the active alerts. */
+
 import type { GroupSummary } from '../../contract/groups.ts';
 import type { NodeAnswer, RecoveryAnswer, ServerAnswer, StatusAnswer } from '../../contract/status.ts';
 import { counted, durationText } from '../../core/primitives/figure-text.ts';
+import { sortedBy } from '../../core/primitives/lists.ts';
 import type { AdminAnswer } from '../../sdk/admin-client.ts';
 import { askForStatus } from '../ask-for-status.ts';
 import { done, failureOutcome, type Outcome } from '../outcome.ts';
@@ -129,7 +131,7 @@ function summary<Row>(
 }
 
 function groupSection(paint: Paint, status: StatusAnswer): string {
-  const groups = status.groups.toSorted((one, other) => troubleOf(other) - troubleOf(one));
+  const groups = sortedBy(status.groups, (one) => -troubleOf(one));
   if (!isLarge(status))
     return section(paint, 'BROKER GROUPS', groups.length === 0 ? '' : groupTable(paint, groups));
   if (groups.length === 0) return '';

@@ -4,7 +4,7 @@ import type { TailAnswer } from '../../contract/tails.ts';
 import { must } from '../../core/primitives/assert.ts';
 import { commandLine } from '../../core/primitives/command-line.ts';
 import { readCount } from '../option-values.ts';
-import { done, failureOutcome } from '../outcome.ts';
+import { done } from '../outcome.ts';
 import { type Register, subcommands } from '../register.ts';
 import { type Paint, section, table } from '../terminal.ts';
 import { yesNo } from '../words.ts';
@@ -23,20 +23,15 @@ const tailShow = (register: Register): Command =>
         readCount(1),
       )
       .option('--limit <count>', 'maximum number of Redis commands to print', readCount(1), 100),
-    async ({ client, cluster, paint, progress }, { positionals: [name], options: { epoch, limit } }) => {
+    async ({ ask, cluster, paint }, { positionals: [name], options: { epoch, limit } }) => {
       const group = must(name, 'commander requires the group');
       const query = {
         cluster,
         limit: String(limit),
         ...(epoch === undefined ? {} : { epoch: String(epoch) }),
       };
-      const answer = await progress.during(
-        `asking for ${group}`,
-        client.call('tailGet', { parameters: { group }, query }),
-      );
-      return answer.ok
-        ? done(answer.value, tailText(paint, { group, cluster }, answer.value))
-        : failureOutcome(answer.failure);
+      const answer = await ask(`asking for ${group}`, 'tailGet', { parameters: { group }, query });
+      return done(answer, tailText(paint, { group, cluster }, answer));
     },
   );
 

@@ -20,6 +20,7 @@ import { must } from '../../core/primitives/assert.ts';
 import { commandLine, optionsText } from '../../core/primitives/command-line.ts';
 import { LIMITS } from '../../core/primitives/limits.ts';
 import type { AdminAnswer } from '../../sdk/admin-client.ts';
+import { isRefusedWith } from '../ask.ts';
 import { tokenInFile, usage } from '../connection.ts';
 import { collect, readDuration } from '../option-values.ts';
 import { done, EXIT, failureOutcome, type Outcome } from '../outcome.ts';
@@ -71,7 +72,7 @@ async function sendToken(
   if (answer.ok) return done(answer.value, `${success}; the token is in ${file}`);
   const { failure } = answer;
   const outcome = failureOutcome(failure);
-  const metBug = failure.kind === 'refused' && failure.refusal.code === 'internalError';
+  const metBug = isRefusedWith(failure, 'internalError');
   if (outcome.exit === EXIT.outcomeUnknown || metBug) {
     const check = `keep ${file}: '${commandLine('tier token list', [], { 'token-file': file })}' works if the tier took the token`;
     return { ...outcome, text: `${outcome.text}\n  ${check}` };
@@ -143,17 +144,16 @@ function expiryText(paint: Paint, { expiresWallMs }: Grant): string {
 const tokenList = (register: Register): Command =>
   register(
     new Command('list').description('list the names and roles of all tokens, oldest first'),
-    async ({ client, paint, progress }) => {
-      const answer = await progress.during('asking for the tokens', client.call('tokenList', {}));
-      if (!answer.ok) return failureOutcome(answer.failure);
-      const rows = answer.value.tokens.map(({ name, createdWallMs, own, grant = ADMIN_GRANT }) => [
+    async ({ ask, paint }) => {
+      const answer = await ask('asking for the tokens', 'tokenList', {});
+      const rows = answer.tokens.map(({ name, createdWallMs, own, grant = ADMIN_GRANT }) => [
         name,
         grantText(grant),
         timeText(createdWallMs),
         expiryText(paint, grant),
         own ? paint.good('yes') : 'no',
       ]);
-      return done(answer.value, table(paint, ['NAME', 'ROLE', 'SINCE', 'EXPIRES', 'YOURS'], rows));
+      return done(answer, table(paint, ['NAME', 'ROLE', 'SINCE', 'EXPIRES', 'YOURS'], rows));
     },
   );
 
@@ -181,15 +181,11 @@ const tokenRevoke = (register: Register): Command =>
     new Command('revoke')
       .description('revoke a token at once; you cannot revoke the token that you are using')
       .argument('<name>'),
-    async ({ client, progress }, { positionals }) => {
+    async ({ ask }, { positionals }) => {
       const name = must(positionals[0], 'commander requires the name');
-      const answer = await progress.during(
-        `revoking ${name}`,
-        client.call('tokenRevoke', { parameters: { name } }),
-      );
-      if (!answer.ok) return failureOutcome(answer.failure);
+      const answer = await ask(`revoking ${name}`, 'tokenRevoke', { parameters: { name } });
       return done(
-        answer.value,
+        answer,
         `${name} is revoked; tokens that it added stay, and 'pollux tier token list' shows all`,
       );
     },

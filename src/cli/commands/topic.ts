@@ -7,6 +7,7 @@ import { must } from '../../core/primitives/assert.ts';
 import { commandFor, commandLine } from '../../core/primitives/command-line.ts';
 import { LIMITS } from '../../core/primitives/limits.ts';
 import { sizeText } from '../../core/primitives/size-text.ts';
+import { isRefusedWith, orFail } from '../ask.ts';
 import { listTopics } from '../lists.ts';
 import { collect, type Pair, readDuration, readPair, readSize, readTopicQueues } from '../option-values.ts';
 import { done, failed, failureOutcome, type Outcome } from '../outcome.ts';
@@ -36,7 +37,7 @@ import {
   topicMove,
   withChangeOptions,
 } from './queue-changes.ts';
-import { isRefusedWith, orOnRocketmq, rocketmqTopicOutcome, rocketmqTopicRow } from './rocketmq-topic.ts';
+import { orOnRocketmq, rocketmqTopicOutcome, rocketmqTopicRow } from './rocketmq-topic.ts';
 
 type RetentionOptions = {
   readonly keepAcknowledged?: Setting;
@@ -176,13 +177,13 @@ async function addTopic(
     () => client.call('brokerSetGet', { parameters: { brokerSet: queues[0]?.group ?? '' } }),
     async () => {
       if (retention !== undefined) return failed('usage', NO_RETENTION);
-      const added = await client.call('rocketmqTopicAdd', {
-        body: { ...topic, near, queues: onSets(queues) },
-      });
+      const added = orFail(
+        await client.call('rocketmqTopicAdd', {
+          body: { ...topic, near, queues: onSets(queues) },
+        }),
+      );
       const sets = queues.map(({ group }) => group).join(', ');
-      return added.ok
-        ? done(added.value, `RocketMQ topic ${name} is declared, and on ${sets}; ${shows}`)
-        : failureOutcome(added.failure);
+      return done(added, `RocketMQ topic ${name} is declared, and on ${sets}; ${shows}`);
     },
   );
 }
@@ -249,13 +250,13 @@ async function changeSettings(
     () => client.call('rocketmqTopicGet', { parameters: { topic } }),
     async () => {
       if (retention !== undefined) return failed('usage', NO_RETENTION);
-      const changed = await client.call('rocketmqTopicChange', {
-        parameters: { topic },
-        body: { ...owned, ...ofBrokers },
-      });
-      return changed.ok
-        ? done(changed.value, `RocketMQ topic ${topic} is changed on all its masters`)
-        : failureOutcome(changed.failure);
+      const changed = orFail(
+        await client.call('rocketmqTopicChange', {
+          parameters: { topic },
+          body: { ...owned, ...ofBrokers },
+        }),
+      );
+      return done(changed, `RocketMQ topic ${topic} is changed on all its masters`);
     },
   );
 }
@@ -264,9 +265,8 @@ const topicList = (register: Register): Command =>
   register(
     new Command('list').description('list the topics of the cluster'),
     async ({ client, cluster, paint, progress }) => {
-      const answer = await progress.during('asking for the topics', listTopics(client, cluster));
-      if (!answer.ok) return failureOutcome(answer.failure);
-      const { topics } = answer.value;
+      const answer = orFail(await progress.during('asking for the topics', listTopics(client, cluster)));
+      const { topics } = answer;
       const ofRocketmq = await progress.during(
         'asking for the topics of RocketMQ',
         client.call('rocketmqClusterTopics', { parameters: { cluster } }),
@@ -275,7 +275,7 @@ const topicList = (register: Register): Command =>
         return failureOutcome(ofRocketmq.failure);
       const { topics: rocketmqTopics = [], leftOff = 0 } = ofRocketmq.ok ? ofRocketmq.value : {};
       if (topics.length + rocketmqTopics.length === 0) {
-        return done(answer.value, `no topics in the cluster '${cluster}'; 'pollux topic add' declares one`);
+        return done(answer, `no topics in the cluster '${cluster}'; 'pollux topic add' declares one`);
       }
       const rows = topics.map(({ name, queues, permission, order, near, source, owner }) => [
         `${cluster}/${name}`,
@@ -289,7 +289,7 @@ const topicList = (register: Register): Command =>
       const headings = ['TOPIC', 'QUEUES', 'PERMISSION', 'ORDERED', 'NEAR', 'SOURCE', 'OWNER'];
       const more = leftOff === 0 ? '' : `\n${leftOff} more topics are not shown`;
       return done(
-        { ...answer.value, ...(rocketmqTopics.length > 0 && { rocketmqTopics, leftOff }) },
+        { ...answer, ...(rocketmqTopics.length > 0 && { rocketmqTopics, leftOff }) },
         table(paint, headings, [...rows, ...rocketmqTopics.map(rocketmqTopicRow)]) + more,
       );
     },
@@ -321,27 +321,21 @@ const topicNear = (register: Register): Command =>
     async (invocation, { positionals: [topic, rule] }) => {
       if (topic === undefined) return listRules(invocation);
       if (rule === undefined) return failed('usage', `say which rule ${topic} is to have`);
-      const { client, progress } = invocation;
+      const { ask } = invocation;
       const near = TOPIC_NEAR_RULES.find((one) => one === rule) ?? null;
-      const answer = await progress.during(
-        `changing the routes of ${topic}`,
-        client.call('topicNearSet', { body: { topic, near } }),
+      const answer = await ask(`changing the routes of ${topic}`, 'topicNearSet', { body: { topic, near } });
+      return done(
+        answer,
+        `topic ${topic} has ${near === null ? 'no rule of its own' : `the rule ${near}`}${near === 'strict' ? STRICT_WARNING : ''}`,
       );
-      return answer.ok
-        ? done(
-            answer.value,
-            `topic ${topic} has ${near === null ? 'no rule of its own' : `the rule ${near}`}${near === 'strict' ? STRICT_WARNING : ''}`,
-          )
-        : failureOutcome(answer.failure);
     },
   );
 
-async function listRules({ client, paint, progress }: Invocation) {
-  const answer = await progress.during('asking for the rules', client.call('topicNearList', {}));
-  if (!answer.ok) return failureOutcome(answer.failure);
-  const { rules } = answer.value;
+async function listRules({ ask, paint }: Invocation) {
+  const answer = await ask('asking for the rules', 'topicNearList', {});
+  const { rules } = answer;
   return done(
-    answer.value,
+    answer,
     rules.length === 0
       ? 'no rules: clients in zone mode get the broker sets of their IDC, and other clients get all'
       : table(
@@ -391,17 +385,17 @@ const topicShow = (register: Register): Command =>
     new Command('show')
       .description("show a topic's queues and settings, and any change of queues in progress")
       .argument('<topic>'),
-    async ({ client, cluster, paint, progress }, { positionals: [name] }) => {
+    async ({ ask, client, cluster, paint, progress }, { positionals: [name] }) => {
       const topic = must(name, 'commander requires the topic');
       const answer = await progress.during(
         `asking for ${topic}`,
         client.call('topicGet', { parameters: { topic }, query: { cluster } }),
       );
       const withChange = async (shown: object, text: string): Promise<Outcome> => {
-        const asked = client.call('queueChangeGet', { parameters: { topic }, query: { cluster } });
-        const found = await progress.during('asking for the change of its queues', asked);
-        if (!found.ok) return failureOutcome(found.failure);
-        const { change } = found.value;
+        const { change } = await ask('asking for the change of its queues', 'queueChangeGet', {
+          parameters: { topic },
+          query: { cluster },
+        });
         return done(
           { ...shown, change },
           change === null ? text : `${text}\n${changeSection(paint, change)}`,

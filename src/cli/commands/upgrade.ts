@@ -2,15 +2,15 @@
 import { Command } from 'commander';
 import type { UpgradeAnswer } from '../../contract/upgrade.ts';
 import { LIMITS } from '../../core/primitives/limits.ts';
-import { done, failureOutcome } from '../outcome.ts';
+import { done } from '../outcome.ts';
 import type { Complete, Register } from '../register.ts';
 import { keepText, readKeepTime } from '../setting-options.ts';
 import { facts, type Paint, table } from '../terminal.ts';
 
 export const upgrade: Complete = (command, register) => {
-  register(command, async ({ client, paint, progress }) => {
-    const answer = await progress.during('asking for the releases', client.call('upgrade', {}));
-    return answer.ok ? done(answer.value, upgradeText(paint, answer.value)) : failureOutcome(answer.failure);
+  register(command, async ({ ask, paint }) => {
+    const answer = await ask('asking for the releases', 'upgrade', {});
+    return done(answer, upgradeText(paint, answer));
   });
   command.addCommand(finish(register));
 };
@@ -24,17 +24,16 @@ const finish = (register: Register): Command =>
         `keep the acknowledged messages of all topics, such as 30d or forever; else they are ${keepText(LIMITS.defaultKeepAcknowledgedMs)}`,
         readKeepTime,
       ),
-    async ({ client, progress }, { options: { keepAcknowledged } }) => {
+    async ({ ask }, { options: { keepAcknowledged } }) => {
       const query = { keepAcknowledgedMs: keepAcknowledged?.toString() };
-      const answer = await progress.during('finishing the upgrade', client.call('upgradeFinish', { query }));
-      if (!answer.ok) return failureOutcome(answer.failure);
+      const answer = await ask('finishing the upgrade', 'upgradeFinish', { query });
       const byDefault = `${keepText(LIMITS.defaultKeepAcknowledgedMs)}, unless their topic has a time of its own`;
       const lines = [
         'the upgrade is finished: all features of this release are enabled',
         `messages that all consumer groups have acknowledged are ${keepAcknowledged === undefined ? byDefault : keepText(keepAcknowledged)}`,
         "'pollux topic set TOPIC --keep-acknowledged DURATION' gives a topic another time",
       ];
-      return done(answer.value, lines.join('\n'));
+      return done(answer, lines.join('\n'));
     },
   );
 

@@ -9,6 +9,7 @@ import { DEFAULT_CLUSTER } from '../../core/primitives/command-line.ts';
 import { counted, durationText } from '../../core/primitives/figure-text.ts';
 import { sizeText } from '../../core/primitives/size-text.ts';
 import { FORECAST_OUTCOMES, forecastLossText } from '../../reports/forecast.ts';
+import { orFail } from '../ask.ts';
 import { readCount, readSize } from '../option-values.ts';
 import { done, failed, failureOutcome, type Outcome } from '../outcome.ts';
 import type { Complete, Invocation } from '../register.ts';
@@ -78,10 +79,7 @@ export const whatIf: Complete = (command, register) =>
         readRate,
       )
       .addHelpText('after', EXAMPLES),
-    async (
-      { client, cluster, paint, progress },
-      { positionals, options: { all, search, limit, capacity } },
-    ) => {
+    async ({ ask, cluster, paint }, { positionals, options: { all, search, limit, capacity } }) => {
       const question = readQuestion(positionals);
       if (typeof question === 'string') return failed('usage', question);
       const query = {
@@ -92,17 +90,16 @@ export const whatIf: Complete = (command, register) =>
         ...(search === undefined ? {} : { search }),
         ...(capacity === undefined ? {} : { capacityBytesPerSecond: String(capacity) }),
       };
-      const answer = await progress.during('working out what would happen', client.call('whatIf', { query }));
-      if (!answer.ok) return failureOutcome(answer.failure);
+      const answer = await ask('working out what would happen', 'whatIf', { query });
       const meansSlave = /\b(slave|replica)\s/i.test(positionals.join(' '));
       // Only nodes before 0.3.0 omit `isMaster`, so the wording that stands in for it cannot change.
-      const { text, isMaster = text.startsWith('master ') } = answer.value.question;
+      const { text, isMaster = text.startsWith('master ') } = answer.question;
       if (meansSlave && isMaster)
         return failed(
           'usage',
           `${oneLine(question.target ?? '')} stands for a master; name the slave by its id`,
         );
-      return done(answer.value, answerText(paint, answer.value));
+      return done(answer, answerText(paint, answer));
     },
   );
 
@@ -195,19 +192,19 @@ export const capacity: Complete = (command, register) =>
     async (invocation, { positionals: [idc, rate], options: { remove = false } }) => {
       if (remove && (idc === undefined || rate !== undefined))
         return failed('usage', '--remove takes an IDC and no rate: pollux idc capacity IDC --remove');
-      const { client, paint, progress } = invocation;
+      const { ask, paint } = invocation;
       // Ask what-if about a DNS outage only to get each IDC's present load: that failure moves no master.
-      const asked = client.call('whatIf', { query: { failure: 'dnsGone', limit: '0' } });
-      const answer = await progress.during('asking for the load', asked);
-      if (!answer.ok) return failureOutcome(answer.failure);
-      const all = answer.value.idcs;
+      const answer = await ask('asking for the load', 'whatIf', {
+        query: { failure: 'dnsGone', limit: '0' },
+      });
+      const all = answer.idcs;
       const idcs = all.filter((load) => idc === undefined || load.idc === idc);
       if (idc !== undefined && idcs.length === 0) {
         const expected = all.map((load) => load.idc).join(' | ');
         const message = `${idc} is not an IDC of this tier.`;
         return failureOutcome({
           kind: 'refused',
-          node: answer.value.node,
+          node: answer.node,
           refusal: { code: 'unknownSite', message, expected },
         });
       }
@@ -243,10 +240,9 @@ async function declare({ client, progress }: Invocation, idc: string, rate: numb
     rate === null
       ? client.call('keyValueRemove', { parameters: { key } })
       : client.call('keyValueSet', { body: { key, value: String(rate) } });
-  const answer = await progress.during(`changing the capacity of ${idc}`, change);
-  if (!answer.ok) return failureOutcome(answer.failure);
+  const answer = orFail(await progress.during(`changing the capacity of ${idc}`, change));
   return done(
-    answer.value,
+    answer,
     `${idc} ${rate === null ? 'has no declared capacity' : `can carry ${rateText(rate, '')}`}`,
   );
 }

@@ -3,21 +3,16 @@ import { commandLine } from '../../core/primitives/command-line.ts';
 import { durationText } from '../../core/primitives/figure-text.ts';
 import { usage } from '../connection.ts';
 import { readDuration } from '../option-values.ts';
-import { done, failureOutcome, type Outcome } from '../outcome.ts';
+import { done, type Outcome } from '../outcome.ts';
 import type { Complete, Invocation } from '../register.ts';
 import { oneLine } from '../terminal.ts';
 
-async function setStop(
-  { client, progress }: Invocation,
-  topic: string,
-  forMs: number,
-  text: string,
-): Promise<Outcome> {
-  const answer = await progress.during(
-    'waiting for the brokers',
-    client.call('writeStopSet', { parameters: { topic }, body: { forMs } }),
-  );
-  return answer.ok ? done(answer.value, oneLine(text)) : failureOutcome(answer.failure);
+async function setStop({ ask }: Invocation, topic: string, forMs: number, text: string): Promise<Outcome> {
+  const answer = await ask('waiting for the brokers', 'writeStopSet', {
+    parameters: { topic },
+    body: { forMs },
+  });
+  return done(answer, oneLine(text));
 }
 
 export const stopWrites: Complete = (command, register) =>

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { json } from '../../sdk/fake-node.ts';
-import { detail } from '../fixtures.ts';
+import { detail, summary } from '../fixtures.ts';
 import { runAgainst } from '../run-against.ts';
 
 /** A node of an older release, which has no plan of a release. */
@@ -53,4 +53,25 @@ test('without --plan the group is removed, by either name', async () => {
       ['GET /v1/groups/orders-a', 'DELETE /v1/groups/orders-a', 'GET /v1/groups/orders-a/release'],
     );
   }
+});
+
+test('a refusal ends the work on its group only, and --keep-going goes on to the next group', async () => {
+  const node = ({ url }: { readonly url: URL }) => {
+    if (url.pathname === '/v1/groups')
+      return json({
+        groups: ['first', 'second'].map((name) => ({ ...summary, name })),
+        stale: false,
+      });
+    return url.pathname.includes('/first')
+      ? json({ error: { code: 'busy', message: 'A move is under way.' } }, 409)
+      : json({ kind: 'committed', index: 9 });
+  };
+  const line = ['group', 'acknowledge', '--all'];
+  const stopped = await runAgainst(node, line);
+  assert.equal(stopped.exit, 1);
+  assert.match(stopped.stderr, /failed for 1 of 1 group: first; not begun: second/);
+  const continued = await runAgainst(node, [...line, '--keep-going']);
+  assert.equal(continued.exit, 1);
+  assert.match(continued.stdout, /pollux: busy: A move is under way/);
+  assert.match(continued.stderr, /failed for 1 of 2 groups: first\n/);
 });

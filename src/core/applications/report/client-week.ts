@@ -1,7 +1,9 @@
 /** What producers and consumers did in the last week. Clients come and go, so their figures are summed by day. */
+
 import type { ClientRow } from '../../leader/session-requests.ts';
 import { counted, durationText } from '../../primitives/figure-text.ts';
 import { type FindingKind, WEEK_MS } from '../../primitives/finding-kinds.ts';
+import { sum } from '../../primitives/lists.ts';
 import type { Application } from '../../state/applications/application.ts';
 import type { Ownership } from '../../state/applications/ownership.ts';
 import { BUCKETS, type Measures, SLOW_MS } from '../../streams/session-messages.ts';
@@ -48,7 +50,6 @@ function compareVersions(one: string, other: string): number {
 
 /** Older clients send no count of slow calls. For them it is the calls in histogram buckets wholly above the bound. */
 function countsOf({ slow, durationMs }: Measures): Counts {
-  const sum = (counts: readonly number[]): number => counts.reduce((total, count) => total + count, 0);
   const firstSlowBucket = BUCKETS.durationMs.findIndex((bound) => bound >= SLOW_MS) + 1;
   return { slow: slow ?? sum(durationMs.slice(firstSlowBucket)), all: sum(durationMs) };
 }

@@ -1,0 +1,13 @@
+/** Sums, sorts and abbreviates lists. */
+
+export const sum = (values: readonly number[]): number => values.reduce((total, value) => total + value, 0);
+
+/** A copy in ascending order of `keyOf`. Items with equal keys keep their order. */
+export const sortedBy = <Item>(items: readonly Item[], keyOf: (item: Item) => number): Item[] =>
+  items.toSorted((one, other) => keyOf(one) - keyOf(other));
+
+/** The first `most` names, and a count of the rest: `a, b and 3 more`. Give `total` if `names` is already cut short. */
+export function firstNames(names: readonly string[], most: number, total = names.length): string {
+  const shown = names.slice(0, most);
+  return shown.join(', ') + (total > shown.length ? ` and ${total - shown.length} more` : '');
+}
