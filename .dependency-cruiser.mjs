@@ -91,6 +91,7 @@ const mayImport = {
     ...core('primitives', 'access'),
     '^src/(sdk|contract)/',
     '^src/http/refusals',
+    '^src/net/inbound/(handshaker|plain-http)',
     ...npm('fastify', 'prom-client', 'uuid', 'zod'),
     node,
   ],

@@ -13,6 +13,8 @@ import type { z } from 'zod';
 import { must } from '../core/primitives/assert.ts';
 import { accepted, type Refusal, type Result, refused } from '../core/primitives/refusal.ts';
 import { REFUSAL_STATUS, refusalOfError, refusalOfIssues } from '../http/refusals.ts';
+import { answerPlainText, peekFirstByte, TLS_FIRST_BYTE } from '../net/inbound/handshaker.ts';
+import { type HealthChecks, interceptConnections, plainHttpAnswers } from '../net/inbound/plain-http.ts';
 import type { SdkEvent } from '../sdk/sdk-event.ts';
 import type { SendOutcome } from '../sdk/send-outcome.ts';
 import { type Caller, Callers } from './callers.ts';
@@ -79,6 +81,16 @@ async function discardBody({ raw }: FastifyRequest): Promise<void> {
   await finished(raw.resume(), { signal }).catch(() => undefined);
 }
 
+/** An HTTPS server would close a plain connection without an answer, and so fail every health check without TLS. */
+function answerPlainClients({ server }: FastifyInstance, checks: HealthChecks): void {
+  const answers = plainHttpAnswers('gateway', checks);
+  const passOn = interceptConnections(server, (socket) =>
+    peekFirstByte(socket, (firstByte) =>
+      firstByte === TLS_FIRST_BYTE ? passOn(socket) : answerPlainText(socket, answers),
+    ),
+  );
+}
+
 export class Gateway {
   readonly #server: FastifyInstance;
   readonly #callers: Callers;
@@ -114,6 +126,7 @@ export class Gateway {
     });
     this.#server = server;
     server.server.maxConnections = GATEWAY_LIMITS.connections;
+    if (tls !== null) answerPlainClients(server, { '/healthz': () => !this.#isStopping });
     // `curl -d` and Python's urllib call JSON a form. No browser can add the token to such a request.
     server.removeAllContentTypeParsers();
     const parseJson = server.getDefaultJsonParser('error', 'error');

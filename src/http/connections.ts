@@ -8,13 +8,16 @@ import { once } from 'node:events';
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import { createServer as createTcpServer, type Socket, type Server as TcpServer } from 'node:net';
 import { LIMITS } from '../core/primitives/limits.ts';
-import { refused } from '../core/primitives/refusal.ts';
 import type { Account, ListenerGuard, Meter } from '../net/inbound/budget.ts';
 import { Entrance } from '../net/inbound/entrance.ts';
 import type { ListenerTls } from '../net/inbound/handshaker.ts';
 import { CONNECTION_LIMITS } from '../net/inbound/limits.ts';
-
-export const JSON_TYPE = 'application/json; charset=utf-8';
+import {
+  closingRefusal,
+  type HealthChecks,
+  interceptConnections,
+  plainHttpAnswers,
+} from '../net/inbound/plain-http.ts';
 
 /** How long an idle connection stays open. It exceeds the usual idle timeout of load balancers, one minute. */
 const KEEP_ALIVE_MS = 72_000;
@@ -34,26 +37,15 @@ type Usage = {
 
 type Client = { readonly account: Account; readonly usage: Usage };
 
-/** A whole HTTP answer with a refusal, for a connection that is closed afterwards. */
-function closingRefusal(status: string, message: string): string {
-  const body = JSON.stringify({ error: refused('invalidRequest', message).refusal });
-  return `HTTP/1.1 ${status}\r\ncontent-type: ${JSON_TYPE}\r\ncontent-length: ${Buffer.byteLength(body)}\r\nconnection: close\r\n\r\n${body}`;
-}
-
-const NEEDS_TLS = closingRefusal(
-  '400 Bad Request',
-  'This node accepts only TLS. Use https:// in its URL, and replace a token that was just sent in plain text.',
-);
-
 export class HttpConnections {
   readonly #entrance: Entrance;
   readonly #clients = new WeakMap<Socket, Client>();
   /** Node's own handlers of a new connection, which attach the HTTP parser. */
   #attachParser: (stream: Socket) => void = () => undefined;
 
-  constructor(guard: ListenerGuard, tls: ListenerTls | null) {
+  constructor(guard: ListenerGuard, tls: ListenerTls | null, checks: HealthChecks = {}) {
     const serve = (stream: Socket, account: Account) => this.#serve(stream, account);
-    this.#entrance = new Entrance({ tls, guard, serve, plainRefusal: NEEDS_TLS });
+    this.#entrance = new Entrance({ tls, guard, serve, ...plainHttpAnswers('node', checks) });
   }
 
   close(): void {
@@ -69,12 +61,7 @@ export class HttpConnections {
       keepAliveTimeout: KEEP_ALIVE_MS,
       maxHeaderSize: HEAD_BYTES,
     });
-    // The HTTP server itself has to listen, or it would not time its requests. So the entrance is put before its parser.
-    const parsers = server.listeners('connection');
-    this.#attachParser = (stream) => {
-      for (const attach of parsers) attach.call(server, stream);
-    };
-    server.removeAllListeners('connection').on('connection', (socket) => this.#entrance.accept(socket));
+    this.#attachParser = interceptConnections(server, (socket) => this.#entrance.accept(socket));
     server.on('request', (request, response) => this.#receive(request, response, handler));
     // Node's own refusal of an unknown `Expect` would read a body of any length.
     server.on('checkExpectation', (request, response) =>

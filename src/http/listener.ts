@@ -15,10 +15,11 @@ import { LIMITS } from '../core/primitives/limits.ts';
 import { accepted, type Refusal, type Result, refused } from '../core/primitives/refusal.ts';
 import { visibleJson } from '../core/primitives/visible-text.ts';
 import { SESSION_LIMITS } from '../core/sessions/limits.ts';
+import { JSON_TYPE } from '../net/inbound/plain-http.ts';
 import { inSlices, oneAtATime } from '../platform/turns.ts';
 import { Authorization } from './authorization.ts';
 import { consolePolicy } from './browsers.ts';
-import { HttpConnections, JSON_TYPE, listenOnRestOfLocalhost } from './connections.ts';
+import { HttpConnections, listenOnRestOfLocalhost } from './connections.ts';
 import { registerConsole } from './console-files.ts';
 import {
   type HttpListenerPorts,
@@ -55,7 +56,10 @@ export type HttpListener = {
 export function createHttpListener(given: HttpListenerPorts): HttpListener {
   const pulse = new Pulse(given);
   const ports: HttpListenerPorts = { provenRate: (idc) => pulse.provenRate(idc), ...given };
-  const connections = new HttpConnections(ports.guard, ports.tls ?? null);
+  const connections = new HttpConnections(ports.guard, ports.tls ?? null, {
+    '/healthz': () => true,
+    '/readyz': () => readinessOf(ports).ready,
+  });
   const server = createServer(ports, connections);
   const streams = new EventStreams(ports.nodeApi);
   const news = new RouteNews(ports.nodeApi);
@@ -416,6 +420,18 @@ function registerServiceHeartbeats(server: FastifyInstance, ports: HttpListenerP
   });
 }
 
+/**
+ * A node is ready when its state is current, it knows a leader, and its data directory is recorded in the replicated
+ * state. Without that record, the other nodes would not notice that the node has lost its disk. A learner is not ready.
+ */
+function readinessOf({ nodeApi }: HttpListenerPorts) {
+  const current = nodeApi.isCurrent();
+  const { leader, node } = nodeApi.status();
+  const state = nodeApi.state();
+  const joined = state.joined.has(node) && state.members.get(node)?.isLearner !== true;
+  return { ready: current && leader !== null && joined, current, leader, joined };
+}
+
 function registerOperationalPages(
   server: FastifyInstance,
   ports: HttpListenerPorts,
@@ -425,15 +441,9 @@ function registerOperationalPages(
   // Generated at the first request, because generating it would slow a node's start.
   let openApi: Buffer | undefined;
   registerHealthPage(server, '/healthz', (reply) => reply.send({ status: 'ok' }));
-  // A node is ready when its state is current, it knows a leader, and its data directory is recorded in the replicated
-  // state. Without that record, the other nodes would not notice that the node has lost its disk. A learner is not ready.
   registerHealthPage(server, '/readyz', (reply) => {
-    const current = ports.nodeApi.isCurrent();
-    const { leader, node } = ports.nodeApi.status();
-    const state = ports.nodeApi.state();
-    const joined = state.joined.has(node) && state.members.get(node)?.isLearner !== true;
-    const ready = current && leader !== null && joined;
-    return reply.code(ready ? 200 : 503).send({ ready, current, leader, joined });
+    const readiness = readinessOf(ports);
+    return reply.code(readiness.ready ? 200 : 503).send(readiness);
   });
   const scrapes = new InFlight(LIMITS.requestsInFlight, 'scrapes');
   const share = sharedAnswer<MetricsPage>(ports, ({ bytes }) => bytes.length);

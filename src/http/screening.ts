@@ -2,8 +2,8 @@
 import type { RequestListener, ServerResponse } from 'node:http';
 import { ENDPOINTS } from '../contract/endpoints.ts';
 import { type Refusal, refused } from '../core/primitives/refusal.ts';
+import { JSON_TYPE } from '../net/inbound/plain-http.ts';
 import { refuseForeignHost, setBrowserHeaders } from './browsers.ts';
-import { JSON_TYPE } from './connections.ts';
 import type { HttpListenerPorts } from './endpoint.ts';
 import { REFUSAL_STATUS } from './refusals.ts';
 

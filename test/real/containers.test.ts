@@ -4,13 +4,16 @@
  */
 import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
+import { once } from 'node:events';
 import { chmodSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
-import { parse } from 'yaml';
+import { parse, parseDocument } from 'yaml';
 import type { StatusAnswer } from '../../src/contract/status.ts';
+import { shellWord } from '../../src/core/primitives/command-line.ts';
 import { readText } from '../manual/markdown.ts';
+import { issue } from '../support/certificates.ts';
 import { eventually } from '../support/eventually.ts';
 import { ownHost } from '../support/own-host.ts';
 import { unbundledEntry } from '../support/pollux-process.ts';
@@ -26,17 +29,45 @@ type Item = {
   readonly data: { readonly 'site.yaml': string };
   readonly spec: {
     readonly serviceName: string;
-    readonly template: { readonly spec: { readonly containers: [{ readonly image: string }] } };
+    readonly template: {
+      readonly spec: {
+        readonly containers: [
+          { readonly image: string; readonly readinessProbe: Probe; readonly livenessProbe: Probe },
+        ];
+      };
+    };
   };
 };
 
+type Probe = { readonly httpGet: { readonly path: string; readonly port: number; readonly scheme?: string } };
+
+/** As docs/guides/containers.md advises for production. The RocketMQ listener also requires client certificates. */
+function withTls(configuration: string, directory: string): string {
+  issue(directory, 'ca');
+  issue(directory, 'node', 'ca');
+  const files = {
+    caFile: join(directory, 'ca.pem'),
+    certificateFile: join(directory, 'node.pem'),
+    keyFile: join(directory, 'node.key'),
+    mode: 'enforcing',
+  };
+  const document = parseDocument(configuration.replaceAll('http://', 'https://'));
+  document.set('tls', files);
+  document.set('access', { readsNeedToken: true });
+  document.setIn(['listen', 'rocketmq'], '0.0.0.0:9876');
+  document.set('rocketmq', { listenerTls: { ...files, clientCertificates: 'require' } });
+  return String(document);
+}
+
 async function formTier(
   t: TestContext,
-  configuration: string,
+  shipped: string,
   containers: readonly Container[],
+  { enforcesTls, probes = [] }: { readonly enforcesTls: boolean; readonly probes?: readonly Probe[] },
 ): Promise<void> {
   const directory = mkdtempSync(join(tmpdir(), 'pollux-containers-'));
   chmodSync(directory, 0o755);
+  const configuration = enforcesTls ? withTls(shipped, directory) : shipped;
   const sites = await createSites();
   const hosts = [];
   for (const [nth, container] of containers.entries())
@@ -73,32 +104,55 @@ async function formTier(
       HOSTNAME: host.hostname,
     });
   }
-  for (const { address, hostname } of hosts)
-    await eventually(`${hostname} is one of three healthy nodes`, async () => {
-      const { node, nodes, health } = (await (
-        await fetch(`http://${address}:7400/v1/status`)
-      ).json()) as StatusAnswer;
-      assert.deepEqual([node.node, nodes.length, health?.level], [hostname, 3, 'ok']);
-      return (await fetch(`http://${address}:7400/readyz`)).ok;
+  const healthCheck = (JSON.parse(/^HEALTHCHECK .* CMD (.*)$/m.exec(IMAGE)?.[1] ?? '') as string[]).map(
+    shellWord,
+  );
+  for (const { address, hostname, start } of hosts) {
+    await eventually(`the image's health check passes at ${hostname}`, async () => {
+      const [code] = await once(start(`exec ${healthCheck.join(' ')} 2>/dev/null`), 'exit');
+      return code === 0;
     });
+    for (const {
+      httpGet: { scheme = 'HTTP', port, path },
+    } of probes)
+      await eventually(
+        `${path} passes at ${hostname}`,
+        async () => (await fetch(`${scheme}://${address}:${port}${path}`)).ok,
+      );
+    const status = () => fetch(`http://${address}:7400/v1/status`);
+    if (enforcesTls) assert.equal((await status()).status, 400);
+    else
+      await eventually(`${hostname} is one of three healthy nodes`, async () => {
+        const { node, nodes, health } = (await (await status()).json()) as StatusAnswer;
+        assert.deepEqual([node.node, nodes.length, health?.level], [hostname, 3, 'ok']);
+        return true;
+      });
+  }
 }
 
-test('the services of the compose file form a tier', (t) => {
-  const { services } = parse(readText('deploy/container/compose.yaml'), { merge: true }) as {
-    services: Record<string, Container>;
-  };
-  const containers = Object.entries(services).map(([name, service]) => ({ ...service, name }));
-  return formTier(t, readText('deploy/container/site.yaml'), containers);
-});
+for (const enforcesTls of [false, true]) {
+  const how = enforcesTls ? 'with TLS enforced' : 'as shipped';
 
-test('the pods of the Kubernetes manifests form a tier', (t) => {
-  const { items } = parse(readText('deploy/kubernetes/pollux.yaml'), { merge: true }) as { items: Item[] };
-  const pods = items
-    .filter(({ kind }) => kind === 'StatefulSet')
-    .map(({ metadata: { name, namespace }, spec }) => ({
+  test(`the services of the compose file form a tier and pass their health check, ${how}`, (t) => {
+    const { services } = parse(readText('deploy/container/compose.yaml'), { merge: true }) as {
+      services: Record<string, Container>;
+    };
+    const containers = Object.entries(services).map(([name, service]) => ({ ...service, name }));
+    return formTier(t, readText('deploy/container/site.yaml'), containers, { enforcesTls });
+  });
+
+  test(`the pods of the Kubernetes manifests form a tier and pass their probes, ${how}`, (t) => {
+    const { items } = parse(readText('deploy/kubernetes/pollux.yaml'), { merge: true }) as { items: Item[] };
+    const sets = items.filter(({ kind }) => kind === 'StatefulSet');
+    const pods = sets.map(({ metadata: { name, namespace }, spec }) => ({
       hostname: `${name}-0`,
       name: `${name}-0.${spec.serviceName}.${namespace}.svc`,
       image: spec.template.spec.containers[0].image,
     }));
-  return formTier(t, items.find(({ kind }) => kind === 'ConfigMap')?.data['site.yaml'] ?? '', pods);
-});
+    const probes = sets.flatMap(({ spec }) =>
+      spec.template.spec.containers.flatMap((one) => [one.readinessProbe, one.livenessProbe]),
+    );
+    const configuration = items.find(({ kind }) => kind === 'ConfigMap')?.data['site.yaml'] ?? '';
+    return formTier(t, configuration, pods, { enforcesTls, probes });
+  });
+}

@@ -7,18 +7,18 @@ import type { Account, ListenerGuard, Meter } from './budget.ts';
 import {
   Handshaker,
   type ListenerTls,
+  type PlainAnswers,
   TLS_FIRST_BYTE,
   type TlsRefusal,
   tlsRefusalText,
 } from './handshaker.ts';
 import { CONNECTION_LIMITS } from './limits.ts';
 
-type EntranceOptions = {
+type EntranceOptions = PlainAnswers & {
   readonly tls: ListenerTls | null;
   readonly guard: ListenerGuard;
   /** Serves a connection whose handshake, if any, is done, and returns how to measure it. */
   readonly serve: (stream: Socket, account: Account) => Pick<Meter, 'heldBytes' | 'awaitsRest'>;
-  readonly plainRefusal?: string;
   /** By default a refusal is counted and logged as a refused login. */
   readonly onRefused?: (socket: Socket, refusal: TlsRefusal) => void;
   /** Judges the first byte of a connection without TLS. If it returns false, the connection is closed. */
@@ -37,7 +37,7 @@ export class Entrance {
 
   /** Takes a new socket. Returns false if the listener is full, and has closed it. */
   accept(socket: Socket): boolean {
-    const { tls, guard, serve, plainRefusal, onRefused, admitsPlain } = this.#options;
+    const { tls, guard, serve, plainRefusal, answerHealthCheck, onRefused, admitsPlain } = this.#options;
     let stream = socket;
     let meter: ReturnType<typeof serve> | null = null;
     const account = guard.budget.admit(socket, {
@@ -57,7 +57,7 @@ export class Entrance {
     if (tls === null && admitsPlain === undefined) onOpen(socket);
     else
       this.#handshaker.receive(socket, {
-        ...{ onOpen, plainRefusal },
+        ...{ onOpen, plainRefusal, answerHealthCheck },
         admits: (firstByte) =>
           tls !== null && firstByte === TLS_FIRST_BYTE
             ? guard.rates.takeForAddress(host, 'client', CONNECTION_LIMITS.requestsPerHandshake) === null

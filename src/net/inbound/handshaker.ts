@@ -34,21 +34,29 @@ export function tlsRefusalText(refusal: TlsRefusal): string {
 
 export const TLS_FIRST_BYTE = 0x16;
 
+/** What a client without TLS is told at a port that enforces TLS. Its connection is closed afterwards. */
+export type PlainAnswers = {
+  /** Says in the client's own protocol that it needs TLS. */
+  readonly plainRefusal?: string | Buffer | undefined;
+  /** Gets the bytes received so far, and returns null if they begin no health check. It decides within a few bytes. */
+  readonly answerHealthCheck?:
+    | ((received: Buffer) => { readonly answer: string } | 'incomplete' | null)
+    | undefined;
+};
+
 /** The callbacks for one connection. At most one of `onOpen` and `onRefused` is called. A refused socket is closed. */
-export type Arrival = {
+export type Arrival = PlainAnswers & {
   /** Gets the socket that carries the protocol, of which nothing has been read yet. */
   readonly onOpen: (stream: Socket) => void;
   readonly onRefused: (refusal: TlsRefusal) => void;
   /** Sees the first byte before anything else is done. If it returns false, the connection is closed. */
   readonly admits?: (firstByte: number) => boolean;
-  /** Tells a client without TLS, in its own protocol, that it needs TLS. */
-  readonly plainRefusal?: string | Buffer | undefined;
 };
 
 /** How long a connection may stay silent before its first byte. Pools and browsers open connections ahead of their use. */
 const FIRST_BYTE_MS = 120_000;
-/** How long a refused client has to read the refusal. */
-const REFUSED_MS = 1_000;
+/** How long a client without TLS has to read its answer. */
+const PLAIN_ANSWER_MS = 1_000;
 
 /** A key that is equal for a socket and for the TLS socket that wraps it. */
 const endsOf = ({ remoteAddress, remotePort, localAddress }: Socket): string =>
@@ -60,6 +68,37 @@ function certificateProblem(stream: TLSSocket, { clientCertificates }: ListenerT
   if (stream.getPeerX509Certificate() === undefined)
     return clientCertificates === 'require' ? 'it shows no certificate' : null;
   return stream.authorized ? null : `its certificate is not accepted (${stream.authorizationError})`;
+}
+
+/** Calls `then` with the first byte of a new socket, which is then paused with all its bytes unread. */
+export function peekFirstByte(socket: Socket, then: (firstByte: number) => void): void {
+  const end = (): void => void socket.destroy();
+  socket.on('error', end).once('end', end).setTimeout(FIRST_BYTE_MS, end);
+  socket.once('data', (piece: Buffer) => {
+    socket.off('end', end).setTimeout(0, end).pause().unshift(piece);
+    then(piece[0] ?? 0);
+  });
+}
+
+/** Gives a client without TLS its one answer, and closes the connection. */
+export function answerPlainText(
+  socket: Socket,
+  answers: PlainAnswers,
+  onRefused?: Arrival['onRefused'],
+): void {
+  const end = (): void => void socket.destroy();
+  let received = Buffer.alloc(0);
+  const take = (piece: Buffer): void => {
+    received = Buffer.concat([received, piece]);
+    const check = answers.answerHealthCheck?.(received) ?? null;
+    if (check === 'incomplete') return;
+    if (check === null) onRefused?.({ why: 'plainText' });
+    // Closing a socket with unread bytes resets it, and the client would not see the answer. So the rest is discarded.
+    socket.off('data', take).off('end', end);
+    socket.end(check?.answer ?? answers.plainRefusal ?? '');
+    setTimeout(end, PLAIN_ANSWER_MS).unref();
+  };
+  socket.on('data', take).once('end', end).setTimeout(CONNECTION_LIMITS.requestMs, end).resume();
 }
 
 export class Handshaker {
@@ -77,19 +116,11 @@ export class Handshaker {
 
   /** Takes a new socket, from which nothing has been read yet. */
   receive(socket: Socket, arrival: Arrival): void {
-    const end = (): void => void socket.destroy();
-    socket.on('error', end).once('end', end).setTimeout(FIRST_BYTE_MS, end);
-    socket.once('data', (piece: Buffer) => {
-      socket.off('end', end).setTimeout(0, end).pause().unshift(piece);
-      const firstByte = piece[0] ?? 0;
-      if (arrival.admits?.(firstByte) === false) end();
+    peekFirstByte(socket, (firstByte) => {
+      if (arrival.admits?.(firstByte) === false) socket.destroy();
       else if (firstByte === TLS_FIRST_BYTE && this.#tls !== null) this.#enqueue(socket, this.#tls, arrival);
-      else if (this.#tls?.mode === 'enforcing') {
-        arrival.onRefused({ why: 'plainText' });
-        // Closing a socket with unread bytes resets it, and the client would not see the refusal.
-        socket.resume().end(arrival.plainRefusal ?? '');
-        setTimeout(end, REFUSED_MS).unref();
-      } else {
+      else if (this.#tls?.mode === 'enforcing') answerPlainText(socket, arrival, arrival.onRefused);
+      else {
         arrival.onOpen(socket);
         socket.resume();
       }
