@@ -9,9 +9,14 @@ import type { MetadataState } from '../state/state.ts';
 import { type RateShare, REPORT_LIMITS } from '../streams/session-messages.ts';
 import { RATE_LIMITS, SESSION_LIMITS } from './limits.ts';
 import { type PoolMember, RatePool, termsOf } from './rate-pool.ts';
+import { isGroupOnRocketmq, isTopicOnRocketmq } from './rocketmq-names.ts';
 
-/** `withinMs` is the time after which the client reports again at the latest. */
-export type RateClient = Omit<RateRequest, 'type'> & { readonly withinMs: number };
+export type RateClient = Omit<RateRequest, 'type'> & {
+  /** The time after which the client reports again at the latest. */
+  readonly withinMs: number;
+  /** Set for a caller of the RocketMQ listener, which gets shares only for RocketMQ's topics and consumer groups. */
+  readonly isRocketmqClient?: true;
+};
 
 type Place = { readonly poolKey: string; readonly pool: RatePool; readonly member: PoolMember };
 type Client = { readonly places: ReadonlyMap<string, Place>; readonly heardMs: number };
@@ -109,10 +114,17 @@ export class RateShares {
   }
 
   /** Null if no limit applies, or if there is no room for another member. */
-  #placeOf({ client, kind, clusters }: RateClient, name: string, former: Place | undefined): Place | null {
+  #placeOf(
+    { client, kind, clusters, isRocketmqClient }: RateClient,
+    name: string,
+    former: Place | undefined,
+  ): Place | null {
     this.#ownership ??= ownershipOf(this.#state().applications.values());
     const ownerOf = kind === 'topic' ? this.#ownership.ofTopic : this.#ownership.ofConsumerGroup;
-    const [owned] = clusters.flatMap((cluster) => ownerOf(cluster, name) ?? []);
+    const isOnRocketmq = kind === 'topic' ? isTopicOnRocketmq : isGroupOnRocketmq;
+    const owned = clusters
+      .flatMap((cluster) => ownerOf(cluster, name) ?? [])
+      .find(({ application }) => !isRocketmqClient || isOnRocketmq(this.#state(), application.cluster, name));
     const terms = owned === undefined ? null : termsOf(kind, owned.limits);
     if (owned === undefined || terms === null) return null;
     const poolKey = `${kind} ${owned.application.cluster}/${name}`;

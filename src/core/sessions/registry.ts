@@ -109,7 +109,7 @@ export class SessionRegistry {
         const client = `library ${request.client}`;
         const withinMs = request.rates.some(({ isHeldBack }) => isHeldBack) ? 0 : REPORT_LIMITS.holdMs;
         this.#rates.report(
-          { ...request, client, withinMs },
+          { ...request, client, withinMs, isRocketmqClient: true },
           now.monotonicMs,
           this.#isCollecting(now.monotonicMs),
         );

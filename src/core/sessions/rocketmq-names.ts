@@ -1,0 +1,29 @@
+/**
+ * Which topics and consumer groups are RocketMQ's. The RocketMQ listener has no login for clients by default, so it must
+ * not give away shares of a limit that belongs to Streams or Kafka. Anybody may register a broker with any topic there,
+ * so a declaration counts for more than a registration.
+ */
+import { RETRY_PREFIX } from '../state/rocketmq/topic-queries.ts';
+import type { MetadataState } from '../state/state.ts';
+import { externalsOf } from '../state/tier/external-clusters.ts';
+
+export function isTopicOnRocketmq(state: MetadataState, cluster: string, name: string): boolean {
+  const topic = state.topics.get(`${cluster}/${name}`);
+  if (topic === undefined) return state.declaredTopics.has(name) || state.topicQueues.has(name);
+  return externalsOf(state, topic.queues).some((key) => state.externalClusters.get(key)?.kind === 'rocketmq');
+}
+
+const hasOtherBrokers = ({ groups, externalClusters }: MetadataState, cluster: string): boolean =>
+  [...groups.values()].some((group) => group.cluster === cluster) ||
+  [...externalClusters.values()].some(({ key, kind }) => kind === 'kafka' && key.startsWith(`${cluster}/`));
+
+/** A consumer group belongs to no kind of broker, so its topics decide. Brokers make a retry topic for a group that joins. */
+export function isGroupOnRocketmq(state: MetadataState, cluster: string, name: string): boolean {
+  const topics = state.consumerGroups.get(`${cluster}/${name}`)?.topics ?? [];
+  if (topics.length > 0) return topics.some((topic) => isTopicOnRocketmq(state, cluster, topic));
+  const retryQueues = state.topicQueues.get(RETRY_PREFIX + name) ?? [];
+  return (
+    retryQueues.some((place) => state.namedSets.get(place.name)?.cluster === cluster) ||
+    !hasOtherBrokers(state, cluster)
+  );
+}

@@ -1,0 +1,74 @@
+/** Which limits a caller of the RocketMQ listener gets a share of, in a cluster that also has Streams. */
+import assert from 'node:assert/strict';
+import { type TestContext, test } from 'node:test';
+import { consumerGroupName, topicName } from '../../../../src/core/primitives/identifiers.ts';
+import { GOVERNANCE_LEVEL } from '../../../../src/core/state/state-parts.ts';
+import { REQUEST, RESPONSE } from '../../../../src/rocketmq/wire/codes.ts';
+import { cluster, World } from '../../../core/sessions/fixture.ts';
+import { applicationOf } from '../../../core/state/applications/application-fixture.ts';
+import { keyOf } from '../../../http/fake-node.ts';
+import { BrokerCaller } from '../../../support/broker-caller.ts';
+import { openListener } from '../open-listener.ts';
+
+const TOPICS = ['orders', 'bills'];
+/** By consumer group, the topics that it lists. `orders` is on Streams, and `bills` on RocketMQ. */
+const GROUPS = { streams: ['orders'], both: TOPICS, joined: [], unseen: [] };
+
+async function tierWithLimits(t: TestContext) {
+  const world = new World();
+  const { node } = world;
+  node.store.featureLevel = GOVERNANCE_LEVEL;
+  node.answer = (request) => (request.type === 'rateShares' ? world.ask(request) : assert.fail(request.type));
+  for (const [group, topics] of Object.entries(GROUPS)) {
+    const declared = {
+      cluster,
+      name: consumerGroupName(group),
+      owner: '',
+      labels: {},
+      topics: topics.map(topicName),
+    };
+    node.store.consumerGroups.set(`${cluster}/${group}`, {
+      ...declared,
+      allocationPolicy: 'byIdc',
+      paused: false,
+    });
+  }
+  const limited = (name: string) => ({ name, bounds: {}, limits: { perSecond: 1_000 } });
+  node.store.applications.set(`${cluster}/shop`, {
+    ...applicationOf('shop', 'S4', []),
+    ...{ cluster, topics: TOPICS.map(limited), consumerGroups: Object.keys(GROUPS).map(limited) },
+  });
+  const client = await (await openListener(t, {}, undefined, { nodeApi: node })).client();
+  // Any caller may register, also the names of what is on Streams.
+  const broker = new BrokerCaller(client, { cluster, name: 'set-a', address: '10.1.0.9:10911' });
+  const registered = await broker.register({ topics: [...TOPICS, '%RETRY%streams', '%RETRY%joined'] });
+  assert.equal(registered.code, RESPONSE.success);
+  const shared = async (kind: string, names: readonly string[]): Promise<string[]> => {
+    const request = { fields: { client: 'caller', kind }, body: Buffer.from(names.join('\n')) };
+    return String((await client.ask(REQUEST.shareRates, request)).body).match(/^\S+/gm) ?? [];
+  };
+  return { store: node.store, shared };
+}
+
+test('a topic has shares only while it is on RocketMQ', async (t) => {
+  const { store, shared } = await tierWithLimits(t);
+  assert.deepEqual(await shared('topic', TOPICS), ['bills']);
+  const key = keyOf('external');
+  const orders = store.topics.get(`${cluster}/orders`) ?? assert.fail('the fixture has this topic');
+  store.topics.set(`${cluster}/orders`, {
+    ...orders,
+    queues: [{ group: key, readQueues: 1, writeQueues: 1 }],
+  });
+  store.externalClusters.set(key, { key, kind: 'kafka', addresses: [] });
+  assert.deepEqual(await shared('topic', TOPICS), ['bills']);
+  store.externalClusters.set(key, { key, kind: 'rocketmq', addresses: [] });
+  assert.deepEqual(await shared('topic', TOPICS), TOPICS);
+});
+
+test('a consumer group has shares only if it reads from RocketMQ', async (t) => {
+  const { store, shared } = await tierWithLimits(t);
+  assert.deepEqual(await shared('consumerGroup', Object.keys(GROUPS)), ['both', 'joined']);
+  // Without other brokers a group needs no retry topic, which a broadcasting one never has.
+  store.groups.clear();
+  assert.deepEqual(await shared('consumerGroup', ['unseen']), ['unseen']);
+});
