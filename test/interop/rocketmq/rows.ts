@@ -17,6 +17,7 @@ import { NEAR_ROWS, NEAR_SHORT_ROW } from './rows/near.ts';
 import { OUTAGE_ROWS } from './rows/outages.ts';
 import { QUEUE_CHANGE_ROW } from './rows/queue-changes.ts';
 import { REGISTRATION_ROWS } from './rows/registrations.ts';
+import { RESTARTS_ROW } from './rows/restarts.ts';
 import { ROTATION_ROW } from './rows/rotation.ts';
 import { ROUTE_ROWS } from './rows/routes.ts';
 import { SECURED_ROWS } from './rows/secured.ts';
@@ -37,6 +38,7 @@ export const ROWS: readonly Row[] = [
   QUEUE_CHANGE_ROW,
   ...MOVING_IN_ROWS,
   ...SECURED_ROWS,
+  RESTARTS_ROW,
   ...ROUTE_ROWS,
   ...GRPC_PROXY_ROWS,
   ...REGISTRATION_ROWS,

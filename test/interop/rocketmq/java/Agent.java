@@ -68,6 +68,11 @@ public final class Agent {
       case "close":
         RECEIVERS.remove(of[0]).close();
         return "null";
+      case "start":
+        return Restarting.start(nameServers, of);
+      case "stop":
+        Restarting.stop(of[0]);
+        return "null";
       case "workload":
         return Workload.perform(nameServers, of);
       case "tracked":

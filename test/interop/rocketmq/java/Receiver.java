@@ -14,11 +14,9 @@ import pollux.rocketmq.NearAllocation;
 /** A push consumer that tells what it got. It is unmodified unless its allocation is "library". */
 final class Receiver {
   private final DefaultMQPushConsumer consumer;
-  private final String name;
 
   Receiver(String nameServers, String name, String group, String topic, String style, String allocation)
       throws Exception {
-    this.name = name;
     consumer = new DefaultMQPushConsumer(group, Account.hook(), new AllocateMessageQueueAveragely());
     consumer.setNamesrvAddr(nameServers);
     consumer.setPollNameServerInterval(Load.POLL_NAME_SERVER_INTERVAL_MS);
@@ -29,12 +27,12 @@ final class Receiver {
     if (allocation.equals("library")) NearAllocation.install(consumer);
     if (style.equals("orderly")) {
       consumer.registerMessageListener((MessageListenerOrderly) (messages, context) -> {
-        tell(messages);
+        tell(name, messages);
         return ConsumeOrderlyStatus.SUCCESS;
       });
     } else {
       consumer.registerMessageListener((MessageListenerConcurrently) (messages, context) -> {
-        tell(messages);
+        tell(name, messages);
         return ConsumeConcurrentlyStatus.CONSUME_SUCCESS;
       });
     }
@@ -44,7 +42,7 @@ final class Receiver {
     }
   }
 
-  private void tell(List<MessageExt> messages) {
+  static void tell(String name, List<MessageExt> messages) {
     for (MessageExt message : messages) {
       long atMs = System.currentTimeMillis();
       String[] words = new String(message.getBody(), StandardCharsets.UTF_8).split(" ");

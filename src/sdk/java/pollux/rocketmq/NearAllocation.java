@@ -10,6 +10,7 @@ import org.apache.rocketmq.client.ClientConfig;
 import org.apache.rocketmq.client.consumer.AllocateMessageQueueStrategy;
 import org.apache.rocketmq.client.consumer.DefaultLitePullConsumer;
 import org.apache.rocketmq.client.consumer.DefaultMQPushConsumer;
+import org.apache.rocketmq.client.consumer.store.OffsetStore;
 import org.apache.rocketmq.common.message.MessageQueue;
 
 /**
@@ -19,6 +20,7 @@ import org.apache.rocketmq.common.message.MessageQueue;
  * <p>Members without this library keep exactly the share that the group's former strategy gives them. The pollux tier assigns
  * the other queues. Members recognise each other by a mark in the instance name, which brokers list with the client id.
  */
+@SuppressWarnings("deprecation") // Nothing has replaced the push consumer's setOffsetStore.
 public final class NearAllocation implements AllocateMessageQueueStrategy {
   /** The digit is the version of the rule. Members with another one count as members without the library. */
   private static final String MARK = "~pollux1~";
@@ -26,11 +28,25 @@ public final class NearAllocation implements AllocateMessageQueueStrategy {
 
   private final ClientConfig consumer;
   private final AllocateMessageQueueStrategy former;
+  /** The consumer's instance name without the library, and with it. */
+  private final String unmarkedName;
+  private final String markedName;
   private Assignments assignments;
 
-  private NearAllocation(ClientConfig consumer, AllocateMessageQueueStrategy former) {
+  private NearAllocation(ClientConfig consumer, AllocateMessageQueueStrategy former, String idc) {
+    if (!IDC.matcher(Objects.requireNonNull(idc, "idc")).matches()) {
+      throw new IllegalArgumentException("The name of an IDC has letters, digits, dots, underscores and hyphens: " + idc);
+    }
+    if (former instanceof NearAllocation) throw new IllegalStateException("NearAllocation is installed already.");
     this.consumer = consumer;
     this.former = former;
+    unmarkedName = consumer.getInstanceName();
+    // The client makes its default instance name unique only if that name is unchanged, so do it before adding the
+    // mark.
+    consumer.changeInstanceNameToPID();
+    markedName = consumer.getInstanceName() + MARK + idc;
+    // A broadcasting consumer reads all queues, so the other members need not recognise it.
+    consumer.setInstanceName(isBroadcasting() ? unmarkedName : markedName);
   }
 
   /** The IDC is {@code rocketmq.zone} or {@code ROCKETMQ_ZONE}. Without either, the tier finds it by the client's address. */
@@ -39,7 +55,11 @@ public final class NearAllocation implements AllocateMessageQueueStrategy {
   }
 
   public static void install(DefaultMQPushConsumer consumer, String idc) {
-    consumer.setAllocateMessageQueueStrategy(marked(consumer, consumer.getAllocateMessageQueueStrategy(), idc));
+    NearAllocation allocation = new NearAllocation(consumer, consumer.getAllocateMessageQueueStrategy(), idc);
+    consumer.setAllocateMessageQueueStrategy(allocation);
+    if (consumer.getOffsetStore() == null) {
+      consumer.setOffsetStore(DeferredOffsetStore.of(() -> allocation.offsetStoreOf(consumer.getConsumerGroup())));
+    }
   }
 
   /** As for a push consumer. */
@@ -48,7 +68,11 @@ public final class NearAllocation implements AllocateMessageQueueStrategy {
   }
 
   public static void install(DefaultLitePullConsumer consumer, String idc) {
-    consumer.setAllocateMessageQueueStrategy(marked(consumer, consumer.getAllocateMessageQueueStrategy(), idc));
+    NearAllocation allocation = new NearAllocation(consumer, consumer.getAllocateMessageQueueStrategy(), idc);
+    consumer.setAllocateMessageQueueStrategy(allocation);
+    if (consumer.getOffsetStore() == null) {
+      consumer.setOffsetStore(DeferredOffsetStore.of(() -> allocation.offsetStoreOf(consumer.getConsumerGroup())));
+    }
   }
 
   private static String zone() {
@@ -56,16 +80,23 @@ public final class NearAllocation implements AllocateMessageQueueStrategy {
     return zone != null && IDC.matcher(zone).matches() ? zone : "";
   }
 
-  private static NearAllocation marked(ClientConfig consumer, AllocateMessageQueueStrategy former, String idc) {
-    if (!IDC.matcher(Objects.requireNonNull(idc, "idc")).matches()) {
-      throw new IllegalArgumentException("The name of an IDC has letters, digits, dots, underscores and hyphens: " + idc);
+  /** Uses reflection, because releases 4 and 5 have the enum MessageModel in different packages. */
+  private boolean isBroadcasting() {
+    try {
+      // An application's subclass need not be public, and a method that it overrides could then not be called.
+      Class<?> type = consumer instanceof DefaultMQPushConsumer ? DefaultMQPushConsumer.class : DefaultLitePullConsumer.class;
+      return ((Enum<?>) type.getMethod("getMessageModel").invoke(consumer)).name().equals("BROADCASTING");
+    } catch (ReflectiveOperationException failure) {
+      throw new IllegalStateException("The consumer's message model cannot be read.", failure);
     }
-    if (former instanceof NearAllocation) throw new IllegalStateException("NearAllocation is installed already.");
-    // The client makes its default instance name unique only if that name is unchanged, so do it before adding the
-    // mark.
-    consumer.changeInstanceNameToPID();
-    consumer.setInstanceName(consumer.getInstanceName() + MARK + idc);
-    return new NearAllocation(consumer, former);
+  }
+
+  /** Called while the consumer starts, when its settings are final. */
+  private OffsetStore offsetStoreOf(String group) {
+    if (!isBroadcasting()) return DeferredOffsetStore.atBrokers(consumer, group);
+    String name = consumer.getInstanceName();
+    boolean wasRenamed = !name.equals(unmarkedName) && !name.equals(markedName);
+    return DeferredOffsetStore.inLocalFile(consumer, group, wasRenamed ? name : unmarkedName, wasRenamed ? name : markedName);
   }
 
   @Override
