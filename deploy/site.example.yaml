@@ -85,6 +85,10 @@ sentinel:
 rocketmq:
   # Hosts whose mqadmin may delete topics, move masters and the like.
   operatorRanges: [10.1.0.0/24, 10.2.0.0/24]
+  # An account for those requests, which mqadmin reads from its conf/tools.yml (docs/guides/rocketmq-security.md).
+  # signatures:
+  #   requiredFor: [operators]
+  #   accounts: [{ accessKey: mqadmin, secretKey: { file: /etc/pollux/mqadmin-secret }, role: operator }]
   # The brokers' networks. The node does not connect to a broker outside them, and cannot fail it over.
   brokerRanges: [10.1.0.0/16, 10.2.0.0/16]
   # For brokers with ACL, and for those that enforce TLS (docs/guides/rocketmq-security.md).

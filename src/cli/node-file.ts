@@ -14,7 +14,7 @@ import { Document, isMap, isSeq, parseDocument } from 'yaml';
 import type { MemberAnswer } from '../contract/members.ts';
 import { splitAddress } from '../core/primitives/address.ts';
 import { decodeText } from '../core/primitives/saved-text.ts';
-import { tlsFilesOf } from './security/files.ts';
+import { MQADMIN, tlsFilesOf } from './security/files.ts';
 
 export type NodeEntry = Pick<
   MemberAnswer,
@@ -72,6 +72,16 @@ type FoundingTerms = {
   readonly plainClients: boolean;
 };
 
+/**
+ * Closes the operators' requests at the RocketMQ listener. Brokers and clients send none, so they need no account. A tier
+ * without that listener refuses them from every address, so that they are not open if a node gets the listener later.
+ */
+function rocketmqSectionOf({ rocketmq }: NodeEntry): object {
+  if (rocketmq === null) return { operatorRanges: [] };
+  const account = { accessKey: MQADMIN.accessKey, secretKey: { file: MQADMIN.secretFile }, role: 'operator' };
+  return { signatures: { requiredFor: ['operators'], accounts: [account] } };
+}
+
 /** Files are named relative to the configuration, so that the folder works wherever it is copied. */
 export function foundingFile(self: NodeEntry, nodes: readonly NodeEntry[], terms: FoundingTerms): string {
   const document = new Document({});
@@ -90,6 +100,7 @@ export function foundingFile(self: NodeEntry, nodes: readonly NodeEntry[], terms
     peerSecret: { file: 'peer-secret' },
     operatorTokenSha256: terms.tokenSha256,
     redis: { steeringSecret: { file: 'steering-secret' } },
+    rocketmq: rocketmqSectionOf(self),
     // Backups would let a stolen witness give away the tier's past as well.
     ...(self.siteKind === 'idc' && { backups }),
   });

@@ -91,12 +91,9 @@ const brokerSetCountsSchema = z.object({
   degraded: countSchema,
 });
 
-/**
- * Whether access at the RocketMQ listener is limited to address ranges. `open`: the node's configuration sets no
- * ranges.
- */
+/** Whether the node's configuration limits access at the RocketMQ listener. */
 const rocketmqAccessSchema = z.object({
-  /** Who may delete topics, move masters and the like at the RocketMQ listener: `rocketmq.operatorRanges`. */
+  /** Who may delete topics, move masters and the like at the RocketMQ listener: `rocketmq.signatures` and `operatorRanges`. */
   operatorRequests: z.enum(['open', 'limited']),
   /** Which registered addresses the node connects to: `rocketmq.brokerRanges`. */
   brokerAddresses: z.enum(['open', 'limited']),

@@ -18,7 +18,7 @@ import type { NodeMetrics as Measures } from '../platform/metrics.ts';
 import type { PeerGuard } from '../platform/peers/acceptor.ts';
 import { type DialGuard, WITHHELD_REASONS } from '../rocketmq/client/broker-client.ts';
 import type { Configuration } from './config.ts';
-import { configuredGaps } from './security/gaps.ts';
+import { admitsAnyOperator, configuredGaps } from './security/gaps.ts';
 import { filterOfRanges } from './security/settings.ts';
 
 const LISTENERS = {
@@ -135,14 +135,14 @@ export class Guards {
   }
 
   /**
-   * For the status: whether operators' requests and brokers' addresses are limited to address ranges. Null on a node
+   * For the status: whether operators' requests and brokers' addresses are limited. Null on a node
    * without a RocketMQ listener. It omits the ranges themselves, because anybody may read the status.
    */
   rocketmqAccess(): RocketmqAccessAnswer | null {
     const { listen, rocketmq } = this.#configuration;
     if (listen.rocketmq === undefined) return null;
     return {
-      operatorRequests: rocketmq?.operatorRanges === undefined ? 'open' : 'limited',
+      operatorRequests: admitsAnyOperator(this.#configuration) ? 'open' : 'limited',
       brokerAddresses: rocketmq?.brokerRanges === undefined ? 'open' : 'limited',
     };
   }
@@ -156,13 +156,7 @@ export class Guards {
     };
     for (const { name, message } of configuredGaps(this.#configuration))
       this.#ports.logger.warn({ event: 'security.gap', gap: name }, message);
-    const access = this.rocketmqAccess();
-    if (access?.operatorRequests === 'open')
-      say(
-        'rocketmq.openToOperators',
-        'the RocketMQ listener is open: any client that reaches it may delete topics and move masters; rocketmq.operatorRanges limits that',
-      );
-    if (access?.brokerAddresses === 'open')
+    if (this.rocketmqAccess()?.brokerAddresses === 'open')
       say(
         'rocketmq.openToBrokers',
         'this node connects to any address that is registered as a RocketMQ broker; rocketmq.brokerRanges limits that',

@@ -62,9 +62,12 @@ describe('without ranges', () => {
   it('the start, the status and the command line say that all is open', async () => {
     assert.deepEqual(await accessOf(), { operatorRequests: 'open', brokerAddresses: 'open' });
     const [node] = tier.nodes;
-    await eventually('both are logged', () => logLinesOf(node, /"warn".*Ranges limits that/).length === 2);
+    const warnings =
+      /"warn".*(brokerRanges limits that|set rocketmq.signatures with requiredFor: \[operators\])/;
+    await eventually('both are logged', () => logLinesOf(node, warnings).length === 2);
     const { stdout } = await runPollux(['status', '--node', node.httpUrl]);
-    assert.match(stdout, /mqadmin: +open to every address; rocketmq.operatorRanges/);
+    assert.match(stdout, /mqadmin: +open to every address; rocketmq.signatures or operatorRanges/);
+    assert.match(stdout, /SECURITY GAPS.*Any RocketMQ client may delete routes/s);
   });
 
   it('nodes slow down where no broker answers', async (t) => {

@@ -13,7 +13,7 @@ import { readCount } from '../option-values.ts';
 import { done } from '../outcome.ts';
 import type { Complete } from '../register.ts';
 import { createAuthority } from '../security/authority.ts';
-import { AUTHORITY_FILES, DEFAULT_TIER_FOLDER } from '../security/files.ts';
+import { AUTHORITY_FILES, DEFAULT_TIER_FOLDER, MQADMIN } from '../security/files.ts';
 import { certifyNode } from '../security/node-certificate.ts';
 import { lineList, type Paint, section, table } from '../terminal.ts';
 import { readHost } from './member.ts';
@@ -74,12 +74,16 @@ function entriesOf(hosts: readonly string[], options: Options): NodeEntry[] {
 const newSecret = (): string => `${randomBytes(LIMITS.madeTokenBytes).toString('base64url')}\n`;
 
 /** The folder must be new, because its secrets may be the only copy of those of a running tier. */
-async function writeFolders({ out, plainClients }: Options, nodes: readonly NodeEntry[]): Promise<void> {
-  const token = newSecret();
+async function writeFolders(
+  { out, plainClients, rocketmq }: Options,
+  nodes: readonly NodeEntry[],
+): Promise<void> {
+  const [token, mqadminSecret] = [newSecret(), newSecret()];
   const terms = { tokenSha256: hash('sha256', token.trim()), plainClients: plainClients === true };
   const shared = {
     'peer-secret': newSecret(),
     'steering-secret': newSecret(),
+    ...(rocketmq && { [MQADMIN.secretFile]: mqadminSecret }),
     'pollux.service': readFileSync(UNIT, 'utf8'),
   };
   try {
@@ -92,6 +96,8 @@ async function writeFolders({ out, plainClients }: Options, nodes: readonly Node
   try {
     // The token and the authority's key stay out of the nodes' folders.
     writeFileSync(join(out, 'operator-token'), token, { mode: 0o600 });
+    const tools = `accessKey: ${MQADMIN.accessKey}\nsecretKey: "${mqadminSecret.trim()}"\n`;
+    if (rocketmq) writeFileSync(join(out, MQADMIN.toolsFile), tools, { mode: 0o600 });
     const authority = await createAuthority(out);
     for (const node of nodes) {
       mkdirSync(join(out, node.name), { mode: 0o700 });
@@ -105,7 +111,11 @@ async function writeFolders({ out, plainClients }: Options, nodes: readonly Node
   }
 }
 
-function nextText(paint: Paint, out: string, nodes: readonly NodeEntry[]): string {
+function nextText(
+  paint: Paint,
+  { out, rocketmq, plainClients }: Options,
+  nodes: readonly NodeEntry[],
+): string {
   const rows = nodes.map(({ name, site, httpUrl }) => [join(out, name), site, new URL(httpUrl).hostname]);
   const onHost = [
     'useradd --system --home-dir /var/lib/pollux --shell /usr/sbin/nologin pollux',
@@ -119,10 +129,19 @@ function nextText(paint: Paint, out: string, nodes: readonly NodeEntry[]): strin
     `export POLLUX_CA_FILE=${shellWord(resolve(out, AUTHORITY_FILES.certificate))}`,
     'pollux doctor',
   ];
+  const forMqadmin = [
+    `cp ${shellWord(resolve(out, MQADMIN.toolsFile))} "$ROCKETMQ_HOME/conf/"`,
+    ...(plainClients ? [] : ['export JAVA_OPT=-Dtls.enable=true']),
+  ];
   return [
     `${table(paint, ['FOLDER', 'SITE', 'HOST'], rows)}\n`,
     section(paint, 'ON EACH HOST, WITH ITS FOLDER COPIED TO /etc/pollux', lineList(onHost)),
     section(paint, 'THEN HERE', lineList(here)),
+    section(
+      paint,
+      'WHERE MQADMIN IS TO CHANGE ROUTES OR ELECT MASTERS',
+      rocketmq ? lineList(forMqadmin) : '',
+    ),
     `\nKeep ${out} in a safe place: certificates are renewed with its ${AUTHORITY_FILES.key}, and a backup needs its steering-secret.`,
   ].join('');
 }
@@ -148,6 +167,6 @@ export const init: Complete = (command, register) =>
     async ({ paint }, { positionals, options }) => {
       const nodes = entriesOf(positionals, options);
       await writeFolders(options, nodes);
-      return done({ folder: resolve(options.out), nodes }, nextText(paint, options.out, nodes));
+      return done({ folder: resolve(options.out), nodes }, nextText(paint, options, nodes));
     },
   );

@@ -237,8 +237,8 @@ function rocketmqFacts(paint: Paint, access: StatusAnswer['rocketmqAccess']): (r
   if (access === undefined || access === null) return [];
   const operators =
     access.operatorRequests === 'open'
-      ? `${paint.warning('open to every address')}; rocketmq.operatorRanges limits it`
-      : 'changes only from rocketmq.operatorRanges';
+      ? `${paint.warning('open to every address')}; rocketmq.signatures or operatorRanges limits it`
+      : 'changes only as rocketmq.signatures and operatorRanges allow';
   const brokers =
     access.brokerAddresses === 'open'
       ? `${paint.warning('any address that registers as a broker')}; rocketmq.brokerRanges limits it`

@@ -2,6 +2,12 @@
 
 export const DEFAULT_TIER_FOLDER = 'pollux-tier';
 export const AUTHORITY_FILES = { certificate: 'ca.pem', key: 'ca.key' } as const;
+/** `mqadmin`'s account. The nodes read its secret key from `secretFile`. `toolsFile` has both keys, as `mqadmin` reads them. */
+export const MQADMIN = {
+  accessKey: 'mqadmin',
+  secretFile: 'mqadmin-secret',
+  toolsFile: 'tools.yml',
+} as const;
 
 /** The longest lifetime that Apple's systems accept for a server's certificate. */
 export const CERTIFICATE_DAYS = 825;

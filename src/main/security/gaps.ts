@@ -25,6 +25,10 @@ function hasTails({ directory, dataDirectory }: Configuration): boolean {
   }
 }
 
+/** Whether every caller of the RocketMQ listener may send operators' requests. */
+export const admitsAnyOperator = ({ rocketmq }: Configuration): boolean =>
+  rocketmq?.operatorRanges === undefined && rocketmq?.signatures?.requiredFor.includes('operators') !== true;
+
 export function configuredGaps(configuration: Configuration): SecurityGap[] {
   const { tls, access, listen, sentinel, rocketmq, node } = configuration;
   const plain = [
@@ -53,11 +57,15 @@ export function configuredGaps(configuration: Configuration): SecurityGap[] {
     unprovenSessions:
       !access.sessionsNeedSecret &&
       `Reports of SDKs before 0.2.0 can be forged: ${commandLine('secure require-session-secrets', [], WITH_FILE)}`,
+    unsignedOperators:
+      listen.rocketmq !== undefined &&
+      admitsAnyOperator(configuration) &&
+      'Any RocketMQ client may delete routes and move masters: set rocketmq.signatures with requiredFor: [operators] (docs/guides/rocketmq-security.md)',
     unsignedBrokers:
       listen.rocketmq !== undefined &&
       !needsCertificate &&
       rocketmq?.signatures?.requiredFor.includes('brokers') !== true &&
-      'Anybody may register as a RocketMQ broker: set rocketmq.signatures (docs/guides/rocketmq-security.md)',
+      'Anybody may register as a RocketMQ broker: list brokers in rocketmq.signatures.requiredFor (docs/guides/rocketmq-security.md)',
     recoveryToken:
       access.recoveryToken !== undefined &&
       `A restart would make ${RECOVERY_SETTING} valid again: remove the setting`,

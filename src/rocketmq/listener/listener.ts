@@ -136,8 +136,10 @@ function refusalOf(
       `${host} may not ${action}: it is outside rocketmq.operatorRanges of node ${self}. Run the command on a host in these ranges.`,
     );
   }
-  // A stock broker registers a single topic without saying who it is, so its account has to be enough for that.
-  const needsOperator = action !== null && request.code !== REQUEST.registerTopicInNamesrv;
+  // A stock broker registers a single topic without saying who it is. Where brokers sign, its account is enough for that.
+  const isCoveredByBrokers =
+    request.code === REQUEST.registerTopicInNamesrv && signatures?.requiredFor.has('register') === true;
+  const needsOperator = action !== null && !isCoveredByBrokers;
   const account = checkSignature(signatures, needsOperator ? 'operate' : listed, request);
   if (!account.ok) {
     guard.onRefusedLogin(host, account.refusal.message);

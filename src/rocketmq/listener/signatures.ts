@@ -35,16 +35,18 @@ export function checkSignature(
 ): Result<string | null> {
   if (settings?.requiredFor.has(permission) !== true) return accepted(null);
   const accessKey = request.fields.get(ACCESS_KEY_FIELD);
+  const hint =
+    permission === 'operate' ? '. mqadmin reads its account from $ROCKETMQ_HOME/conf/tools.yml' : '';
   if (accessKey === undefined)
     return refused(
       'unauthorized',
-      'the request is not signed; give the client an account of rocketmq.signatures',
+      `the request is not signed; give the client an account of rocketmq.signatures${hint}`,
     );
   const account = settings.accounts.get(accessKey);
   if (account === undefined || !isSignedWith(request, account.secretKey))
     return refused(
       'unauthorized',
-      'the access key or the secret key is not that of an account of rocketmq.signatures',
+      `the access key or the secret key is not that of an account of rocketmq.signatures${hint}`,
     );
   return hasPermission(account.role, permission)
     ? accepted(accessKey)

@@ -4,9 +4,18 @@ import { existsSync, mkdtempSync, readFileSync, rmSync, statSync } from 'node:fs
 import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
 import { after, test } from 'node:test';
+import { parse } from 'yaml';
+import { changeForJoining, openNodeFile, saveNodeFile } from '../../../src/cli/node-file.ts';
 import { runCli } from '../../../src/cli/run.ts';
 import { readConfiguration } from '../../../src/main/config.ts';
 import { checkConfiguration } from '../../../src/main/config-check.ts';
+import { secretOf } from '../../../src/main/operator-token.ts';
+import { configuredGaps } from '../../../src/main/security/gaps.ts';
+import { signatureSettingsOf } from '../../../src/main/security/settings.ts';
+import { signed } from '../../../src/rocketmq/client/broker-access.ts';
+import { REQUEST, RESPONSE } from '../../../src/rocketmq/wire/codes.ts';
+import { openListener } from '../../rocketmq/listener/open-listener.ts';
+import { BrokerCaller } from '../../support/broker-caller.ts';
 
 const directory = mkdtempSync(join(tmpdir(), 'pollux-init-'));
 after(() => rmSync(directory, { recursive: true }));
@@ -66,3 +75,72 @@ test('an existing folder is never overwritten, and wrong hosts write nothing', a
     assert.match(text, why);
   }
 });
+
+const OPERATORS_REQUESTS = [
+  REQUEST.putKvConfig,
+  REQUEST.deleteKvConfig,
+  REQUEST.wipeWritePermOfBroker,
+  REQUEST.addWritePermOfBroker,
+  REQUEST.registerTopicInNamesrv,
+  REQUEST.deleteTopicInNamesrv,
+  REQUEST.controllerElectMaster,
+  REQUEST.cleanBrokerData,
+];
+
+for (const options of [['--rocketmq'], ['--rocketmq', '--plain-clients']])
+  test(`after init ${options.join(' ')}, operators' requests need the account in tools.yml, and brokers and clients need none`, async (t) => {
+    const folder = options.join('');
+    assert.match((await init(folder, 'a', 'b', 'c', ...options)).text, /cp \S+tools\.yml/);
+    const configuration = readConfiguration(join(directory, folder, 'pollux-w/site.yaml'));
+    const signatures = signatureSettingsOf(configuration, (source, what) =>
+      secretOf(configuration, source, what),
+    );
+    const { client, node } = await openListener(t, { signatures });
+    node.answer = () => assert.fail('a refused request reached the leader');
+    const [broker, caller] = [await client(), await client()];
+    const place = { cluster: 'C', name: 'set-a', address: '10.1.0.9:10911' };
+    assert.equal(
+      (await new BrokerCaller(broker, place).register({ topics: ['orders', 'bills'] })).code,
+      RESPONSE.success,
+    );
+    const fields = { topic: 'orders', brokerName: 'set-a', namespace: 'n', key: 'k', designateElect: 'true' };
+    for (const code of OPERATORS_REQUESTS)
+      assert.equal((await caller.ask(code, { fields })).code, RESPONSE.noPermission, `request ${code}`);
+    assert.notEqual(
+      (await broker.ask(REQUEST.registerTopicInNamesrv, { fields })).code,
+      RESPONSE.noPermission,
+    );
+    const routeCode = async () => (await caller.ask(REQUEST.getRouteInfoByTopic, { fields })).code;
+    assert.equal(await routeCode(), RESPONSE.success);
+
+    const tools = join(directory, folder, 'tools.yml');
+    const code = REQUEST.deleteTopicInNamesrv;
+    const request = signed(
+      { code, fields: new Map(Object.entries(fields)) },
+      parse(readFileSync(tools, 'utf8')),
+    );
+    await caller.ask(code, { fields: Object.fromEntries(request.fields ?? []) });
+    assert.equal(await routeCode(), RESPONSE.topicNotExist);
+    for (const file of [tools, join(directory, folder, 'pollux-w/mqadmin-secret')])
+      assert.equal(statSync(file).mode & 0o777, 0o600);
+  });
+
+for (const options of [['--rocketmq'], []])
+  test(`a node that joins with a RocketMQ listener and a file of ${['init', ...options].join(' ')} admits no unknown operator`, async () => {
+    const folder = `joining${options.join('')}`;
+    await init(folder, 'a', 'b', 'c', ...options);
+    const config = join(directory, folder, 'pollux-b/site.yaml');
+    const self = {
+      ...({ name: 'pollux-b', site: 'idc-b', siteKind: 'idc' } as const),
+      ...{ peer: 'd:7401', httpUrl: 'https://d:7400', sentinel: null, rocketmq: 'd:9876' },
+    };
+    const file = openNodeFile(config);
+    changeForJoining(file, self, [self]);
+    saveNodeFile(file);
+    const gaps = () => configuredGaps(readConfiguration(config)).map(({ name }) => name);
+    assert.deepEqual(gaps(), ['unsignedBrokers']);
+    // Files of earlier releases have no such section.
+    file.document.delete('rocketmq');
+    saveNodeFile(file);
+    assert.deepEqual(gaps(), ['unsignedOperators', 'unsignedBrokers']);
+  });

@@ -14,6 +14,7 @@ import { MOVING_IN_ROWS } from './rows/moving-in.ts';
 import { LOOKING_ROWS, MOVING_ROWS } from './rows/mqadmin.ts';
 import { NAMING_ROW } from './rows/naming.ts';
 import { NEAR_ROWS, NEAR_SHORT_ROW } from './rows/near.ts';
+import { NEW_TIER_ROW } from './rows/new-tier.ts';
 import { OUTAGE_ROWS } from './rows/outages.ts';
 import { QUEUE_CHANGE_ROW } from './rows/queue-changes.ts';
 import { REGISTRATION_ROWS } from './rows/registrations.ts';
@@ -38,6 +39,7 @@ export const ROWS: readonly Row[] = [
   QUEUE_CHANGE_ROW,
   ...MOVING_IN_ROWS,
   ...SECURED_ROWS,
+  NEW_TIER_ROW,
   RESTARTS_ROW,
   ...ROUTE_ROWS,
   ...GRPC_PROXY_ROWS,
