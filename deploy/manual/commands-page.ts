@@ -1,9 +1,9 @@
 /** Generates docs/reference/commands.md from the tree of commands that `pollux --help` shows. */
 import { EventEmitter } from 'node:events';
-import type { Argument, Command, Option } from 'commander';
+import type { Argument, Option } from 'commander';
 import { formerSpellings } from '../../src/cli/command-tree.ts';
 import { EXIT } from '../../src/cli/outcome.ts';
-import { defaultSubcommandOf } from '../../src/cli/register.ts';
+import { type AnyCommand, defaultSubcommandOf } from '../../src/cli/register.ts';
 import { COMPLETION_SETUP, wholeProgram } from '../../src/cli/run.ts';
 import {
   spellingOf,
@@ -76,7 +76,7 @@ function meaningOf({ description, argChoices, defaultValue, defaultValueDescript
   return `${prose(description)} (${details})`;
 }
 
-const optionRows = (command: Command): string[][] =>
+const optionRows = (command: AnyCommand): string[][] =>
   visibleOptions(command).map((option) => [
     code(option.flags),
     `${option.mandatory ? '**required:** ' : ''}${meaningOf(option)}`,
@@ -88,7 +88,7 @@ function termOf(argument: Argument): string {
 }
 
 /** The text that `addHelpText('after', …)` has added. Commander hands it out only through this event. */
-function notesOf(command: Command): string {
+function notesOf(command: AnyCommand): string {
   let notes = '';
   const write = (text: string): void => {
     notes += text;
@@ -97,7 +97,7 @@ function notesOf(command: Command): string {
   return notes.trim();
 }
 
-function commandSection(command: Command): string {
+function commandSection(command: AnyCommand): string {
   const spelling = spellingOf(command);
   const rows = [
     ...command.registeredArguments.map((argument) => [code(termOf(argument)), meaningOf(argument)]),
@@ -116,7 +116,7 @@ function commandSection(command: Command): string {
   ].join('\n\n');
 }
 
-function overview(program: Command): string {
+function overview(program: AnyCommand): string {
   const rows = visibleSubcommands(program).map((command) => [
     `[${command.name()}](#pollux-${command.name()})`,
     prose(command.description()),
@@ -124,7 +124,7 @@ function overview(program: Command): string {
   return table(['command', 'purpose'], rows);
 }
 
-function formerTable(commands: readonly Command[]): string {
+function formerTable(commands: readonly AnyCommand[]): string {
   const aliases = commands.flatMap((command) => {
     const current = spellingOf(command).replace('pollux ', '');
     return command.aliases().map((alias) => [current.replace(/\S+$/, alias), current]);

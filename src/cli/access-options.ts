@@ -1,4 +1,5 @@
 /** The options that give a group its own login and TLS settings, and the logins in a Sentinel's configuration file. */
+
 import type { Command } from 'commander';
 import type { AccessRequest } from '../contract/group-access.ts';
 import { inlineWords } from '../core/primitives/inline-words.ts';
@@ -7,27 +8,17 @@ import { UNDECODED } from '../core/primitives/saved-text.ts';
 import { flawOfPassword } from '../core/primitives/secret-strength.ts';
 import { usage } from './connection.ts';
 import { readPasswordFile, readSecretFile } from './password-source.ts';
+import type { OptionsOf } from './register.ts';
 
 const LONGEST_SENTINEL_FILE_BYTES = 16 * 1_024 * 1_024;
 
-export type LoginOptions = {
-  readonly passwordFile?: string;
-  readonly adminUser?: string;
-  readonly adminPasswordFile?: string;
-};
+export type LoginOptions = OptionsOf<typeof withLoginOptions>;
 
-export type AccessOptions = LoginOptions & {
-  readonly tls?: boolean;
-  readonly tlsCaFile?: string;
-  readonly tlsCertificateFile?: string;
-  readonly tlsKeyFile?: string;
-  readonly tlsServerName?: string;
-  readonly tlsAnyName?: true;
-};
+export type AccessOptions = OptionsOf<typeof withAccessOptions>;
 
 type Login = Omit<AccessRequest, 'tls'>;
 
-export const withLoginOptions = (command: Command): Command =>
+export const withLoginOptions = (command: Command) =>
   command
     .option(
       '--password-file <file>',
@@ -39,7 +30,7 @@ export const withLoginOptions = (command: Command): Command =>
     )
     .option('--admin-password-file <file>', 'the file with the password of that user');
 
-export const withAccessOptions = (command: Command): Command =>
+export const withAccessOptions = (command: Command) =>
   withLoginOptions(command)
     .option(
       '--tls',

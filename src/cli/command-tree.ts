@@ -2,8 +2,9 @@
  * Where each command stands in `pollux --help`, and under which spellings earlier releases knew it. A command's module
  * declares its arguments, options and body, and is loaded only when a command line needs it.
  */
+
 import type { Command } from 'commander';
-import type { Complete, Register } from './register.ts';
+import type { AnyCommand, Complete, Register } from './register.ts';
 
 type Entry = {
   readonly name: string;
@@ -389,7 +390,7 @@ async function complete(command: Command, entry: Entry, isNamed: IsNamed, regist
 /**
  * Adds all commands to `program`. Commands that were not typed on the command line get only a name and a description.
  */
-export async function addCommands(program: Command, isNamed: IsNamed, register: Register): Promise<void> {
+export async function addCommands(program: AnyCommand, isNamed: IsNamed, register: Register): Promise<void> {
   for (const [heading, entries] of Object.entries(SECTIONS)) {
     program.commandsGroup(heading);
     for (const entry of entries) {

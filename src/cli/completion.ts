@@ -6,9 +6,8 @@
  * the values of an option that takes one, and `pollux group:0` the subcommands or the choices of argument 0.
  */
 
-import type { Command } from 'commander';
 import { must } from '../core/primitives/assert.ts';
-import { defaultSubcommandOf } from './register.ts';
+import { type AnyCommand, defaultSubcommandOf } from './register.ts';
 import { spellingOf, visibleOptions, visibleSubcommands, visibleTree } from './visible-commands.ts';
 
 type Candidate = readonly [word: string, description: string];
@@ -21,7 +20,7 @@ function valuesOf(placeholder: string, choices: readonly string[] = []): Candida
   return (/\bfile\b/.test(placeholder) ? [FILES] : choices).map((word) => [word, '']);
 }
 
-function rowsOf(command: Command): Row[] {
+function rowsOf(command: AnyCommand): Row[] {
   const at = spellingOf(command);
   const options = visibleOptions(defaultSubcommandOf(command) ?? command);
   const names = options.map(({ long = '', description }): Candidate => [long, description]);
@@ -181,5 +180,5 @@ complete -c pollux -f -a '(__pollux)'
 const SCRIPTS: Readonly<Record<string, typeof bash>> = { bash, zsh, fish };
 
 /** `program` is the root of the whole command tree. Commander has checked that `shell` is a key of `SCRIPTS`. */
-export const completionScript = (shell: string, program: Command): string =>
+export const completionScript = (shell: string, program: AnyCommand): string =>
   must(SCRIPTS[shell], 'commander checks the shell')(visibleTree(program).flatMap(rowsOf));

@@ -9,7 +9,7 @@ import { usage } from './connection.ts';
 import { listGroups } from './lists.ts';
 import { collect, type Pair, readPair } from './option-values.ts';
 import { done, EXIT, type Outcome } from './outcome.ts';
-import type { Invocation, Register } from './register.ts';
+import { extend, type Invocation, type Register } from './register.ts';
 import { oneLine, section } from './terminal.ts';
 
 export type Selection = { readonly all?: boolean; readonly label?: readonly Pair[] };
@@ -25,12 +25,12 @@ export const SCOPES = {
   managedRedis: { text: 'managed Redis group', has: ({ kind, watchOnly }) => kind === 'redis' && !watchOnly },
 } as const satisfies Record<string, Scope>;
 
-export const labelOption = (what: string): Option =>
+export const labelOption = (what: string) =>
   new Option('--label <name=value>', `${what} with this label; if repeated, with all of them`).argParser(
     collect(readPair),
   );
 
-export const withSelection = (command: Command, scope: Scope): Command =>
+export const withSelection = (command: Command, scope: Scope) =>
   command
     .option('--all', `every ${scope.text} of the cluster`)
     .addOption(labelOption(`every ${scope.text}`).conflicts('all'));
@@ -119,14 +119,13 @@ export const forGroups =
   (command, body) => {
     const [, ...others] = command.registeredArguments.map((argument) => argument.name());
     for (const argument of command.registeredArguments) argument.argOptional();
-    withSelection(command, scope);
+    const selecting = extend(command, (one) => withSelection(one, scope));
     if (stops)
       command.option('--keep-going', 'with --all or --label: do not stop at the first group that fails');
-    type Options = Parameters<typeof body>[1]['options'] &
-      Selection & { readonly keepGoing?: true; readonly plan?: true };
-    return register<Options>(command, async (invocation, { positionals, options }) => {
+    return register(selecting, async (invocation, { positionals, options }) => {
+      const words = command.args;
       const isMany = isSelecting(options);
-      if (positionals.length !== others.length + (isMany ? 0 : 1))
+      if (words.length !== others.length + (isMany ? 0 : 1))
         throw usage(
           `name one group, or give --all or --label${others.map((name) => `; then the ${name}`).join('')}`,
         );
@@ -134,11 +133,10 @@ export const forGroups =
       const groups = orFail(
         await invocation.progress.during('asking for the groups', selectedGroups(invocation, options, scope)),
       );
-      return runForEach(
-        invocation,
-        groups,
-        !stops || options.keepGoing === true || options.plan === true,
-        (group) => body(invocation, { positionals: [group, ...positionals], options }),
+      const keepsGoing = !stops || options['keepGoing'] === true || options['plan'] === true;
+      // No group was typed, so `words` holds only the arguments that follow it.
+      return runForEach(invocation, groups, keepsGoing, (group) =>
+        body(invocation, { positionals: [group, ...words] as typeof positionals, options }),
       );
     });
   };

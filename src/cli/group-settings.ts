@@ -2,12 +2,14 @@
  * The settings of a broker group as options, in one table: `group add`, `adopt` and `set` take them, and `group show`
  * prints them.
  */
+
 import { type Command, Option } from 'commander';
 import { ON_SHORTAGE, USERS_IN, WRITE_POLICIES } from '../contract/choices.ts';
 import type { GroupSettings } from '../contract/groups.ts';
 import { durationText } from '../core/primitives/figure-text.ts';
 import { DEFAULT_BUSY_TIMEOUT_MS, GROUP_DEFAULTS } from '../core/primitives/limits.ts';
 import { readCount, readTimeFence } from './option-values.ts';
+import type { AnyCommand } from './register.ts';
 import { timeFenceText } from './words.ts';
 
 type Setting<Value> = {
@@ -86,17 +88,19 @@ const SETTINGS: { readonly [Name in keyof Values]: Setting<Values[Name]> } = {
 
 const DEFAULTS: GroupSettings = GROUP_DEFAULTS;
 
+const USE_NAMES = ['queue', 'cache'] as const;
+
 /** What `--use` sets. A queue stops rather than lose a write, and a cache loses writes rather than stop. */
 const USES = {
   queue: { policy: 'cross-idc', onShortage: 'block', timeFenceSeconds: GROUP_DEFAULTS.timeFenceSeconds },
   cache: { policy: 'async', onShortage: 'degrade', timeFenceSeconds: 0 },
-} as const satisfies Record<string, Partial<GroupSettings>>;
+} as const satisfies Record<(typeof USE_NAMES)[number], Partial<GroupSettings>>;
 
-const useOption = (): Option =>
+const useOption = () =>
   new Option(
     '--use <use>',
     'queue: stop taking writes rather than lose one; cache: lose the newest writes rather than stop. Sets the policy, shortage and time fence that are not given',
-  ).choices(Object.keys(USES));
+  ).choices(USE_NAMES);
 
 export const USE_QUESTION = [
   'Is this a queue or a cache? With --use queue, a master stops taking writes rather than lose one.',
@@ -104,8 +108,8 @@ export const USE_QUESTION = [
 ];
 
 /** Fills in the settings of `--use`, over the defaults but not over options that were typed. */
-function applyUse(command: Command): void {
-  const use: keyof typeof USES | undefined = command.getOptionValue('use');
+function applyUse(command: AnyCommand): void {
+  const use = USE_NAMES.find((name) => name === command.getOptionValue('use'));
   const decided = (['policy', 'onShortage', 'timeFenceSeconds'] as const).map((name) => ({
     name,
     key: SETTINGS[name].option().attributeName(),
@@ -122,16 +126,17 @@ export const SETTING_FLAGS = ['--use', ...names.map((name) => SETTINGS[name].opt
 
 /**
  * Adds an option for each setting to `command`. When a group is declared, omitted options get defaults. When it is
- * changed, they have none, so the group keeps its values.
+ * changed, they have none, so the group keeps its values. The compiler does not know these options; `settingsIn`
+ * reads them.
  */
-export const withSettings = (command: Command, use: 'declaration' | 'change'): Command =>
-  names.reduce(
-    (extended, name) => {
-      const option = SETTINGS[name].option();
-      return extended.addOption(use === 'declaration' ? option.default(DEFAULTS[name]) : option);
-    },
-    command.addOption(useOption()).hook('preAction', applyUse),
-  );
+export function withSettings(command: Command, use: 'declaration' | 'change'): Command {
+  command.addOption(useOption()).hook('preAction', applyUse);
+  for (const name of names) {
+    const option = SETTINGS[name].option();
+    command.addOption(use === 'declaration' ? option.default(DEFAULTS[name]) : option);
+  }
+  return command;
+}
 
 /** Picks the group settings out of the parsed options, under their field names in the HTTP interface. */
 export function settingsIn(options: object): Partial<GroupSettings> {

@@ -13,7 +13,7 @@ const wrong = (found: string, form: string): InvalidArgumentError =>
 /** Turns a parser of one value into the parser of a repeatable option, which collects all values in a list. */
 export const collect =
   <Value>(read: (text: string) => Value) =>
-  (text: string, earlier: readonly Value[] | undefined): readonly Value[] => [...(earlier ?? []), read(text)];
+  (text: string, earlier: readonly Value[] | undefined): Value[] => [...(earlier ?? []), read(text)];
 
 export function readReplica(text: string): ReplicaDeclaration {
   const [place = '', ...settings] = text.split(',');

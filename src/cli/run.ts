@@ -7,11 +7,11 @@ import { Argument, Command, CommanderError, Help } from 'commander';
 import { DEFAULT_CLUSTER } from '../core/primitives/command-line.ts';
 import { askThrough, outcomeOf } from './ask.ts';
 import { addCommands } from './command-tree.ts';
-import { type ConnectionOptions, connectionOf } from './connection.ts';
+import { connectionOf } from './connection.ts';
 import { InterruptibleClient, Interruption } from './interruption.ts';
 import { collect, readNodeUrl, readSeconds } from './option-values.ts';
 import { done, EXIT, failed, type Outcome } from './outcome.ts';
-import type { Register } from './register.ts';
+import type { AnyCommand, Register } from './register.ts';
 import { gatewayCommand, serveCommand } from './serve-command.ts';
 import type { CliIo } from './terminal.ts';
 import { confirmOn, forScreen, oneLine, paintFor, progressOn } from './terminal.ts';
@@ -29,7 +29,7 @@ Environment: POLLUX_NODES (URLs, separated by commas), POLLUX_TOKEN or POLLUX_TO
 export async function runCli(
   argv: readonly string[],
   world: CliIo,
-  extraCommands: readonly Command[] = [],
+  extraCommands: readonly AnyCommand[] = [],
 ): Promise<number> {
   const io = { ...world, stdout: screened(world.stdout), stderr: screened(world.stderr) };
   const ended: { outcome: Outcome | null } = { outcome: null };
@@ -75,16 +75,16 @@ function print(io: CliIo, outcome: Outcome, json: boolean): void {
 /** Commander's default help, which `HELP` shortens: it omits aliases (former names) and the `help` command. */
 const standard = new Help();
 const HELP = {
-  subcommandTerm: (command: Command) =>
+  subcommandTerm: (command: AnyCommand) =>
     standard.subcommandTerm(command).replace(/\|\S+/, '').replace(' [options]', ''),
-  visibleCommands: (command: Command) =>
+  visibleCommands: (command: AnyCommand) =>
     standard.visibleCommands(command).filter((one) => one.name() !== 'help'),
 };
 
 const GLOBAL_OPTIONS = `
 Every command also takes --node, --token-file, --ca-file, --cluster, --timeout and --json; 'pollux --help' explains them.`;
 
-const programFor = (io: Pick<CliIo, 'stdout' | 'stderr' | 'version'>, json: boolean): Command =>
+const programFor = (io: Pick<CliIo, 'stdout' | 'stderr' | 'version'>, json: boolean) =>
   new Command('pollux')
     .description('Name server and failover controller for Redis and RocketMQ across two datacentres (IDCs)')
     .version(
@@ -112,6 +112,8 @@ const programFor = (io: Pick<CliIo, 'stdout' | 'stderr' | 'version'>, json: bool
     .addHelpText('after', EXIT_CODES)
     .addHelpText('afterAll', ({ command }) => (command.parent === null ? '' : GLOBAL_OPTIONS));
 
+type Program = ReturnType<typeof programFor>;
+
 const interruptionOn = (io: CliIo, json: boolean): Interruption =>
   new Interruption((messageNow) =>
     io.onInterrupt?.(() => {
@@ -127,12 +129,10 @@ const interruptionOn = (io: CliIo, json: boolean): Interruption =>
  * `end`.
  */
 const registerOn =
-  (program: Command, io: CliIo, end: (outcome: Outcome) => void): Register =>
+  (program: Program, io: CliIo, end: (outcome: Outcome) => void): Register =>
   (command, body) =>
-    command.copyInheritedSettings(program).action(async (...rest) => {
-      const self = rest.at(-1);
-      if (!(self instanceof Command)) throw new TypeError('commander calls an action with its command last');
-      const options = self.optsWithGlobals<GlobalOptions>();
+    command.copyInheritedSettings(program).action(async () => {
+      const options = program.opts();
       const connection = connectionOf(io, options);
       const interruption = interruptionOn(io, options.json === true);
       const client = new InterruptibleClient(connection, interruption);
@@ -149,11 +149,15 @@ const registerOn =
         progress,
         confirm: options.json === true ? null : confirmOn(io),
       };
-      end(await outcomeOf(() => body(invocation, { positionals: self.args, options: self.opts() })));
+      end(
+        await outcomeOf(() =>
+          body(invocation, { positionals: command.processedArgs, options: command.opts() }),
+        ),
+      );
     });
 
 /** Adds commands that contact no node to the last section of the help. */
-function addOfflineCommands(program: Command, commands: readonly Command[]): void {
+function addOfflineCommands(program: AnyCommand, commands: readonly AnyCommand[]): void {
   for (const command of commands) program.addCommand(command.copyInheritedSettings(program));
 }
 
@@ -161,19 +165,19 @@ export const COMPLETION_SETUP = `source <(pollux completion bash)    # ~/.bashrc
 source <(pollux completion zsh)     # ~/.zshrc, after compinit
 pollux completion fish | source     # ~/.config/fish/config.fish`;
 
-const completionCommand = (end: (outcome: Outcome) => void): Command =>
+const completionCommand = (end: (outcome: Outcome) => void): AnyCommand =>
   new Command('completion')
     .description('print the script that completes commands and options in bash, zsh or fish')
     .addArgument(new Argument('<shell>', 'the shell that you use').choices(['bash', 'zsh', 'fish']))
     .addHelpText('after', `\nTo load it in every new shell:\n${COMPLETION_SETUP}`)
-    .action(async (shell: string) => {
+    .action(async (shell) => {
       const { completionScript } = await import('./completion.ts');
       const script = completionScript(shell, await wholeProgram());
       end(done({ shell, script }, script));
     });
 
 /** The tree of all commands with every module loaded. It describes the commands, and cannot run them. */
-export async function wholeProgram(): Promise<Command> {
+export async function wholeProgram(): Promise<AnyCommand> {
   const nowhere = { write: () => undefined };
   const program = programFor({ stdout: nowhere, stderr: nowhere, version: '' }, false);
   const register: Register = (command) => command.copyInheritedSettings(program);
@@ -181,5 +185,3 @@ export async function wholeProgram(): Promise<Command> {
   addOfflineCommands(program, [serveCommand(), gatewayCommand(), completionCommand(() => undefined)]);
   return program;
 }
-
-type GlobalOptions = ConnectionOptions & { readonly json?: boolean; readonly cluster: string };

@@ -1,7 +1,9 @@
 /** The options of `pollux serve` and `pollux gateway`. `src/main` adds their actions, because the command line imports no server. */
-import { Command } from 'commander';
 
-export const serveCommand = (): Command =>
+import { Command } from 'commander';
+import type { ConnectionOptions } from './connection.ts';
+
+export const serveCommand = () =>
   new Command('serve')
     .description('run one node of the tier')
     .requiredOption(
@@ -16,8 +18,10 @@ export const serveCommand = (): Command =>
     )
     .option('--auto-declare', 'allow undeclared consumer groups (for development)');
 
-export const gatewayCommand = (): Command =>
-  new Command('gateway')
+type GlobalOptions = ConnectionOptions & { readonly cluster: string };
+
+export const gatewayCommand = () =>
+  new Command<[], Record<never, never>, GlobalOptions>('gateway')
     .description('run an HTTP gateway, through which any language sends and consumes messages')
     .option('--listen <host:port>', 'the address to listen on', '127.0.0.1:7480')
     .option('--idc <name>', "this gateway's IDC (default: POLLUX_IDC, or by its address)")

@@ -1,9 +1,11 @@
 /**
  * Options that topics and consumer groups share: owner and labels, and settings that a word such as `default` unsets.
  */
+
 import type { Command } from 'commander';
 import { LIMITS } from '../core/primitives/limits.ts';
-import { collect, type Pair, readDuration, readPair } from './option-values.ts';
+import { collect, readDuration, readPair } from './option-values.ts';
+import type { OptionsOf } from './register.ts';
 
 /** Marks a setting that is to be unset. Null cannot be used, because commander turns it into an empty string. */
 const UNSET = 'unset';
@@ -36,18 +38,14 @@ export function readKeepTime(text: string): number {
   return text.trim().toLowerCase() === 'forever' ? LIMITS.longestRetentionMs : readDuration(text);
 }
 
-export type OwnerOptions = {
-  readonly owner?: string;
-  readonly label?: readonly Pair[];
-  readonly removeLabel?: readonly string[];
-};
+export type OwnerOptions = OptionsOf<typeof withOwnerChange>;
 
-export const withOwner = (command: Command): Command =>
+export const withOwner = (command: Command) =>
   command
     .option('--owner <text>', 'the responsible team or person')
     .option('--label <name=value>', 'a label of your choice, repeatable', collect(readPair));
 
-export const withOwnerChange = (command: Command): Command =>
+export const withOwnerChange = (command: Command) =>
   withOwner(command).option('--remove-label <name>', 'remove a label, repeatable', collect(String));
 
 export const ownerChangeOf = ({ owner, label = [], removeLabel = [] }: OwnerOptions) => ({

@@ -1,7 +1,6 @@
 #!/usr/bin/env node
 import { createInterface } from 'node:readline';
 import { isatty } from 'node:tty';
-import type { Command } from 'commander';
 import { EXIT } from '../cli/outcome.ts';
 import { runCli } from '../cli/run.ts';
 import { gatewayCommand, serveCommand } from '../cli/serve-command.ts';
@@ -12,10 +11,9 @@ import { resolver } from '../net/outbound/resolver.ts';
  * because the other commands are done in less time than that takes.
  */
 import { setEngineFlag } from '../platform/engine-flags.ts';
-import type { ServeOptions } from './serve.ts';
 import { polluxVersion } from './version.ts';
 
-const serve = serveCommand().action(async (options: ServeOptions & { readonly check?: true }) => {
+const serve = serveCommand().action(async (options) => {
   // Ignore SIGHUP until the real handler is installed. Otherwise a log rotation during start-up would end
   // the process.
   if (options.check !== true) process.on('SIGHUP', () => undefined);
@@ -23,7 +21,7 @@ const serve = serveCommand().action(async (options: ServeOptions & { readonly ch
   process.exitCode = await (options.check === true ? checkOnly(options) : serveNode(options));
 });
 
-const gateway = gatewayCommand().action(async (_options, command: Command) => {
+const gateway = gatewayCommand().action(async (_options, command) => {
   const { runGateway } = await import('./gateway.ts');
   process.exitCode = await runGateway(command.optsWithGlobals());
 });

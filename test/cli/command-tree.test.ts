@@ -3,10 +3,9 @@ import assert from 'node:assert/strict';
 import { readFile } from 'node:fs/promises';
 import path from 'node:path';
 import { test } from 'node:test';
-import type { Command } from 'commander';
 import ts from 'typescript';
 import { formerSpellings } from '../../src/cli/command-tree.ts';
-import { defaultSubcommandOf } from '../../src/cli/register.ts';
+import { type AnyCommand, defaultSubcommandOf } from '../../src/cli/register.ts';
 import { wholeProgram } from '../../src/cli/run.ts';
 import {
   spellingOf,
@@ -19,7 +18,7 @@ import { runLine } from './run-against.ts';
 
 const program = await wholeProgram();
 
-const subcommandOf = (command: Command, word: string | undefined): Command | undefined =>
+const subcommandOf = (command: AnyCommand, word: string | undefined): AnyCommand | undefined =>
   visibleSubcommands(command).find((one) => one.name() === word);
 
 /** Why help would not lead a reader to these words, or null. Words after a command's name may be prose. */

@@ -82,7 +82,7 @@ export const alerts: Complete = (command, register) => {
   );
   addDefaultSubcommand(
     command,
-    register<ListOptions>(
+    register(
       new Command('list')
         .description('list the active alerts, the most severe first')
         .addOption(severity)

@@ -1,20 +1,19 @@
 /** `pollux topic allocation` and `pollux topic plan-allocation`: who would read which queues. Nothing is stored. */
 
 import { readFileSync } from 'node:fs';
-import { InvalidArgumentError, Option } from 'commander';
+import { type Command, InvalidArgumentError, Option } from 'commander';
 import type { AllocationAnswer } from '../../contract/allocation.ts';
 import type { AllocationPlanAnswer } from '../../contract/allocation-plan.ts';
 import { STOCK_STRATEGIES, TOPIC_NEAR_RULES } from '../../contract/choices.ts';
 import type { RocketmqTopicAnswer } from '../../contract/rocketmq-topics.ts';
 import type { StreamPlanAnswer } from '../../contract/sessions.ts';
-import { must } from '../../core/primitives/assert.ts';
 import { counted, runsText } from '../../core/primitives/figure-text.ts';
 import { decodeText } from '../../core/primitives/saved-text.ts';
 import type { AdminFailure } from '../../sdk/admin-client.ts';
 import { isRefusedWith, orFail } from '../ask.ts';
 import { collect, readMember } from '../option-values.ts';
 import { done, EXIT, failed, failureOutcome, type Outcome } from '../outcome.ts';
-import type { Complete, Invocation } from '../register.ts';
+import type { Complete, Invocation, OptionsOf } from '../register.ts';
 import { facts, oneLine, type Paint, section, table } from '../terminal.ts';
 import { countText, yesNo } from '../words.ts';
 import { orOnRocketmq } from './rocketmq-topic.ts';
@@ -30,19 +29,13 @@ function queuesText(queues: readonly { readonly holder: string; readonly queue: 
   return [...numbersOf].map(([holder, numbers]) => `${holder}: ${runsText(numbers)}`).join('; ');
 }
 
-type AllocationOptions = {
-  readonly member: ReturnType<typeof readMember>[];
-  readonly consumerGroup?: string;
-};
-
 export const allocation: Complete = (command, register) =>
-  register<AllocationOptions>(
+  register(
     command
       .argument('<topic>')
       .requiredOption('--member <member@idc>', 'a consumer and its IDC, repeatable', collect(readMember))
       .option('--consumer-group <name>', 'the consumer group that the members belong to'),
-    async ({ ask, cluster, paint }, { positionals: [name], options: { member, consumerGroup } }) => {
-      const topic = must(name, 'commander requires the topic');
+    async ({ ask, cluster, paint }, { positionals: [topic], options: { member, consumerGroup } }) => {
       const answer = await ask(`allocating the queues of ${topic}`, 'allocate', {
         parameters: { topic },
         query: { cluster },
@@ -128,21 +121,48 @@ function readBrokerIdc(text: string): BrokerIdc {
   return { set: text.slice(0, at), idc: text.slice(at + 1) };
 }
 
-type PlanOptions = {
-  readonly consumers?: readonly ListedConsumer[];
-  readonly consumerGroup?: string;
-  readonly join?: ReturnType<typeof readMember>[];
-  readonly leave?: string[];
-  readonly leaveIdc?: string[];
-  readonly strategy: Strategy;
-  readonly near?: (typeof TOPIC_NEAR_RULES)[number];
-  readonly zoneMode?: boolean;
-  readonly library?: boolean;
-  readonly brokerIdc?: BrokerIdc[];
-  /** The former name of `--broker-idc`. */
-  readonly room?: BrokerIdc[];
-  readonly consumerIdc?: string[];
-};
+const planCommand = (command: Command) =>
+  command
+    .argument('<topic>')
+    .option(
+      '--consumers <list|file>',
+      'consumers as CLIENT-ID@IDC, separated by commas, or a file with one per line; append :zone for a consumer in zone mode',
+      readConsumers,
+    )
+    .option('--consumer-group <name>', 'start from the current members of this consumer group')
+    .option('--join <member@idc>', 'assume that this member joins, repeatable', collect(readMember))
+    .option('--leave <member>', 'assume that this member leaves, repeatable', collect(String))
+    .option('--leave-idc <idc>', 'assume that all members in this IDC leave, repeatable', collect(String))
+    .option(
+      '--library',
+      "RocketMQ: assume that all consumers use pollux's Java library (default: those whose client id shows it)",
+    )
+    .option(
+      '--strategy <name>',
+      'RocketMQ: allocation strategy of the consumers that do not use the library',
+      readStrategy,
+      'AVG',
+    )
+    .addOption(
+      new Option(
+        '--near <rule>',
+        'RocketMQ: assume this near rule for the topic (default: its current rule)',
+      ).choices(TOPIC_NEAR_RULES),
+    )
+    .option('--zone-mode', 'RocketMQ: assume that all consumers run with rocketmq.zone.mode=true')
+    .option(
+      '--broker-idc <set=idc>',
+      `for ${NEARBY}: the IDC that the consumers' resolver gives a broker set, repeatable (default: the IDC of its master)`,
+      collect(readBrokerIdc),
+    )
+    .addOption(new Option('--room <set=idc>').argParser(collect(readBrokerIdc)).hideHelp())
+    .option(
+      '--consumer-idc <idc>',
+      'for MACHINE_ROOM: an IDC whose queues the consumers read, repeatable (default: their own)',
+      collect((text: string) => text),
+    );
+
+type PlanOptions = OptionsOf<typeof planCommand>;
 
 /**
  * `pollux topic plan-allocation`. For Streams: which queues would move if members came or went. For RocketMQ: which
@@ -150,54 +170,12 @@ type PlanOptions = {
  * which queues would have no reader or several.
  */
 export const planAllocation: Complete = (command, register) =>
-  register<PlanOptions>(
-    command
-      .argument('<topic>')
-      .option(
-        '--consumers <list|file>',
-        'consumers as CLIENT-ID@IDC, separated by commas, or a file with one per line; append :zone for a consumer in zone mode',
-        readConsumers,
-      )
-      .option('--consumer-group <name>', 'start from the current members of this consumer group')
-      .option('--join <member@idc>', 'assume that this member joins, repeatable', collect(readMember))
-      .option('--leave <member>', 'assume that this member leaves, repeatable', collect(String))
-      .option('--leave-idc <idc>', 'assume that all members in this IDC leave, repeatable', collect(String))
-      .option(
-        '--library',
-        "RocketMQ: assume that all consumers use pollux's Java library (default: those whose client id shows it)",
-      )
-      .option(
-        '--strategy <name>',
-        'RocketMQ: allocation strategy of the consumers that do not use the library',
-        readStrategy,
-        'AVG',
-      )
-      .addOption(
-        new Option(
-          '--near <rule>',
-          'RocketMQ: assume this near rule for the topic (default: its current rule)',
-        ).choices(TOPIC_NEAR_RULES),
-      )
-      .option('--zone-mode', 'RocketMQ: assume that all consumers run with rocketmq.zone.mode=true')
-      .option(
-        '--broker-idc <set=idc>',
-        `for ${NEARBY}: the IDC that the consumers' resolver gives a broker set, repeatable (default: the IDC of its master)`,
-        collect(readBrokerIdc),
-      )
-      .addOption(new Option('--room <set=idc>').argParser(collect(readBrokerIdc)).hideHelp())
-      .option(
-        '--consumer-idc <idc>',
-        'for MACHINE_ROOM: an IDC whose queues the consumers read, repeatable (default: their own)',
-        collect((text: string) => text),
-      ),
-    (invocation, { positionals: [name], options }) => {
-      const topic = must(name, 'commander requires the topic');
-      return invocation.progress.during(
-        `planning the allocation of ${topic}`,
-        planTopic(invocation, topic, options),
-      );
-    },
-  );
+  register(planCommand(command), (invocation, { positionals: [topic], options }) => {
+    return invocation.progress.during(
+      `planning the allocation of ${topic}`,
+      planTopic(invocation, topic, options),
+    );
+  });
 
 /** Requests the allocation plan of a RocketMQ topic for these consumers. */
 function askForRocketmqPlan(

@@ -4,10 +4,10 @@ import { applicationText } from '../../contract/application-text.ts';
 import type { ApplicationSummary } from '../../contract/applications.ts';
 import { SERVICE_CLASSES } from '../../core/primitives/applications.ts';
 import { commandLine } from '../../core/primitives/command-line.ts';
-import { type ExportOptions, exportFile } from '../applications/export.ts';
+import { exportFile } from '../applications/export.ts';
 import { collect } from '../option-values.ts';
-import { done, EXIT } from '../outcome.ts';
-import { type Register, subcommands } from '../register.ts';
+import { done, EXIT, type Outcome } from '../outcome.ts';
+import { type Invocation, type Subcommand, subcommands } from '../register.ts';
 import { facts, lineList, oneLine, type Paint, section, table } from '../terminal.ts';
 import { timeText } from '../words.ts';
 import { objectionToRefusing } from './consumer-group.ts';
@@ -24,8 +24,8 @@ const policyText = (requiresApplication: boolean): string =>
 
 const about = (application: string, cluster: string) => ({ parameters: { application }, query: { cluster } });
 
-const list = (register: Register): Command =>
-  register<{ readonly owner?: string; readonly businessLine?: string }>(
+const list: Subcommand = (register) =>
+  register(
     new Command('list')
       .description('list the applications of all clusters, the least healthy first')
       .option('--owner <team>', 'only those of this team')
@@ -44,10 +44,10 @@ const list = (register: Register): Command =>
     },
   );
 
-const show = (register: Register): Command =>
+const show: Subcommand = (register) =>
   register(
     new Command('show').description("show an application's health and declaration").argument('<application>'),
-    async ({ ask, cluster, paint }, { positionals: [name = ''] }) => {
+    async ({ ask, cluster, paint }, { positionals: [name] }) => {
       const answer = await ask(`asking for ${name}`, 'applicationGet', about(name, cluster));
       const head = facts([
         ['application', `${cluster}/${name}`],
@@ -59,8 +59,8 @@ const show = (register: Register): Command =>
     },
   );
 
-const exportCommand = (register: Register): Command =>
-  register<ExportOptions>(
+const exportCommand: Subcommand = (register) =>
+  register(
     new Command('export')
       .description("print an application's file; it may be a new application that adopts what has no owner")
       .argument('<application>')
@@ -76,22 +76,22 @@ const exportCommand = (register: Register): Command =>
       .addOption(
         new Option('--class <class>', 'the class; S3 for a new application').choices(SERVICE_CLASSES),
       ),
-    (invocation, { positionals: [name = ''], options }) => exportFile(invocation, name, options),
+    (invocation, { positionals: [name], options }) => exportFile(invocation, name, options),
   );
 
-const remove = (register: Register): Command =>
+const remove: Subcommand = (register) =>
   register(
     new Command('remove')
       .description('remove an application; its topics and consumer groups stay, without an owner to alert')
       .argument('<application>'),
-    async ({ ask, cluster }, { positionals: [name = ''] }) => {
+    async ({ ask, cluster }, { positionals: [name] }) => {
       const answer = await ask(`removing ${name}`, 'applicationRemove', about(name, cluster));
       const text = `removed application ${cluster}/${name}; its topics and consumer groups stay, and 'pollux application unowned' lists them`;
       return done(answer, oneLine(text));
     },
   );
 
-const unowned = (register: Register): Command =>
+const unowned: Subcommand = (register) =>
   register(
     new Command('unowned').description(
       'list the topics and consumer groups of all clusters that have no application',
@@ -118,38 +118,38 @@ const unowned = (register: Register): Command =>
     },
   );
 
-const policy =
-  (command: () => Command, requiresApplication: boolean) =>
-  (register: Register): Command =>
-    register<{ readonly force?: boolean }>(command(), async (invocation, { options }) => {
-      const against = requiresApplication && !options.force ? await objectionToRefusing(invocation) : null;
-      if (against !== null) return against;
-      const answer = await invocation.ask('changing the policy', 'applicationPolicySet', {
-        body: { requiresApplication },
-      });
-      return done(answer, policyText(requiresApplication));
-    });
+async function setPolicy({ ask }: Invocation, requiresApplication: boolean): Promise<Outcome> {
+  const answer = await ask('changing the policy', 'applicationPolicySet', { body: { requiresApplication } });
+  return done(answer, policyText(requiresApplication));
+}
 
-const requireCommand = (): Command =>
-  new Command('require')
-    .description('refuse new topics and consumer groups that no application declares, in all clusters')
-    .option('--force', 'do so even if undeclared consumer groups read from Streams; those stop reading');
+const requireApplication: Subcommand = (register) =>
+  register(
+    new Command('require')
+      .description('refuse new topics and consumer groups that no application declares, in all clusters')
+      .option('--force', 'do so even if undeclared consumer groups read from Streams; those stop reading'),
+    async (invocation, { options: { force } }) =>
+      (force ? null : await objectionToRefusing(invocation)) ?? setPolicy(invocation, true),
+  );
 
-const allowCommand = (): Command =>
-  new Command('allow').description('allow topics and consumer groups without an application again');
+const allow: Subcommand = (register) =>
+  register(
+    new Command('allow').description('allow topics and consumer groups without an application again'),
+    (invocation) => setPolicy(invocation, false),
+  );
 
-const webhookSecret = (register: Register): Command =>
+const webhookSecret: Subcommand = (register) =>
   register(
     new Command('webhook-secret')
       .description("print the secret with which a receiver verifies the calls of an application's webhook")
       .argument('<application>'),
-    async ({ ask, cluster }, { positionals: [name = ''] }) => {
+    async ({ ask, cluster }, { positionals: [name] }) => {
       const answer = await ask('asking for the secret', 'webhookSecret', about(name, cluster));
       return done(answer, answer.secret);
     },
   );
 
-const schema = (register: Register): Command =>
+const schema: Subcommand = (register) =>
   register(
     new Command('schema').description("print the JSON Schema of an application's file, for editors"),
     async () => {
@@ -164,8 +164,8 @@ export const application = subcommands(
   exportCommand,
   remove,
   unowned,
-  policy(requireCommand, true),
-  policy(allowCommand, false),
+  requireApplication,
+  allow,
   webhookSecret,
   schema,
 );

@@ -1,5 +1,6 @@
 /** `pollux apply`: plans an application's file in every environment, and then applies it in the file's order. */
 
+import type { Command } from 'commander';
 import type { ApplicationChange, ApplicationRequest } from '../../contract/applications.ts';
 import { grantText, permits } from '../../core/access/roles.ts';
 import { DEFAULT_CLUSTER } from '../../core/primitives/command-line.ts';
@@ -13,15 +14,30 @@ import { tokenOfText, usage } from '../connection.ts';
 import { InterruptibleClient } from '../interruption.ts';
 import { collect } from '../option-values.ts';
 import { EXIT, failed, failureOutcome, type Outcome } from '../outcome.ts';
-import type { Complete, Invocation } from '../register.ts';
+import type { Complete, Invocation, OptionsOf } from '../register.ts';
 import { lineList, oneLine } from '../terminal.ts';
 
-type Options = {
-  readonly plan?: boolean;
-  readonly environment?: readonly string[];
-  readonly removeTopic?: readonly string[];
-  readonly removeConsumerGroup?: readonly string[];
-};
+const applyCommand = (command: Command) =>
+  command
+    .argument('<file>', "the application's YAML file; - is standard input")
+    .option('--plan', 'show the changes as a diff, and change nothing')
+    .option('--environment <name>', "only this one of the file's environments, repeatable", collect(String))
+    .option(
+      '--remove-topic <name>',
+      'remove a topic that the file no longer lists, repeatable',
+      collect(String),
+    )
+    .option(
+      '--remove-consumer-group <name>',
+      'remove a consumer group that the file no longer lists, repeatable',
+      collect(String),
+    )
+    .addHelpText(
+      'after',
+      '\nThe operator token of an environment is in POLLUX_TOKEN_OF_<ENVIRONMENT>, such as POLLUX_TOKEN_OF_PRODUCTION.\nAt a terminal, apply asks before it moves a topic away from Kafka or RocketMQ; with </dev/null it does not.',
+    );
+
+type Options = OptionsOf<typeof applyCommand>;
 
 type Target = Environment & {
   readonly cluster: string;
@@ -250,23 +266,7 @@ async function applyFile(invocation: Invocation, path: string, options: Options)
   return outcomeOf(invocation, reports, false, true);
 }
 
-export const apply: Complete = (command, register) => {
-  const names = collect(String);
-  register<Options>(
-    command
-      .argument('<file>', "the application's YAML file; - is standard input")
-      .option('--plan', 'show the changes as a diff, and change nothing')
-      .option('--environment <name>', "only this one of the file's environments, repeatable", names)
-      .option('--remove-topic <name>', 'remove a topic that the file no longer lists, repeatable', names)
-      .option(
-        '--remove-consumer-group <name>',
-        'remove a consumer group that the file no longer lists, repeatable',
-        names,
-      )
-      .addHelpText(
-        'after',
-        '\nThe operator token of an environment is in POLLUX_TOKEN_OF_<ENVIRONMENT>, such as POLLUX_TOKEN_OF_PRODUCTION.\nAt a terminal, apply asks before it moves a topic away from Kafka or RocketMQ; with </dev/null it does not.',
-      ),
-    (invocation, { positionals: [path = ''], options }) => applyFile(invocation, path, options),
+export const apply: Complete = (command, register) =>
+  register(applyCommand(command), (invocation, { positionals: [path], options }) =>
+    applyFile(invocation, path, options),
   );
-};

@@ -8,19 +8,12 @@ import { commandLine } from '../../core/primitives/command-line.ts';
 import { durationText } from '../../core/primitives/figure-text.ts';
 import { readDuration } from '../option-values.ts';
 import { done, failed, type Outcome } from '../outcome.ts';
-import { type Complete, type Invocation, type Register, subcommands } from '../register.ts';
+import { type Complete, type Invocation, type OptionsOf, type Subcommand, subcommands } from '../register.ts';
 import { stopTable } from '../words.ts';
 
-type Options = {
-  readonly all?: boolean;
-  readonly idc?: string;
-  readonly group?: string;
-  readonly reason?: string;
-  /** How long the pause lasts, in milliseconds. */
-  readonly for?: number;
-};
+type Options = OptionsOf<typeof withTerms>;
 
-const withScope = (command: Command): Command =>
+const withScope = (command: Command) =>
   command
     .addOption(new Option('--all', 'the whole tier').conflicts(['idc', 'group']))
     .addOption(
@@ -31,7 +24,7 @@ const withScope = (command: Command): Command =>
     )
     .option('--group <name>', 'one broker group or RocketMQ broker set');
 
-const withTerms = (command: Command): Command =>
+const withTerms = (command: Command) =>
   withScope(command)
     .option('--reason <text>', 'why; shown in the status and the console')
     .option('--for <duration>', 'resume automatically after this time, such as 90s, 30m or 2h', readDuration);
@@ -44,26 +37,26 @@ async function inScope(
   return scope === null ? failed('usage', 'name the scope: --all, --idc IDC or --group GROUP') : act(scope);
 }
 
-const pauseCommand = (register: Register): Command =>
-  register<Options>(
+const pauseCommand: Subcommand = (register) =>
+  register(
     withTerms(new Command('pause').description('stop automatic failover; monitoring and alerts continue')),
     (invocation, { options }) => inScope(options, (scope) => stop(invocation, scope, options)),
   );
 
-const resumeCommand = (register: Register): Command =>
-  register<Options>(
+const resumeCommand: Subcommand = (register) =>
+  register(
     withScope(new Command('resume').description('lift the pause that was set with the same scope')),
     (invocation, { options }) => inScope(options, (scope) => resume(invocation, scope)),
   );
 
-const listCommand = (register: Register): Command =>
+const listCommand: Subcommand = (register) =>
   register(new Command('list').description('show where automatic failover is paused, by whom and why'), list);
 
 export const automation = subcommands(pauseCommand, resumeCommand, listCommand);
 
 /** `stop-automatic`, the former spelling of `pollux automation`. Options choose pause, resume or list. */
 export const stopAutomatic: Complete = (command, register) =>
-  register<Options & { readonly resume?: boolean; readonly list?: boolean }>(
+  register(
     withTerms(command)
       .addOption(new Option('--resume', 'lift the pause').conflicts(['list', 'reason', 'for']))
       .addOption(new Option('--list', 'only list the pauses').conflicts(['all', 'idc', 'group'])),

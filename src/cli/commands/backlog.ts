@@ -8,7 +8,7 @@ import { sizeText } from '../../core/primitives/size-text.ts';
 import type { AdminAnswer } from '../../sdk/admin-client.ts';
 import { orFail } from '../ask.ts';
 import { done, EXIT, type Outcome } from '../outcome.ts';
-import { addDefaultSubcommand, type Complete, type Invocation, type Register } from '../register.ts';
+import { addDefaultSubcommand, type Complete, type Invocation, type Subcommand } from '../register.ts';
 import { lineList, type Paint, section, table } from '../terminal.ts';
 
 type Backlogs = Omit<AnswerOf<'backlogList'>, 'next'>;
@@ -125,8 +125,8 @@ function unreadQueuesText(paint: Paint, backlogs: readonly BacklogAnswer[]): str
   );
 }
 
-const backlogList = (register: Register): Command =>
-  register<{ readonly consumerGroup?: string }>(
+const backlogList: Subcommand = (register) =>
+  register(
     new Command('list')
       .description("show each topic's messages and each consumer group's backlog (the default)")
       .argument('[topic]')
@@ -142,7 +142,7 @@ const backlogList = (register: Register): Command =>
     },
   );
 
-const backlogForget = (register: Register): Command =>
+const backlogForget: Subcommand = (register) =>
   register(
     new Command('forget')
       .description(
@@ -150,7 +150,7 @@ const backlogForget = (register: Register): Command =>
       )
       .argument('<topic>')
       .argument('<consumer-group>'),
-    async ({ ask, cluster }, { positionals: [topic = '', consumerGroup = ''] }) => {
+    async ({ ask, cluster }, { positionals: [topic, consumerGroup] }) => {
       const answer = await ask(`forgetting ${consumerGroup}`, 'backlogForget', {
         parameters: { topic, consumerGroup },
         query: { cluster },

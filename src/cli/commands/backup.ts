@@ -5,7 +5,7 @@
 
 import { createReadStream } from 'node:fs';
 import { setTimeout as pause } from 'node:timers/promises';
-import { Option } from 'commander';
+import { type Command, Option } from 'commander';
 import { type BackupHeader, parseBackup, storeBackup } from '../../backup/backup-file.ts';
 import { planRestore, type RestorePlan, type RestoreStep } from '../../backup/restore-plan.ts';
 import { counted } from '../../core/primitives/figure-text.ts';
@@ -15,7 +15,7 @@ import { orFail } from '../ask.ts';
 import { downloadBackup } from '../backup-download.ts';
 import { collect, readCount } from '../option-values.ts';
 import { done, EXIT, failed, failureOutcome, type Outcome } from '../outcome.ts';
-import type { Complete, Invocation } from '../register.ts';
+import type { Complete, Invocation, OptionsOf } from '../register.ts';
 import { facts, type Paint, table } from '../terminal.ts';
 import { timeText } from '../words.ts';
 
@@ -35,18 +35,17 @@ const headerFacts = (paint: Paint, header: BackupHeader): (readonly [string, str
 ];
 
 export const backup: Complete = (command, register) => {
-  command
+  const declared = command
     .argument('<file>', 'the file to write; an earlier backup there is replaced')
     .option(
       '--allow-stale',
       'accept a backup from a node without a majority, which may lack the latest changes',
     );
-  register<{ readonly allowStale?: true }>(command, async ({ connection, paint, progress }, line) => {
-    const [file = ''] = line.positionals;
+  register(declared, async ({ connection, paint, progress }, { positionals: [file], options }) => {
     const answer = orFail(
       await progress.during(
         'taking the backup',
-        downloadBackup(connection, line.options.allowStale === true, (chunks) => storeBackup(file, chunks)),
+        downloadBackup(connection, options.allowStale === true, (chunks) => storeBackup(file, chunks)),
       ),
     );
     if (!answer.ok) return failed('usage', `${file} was not written: ${answer.refusal.message}`);
@@ -56,14 +55,7 @@ export const backup: Complete = (command, register) => {
   });
 };
 
-type Options = {
-  readonly apply?: true;
-  readonly overwrite?: true;
-  readonly topic?: readonly string[];
-  readonly epoch?: number;
-};
-
-export const restore: Complete = (command, register) => {
+const restoreCommand = (command: Command) =>
   command
     .argument('<file>', 'a backup of this tier, or of a lost tier that this one replaces')
     .addOption(new Option('--plan', 'only show what would be done (default)').conflicts('apply'))
@@ -75,10 +67,13 @@ export const restore: Complete = (command, register) => {
       "when replacing a lost tier, continue above this epoch (default: derived from the node's clock)",
       readCount(1),
     );
-  register<Options>(command, (invocation, { positionals: [file = ''], options }) =>
+
+type Options = OptionsOf<typeof restoreCommand>;
+
+export const restore: Complete = (command, register) =>
+  register(restoreCommand(command), (invocation, { positionals: [file], options }) =>
     restoreFrom(invocation, file, options),
   );
-};
 
 async function restoreFrom(invocation: Invocation, file: string, options: Options): Promise<Outcome> {
   const { client, connection, cluster, paint, progress } = invocation;

@@ -4,7 +4,6 @@ import { Command, Option } from 'commander';
 import type { BrokerSetRecordAnswer } from '../../contract/broker-set-history.ts';
 import type { BrokerSetDetail, BrokerSetSummary } from '../../contract/broker-sets.ts';
 import { BROKER_SET_POLICIES, ON_SHORTAGE } from '../../contract/choices.ts';
-import { must } from '../../core/primitives/assert.ts';
 import { commandLine } from '../../core/primitives/command-line.ts';
 import { durationText } from '../../core/primitives/figure-text.ts';
 import { LIMITS } from '../../core/primitives/limits.ts';
@@ -13,13 +12,13 @@ import { orFail } from '../ask.ts';
 import { listBrokerSets } from '../lists.ts';
 import { readCount } from '../option-values.ts';
 import { done, failed } from '../outcome.ts';
-import { type Register, subcommands } from '../register.ts';
+import { type Subcommand, subcommands } from '../register.ts';
 import { facts, type Paint, section, table } from '../terminal.ts';
 import { alertSection, protectionSection, timeText } from '../words.ts';
 
 /** `pollux broker-set elect`: like `mqadmin electMaster`, but needs a token and records who asked. */
-const brokerSetElect = (register: Register): Command =>
-  register<{ readonly to: number; readonly unsafe?: boolean }>(
+const brokerSetElect: Subcommand = (register) =>
+  register(
     new Command('elect')
       .description('make a broker the master of its RocketMQ broker set')
       .argument('<name>')
@@ -29,8 +28,7 @@ const brokerSetElect = (register: Register): Command =>
         readCount(1),
       )
       .option('--unsafe', 'accept the loss of messages that only members of the sync state set hold'),
-    async ({ connection, interruption, progress }, { positionals: [name], options }) => {
-      const brokerSet = must(name, 'commander requires the name');
+    async ({ connection, interruption, progress }, { positionals: [brokerSet], options }) => {
       const body = { unsafe: false, ...options };
       const client = new AdminClient({ ...connection, timeoutMs: connection.timeoutMs + LIMITS.slaveCopyMs });
       const answer = orFail(
@@ -116,21 +114,20 @@ function electionText(paint: Paint, record: BrokerSetRecordAnswer): string {
 }
 
 /** `pollux broker-set election`: one election, with each node's observations, the candidates and the steps. */
-const brokerSetElection = (register: Register): Command =>
+const brokerSetElection: Subcommand = (register) =>
   register(
     new Command('election')
       .description('show one election: what each node observed, the candidates, and the timed steps')
       .argument('<record>'),
-    async ({ ask, paint }, { positionals: [record] }) => {
-      const id = must(record, 'commander requires the record');
+    async ({ ask, paint }, { positionals: [id] }) => {
       const answer = await ask(`asking for ${id}`, 'brokerSetHistoryGet', { parameters: { id } });
       return done(answer, electionText(paint, answer));
     },
   );
 
 /** `pollux broker-set history`: elections of RocketMQ broker sets, and masters lost without a successor. */
-const brokerSetHistory = (register: Register): Command =>
-  register<{ readonly limit: number }>(
+const brokerSetHistory: Subcommand = (register) =>
+  register(
     new Command('history')
       .description('list the elections of broker sets, newest first')
       .argument('[name]', 'only the elections of this broker set')
@@ -157,7 +154,7 @@ function brokerSetPolicyText(paint: Paint, controlled: BrokerSetSummary['control
 }
 
 /** `pollux broker-set list`. A brokerName is unique over all clusters, so all clusters are shown. */
-const brokerSetList = (register: Register): Command =>
+const brokerSetList: Subcommand = (register) =>
   register(
     new Command('list').description('list the broker sets of all clusters'),
     async ({ client, paint, progress }) => {
@@ -210,8 +207,8 @@ function changeText({ policy, onShortage, detectionMs, uncleanElection }: Change
   return parts.filter((part) => part !== null).join(', ');
 }
 
-const brokerSetSet = (register: Register): Command =>
-  register<Change>(
+const brokerSetSet: Subcommand = (register) =>
+  register(
     new Command('set')
       .description("change a broker set's policy, detection time or unclean election")
       .argument('<name>')
@@ -238,8 +235,7 @@ const brokerSetSet = (register: Register): Command =>
           'if on, elect any broker when no member of the sync state set is reachable, which can lose messages',
         ).choices(['on', 'off']),
       ),
-    async ({ ask }, { positionals: [name], options }) => {
-      const brokerSet = must(name, 'commander requires the name');
+    async ({ ask }, { positionals: [brokerSet], options }) => {
       if (Object.keys(options).length === 0)
         return failed(
           'usage',
@@ -260,15 +256,14 @@ const brokerSetSet = (register: Register): Command =>
 /** How many elections `broker-set show` prints. `--json` has all that are kept. */
 const ELECTIONS_SHOWN = 5;
 
-const brokerSetShow = (register: Register): Command =>
+const brokerSetShow: Subcommand = (register) =>
   register(
     new Command('show')
       .description(
         "show a broker set's brokers, registrations and elections, and which clients are protected from loss",
       )
       .argument('<name>'),
-    async ({ ask, paint }, { positionals: [name] }) => {
-      const brokerSet = must(name, 'commander requires the name');
+    async ({ ask, paint }, { positionals: [brokerSet] }) => {
       const answer = await ask(`asking for ${brokerSet}`, 'brokerSetGet', { parameters: { brokerSet } });
       return done(answer, pageText(paint, answer));
     },

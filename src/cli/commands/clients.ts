@@ -19,7 +19,7 @@ type Consumer = Client & NonNullable<Client['consumer']>;
 type Options = { readonly consumerGroup?: string; readonly queues?: boolean };
 
 export const clients: Complete = (command, register) =>
-  register<Options>(
+  register(
     command
       .option('--consumer-group <name>', 'only the members of this consumer group')
       .option('--queues', 'also show which queues each member reads'),

@@ -6,28 +6,22 @@
 import { Command, Option } from 'commander';
 import type { ConsumerGroupAnswer } from '../../contract/consumer-groups.ts';
 import type { Committed } from '../../contract/scalars.ts';
-import { must } from '../../core/primitives/assert.ts';
 import { commandFor } from '../../core/primitives/command-line.ts';
 import { type PauseScope, pauseScopeText } from '../../core/streams/pauses.ts';
 import { follow } from '../ask.ts';
 import { readSeconds } from '../option-values.ts';
 import { done, EXIT, failed, type Outcome } from '../outcome.ts';
 import { type Finding, PauseWatch } from '../pause-watch.ts';
-import type { Invocation, Register } from '../register.ts';
+import type { Invocation, OptionsOf, Subcommand } from '../register.ts';
 import { lineList, oneLine, type Paint, section, table } from '../terminal.ts';
 import { timeText } from '../words.ts';
 
 const LOOK_INTERVAL_MS = 250;
 const NOTE_INTERVAL_MS = 1_000;
 
-type Options = {
-  readonly idc?: string;
-  readonly member?: string;
-  readonly wait?: true;
-  readonly waitSeconds: number;
-};
+type Options = OptionsOf<typeof withScope>;
 
-const withScope = (command: Command, waitsUntil: string): Command =>
+const withScope = (command: Command, waitsUntil: string) =>
   command
     .argument('<consumer-group>')
     .addOption(new Option('--idc <idc>', 'only the members in this IDC').conflicts('member'))
@@ -106,14 +100,13 @@ function outcomeOf(paint: Paint, committed: Committed, shown: string, finding: F
   }
 }
 
-export const pause = (register: Register): Command =>
-  register<Options & { readonly reason?: string }>(
+export const pause: Subcommand = (register) =>
+  register(
     withScope(new Command('pause'), 'the last handler of the paused members has ended')
       .description('stop all or some members from reading; the remaining members take over their queues')
       .option('--reason <text>', 'why; shown with the pause'),
-    async (invocation, { positionals: [name], options }) => {
+    async (invocation, { positionals: [consumerGroup], options }) => {
       const { ask, cluster, paint, progress } = invocation;
-      const consumerGroup = must(name, 'commander requires the consumer group');
       const scope = scopeOf(options);
       const answer = await ask(`pausing ${consumerGroup}`, 'consumerGroupPause', {
         parameters: { consumerGroup },
@@ -134,14 +127,13 @@ export const pause = (register: Register): Command =>
     },
   );
 
-export const resume = (register: Register): Command =>
-  register<Options & { readonly all?: true }>(
+export const resume: Subcommand = (register) =>
+  register(
     withScope(new Command('resume'), 'the members read their queues')
       .description('lift the pause that was set with the same --idc or --member')
       .addOption(new Option('--all', 'lift every pause of the group').conflicts(['idc', 'member'])),
-    async (invocation, { positionals: [name], options }) => {
+    async (invocation, { positionals: [consumerGroup], options }) => {
       const { ask, cluster, paint, progress } = invocation;
-      const consumerGroup = must(name, 'commander requires the consumer group');
       const scope = scopeOf(options);
       const request = { parameters: { consumerGroup }, query: { cluster } };
       const before = await ask(`asking for ${consumerGroup}`, 'consumerGroupGet', request);

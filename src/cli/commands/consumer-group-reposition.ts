@@ -2,17 +2,15 @@
 
 import { Command } from 'commander';
 import type { AnswerOf } from '../../contract/endpoints.ts';
-import { must } from '../../core/primitives/assert.ts';
 import { commandFor } from '../../core/primitives/command-line.ts';
 import { counted } from '../../core/primitives/figure-text.ts';
 import { sum } from '../../core/primitives/lists.ts';
-import { type Moment, readMoment } from '../moment-values.ts';
+import { readMoment } from '../moment-values.ts';
 import { done } from '../outcome.ts';
-import type { Register } from '../register.ts';
+import type { Subcommand } from '../register.ts';
 import { lineList, type Paint, table } from '../terminal.ts';
 import { timeText } from '../words.ts';
 
-type Options = { readonly to: Moment; readonly topic?: string[]; readonly plan?: boolean };
 type Queues = AnswerOf<'consumerGroupRewind'>['queues'];
 
 const DIRECTIONS = {
@@ -54,9 +52,9 @@ function queueTable(paint: Paint, column: string, queues: Queues): string {
 }
 
 const commandOf =
-  (direction: keyof typeof DIRECTIONS) =>
-  (register: Register): Command =>
-    register<Options>(
+  (direction: keyof typeof DIRECTIONS): Subcommand =>
+  (register) =>
+    register(
       new Command(direction)
         .description(DIRECTIONS[direction].description)
         .argument('<consumer-group>')
@@ -72,9 +70,8 @@ const commandOf =
         )
         .option('--plan', 'only count the affected messages of each queue; change nothing')
         .addHelpText('after', TIME_HELP),
-      async ({ ask, cluster, paint }, { positionals, options }) => {
+      async ({ ask, cluster, paint }, { positionals: [name], options }) => {
         const words = DIRECTIONS[direction];
-        const name = must(positionals[0], 'commander requires the consumer group');
         const { to, topic: topics, plan = false } = options;
         const answer = await ask(`reading the queues of ${name}`, words.endpoint, {
           parameters: { consumerGroup: name },

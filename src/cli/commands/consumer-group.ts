@@ -2,7 +2,6 @@
 
 import { Argument, Command, Option } from 'commander';
 import type { ConsumerGroupAnswer } from '../../contract/consumer-groups.ts';
-import { must } from '../../core/primitives/assert.ts';
 import { commandLine } from '../../core/primitives/command-line.ts';
 import { counted } from '../../core/primitives/figure-text.ts';
 import { pauseScopeText } from '../../core/streams/pauses.ts';
@@ -12,7 +11,7 @@ import { orFail } from '../ask.ts';
 import { listConsumerGroups, listGroups } from '../lists.ts';
 import { readCount, readDuration } from '../option-values.ts';
 import { done, EXIT, failed, failureOutcome, failureText, type Outcome } from '../outcome.ts';
-import { type CommandLine, type Invocation, type Register, subcommands } from '../register.ts';
+import { extend, type Invocation, type OptionsOf, type Subcommand, subcommands } from '../register.ts';
 import {
   exactDurationText,
   ifAnySet,
@@ -32,30 +31,22 @@ import { askForBacklogs } from './backlog.ts';
 import { pause, pauseTable, resume } from './consumer-group-pauses.ts';
 import { rewind, skip } from './consumer-group-reposition.ts';
 
-const nameOf = ({ positionals: [name] }: CommandLine): string =>
-  must(name, 'commander requires the consumer group');
-
 const WHEN_ORDERED = { wait: 'wait', 'put-aside': 'putAside' } as const;
 
-type SettingOptions = OwnerOptions & {
-  /** The topics that the group reads, or false if `--no-topic` was given. */
-  readonly topic?: string[] | false;
-  readonly maxAttempts?: Setting;
-  readonly firstRetry?: Setting;
-  readonly longestRetry?: Setting;
-  readonly whenOrdered?: keyof typeof WHEN_ORDERED;
-  readonly maxInFlight?: Setting;
-};
+type SettingOptions = OptionsOf<typeof withSettings>;
 
-function withSettings(command: Command): Command {
+function withSettings(command: Command) {
   const { maxAttempts, firstRetryMs, longestRetryMs } = DEFAULT_RETRY_POLICY;
   const [count, duration] = [orUnset(readCount(1)), orUnset(readDuration)];
   return command
-    .argument('<consumer-group>')
     .option(
       '--topic <topic>',
       'a topic that the group reads, repeatable; its backlog is counted, and on Streams its messages are kept, even before a member starts',
-      (text, earlier: SettingOptions['topic']) => [...(earlier || []), ...text.split(/\s*,\s*/)],
+      // The list is false after `--no-topic`.
+      (text, earlier: string[] | false | undefined): string[] | false => [
+        ...(earlier || []),
+        ...text.split(/\s*,\s*/),
+      ],
     )
     .option(
       '--max-attempts <count>',
@@ -76,7 +67,7 @@ function withSettings(command: Command): Command {
       new Option(
         '--when-ordered <choice>',
         'after the last attempt on an ordered queue: wait (the default) keeps retrying, put-aside makes a dead letter and continues',
-      ).choices(Object.keys(WHEN_ORDERED)),
+      ).choices(['wait', 'put-aside']),
     )
     .option(
       '--max-in-flight <count>',
@@ -96,38 +87,36 @@ const settingsFrom = <Value>(options: SettingOptions, convert: (setting: Setting
   maxInFlight: convert(options.maxInFlight),
 });
 
-const add = (register: Register): Command =>
-  register<SettingOptions>(
-    withSettings(withOwner(new Command('add').description('declare a consumer group'))),
-    async ({ ask, cluster }, line) => {
-      const name = nameOf(line);
-      const { owner, label = [] } = line.options;
+const add: Subcommand = (register) =>
+  register(
+    extend(withOwner(new Command('add')), withSettings)
+      .description('declare a consumer group')
+      .argument('<consumer-group>'),
+    async ({ ask, cluster }, { positionals: [name], options }) => {
+      const { owner, label = [] } = options;
       const body = {
         name,
         owner,
         labels: Object.fromEntries(label),
-        ...settingsFrom(line.options, inDeclaration),
+        ...settingsFrom(options, inDeclaration),
       };
       const answer = await ask(`declaring ${name}`, 'consumerGroupAdd', { query: { cluster }, body });
       return done(answer, `consumer group ${cluster}/${name} is declared`);
     },
   );
 
-const set = (register: Register): Command =>
-  register<SettingOptions>(
-    withSettings(
-      withOwnerChange(
-        new Command('set').description('change a consumer group; omitted settings keep their values'),
-      ),
-    )
+const set: Subcommand = (register) =>
+  register(
+    extend(withOwnerChange(new Command('set')), withSettings)
+      .description('change a consumer group; omitted settings keep their values')
+      .argument('<consumer-group>')
       .option('--no-topic', 'remove all declared topics')
       .addHelpText(
         'after',
         "\n--topic replaces all topics of the group. 'default' in place of a count or duration resets it.",
       ),
-    async ({ ask, cluster }, line) => {
-      const consumerGroup = nameOf(line);
-      const body = ifAnySet({ ...ownerChangeOf(line.options), ...settingsFrom(line.options, inChange) });
+    async ({ ask, cluster }, { positionals: [consumerGroup], options }) => {
+      const body = ifAnySet({ ...ownerChangeOf(options), ...settingsFrom(options, inChange) });
       if (body === undefined) return failed('usage', 'say what is to change; --help lists the settings');
       const answer = await ask(`changing ${consumerGroup}`, 'consumerGroupChange', {
         parameters: { consumerGroup },
@@ -140,15 +129,14 @@ const set = (register: Register): Command =>
     },
   );
 
-const remove = (register: Register): Command =>
+const remove: Subcommand = (register) =>
   register(
     new Command('remove')
       .description(
         'remove a consumer group with its settings and pauses; its position in the Streams is kept',
       )
       .argument('<consumer-group>'),
-    async ({ ask, cluster }, line) => {
-      const name = nameOf(line);
+    async ({ ask, cluster }, { positionals: [name] }) => {
       const answer = await ask(`removing ${name}`, 'consumerGroupRemove', {
         parameters: { consumerGroup: name },
         query: { cluster },
@@ -182,13 +170,12 @@ const streamsFacts = ({ retry, maxInFlight }: ConsumerGroupAnswer): [name: strin
   ['handlers', maxInFlight ? `at most ${maxInFlight} a member` : "limited only by each member's own setting"],
 ];
 
-const show = (register: Register): Command =>
+const show: Subcommand = (register) =>
   register(
     new Command('show')
       .description('show the settings and pauses of a consumer group')
       .argument('<consumer-group>'),
-    async ({ ask, cluster, paint }, line) => {
-      const consumerGroup = nameOf(line);
+    async ({ ask, cluster, paint }, { positionals: [consumerGroup] }) => {
       const group = await ask(`asking for ${consumerGroup}`, 'consumerGroupGet', {
         parameters: { consumerGroup },
         query: { cluster },
@@ -275,7 +262,7 @@ const adoptHint = (cluster: string): string =>
 const policyText = (refuses: boolean): string =>
   `the tier ${refuses ? 'refuses' : 'allows'} undeclared consumer groups on Streams`;
 
-const list = (register: Register): Command =>
+const list: Subcommand = (register) =>
   register(
     new Command('list').description('list the consumer groups of the cluster, including undeclared ones'),
     async (invocation) => {
@@ -351,8 +338,8 @@ async function adoptAll(invocation: Invocation, { owner, label = [] }: OwnerOpti
   );
 }
 
-const adopt = (register: Register): Command =>
-  register<OwnerOptions>(
+const adopt: Subcommand = (register) =>
+  register(
     withOwner(new Command('adopt').description("declare all groups that 'list' shows as not declared")),
     (invocation, { options }) => adoptAll(invocation, options),
   );
@@ -363,8 +350,8 @@ export async function objectionToRefusing(invocation: Invocation, isChecked = tr
   const query = { cluster: invocation.cluster };
   const before = await ask('asking for the policy', 'consumerGroupList', { query });
   if (!isChecked || before.refusesUndeclared !== false) return null;
-  const groups = orFail(await progress.during('asking for the clusters', listGroups(client)));
-  for (const cluster of new Set(groups.groups.map((group) => group.cluster))) {
+  const { groups } = orFail(await progress.during('asking for the clusters', listGroups(client)));
+  for (const cluster of new Set(groups.map((group) => group.cluster))) {
     const search = await findUndeclared({ ...invocation, cluster });
     if (search.undeclared.length + search.gaps.length === 0) continue;
     const next = search.undeclared.length > 0 ? adoptHint(cluster) : 'try again when that is put right';
@@ -374,8 +361,8 @@ export async function objectionToRefusing(invocation: Invocation, isChecked = tr
   return null;
 }
 
-const undeclared = (register: Register): Command =>
-  register<{ readonly force?: true }>(
+const undeclared: Subcommand = (register) =>
+  register(
     new Command('undeclared')
       .description('refuse or allow consumer groups that nobody declared, in all clusters')
       .addArgument(

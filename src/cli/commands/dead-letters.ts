@@ -10,7 +10,7 @@ import { orFail } from '../ask.ts';
 import { bodySection } from '../message-body.ts';
 import { readCount } from '../option-values.ts';
 import { done, failed, failureOutcome, type Outcome } from '../outcome.ts';
-import { type Invocation, type Register, subcommands } from '../register.ts';
+import { type Invocation, type Subcommand, subcommands } from '../register.ts';
 import { facts, section, table } from '../terminal.ts';
 import { timeText } from '../words.ts';
 import { askForBacklogs, doneAsFarAsRead, ownerText } from './backlog.ts';
@@ -53,8 +53,8 @@ const rowOf = ({ id, deadWallMs, attempts, messageId, reason }: DeadLetterAnswer
   reason.length > SHOWN.reasonCharacters ? `${reason.slice(0, SHOWN.reasonCharacters)}...` : reason,
 ];
 
-const list = (register: Register): Command =>
-  register<{ readonly limit: number; readonly after?: string }>(
+const list: Subcommand = (register) =>
+  register(
     new Command('list')
       .description(
         "list a consumer group's dead letters, oldest first; without a group, count them for each group",
@@ -90,13 +90,13 @@ const list = (register: Register): Command =>
     },
   );
 
-const ofSubscription = (name: string, description: string): Command =>
+const ofSubscription = (name: string, description: string) =>
   new Command(name).description(description).argument('<topic>').argument('<consumer-group>');
 
-const show = (register: Register): Command =>
+const show: Subcommand = (register) =>
   register(
     ofSubscription('show', 'show a dead letter with its failure reason and its body').argument('<id>'),
-    async ({ ask, cluster, paint }, { positionals: [topic = '', consumerGroup = '', id = ''] }) => {
+    async ({ ask, cluster, paint }, { positionals: [topic, consumerGroup, id] }) => {
       const letter = await ask(`reading ${id}`, 'deadLetterGet', {
         parameters: { topic, consumerGroup, id },
         query: { cluster },
@@ -161,16 +161,13 @@ async function settleAll(
 }
 
 const settling =
-  (name: keyof typeof ACTIONS, description: string) =>
-  (register: Register): Command =>
-    register<{ readonly all?: boolean }>(
+  (name: keyof typeof ACTIONS, description: string): Subcommand =>
+  (register) =>
+    register(
       ofSubscription(name, description)
         .argument('[id...]')
         .option('--all', 'all dead letters of this consumer group on this topic'),
-      async (
-        invocation,
-        { positionals: [topic = '', consumerGroup = '', ...ids], options: { all = false } },
-      ) => {
+      async (invocation, { positionals: [topic, consumerGroup, ids], options: { all = false } }) => {
         const hasIds = ids.length > 0;
         if (all === hasIds) return failed('usage', 'give either ids of dead letters or --all');
         const { ask, cluster, progress } = invocation;

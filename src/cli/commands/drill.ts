@@ -14,7 +14,7 @@ import { reportMarkdown } from '../../reports/markdown.ts';
 import type { AdminAnswer } from '../../sdk/admin-client.ts';
 import { isRefusedWith, orFail } from '../ask.ts';
 import { done, EXIT, failed, failureOutcome, type Outcome } from '../outcome.ts';
-import type { Complete, Invocation, Register } from '../register.ts';
+import type { Complete, Invocation, Subcommand } from '../register.ts';
 import { painted, reportText } from '../report-text.ts';
 import { followRotation, hasSucceeded } from '../rotation-watch.ts';
 import { forScreen, oneLine, type Paint, paintFor, table } from '../terminal.ts';
@@ -64,7 +64,7 @@ function listRow(paint: Paint, drill: DrillSummary | ReportSummary): string[] {
 
 const NO_DRILLS = 'no IDC was ever evacuated or returned to';
 
-const listDrills = (register: Register): Command =>
+const listDrills: Subcommand = (register) =>
   register(
     new Command('list').description('list rotations, evacuations and returns, newest first'),
     async (invocation) => {
@@ -79,7 +79,7 @@ const listDrills = (register: Register): Command =>
 /** Acts on the drill that is named, or else on the newest. */
 async function onDrill(
   invocation: Invocation,
-  [named]: readonly string[],
+  named: string | undefined,
   act: (id: string) => Promise<Outcome>,
 ): Promise<Outcome> {
   if (named !== undefined) return act(named);
@@ -115,14 +115,14 @@ async function show(invocation: Invocation, id: string, follow: boolean): Promis
   return done(rotation.value, reportText(paint, rotation.value));
 }
 
-const showDrill = (register: Register): Command =>
-  register<{ readonly follow?: boolean }>(
+const showDrill: Subcommand = (register) =>
+  register(
     new Command('show')
       .description('show the progress of a rotation, an evacuation or a return')
       .argument('[id]', "the drill's id (default: the newest drill)")
       .option('--follow', 'keep showing progress until the drill ends'),
-    (invocation, { positionals, options }) =>
-      onDrill(invocation, positionals, (id) => show(invocation, id, options.follow === true)),
+    (invocation, { positionals: [named], options }) =>
+      onDrill(invocation, named, (id) => show(invocation, id, options.follow === true)),
   );
 
 type Render = (report: DrillReport, paint: Paint) => string;
@@ -159,8 +159,8 @@ async function writeReport(report: DrillReport, file: string, render: Render): P
   return done({ id: report.id, file }, oneLine(`the report of ${report.id} is in ${file}${soFar}`));
 }
 
-const exportReport = (register: Register): Command =>
-  register<{ readonly format?: Render; readonly output?: string }>(
+const exportReport: Subcommand = (register) =>
+  register(
     new Command('report')
       .description(
         "print or export a drill's report: gaps in writes, losses, and predicted against actual times",
@@ -172,7 +172,7 @@ const exportReport = (register: Register): Command =>
         readFormat,
       )
       .option('-o, --output <file>', 'write the report to this file, replacing it'),
-    async (invocation, { positionals, options: { format, output = '-' } }) => {
+    async (invocation, { positionals: [named], options: { format, output = '-' } }) => {
       const { ask, paint } = invocation;
       const render =
         format ?? (output === '-' ? asText : FORMATS.get(extname(output).slice(1).toLowerCase()));
@@ -181,7 +181,7 @@ const exportReport = (register: Register): Command =>
           'usage',
           oneLine(`the ending of ${output} names no format; add --format with ${FORMAT_NAMES}`),
         );
-      return onDrill(invocation, positionals, async (id) => {
+      return onDrill(invocation, named, async (id) => {
         const answer = await ask('asking for the report', 'reportGet', { parameters: { id } });
         return output === '-' ? done(answer, render(answer, paint)) : writeReport(answer, output, render);
       });

@@ -3,7 +3,7 @@ import { Argument, Command, InvalidArgumentError } from 'commander';
 import { commandLine } from '../../core/primitives/command-line.ts';
 import { collect } from '../option-values.ts';
 import { done } from '../outcome.ts';
-import { addDefaultSubcommand, type Complete, type Register } from '../register.ts';
+import { addDefaultSubcommand, type Complete, type Subcommand } from '../register.ts';
 import { lineList, oneLine, table } from '../terminal.ts';
 
 type Placed = { readonly idc: string; readonly address: string };
@@ -15,7 +15,7 @@ function readPlaced(text: string): Placed {
   return { idc, address };
 }
 
-const list = (register: Register): Command =>
+const list: Subcommand = (register) =>
   register(
     new Command('list').description('list the external clusters, and check each from the node that answers'),
     async ({ ask, cluster, paint }) => {
@@ -40,8 +40,8 @@ const list = (register: Register): Command =>
     },
   );
 
-const set = (register: Register): Command =>
-  register<{ readonly address: Placed[]; readonly brokerSet?: string }>(
+const set: Subcommand = (register) =>
+  register(
     new Command('set')
       .description('declare an external cluster, or replace its addresses')
       .argument('<name>')
@@ -52,21 +52,18 @@ const set = (register: Register): Command =>
         collect(readPlaced),
       )
       .option('--broker-set <name>', 'RocketMQ: the broker set that stores the topics'),
-    async (
-      { ask, cluster },
-      { positionals: [name = '', word], options: { address: addresses, brokerSet } },
-    ) => {
-      const body = { name, kind: word === 'kafka' ? 'kafka' : 'rocketmq', addresses, brokerSet } as const;
+    async ({ ask, cluster }, { positionals: [name, kind], options: { address: addresses, brokerSet } }) => {
+      const body = { name, kind, addresses, brokerSet };
       const answer = await ask(`declaring ${name}`, 'externalClusterSet', { query: { cluster }, body });
       const next = `'${commandLine('external-cluster list', [], { cluster })}' checks it`;
       return done(answer, oneLine(`${name} is declared; ${next}`));
     },
   );
 
-const remove = (register: Register): Command =>
+const remove: Subcommand = (register) =>
   register(
     new Command('remove').description('forget an external cluster that carries no topic').argument('<name>'),
-    async ({ ask, cluster }, { positionals: [name = ''] }) => {
+    async ({ ask, cluster }, { positionals: [name] }) => {
       const answer = await ask(`removing ${name}`, 'externalClusterRemove', {
         parameters: { name },
         query: { cluster },

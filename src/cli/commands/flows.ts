@@ -1,5 +1,6 @@
 /** `pollux flows`: how far consumer groups are behind, and why. */
 
+import { type Command, Option } from 'commander';
 import type { AnswerOf } from '../../contract/endpoints.ts';
 import type { FlowAnswer, FlowDetailAnswer, TopicRateAnswer } from '../../contract/flows.ts';
 import { CAUSE_WORDS, type Cause, isFault, rateText } from '../../core/primitives/backlog-causes.ts';
@@ -9,19 +10,28 @@ import { sizeText } from '../../core/primitives/size-text.ts';
 import { orFail } from '../ask.ts';
 import { readCount } from '../option-values.ts';
 import { done, EXIT, type Outcome } from '../outcome.ts';
-import type { Complete, Invocation } from '../register.ts';
+import type { Complete, Invocation, OptionsOf } from '../register.ts';
 import { facts, lineList, type Paint, section, table } from '../terminal.ts';
 
-type Filter = {
-  readonly application?: string;
-  readonly owner?: string;
-  readonly businessLine?: string;
-};
-type Options = Filter & {
-  readonly consumerGroup?: string;
-  readonly rates?: boolean;
-  readonly limit?: number;
-};
+const flowsCommand = (command: Command) =>
+  command
+    .argument('[topic]')
+    .option(
+      '--consumer-group <name>',
+      'only this consumer group; with a topic, show its queues and its last hour',
+    )
+    .option('--application <name>', 'only what this application owns')
+    .option('--owner <team>', 'only what this team owns')
+    .option('--business-line <name>', 'only what this business line owns')
+    .option('--limit <count>', 'maximum number of rows', readCount(1))
+    .addOption(
+      new Option('--rates', "show the topics' rates of writes instead, and each queue's share").conflicts(
+        'consumerGroup',
+      ),
+    );
+
+type Options = OptionsOf<typeof flowsCommand>;
+
 type Figures = Omit<FlowDetailAnswer['idcs'][number], 'idc' | 'queues'>;
 
 const SPARK = { bars: '▁▂▃▄▅▆▇█', columns: 60 } as const;
@@ -175,23 +185,7 @@ async function show(invocation: Invocation, topic: string | undefined, options: 
   return listOutcome(answer, rows.length === 0 ? nothing('consumer group') : listText(paint, rows));
 }
 
-export const flows: Complete = (command, register) => {
-  register<Options>(
-    command
-      .argument('[topic]')
-      .option(
-        '--consumer-group <name>',
-        'only this consumer group; with a topic, show its queues and its last hour',
-      )
-      .option('--application <name>', 'only what this application owns')
-      .option('--owner <team>', 'only what this team owns')
-      .option('--business-line <name>', 'only what this business line owns')
-      .option('--limit <count>', 'maximum number of rows', readCount(1))
-      .addOption(
-        command
-          .createOption('--rates', "show the topics' rates of writes instead, and each queue's share")
-          .conflicts('consumerGroup'),
-      ),
-    (invocation, { positionals: [topic], options }) => show(invocation, topic, options),
+export const flows: Complete = (command, register) =>
+  register(flowsCommand(command), (invocation, { positionals: [topic], options }) =>
+    show(invocation, topic, options),
   );
-};

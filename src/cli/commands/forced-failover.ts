@@ -54,7 +54,7 @@ export const serverResync: Complete = (command, register) =>
         '<server-id>',
         'a server that pollux keeps detached because it may hold writes that the master lacks',
       ),
-    async ({ ask, cluster }, { positionals: [group = '', replica = ''] }) => {
+    async ({ ask, cluster }, { positionals: [group, replica] }) => {
       const answer = await ask(`starting the resync of ${replica}`, 'replicaRelease', {
         parameters: { group, replica },
         query: { cluster },

@@ -1,20 +1,13 @@
 /** `pollux group access`: changes the login, the TLS settings or the ports with which a running group is reached. */
 import { Command, InvalidArgumentError } from 'commander';
-import { must } from '../../core/primitives/assert.ts';
-import { type AccessOptions, readAccess, withAccessOptions } from '../access-options.ts';
+import { readAccess, withAccessOptions } from '../access-options.ts';
 import { forGroups, SCOPES } from '../group-selection.ts';
 import { collect } from '../option-values.ts';
 import { done } from '../outcome.ts';
-import type { Register } from '../register.ts';
+import { extend, type Subcommand } from '../register.ts';
 import { oneLine, table } from '../terminal.ts';
 
 type Port = readonly [server: string, port: number];
-
-type Options = AccessOptions & {
-  readonly port?: readonly Port[];
-  readonly announcePort?: readonly Port[];
-  readonly plan?: true;
-};
 
 function readPort(text: string): Port {
   const [, server = '*', port] = /^(?:([\w.-]+)=)?(\d{1,5})$/.exec(text) ?? [];
@@ -23,12 +16,13 @@ function readPort(text: string): Port {
   return [server, Number(port)];
 }
 
-export const groupAccess = (register: Register): Command =>
-  forGroups(register, SCOPES.redis)<Options>(
-    withAccessOptions(
+export const groupAccess: Subcommand = (register) =>
+  forGroups(register, SCOPES.redis)(
+    extend(
       new Command('access')
         .description("change a running group's login or certificates, or move it to TLS; try --plan first")
         .argument('<group>'),
+      withAccessOptions,
     )
       .option(
         '--port <[id=]port>',
@@ -37,8 +31,7 @@ export const groupAccess = (register: Register): Command =>
       )
       .option('--announce-port <[id=]port>', 'the port that clients are given, repeatable', collect(readPort))
       .option('--plan', 'only check the change, and show the addresses after it'),
-    async ({ ask, cluster, paint }, { positionals, options }) => {
-      const group = must(positionals[0], 'the group is named or selected');
+    async ({ ask, cluster, paint }, { positionals: [group], options }) => {
       const body = {
         access: await readAccess(options),
         ports: Object.fromEntries(options.port ?? []),

@@ -9,19 +9,17 @@ import type {
   GroupDeclarationRequest,
   GroupDetail,
   GroupPlanAnswer,
-  GroupSettings,
-  ReplicaDeclaration,
 } from '../../contract/groups.ts';
-import { must } from '../../core/primitives/assert.ts';
 import { commandFor, commandLine } from '../../core/primitives/command-line.ts';
 import { counted } from '../../core/primitives/figure-text.ts';
+import { GROUP_DEFAULTS } from '../../core/primitives/limits.ts';
 import type { AdminFailure } from '../../sdk/admin-client.ts';
 import { type AccessOptions, accessField, readAccess, withAccessOptions } from '../access-options.ts';
 import { follow } from '../ask.ts';
 import { settingsIn, USE_QUESTION, withSettings } from '../group-settings.ts';
 import { collect, type Pair, readCount, readPair, readReplica } from '../option-values.ts';
 import { done, EXIT, failureOutcome, type Outcome } from '../outcome.ts';
-import type { CommandLine, Invocation, Register } from '../register.ts';
+import { type CommandLine, extend, type Invocation, type OptionsOf, type Subcommand } from '../register.ts';
 import { facts, lineList, type Paint, section, table } from '../terminal.ts';
 import { isServing, NO_MASTER_YET, phaseText, yesNo } from '../words.ts';
 import { groupText } from './group-show.ts';
@@ -196,7 +194,7 @@ export type GroupTerms = AccessOptions & {
   readonly alignSettings?: boolean;
 };
 
-export const alignOption = (): Option =>
+export const alignOption = () =>
   new Option(
     '--align-settings',
     "copy the master's Redis settings to the other servers, in memory and in their files",
@@ -209,7 +207,7 @@ export const alignOption = (): Option =>
 export const alignField = ({ alignSettings }: Pick<GroupTerms, 'alignSettings'>) =>
   alignSettings ? { alignSettings } : {};
 
-export const withGroupTerms = (command: Command, use: 'declaration' | 'change' = 'declaration'): Command =>
+export const withGroupTerms = (command: Command, use: 'declaration' | 'change' = 'declaration') =>
   withAccessOptions(withSettings(command, use))
     .addOption(alignOption())
     .option('--owner <text>', 'the responsible team or person')
@@ -262,42 +260,35 @@ export async function waitUntilActive(
 
 export type Waiting = { readonly wait: boolean; readonly waitSeconds: number };
 
-type Options = GroupTerms &
-  Pick<GroupSettings, 'policy' | 'onShortage'> &
-  Waiting & {
-    readonly replica: ReplicaDeclaration[];
-    readonly kind: 'redis' | 'http';
-    readonly preferredMaster?: string;
-    readonly plan?: boolean;
-  };
-
-export const groupAdd = (register: Register): Command =>
-  register<Options>(
-    withGroupTerms(
-      new Command('add')
-        .description('declare servers as a broker group, and start managing them; try --plan first')
-        .argument('<group>')
-        .requiredOption(
-          '--replica <replica>',
-          'a server of the group, master included, repeatable: [ID=]HOST:PORT@SITE[,priority=N][,replication=HOST:PORT][,announced=HOST:PORT]',
-          collect(readReplica),
-        )
-        .addOption(
-          new Option('--kind <kind>', 'Redis servers, or brokers that report by HTTP heartbeat')
-            .choices(['redis', 'http'])
-            .default('redis'),
-        ),
-    )
-      .option(
-        '--preferred-master <id>',
-        'the server that becomes the first master (default: the current master, or the server that holds the data)',
+const addCommand = () =>
+  extend(
+    new Command('add')
+      .description('declare servers as a broker group, and start managing them; try --plan first')
+      .argument('<group>')
+      .requiredOption(
+        '--replica <replica>',
+        'a server of the group, master included, repeatable: [ID=]HOST:PORT@SITE[,priority=N][,replication=HOST:PORT][,announced=HOST:PORT]',
+        collect(readReplica),
       )
-      .option('--watch-only', 'only monitor the group while something else manages it; no server is changed')
-      .option('--plan', 'only show what would change on each server, and which failures the layout survives')
-      .option('--no-wait', 'do not wait until the group is active')
-      .option('--wait-seconds <seconds>', 'maximum time to wait until the group is active', readCount(1), 60),
-    addGroup,
-  );
+      .addOption(
+        new Option('--kind <kind>', 'Redis servers, or brokers that report by HTTP heartbeat')
+          .choices(['redis', 'http'])
+          .default('redis'),
+      ),
+    withGroupTerms,
+  )
+    .option(
+      '--preferred-master <id>',
+      'the server that becomes the first master (default: the current master, or the server that holds the data)',
+    )
+    .option('--watch-only', 'only monitor the group while something else manages it; no server is changed')
+    .option('--plan', 'only show what would change on each server, and which failures the layout survives')
+    .option('--no-wait', 'do not wait until the group is active')
+    .option('--wait-seconds <seconds>', 'maximum time to wait until the group is active', readCount(1), 60);
+
+type Options = OptionsOf<typeof addCommand> & GroupTerms;
+
+export const groupAdd: Subcommand = (register) => register(addCommand(), addGroup);
 
 function declarationOf(name: string, options: Options): GroupDeclarationRequest {
   return {
@@ -312,13 +303,13 @@ function declarationOf(name: string, options: Options): GroupDeclarationRequest 
 
 async function addGroup(
   invocation: Invocation,
-  { positionals, options }: CommandLine<Options>,
+  { positionals: [name], options }: CommandLine<[group: string], Options>,
 ): Promise<Outcome> {
   const { ask, cluster } = invocation;
-  const name = must(positionals[0], 'commander requires the group');
   const body = { ...declarationOf(name, options), ...accessField(await readAccess(options)) };
   const answer = await ask('looking at the servers', 'groupAdd', { query: { cluster }, body });
-  return addedOutcome(invocation, { name, ...options }, { ...options, ...settingsIn(options) }, answer);
+  const terms = { ...GROUP_DEFAULTS, ...options, ...settingsIn(options) };
+  return addedOutcome(invocation, { name, ...options }, terms, answer);
 }
 
 /** Shows the plan, or follows the group until it is active. */

@@ -15,7 +15,7 @@ import { accessField, readAccess, readSentinelLogins } from '../access-options.t
 import { settingsIn, USE_QUESTION } from '../group-settings.ts';
 import { collect, type Pair, readCount, readPlace } from '../option-values.ts';
 import { done, EXIT, failed, failureOutcome, type Outcome } from '../outcome.ts';
-import type { CommandLine, Invocation, Register } from '../register.ts';
+import { type CommandLine, extend, type Invocation, type OptionsOf, type Subcommand } from '../register.ts';
 import { facts, oneLine, type Paint, section, table } from '../terminal.ts';
 import { yesNo } from '../words.ts';
 import { adoptionSummary } from './adoption-summary.ts';
@@ -24,7 +24,6 @@ import {
   groupTermsOf,
   type PlannedGroup,
   planText,
-  type Waiting,
   waitUntilActive,
   withGroupTerms,
 } from './group-add.ts';
@@ -144,16 +143,49 @@ const findingLines = (paint: Paint, { findings }: AdoptionAnswer): string =>
     })
     .join('\n');
 
-type GivenOptions = GroupTerms &
-  Waiting & {
-    readonly sentinel: string;
-    readonly master?: readonly string[];
-    readonly as?: readonly Pair[];
-    readonly site?: readonly Pair[];
-    readonly loginsFrom?: string;
-    readonly plan?: boolean;
-    readonly details?: boolean;
-  };
+const adoptCommand = () =>
+  extend(
+    new Command('adopt')
+      .description('take over masters from Redis Sentinel without restarting any server; try --plan first')
+      .requiredOption(
+        '--sentinel <host:port>',
+        'address of one Sentinel; the others are discovered through it',
+      )
+      .option(
+        '--master <name>',
+        "a master's name at the Sentinels, repeatable (default: all masters)",
+        collect((text) => text),
+      )
+      .option(
+        '--as <master=group>',
+        "give a master's group another name, repeatable; clients keep using the master's name",
+        collect(readGroupName),
+      )
+      .option(
+        '--site <address=idc>',
+        "the IDC of a server (HOST:PORT) or host (HOST), repeatable (default: by the address ranges in the nodes' configuration)",
+        collect(readPlace),
+      ),
+    (command) => withGroupTerms(command, 'change'),
+  )
+    .option(
+      '--logins-from <file>',
+      "take each master's login from the auth-pass and auth-user lines of a Sentinel's configuration file",
+    )
+    .option('--details', `show the whole plan of each master, even for more than ${DETAILED_PLANS}`)
+    .option('--watch-only', 'only monitor the masters; the Sentinels stay in control and are not changed')
+    .option(
+      '--plan',
+      'only show what would change on servers and Sentinels, and which failures the layout survives',
+    )
+    .option('--no-wait', 'do not wait until each group is active')
+    .option('--wait-seconds <seconds>', 'maximum time to wait for each group', readCount(1), 60)
+    .addHelpText(
+      'after',
+      `\n${BOTH_LISTS.join('\n')}\nAn omitted setting comes from the watched group, from the Sentinels, or from the defaults of 'group add'.`,
+    );
+
+type GivenOptions = OptionsOf<typeof adoptCommand> & GroupTerms;
 
 /** The options, with the content of the files that they name. */
 type Options = GivenOptions & { readonly accessOf: (master: string | null) => AccessRequest };
@@ -170,50 +202,7 @@ function readGroupName(text: string): Pair {
   );
 }
 
-export const groupAdopt = (register: Register): Command =>
-  register<GivenOptions>(
-    withGroupTerms(
-      new Command('adopt')
-        .description('take over masters from Redis Sentinel without restarting any server; try --plan first')
-        .requiredOption(
-          '--sentinel <host:port>',
-          'address of one Sentinel; the others are discovered through it',
-        )
-        .option(
-          '--master <name>',
-          "a master's name at the Sentinels, repeatable (default: all masters)",
-          collect((text) => text),
-        )
-        .option(
-          '--as <master=group>',
-          "give a master's group another name, repeatable; clients keep using the master's name",
-          collect(readGroupName),
-        )
-        .option(
-          '--site <address=idc>',
-          "the IDC of a server (HOST:PORT) or host (HOST), repeatable (default: by the address ranges in the nodes' configuration)",
-          collect(readPlace),
-        ),
-      'change',
-    )
-      .option(
-        '--logins-from <file>',
-        "take each master's login from the auth-pass and auth-user lines of a Sentinel's configuration file",
-      )
-      .option('--details', `show the whole plan of each master, even for more than ${DETAILED_PLANS}`)
-      .option('--watch-only', 'only monitor the masters; the Sentinels stay in control and are not changed')
-      .option(
-        '--plan',
-        'only show what would change on servers and Sentinels, and which failures the layout survives',
-      )
-      .option('--no-wait', 'do not wait until each group is active')
-      .option('--wait-seconds <seconds>', 'maximum time to wait for each group', readCount(1), 60)
-      .addHelpText(
-        'after',
-        `\n${BOTH_LISTS.join('\n')}\nAn omitted setting comes from the watched group, from the Sentinels, or from the defaults of 'group add'.`,
-      ),
-    adoptMasters,
-  );
+export const groupAdopt: Subcommand = (register) => register(adoptCommand(), adoptMasters);
 
 const requestOf = (
   master: string,
@@ -246,7 +235,7 @@ async function withFilesRead(given: GivenOptions): Promise<Options> {
   return { ...given, accessOf };
 }
 
-async function adoptMasters(invocation: Invocation, line: CommandLine<GivenOptions>): Promise<Outcome> {
+async function adoptMasters(invocation: Invocation, line: CommandLine<[], GivenOptions>): Promise<Outcome> {
   const options = await withFilesRead(line.options);
   const masters = await mastersOf(invocation, options);
   if ('exit' in masters) return masters;

@@ -11,39 +11,33 @@ import { must } from '../../core/primitives/assert.ts';
 import { commandFor, commandLine } from '../../core/primitives/command-line.ts';
 import { follow, isRefusedWith, orFail } from '../ask.ts';
 import { forGroups, SCOPES } from '../group-selection.ts';
-import { collect, type Pair, readCount, readPair } from '../option-values.ts';
+import { collect, readCount, readPair } from '../option-values.ts';
 import { done, EXIT, type Outcome } from '../outcome.ts';
-import type { CommandLine, Invocation, Register } from '../register.ts';
+import type { CommandLine, Invocation, OptionsOf, Subcommand } from '../register.ts';
 import { lineList, type Paint, section } from '../terminal.ts';
 import { POLL_MS } from './group-add.ts';
 
-type Options = {
-  readonly set?: readonly Pair[];
-  readonly replica?: string;
-  readonly unsafe?: boolean;
-  readonly plan?: boolean;
-  readonly waitSeconds: number;
-};
+const alignCommand = () =>
+  new Command('align')
+    .description(
+      "copy the master's Redis settings to the slaves, or change a setting on all servers; try --plan first",
+    )
+    .argument('<group>')
+    .option('--set <name=value>', 'change a Redis setting on all servers, repeatable', collect(readPair))
+    .option('--replica <id>', 'change only this server, for example to set its replica-priority')
+    .option('--unsafe', "accept a maxmemory below the size of the master's data")
+    .option('--plan', 'only show what would change on each server')
+    .option(
+      '--wait-seconds <seconds>',
+      'maximum time to wait until the slaves have rewritten their configuration files',
+      readCount(1),
+      30,
+    );
 
-export const groupAlign = (register: Register): Command =>
-  forGroups(register, SCOPES.managedRedis)<Options>(
-    new Command('align')
-      .description(
-        "copy the master's Redis settings to the slaves, or change a setting on all servers; try --plan first",
-      )
-      .argument('<group>')
-      .option('--set <name=value>', 'change a Redis setting on all servers, repeatable', collect(readPair))
-      .option('--replica <id>', 'change only this server, for example to set its replica-priority')
-      .option('--unsafe', "accept a maxmemory below the size of the master's data")
-      .option('--plan', 'only show what would change on each server')
-      .option(
-        '--wait-seconds <seconds>',
-        'maximum time to wait until the slaves have rewritten their configuration files',
-        readCount(1),
-        30,
-      ),
-    alignGroup,
-  );
+type Options = OptionsOf<typeof alignCommand>;
+
+export const groupAlign: Subcommand = (register) =>
+  forGroups(register, SCOPES.managedRedis)(alignCommand(), alignGroup);
 
 function planText(paint: Paint, title: string, { servers }: AlignmentPlanAnswer): string {
   const changed = servers.flatMap(({ replica, changes, error }) => {
@@ -94,14 +88,13 @@ const FILE_FOLLOWS = {
 
 async function alignGroup(
   invocation: Invocation,
-  { positionals, options }: CommandLine<Options>,
+  { positionals: [group], options }: CommandLine<[group: string], Options>,
 ): Promise<Outcome> {
   const { cluster, paint, progress } = invocation;
-  const group = must(positionals[0], 'commander requires the group');
   const { set = [], replica = null, unsafe = false } = options;
-  const ask = (plan: boolean) =>
+  const align = (plan: boolean) =>
     askWhenFree(invocation, group, { set: Object.fromEntries(set), replica, unsafe, plan });
-  const planned = orFail(await progress.during('looking at the servers', ask(true)));
+  const planned = orFail(await progress.during('looking at the servers', align(true)));
   const plan = must(planned.kind === 'plan' ? planned.plan : null, 'a plan was asked for');
   const subject = `${cluster}/${group} with its master ${plan.master}`;
   if (options.plan)
@@ -109,7 +102,7 @@ async function alignGroup(
       planned,
       `plan to align ${subject} (nothing was changed)\n${planText(paint, 'WOULD CHANGE', plan)}`,
     );
-  const committed = orFail(await progress.during(`aligning ${group}`, ask(false)));
+  const committed = orFail(await progress.during(`aligning ${group}`, align(false)));
   const show = commandFor({ cluster, name: group }, 'group show');
   invocation.interruption.say(
     `${group} is aligned, and the tier goes on writing the slaves' files; '${show}' shows the group's alerts`,
@@ -120,7 +113,7 @@ async function alignGroup(
   );
   const files = lineList((pending ?? []).map(({ id, role }) => `${id}: ${FILE_FOLLOWS[role]}`));
   const shown = `aligned ${subject}\n${planText(paint, 'CHANGED', plan)}${section(paint, 'FILES TO FOLLOW', files)}`;
-  const json = { plan, committed: committed, pending: pending?.map(({ id }) => id) ?? null };
+  const json = { plan, committed, pending: pending?.map(({ id }) => id) ?? null };
   if (pending?.some(isMember) === false) return done(json, shown);
   const text = `pollux: not all slaves wrote their files within ${options.waitSeconds} s; pollux keeps trying\n  next: '${commandLine('group show', [group], { cluster })}' shows the group's alerts`;
   return { exit: EXIT.outcomeUnknown, json, shown, text };

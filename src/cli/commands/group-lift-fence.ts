@@ -1,11 +1,10 @@
 /** `pollux group lift-fence`: lets a master take writes without its slaves, while the nodes have no majority. */
 import { Command } from 'commander';
 import type { AnswerOf } from '../../contract/endpoints.ts';
-import { must } from '../../core/primitives/assert.ts';
 import { counted } from '../../core/primitives/figure-text.ts';
 import { forGroups, SCOPES } from '../group-selection.ts';
 import { done, EXIT } from '../outcome.ts';
-import type { Register } from '../register.ts';
+import type { Subcommand } from '../register.ts';
 import { lineList } from '../terminal.ts';
 
 const GIVEN_UP = [
@@ -20,14 +19,13 @@ function stateText({ master, minimumSlaves, goodSlaves }: AnswerOf<'groupLiftFen
   return `${master} needs ${counted(minimumSlaves, 'slave')} and has ${goodSlaves}, so it ${verdict}`;
 }
 
-export const groupLiftFence = (register: Register): Command =>
-  forGroups(register, SCOPES.managedRedis, { stops: false })<{ readonly unsafe?: true }>(
+export const groupLiftFence: Subcommand = (register) =>
+  forGroups(register, SCOPES.managedRedis, { stops: false })(
     new Command('lift-fence')
       .description('while the nodes have no majority: let the master take writes although slaves are missing')
       .argument('<group>')
       .option('--unsafe', 'do it, and accept that these writes can be lost; else only show what is given up'),
-    async ({ ask, cluster }, { positionals, options: { unsafe = false } }) => {
-      const group = must(positionals[0], 'the group is named or selected');
+    async ({ ask, cluster }, { positionals: [group], options: { unsafe = false } }) => {
       const answer = await ask(`asking the master of ${group}`, 'groupLiftFence', {
         parameters: { group },
         query: { cluster },

@@ -9,11 +9,10 @@ import type { AnswerOf } from '../../contract/endpoints.ts';
 import type { GroupDetail } from '../../contract/groups.ts';
 import type { ReleaseAnswer } from '../../contract/releases.ts';
 import { splitAddress } from '../../core/primitives/address.ts';
-import { must } from '../../core/primitives/assert.ts';
 import { follow, isRefusedWith, orFail } from '../ask.ts';
 import { forGroups, SCOPES } from '../group-selection.ts';
 import { done, EXIT, failureOutcome, type Outcome } from '../outcome.ts';
-import type { Invocation, Register } from '../register.ts';
+import type { Invocation, Subcommand } from '../register.ts';
 import { lineList } from '../terminal.ts';
 import { putBackLines } from './group-adopt.ts';
 
@@ -240,12 +239,8 @@ async function releaseToSentinels(invocation: Invocation, target: Target, plan: 
   );
 }
 
-export const groupRelease = (register: Register): Command =>
-  forGroups(register, SCOPES.any)<{
-    readonly plan?: boolean;
-    readonly forget?: boolean;
-    readonly toSentinels?: boolean;
-  }>(
+export const groupRelease: Subcommand = (register) =>
+  forGroups(register, SCOPES.any)(
     new Command('release')
       .alias('remove')
       .description(
@@ -263,9 +258,9 @@ export const groupRelease = (register: Register): Command =>
           'after a release: stop trying to restore servers that are permanently gone',
         ).conflicts(['plan', 'toSentinels']),
       ),
-    (invocation, { positionals: [name], options: { plan = false, forget, toSentinels } }) => {
+    (invocation, { positionals: [group], options: { plan = false, forget, toSentinels } }) => {
       const target = {
-        parameters: { group: must(name, 'the group is named or selected') },
+        parameters: { group },
         query: { cluster: invocation.cluster },
       };
       if (forget) return forgetServers(invocation, target);

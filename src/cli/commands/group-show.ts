@@ -2,12 +2,11 @@
 
 import { Command } from 'commander';
 import type { GroupDetail, GroupReplica } from '../../contract/groups.ts';
-import { must } from '../../core/primitives/assert.ts';
 import { commandLine } from '../../core/primitives/command-line.ts';
 import { durationText } from '../../core/primitives/figure-text.ts';
 import { settingRows } from '../group-settings.ts';
 import { done } from '../outcome.ts';
-import type { Register } from '../register.ts';
+import type { Subcommand } from '../register.ts';
 import type { Paint } from '../terminal.ts';
 import { facts, section, table } from '../terminal.ts';
 import {
@@ -23,13 +22,12 @@ import {
   yesNo,
 } from '../words.ts';
 
-export const groupShow = (register: Register): Command =>
+export const groupShow: Subcommand = (register) =>
   register(
     new Command('show')
       .description("show a group's master, sync set and alerts, and each node's last probe of each server")
       .argument('<group>'),
-    async ({ ask, cluster, paint }, { positionals: [name] }) => {
-      const group = must(name, 'commander requires the group');
+    async ({ ask, cluster, paint }, { positionals: [group] }) => {
       const answer = await ask(`asking for ${group}`, 'groupGet', {
         parameters: { group },
         query: { cluster },

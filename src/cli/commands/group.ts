@@ -1,18 +1,17 @@
 /** `pollux group`: broker groups. `show`, `add`, `adopt` and `release` have files of their own. */
 
 import { Command } from 'commander';
-import { must } from '../../core/primitives/assert.ts';
 import { commandLine } from '../../core/primitives/command-line.ts';
 import { orFail } from '../ask.ts';
-import { forGroups, hasLabels, labelOption, SCOPES, type Selection } from '../group-selection.ts';
+import { forGroups, hasLabels, labelOption, SCOPES } from '../group-selection.ts';
 import { SETTING_FLAGS, settingRows, settingsIn, withSettings } from '../group-settings.ts';
 import { listGroups } from '../lists.ts';
 import { readCount } from '../option-values.ts';
 import { done, failed } from '../outcome.ts';
-import { type Register, subcommands } from '../register.ts';
+import { type Subcommand, subcommands } from '../register.ts';
 import { groupTable } from '../words.ts';
 import { groupAccess } from './group-access.ts';
-import { addedOutcome, alignField, alignOption, groupAdd, type Waiting } from './group-add.ts';
+import { addedOutcome, alignField, alignOption, groupAdd } from './group-add.ts';
 import { groupAdopt } from './group-adopt.ts';
 import { groupAlign } from './group-align.ts';
 import { groupLiftFence } from './group-lift-fence.ts';
@@ -20,8 +19,8 @@ import { groupRelease } from './group-release.ts';
 import { groupShow } from './group-show.ts';
 import { groupDrain } from './queue-changes.ts';
 
-const groupList = (register: Register): Command =>
-  register<Selection>(
+const groupList: Subcommand = (register) =>
+  register(
     new Command('list')
       .description('list the groups of the cluster')
       .addOption(labelOption('only the groups')),
@@ -41,16 +40,12 @@ const groupList = (register: Register): Command =>
   );
 
 /** `pollux group set`: what may be changed while a group runs. */
-const groupSet = (register: Register): Command =>
+const groupSet: Subcommand = (register) =>
   forGroups(register, SCOPES.any)(
-    withSettings(
-      new Command('set')
-        .description("change a running group's write policy or failover timing")
-        .argument('<group>'),
-      'change',
-    ),
-    async ({ ask, cluster }, { positionals: [name], options }) => {
-      const group = must(name, 'commander requires the group');
+    withSettings(new Command('set'), 'change')
+      .description("change a running group's write policy or failover timing")
+      .argument('<group>'),
+    async ({ ask, cluster }, { positionals: [group], options }) => {
       const body = settingsIn(options);
       if (Object.keys(body).length === 0)
         return failed('usage', `nothing to change: give at least one of ${SETTING_FLAGS}`);
@@ -72,10 +67,8 @@ const groupSet = (register: Register): Command =>
   );
 
 /** `pollux group take`: takes over a group that was only watched; with `--plan` only says what that would mean. */
-const groupTake = (register: Register): Command =>
-  forGroups(register, SCOPES.watched)<
-    Waiting & { readonly preferredMaster?: string; readonly alignSettings?: boolean; readonly plan?: boolean }
-  >(
+const groupTake: Subcommand = (register) =>
+  forGroups(register, SCOPES.watched)(
     new Command('take')
       .description('start managing a watch-only group; try --plan first')
       .argument('<group>')
@@ -87,16 +80,15 @@ const groupTake = (register: Register): Command =>
       .option('--plan', 'only show what would change on each server, and which failures the layout survives')
       .option('--no-wait', 'do not wait until the group is active')
       .option('--wait-seconds <seconds>', 'maximum time to wait until the group is active', readCount(1), 60),
-    async (invocation, line) => {
+    async (invocation, { positionals: [name], options }) => {
       const { ask, client, cluster } = invocation;
-      const name = must(line.positionals[0], 'commander requires the group');
-      const { preferredMaster = null, plan = false, ...waiting } = line.options;
+      const { preferredMaster = null, plan = false, ...waiting } = options;
       const parameters = { group: name };
       const shown = orFail(await client.call('groupGet', { parameters, query: { cluster } }));
       const answer = await ask('looking at the servers', 'groupTake', {
         parameters,
         query: { cluster },
-        body: { preferredMaster, plan, ...alignField(line.options) },
+        body: { preferredMaster, plan, ...alignField(options) },
       });
       return addedOutcome(invocation, { name, ...waiting }, shown, answer);
     },

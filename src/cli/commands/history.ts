@@ -1,16 +1,15 @@
 /** `pollux history`: moves of masters, suspected failures that led to no failover, and what operators changed. */
 import { Command } from 'commander';
 import type { HistoryRecordAnswer } from '../../contract/history.ts';
-import { must } from '../../core/primitives/assert.ts';
 import { durationText } from '../../core/primitives/figure-text.ts';
 import { readCount } from '../option-values.ts';
 import { done } from '../outcome.ts';
-import { type Register, subcommands } from '../register.ts';
+import { type Subcommand, subcommands } from '../register.ts';
 import { facts, type Paint, section, table } from '../terminal.ts';
 import { scopeText, timeText } from '../words.ts';
 
-const historyChanges = (register: Register): Command =>
-  register<{ readonly limit: number }>(
+const historyChanges: Subcommand = (register) =>
+  register(
     new Command('changes')
       .description(
         "list operators' changes, newest first: pauses of automation, settings, tokens and acknowledgements",
@@ -112,8 +111,8 @@ export function recordText(paint: Paint, record: HistoryRecordAnswer): string {
   ].join('');
 }
 
-const historyList = (register: Register): Command =>
-  register<{ readonly group?: string; readonly limit: number }>(
+const historyList: Subcommand = (register) =>
+  register(
     new Command('list')
       .description('list failovers, switchovers and suspected failures, newest first')
       .option('--group <name>', 'only records of this group')
@@ -139,13 +138,12 @@ const historyList = (register: Register): Command =>
     },
   );
 
-const historyShow = (register: Register): Command =>
+const historyShow: Subcommand = (register) =>
   register(
     new Command('show')
       .description('show one record: what each node observed, the timed steps, and the candidates')
       .argument('<record>'),
-    async ({ ask, paint }, { positionals: [record] }) => {
-      const id = must(record, 'commander requires the record');
+    async ({ ask, paint }, { positionals: [id] }) => {
       const answer = await ask(`asking for ${id}`, 'historyGet', { parameters: { id } });
       return done(answer, recordText(paint, answer));
     },

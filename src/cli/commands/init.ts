@@ -147,7 +147,7 @@ function nextText(
 }
 
 export const init: Complete = (command, register) =>
-  register<Options>(
+  register(
     command
       .argument('<first-idc>', "the host of the first IDC's node: [SITE=]HOST (default site: idc-a)")
       .argument('<second-idc>', 'the same for the second IDC (idc-b)')

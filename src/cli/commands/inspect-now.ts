@@ -1,10 +1,10 @@
 /** `pollux inspect now`: the last probe from each IDC, and the load of each broker group that carries topics. */
-import type { Command } from 'commander';
+
 import type { InspectionAnswer } from '../../contract/inspection.ts';
 import { counted, durationText } from '../../core/primitives/figure-text.ts';
 import { sizeText } from '../../core/primitives/size-text.ts';
 import { done } from '../outcome.ts';
-import type { Complete } from '../register.ts';
+import type { AnyCommand, Complete } from '../register.ts';
 import { oneLine, type Paint, table } from '../terminal.ts';
 
 type Group = InspectionAnswer['groups'][number];
@@ -86,7 +86,7 @@ function inspectionText(paint: Paint, { probeEveryMs, clusters, groups, leftOff 
 }
 
 /** The inspection covers all clusters, unless the command line or the environment names one. */
-export const namesCluster = (command: Command): boolean =>
+export const namesCluster = (command: AnyCommand): boolean =>
   ['cli', 'env'].includes(command.getOptionValueSourceWithGlobals('cluster') ?? '');
 
 export const inspectNow: Complete = (command, register) =>

@@ -9,12 +9,10 @@ import { pageHtml } from '../../reports/html.ts';
 import { pageMarkdown } from '../../reports/markdown.ts';
 import { weeklyContent } from '../../reports/weekly.ts';
 import { done, failed } from '../outcome.ts';
-import { addDefaultSubcommand, type Complete, type Register } from '../register.ts';
+import { type AnyCommand, addDefaultSubcommand, type Complete, type Register } from '../register.ts';
 import { pageText } from '../report-text.ts';
 import { forScreen, oneLine } from '../terminal.ts';
 import { namesCluster } from './inspect-now.ts';
-
-type Options = { readonly owner?: string; readonly businessLine?: string; readonly output?: string };
 
 const RENDERERS = new Map<string, (content: ReportContent) => string>([
   ['.html', pageHtml],
@@ -23,8 +21,8 @@ const RENDERERS = new Map<string, (content: ReportContent) => string>([
   ['.txt', pageMarkdown],
 ]);
 
-const report = (command: Command, register: Register): Command =>
-  register<Options>(
+const report = (command: Command, register: Register): AnyCommand =>
+  register(
     command
       .description('print or save the weekly report: slow, large, outdated and unused things, by owner')
       .option('--owner <team>', "only this owner's findings")

@@ -3,10 +3,10 @@ import { Argument, Command } from 'commander';
 import { LANES, SERVICE_CLASSES } from '../../core/primitives/applications.ts';
 import { DEFAULT_CLUSTER } from '../../core/primitives/command-line.ts';
 import { done } from '../outcome.ts';
-import { addDefaultSubcommand, type Complete, type Register } from '../register.ts';
+import { addDefaultSubcommand, type Complete, type Subcommand } from '../register.ts';
 import { oneLine, table } from '../terminal.ts';
 
-const list = (register: Register): Command =>
+const list: Subcommand = (register) =>
   register(
     new Command('list').description('list the broker groups that are in a lane, with their topics by class'),
     async ({ ask, cluster, paint }) => {
@@ -28,8 +28,8 @@ const list = (register: Register): Command =>
     },
   );
 
-const set = (register: Register): Command =>
-  register<{ readonly businessLine?: string }>(
+const set: Subcommand = (register) =>
+  register(
     new Command('set')
       .description('put a broker group or broker set into a lane; existing topics stay where they are')
       .argument('<group>')
@@ -40,8 +40,8 @@ const set = (register: Register): Command =>
         ]),
       )
       .option('--business-line <name>', 'only for the applications of this business line'),
-    async ({ ask, cluster }, { positionals: [group = '', word], options: { businessLine = '' } }) => {
-      const lane = LANES.find((one) => one === word) ?? null;
+    async ({ ask, cluster }, { positionals: [group, word], options: { businessLine = '' } }) => {
+      const lane = word === 'none' ? null : word;
       const answer = await ask('setting the lane', 'laneSet', {
         parameters: { group },
         query: { cluster },

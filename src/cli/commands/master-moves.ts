@@ -7,7 +7,6 @@ import { setTimeout as pause } from 'node:timers/promises';
 import type { MovePlan } from '../../contract/endpoints.ts';
 import type { FailoverPlanAnswer } from '../../contract/forced-failover.ts';
 import type { HistoryRecordAnswer } from '../../contract/history.ts';
-import { must } from '../../core/primitives/assert.ts';
 import { commandLine } from '../../core/primitives/command-line.ts';
 import type { AdminFailure } from '../../sdk/admin-client.ts';
 import { follow, orFail } from '../ask.ts';
@@ -118,13 +117,6 @@ async function lastRecord(
   return { record, lastFailure };
 }
 
-type FailoverOptions = Following & {
-  readonly to?: string;
-  readonly unsafe?: boolean;
-  readonly plan?: boolean;
-  readonly reason?: string;
-};
-
 function planOutcome(invocation: Invocation, group: string, plan: FailoverPlanAnswer): Outcome {
   const shown = failoverPlanText(invocation, group, plan);
   if (plan.chosen !== null) return done(plan, `${shown}\n\nNothing was changed.`);
@@ -138,7 +130,7 @@ function planOutcome(invocation: Invocation, group: string, plan: FailoverPlanAn
 
 /** `pollux group failover`: moves a master by force; without `--unsafe` only where no acknowledged write can be lost. */
 export const failover: Complete = (command, register) =>
-  forGroups(register, SCOPES.managed)<FailoverOptions>(
+  forGroups(register, SCOPES.managed)(
     command
       .argument('<group>')
       .option(
@@ -155,9 +147,8 @@ export const failover: Complete = (command, register) =>
         readCount(1),
         60,
       ),
-    async (invocation, { positionals: [name], options }) => {
+    async (invocation, { positionals: [group], options }) => {
       const { ask, client, cluster, progress } = invocation;
-      const group = must(name, 'commander requires the group');
       const { to, unsafe = false, plan = false, reason, ...following } = options;
       const wish = { unsafe, ...(to === undefined ? {} : { to }) };
       const request = { parameters: { group }, query: { cluster }, body: wish };
@@ -202,7 +193,7 @@ async function followToTheFence(
 
 /** `pollux group switchover`: moves a master as planned, without loss. */
 export const switchover: Complete = (command, register) =>
-  forGroups(register, SCOPES.managed)<Following & { readonly to?: string; readonly plan?: boolean }>(
+  forGroups(register, SCOPES.managed)(
     command
       .argument('<group>')
       .option('--to <replica>', 'the slave that becomes the master (default: pollux chooses)')
@@ -214,9 +205,8 @@ export const switchover: Complete = (command, register) =>
         readCount(1),
         60,
       ),
-    async (invocation, { positionals: [name], options }) => {
+    async (invocation, { positionals: [group], options }) => {
       const { client, cluster, progress } = invocation;
-      const group = must(name, 'commander requires the group');
       const { to, plan = false, ...following } = options;
       const history = commandLine('history list', [], { group, cluster });
       if (!plan)
@@ -259,12 +249,11 @@ function movePlanText(group: string, { from, to, lagBytes, steps, waitsFor }: Mo
  * next one.
  */
 export const acknowledge: Complete = (command, register) =>
-  forGroups(register, SCOPES.managed)<{ readonly note?: string }>(
+  forGroups(register, SCOPES.managed)(
     command
       .argument('<group>')
       .option('--note <text>', 'what you found out about the failover; kept in the history'),
-    async ({ ask, cluster }, { positionals: [name], options: { note = '' } }) => {
-      const group = must(name, 'commander requires the group');
+    async ({ ask, cluster }, { positionals: [group], options: { note = '' } }) => {
       const answer = await ask(`acknowledging the last failover of ${group}`, 'groupAcknowledge', {
         parameters: { group },
         query: { cluster },

@@ -5,7 +5,7 @@ import { must } from '../../core/primitives/assert.ts';
 import { counted } from '../../core/primitives/figure-text.ts';
 import { readCount } from '../option-values.ts';
 import { done, failureOutcome } from '../outcome.ts';
-import type { Register } from '../register.ts';
+import type { Subcommand } from '../register.ts';
 import { lineList, type Paint, section } from '../terminal.ts';
 import { timeText } from '../words.ts';
 
@@ -50,8 +50,8 @@ function recoveryText(paint: Paint, recovery: Recovery, isApplied: boolean): str
   ].join('');
 }
 
-export const memberRecover = (register: Register): Command =>
-  register<{ readonly config: string; readonly unsafe?: true; readonly epoch?: number }>(
+export const memberRecover: Subcommand = (register) =>
+  register(
     new Command('recover')
       .description('after the majority is lost for good, make a tier of the stopped node on this machine')
       .requiredOption('--config <file>', 'configuration file of the surviving node')

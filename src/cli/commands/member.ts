@@ -4,7 +4,6 @@ import { resolve } from 'node:path';
 import { Command, InvalidArgumentError, Option } from 'commander';
 import type { MemberAnswer, MemberChangeAnswer } from '../../contract/members.ts';
 import { splitAddress } from '../../core/primitives/address.ts';
-import { must } from '../../core/primitives/assert.ts';
 import { commandLine } from '../../core/primitives/command-line.ts';
 import { messageOf } from '../../core/primitives/error-message.ts';
 import type { AdminAnswer } from '../../sdk/admin-client.ts';
@@ -18,8 +17,8 @@ import {
   saveNodeFile,
 } from '../node-file.ts';
 import { readNodeUrl, readSeconds } from '../option-values.ts';
-import { done, failed, failureOutcome, type Outcome } from '../outcome.ts';
-import { type Invocation, type Register, subcommands } from '../register.ts';
+import { done, failed, type Outcome } from '../outcome.ts';
+import { type Invocation, type OptionsOf, type Subcommand, subcommands } from '../register.ts';
 import { lineList, type Paint, table } from '../terminal.ts';
 import { memberRecover } from './member-recover.ts';
 
@@ -28,15 +27,7 @@ const POLL_MS = 250;
 type Listed = MemberChangeAnswer['members'][number] & Partial<MemberAnswer>;
 type Addresses = { peer?: string; httpUrl?: string; sentinel?: string; rocketmq?: string };
 type Terms = { readonly plan?: true; readonly allowOneSite?: true };
-type AddressOptions = Terms & {
-  readonly host?: string;
-  readonly peer?: string;
-  readonly http?: string;
-  readonly sentinel?: string;
-  readonly rocketmq?: string;
-  readonly config?: string;
-  readonly wait?: number;
-};
+type AddressOptions = OptionsOf<typeof withAddresses> & { readonly config?: string; readonly wait?: number };
 
 function memberTable(paint: Paint, members: readonly Listed[]): string {
   const rows = members.map(({ name, site, leader, learner, health, peer, httpUrl, sentinel, rocketmq }) => [
@@ -168,33 +159,32 @@ async function awaitVote(
 async function joinOutcome(
   invocation: Invocation,
   name: string,
-  answer: AdminAnswer<MemberChangeAnswer>,
+  answer: MemberChangeAnswer,
   { wait: waitSeconds, file }: { readonly wait?: number | undefined; readonly file: EditedFile | null },
 ): Promise<Outcome> {
-  if (!answer.ok) return failureOutcome(answer.failure);
   const { paint, progress, interruption } = invocation;
-  const outcome = changeOutcome(paint, answer.value, await prepareMachine(name, answer.value, file));
-  if (waitSeconds === undefined || answer.value.index === null) return outcome;
+  const outcome = changeOutcome(paint, answer, await prepareMachine(name, answer, file));
+  if (waitSeconds === undefined || answer.index === null) return outcome;
   for (const line of outcome.text.split('\n')) progress.note(line);
   interruption.say(`${name} is a learner, and votes once it has started and caught up`);
   const votes = await progress.during(
     `waiting until ${name} votes`,
-    awaitVote(invocation, name, answer.value.index, waitSeconds * 1_000),
+    awaitVote(invocation, name, answer.index, waitSeconds * 1_000),
   );
   return votes
-    ? done(answer.value, `${name} has caught up, and votes`)
+    ? done(answer, `${name} has caught up, and votes`)
     : failed(
         'outcomeUnknown',
         `${name} does not vote after ${waitSeconds} s; it is still a learner, and its log says what it waits for`,
       );
 }
 
-const withTerms = (command: Command): Command =>
+const withTerms = (command: Command) =>
   command
     .argument('<name>', 'the name of the node')
     .option('--plan', 'only check the change, and show the members after it');
 
-const withAddresses = (command: Command): Command =>
+const withAddresses = (command: Command) =>
   withTerms(command)
     .option('--host <host>', 'set all addresses to this host, with the ports that are in use', readHost)
     .option('--peer <host:port>', 'where the other nodes reach it')
@@ -202,14 +192,14 @@ const withAddresses = (command: Command): Command =>
     .option('--sentinel <host:port>', 'the address announced to Sentinel clients')
     .option('--rocketmq <host:port>', 'the address announced to RocketMQ brokers and clients');
 
-const oneSiteOption = (): Option =>
+const oneSiteOption = () =>
   new Option('--allow-one-site', 'accept that one site holds the majority afterwards');
-const configOption = (): Option =>
+const configOption = () =>
   new Option(
     '--config <file>',
     "a copy of any node's configuration file, which is rewritten for the new machine",
   );
-const waitOption = (): Option =>
+const waitOption = () =>
   new Option('--wait <seconds>', 'wait so long until the node has started, caught up and votes').argParser(
     readSeconds,
   );
@@ -218,10 +208,8 @@ const termsOf = ({ plan, allowOneSite }: Terms) => ({
   plan: plan === true,
   allowOneSite: allowOneSite === true,
 });
-const nameIn = (positionals: readonly string[]): string =>
-  must(positionals[0], 'commander requires the name');
 
-const memberList = (register: Register): Command =>
+const memberList: Subcommand = (register) =>
   register(
     new Command('list').description('list the nodes with their roles and addresses'),
     async ({ ask, paint }) => {
@@ -230,8 +218,8 @@ const memberList = (register: Register): Command =>
     },
   );
 
-const memberAdd = (register: Register): Command =>
-  register<AddressOptions & { readonly site: string; readonly siteKind?: 'idc' | 'witness' }>(
+const memberAdd: Subcommand = (register) =>
+  register(
     withAddresses(new Command('add'))
       .description('add a node; it catches up as a learner, and then votes')
       .requiredOption('--site <site>', 'the site where it stands')
@@ -244,49 +232,42 @@ const memberAdd = (register: Register): Command =>
       .addOption(oneSiteOption())
       .addOption(configOption())
       .addOption(waitOption()),
-    async (invocation, { positionals, options }) => {
+    async (invocation, { positionals: [name], options }) => {
       const { site, siteKind, host, peer, http } = options;
       if (host === undefined && (peer === undefined || http === undefined))
         throw usage('say where the node is: --host, or both --peer and --http');
-      const [name, file] = [nameIn(positionals), readNodeFile(options)];
+      const file = readNodeFile(options);
       const addresses = orFail(await addressesOf(invocation, name, options));
       const body = { name, site, siteKind, peer: '', httpUrl: '', ...addresses, ...termsOf(options) };
-      const answer = await invocation.progress.during(
-        `adding ${name}`,
-        invocation.client.call('memberAdd', { body }),
-      );
+      const answer = await invocation.ask(`adding ${name}`, 'memberAdd', { body });
       return joinOutcome(invocation, name, answer, { ...options, file });
     },
   );
 
-const memberReplace = (register: Register): Command =>
-  register<AddressOptions>(
+const memberReplace: Subcommand = (register) =>
+  register(
     withAddresses(new Command('replace'))
       .description(
         "give a node's name to a new machine, or to an empty data directory; the old one is shut out",
       )
       .addOption(configOption())
       .addOption(waitOption()),
-    async (invocation, { positionals, options }) => {
-      const [name, file] = [nameIn(positionals), readNodeFile(options)];
+    async (invocation, { positionals: [name], options }) => {
+      const file = readNodeFile(options);
       const addresses = orFail(await addressesOf(invocation, name, options));
       const request = { parameters: { name }, body: { ...addresses, ...termsOf(options) } };
-      const answer = await invocation.progress.during(
-        `replacing ${name}`,
-        invocation.client.call('memberReplace', request),
-      );
+      const answer = await invocation.ask(`replacing ${name}`, 'memberReplace', request);
       return joinOutcome(invocation, name, answer, { ...options, file });
     },
   );
 
-const memberUpdate = (register: Register): Command =>
-  register<AddressOptions>(
+const memberUpdate: Subcommand = (register) =>
+  register(
     withAddresses(new Command('update')).description(
       'change the addresses of a node that keeps its data directory',
     ),
-    async (invocation, { positionals, options }) => {
+    async (invocation, { positionals: [name], options }) => {
       const { ask, paint } = invocation;
-      const name = nameIn(positionals);
       const addresses = orFail(await addressesOf(invocation, name, options));
       if (Object.keys(addresses).length === 0)
         throw usage('give an address: --host, --peer, --http, --sentinel or --rocketmq');
@@ -297,11 +278,10 @@ const memberUpdate = (register: Register): Command =>
     },
   );
 
-const memberRemove = (register: Register): Command =>
-  register<Terms>(
+const memberRemove: Subcommand = (register) =>
+  register(
     withTerms(new Command('remove')).description('remove a node for good').addOption(oneSiteOption()),
-    async ({ ask, paint }, { positionals, options }) => {
-      const name = nameIn(positionals);
+    async ({ ask, paint }, { positionals: [name], options }) => {
       const request = { parameters: { name }, body: termsOf(options) };
       const answer = await ask(`removing ${name}`, 'memberRemove', request);
       const next = `${name} exits when it next reaches another node. Disable its service, and take it out of the clients' lists.`;

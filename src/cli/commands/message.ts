@@ -13,12 +13,11 @@ import {
   sentText,
   storedText,
 } from '../../reports/message-life.ts';
-import type { AdminFailure } from '../../sdk/admin-client.ts';
 import { bodySection } from '../message-body.ts';
 import { type Moment, readMoment } from '../moment-values.ts';
 import { readCount } from '../option-values.ts';
-import { done, EXIT, failureOutcome, type Outcome } from '../outcome.ts';
-import { type Invocation, type Register, subcommands } from '../register.ts';
+import { done, EXIT, type Outcome } from '../outcome.ts';
+import { type Invocation, type Subcommand, subcommands } from '../register.ts';
 import { facts, lineList, oneLine, type Paint, section, table } from '../terminal.ts';
 import { timeText } from '../words.ts';
 import { doneAsFarAsRead } from './backlog.ts';
@@ -29,10 +28,10 @@ type Found = Pick<AnswerOf<'messageSearch'>, 'messages' | 'notes' | 'problems'> 
 
 /** Continues the search until it is over or has `limit` messages. Ctrl-C stops it, because the nodes keep nothing. */
 async function searchAll(
-  { client, cluster, progress, interruption }: Invocation,
+  { ask, cluster, progress, interruption }: Invocation,
   body: BodyInputOf<'messageSearch'>,
   limit: number,
-): Promise<Found | { readonly failure: AdminFailure }> {
+): Promise<Found> {
   const query = cluster === DEFAULT_CLUSTER ? {} : { cluster };
   const pages: AnswerOf<'messageSearch'>[] = [];
   let [count, toldMs] = [0, performance.now()];
@@ -42,16 +41,12 @@ async function searchAll(
       cursor: pages.at(-1)?.next ?? undefined,
       limit: Math.min(limit - count, SEARCH_LIMITS.messagesPerAnswer),
     };
-    const page = await progress.during(
-      'searching',
-      client.call('messageSearch', { query, body: { ...body, ...more } }),
-    );
-    if (!page.ok) return page;
-    pages.push(page.value);
-    count += page.value.messages.length;
-    if (performance.now() - toldMs < PROGRESS_EVERY_MS || page.value.next === null) continue;
+    const page = await ask('searching', 'messageSearch', { query, body: { ...body, ...more } });
+    pages.push(page);
+    count += page.messages.length;
+    if (performance.now() - toldMs < PROGRESS_EVERY_MS || page.next === null) continue;
     toldMs = performance.now();
-    progress.note(`searching: ${Math.floor(100 * page.value.progress)}%, ${count} found; Ctrl-C stops`);
+    progress.note(`searching: ${Math.floor(100 * page.progress)}%, ${count} found; Ctrl-C stops`);
   } while (pages.at(-1)?.next !== null && count < limit);
   const problems = new Map(
     pages.flatMap((page) => page.problems.map((problem) => [problem.message, problem] as const)),
@@ -123,21 +118,14 @@ const notFound = ({ notes, problems }: Found): Outcome => ({
   ]),
 });
 
-type FindOptions = {
-  readonly topic?: string;
-  readonly from?: Moment;
-  readonly until?: Moment;
-  readonly limit: number;
-};
-
 function wallMsOf(moment: Moment | undefined): number | undefined {
   if (moment === undefined) return undefined;
   if (typeof moment === 'string') return moment === 'now' ? Date.now() : 0;
   return Math.max(0, 'agoMs' in moment ? Date.now() - moment.agoMs : moment.wallMs);
 }
 
-const find = (register: Register): Command =>
-  register<FindOptions>(
+const find: Subcommand = (register) =>
+  register(
     new Command('find')
       .description('find messages by id, key, trace id or time, and tell what became of them')
       .argument('[text]', 'an id, a key or a trace id; without it, all messages of the range')
@@ -152,7 +140,6 @@ const find = (register: Register): Command =>
     async (invocation, { positionals: [text], options: { topic, from, until, limit } }) => {
       const body = { text: text?.trim(), topic, fromWallMs: wallMsOf(from), untilWallMs: wallMsOf(until) };
       const found = await searchAll(invocation, body, limit);
-      if ('failure' in found) return failureOutcome(found.failure);
       const { messages, notes, isComplete } = found;
       if (messages.length === 0) return notFound(found);
       const { paint } = invocation;
@@ -168,8 +155,8 @@ const find = (register: Register): Command =>
     },
   );
 
-const resend = (register: Register): Command =>
-  register<{ readonly topic: string; readonly to: string; readonly from?: Moment }>(
+const resend: Subcommand = (register) =>
+  register(
     new Command('resend')
       .description('send one message again, to one consumer group only')
       .argument('<id>')
@@ -180,13 +167,12 @@ const resend = (register: Register): Command =>
         'where to begin the search, for an id that the application has chosen',
         (text) => readMoment(text),
       ),
-    async (invocation, { positionals: [id = ''], options: { topic, to, from } }) => {
+    async (invocation, { positionals: [id], options: { topic, to, from } }) => {
       const found = await searchAll(
         invocation,
         { text: id, topic, fromWallMs: wallMsOf(from) },
         SEARCH_LIMITS.messagesPerAnswer,
       );
-      if ('failure' in found) return failureOutcome(found.failure);
       const copies = found.messages.filter((life) => life.id === id);
       const life = copies.find(({ position }) => position !== null) ?? copies[0];
       if (life === undefined) return notFound(found);

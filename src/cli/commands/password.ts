@@ -6,29 +6,30 @@
 import { Command, Option } from 'commander';
 import type { UserPasswords } from '../../contract/passwords.ts';
 import type { Committed } from '../../contract/scalars.ts';
-import { must } from '../../core/primitives/assert.ts';
 import { commandFor } from '../../core/primitives/command-line.ts';
 import { counted, durationText } from '../../core/primitives/figure-text.ts';
 import { LIMITS } from '../../core/primitives/limits.ts';
 import type { AdminAnswer } from '../../sdk/admin-client.ts';
 import { follow, orFail } from '../ask.ts';
 import { usage } from '../connection.ts';
-import { isSelecting, SCOPES, type Selection, selectedGroups, withSelection } from '../group-selection.ts';
+import { isSelecting, SCOPES, selectedGroups, withSelection } from '../group-selection.ts';
 import { listGroups } from '../lists.ts';
 import { readDuration, readSeconds } from '../option-values.ts';
 import { done, failed, failureOutcome, type Outcome } from '../outcome.ts';
-import { type PasswordSource, readPassword } from '../password-source.ts';
-import { type CommandLine, type Invocation, type Register, subcommands } from '../register.ts';
+import { readPassword } from '../password-source.ts';
+import {
+  type CommandLine,
+  type Invocation,
+  type OptionsOf,
+  type Subcommand,
+  subcommands,
+} from '../register.ts';
 import { lineList, table } from '../terminal.ts';
 import { timeText } from '../words.ts';
 
 const POLL_INTERVAL_MS = 250;
 
-type OrderOptions = Selection & {
-  readonly user: string;
-  readonly wait: boolean;
-  readonly waitSeconds: number;
-};
+type OrderLine = CommandLine<[groups: string[]], OptionsOf<typeof orderCommand>>;
 type Target = {
   readonly parameters: { readonly group: string };
   readonly query: { readonly cluster: string };
@@ -40,8 +41,10 @@ const targetOf = ({ cluster }: Invocation, group: string): Target => ({
   query: { cluster },
 });
 
-const orderCommand = (name: string, description: string): Command =>
-  withSelection(new Command(name).description(description).argument('[groups...]'), SCOPES.managedRedis)
+const orderCommand = (name: string, description: string) =>
+  withSelection(new Command(name), SCOPES.managedRedis)
+    .description(description)
+    .argument('[groups...]')
     .option(
       '--user <name>',
       "the Redis ACL user; 'default' also covers requirepass and the producers' password",
@@ -52,16 +55,16 @@ const orderCommand = (name: string, description: string): Command =>
 
 async function groupsOf(
   invocation: Invocation,
-  { positionals, options }: CommandLine<OrderOptions>,
+  { positionals: [words], options }: OrderLine,
 ): Promise<AdminAnswer<readonly string[]>> {
-  if (positionals.length > 0 === isSelecting(options)) throw usage('name groups, or give --all or --label');
+  if (words.length > 0 === isSelecting(options)) throw usage('name groups, or give --all or --label');
   if (isSelecting(options)) return selectedGroups(invocation, options, SCOPES.managedRedis);
   const answer = await listGroups(invocation.client, invocation.cluster);
   if (!answer.ok) return answer;
   const names = new Set(answer.value.groups.map(({ name }) => name));
   // An argument that names no group may be a password typed by mistake, so it is neither sent nor printed.
-  const unknown = positionals.findIndex((word) => !names.has(word));
-  if (unknown < 0) return { ...answer, value: [...new Set(positionals)] };
+  const unknown = words.findIndex((word) => !names.has(word));
+  if (unknown < 0) return { ...answer, value: [...new Set(words)] };
   const message = `Argument ${unknown + 1} is no group of the cluster ${invocation.cluster}; nothing was changed.`;
   return {
     ok: false,
@@ -126,7 +129,7 @@ const NODES_HINT =
 /** Sends the request for each group, and then waits for all of them. Stops at the first refusal. */
 async function order(
   invocation: Invocation,
-  line: CommandLine<OrderOptions>,
+  line: OrderLine,
   send: (target: Target) => Promise<AdminAnswer<Committed>>,
 ): Promise<Outcome> {
   const { progress } = invocation;
@@ -166,8 +169,8 @@ async function order(
   return { ...failed('outcomeUnknown', why), shown: text };
 }
 
-const passwordChange = (register: Register): Command =>
-  register<OrderOptions & PasswordSource & { readonly keepOld: number }>(
+const passwordChange: Subcommand = (register) =>
+  register(
     orderCommand(
       'change',
       "set a user's new password on all servers; old passwords stay valid for --keep-old",
@@ -195,21 +198,20 @@ const passwordChange = (register: Register): Command =>
     },
   );
 
-const passwordFinish = (register: Register): Command =>
-  register<OrderOptions>(orderCommand('finish', "revoke a user's old passwords now"), (invocation, line) =>
+const passwordFinish: Subcommand = (register) =>
+  register(orderCommand('finish', "revoke a user's old passwords now"), (invocation, line) =>
     order(invocation, line, (target) =>
       invocation.client.call('passwordFinish', { ...target, body: { user: line.options.user } }),
     ),
   );
 
-const passwordList = (register: Register): Command =>
+const passwordList: Subcommand = (register) =>
   register(
     new Command('list')
       .description("list a group's users, and the progress of each password change")
       .argument('<group>'),
-    async (invocation, { positionals }) => {
+    async (invocation, { positionals: [group] }) => {
       const { ask, paint } = invocation;
-      const group = must(positionals[0], 'commander requires the group');
       const answer = await ask('asking for the users', 'passwordList', targetOf(invocation, group));
       if (answer.users.length === 0)
         return done(

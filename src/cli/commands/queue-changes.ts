@@ -2,7 +2,6 @@
 
 import { Command } from 'commander';
 import type { QueueChangePlan, QueueChangeProgress } from '../../contract/queue-changes.ts';
-import { must } from '../../core/primitives/assert.ts';
 import { commandLine } from '../../core/primitives/command-line.ts';
 import { counted } from '../../core/primitives/figure-text.ts';
 import { countsOn, groupsOf, isSameLayout, layoutText } from '../../core/primitives/queue-counts.ts';
@@ -11,7 +10,7 @@ import { follow, isRefusedWith, orFail } from '../ask.ts';
 import { listTopics } from '../lists.ts';
 import { collect, readCount } from '../option-values.ts';
 import { done, EXIT, failed, failureOutcome, type Outcome } from '../outcome.ts';
-import type { Invocation, Register } from '../register.ts';
+import { extend, type Invocation, type Subcommand } from '../register.ts';
 import { facts, lineList, NO_PROGRESS, type Paint, section, table } from '../terminal.ts';
 import { askForBacklogs } from './backlog.ts';
 import { orOnRocketmq } from './rocketmq-topic.ts';
@@ -24,7 +23,7 @@ export type ChangeOptions = { readonly plan?: true; readonly wait: boolean; read
 type QueueRequest = Omit<NonNullable<AdminRequest<'queueChangeBegin'>['body']>, 'plan'>;
 type Goal = Pick<QueueChangePlan, 'topic' | 'to'>;
 
-const withWaiting = (command: Command): Command =>
+const withWaiting = (command: Command) =>
   command
     .option('--no-wait', 'do not wait until the change of queues is complete')
     .option(
@@ -34,8 +33,8 @@ const withWaiting = (command: Command): Command =>
       3_600,
     );
 
-export const withChangeOptions = (command: Command): Command =>
-  withWaiting(command.option('--plan', 'only show how the queues would change'));
+export const withChangeOptions = (command: Command) =>
+  extend(command.option('--plan', 'only show how the queues would change'), withWaiting);
 
 function planText(paint: Paint, plans: readonly QueueChangePlan[]): string {
   const countText = (layout: Goal['to'], group: string): string =>
@@ -180,17 +179,18 @@ export async function changeQueues(
 
 type MoveOptions = ChangeOptions & { readonly to: string[]; readonly from?: string; readonly unsafe?: true };
 
-const withTargets = (command: Command): Command =>
-  withChangeOptions(
+const withTargets = (command: Command) =>
+  extend(
     command.requiredOption(
       '--to <group>',
       'the group that receives the queues; repeat it to spread them over several',
       collect(String),
     ),
+    withChangeOptions,
   );
 
-export const topicMove = (register: Register): Command =>
-  register<MoveOptions>(
+export const topicMove: Subcommand = (register) =>
+  register(
     withTargets(new Command('move'))
       .description(
         'move the queues of a topic to other broker groups, or to an external cluster; no message is left unread',
@@ -230,14 +230,13 @@ async function drainSet(invocation: Invocation, from: string, options: MoveOptio
   );
 }
 
-export const groupDrain = (register: Register): Command =>
-  register<MoveOptions>(
+export const groupDrain: Subcommand = (register) =>
+  register(
     withTargets(new Command('drain'))
       .description('move the queues of all topics off a broker group or a RocketMQ broker set')
       .argument('<group>'),
-    async (invocation, { positionals: [name], options }) => {
+    async (invocation, { positionals: [from], options }) => {
       const { client, cluster, progress } = invocation;
-      const from = must(name, 'commander requires the group');
       const [group, list] = await progress.during(
         `asking for the topics of ${from}`,
         Promise.all([
@@ -265,14 +264,13 @@ export const groupDrain = (register: Register): Command =>
     },
   );
 
-export const topicAbort = (register: Register): Command =>
-  register<ChangeOptions>(
+export const topicAbort: Subcommand = (register) =>
+  register(
     withWaiting(new Command('abort'))
       .description('abort a change of queues, and return the topic to its previous queues')
       .argument('<topic>'),
-    async (invocation, { positionals: [name], options }) => {
+    async (invocation, { positionals: [topic], options }) => {
       const { ask, cluster, paint, progress } = invocation;
-      const topic = must(name, 'commander requires the topic');
       const answer = await ask(`aborting the change of ${topic}`, 'queueChangeAbort', {
         parameters: { topic },
         query: { cluster },

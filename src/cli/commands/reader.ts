@@ -5,22 +5,44 @@
 
 import { Command, Option } from 'commander';
 import type { AnswerOf } from '../../contract/endpoints.ts';
-import { must } from '../../core/primitives/assert.ts';
 import { optionsText } from '../../core/primitives/command-line.ts';
 import { tokenInFile, usage } from '../connection.ts';
 import { forGroups, SCOPES } from '../group-selection.ts';
 import { done, failureOutcome, type Outcome } from '../outcome.ts';
-import { type CommandLine, type Invocation, type Register, subcommands } from '../register.ts';
+import {
+  type CommandLine,
+  type Invocation,
+  type OptionsOf,
+  type Subcommand,
+  subcommands,
+} from '../register.ts';
 import { oneLine, table } from '../terminal.ts';
 import { makeTokenFile } from './token.ts';
 
-type Options = {
-  readonly replica?: string;
-  readonly stream?: boolean;
-  readonly exporter?: boolean;
-  readonly out?: string;
-  readonly from?: string;
-};
+const addCommand = () =>
+  new Command('add')
+    .description('create an account for a reader, replacing any reader of that name')
+    .argument('<group>')
+    .argument('<name>')
+    .option(
+      '--replica <host:port>',
+      'the reader is this Redis server, which pollux keeps replicating from a slave',
+    )
+    .addOption(
+      new Option(
+        '--stream',
+        'the reader is a backup or change-capture tool that replicates from a slave',
+      ).conflicts('replica'),
+    )
+    .addOption(
+      new Option('--exporter', 'the reader is an exporter that collects metrics from every server').conflicts(
+        ['replica', 'stream'],
+      ),
+    )
+    .option('--out <file>', 'generate a password, and write it to this new file')
+    .addOption(new Option('--from <file>', 'use the password in this file').conflicts('out'));
+
+type Options = OptionsOf<typeof addCommand>;
 
 function roleOf({ replica, stream, exporter, out, from }: Options): 'replica' | 'stream' | 'exporter' {
   if (out === '-') throw usage('--out: name a file; a password is never printed');
@@ -61,10 +83,8 @@ function addedText(options: Options, { user, pointer }: AnswerOf<'readerAdd'>): 
 
 async function addReader(
   { client, cluster, progress }: Invocation,
-  { positionals, options }: CommandLine<Options>,
+  { positionals: [group, name], options }: CommandLine<[group: string, name: string], Options>,
 ): Promise<Outcome> {
-  const group = must(positionals[0], 'commander requires the group');
-  const name = must(positionals[1], 'commander requires the name');
   const body = {
     name,
     role: roleOf(options),
@@ -83,40 +103,14 @@ async function addReader(
     : { ...outcome, text: `${outcome.text}\n  ${out} is kept: try again with ${optionsText({ from: out })}` };
 }
 
-const readerAdd = (register: Register): Command =>
-  forGroups(register, SCOPES.redis)<Options>(
-    new Command('add')
-      .description('create an account for a reader, replacing any reader of that name')
-      .argument('<group>')
-      .argument('<name>')
-      .option(
-        '--replica <host:port>',
-        'the reader is this Redis server, which pollux keeps replicating from a slave',
-      )
-      .addOption(
-        new Option(
-          '--stream',
-          'the reader is a backup or change-capture tool that replicates from a slave',
-        ).conflicts('replica'),
-      )
-      .addOption(
-        new Option(
-          '--exporter',
-          'the reader is an exporter that collects metrics from every server',
-        ).conflicts(['replica', 'stream']),
-      )
-      .option('--out <file>', 'generate a password, and write it to this new file')
-      .addOption(new Option('--from <file>', 'use the password in this file').conflicts('out')),
-    addReader,
-  );
+const readerAdd: Subcommand = (register) => forGroups(register, SCOPES.redis)(addCommand(), addReader);
 
-const readerList = (register: Register): Command =>
+const readerList: Subcommand = (register) =>
   register(
     new Command('list')
       .description("list a group's readers, and the slaves that they can replicate from")
       .argument('<group>'),
-    async ({ ask, cluster, paint }, { positionals }) => {
-      const group = must(positionals[0], 'commander requires the group');
+    async ({ ask, cluster, paint }, { positionals: [group] }) => {
       const answer = await ask('asking for the readers', 'readerList', {
         parameters: { group },
         query: { cluster },
@@ -135,15 +129,13 @@ const readerList = (register: Register): Command =>
     },
   );
 
-const readerRemove = (register: Register): Command =>
+const readerRemove: Subcommand = (register) =>
   forGroups(register, SCOPES.redis)(
     new Command('remove')
       .description("delete a reader's account, and close its connections")
       .argument('<group>')
       .argument('<name>'),
-    async ({ ask, cluster }, { positionals }) => {
-      const group = must(positionals[0], 'commander requires the group');
-      const name = must(positionals[1], 'commander requires the name');
+    async ({ ask, cluster }, { positionals: [group, name] }) => {
       const answer = await ask(`removing ${name}`, 'readerRemove', {
         parameters: { group, name },
         query: { cluster },

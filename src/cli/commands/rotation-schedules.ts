@@ -2,24 +2,17 @@
  * `pollux drill schedule`: starts rotations (drills that evacuate each IDC in turn) automatically, within a time window
  * and never on the days that `--quiet` excludes.
  */
+
 import { Command } from 'commander';
 import type { ScheduleAnswer } from '../../contract/rotations.ts';
-import { must } from '../../core/primitives/assert.ts';
 import { isTimeZone, WEEKDAYS } from '../../core/primitives/calendar.ts';
 import { termsFacts } from '../../reports/content.ts';
-import {
-  type QuietDays,
-  readEveryDays,
-  readQuietDays,
-  readWeekdays,
-  readWindow,
-  type Weekday,
-} from '../calendar-values.ts';
+import { readEveryDays, readQuietDays, readWeekdays, readWindow } from '../calendar-values.ts';
 import { usage } from '../connection.ts';
 import { done } from '../outcome.ts';
-import type { Register } from '../register.ts';
+import { type AnyCommand, extend, type Register, type Subcommand } from '../register.ts';
 import { facts, type Paint } from '../terminal.ts';
-import { type TermOptions, termsOf, withTermOptions } from './rotation.ts';
+import { idcsArgument, termsOf, withTermOptions } from './rotation.ts';
 
 function scheduleText(paint: Paint, schedule: ScheduleAnswer): string {
   const { name, timeZone, window, weekdays, everyDays, quietWeekdays, quietDates, next, last } = schedule;
@@ -47,14 +40,6 @@ function scheduleText(paint: Paint, schedule: ScheduleAnswer): string {
   ]);
 }
 
-type SetOptions = TermOptions & {
-  readonly window: ScheduleAnswer['window'];
-  readonly days?: Weekday[];
-  readonly timeZone?: string;
-  readonly every?: number;
-  readonly quiet?: QuietDays;
-};
-
 const SET_HELP = `
 A schedule of that name is replaced as a whole. If its window is open now, the rotation begins now.
   pollux drill schedule set monthly --days tue-thu --window 02:00-05:00 --time-zone Europe/Berlin --every 4w \\
@@ -77,9 +62,9 @@ function machineTimeZone(variable: string | undefined): string {
   );
 }
 
-const setSchedule = (register: Register): Command =>
-  register<SetOptions>(
-    withTermOptions(
+const setSchedule: Subcommand = (register) =>
+  register(
+    extend(
       new Command('set')
         .alias('add')
         .description('add a schedule, or replace the one of that name')
@@ -104,11 +89,14 @@ const setSchedule = (register: Register): Command =>
           'dates or weekdays on which no master moves, such as 2027-12-24..2028-01-02,fri; repeatable',
           readQuietDays,
         ),
-    ).addHelpText('after', SET_HELP),
-    async ({ ask, environment, paint }, { positionals: [name, ...idcs], options }) => {
+      withTermOptions,
+    )
+      .addArgument(idcsArgument())
+      .addHelpText('after', SET_HELP),
+    async ({ ask, environment, paint }, { positionals: [name, idcs], options }) => {
       const { window, days, timeZone, every, quiet } = options;
       const body = {
-        name: must(name, 'commander requires the name'),
+        name,
         timeZone: timeZone ?? machineTimeZone(environment['TZ']),
         window,
         weekdays: days,
@@ -122,7 +110,7 @@ const setSchedule = (register: Register): Command =>
     },
   );
 
-const listSchedules = (register: Register): Command =>
+const listSchedules: Subcommand = (register) =>
   register(
     new Command('list').description('list the schedules, each with its last run and its next windows'),
     async ({ ask, paint }) => {
@@ -135,13 +123,12 @@ const listSchedules = (register: Register): Command =>
     },
   );
 
-const removeSchedule = (register: Register): Command =>
+const removeSchedule: Subcommand = (register) =>
   register(
     new Command('remove')
       .description('remove a schedule; a rotation that it has started continues')
       .argument('<name>'),
-    async ({ ask }, { positionals: [word] }) => {
-      const name = must(word, 'commander requires the name');
+    async ({ ask }, { positionals: [name] }) => {
       const answer = await ask('removing the schedule', 'scheduleRemove', { parameters: { name } });
       return done(
         answer,
@@ -150,7 +137,7 @@ const removeSchedule = (register: Register): Command =>
     },
   );
 
-export const schedules = (register: Register, parent: Command): Command => {
+export const schedules = (register: Register, parent: Command): AnyCommand => {
   const command = new Command('schedule')
     .copyInheritedSettings(parent)
     .description('run rotations automatically on a schedule');

@@ -3,7 +3,7 @@
  * rotation is a drill that evacuates each IDC in turn, and moves its masters back.
  */
 
-import { Command, Option } from 'commander';
+import { Argument, Command, Option } from 'commander';
 import type { DrillReport } from '../../contract/drill-reports.ts';
 import type { RotationPlanAnswer, RotationRequest } from '../../contract/rotations.ts';
 import { commandLine } from '../../core/primitives/command-line.ts';
@@ -13,30 +13,23 @@ import { sizeText } from '../../core/primitives/size-text.ts';
 import { groupName, KIND_NAMES, placeText, stepName, termsFacts } from '../../reports/content.ts';
 import { readCount, readDuration, readSeconds, readSize } from '../option-values.ts';
 import { done, EXIT, type Outcome } from '../outcome.ts';
-import type { Invocation, Register } from '../register.ts';
+import { extend, type Invocation, type OptionsOf, type Subcommand } from '../register.ts';
 import { followRotation, hasSucceeded } from '../rotation-watch.ts';
 import { facts, lineList, type Paint, section, table } from '../terminal.ts';
 
 /** The options of a rotation. Durations are in milliseconds, sizes in bytes. The nodes fill in omitted ones. */
-export type TermOptions = {
-  readonly hold?: number;
-  readonly parallel?: number;
-  readonly resyncs?: number;
-  readonly healthy?: number;
-  readonly stall?: number;
-  readonly lag?: number;
-  readonly resumeAfter?: number | 'never';
-  readonly giveUpAfter?: number | 'never';
-};
+export type TermOptions = OptionsOf<typeof withTermOptions>;
 
 const readSpan = (text: string): number => (/^0+ ?[a-z]*$/i.test(text.trim()) ? 0 : readDuration(text));
 const orNever = (read: (text: string) => number) => (text: string) =>
   /^(never|off)$/i.test(text) ? 'never' : read(text);
 const usually = (durationMs: number): string => `(default: ${durationText(durationMs).replace('.0 ', ' ')})`;
 
-export const withTermOptions = (command: Command): Command =>
+export const idcsArgument = () =>
+  new Argument('[idcs...]', 'the IDCs to evacuate, in this order (default: all, sorted by name)');
+
+export const withTermOptions = (command: Command) =>
   command
-    .argument('[idcs...]', 'the IDCs to evacuate, in this order (default: all, sorted by name)')
     .option(
       '--hold <duration>',
       `how long each IDC stays without masters ${usually(ROTATION_DEFAULTS.holdMs)}`,
@@ -138,9 +131,7 @@ async function showPlan({ ask, paint }: Invocation, body: RotationRequest): Prom
   return { exit: EXIT.refused, json: answer, shown, text: 'pollux: the rotation would be refused now' };
 }
 
-type WaitOptions = { readonly wait: boolean; readonly waitSeconds?: number };
-
-const withWaitOptions = (command: Command): Command =>
+const withWaitOptions = (command: Command) =>
   command
     .option('--no-wait', 'do not wait until the work is complete')
     .addOption(
@@ -154,10 +145,10 @@ const ROTATION_HELP = `
 A rotation moves the real masters of Redis groups and RocketMQ broker sets in all clusters. It runs in the tier, so it
 continues if you interrupt this command or a node dies. The exit code is 0 if it completed and nothing was lost.`;
 
-export const beginRotation = (register: Register): Command =>
-  register<TermOptions & WaitOptions & { readonly plan?: boolean; readonly allowMissingNode?: true }>(
-    withWaitOptions(
-      withTermOptions(
+export const beginRotation: Subcommand = (register) =>
+  register(
+    extend(
+      extend(
         new Command('rotation')
           .description(
             'evacuate each IDC in turn, keep it empty for a while, and move its masters back; try --plan first',
@@ -167,10 +158,14 @@ export const beginRotation = (register: Register): Command =>
             "only show the steps with their predicted times, and each group's predicted gap in writes",
           )
           .option('--allow-missing-node', 'begin although a pollux node is down or still joining'),
+        withTermOptions,
       ),
-    ).addHelpText('after', ROTATION_HELP),
-    async (invocation, { positionals, options }) => {
-      const body = { ...termsOf(positionals, options), allowMissingNode: options.allowMissingNode };
+      withWaitOptions,
+    )
+      .addArgument(idcsArgument())
+      .addHelpText('after', ROTATION_HELP),
+    async (invocation, { positionals: [idcs], options }) => {
+      const body = { ...termsOf(idcs, options), allowMissingNode: options.allowMissingNode };
       if (options.plan === true) return showPlan(invocation, body);
       const { ask } = invocation;
       const started = await ask('asking for the rotation', 'rotationBegin', { body });
@@ -194,7 +189,7 @@ const NONE_UNDER_WAY =
 /** Acts on the rotation that is named, or else on the one under way. */
 async function onRotation(
   { ask }: Invocation,
-  [named]: readonly string[],
+  named: string | undefined,
   act: (id: string) => Promise<Outcome>,
 ): Promise<Outcome> {
   if (named !== undefined) return act(named);
@@ -205,19 +200,19 @@ async function onRotation(
   return { exit: EXIT.refused, json: { error }, text: `pollux: ${NONE_UNDER_WAY}` };
 }
 
-const ofRotation = (name: string, description: string): Command =>
+const ofRotation = (name: string, description: string) =>
   new Command(name)
     .description(description)
     .argument('[id]', "the rotation's id (default: the running rotation)");
 const REASON = ['--reason <text>', 'why; shown in the status, and kept in the report'] as const;
 
-export const pauseRotation = (register: Register): Command =>
-  register<{ readonly reason?: string }>(
+export const pauseRotation: Subcommand = (register) =>
+  register(
     ofRotation('pause', 'pause a rotation; moves in progress finish, and no new move starts').option(
       ...REASON,
     ),
-    (invocation, { positionals, options: { reason } }) =>
-      onRotation(invocation, positionals, async (id) => {
+    (invocation, { positionals: [named], options: { reason } }) =>
+      onRotation(invocation, named, async (id) => {
         const answer = await invocation.ask('pausing', 'rotationPause', {
           parameters: { id },
           body: { reason },
@@ -229,9 +224,9 @@ export const pauseRotation = (register: Register): Command =>
       }),
   );
 
-export const resumeRotation = (register: Register): Command =>
-  register(ofRotation('resume', 'resume a paused rotation'), (invocation, { positionals }) =>
-    onRotation(invocation, positionals, async (id) => {
+export const resumeRotation: Subcommand = (register) =>
+  register(ofRotation('resume', 'resume a paused rotation'), (invocation, { positionals: [named] }) =>
+    onRotation(invocation, named, async (id) => {
       const answer = await invocation.ask('resuming', 'rotationResume', { parameters: { id }, body: {} });
       return done(
         answer,
@@ -240,15 +235,16 @@ export const resumeRotation = (register: Register): Command =>
     }),
   );
 
-export const abortRotation = (register: Register): Command =>
-  register<WaitOptions & { readonly reason?: string; readonly stay?: boolean }>(
-    withWaitOptions(
+export const abortRotation: Subcommand = (register) =>
+  register(
+    extend(
       ofRotation('abort', 'abort a rotation: reopen the evacuated IDC, and move its masters back')
         .option(...REASON)
         .option('--stay', 'leave the masters where they are now'),
+      withWaitOptions,
     ),
-    (invocation, { positionals, options: { reason, stay = false, wait, waitSeconds } }) =>
-      onRotation(invocation, positionals, async (id) => {
+    (invocation, { positionals: [named], options: { reason, stay = false, wait, waitSeconds } }) =>
+      onRotation(invocation, named, async (id) => {
         const committed = await invocation.ask('aborting', 'rotationAbort', {
           parameters: { id },
           body: { reason, stay },

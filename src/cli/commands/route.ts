@@ -3,7 +3,6 @@
 import { Option } from 'commander';
 import { CONSISTENCIES } from '../../contract/choices.ts';
 import type { RouteAnswer } from '../../contract/routes.ts';
-import { must } from '../../core/primitives/assert.ts';
 import { done } from '../outcome.ts';
 import type { Complete } from '../register.ts';
 import type { Paint } from '../terminal.ts';
@@ -11,10 +10,8 @@ import { facts, section, table } from '../terminal.ts';
 import { yesNo } from '../words.ts';
 import { orOnRocketmq, rocketmqRouteOutcome } from './rocketmq-topic.ts';
 
-type Options = { readonly idc?: string; readonly consistency: (typeof CONSISTENCIES)[number] };
-
 export const route: Complete = (command, register) =>
-  register<Options>(
+  register(
     command
       .argument('<topic>')
       .option('--idc <idc>', "the client's IDC (default: the IDC of this machine's address)")
@@ -26,8 +23,7 @@ export const route: Complete = (command, register) =>
           .choices(CONSISTENCIES)
           .default('local'),
       ),
-    async ({ client, cluster, paint, progress }, { positionals: [name], options: { idc, consistency } }) => {
-      const topic = must(name, 'commander requires the topic');
+    async ({ client, cluster, paint, progress }, { positionals: [topic], options: { idc, consistency } }) => {
       const answer = await progress.during(
         `asking for the route of ${topic}`,
         client.call('route', {

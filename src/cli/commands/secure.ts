@@ -10,8 +10,8 @@ import { messageOf } from '../../core/primitives/error-message.ts';
 import { usage } from '../connection.ts';
 import { openNodeFile, saveNodeFile } from '../node-file.ts';
 import { collect, readCount } from '../option-values.ts';
-import { done } from '../outcome.ts';
-import { type Register, subcommands } from '../register.ts';
+import { done, type Outcome } from '../outcome.ts';
+import { type Subcommand, subcommands } from '../register.ts';
 import { createAuthority, readAuthority } from '../security/authority.ts';
 import { AUTHORITY_FILES, CERTIFICATE_DAYS, DEFAULT_TIER_FOLDER } from '../security/files.ts';
 import { certifyNode } from '../security/node-certificate.ts';
@@ -29,13 +29,13 @@ async function about<Value>(option: string, work: () => Value | Promise<Value>):
   }
 }
 
-const withConfig = (name: string, description: string): Command =>
+const withConfig = (name: string, description: string) =>
   new Command(name)
     .description(description)
     .requiredOption('--config <file>', "the node's configuration file");
 
-const authority = (register: Register): Command =>
-  register<{ readonly out: string }>(
+const authority: Subcommand = (register) =>
+  register(
     new Command('authority')
       .description('make a certificate authority, for a tier that `pollux init` did not make')
       .option('--out <folder>', 'the folder for its key and certificate', DEFAULT_TIER_FOLDER),
@@ -50,15 +50,8 @@ const authority = (register: Register): Command =>
     },
   );
 
-type CertificateOptions = {
-  readonly config: string;
-  readonly authority: string;
-  readonly host?: readonly string[];
-  readonly days?: number;
-};
-
-const certificate = (register: Register): Command =>
-  register<CertificateOptions>(
+const certificate: Subcommand = (register) =>
+  register(
     withConfig(
       'certificate',
       "make or renew the node's certificate; a node without TLS then accepts it beside plain text",
@@ -97,21 +90,17 @@ const certificate = (register: Register): Command =>
     },
   );
 
-/** Registers a step that only edits the file. `edit` returns what now holds. */
-const step =
-  <Options extends object>(command: () => Command, edit: (document: Document, options: Options) => string) =>
-  (register: Register): Command =>
-    register<Options & { readonly config: string }>(command(), (_invocation, { options }) =>
-      about('--config', () => {
-        const file = openNodeFile(options.config);
-        const effect = edit(file.document, options);
-        const isChanged = saveNodeFile(file);
-        return done(
-          { config: file.path, isChanged },
-          lineList([effect, isChanged ? RESTART : `${file.path} said so already.`]),
-        );
-      }),
+/** Edits the node's configuration file. `edit` returns what now holds. */
+const editConfig = (path: string, edit: (document: Document) => string): Promise<Outcome> =>
+  about('--config', () => {
+    const file = openNodeFile(path);
+    const effect = edit(file.document);
+    const isChanged = saveNodeFile(file);
+    return done(
+      { config: file.path, isChanged },
+      lineList([effect, isChanged ? RESTART : `${file.path} said so already.`]),
     );
+  });
 
 const LISTENERS = ['http', 'sentinel', 'rocketmq'] as const;
 
@@ -169,25 +158,27 @@ function requireSessionSecrets(document: Document): string {
 export const secure = subcommands(
   authority,
   certificate,
-  step(
-    () =>
+  (register) =>
+    register(
       withConfig(
         'enforce-tls',
         'refuse plain text, once every node has its certificate and the clients use TLS',
       ).addOption(
         new Option('--except <listener...>', 'listeners whose clients cannot use TLS yet').choices(LISTENERS),
       ),
-    enforceTls,
-  ),
-  step(
-    () =>
+      (_invocation, { options }) => editConfig(options.config, (document) => enforceTls(document, options)),
+    ),
+  (register) =>
+    register(
       withConfig('require-tokens', 'make reads need a token too, once all clients have one').addOption(
         new Option('--except <listener>', 'let Sentinel clients go on without a login').choices(['sentinel']),
       ),
-    requireTokens,
-  ),
-  step(
-    () => withConfig('require-session-secrets', 'refuse SDKs before 0.2.0, whose reports others could forge'),
-    requireSessionSecrets,
-  ),
+      (_invocation, { options }) =>
+        editConfig(options.config, (document) => requireTokens(document, options)),
+    ),
+  (register) =>
+    register(
+      withConfig('require-session-secrets', 'refuse SDKs before 0.2.0, whose reports others could forge'),
+      (_invocation, { options }) => editConfig(options.config, requireSessionSecrets),
+    ),
 );

@@ -1,6 +1,6 @@
 /** `pollux server add`, `replace`, `remove`, `drain` and `resume`: each asks for its plan, begins, and follows the change to its end. */
 
-import { Command } from 'commander';
+import { Argument, Command } from 'commander';
 import { isAboutServer } from '../../contract/alert-fields.ts';
 import type {
   GroupAddAnswer,
@@ -15,7 +15,7 @@ import { follow, isRefusedWith, orFail } from '../ask.ts';
 import { usage } from '../connection.ts';
 import { readCount, readReplica } from '../option-values.ts';
 import { done, EXIT, failed, failureOutcome, type Outcome } from '../outcome.ts';
-import type { Invocation, Register } from '../register.ts';
+import { extend, type Invocation, type Subcommand } from '../register.ts';
 import { facts, lineList, type Paint, section } from '../terminal.ts';
 import { changeLines, findingLines, POLL_MS, serverTable, survivalTable, type Waiting } from './group-add.ts';
 
@@ -162,7 +162,7 @@ async function carryOut(
   return progress.during('waiting for its end', awaitChange(invocation, group, goals, options.waitSeconds));
 }
 
-const changeCommand = (name: string, description: string): Command =>
+const changeCommand = (name: string, description: string) =>
   new Command(name)
     .description(description)
     .argument('<group>')
@@ -175,16 +175,17 @@ const changeCommand = (name: string, description: string): Command =>
       3_600,
     );
 
-const withNewServer = (command: Command): Command =>
-  withLoginOptions(command)
-    .argument(
-      '<server>',
-      'the new server: [ID=]HOST:PORT@SITE[,priority=N][,replication=HOST:PORT][,announced=HOST:PORT]',
-    )
-    .option(
-      '--align-settings',
-      "copy the master's Redis settings and users to the new server, in memory and in its file",
-    );
+const newServerArgument = () =>
+  new Argument(
+    '<server>',
+    'the new server: [ID=]HOST:PORT@SITE[,priority=N][,replication=HOST:PORT][,announced=HOST:PORT]',
+  );
+
+const withNewServer = (command: Command) =>
+  withLoginOptions(command).option(
+    '--align-settings',
+    "copy the master's Redis settings and users to the new server, in memory and in its file",
+  );
 
 function serverIn(text: string): ReplicaDeclaration {
   try {
@@ -226,35 +227,39 @@ async function add(
   );
 }
 
-const replicaAdd = (register: Register): Command =>
-  register<Options>(
-    withNewServer(changeCommand('add', 'add a server to a running group')),
-    (invocation, { positionals: [group = '', server = ''], options }) =>
-      add(invocation, group, server, null, options),
+const replicaAdd: Subcommand = (register) =>
+  register(
+    extend(changeCommand('add', 'add a server to a running group'), withNewServer).addArgument(
+      newServerArgument(),
+    ),
+    (invocation, { positionals: [group, server], options }) => add(invocation, group, server, null, options),
   );
 
-const replicaReplace = (register: Register): Command =>
-  register<Options>(
-    withNewServer(
+const replicaReplace: Subcommand = (register) =>
+  register(
+    extend(
       changeCommand(
         'replace',
         'add a new server, and remove the named slave once the new one has caught up',
       ).argument('<server-id>'),
-    ),
-    (invocation, { positionals: [group = '', replica = '', server = ''], options }) =>
+      withNewServer,
+    ).addArgument(newServerArgument()),
+    (invocation, { positionals: [group, replica, server], options }) =>
       add(invocation, group, server, replica, options),
   );
 
 const replicaOrder =
-  (name: 'remove' | 'drain' | 'resume', description: string) =>
-  (register: Register): Command => {
+  (name: 'remove' | 'drain' | 'resume', description: string): Subcommand =>
+  (register) => {
     const command = changeCommand(name, description).argument('<server-id>');
     if (name === 'remove')
       command.option(
         '--forget',
         'stop trying to restore the settings of a removed server that is permanently gone',
       );
-    return register<Options>(command, (invocation, { positionals: [group = '', replica = ''], options }) => {
+    return register(command, (invocation, { positionals: [group, replica], options: given }) => {
+      // Only `remove` has --forget, so its type cannot be inferred.
+      const options: Options = given;
       const { client, cluster } = invocation;
       const order = options.forget ? 'forget' : name;
       const ask: Change['ask'] = (plan) =>

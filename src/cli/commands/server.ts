@@ -9,7 +9,7 @@ import { type TemplateLines, templateLines } from '../../redis/template-lines.ts
 import { orFail } from '../ask.ts';
 import { usage } from '../connection.ts';
 import { done, failed } from '../outcome.ts';
-import { type Register, subcommands } from '../register.ts';
+import { type Subcommand, subcommands } from '../register.ts';
 import { facts, lineList } from '../terminal.ts';
 import { serverChangeCommands } from './server-changes.ts';
 
@@ -30,8 +30,8 @@ const planText = (plan: ReplicaPlan): string =>
     ['identity', plan.finding],
   ])}\n\n${consequenceOf(plan)}`;
 
-const replicaTake = (register: Register): Command =>
-  register<{ readonly plan?: true; readonly unsafe?: true }>(
+const replicaTake: Subcommand = (register) =>
+  register(
     new Command('take')
       .description(
         "accept an unknown server at a member's address, and overwrite it with the master's data; try --plan first",
@@ -40,7 +40,7 @@ const replicaTake = (register: Register): Command =>
       .argument('<server-id>')
       .option('--plan', 'only show what the server holds and would lose')
       .option('--unsafe', "accept the loss of keys that are not proven to be the group's"),
-    async ({ ask, cluster }, { positionals: [group = '', replica = ''], options }) => {
+    async ({ ask, cluster }, { positionals: [group, replica], options }) => {
       const body = { plan: options.plan === true, unsafe: options.unsafe === true };
       const answer = await ask(`looking at ${replica}`, 'replicaTake', {
         parameters: { group, replica },
@@ -74,8 +74,8 @@ const templateText = (replica: string, { settings, users, defaultRules }: Templa
   ]);
 
 /** The password hashes are computed locally from the secret, so that no node's answer ever contains one. */
-const replicaConfig = (register: Register): Command =>
-  register<{ readonly secretFile: string }>(
+const replicaConfig: Subcommand = (register) =>
+  register(
     new Command('config')
       .description(
         'print the lines that pollux needs in a redis.conf managed by Puppet, Ansible or a ConfigMap',
@@ -83,7 +83,7 @@ const replicaConfig = (register: Register): Command =>
       .argument('<group>')
       .argument('<server-id>')
       .requiredOption('--secret-file <file>', "file with the nodes' redis.steeringSecret"),
-    async ({ client, cluster }, { positionals: [group = '', replica = ''], options }) => {
+    async ({ client, cluster }, { positionals: [group, replica], options }) => {
       const secret = secretInFile(options.secretFile);
       if (secret === '') return failed('usage', '--secret-file: the file is empty');
       const shown = orFail(await client.call('groupGet', { parameters: { group }, query: { cluster } }));

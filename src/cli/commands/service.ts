@@ -1,22 +1,21 @@
 /** `pollux service`: the hosts, calls and addresses of a service, and changes of its rules between two applies. */
 import { Command, Option } from 'commander';
 import type { BodyInputOf } from '../../contract/endpoints.ts';
-import type { BreakerDeclaration, FlowRuleDeclaration } from '../../contract/service-declaration.ts';
 import { FLOW_BEHAVIOURS } from '../../core/primitives/applications.ts';
 import { commandLine } from '../../core/primitives/command-line.ts';
 import { durationText } from '../../core/primitives/figure-text.ts';
 import { usage } from '../connection.ts';
 import { readCount, readDuration } from '../option-values.ts';
 import { done, type Outcome } from '../outcome.ts';
-import { type Invocation, type Register, subcommands } from '../register.ts';
+import { type Invocation, type Subcommand, subcommands } from '../register.ts';
 import { lineList, section, table } from '../terminal.ts';
 
-const show = (register: Register): Command =>
+const show: Subcommand = (register) =>
   register(
     new Command('show')
       .description("show whether a service's hosts have its rules, and their calls")
       .argument('<application>'),
-    async ({ ask, cluster, paint }, { positionals: [application = ''] }) => {
+    async ({ ask, cluster, paint }, { positionals: [application] }) => {
       const answer = await ask('asking the hosts', 'serviceTraffic', {
         parameters: { application },
         query: { cluster },
@@ -47,14 +46,14 @@ const show = (register: Register): Command =>
     },
   );
 
-const resolve = (register: Register): Command =>
-  register<{ readonly caller?: string; readonly idc?: string }>(
+const resolve: Subcommand = (register) =>
+  register(
     new Command('resolve')
       .description('show the addresses that a caller gets, nearest first')
       .argument('<application>')
       .option('--caller <application>', 'the calling application; an unknown one counts as not core')
       .option('--idc <name>', "the caller's IDC"),
-    async ({ ask, cluster, paint }, { positionals: [application = ''], options: { caller, idc } }) => {
+    async ({ ask, cluster, paint }, { positionals: [application], options: { caller, idc } }) => {
       const answer = await ask('resolving', 'serviceGet', {
         parameters: { application },
         query: { cluster, caller, idc },
@@ -88,7 +87,7 @@ async function setRules(
   return done(answer, lineList(lines));
 }
 
-const ofResource = (name: string, description: string): Command =>
+const ofResource = (name: string, description: string) =>
   new Command(name)
     .description(description)
     .argument('<application>')
@@ -98,11 +97,8 @@ const ofResource = (name: string, description: string): Command =>
 const readShare = (text: string): number =>
   text.endsWith('%') ? Number(text.slice(0, -1)) / 100 : Number(text);
 
-type FlowOptions = Pick<FlowRuleDeclaration, 'behaviour'> &
-  Partial<Record<'perSecond' | 'warmUp' | 'maxQueueing', number>> & { readonly remove?: true };
-
-const flowRule = (register: Register): Command =>
-  register<FlowOptions>(
+const flowRule: Subcommand = (register) =>
+  register(
     ofResource('flow-rule', 'replace the flow rule of a resource')
       .option('--per-second <count>', 'the calls a second that each host lets pass', readCount(0))
       .addOption(
@@ -115,7 +111,7 @@ const flowRule = (register: Register): Command =>
     (
       invocation,
       {
-        positionals: [application = '', resource = ''],
+        positionals: [application, resource],
         options: { perSecond, behaviour, warmUp, maxQueueing, remove },
       },
     ) => {
@@ -129,11 +125,8 @@ const flowRule = (register: Register): Command =>
     },
   );
 
-type BreakerOptions = Omit<BreakerDeclaration, `${string}Ms`> &
-  Partial<Record<'slowCall' | 'window' | 'openFor', number>> & { readonly remove?: true };
-
-const breaker = (register: Register): Command =>
-  register<BreakerOptions>(
+const breaker: Subcommand = (register) =>
+  register(
     ofResource('breaker', 'replace the breaker of a resource')
       .option('--slow-call <duration>', 'open if too many calls take longer', readDuration)
       .option('--slow-share <fraction>', 'how many slow calls are too many, such as 0.5 or 50%', readShare)
@@ -142,7 +135,7 @@ const breaker = (register: Register): Command =>
       .option('--min-calls <count>', 'fewer calls in a window open nothing', readCount(1))
       .option('--window <duration>', 'calls are counted over this time', readDuration)
       .option('--open-for <duration>', 'after this time, one call is tried', readDuration),
-    (invocation, { positionals: [application = '', resource = ''], options }) => {
+    (invocation, { positionals: [application, resource], options }) => {
       const {
         slowCall: slowCallMs,
         slowShare,

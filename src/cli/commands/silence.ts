@@ -5,18 +5,21 @@ import { commandLine } from '../../core/primitives/command-line.ts';
 import { counted } from '../../core/primitives/figure-text.ts';
 import { readDuration } from '../option-values.ts';
 import { done, type Outcome } from '../outcome.ts';
-import { addDefaultSubcommand, type Complete, type Invocation } from '../register.ts';
+import { addDefaultSubcommand, type Complete, type Invocation, type OptionsOf } from '../register.ts';
 import { oneLine, table } from '../terminal.ts';
 import { timeText } from '../words.ts';
 
-type AddOptions = {
-  readonly alert?: string;
-  readonly topic?: string;
-  readonly consumerGroup?: string;
-  /** How long the silence lasts, in milliseconds. */
-  readonly for: number;
-  readonly reason: string;
-};
+const addCommand = () =>
+  new Command('add')
+    .description("keep an application's alerts from its webhook and from Alertmanager; they stay listed")
+    .argument('<application>')
+    .option('--alert <name>', 'only alerts of this name, such as backlogTooLarge')
+    .option('--topic <topic>', 'only alerts about this topic')
+    .option('--consumer-group <group>', 'only alerts about this consumer group')
+    .requiredOption('--for <duration>', 'how long, such as 30m or 2h; at most 30d', readDuration)
+    .requiredOption('--reason <text>', 'why; shown in the list and in the history');
+
+type AddOptions = OptionsOf<typeof addCommand>;
 
 function scopeText({ alert, topic, consumerGroup }: SilenceAnswer): string {
   const parts = [
@@ -73,22 +76,14 @@ export const silence: Complete = (command, register) => {
     ),
   );
   command.addCommand(
-    register<AddOptions>(
-      new Command('add')
-        .description("keep an application's alerts from its webhook and from Alertmanager; they stay listed")
-        .argument('<application>')
-        .option('--alert <name>', 'only alerts of this name, such as backlogTooLarge')
-        .option('--topic <topic>', 'only alerts about this topic')
-        .option('--consumer-group <group>', 'only alerts about this consumer group')
-        .requiredOption('--for <duration>', 'how long, such as 30m or 2h; at most 30d', readDuration)
-        .requiredOption('--reason <text>', 'why; shown in the list and in the history'),
-      (invocation, { positionals: [application = ''], options }) => add(invocation, application, options),
+    register(addCommand(), (invocation, { positionals: [application], options }) =>
+      add(invocation, application, options),
     ),
   );
   command.addCommand(
     register(
       new Command('remove').description('end a silence before its time').argument('<id>'),
-      (invocation, { positionals: [id = ''] }) => remove(invocation, id),
+      (invocation, { positionals: [id] }) => remove(invocation, id),
     ),
   );
 };

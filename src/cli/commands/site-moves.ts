@@ -3,7 +3,7 @@
  * evacuation or return, or a rotation of them (`rotation.ts`).
  */
 
-import { Option } from 'commander';
+import { type Command, Option } from 'commander';
 import type {
   DrillDetail,
   DrillMoveAnswer,
@@ -14,7 +14,6 @@ import type {
   ReturnRuleAnswer,
   ReturnRuleScope,
 } from '../../contract/drills.ts';
-import { must } from '../../core/primitives/assert.ts';
 import { commandLine } from '../../core/primitives/command-line.ts';
 import { durationText } from '../../core/primitives/figure-text.ts';
 import { firstNames } from '../../core/primitives/lists.ts';
@@ -22,7 +21,7 @@ import type { AdminFailure } from '../../sdk/admin-client.ts';
 import { follow } from '../ask.ts';
 import { readCount } from '../option-values.ts';
 import { done, EXIT, failed, neverShown, type Outcome } from '../outcome.ts';
-import type { Complete, Invocation } from '../register.ts';
+import type { Complete, Invocation, OptionsOf } from '../register.ts';
 import { facts, type Paint, section, table } from '../terminal.ts';
 import { scopeText, timeText } from '../words.ts';
 import { drainedText, evacuatedOutcome } from './drained-idc.ts';
@@ -270,15 +269,8 @@ async function abortDrill({ ask }: Invocation, idc: string): Promise<Outcome> {
   return done(answer, text);
 }
 
-type DrillOptions = Following & {
-  readonly plan?: boolean;
-  readonly abort?: boolean;
-  readonly parallel: number;
-  readonly resyncs: number;
-};
-
 export const evacuate: Complete = (command, register) =>
-  register<DrillOptions>(
+  register(
     command
       .argument(
         '<idc>',
@@ -308,8 +300,7 @@ export const evacuate: Complete = (command, register) =>
         readCount(1),
         3_600,
       ),
-    async (invocation, { positionals: [name], options }) => {
-      const idc = must(name, 'commander requires the IDC');
+    async (invocation, { positionals: [idc], options }) => {
       const { plan = false, abort, parallel, resyncs, ...following } = options;
       if (abort) return abortDrill(invocation, idc);
       return beginDrill(invocation, { kind: 'evacuation', idc, plan, parallel, resyncs }, following);
@@ -322,7 +313,7 @@ A master belongs in the IDC that it was evacuated from, or else in the one that 
 Groups that you name are moved regardless of their rule.`;
 
 export const returnTo: Complete = (command, register) =>
-  register<DrillOptions & { readonly moves: boolean; readonly healthySeconds: number }>(
+  register(
     command
       .argument('<idc>')
       .argument('[groups...]', 'only these groups (default: all groups whose master belongs in this IDC)')
@@ -358,8 +349,7 @@ export const returnTo: Complete = (command, register) =>
         3_600,
       )
       .addHelpText('after', BELONGING),
-    async (invocation, { positionals: [name, ...named], options }) => {
-      const idc = must(name, 'commander requires the IDC');
+    async (invocation, { positionals: [idc, named], options }) => {
       const { plan = false, abort, moves, parallel, resyncs, healthySeconds, ...following } = options;
       if (abort) return abortDrill(invocation, idc);
       const belonging = moves && named.length === 0;
@@ -377,48 +367,41 @@ export const returnTo: Complete = (command, register) =>
   );
 
 /** `pollux idc return-rule`: the preferred IDC of masters, and whether they return to it automatically. */
-type RuleOptions = {
-  readonly all?: boolean;
-  readonly group?: string;
-  readonly prefer?: string;
-  readonly afterSeconds?: number;
-  readonly remove?: boolean;
-  readonly list?: boolean;
-};
+const ruleCommand = (command: Command) =>
+  command
+    .addOption(
+      new Option('--all', 'the rule applies to all groups without a rule of their own').conflicts([
+        'group',
+        'list',
+      ]),
+    )
+    .addOption(new Option('--group <name>', 'the rule applies to one group').conflicts('list'))
+    .addOption(
+      new Option('--prefer <idc>', 'the IDC in which masters should run').conflicts(['remove', 'list']),
+    )
+    .addOption(
+      new Option(
+        '--after-seconds <seconds>',
+        'move masters back automatically once the preferred IDC has been healthy for this long',
+      )
+        .argParser(readCount(1))
+        .conflicts(['remove', 'list']),
+    )
+    .addOption(new Option('--remove', 'remove the rule').conflicts('list'))
+    .option('--list', 'only list the rules');
+
+type RuleOptions = OptionsOf<typeof ruleCommand>;
 
 export const returnRule: Complete = (command, register) =>
-  register<RuleOptions>(
-    command
-      .addOption(
-        new Option('--all', 'the rule applies to all groups without a rule of their own').conflicts([
-          'group',
-          'list',
-        ]),
-      )
-      .addOption(new Option('--group <name>', 'the rule applies to one group').conflicts('list'))
-      .addOption(
-        new Option('--prefer <idc>', 'the IDC in which masters should run').conflicts(['remove', 'list']),
-      )
-      .addOption(
-        new Option(
-          '--after-seconds <seconds>',
-          'move masters back automatically once the preferred IDC has been healthy for this long',
-        )
-          .argParser(readCount(1))
-          .conflicts(['remove', 'list']),
-      )
-      .addOption(new Option('--remove', 'remove the rule').conflicts('list'))
-      .option('--list', 'only list the rules'),
-    async (invocation, { options }) => {
-      const { list, remove, prefer, afterSeconds } = options;
-      if (list) return listRules(invocation);
-      const scope = scopeOf(options);
-      if (scope === null) return failed('usage', 'name the scope: --all, --group GROUP or --list');
-      if (remove) return removeRule(invocation, scope);
-      if (prefer === undefined) return failed('usage', 'name the change: --prefer IDC or --remove');
-      return setRule(invocation, scope, prefer, afterSeconds);
-    },
-  );
+  register(ruleCommand(command), async (invocation, { options }) => {
+    const { list, remove, prefer, afterSeconds } = options;
+    if (list) return listRules(invocation);
+    const scope = scopeOf(options);
+    if (scope === null) return failed('usage', 'name the scope: --all, --group GROUP or --list');
+    if (remove) return removeRule(invocation, scope);
+    if (prefer === undefined) return failed('usage', 'name the change: --prefer IDC or --remove');
+    return setRule(invocation, scope, prefer, afterSeconds);
+  });
 
 function scopeOf({ all, group }: RuleOptions): ReturnRuleScope | null {
   if (all) return { kind: 'all' };

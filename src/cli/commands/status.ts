@@ -20,7 +20,7 @@ const ROWS = { allUpTo: 60, worst: 10 } as const;
 const RESTART_SHOWN_FOR_MS = 3_600_000;
 
 export const status: Complete = (command, register) =>
-  register<{ readonly check?: true }>(
+  register(
     command.option(
       '--check',
       'print one line, as a monitoring plugin; exit code 0 ok, 1 warning, 2 critical, 3 unknown',

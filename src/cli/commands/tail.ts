@@ -1,19 +1,15 @@
 /** `pollux group tail`: the unreplicated writes that were saved from old masters when they came back. */
 import { Command } from 'commander';
 import type { TailAnswer } from '../../contract/tails.ts';
-import { must } from '../../core/primitives/assert.ts';
 import { commandLine } from '../../core/primitives/command-line.ts';
 import { readCount } from '../option-values.ts';
 import { done } from '../outcome.ts';
-import { type Register, subcommands } from '../register.ts';
+import { type Subcommand, subcommands } from '../register.ts';
 import { type Paint, section, table } from '../terminal.ts';
 import { yesNo } from '../words.ts';
 
-/** The options of `group tail show`. The saved writes are in a file on one node, and only that node can show them. */
-type Options = { readonly epoch?: number; readonly limit: number };
-
-const tailShow = (register: Register): Command =>
-  register<Options>(
+const tailShow: Subcommand = (register) =>
+  register(
     new Command('show')
       .description('show the saved writes of an old master that never reached the new master')
       .argument('<group>')
@@ -23,8 +19,7 @@ const tailShow = (register: Register): Command =>
         readCount(1),
       )
       .option('--limit <count>', 'maximum number of Redis commands to print', readCount(1), 100),
-    async ({ ask, cluster, paint }, { positionals: [name], options: { epoch, limit } }) => {
-      const group = must(name, 'commander requires the group');
+    async ({ ask, cluster, paint }, { positionals: [group], options: { epoch, limit } }) => {
       const query = {
         cluster,
         limit: String(limit),

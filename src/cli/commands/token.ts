@@ -13,10 +13,8 @@ import {
   grantText,
   ROLE_MEANINGS,
   ROLES,
-  type Role,
   WHOLE_SCOPE,
 } from '../../core/access/roles.ts';
-import { must } from '../../core/primitives/assert.ts';
 import { commandLine, optionsText } from '../../core/primitives/command-line.ts';
 import { LIMITS } from '../../core/primitives/limits.ts';
 import type { AdminAnswer } from '../../sdk/admin-client.ts';
@@ -24,13 +22,13 @@ import { isRefusedWith } from '../ask.ts';
 import { tokenInFile, usage } from '../connection.ts';
 import { collect, readDuration } from '../option-values.ts';
 import { done, EXIT, failureOutcome, type Outcome } from '../outcome.ts';
-import { type Register, subcommands } from '../register.ts';
+import { extend, type Subcommand, subcommands } from '../register.ts';
 import { type Paint, table } from '../terminal.ts';
 import { timeText } from '../words.ts';
 
 type TokenSource = { readonly out?: string; readonly from?: string };
 
-const withTokenSource = (command: Command): Command =>
+const withTokenSource = (command: Command) =>
   command
     .option('--out <file>', 'generate the token, and write it to this new file, readable only by you')
     .addOption(new Option('--from <file>', 'use the token in this file').conflicts('out'));
@@ -93,7 +91,7 @@ async function sendToken(
 
 type Lifetime = { readonly validFor?: number };
 
-const withLifetime = (command: Command): Command =>
+const withLifetime = (command: Command) =>
   command.option('--valid-for <duration>', 'the token expires after this time, such as 90d', readDuration);
 
 /** Nodes of earlier releases refuse the fields that they do not know, so only those that were asked for are sent. */
@@ -103,9 +101,9 @@ const ROLE_HELP = ['', 'Roles:', ...ROLES.map((role) => `  ${role.padEnd(10)}${R
   '\n',
 );
 
-const tokenAdd = (register: Register): Command =>
-  register<TokenSource & Lifetime & { readonly role?: Role; readonly scope?: readonly string[] }>(
-    withLifetime(withTokenSource(new Command('add')))
+const tokenAdd: Subcommand = (register) =>
+  register(
+    extend(withTokenSource(new Command('add')), withLifetime)
       .description('add a token for a person or a program')
       .argument('<name>', "the token's name, which the history shows as the author of changes")
       .addOption(new Option('--role <role>', 'what the token may do (default: admin)').choices(ROLES))
@@ -115,8 +113,7 @@ const tokenAdd = (register: Register): Command =>
         collect((text) => text),
       )
       .addHelpText('after', ROLE_HELP),
-    ({ client, cluster, progress }, { positionals, options }) => {
-      const name = must(positionals[0], 'commander requires the name');
+    ({ client, cluster, progress }, { positionals: [name], options }) => {
       const { role = 'admin' } = options;
       const scope = (options.scope ?? [])
         .flatMap((text) => text.split(','))
@@ -141,7 +138,7 @@ function expiryText(paint: Paint, { expiresWallMs }: Grant): string {
     : paint.bad(`${timeText(expiresWallMs)}, expired`);
 }
 
-const tokenList = (register: Register): Command =>
+const tokenList: Subcommand = (register) =>
   register(
     new Command('list').description('list the names and roles of all tokens, oldest first'),
     async ({ ask, paint }) => {
@@ -157,13 +154,12 @@ const tokenList = (register: Register): Command =>
     },
   );
 
-const tokenRotate = (register: Register): Command =>
-  register<TokenSource & Lifetime>(
-    withLifetime(withTokenSource(new Command('rotate')))
+const tokenRotate: Subcommand = (register) =>
+  register(
+    extend(withTokenSource(new Command('rotate')), withLifetime)
       .description('replace a token, which may be your own; the old one stops working at once')
       .argument('<name>'),
-    ({ client, progress }, { positionals, options }) => {
-      const name = must(positionals[0], 'commander requires the name');
+    ({ client, progress }, { positionals: [name], options }) => {
       return sendToken(
         options,
         (token) =>
@@ -176,13 +172,12 @@ const tokenRotate = (register: Register): Command =>
     },
   );
 
-const tokenRevoke = (register: Register): Command =>
+const tokenRevoke: Subcommand = (register) =>
   register(
     new Command('revoke')
       .description('revoke a token at once; you cannot revoke the token that you are using')
       .argument('<name>'),
-    async ({ ask }, { positionals }) => {
-      const name = must(positionals[0], 'commander requires the name');
+    async ({ ask }, { positionals: [name] }) => {
       const answer = await ask(`revoking ${name}`, 'tokenRevoke', { parameters: { name } });
       return done(
         answer,

@@ -3,15 +3,14 @@
 import { Argument, Command, Option } from 'commander';
 import { NEAR_RULES, PERMISSIONS, TOPIC_NEAR_RULES } from '../../contract/choices.ts';
 import type { TopicAnswer, TopicDeclaration } from '../../contract/topics.ts';
-import { must } from '../../core/primitives/assert.ts';
 import { commandFor, commandLine } from '../../core/primitives/command-line.ts';
 import { LIMITS } from '../../core/primitives/limits.ts';
 import { sizeText } from '../../core/primitives/size-text.ts';
 import { isRefusedWith, orFail } from '../ask.ts';
 import { listTopics } from '../lists.ts';
-import { collect, type Pair, readDuration, readPair, readSize, readTopicQueues } from '../option-values.ts';
+import { collect, readDuration, readPair, readSize, readTopicQueues } from '../option-values.ts';
 import { done, failed, failureOutcome, type Outcome } from '../outcome.ts';
-import { type Invocation, type Register, subcommands } from '../register.ts';
+import { extend, type Invocation, type OptionsOf, type Subcommand, subcommands } from '../register.ts';
 import {
   exactDurationText,
   ifAnySet,
@@ -19,7 +18,6 @@ import {
   inDeclaration,
   keepText,
   NO_LIMIT,
-  type OwnerOptions,
   orUnset,
   ownerChangeOf,
   pairsText,
@@ -29,23 +27,12 @@ import {
 } from '../setting-options.ts';
 import { facts, type Paint, section, table } from '../terminal.ts';
 import { yesNo } from '../words.ts';
-import {
-  type ChangeOptions,
-  changeQueues,
-  changeSection,
-  topicAbort,
-  topicMove,
-  withChangeOptions,
-} from './queue-changes.ts';
+import { changeQueues, changeSection, topicAbort, topicMove, withChangeOptions } from './queue-changes.ts';
 import { orOnRocketmq, rocketmqTopicOutcome, rocketmqTopicRow } from './rocketmq-topic.ts';
 
-type RetentionOptions = {
-  readonly keepAcknowledged?: Setting;
-  readonly maxAge?: Setting;
-  readonly maxBytes?: Setting;
-};
+type RetentionOptions = OptionsOf<typeof withRetention>;
 
-const withRetention = (command: Command): Command =>
+const withRetention = (command: Command) =>
   command
     .option(
       '--keep-acknowledged <duration>',
@@ -88,48 +75,39 @@ function dropWarning(paint: Paint, limits: DropLimits | undefined): string {
     : `\n${paint.warning('warning:')} messages that nobody has read are ${dropped}`;
 }
 
-type AddOptions = RetentionOptions & {
-  readonly queues: TopicDeclaration['queues'];
-  readonly permission: (typeof PERMISSIONS)[number];
-  readonly order?: boolean;
-  readonly near?: (typeof NEAR_RULES)[number];
-  readonly owner?: string;
-  readonly label?: readonly Pair[];
-  readonly attribute?: readonly Pair[];
-};
+const addCommand = () =>
+  extend(
+    new Command('add')
+      .description('declare a topic, on broker groups or on RocketMQ broker sets')
+      .argument('<topic>')
+      .requiredOption(
+        '--queues <group=count>',
+        'the number of queues on a group or broker set, repeatable: GROUP=QUEUES or GROUP=READ/WRITE',
+        collect(readTopicQueues),
+      )
+      .addOption(
+        new Option('--permission <permission>', 'what clients may do')
+          .choices(PERMISSIONS)
+          .default('readWrite'),
+      )
+      .option('--order', 'declare the topic as ordered')
+      .addOption(
+        new Option(
+          '--near <rule>',
+          "prefer falls back to brokers in the other IDC; strict uses only the client's IDC (default for a new topic: prefer)",
+        ).choices(NEAR_RULES),
+      )
+      .option('--owner <text>', 'the responsible team or person')
+      .option('--label <name=value>', 'a label of your choice, repeatable', collect(readPair))
+      .option('--attribute <name=value>', 'an attribute of the topic, repeatable', collect(readPair)),
+    withRetention,
+  );
 
-const topicAdd = (register: Register): Command =>
-  register<AddOptions>(
-    withRetention(
-      new Command('add')
-        .description('declare a topic, on broker groups or on RocketMQ broker sets')
-        .argument('<topic>')
-        .requiredOption(
-          '--queues <group=count>',
-          'the number of queues on a group or broker set, repeatable: GROUP=QUEUES or GROUP=READ/WRITE',
-          collect(readTopicQueues),
-        )
-        .addOption(
-          new Option('--permission <permission>', 'what clients may do')
-            .choices(PERMISSIONS)
-            .default('readWrite'),
-        )
-        .option('--order', 'declare the topic as ordered')
-        .addOption(
-          new Option(
-            '--near <rule>',
-            "prefer falls back to brokers in the other IDC; strict uses only the client's IDC (default for a new topic: prefer)",
-          ).choices(NEAR_RULES),
-        )
-        .option('--owner <text>', 'the responsible team or person')
-        .option('--label <name=value>', 'a label of your choice, repeatable', collect(readPair))
-        .option('--attribute <name=value>', 'an attribute of the topic, repeatable', collect(readPair)),
-    ),
-    (invocation, { positionals: [name], options }) =>
-      invocation.progress.during(
-        `declaring ${name}`,
-        addTopic(invocation, must(name, 'commander requires the topic'), options),
-      ),
+type AddOptions = OptionsOf<typeof addCommand>;
+
+const topicAdd: Subcommand = (register) =>
+  register(addCommand(), (invocation, { positionals: [name], options }) =>
+    invocation.progress.during(`declaring ${name}`, addTopic(invocation, name, options)),
   );
 
 const NO_RETENTION =
@@ -188,26 +166,22 @@ async function addTopic(
   );
 }
 
-type SetOptions = RetentionOptions &
-  ChangeOptions &
-  OwnerOptions &
-  Partial<Pick<AddOptions, 'queues' | 'permission'>>;
+const setCommand = () =>
+  extend(extend(withRetention(new Command('set')), withOwnerChange), withChangeOptions)
+    .description("change a topic's queues or settings; omitted settings keep their values")
+    .argument('<topic>')
+    .option(
+      '--queues <group=count>',
+      'the new number of queues on a group, repeatable: GROUP=QUEUES or GROUP=READ/WRITE; GROUP=0 takes the topic off that group',
+      collect(readTopicQueues),
+    )
+    .addOption(new Option('--permission <permission>', 'RocketMQ: what clients may do').choices(PERMISSIONS));
 
-const topicSet = (register: Register): Command =>
-  register<SetOptions>(
-    withChangeOptions(withOwnerChange(withRetention(new Command('set'))))
-      .description("change a topic's queues or settings; omitted settings keep their values")
-      .argument('<topic>')
-      .option(
-        '--queues <group=count>',
-        'the new number of queues on a group, repeatable: GROUP=QUEUES or GROUP=READ/WRITE; GROUP=0 takes the topic off that group',
-        collect(readTopicQueues),
-      )
-      .addOption(
-        new Option('--permission <permission>', 'RocketMQ: what clients may do').choices(PERMISSIONS),
-      ),
-    (invocation, { positionals: [name], options }) =>
-      changeTopic(invocation, must(name, 'commander requires the topic'), options),
+type SetOptions = OptionsOf<typeof setCommand>;
+
+const topicSet: Subcommand = (register) =>
+  register(setCommand(), (invocation, { positionals: [name], options }) =>
+    changeTopic(invocation, name, options),
   );
 
 /**
@@ -261,7 +235,7 @@ async function changeSettings(
   );
 }
 
-const topicList = (register: Register): Command =>
+const topicList: Subcommand = (register) =>
   register(
     new Command('list').description('list the topics of the cluster'),
     async ({ client, cluster, paint, progress }) => {
@@ -309,7 +283,7 @@ No rule changes the route of an ordered topic.`;
 const STRICT_WARNING =
   "\nwarning: its consumers see near queues only, and may leave some unread; 'pollux topic plan-allocation' shows which";
 
-const topicNear = (register: Register): Command =>
+const topicNear: Subcommand = (register) =>
   register(
     new Command('near')
       .description(
@@ -322,7 +296,7 @@ const topicNear = (register: Register): Command =>
       if (topic === undefined) return listRules(invocation);
       if (rule === undefined) return failed('usage', `say which rule ${topic} is to have`);
       const { ask } = invocation;
-      const near = TOPIC_NEAR_RULES.find((one) => one === rule) ?? null;
+      const near = rule === 'none' ? null : rule;
       const answer = await ask(`changing the routes of ${topic}`, 'topicNearSet', { body: { topic, near } });
       return done(
         answer,
@@ -349,16 +323,15 @@ async function listRules({ ask, paint }: Invocation) {
 const UNREAD_AFTER_REMOVAL =
   "no consumer gets its unread messages; if it has any, 'pollux alerts' soon shows the command that makes them readable again";
 
-const topicRemove = (register: Register): Command =>
-  register<{ readonly force?: true }>(
+const topicRemove: Subcommand = (register) =>
+  register(
     new Command('remove')
       .description(
         'remove a topic; on Redis its Streams are kept, on RocketMQ the brokers delete its messages',
       )
       .argument('<topic>')
       .option('--force', 'RocketMQ: remove the topic even if it has unread messages'),
-    async ({ client, cluster, progress }, { positionals: [name], options: { force = false } }) => {
-      const topic = must(name, 'commander requires the topic');
+    async ({ client, cluster, progress }, { positionals: [topic], options: { force = false } }) => {
       const during = <Value>(work: Promise<Value>) => progress.during(`removing ${topic}`, work);
       const answer = await during(client.call('topicRemove', { parameters: { topic }, query: { cluster } }));
       if (answer.ok)
@@ -380,13 +353,12 @@ const topicRemove = (register: Register): Command =>
     },
   );
 
-const topicShow = (register: Register): Command =>
+const topicShow: Subcommand = (register) =>
   register(
     new Command('show')
       .description("show a topic's queues and settings, and any change of queues in progress")
       .argument('<topic>'),
-    async ({ ask, client, cluster, paint, progress }, { positionals: [name] }) => {
-      const topic = must(name, 'commander requires the topic');
+    async ({ ask, client, cluster, paint, progress }, { positionals: [topic] }) => {
       const answer = await progress.during(
         `asking for ${topic}`,
         client.call('topicGet', { parameters: { topic }, query: { cluster } }),

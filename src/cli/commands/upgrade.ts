@@ -3,7 +3,7 @@ import { Command } from 'commander';
 import type { UpgradeAnswer } from '../../contract/upgrade.ts';
 import { LIMITS } from '../../core/primitives/limits.ts';
 import { done } from '../outcome.ts';
-import type { Complete, Register } from '../register.ts';
+import type { Complete, Subcommand } from '../register.ts';
 import { keepText, readKeepTime } from '../setting-options.ts';
 import { facts, type Paint, table } from '../terminal.ts';
 
@@ -15,8 +15,8 @@ export const upgrade: Complete = (command, register) => {
   command.addCommand(finish(register));
 };
 
-const finish = (register: Register): Command =>
-  register<{ readonly keepAcknowledged?: number }>(
+const finish: Subcommand = (register) =>
+  register(
     new Command('finish')
       .description("enable the new release's features; afterwards no node can be downgraded")
       .option(

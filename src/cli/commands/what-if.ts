@@ -59,15 +59,8 @@ Examples:
   pollux what-if disk-full orders-1      also: frozen SERVER, lagging SLAVE
   pollux what-if dns                     DNS stops resolving names`;
 
-type Options = {
-  readonly all?: boolean;
-  readonly search?: string;
-  readonly limit: number;
-  readonly capacity?: number;
-};
-
 export const whatIf: Complete = (command, register) =>
-  register<Options>(
+  register(
     command
       .argument('[failure...]', 'what fails, and how; see the examples')
       .option('--all', 'also list the groups that the failure does not affect')
@@ -79,8 +72,8 @@ export const whatIf: Complete = (command, register) =>
         readRate,
       )
       .addHelpText('after', EXAMPLES),
-    async ({ ask, cluster, paint }, { positionals, options: { all, search, limit, capacity } }) => {
-      const question = readQuestion(positionals);
+    async ({ ask, cluster, paint }, { positionals: [words], options: { all, search, limit, capacity } }) => {
+      const question = readQuestion(words);
       if (typeof question === 'string') return failed('usage', question);
       const query = {
         ...question,
@@ -91,7 +84,7 @@ export const whatIf: Complete = (command, register) =>
         ...(capacity === undefined ? {} : { capacityBytesPerSecond: String(capacity) }),
       };
       const answer = await ask('working out what would happen', 'whatIf', { query });
-      const meansSlave = /\b(slave|replica)\s/i.test(positionals.join(' '));
+      const meansSlave = /\b(slave|replica)\s/i.test(words.join(' '));
       // Only nodes before 0.3.0 omit `isMaster`, so the wording that stands in for it cannot change.
       const { text, isMaster = text.startsWith('master ') } = answer.question;
       if (meansSlave && isMaster)
@@ -182,12 +175,10 @@ function answerText(paint: Paint, answer: WhatIfAnswer): string {
 }
 
 export const capacity: Complete = (command, register) =>
-  register<{ readonly remove?: boolean }>(
+  register(
     command
       .argument('[idc]', 'only this IDC')
-      .argument('[rate]', 'declare this write capacity for the IDC, such as 40MB/s', (text) =>
-        String(readRate(text)),
-      )
+      .argument('[rate]', 'declare this write capacity for the IDC, such as 40MB/s', readRate)
       .option('--remove', "remove the IDC's declared capacity"),
     async (invocation, { positionals: [idc, rate], options: { remove = false } }) => {
       if (remove && (idc === undefined || rate !== undefined))
@@ -208,8 +199,7 @@ export const capacity: Complete = (command, register) =>
           refusal: { code: 'unknownSite', message, expected },
         });
       }
-      if (idc !== undefined && (remove || rate !== undefined))
-        return declare(invocation, idc, rate === undefined ? null : readRate(rate));
+      if (idc !== undefined && (remove || rate !== undefined)) return declare(invocation, idc, rate ?? null);
       return capacityOutcome(paint, idcs);
     },
   );

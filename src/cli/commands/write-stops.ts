@@ -16,9 +16,9 @@ async function setStop({ ask }: Invocation, topic: string, forMs: number, text: 
 }
 
 export const stopWrites: Complete = (command, register) =>
-  register<{ readonly for: number }>(
+  register(
     command.argument('<topic>').requiredOption('--for <duration>', 'such as 5m; at most a day', readDuration),
-    (invocation, { positionals: [topic = ''], options: { for: forMs } }) => {
+    (invocation, { positionals: [topic], options: { for: forMs } }) => {
       if (forMs <= 0) throw usage('--for has to be longer than 0');
       const text = `the brokers refuse writes to ${topic} for ${durationText(forMs)}; '${commandLine('topic resume-writes', [topic])}' ends that`;
       return setStop(invocation, topic, forMs, text);
@@ -26,7 +26,7 @@ export const stopWrites: Complete = (command, register) =>
   );
 
 export const resumeWrites: Complete = (command, register) =>
-  register(command.argument('<topic>'), (invocation, { positionals: [topic = ''] }) =>
+  register(command.argument('<topic>'), (invocation, { positionals: [topic] }) =>
     setStop(
       invocation,
       topic,

@@ -75,3 +75,13 @@ test('a refusal ends the work on its group only, and --keep-going goes on to the
   assert.match(continued.stdout, /pollux: busy: A move is under way/);
   assert.match(continued.stderr, /failed for 1 of 2 groups: first\n/);
 });
+
+test('with --all, the arguments after the group reach the request of each group', async () => {
+  const said = await runAgainst(
+    ({ method }) =>
+      json(method === 'GET' ? { groups: [summary], stale: false } : { kind: 'committed', index: 9 }),
+    ['group', 'reader', 'remove', '--all', 'canal', '--json'],
+  );
+  assert.equal(said.exit, 0, said.stdout);
+  assert.equal(said.requests.at(-1)?.url.pathname, `/v1/groups/${summary.name}/readers/canal`);
+});
