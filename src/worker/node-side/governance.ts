@@ -37,6 +37,14 @@ import { writeStopCalls } from './write-stops.ts';
 /** How often a leader checks whether its worker has to be started. */
 const WATCH_EVERY_MS = 1_000;
 
+/** The requests that change something at a broker. */
+const CHANGING_VIEWS: ReadonlySet<keyof Views> = new Set([
+  'messageResend',
+  'deadLetterSettle',
+  'consumerGroupForget',
+  'consumerGroupReposition',
+] as const);
+
 export type GovernancePorts = {
   readonly nodeApi: NodeSide['nodeApi'];
   readonly clock: ClockPort;
@@ -121,8 +129,11 @@ export class Governance implements GovernancePort {
   }
 
   view<Name extends keyof Views>(name: Name, query: ViewQuery<Name>): Promise<Result<ViewAnswer<Name>>> {
+    const answer = this.#forReader((worker) => worker.view(name, query), {
+      changes: CHANGING_VIEWS.has(name),
+    });
     // The calls between the threads cannot be generic, so the answer's type is restored here.
-    return this.#forReader((worker) => worker.view(name, query)) as Promise<Result<ViewAnswer<Name>>>;
+    return answer as Promise<Result<ViewAnswer<Name>>>;
   }
 
   backlogs(query: BacklogQuery): Promise<Result<BacklogPage>> {
@@ -217,14 +228,17 @@ export class Governance implements GovernancePort {
     );
   };
 
-  async #forReader<Value>(ask: (worker: RemoteWorker) => Promise<Result<Value>>): Promise<Result<Value>> {
+  async #forReader<Value>(
+    ask: (worker: RemoteWorker) => Promise<Result<Value>>,
+    options = { changes: false },
+  ): Promise<Result<Value>> {
     if (this.#readers >= GOVERNANCE_LIMITS.readersAtOnce)
       return refused(
         'overloaded',
         `${this.#readers} requests wait for samples at this node. Try again shortly.`,
       );
     this.#readers += 1;
-    const answer = await this.#worker.call(ask);
+    const answer = await this.#worker.call(ask, options);
     this.#readers -= 1;
     return answer;
   }

@@ -35,12 +35,23 @@ export class WorkerThread {
     return this.#running?.calls ?? null;
   }
 
-  async call<Value>(ask: (worker: RemoteWorker) => Promise<Result<Value>>): Promise<Result<Value>> {
+  /**
+   * A client repeats a request that was refused as `overloaded`. So if the worker fails during a call that `changes`
+   * something at a broker, the refusal says that the outcome is unknown.
+   */
+  async call<Value>(
+    ask: (worker: RemoteWorker) => Promise<Result<Value>>,
+    { changes } = { changes: false },
+  ): Promise<Result<Value>> {
     const worker = this.started();
     const answer = await (worker && ask(worker).catch((error: unknown) => this.#logFailure(error)));
-    return (
-      answer ?? refused('overloaded', "This node's governance worker is starting again. Try again shortly.")
-    );
+    if (answer !== null) return answer;
+    return changes && worker !== null
+      ? refused(
+          'timedOut',
+          "This node's governance worker did not answer. The change may be done, or partly done; check before you repeat it.",
+        )
+      : refused('overloaded', "This node's governance worker is starting again. Try again shortly.");
   }
 
   async close(): Promise<void> {

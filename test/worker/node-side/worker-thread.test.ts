@@ -46,6 +46,16 @@ test('a worker that throws fails the call under way, and starts again after long
   assert.equal(threads.length, 3);
 });
 
+test('a change that the worker did not answer has an unknown outcome, so no client repeats it', async (t) => {
+  const { thread } = supervised(t);
+  const change = () => thread.call((worker) => worker.clients({}, [], []), { changes: true });
+  const [begun, notBegun] = [await change(), await change()];
+  assert.deepEqual(
+    [begun, notBegun].map((answer) => answer.ok || answer.refusal.code),
+    ['timedOut', 'overloaded'],
+  );
+});
+
 test('a worker that fails its ping is ended', async (t) => {
   t.mock.timers.enable({ apis: ['setInterval'] });
   const { threads, errors, isServed } = supervised(t);
