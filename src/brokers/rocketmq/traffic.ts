@@ -3,6 +3,8 @@
  * messages. Messages are read by position, because a pull by an own consumer group can keep slaves from copying
  * offsets. A request that fails leaves its figure unknown, and does not fail the sample.
  */
+
+import { sum } from '../../core/primitives/lists.ts';
 import { hotKeyOf, hotQueues } from '../../core/topics/hot-queues.ts';
 import { GOVERNANCE_LIMITS } from '../../core/topics/limits.ts';
 import type { TopicTraffic } from '../../core/topics/samples.ts';
@@ -16,7 +18,6 @@ import {
   timerMetricsSchema,
 } from '../../rocketmq/wire/messages/admin.ts';
 import { decodeStored } from '../../rocketmq/wire/messages/stored.ts';
-import { sum } from '../streams/catalog.ts';
 import { SCHEDULE_TOPIC } from './old-queues.ts';
 import { readExtents } from './requests.ts';
 

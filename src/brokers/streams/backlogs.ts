@@ -3,13 +3,14 @@
  * the counters behind its own `lag` field, which is therefore wrong after a failover.
  */
 import { z } from 'zod';
+import { sum } from '../../core/primitives/lists.ts';
 import { accepted, type Result } from '../../core/primitives/refusal.ts';
 import type { Topic } from '../../core/state/state.ts';
 import { deadLettersKey, droppedKey, ownerKey, vanishedNote } from '../../core/streams/keys.ts';
 import { ageOf, type MasterTime } from '../../core/streams/master-clock.ts';
 import { COUNT_SCRIPT, POSITIONS_SCRIPT } from '../../core/streams/trimming.ts';
 import type { ConsumerBacklog, StreamsBacklog } from '../../core/topics/samples.ts';
-import { countReply, type FoundStream, measure, queueCountOn, sum } from './catalog.ts';
+import { countReply, type FoundStream, measure, queueCountOn } from './catalog.ts';
 import { STREAM_LIMITS } from './limits.ts';
 import {
   allOf,

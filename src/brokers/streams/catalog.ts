@@ -13,8 +13,6 @@ import { externalsOf } from '../../core/state/tier/external-clusters.ts';
 import { streamKey } from '../../core/streams/keys.ts';
 import { allOf, entryIdReply, integerReply, type MasterSession, textReply } from './master-session.ts';
 
-export const sum = (values: readonly number[]): number => values.reduce((total, value) => total + value, 0);
-
 export const managedGroupsOf = (state: Pick<MetadataState, 'groups'>, topic: Topic): readonly GroupKey[] =>
   topic.queues.map(({ group }) => group).filter((key) => isManagedRedis(state, key));
 

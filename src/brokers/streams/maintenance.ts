@@ -4,9 +4,10 @@
  */
 
 import type { GroupKey } from '../../core/primitives/identifiers.ts';
+import { sum } from '../../core/primitives/lists.ts';
 import { isManagedRedis } from '../../core/state/queries.ts';
 import { CONSUMERS_LEVEL, GOVERNANCE_LEVEL } from '../../core/state/state-parts.ts';
-import { catalogOf, sum } from './catalog.ts';
+import { catalogOf } from './catalog.ts';
 import { QueueChangeDriver } from './changes/driver.ts';
 import { MAINTENANCE_TIMING, type MaintenanceTiming, STREAM_LIMITS } from './limits.ts';
 import { type MaintenancePorts, MasterMaintenance } from './master-maintenance.ts';

@@ -2,6 +2,7 @@
 import type { NodeApi } from '../../core/node/node-api.ts';
 import type { TimerPort } from '../../core/node/ports.ts';
 import type { GroupKey } from '../../core/primitives/identifiers.ts';
+import { sum } from '../../core/primitives/lists.ts';
 import { accepted, type Refusal, type Result, refused } from '../../core/primitives/refusal.ts';
 import { findTopic } from '../../core/state/queries.ts';
 import type { BrokerGroup, Topic } from '../../core/state/state.ts';
@@ -19,7 +20,6 @@ import {
   managedGroupsOf,
   measure,
   queueCountOn,
-  sum,
 } from './catalog.ts';
 import { clearLeftoverCuts } from './changes/cuts.ts';
 import { ClockWatch } from './clock-watch.ts';

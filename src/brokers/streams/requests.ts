@@ -5,6 +5,7 @@
 
 import { commandFor, optionsText } from '../../core/primitives/command-line.ts';
 import type { GroupKey } from '../../core/primitives/identifiers.ts';
+import { sum } from '../../core/primitives/lists.ts';
 import { accepted, type Refusal, type Result, refused } from '../../core/primitives/refusal.ts';
 import type { Topic } from '../../core/state/state.ts';
 import { deadLettersKey, ownerKey, settledLettersKey } from '../../core/streams/keys.ts';
@@ -19,7 +20,7 @@ import type { Counted } from '../../core/topics/messages/views.ts';
 import type { Reposition, Repositioned } from '../../core/topics/reposition.ts';
 import type { Command } from '../../redis/connections.ts';
 import { countDeadLetters } from './backlogs.ts';
-import { consumerGroupsOn, type FoundStream, findStreams, managedGroupsOf, ownerOf, sum } from './catalog.ts';
+import { consumerGroupsOn, type FoundStream, findStreams, managedGroupsOf, ownerOf } from './catalog.ts';
 import { obstaclesOf, type SessionOf, surveyOf } from './changes/survey.ts';
 import type { StreamSubscription } from './dead-letters.ts';
 import {

@@ -1,5 +1,6 @@
 /** Applies a topic's retention to its Streams on one master. */
 import { z } from 'zod';
+import { sum } from '../../core/primitives/lists.ts';
 import { accepted, type Result } from '../../core/primitives/refusal.ts';
 import type { Topic } from '../../core/state/state.ts';
 import { retentionOf } from '../../core/state/tier/topics.ts';
@@ -13,7 +14,7 @@ import {
   withSighting,
 } from '../../core/streams/master-clock.ts';
 import { DROP_SCRIPT, TRIM_SCRIPT } from '../../core/streams/trimming.ts';
-import { measure, sum } from './catalog.ts';
+import { measure } from './catalog.ts';
 import { STREAM_LIMITS } from './limits.ts';
 import {
   allOf,

@@ -5,12 +5,13 @@
 import { z } from 'zod';
 import { commandLine } from '../../core/primitives/command-line.ts';
 import { counted, durationText, runsText } from '../../core/primitives/figure-text.ts';
+import { sum } from '../../core/primitives/lists.ts';
 import { accepted, type Result } from '../../core/primitives/refusal.ts';
 import { visibleText } from '../../core/primitives/visible-text.ts';
 import type { Topic } from '../../core/state/state.ts';
 import { isLater } from '../../core/streams/entry-ids.ts';
 import { CUT_FIELDS, cutKey, ownerKey } from '../../core/streams/keys.ts';
-import { type FoundStream, sum } from './catalog.ts';
+import type { FoundStream } from './catalog.ts';
 import type { MaintenanceTiming } from './limits.ts';
 import { allOf, type MasterSession, textReply } from './master-session.ts';
 

@@ -4,6 +4,7 @@
  * entries that were ever added, and trimming never lowers that count.
  */
 import { z } from 'zod';
+import { sum } from '../../core/primitives/lists.ts';
 import { accepted, type Result } from '../../core/primitives/refusal.ts';
 import type { Topic } from '../../core/state/state.ts';
 import { isLater } from '../../core/streams/entry-ids.ts';
@@ -11,7 +12,7 @@ import { vanishedNote } from '../../core/streams/keys.ts';
 import { EXTENT_SCRIPT, WRITE_FIELD_SCRIPT } from '../../core/streams/trimming.ts';
 import type { DriverLogger } from '../../redis/redis-driver.ts';
 import type { Loss } from './alerts.ts';
-import { type Catalog, consumerGroupsOn, type FoundStream, sum } from './catalog.ts';
+import { type Catalog, consumerGroupsOn, type FoundStream } from './catalog.ts';
 import type { MaintenanceTiming } from './limits.ts';
 import { allOf, entryIdReply, integerReply, type MasterSession, script } from './master-session.ts';
 import { limitsOf } from './retention.ts';

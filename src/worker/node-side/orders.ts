@@ -1,9 +1,10 @@
 /** Finds in the replicated state which masters a request concerns, and builds the jobs for them. */
 
-import { type Catalog, managedGroupsOf, queueCountOn, sum } from '../../brokers/streams/catalog.ts';
+import { type Catalog, managedGroupsOf, queueCountOn } from '../../brokers/streams/catalog.ts';
 import type { Alert } from '../../core/alerts/board.ts';
 import type { GroupKey, NodeName, SiteName } from '../../core/primitives/identifiers.ts';
 import { groupName } from '../../core/primitives/identifiers.ts';
+import { sum } from '../../core/primitives/lists.ts';
 import { standsIn } from '../../core/routing/route.ts';
 import { idcOfSet, setsMeantBy } from '../../core/state/rocketmq/broker-set-queries.ts';
 import type { NamedSet } from '../../core/state/rocketmq/broker-set-state.ts';

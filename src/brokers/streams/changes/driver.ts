@@ -1,9 +1,10 @@
 /** Takes the queue changes of all topics through their phases, while this node leads. */
 import type { GroupKey } from '../../../core/primitives/identifiers.ts';
+import { sum } from '../../../core/primitives/lists.ts';
 import { accepted, type Result } from '../../../core/primitives/refusal.ts';
 import { findTopic, topicKey } from '../../../core/state/queries.ts';
 import type { Topic } from '../../../core/state/state.ts';
-import { type Catalog, sum } from '../catalog.ts';
+import type { Catalog } from '../catalog.ts';
 import { type MaintenanceTiming, STREAM_LIMITS } from '../limits.ts';
 import type { MaintenancePorts } from '../master-maintenance.ts';
 import { type AccessSettings, MasterSession } from '../master-session.ts';

@@ -7,6 +7,7 @@ import { z } from 'zod';
 import { commandFor } from '../../../core/primitives/command-line.ts';
 import { counted } from '../../../core/primitives/figure-text.ts';
 import type { GroupKey } from '../../../core/primitives/identifiers.ts';
+import { sum } from '../../../core/primitives/lists.ts';
 import { countsOn } from '../../../core/primitives/queue-counts.ts';
 import { accepted, type Result } from '../../../core/primitives/refusal.ts';
 import type { QueueChange, Topic } from '../../../core/state/state.ts';
@@ -15,7 +16,7 @@ import { isLater } from '../../../core/streams/entry-ids.ts';
 import { CUT_FIELDS, cutKey, streamKey } from '../../../core/streams/keys.ts';
 import { POSITIONS_SCRIPT } from '../../../core/streams/trimming.ts';
 import { countDeadLetters, positionsReply } from '../backlogs.ts';
-import { consumerGroupsOn, type FoundStream, findStreams, queueCountOn, sum } from '../catalog.ts';
+import { consumerGroupsOn, type FoundStream, findStreams, queueCountOn } from '../catalog.ts';
 import { allOf, type MasterSession, script, textReply } from '../master-session.ts';
 
 export type ChangingTopic = Topic & { readonly change: QueueChange };

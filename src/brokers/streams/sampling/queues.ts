@@ -1,6 +1,7 @@
 /** Reads all queues of one Redis master: what has been written, and how far each consumer group is behind. */
 import { z } from 'zod';
 import type { ClockPort } from '../../../core/node/ports.ts';
+import { sum } from '../../../core/primitives/lists.ts';
 import { accepted, type Result } from '../../../core/primitives/refusal.ts';
 import { standsIn } from '../../../core/routing/route.ts';
 import { delayedKey, OVERDUE_SCRIPT } from '../../../core/streams/delayed.ts';
@@ -11,7 +12,7 @@ import { hotKeyOf, hotQueues } from '../../../core/topics/hot-queues.ts';
 import { GOVERNANCE_LIMITS } from '../../../core/topics/limits.ts';
 import type { QueuesSample, SampledStream, StreamPosition } from '../../../core/topics/samples.ts';
 import type { StreamsTask } from '../../host.ts';
-import { queueCountOn, sum } from '../catalog.ts';
+import { queueCountOn } from '../catalog.ts';
 import { allOf, integerReply, type MasterSession, script, textReply } from '../master-session.ts';
 import { readSightings } from '../retention.ts';
 import {
