@@ -10,7 +10,7 @@ import { epoch, type GroupKey, parseGroupKey } from '../core/primitives/identifi
 import { LIMITS } from '../core/primitives/limits.ts';
 import { accepted, type Result, refused } from '../core/primitives/refusal.ts';
 import { applyCommand } from '../core/state/apply.ts';
-import { type Command, checkLevel } from '../core/state/command.ts';
+import { type Command, type CommandType, checkLevel } from '../core/state/command.ts';
 import { fileVersionOf, SHARED_ACCOUNTS } from '../core/state/groups/accounts.ts';
 import { notGivenBack } from '../core/state/groups/releases.ts';
 import { settingsOf } from '../core/state/groups/settings.ts';
@@ -39,6 +39,37 @@ import type { Backup } from './backup-file.ts';
  */
 const EPOCH_ORIGIN_WALL_MS = Date.UTC(2025, 0, 1);
 
+/** The commands that a restore may contain. None of them removes anything, adds a token or names a master. */
+export const RESTORE_COMMAND_TYPES = [
+  'restore.begin',
+  'restore.brokerSet',
+  'restore.closedIdc',
+  'restore.evacuatedGroup',
+  'restore.evacuatedSet',
+  'group.set',
+  'brokerSet.setPolicy',
+  'topic.add',
+  'topic.set',
+  'consumerGroup.add',
+  'consumerGroup.set',
+  'consumerGroup.setUndeclared',
+  'rocketmqTopic.add',
+  'rocketmqTopic.set',
+  'application.set',
+  'application.setPolicy',
+  'externalCluster.set',
+  'lane.set',
+  'keyValue.set',
+  'naming.putKeyValue',
+  'naming.setTopicNear',
+  'return.setRule',
+  'schedule.set',
+  'reader.set',
+  'automatic.stop',
+] as const satisfies readonly CommandType[];
+/** The plan is built from this type, so it cannot hold a command that the nodes would refuse as a step. */
+export type RestoreCommand = Extract<Command, { type: (typeof RESTORE_COMMAND_TYPES)[number] | 'group.add' }>;
+
 export type RestoreOptions = {
   /** If true, the backup's values and settings replace current ones that differ. */
   readonly overwrite: boolean;
@@ -54,7 +85,7 @@ export type RestoreStep = {
   readonly action: 'add' | 'overwrite' | 'keep' | 'skip' | 'refused';
   readonly detail: string;
   /** The Raft command that carries out the step, or null if the step changes nothing. */
-  readonly command: Command | null;
+  readonly command: RestoreCommand | null;
 };
 
 export type RestorePlan = {
@@ -62,7 +93,11 @@ export type RestorePlan = {
    * The command that starts the restore, if this tier (Raft group) replaces a lost one. The steps must then wait until
    * a leader has reached `term`.
    */
-  readonly takeover: { readonly command: Command; readonly epoch: number; readonly term: number } | null;
+  readonly takeover: {
+    readonly command: RestoreCommand;
+    readonly epoch: number;
+    readonly term: number;
+  } | null;
   readonly steps: readonly RestoreStep[];
   /** The number of items that already match the backup. */
   readonly unchanged: number;
@@ -77,9 +112,9 @@ type Item = {
   readonly name: string;
   readonly saved: unknown;
   readonly held: unknown;
-  readonly add: Command | string;
+  readonly add: RestoreCommand | string;
   /** Omitted if `add` also overwrites. */
-  readonly overwrite?: Command | string;
+  readonly overwrite?: RestoreCommand | string;
   /** A note that the plan shows if the item is restored. */
   readonly detail?: string;
 };
@@ -118,7 +153,7 @@ function* groups(sides: Sides): Generator<Item> {
     const { key, cluster, name, kind, watchOnly, capabilities, owner, labels } = group;
     const settings = settingsOf(group);
     const present = held.groups.get(key);
-    const add: Command = {
+    const add: RestoreCommand = {
       type: 'group.add',
       ...{ key, cluster, name, kind, watchOnly, capabilities, owner, labels, ...settings, ...author },
       replicas: group.replicas.map(({ id, site, endpoints, priority }) => ({
@@ -488,7 +523,7 @@ const ITEM_SOURCES = [
   schedules,
 ];
 
-function tryOn(copy: MutableMetadata, command: Command): Result<null> {
+function tryOn(copy: MutableMetadata, command: RestoreCommand): Result<null> {
   const known = checkLevel(command, copy.featureLevel);
   return known.ok
     ? applyCommand(copy, command, { index: copy.appliedIndex + 1, term: copy.appliedTerm })
@@ -542,7 +577,7 @@ function planTakeover(
     );
   }
   const detail = `restored from the backup of tier ${header.tierId} of ${header.takenAt}, above epoch ${first}`;
-  const command: Command = { type: 'restore.begin', epoch: epoch(first), detail, ...author };
+  const command: RestoreCommand = { type: 'restore.begin', epoch: epoch(first), detail, ...author };
   const tried = tryOn(tier.state, command);
   return tried.ok
     ? accepted({ command, epoch: tier.state.restoredEpoch, term: lowestTerm(tier.state) })

@@ -1,10 +1,11 @@
 /** Sends a backup as a stream, and commits the steps of a restore. */
 import { Readable } from 'node:stream';
 import { backupChunks } from '../../backup/backup-file.ts';
+import { RESTORE_COMMAND_TYPES, type RestoreCommand } from '../../backup/restore-plan.ts';
 import { ENDPOINTS } from '../../contract/endpoints.ts';
 import { LIMITS } from '../../core/primitives/limits.ts';
 import { accepted, refused } from '../../core/primitives/refusal.ts';
-import { type Command, type CommandType, commandSchema } from '../../core/state/command.ts';
+import { type Command, commandSchema } from '../../core/state/command.ts';
 import { type HttpListenerPorts, propose, readBarrier, serve, serveBody } from '../endpoint.ts';
 
 /** The backups that each listener is sending. They are limited, because each keeps its view of the state in memory. */
@@ -32,42 +33,14 @@ export const backup = serve(ENDPOINTS.backup, async ({ query, ports }) => {
   return accepted(stream);
 });
 
-/** The commands that a restore may contain. None of them removes anything, adds a token or names a master. */
-const STEP_TYPES = [
-  'restore.begin',
-  'restore.brokerSet',
-  'restore.closedIdc',
-  'restore.evacuatedGroup',
-  'restore.evacuatedSet',
-  'group.set',
-  'brokerSet.setPolicy',
-  'topic.add',
-  'topic.set',
-  'consumerGroup.add',
-  'consumerGroup.set',
-  'consumerGroup.setUndeclared',
-  'rocketmqTopic.add',
-  'rocketmqTopic.set',
-  'application.set',
-  'application.setPolicy',
-  'keyValue.set',
-  'naming.putKeyValue',
-  'naming.setTopicNear',
-  'return.setRule',
-  'schedule.set',
-  'reader.set',
-  'automatic.stop',
-] as const satisfies readonly CommandType[];
-type Step = Extract<Command, { type: (typeof STEP_TYPES)[number] | 'group.add' }>;
-
 /**
  * Allows `group.add` only for a watch-only or a restored group, because any other would block writes on servers that
  * pollux has not checked first. Refuses a command with an `author`, which the caller could forge.
  */
-const isStep = (command: Command): command is Step =>
+const isStep = (command: Command): command is RestoreCommand =>
   command.type === 'group.add'
     ? command.preferredMaster === null && command.watchOnly === (command.restored === undefined)
-    : !('author' in command) && STEP_TYPES.some((type) => type === command.type);
+    : !('author' in command) && RESTORE_COMMAND_TYPES.some((type) => type === command.type);
 
 export const restore = serveBody(ENDPOINTS.restore, async ({ body, by, ports }) => {
   if (body.tierId !== ports.nodeApi.state().tierId) {
