@@ -24,6 +24,7 @@ import { eventually } from '../support/eventually.ts';
 import { polluxEntry as entry } from '../support/pollux-process.ts';
 
 const scratch = mkdtempSync(path.join(tmpdir(), 'pollux-released-'));
+const YEARS_LATER_MS = 20 * 365 * 86_400_000;
 let held: HeldAddresses | null = null;
 
 before(async () => {
@@ -35,10 +36,12 @@ after(() => {
   rmSync(scratch, { recursive: true, force: true });
 });
 
-async function lostIn(node: OneNode, { http, rocketmq }: Answers): Promise<string[]> {
+async function lostIn(node: OneNode, { http, rocketmq, callers = {} }: Answers): Promise<string[]> {
   const lost: string[] = [];
   for (const [question, answer] of Object.entries(http))
     lost.push(...differences(answer, await httpAnswer(node, question), question));
+  for (const [token, answer] of Object.entries(callers))
+    lost.push(...differences(answer, await httpAnswer(node, '/v1/caller', token), token));
   for (const { answer, ...question } of rocketmq)
     lost.push(...differences(answer, await rocketmqAnswer(node, question), `request ${question.code}`));
   return lost;
@@ -51,7 +54,7 @@ async function assertServes(node: OneNode, answers: Answers): Promise<void> {
     lost = await lostIn(node, answers);
     return lost.length === 0;
   };
-  await eventually('everything is served', isWhole, 10_000).catch(() => assert.deepEqual(lost, []));
+  await eventually('everything is served', isWhole).catch(() => assert.deepEqual(lost, []));
 }
 
 const keyValue = async (node: OneNode, key: string): Promise<unknown> =>
@@ -83,7 +86,8 @@ for (const release of RELEASES)
         const written = await first.call('POST', '/v1/key-values', { key: 'later', value: 'a later build' });
         assert.equal(written.status, 200, 'the token of the release is known');
         assert.equal(await first.stop(), 0);
-        const second = await startOneNode({ entry, directory });
+        // The later date shows that nothing in the fixture expires with the calendar.
+        const second = await startOneNode({ entry, directory, aheadMs: YEARS_LATER_MS });
         await assertServes(second, answers);
         for (const key of kept) assert.equal(await keyValue(second, key), 'the snapshot');
         assert.equal(await keyValue(second, 'later'), 'a later build');

@@ -1,6 +1,9 @@
 /** Command lines as somebody typed them, run to their first question to the tier, which refuses it. */
 import { rmSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
+import { selfSignedPem } from '../support/self-signed.ts';
+
+const REFUSAL = { code: 'unauthorized', message: 'this tier refuses everything' } as const;
 
 type World = {
   readonly stdout: { write(text: string): unknown };
@@ -9,35 +12,57 @@ type World = {
   readonly isTTY: boolean;
   readonly fetch: typeof fetch;
   readonly version: string;
+  readonly recoverNode?: (order: object) => Promise<{ readonly ok: false; readonly refusal: typeof REFUSAL }>;
 };
 export type RunCli = (argv: readonly string[], io: World) => Promise<number>;
 
-export type Asked = { readonly method: string; readonly path: string; readonly body: unknown };
+/** The first request of a command line, its order to recover a node, or the exit code of one that needs neither. */
+export type Asked =
+  | { readonly method: string; readonly path: string; readonly body: unknown }
+  | { readonly recovery: object }
+  | { readonly exitCode: number };
 
 const WRONG_USAGE = 2;
 /** A released node refuses a request for a page of these. The command then has to ask what the release asked. */
 const LISTS_WITHOUT_PAGES = ['/v1/groups', '/v1/topics', '/v1/consumer-groups', '/v1/broker-sets'];
 
-/** The files that words in capitals stand for, made anew for each line. */
-function filesIn(directory: string, backup: string): ReadonlyMap<string, string> {
-  const [token, secret, fresh] = [
-    path.join(directory, 'token'),
-    path.join(directory, 'secret'),
-    path.join(directory, 'new'),
-  ];
-  writeFileSync(token, 'sesame\n', { mode: 0o600 });
-  writeFileSync(secret, 'a-secret-of-a-released-tier-0123456789\n', { mode: 0o600 });
-  rmSync(fresh, { force: true });
-  return new Map([
-    ['TOKEN_FILE', token],
-    ['SECRET_FILE', secret],
-    ['NEW_FILE', fresh],
-    ['BACKUP_FILE', backup],
-  ]);
+const APPLICATION = `
+name: checkout
+owner: team-checkout
+contact: checkout@example.com
+businessLine: retail
+class: S1
+bounds: { age: 2m, imbalance: off }
+topics:
+  payments: { queues: { orders-a: 4, orders-b: 4 }, order: true, limits: { perSecond: 5000 } }
+  clicks: { queues: { events: 6 }, bounds: { productionIdle: 10m } }
+consumerGroups:
+  billing: { topics: [payments], bounds: { backlog: 5000 } }
+environments:
+  production: { cluster: retail, webhook: https://alerts.example.com/checkout }
+`;
+
+/** The files that words in capitals stand for. `--ca-file` replaces the injected `fetch`, so only a line that asks nothing may have it. */
+const CONTENTS = new Map([
+  ['TOKEN_FILE', () => 'sesame\n'],
+  ['SECRET_FILE', () => 'a-secret-of-a-released-tier-0123456789\n'],
+  ['PEM_FILE', selfSignedPem],
+  ['APPLICATION_FILE', () => APPLICATION],
+  ['SENTINEL_FILE', () => 'sentinel monitor orders 10.1.0.5 6379 2\nsentinel auth-pass orders sesame\n'],
+]);
+
+/** A file is made anew for each line. What a line writes below `FOLDER/` stays for the lines that follow. */
+function wordFor(word: string, directory: string, backup: string): string {
+  if (word === 'BACKUP_FILE') return backup;
+  const [file, contents] = [path.join(directory, word), CONTENTS.get(word)];
+  if (contents !== undefined) writeFileSync(file, contents(), { mode: 0o600 });
+  else if (word === 'NEW_FILE') rmSync(file, { force: true });
+  else if (!word.startsWith('FOLDER/')) return word;
+  return file;
 }
 
 /**
- * What the line asks for first; an error with what was said where it asks for nothing. `runCli` is that of the build in
+ * What the line asks for first; an error with what was said where it fails before that. `runCli` is that of the build in
  * question, `directory` takes the files that the line names, and `backup` stands for BACKUP_FILE.
  */
 export async function askedBy(
@@ -63,11 +88,9 @@ export async function askedBy(
       path: `${pathname}${search}`,
       body: text === '' ? null : JSON.parse(text),
     };
-    const error = { code: 'unauthorized', message: 'this tier refuses everything' };
-    return Response.json({ error }, { status: 401 });
+    return Response.json({ error: REFUSAL }, { status: 401 });
   };
-  const files = filesIn(directory, backup);
-  const words = line.split(' ').map((word) => files.get(word) ?? word);
+  const words = line.split(' ').map((word) => wordFor(word, directory, backup));
   const env = { POLLUX_TOKEN: 'sesame', NEW_PASSWORD: 'a-new-password' };
   const code = await runCli(words, {
     stdout: keep,
@@ -76,7 +99,12 @@ export async function askedBy(
     isTTY: false,
     fetch: refuse,
     version: '',
+    recoverNode: async (order) => {
+      first ??= { recovery: { ...order, config: undefined } };
+      return { ok: false, refusal: REFUSAL };
+    },
   });
-  if (first === null || code === WRONG_USAGE) throw new Error(`${line}: exit code ${code}: ${said}`);
-  return first;
+  if (first === null ? code !== 0 : code === WRONG_USAGE)
+    throw new Error(`${line}: exit code ${code}: ${said}`);
+  return first ?? { exitCode: code };
 }

@@ -1,5 +1,6 @@
 # Every key that a node's configuration has; `secret` and `certificate.pem` stand beside it where it is checked.
 node: pollux-a
+join: false
 dataDirectory: data
 sites:
   - { name: idc-a, kind: idc }
@@ -20,7 +21,22 @@ listen:
   sentinel: 127.0.0.1:26379
   rocketmq: 127.0.0.1:9876
 peerSecret: { file: secret }
-operatorToken: { environment: RELEASED_SECRET }
+# This key excludes `operatorToken:`, which the files of 793f217 and 1464884 have.
+operatorTokenSha256: abababababababababababababababababababababababababababababababab
+tls:
+  caFile: certificate.pem
+  certificateFile: certificate.pem
+  keyFile: certificate.pem
+  mode: permissive
+  http: permissive
+  sentinel: enforcing
+  rocketmq: enforcing
+access:
+  readsNeedToken: true
+  sessionsNeedSecret: true
+  loginProxy: { ranges: [10.1.0.9], userHeader: X-Forwarded-User }
+  rates: { perAddress: 5000, perToken: 10000, unlimitedRanges: [10.1.0.0/24] }
+  recoveryToken: { file: secret }
 redis:
   steeringSecret: { file: secret }
   admin: { username: admin, password: { file: secret } }
@@ -38,6 +54,11 @@ rocketmq:
   brokerRanges: [10.1.0.0/16, "fd00:1::/32"]
   orderMessageEnable: true
   deleteTopicWithBrokerRegistration: true
+  clientPollMs: 30000
+  signatures:
+    requiredFor: [operators, brokers]
+    accounts:
+      - { accessKey: mqadmin, secretKey: { file: secret }, role: operator }
   listenerTls:
     mode: enforcing
     certificateFile: certificate.pem
@@ -50,6 +71,17 @@ rocketmq:
   clusters:
     - { name: plain, account: false, tls: false }
     - { name: trial, tls: { verifyCertificate: false } }
+governance:
+  webhooks: { allowedHosts: [alerts.example.com], timeoutMs: 5000 }
+  probes: { enabled: true, intervalSeconds: 5, slowMs: 800, brokerSets: all }
+  report:
+    directory: reports
+    intervalSeconds: 604800
+    keep: 26
+    idleSeconds: 600
+    sdk: { oldest: 0.2.0, barred: [0.1.0] }
+    rocketmq: { oldest: 4.9.0, barred: [5.1.0] }
+  services: { allowedRanges: [10.1.0.0/16] }
 console:
   origins: [https://pollux.example.com]
 backups: { directory: backups, intervalSeconds: 3600, keep: 48 }

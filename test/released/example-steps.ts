@@ -1,7 +1,7 @@
 /**
  * The release's own examples of commands (`everyCommand` of its codec test), in an order in which it accepts all of them.
  * Each step names a type, and the fields that differ from the example. A step that removes something is followed by one that
- * adds it again, so that the last state has something in every field.
+ * adds it again, so that the last state has something in every field. `releasedLog` fills in `sinceIndex`.
  */
 type Step = readonly [type: string, changes?: object];
 
@@ -10,10 +10,13 @@ const TIER: readonly Step[] = [
   ['tier.bootstrap'],
   ['member.join'],
   ['tier.raiseLevel'],
+  ['member.change'],
+  ['member.join'],
   ['token.add', { token: { id: 'second', sha256: 'd', role: 'operator', createdWallMs: 1 } }],
   ['token.issue', { by }],
   ['token.rotate', { by }],
   ['token.revoke', { by }],
+  ['token.issue', { by, grant: { role: 'owner', scope: ['main/shop'], expiresWallMs: 9 } }],
   ['keyValue.set'],
   ['keyValue.remove'],
   ['keyValue.set'],
@@ -67,6 +70,8 @@ const GROUP: readonly Step[] = [
   ['group.activate'],
   ['group.releaseReplica', { replica: 'orders-3' }],
   ['group.acknowledge'],
+  ['group.setAccess'],
+  ['history.noteFenceLifted'],
   ...SERVERS,
 ];
 
@@ -119,6 +124,83 @@ const TOPICS: readonly Step[] = [
   ['consumerGroup.setUndeclared'],
 ];
 
+const on = (group: string, count: number) => [{ group, readQueues: count, writeQueues: count }];
+const [STREAMS, KAFKA, PROXY] = ['main/orders', 'main/events', 'main/rocket'];
+const addresses = [{ idc: 'idc-a', address: '10.0.0.9:9092' }];
+
+/** Declares a topic on `from`, begins a change to `to`, and takes it through `steps`: phases, or other commands. */
+function changing(
+  name: string,
+  from: string,
+  to: string,
+  steps: readonly (string | Step)[],
+  begin = {},
+): Step[] {
+  const topic = {
+    ...{ cluster: 'main', name, queues: on(from, 2), permission: 'readWrite', order: true, near: 'prefer' },
+    ...{ attributes: {}, source: 'declared', owner: '', labels: {} },
+  };
+  return [
+    ['topic.add', { topic }],
+    ['queueChange.begin', { name, to: on(to, 4), ...begin }],
+    ...steps.map(
+      (step): Step =>
+        typeof step === 'string' ? ['queueChange.advance', { name, to: step }] : [step[0], { name }],
+    ),
+  ];
+}
+
+const DRAINING = ['sealing', 'draining'];
+const MOVED = [['topic.setReaders'], ...DRAINING, ['queueChange.note']] as const;
+const ABORT = ['queueChange.abort'] as const;
+/** The last state has a change in each phase, and between all kinds of broker. */
+const QUEUE_CHANGES: readonly Step[] = [
+  ['externalCluster.set', { external: { key: KAFKA, kind: 'kafka', addresses } }],
+  ['externalCluster.remove', { key: KAFKA }],
+  ['externalCluster.set', { external: { key: KAFKA, kind: 'kafka', addresses } }],
+  ['externalCluster.set', { external: { key: PROXY, kind: 'rocketmq', brokerSet: 'broker-b', addresses } }],
+  ...changing('grown', STREAMS, STREAMS, [...DRAINING, 'finished']),
+  ...changing('preparing', STREAMS, STREAMS, ['sealing', 'preparing']),
+  ...changing('sealing', STREAMS, STREAMS, ['sealing']),
+  ...changing('draining', STREAMS, STREAMS, DRAINING),
+  ...changing('aborted-early', STREAMS, STREAMS, [ABORT]),
+  ...changing('aborted', STREAMS, STREAMS, [...DRAINING, ABORT]),
+  ...changing('returning', STREAMS, KAFKA, [...MOVED, ABORT, 'reversed']),
+  ...changing('on-kafka', STREAMS, KAFKA, [...MOVED, 'finished']),
+  ...changing('on-rocket', KAFKA, PROXY, [...MOVED, 'finished']),
+  ...changing('to-kafka', STREAMS, KAFKA, MOVED),
+  ...changing('to-rocket', KAFKA, PROXY, ['sealing']),
+  ...changing('from-rocket', PROXY, STREAMS, MOVED),
+  ...changing('from-kafka', KAFKA, STREAMS, ['draining'], { isUnsafe: true }),
+];
+
+const alert = {
+  application: 'main/shop',
+  name: 'backlog',
+  severity: 'warning',
+  message: 'late',
+  sinceWallMs: 1,
+};
+const raised = ['paid', 'sent'].map((topic) => ({ ...alert, alertId: topic, subject: { topic } }));
+const APPLICATIONS: readonly Step[] = [
+  ['application.set'],
+  ['application.remove', { name: 'shop' }],
+  ['application.set'],
+  ['application.setRules', { name: 'shop' }],
+  ['application.setPolicy'],
+  ['consumerGroup.noteReposition'],
+  ['lane.set'],
+  ['serviceHost.add'],
+  ['serviceHost.remove'],
+  ['serviceHost.add'],
+  ['silence.add'],
+  ['silence.remove'],
+  ['silence.add'],
+  ['notice.queue', { raised, cleared: [] }],
+  ['notice.delivered', { id: '1-1' }],
+  ['notice.queue', { cleared: ['1-1'] }],
+];
+
 const SECOND = { brokerId: 2, address: '10.0.0.2:10911' };
 const OTHER = { name: 'broker-b', address: '10.0.0.3:10911' };
 const ROCKETMQ: readonly Step[] = [
@@ -129,6 +211,7 @@ const ROCKETMQ: readonly Step[] = [
   ['brokerSet.addStep'],
   ['brokerSet.alterSyncStateSet'],
   ['brokerSet.setPolicy', { uncleanElection: true }],
+  ['brokerSet.noteWrites'],
   ['registration.set', { complete: false, dataVersion: { stateVersion: 0, timestamp: 1_002, counter: 2 } }],
   ['registration.putTopics'],
   ['registration.noteLeftOut'],
@@ -145,6 +228,42 @@ const ROCKETMQ: readonly Step[] = [
   ['registration.set', OTHER],
   ['naming.setWritePermission', { name: OTHER.name }],
   ['naming.putKeyValue'],
+];
+
+/** Declares a topic on broker-a, begins to move it to broker-b, and takes the move through `phases`. */
+function movingOnSets(name: string, phases: readonly string[]): Step[] {
+  const queues = [{ set: 'broker-a', readQueues: 4, writeQueues: 4 }];
+  const topic = {
+    name,
+    queues,
+    permission: 'readWrite',
+    order: false,
+    attributes: {},
+    owner: '',
+    labels: {},
+  };
+  return [
+    ['rocketmqTopic.add', { topic }],
+    ['rocketmqQueueChange.begin', { name, to: on('broker-b', 8) }],
+    ...phases.map((to): Step => ['rocketmqQueueChange.advance', { name, to }]),
+  ];
+}
+
+const DECLARED_TOPICS: readonly Step[] = [
+  ['rocketmqTopic.add'],
+  ['rocketmqTopic.remove', { name: 'TopicD' }],
+  ['rocketmqTopic.noteRemoved', { topics: ['TopicD'] }],
+  ['rocketmqTopic.add'],
+  ['rocketmqTopic.set', { name: 'TopicD' }],
+  ['rocketmqTopic.stopWrites', { name: 'TopicD' }],
+  ['rocketmqTopic.noteOrdered', { topics: ['TopicD'] }],
+  ['rocketmqTopic.noteSettled'],
+  ...movingOnSets('Preparing', []),
+  ...movingOnSets('Draining', ['draining']),
+  ...movingOnSets('Closing', ['draining', 'closing']),
+  ...movingOnSets('Moved', ['draining', 'closing', 'finished']),
+  ...movingOnSets('Aborted', ['draining']),
+  ['rocketmqQueueChange.abort', { name: 'Aborted' }],
 ];
 
 const DRILLS: readonly Step[] = [
@@ -178,7 +297,10 @@ export const EXAMPLE_STEPS: readonly Step[] = [
   ...GROUP,
   ...WATCH_AND_RELEASE,
   ...TOPICS,
+  ...QUEUE_CHANGES,
+  ...APPLICATIONS,
   ...ROCKETMQ,
+  ...DECLARED_TOPICS,
   ...DRILLS,
   ...RESTORE,
 ];

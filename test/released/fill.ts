@@ -1,4 +1,5 @@
 /** Gives a new tier of one node something of every kind to keep, as operators, brokers and clients do. */
+import assert from 'node:assert/strict';
 import type { GroupDetail } from '../../src/contract/groups.ts';
 import type { StatusAnswer } from '../../src/contract/status.ts';
 import { REQUEST } from '../../src/rocketmq/wire/codes.ts';
@@ -12,24 +13,40 @@ import { type RedisServer, startRedis } from '../support/redis-server.ts';
 import { type RemotingClient, remotingClient } from '../support/remoting-client.ts';
 import { HELD_PORT, HTTP_BROKERS, REDIS_READER, REDIS_SERVERS, ROCKETMQ_BROKERS } from './answers.ts';
 import { untilFinished } from './backup.ts';
-import type { OneNode } from './one-node.ts';
+import {
+  addExpiring,
+  beginStalledWork,
+  CENTURY_MS,
+  declareApplication,
+  fillTopics,
+  SECTIONS,
+} from './fill-topics.ts';
+import { commitStep, type OneNode, type OneNodeOptions, startOneNode, taken } from './one-node.ts';
 
 const GROUP = 'queues-a';
 
-/** Refuses to go on after a refusal: what was not taken would be missing from the fixture. */
-export async function taken(node: OneNode, method: string, path: string, body?: unknown): Promise<unknown> {
-  const answer = await node.call(method, path, body);
-  if (answer.status >= 300) throw new Error(`${method} ${path}: ${JSON.stringify(answer)}`);
-  return answer.body;
+/** Founds the tier, and gives it what would expire with the calendar. */
+async function found(place: OneNodeOptions): Promise<void> {
+  const founder = await startOneNode(place);
+  await untilFinished(founder);
+  await declareApplication(founder);
+  assert.equal(await founder.stop(), 0);
+  const ahead = await startOneNode({ ...place, aheadMs: CENTURY_MS });
+  await addExpiring(ahead);
+  assert.equal(await ahead.stop(), 0);
 }
 
-export async function fillTier(node: OneNode): Promise<void> {
-  await untilFinished(node);
+export async function fillTier(place: OneNodeOptions): Promise<void> {
+  await found(place);
+  const node = await startOneNode({ ...place, sections: SECTIONS });
   const servers = await manageRedis(node);
   // Brokers that register themselves cannot be moved as planned, so they come after the drills.
   await runDrills(node);
   const brokers: HttpBroker[] = [];
-  const target = { nodes: [undefined], call: node.call };
+  const target = {
+    nodes: [undefined],
+    call: (method: string, path: string, body?: unknown) => node.call(method, path, body),
+  };
   for (const [position, address] of HTTP_BROKERS.entries()) {
     const place = { id: `${GROUP}-${position + 1}`, site: 'idc-b', address };
     new HttpBroker(target, GROUP, place, brokers).start();
@@ -37,6 +54,7 @@ export async function fillTier(node: OneNode): Promise<void> {
   await declareAndMove(node, brokers);
   await declareRest(node);
   await declareConsumersAndTokens(node);
+  const sets = await fillTopics(node);
   await registerRocketmq(node);
   await commitRestoreSteps(node);
   await taken(node, 'POST', '/v1/automatic-stops', {
@@ -44,11 +62,14 @@ export async function fillTier(node: OneNode): Promise<void> {
     reason: 'works',
   });
   await taken(node, 'POST', '/v1/automatic-stops', { scope: { kind: 'group', group: GROUP } });
+  // These are the servers of orders-b.
+  await Promise.all(servers.slice(-2).map((server) => server.kill()));
+  await beginStalledWork(node);
   // The node ends before its brokers do: what they did last is not what is to be kept.
   if ((await node.stop()) !== 0) throw new Error('the node did not stop cleanly');
   await Promise.all([
     ...brokers.map((broker) => broker.silence()),
-    ...servers.map((server) => server.stop()),
+    ...[...servers, ...sets].map((server) => server.stop()),
   ]);
 }
 
@@ -129,7 +150,7 @@ async function declareConsumersAndTokens(node: OneNode): Promise<void> {
   });
 }
 
-/** A managed group with a reader and a password that is being changed, and a release that waits for a server. */
+/** Two managed groups, one with a reader and a password that is being changed, and a release that waits for a server. */
 async function manageRedis(node: OneNode): Promise<RedisServer[]> {
   const servers: RedisServer[] = [];
   for (const [host] of REDIS_SERVERS.map((address) => address.split(':'))) {
@@ -141,7 +162,11 @@ async function manageRedis(node: OneNode): Promise<RedisServer[]> {
     ];
     servers.push(await startRedis({ port: HELD_PORT, config }));
   }
-  const groups = { 'orders-a': REDIS_SERVERS.slice(0, 3), 'stock-a': REDIS_SERVERS.slice(3) };
+  const groups = {
+    'orders-a': REDIS_SERVERS.slice(0, 3),
+    'stock-a': REDIS_SERVERS.slice(3, 5),
+    'orders-b': REDIS_SERVERS.slice(5),
+  };
   for (const [name, addresses] of Object.entries(groups)) {
     const replicas = addresses.map((client, at) => ({
       site: at === 0 ? 'idc-a' : 'idc-b',
@@ -155,7 +180,7 @@ async function manageRedis(node: OneNode): Promise<RedisServer[]> {
   await taken(node, 'POST', '/v1/groups/orders-a/readers', reader);
   const change = { password: 'a-new-password', keepOldMs: 86_400_000 };
   await eventually('the users are known', () => taken(node, 'POST', '/v1/groups/orders-a/passwords', change));
-  await servers.at(-1)?.kill();
+  await servers[4]?.kill();
   await taken(node, 'DELETE', '/v1/groups/stock-a');
   return servers;
 }
@@ -170,19 +195,12 @@ const SCHEDULE = scheduleRule({
 
 /** Only a restore commits a restored epoch, a schedule that never runs, and the evacuation of scripted RocketMQ brokers. */
 async function commitRestoreSteps(node: OneNode): Promise<void> {
-  const { tierId } = (await taken(node, 'GET', '/v1/status')) as StatusAnswer;
   for (const step of [
     { type: 'restore.evacuatedSet', key: 'DefaultCluster/broker-a', idc: 'idc-a' },
     { type: 'schedule.set', rule: SCHEDULE, by: '', wallMs: Date.now() },
     { type: 'restore.begin', epoch: 100, detail: 'restored', by: '', wallMs: Date.now() },
   ])
-    await eventually(`${step.type} is committed`, async () => {
-      const { refusals } = (await taken(node, 'POST', '/v1/restore', { tierId, steps: [step] })) as {
-        refusals: unknown[];
-      };
-      if (refusals[0] !== null) throw new Error(JSON.stringify(refusals));
-      return true;
-    });
+    await commitStep(node, step);
   await eventually('the node leads in the term of the restore', async () => {
     const status = (await taken(node, 'GET', '/v1/status')) as StatusAnswer;
     return status.node.term > 100_000 && (await node.call('GET', '/readyz')).status === 200;

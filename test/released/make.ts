@@ -26,17 +26,18 @@ import {
   CALLERS,
   holdBrokerAddresses,
   httpAnswer,
-  REDIS_SERVERS,
   type RocketmqQuestion,
   rocketmqAnswer,
+  SERVERS,
 } from './answers.ts';
 import { polluxAt, restoreInto } from './backup.ts';
 import { checkConfiguration, metricTypes, packDirectory, unpackDirectory } from './build.ts';
 import { askedBy, type RunCli } from './command-lines.ts';
 import { common, isFields } from './compare.ts';
 import { exportOf } from './exports.ts';
-import { fillTier, taken } from './fill.ts';
-import { type OneNode, startOneNode } from './one-node.ts';
+import { fillTier } from './fill.ts';
+import { SCOPED_TOKENS, SDK_TOPICS, SET_TOPICS, scopedToken } from './fill-topics.ts';
+import { type OneNode, startOneNode, taken } from './one-node.ts';
 import { packageExports } from './package-exports.ts';
 import { emptyFields, releasedLog } from './released-log.ts';
 
@@ -73,10 +74,9 @@ const metric = async (node: OneNode, wanted: string): Promise<number> => {
 async function makeDirectories(): Promise<void> {
   const directory = path.join(scratch, 'made');
   mkdirSync(directory);
-  const first = await startOneNode({ entry, directory });
-  await fillTier(first);
-  // The Redis servers have ended.
-  await holdBrokerAddresses(REDIS_SERVERS);
+  await fillTier({ entry, directory });
+  // These servers have ended.
+  await holdBrokerAddresses(SERVERS);
   packDirectory(directory, path.join(target, 'log.tar.gz'));
 
   const second = await startOneNode({ entry, directory, entriesBeforeSnapshot: 10 });
@@ -124,6 +124,12 @@ const DECLARED = [
   ...['/v1/groups', '/v1/groups/queues-a', '/v1/groups/orders-a', '/v1/groups/orders-a/readers'],
   ...['/v1/topics', '/v1/topics/bills', '/v1/consumer-groups', '/v1/consumer-groups/billing'],
   ...['/v1/broker-sets', '/v1/broker-sets/broker-a'],
+  ...['/v1/external-clusters', '/v1/lanes', '/v1/applications', '/v1/applications/checkout', '/v1/unowned'],
+  ...['/v1/applications/invoicing?cluster=DefaultCluster', '/v1/consumer-groups/ledger'],
+  // Only pages have the same order after a snapshot.
+  ...['/v1/topics?limit=100', '/v1/consumer-groups?limit=100', '/v1/services/checkout?idc=idc-a'],
+  ...SDK_TOPICS.flatMap((one) => [`/v1/topics/${one}`, `/v1/topics/${one}/queue-change`]),
+  ...SET_TOPICS.flatMap((one) => [`/v1/rocketmq-topics/${one}`, `/v1/topics/${one}/queue-change`]),
 ];
 const LISTS = [
   // The two directories differ in their key-values.
@@ -132,11 +138,19 @@ const LISTS = [
   ...['/v1/tokens', '/v1/groups/orders-a/passwords', '/v1/groups/stock-a/release', '/v1/key-values/region'],
   ...['/v1/broker-set-history', '/v1/broker-sets/broker-b', '/v1/rocketmq-topics'],
   ...['/v1/routes/orders?idc=idc-b', '/v1/allocation/orders?members=m1@idc-a,m2@idc-b'],
+  ...['/v1/silences', '/v1/members', '/v1/rocketmq-clusters/DefaultCluster/topics'],
+  ...SDK_TOPICS.flatMap((one) => [
+    `/v1/routes/${one}?idc=idc-b`,
+    `/v1/allocation/${one}?members=m1@idc-a,m2@idc-b`,
+  ]),
+  ...SET_TOPICS.map((one) => `/v1/rocketmq-topics/${one}/route?idc=idc-a`),
 ];
 const KEY_VALUE_QUESTIONS = [{ code: 219, fields: { namespace: 'ORDER_TOPIC_CONFIG' } }];
 const ROCKETMQ_QUESTIONS = [
-  { code: 105, fields: { topic: 'TopicA' } },
-  { code: 105, fields: { topic: 'TopicC' } },
+  ...['TopicA', 'TopicC', 'on-rocket', 'to-rocket', 'from-rocket', ...SET_TOPICS].map((topic) => ({
+    code: 105,
+    fields: { topic },
+  })),
   { code: 106, fields: {} },
   { code: 206, fields: {} },
   ...KEY_VALUE_QUESTIONS,
@@ -175,8 +189,11 @@ async function ask(archive: string, afterMs: number): Promise<Answers> {
     [...LISTS, ...single.flat(), `/v1/reports/${rotation}`],
     ROCKETMQ_QUESTIONS,
   );
+  const callers: Record<string, unknown> = {};
+  for (const token of SCOPED_TOKENS.map((one) => scopedToken(one.name)))
+    callers[token] = await httpAnswer(node, '/v1/caller', token);
   assert.equal(await node.stop(), 0);
-  return answers;
+  return { ...answers, callers };
 }
 
 /** Every command and option that help lists: `group release --plan`. Help leaves out aliases. */
@@ -212,11 +229,14 @@ async function makeCommandLines(): Promise<void> {
     (wanted) => !words.some((line) => wanted.every((word) => line.has(word))),
   );
   assert.deepEqual(without, [], 'commands and options that no line of command-lines.txt has');
-  const asked: Record<string, unknown> = {};
-  const askOnce = (line: string): Promise<unknown> => askedBy(runCli, line, scratch, backup);
+  const askAll = async (): Promise<unknown> => {
+    const directory = mkdtempSync(path.join(scratch, 'lines-'));
+    const asked: Record<string, unknown> = {};
+    for (const line of lines) asked[line] = await askedBy(runCli, line, directory, backup);
+    return asked;
+  };
   // Some lines make a random secret.
-  for (const line of lines) asked[line] = common(await askOnce(line), await askOnce(line));
-  write('command-lines.json', asked);
+  write('command-lines.json', common(await askAll(), await askAll()));
 }
 
 async function makeInterfaces(): Promise<void> {

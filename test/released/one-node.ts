@@ -3,12 +3,14 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { existsSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import type { StatusAnswer } from '../../src/contract/status.ts';
 import { eventually } from '../support/eventually.ts';
 import { freePort } from '../support/ports.ts';
 
 export const TOKEN = 'an-operator-token-of-a-released-tier';
 const MOST_OUTPUT_CHARACTERS = 64_000;
-const CALL_TIMEOUT_MS = 15_000;
+/** The first answer about external clusters waits for Kafka's client to load, which is slow on a busy machine. */
+const CALL_TIMEOUT_MS = 120_000;
 
 const running = new Set<ChildProcess>();
 /** A node that a failed test left running would keep the test's process from ending. */
@@ -23,6 +25,10 @@ export type OneNodeOptions = {
   /** Gets the configuration file; the node keeps its data in `data` below it. */
   readonly directory: string;
   readonly entriesBeforeSnapshot?: number;
+  /** Further sections of the configuration. */
+  readonly sections?: object;
+  /** Sets the node's wall clock ahead. */
+  readonly aheadMs?: number;
 };
 
 export type OneNode = {
@@ -32,14 +38,19 @@ export type OneNode = {
     method: string,
     path: string,
     body?: unknown,
+    token?: string,
   ): Promise<{ readonly status: number; readonly body: unknown }>;
   /** SIGTERM; answers the exit code. */
   stop(): Promise<number | null>;
 };
 
+/** Options of `node`. pollux reads the wall clock only by `Date.now`, and worker threads inherit these options. */
+const clockAhead = (aheadMs: number): string[] =>
+  aheadMs === 0 ? [] : ['--import', `data:text/javascript,const{now}=Date;Date.now=()=>now()+${aheadMs}`];
+
 /** Resolves once the node leads and is ready; rejects with what it printed where it ends before. */
 export async function startOneNode(options: OneNodeOptions): Promise<OneNode> {
-  const { entry, directory, entriesBeforeSnapshot = 50_000 } = options;
+  const { entry, directory, entriesBeforeSnapshot = 50_000, sections, aheadMs = 0 } = options;
   const [http, peer, rocketmq] = [await freePort(), await freePort(), await freePort()];
   const httpUrl = `http://127.0.0.1:${http}`;
   // The founding keeps the token in the state; from then on it has to be known from there.
@@ -61,12 +72,13 @@ export async function startOneNode(options: OneNodeOptions): Promise<OneNode> {
     ...(founds ? { operatorToken: { environment: 'RELEASED_OPERATOR_TOKEN' } } : {}),
     redis: { steeringSecret: { environment: 'RELEASED_STEERING_SECRET' } },
     consensus: { entriesBeforeSnapshot },
+    ...sections,
     log: { level: 'warn' },
   };
   // YAML takes JSON as it is.
   const configFile = join(directory, 'node.yaml');
   writeFileSync(configFile, JSON.stringify(configuration));
-  const child = spawn(process.execPath, [entry, 'serve', '--config', configFile], {
+  const child = spawn(process.execPath, [...clockAhead(aheadMs), entry, 'serve', '--config', configFile], {
     stdio: ['ignore', 'pipe', 'pipe'],
     env: {
       ...process.env,
@@ -86,11 +98,11 @@ export async function startOneNode(options: OneNodeOptions): Promise<OneNode> {
       });
     void ended.then(() => resolve(false));
   });
-  const call: OneNode['call'] = async (method, path, body) => {
+  const call: OneNode['call'] = async (method, path, body, token = TOKEN) => {
     const response = await fetch(`${httpUrl}${path}`, {
       method,
       headers: {
-        authorization: `Bearer ${TOKEN}`,
+        authorization: `Bearer ${token}`,
         ...(body === undefined ? {} : { 'content-type': 'application/json' }),
       },
       ...(body === undefined ? {} : { body: JSON.stringify(body) }),
@@ -110,3 +122,24 @@ export async function startOneNode(options: OneNodeOptions): Promise<OneNode> {
   if (!running.has(child)) throw new Error(`the node ended with ${child.exitCode}: ${printed}`);
   return { httpUrl, rocketmqPort: rocketmq, call, stop };
 }
+
+/** Refuses to go on after a refusal: what was not taken would be missing from the fixture. */
+export async function taken(node: OneNode, method: string, path: string, body?: unknown): Promise<unknown> {
+  const answer = await node.call(method, path, body);
+  if (answer.status >= 300) throw new Error(`${method} ${path}: ${JSON.stringify(answer)}`);
+  return answer.body;
+}
+
+/** Commits a command as the step of a restore. It is repeated while the node has no leadership. */
+export const commitStep = (
+  node: OneNode,
+  step: { readonly type: string } & Record<string, unknown>,
+): Promise<boolean> =>
+  eventually(`${step.type} is committed`, async () => {
+    const { tierId } = (await taken(node, 'GET', '/v1/status')) as StatusAnswer;
+    const { refusals } = (await taken(node, 'POST', '/v1/restore', { tierId, steps: [step] })) as {
+      refusals: unknown[];
+    };
+    if (refusals[0] !== null) throw new Error(JSON.stringify(refusals));
+    return true;
+  });

@@ -4,7 +4,7 @@ import { createHash } from 'node:crypto';
 import { EXAMPLE_STEPS } from './example-steps.ts';
 import { exportOf, privateConstantOf } from './exports.ts';
 
-type Command = { readonly type: string };
+type Command = { readonly type: string; readonly name?: string };
 type Store = Readonly<Record<string, unknown>>;
 type Result = { readonly ok: true } | { readonly ok: false; readonly refusal: { readonly code: string } };
 
@@ -40,6 +40,15 @@ export async function emptyFields(checkout: string, store: Store): Promise<strin
   return Object.keys(empty).filter((name) => name !== 'behaviourFlags' && isEmpty(name));
 }
 
+type Phase = { readonly sinceIndex: number };
+
+/** The log index at which the current phase of a topic's change of queues began. A command has to name it. */
+function phaseIndex(store: Store, { name = '' }: Command): number | undefined {
+  const topics = store['topics'] as ReadonlyMap<string, { readonly change?: Phase }>;
+  const onSets = store['rocketmqQueueChanges'] as ReadonlyMap<string, Phase>;
+  return (topics.get(`main/${name}`)?.change ?? onSets.get(name))?.sinceIndex;
+}
+
 export async function releasedLog(checkout: string): Promise<{ log: LogLine[]; state: string }> {
   const load = <Value>(name: string): Promise<Value> => exportOf<Value>(checkout, name);
   const encodeCommand = await load<(command: Command) => Uint8Array>('encodeCommand');
@@ -61,11 +70,10 @@ export async function releasedLog(checkout: string): Promise<{ log: LogLine[]; s
     return result;
   };
   const refusals = EXAMPLE_STEPS.flatMap(([type, changes]) => {
+    const command = { ...examples[type], type, ...(type === 'tier.raiseLevel' && { level }), ...changes };
     const result = apply({
-      ...examples[type],
-      type,
-      ...(type === 'tier.raiseLevel' && { level }),
-      ...changes,
+      ...command,
+      ...('sinceIndex' in command && { sinceIndex: phaseIndex(store, command) }),
     });
     return result.ok ? [] : [`entry ${log.length}, ${type}: ${JSON.stringify(result.refusal)}`];
   });

@@ -36,7 +36,8 @@ function commandIn(encoded: string): Command {
 }
 
 it('there are releases to be held to', () => {
-  for (const release of [FIRST_RELEASE, '1464884']) assert.ok(RELEASES.includes(release), release);
+  for (const release of [FIRST_RELEASE, '1464884', '2e89f2db'])
+    assert.ok(RELEASES.includes(release), release);
 });
 
 for (const release of RELEASES)

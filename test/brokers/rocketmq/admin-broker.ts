@@ -94,7 +94,7 @@ export class AdminBroker {
     server.script = (request, socket) => socket.write(bytesOf(request, this.#answer(request)));
   }
 
-  static async start(t: TestContext, name: string): Promise<AdminBroker> {
+  static async start(t: Pick<TestContext, 'after'>, name: string): Promise<AdminBroker> {
     const setup = { name, brokerId: 1, isMaster: true, epochs: [], maxOffset: 0n, isControllerMode: true };
     const server = await ScriptedBroker.start(setup);
     t.after(() => server.kill());
