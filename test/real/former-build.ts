@@ -11,6 +11,8 @@ export type FormerBuild = {
   readonly entry: string;
   /** A module that exports its `Producer`. */
   readonly producerFile: string;
+  /** The modules behind its package's exports. 793f217 has none. */
+  readonly packageFile: (entry: 'sdk' | 'admin' | 'contract') => string;
   remove(): void;
 };
 
@@ -48,6 +50,17 @@ function unpack(release: string, ...paths: readonly string[]): { readonly source
 export const formerConsumerFile = (release: string): string =>
   path.join(unpack(release, 'src', 'package.json').source, 'src/sdk/consumer.ts');
 
+/** The bundles, of which a release may lack some. A worker thread's bundle has the name by which its parent starts it. */
+const ENTRY_POINTS = {
+  pollux: 'src/main/pollux.ts',
+  producer: 'src/sdk/producer.ts',
+  sdk: 'src/sdk/index.ts',
+  admin: 'src/sdk/admin-client.ts',
+  contract: 'src/contract/index.ts',
+  'governance-worker': 'src/main/governance-worker.ts',
+  'lease-worker': 'src/sdk/lease-worker.ts',
+};
+
 /** Bundled without a check of types, which were checked when it was released. It has no console. */
 export function buildFormer(release: string): FormerBuild {
   const { source, remove } = unpack(release, 'src', 'deploy', 'package.json', 'tsconfig.json');
@@ -57,12 +70,15 @@ export function buildFormer(release: string): FormerBuild {
   const outdir = path.join(source, 'dist');
   buildSync({
     absWorkingDir: source,
-    entryPoints: { pollux: 'src/main/pollux.ts', producer: 'src/sdk/producer.ts' },
+    entryPoints: Object.fromEntries(
+      Object.entries(ENTRY_POINTS).filter(([, file]) => existsSync(path.join(source, file))),
+    ),
     outdir,
     bundle: true,
     packages: 'external',
     platform: 'node',
     format: 'esm',
   });
-  return { entry: path.join(outdir, 'pollux.js'), producerFile: path.join(outdir, 'producer.js'), remove };
+  const fileOf = (name: keyof typeof ENTRY_POINTS): string => path.join(outdir, `${name}.js`);
+  return { entry: fileOf('pollux'), producerFile: fileOf('producer'), packageFile: fileOf, remove };
 }

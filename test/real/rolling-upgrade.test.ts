@@ -20,10 +20,10 @@ import { isWhole } from '../support/ground.ts';
 import { polluxEntry } from '../support/pollux-process.ts';
 import { startTier, type TierNode } from '../support/tier.ts';
 import { buildFormer, type FormerBuild, whyNoFormer } from './former-build.ts';
+import { FormerClients } from './former-clients.ts';
 import { type Login, standIn, usersLetIn } from './stand-in.ts';
 import { GROUP, UpgradedTier } from './upgraded-tier.ts';
 
-const LEVEL_OF_1464884 = 6;
 /** Several rounds of every node. */
 const LOGINS_OBSERVED = 30;
 
@@ -148,22 +148,26 @@ async function assertAlertsAlike(tier: UpgradedTier, odd: TierNode): Promise<voi
     });
 }
 
-testUpgrade('1464884', 'a tier is upgraded, rolled back and upgraded again', async (t, tier, former) => {
-  const [first, second, third] = tier.nodes;
-  const raisesLevel = FEATURE_LEVEL > LEVEL_OF_1464884;
-  const sdk: { Producer: typeof Producer } = await import(pathToFileURL(former.producerFile).href);
-  await tier.startTraffic([sdk.Producer, Producer]);
+type Release = { readonly version: string; readonly level: number };
 
+/** Ends with all nodes on this build and its feature level. The traffic has to run already. */
+async function upgradeTwice(
+  t: TestContext,
+  tier: UpgradedTier,
+  former: FormerBuild,
+  { version, level }: Release,
+): Promise<void> {
+  const [first, second, third] = tier.nodes;
   await t.test('the first node is replaced, and the tier stays at the level of the release', async () => {
     await tier.replace(first, polluxEntry);
     const { featureLevel, finished, members } = await tier.upgradeSeenBy(first);
-    assert.deepEqual([featureLevel, finished], [LEVEL_OF_1464884, !raisesLevel]);
+    assert.deepEqual([featureLevel, finished], [level, false]);
     assert.equal(members.find(({ name }) => name === first.name)?.release, polluxVersion());
     await eventually('the first node knows the release of the others', async () => {
       const known = (await tier.upgradeSeenBy(first)).members;
-      return known.filter(({ release }) => release === '0.1.0').length === 2;
+      return known.filter(({ release }) => release === version).length === 2;
     });
-    if (raisesLevel) await assertFinishRefused(tier);
+    await assertFinishRefused(tier);
   });
   await t.test('old and new nodes show the alerts of an old leader alike', () =>
     assertAlertsAlike(tier, first),
@@ -176,22 +180,49 @@ testUpgrade('1464884', 'a tier is upgraded, rolled back and upgraded again', asy
     await tier.loseMaster();
     await tier.replace(third, polluxEntry);
     await untilWhole(tier);
-    assert.equal((await tier.upgradeSeenBy(third)).featureLevel, LEVEL_OF_1464884);
+    assert.equal((await tier.upgradeSeenBy(third)).featureLevel, level);
   });
   await t.test('each node goes back to the release', async () => {
     await tier.replace(third, former.entry, 'kill');
     await tier.replace(first, former.entry);
     await tier.replace(second, former.entry);
   });
-  await t.test('the second upgrade is finished, and only a new level shuts the release out', async () => {
+  await t.test('the second upgrade is finished, and the new level shuts the release out', async () => {
     for (const node of tier.nodes) await tier.replace(node, polluxEntry);
     await finishUpgrade(tier);
-    if (raisesLevel) await assertFormerRefused(tier, former, 'the tier has finished its upgrade');
-    else await tier.replace(second, former.entry);
+    await assertFormerRefused(tier, former, 'the tier has finished its upgrade');
   });
-  await t.test('nothing acknowledged is missing, and all nodes hold the same', () =>
-    tier.assertNothingLost(),
-  );
+}
+
+testUpgrade('2e89f2db', 'a tier is upgraded, rolled back and upgraded again', async (t, tier, former) => {
+  const clients = await FormerClients.load(former, tier.ground);
+  try {
+    await clients.beginQueueChange();
+    await clients.joinConsumerGroup();
+    await tier.startTraffic([clients.Producer, Producer], clients.admin);
+    await upgradeTwice(t, tier, former, { version: '0.2.0', level: 7 });
+    await t.test("the release's admin client understands the answers of new nodes", () =>
+      clients.assertAnswersParse(),
+    );
+    await t.test("the release's consumer ends the change of queues that began before the upgrade", () =>
+      clients.endQueueChange(),
+    );
+    await t.test(
+      'nothing acknowledged is missing, and a consumer group of both SDKs has handled all of it',
+      async () => clients.assertHandled(await tier.assertNothingLost()),
+    );
+  } finally {
+    await clients.close();
+  }
+});
+
+testUpgrade('1464884', 'a tier is upgraded, rolled back and upgraded again', async (t, tier, former) => {
+  const sdk: { Producer: typeof Producer } = await import(pathToFileURL(former.producerFile).href);
+  await tier.startTraffic([sdk.Producer, Producer]);
+  await upgradeTwice(t, tier, former, { version: '0.1.0', level: 6 });
+  await t.test('nothing acknowledged is missing, and all nodes hold the same', async () => {
+    await tier.assertNothingLost();
+  });
 });
 
 /** The users that 793f217 sets on the servers, with the passwords that it derives. */
@@ -265,9 +296,9 @@ testUpgrade('793f217', 'a tier is upgraded, rolled back and upgraded again', asy
     'servers get new passwords while they run, also a master that restarts from its old file',
     () => assertNewPasswords(tier),
   );
-  await t.test('nothing acknowledged is missing, and all nodes hold the same', () =>
-    tier.assertNothingLost(),
-  );
+  await t.test('nothing acknowledged is missing, and all nodes hold the same', async () => {
+    await tier.assertNothingLost();
+  });
 });
 
 testUpgrade(

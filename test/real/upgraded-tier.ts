@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { isDeepStrictEqual } from 'node:util';
 import type { UpgradeAnswer } from '../../src/contract/upgrade.ts';
+import type { AdminClient } from '../../src/sdk/admin-client.ts';
 import type { Producer } from '../../src/sdk/producer.ts';
 import { eventually } from '../support/eventually.ts';
 import { type Ground, type GroundServer, prepareGround } from '../support/ground.ts';
@@ -25,7 +26,7 @@ type Changes = {
 };
 
 /** One change of the tier's own state after the other, by whichever node answers. */
-function startChanges({ admin }: Ground): Changes {
+function startChanges(admin: AdminClient): Changes {
   const topics: string[] = [];
   const keys: string[] = [];
   let goesOn = true;
@@ -86,10 +87,10 @@ export class UpgradedTier {
     return this.ground.groups[0]?.servers ?? [];
   }
 
-  /** Messages from producers of each given class in both IDCs, and changes of the replicated state. */
-  async startTraffic(producers: readonly (typeof Producer)[]): Promise<void> {
+  /** Messages from producers of each given class in both IDCs, and changes of the replicated state by `admin`. */
+  async startTraffic(producers: readonly (typeof Producer)[], admin = this.ground.admin): Promise<void> {
     const loads = producers.map((one) => startWriteLoad(this.ground.tier.urls, one));
-    this.#traffic = { loads, changes: startChanges(this.ground) };
+    this.#traffic = { loads, changes: startChanges(admin) };
     await this.allWriteOn();
   }
 
@@ -161,8 +162,8 @@ export class UpgradedTier {
     return runPollux(line, { POLLUX_NODES: this.nodes[0].httpUrl, POLLUX_TOKEN: this.ground.tier.token });
   }
 
-  /** Ends the traffic. */
-  async assertNothingLost(): Promise<void> {
+  /** Ends the traffic. Returns the ids of the acknowledged messages. */
+  async assertNothingLost(): Promise<readonly string[]> {
     assert.ok(this.#traffic);
     const { loads, changes } = this.#traffic;
     await this.#stopTraffic();
@@ -195,5 +196,6 @@ export class UpgradedTier {
     const whole = JSON.stringify(states[0]);
     const missing = [...changes.keys, ...changes.topics].filter((name) => !whole.includes(`\\"${name}\\"`));
     assert.deepEqual(missing, [], `of ${changes.keys.length} keys and ${changes.topics.length} topics`);
+    return acknowledged;
   }
 }
