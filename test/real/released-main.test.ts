@@ -36,25 +36,44 @@ after(() => {
   rmSync(scratch, { recursive: true, force: true });
 });
 
-async function lostIn(node: OneNode, { http, rocketmq, callers = {} }: Answers): Promise<string[]> {
-  const lost: string[] = [];
-  for (const [question, answer] of Object.entries(http))
-    lost.push(...differences(answer, await httpAnswer(node, question), question));
-  for (const [token, answer] of Object.entries(callers))
-    lost.push(...differences(answer, await httpAnswer(node, '/v1/caller', token), token));
-  for (const { answer, ...question } of rocketmq)
-    lost.push(...differences(answer, await rocketmqAnswer(node, question), `request ${question.code}`));
-  return lost;
+/** Each check asks one question, and lists where the answer differs from that of the release. */
+function checksOf(node: OneNode, { http, rocketmq, callers = {} }: Answers): (() => Promise<string[]>)[] {
+  return [
+    ...Object.entries(http).map(
+      ([question, answer]) =>
+        async () =>
+          differences(answer, await httpAnswer(node, question), question),
+    ),
+    ...Object.entries(callers).map(
+      ([token, answer]) =>
+        async () =>
+          differences(answer, await httpAnswer(node, '/v1/caller', token), token),
+    ),
+    ...rocketmq.map(
+      ({ answer, ...question }) =>
+        async () =>
+          differences(answer, await rocketmqAnswer(node, question), `request ${question.code}`),
+    ),
+  ];
 }
 
-/** A node that was held up may say for a moment that it is not current. */
+/**
+ * A node that was held up may say for a moment that it is not current, so a question is repeated until its answer is right.
+ * No question waits for another, because the registrations of the absent RocketMQ brokers expire after two minutes.
+ */
 async function assertServes(node: OneNode, answers: Answers): Promise<void> {
-  let lost: readonly string[] = ['nothing was asked'];
-  const isWhole = async (): Promise<boolean> => {
-    lost = await lostIn(node, answers);
-    return lost.length === 0;
-  };
-  await eventually('everything is served', isWhole).catch(() => assert.deepEqual(lost, []));
+  const lost = checksOf(node, answers).map(async (check) => {
+    let found = ['nothing was answered'];
+    const isServed = async (): Promise<boolean> => {
+      found = await check();
+      return found.length === 0;
+    };
+    return eventually('the answer is served', isServed).then(
+      () => [],
+      (error: unknown) => [...found, String(error)],
+    );
+  });
+  assert.deepEqual((await Promise.all(lost)).flat(), []);
 }
 
 const keyValue = async (node: OneNode, key: string): Promise<unknown> =>

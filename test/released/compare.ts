@@ -21,6 +21,7 @@ const FREE_BESIDE = new Map([
   ['version', 'leaderHeardMsAgo'],
   ['evidence', 'caughtUp'],
   ['servers', 'tierId'],
+  ['index', 'incarnation'],
   ['changes', 'warnings'],
 ]);
 

@@ -27,9 +27,9 @@ type Metric = { readonly type: string; readonly labels: readonly string[] | null
 const bytesOf = (text: string): Uint8Array => new TextEncoder().encode(text);
 const textOf = (bytes: Uint8Array): string => new TextDecoder().decode(bytes);
 
-/** Reads a command without this build's decoder: a byte of format 1, then JSON with tagged bigints. */
+/** Reads a command without this build's decoder: a byte of its format, then JSON with tagged bigints. */
 function commandIn(encoded: string): Command {
-  assert.equal(encoded.charCodeAt(0), 1);
+  assert.equal(encoded.charCodeAt(0), encoded.includes('"type":"member.change"') ? 2 : 1);
   return JSON.parse(encoded.slice(1), (_, value: unknown) =>
     isFields(value) && typeof value['$bigint'] === 'string' ? BigInt(value['$bigint']) : value,
   );
