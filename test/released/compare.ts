@@ -14,7 +14,7 @@ const MORE = '(more)';
 const FREE = new Set([
   ...['term', 'commitIndex', 'appliedIndex', 'lastIndex', 'snapshotIndex', 'leaderHeardMsAgo', 'httpUrl'],
   ...['alerts', 'protection', 'alert', 'message', 'headline', 'problem', 'health', 'formerEndWallMs'],
-  ...['waitsFor', 'problems'],
+  ...['waitsFor', 'problems', 'securityGaps'],
 ]);
 /** The same for names that hold replicated state elsewhere. Each is free only beside the field that it maps to. */
 const FREE_BESIDE = new Map([
