@@ -5,7 +5,7 @@ import type { GroupKey, GroupName, NodeName } from '../core/primitives/identifie
 import type { Result } from '../core/primitives/refusal.ts';
 import type { Command } from '../core/state/command.ts';
 import type { SettledLetters } from '../core/state/rocketmq/broker-set-state.ts';
-import type { MetadataState, Topic } from '../core/state/state.ts';
+import type { ExternalCluster, MetadataState, Topic } from '../core/state/state.ts';
 import type { TopicPlace } from '../core/state/topic-view.ts';
 import type { KeptTailOf } from '../core/topics/messages/fates.ts';
 import type { SetTask } from '../core/topics/tasks.ts';
@@ -50,6 +50,11 @@ export type SetFacts = PlaceFacts &
     readonly settled: readonly SettledLetters[];
   };
 
+export type ExternalFacts = PlaceFacts & {
+  readonly external: ExternalCluster;
+  readonly declaredGroups: readonly string[];
+};
+
 /** The functions of the node that the kinds call. The node answers them on its own thread, so each has to be cheap. */
 export type HostCalls = {
   streamsTask(group: GroupKey, topics: readonly string[], withOwners: boolean): Promise<Result<StreamsTask>>;
@@ -65,6 +70,7 @@ export type HostCalls = {
   setTask(set: GroupName, mustBeCurrent: boolean): Promise<Result<SetTask>>;
   placeFacts(place: TopicPlace): PlaceFacts;
   setFacts(place: TopicPlace): Result<SetFacts>;
+  externalFacts(place: TopicPlace): Result<ExternalFacts>;
   /** The path of the saved writes of a history record, within this node's data directory. */
   tailFile(recordId: string): string | null;
   propose(command: Command): Promise<Result<unknown>>;

@@ -14,7 +14,7 @@ export type RequestHost = BrokerHost & { readonly pace: SearchPace; readonly fin
 const OPENERS: Readonly<Record<BrokerKind, (host: RequestHost) => TopicBroker>> = {
   streams: (host) => openStreams(host, host.pace, host.findInTail),
   rocketmq: (host) => openRocketmq(host, host.pace),
-  kafka: () => openKafka(),
+  kafka: (host) => openKafka(host, host.pace),
 };
 
 /** Runs one request. Each kind is opened when the request first needs it, and closed when the request ends. */

@@ -22,6 +22,8 @@ export const EXTERNAL_LIMITS = {
   retryEveryMs: 3_000,
   closeAgainMs: 15_000,
   checkEveryMs: 10_000,
+  /** A sample that has read no topic in this time gives up, instead of waiting for the timeout of each. */
+  silentClusterMs: 15_000,
   /** A sample costs a few connections for each topic, so many topics are sampled less often. */
   restMsPerTopic: 500,
   /** The queues of one topic whose oldest unread message is fetched for its age, in each sample. */
@@ -33,6 +35,11 @@ export const EXTERNAL_LIMITS = {
   kafkaReplicas: 3,
   /** The time in which all brokers usually apply a topic's setting. */
   kafkaSettingMs: 700,
+  /** One fetch of a search or of dead letters, and the most fetches for one page of dead letters. */
+  kafkaFetchBytes: 256 * 1024,
+  kafkaLetterFetches: 64,
+  /** Producers set the timestamps, so a search reads this far beyond the end of its range. */
+  kafkaDisorderMs: 60_000,
   partitionsNamed: 5,
 } as const;
 

@@ -31,7 +31,7 @@ const consumerBacklogSchema = z.object({
     .nullable()
     .meta({ description: 'age of the oldest unacknowledged message' }),
   deadLetters: countSchema.meta({
-    description: 'on RocketMQ: of all topics of the group on this broker set',
+    description: 'on RocketMQ and Kafka: of all topics of the group on this broker set or cluster',
   }),
   holdsRetention: z.boolean().meta({ description: 'the oldest unacknowledged message blocks trimming' }),
   readers: z.array(z.object({ session: z.string(), member: z.string(), renewal: z.string() })).meta({
@@ -50,16 +50,16 @@ const consumerBacklogSchema = z.object({
       }),
     )
     .optional()
-    .meta({ description: 'only on RocketMQ' }),
+    .meta({ description: 'only on RocketMQ and Kafka' }),
 });
 
 const backlogSchema = z.object({
   topic: knownNameSchema,
   group: knownNameSchema.meta({ description: 'the broker group or broker set' }),
-  kind: z.enum(['streams', 'rocketmq']).optional(),
+  kind: z.enum(['streams', 'rocketmq']).optional().meta({ description: 'absent on Kafka' }),
   sampledMsAgo: millisecondsSchema.optional(),
   messages: countSchema,
-  bytes: countSchema.meta({ description: '0 on RocketMQ, whose brokers do not report it' }),
+  bytes: countSchema.meta({ description: '0 on RocketMQ and Kafka, whose brokers do not report it' }),
   dropped: countSchema.meta({ description: 'unacknowledged messages that a retention limit has removed' }),
   vanished: countSchema
     .optional()

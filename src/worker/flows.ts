@@ -3,6 +3,7 @@
 import { JUDGED_ALERTS, OwnerAlarms } from '../core/applications/owner-alarms.ts';
 import { flowViews } from '../core/topics/flows/answers.ts';
 import { FLOW_LIMITS } from '../core/topics/flows/limits.ts';
+import { LOSS_ALERTS, lossAlerts } from '../core/topics/flows/losses.ts';
 import { sumOf } from '../core/topics/flows/meter.ts';
 import { FlowTracker } from '../core/topics/flows/tracker.ts';
 import type { FlowViews, MasterRate, TopicActivity, TopicName } from '../core/topics/flows/views.ts';
@@ -25,6 +26,7 @@ export class Flows implements Feature {
   #overLimit = new Set<string | undefined>();
   /** Whether the board may hold alerts to owners. If it holds none, the node's thread is not called to say so again. */
   #mayBeRaised = true;
+  #hadLosses = false;
 
   constructor(ports: FlowPorts, readings: Pick<Readings, 'takeNew' | 'sources'>) {
     this.#ports = ports;
@@ -50,6 +52,11 @@ export class Flows implements Feature {
     const findings = this.#alarms.find(this.#tracker, applications(), nowMs);
     if (findings.length > 0 || this.#mayBeRaised) await node.setAlerts(JUDGED_ALERTS, findings);
     this.#mayBeRaised = findings.length > 0;
+    const losses = this.#tracker.topics().flatMap(({ flows }) => flows.flatMap(lossAlerts));
+    // The maintenance of Streams raises alerts of the same names about topics.
+    if (losses.length > 0 || this.#hadLosses)
+      await node.setAlerts(LOSS_ALERTS, losses.slice(0, FLOW_LIMITS.alerts.all), 'consumerGroup');
+    this.#hadLosses = losses.length > 0;
     this.#overLimit = new Set(
       findings.flatMap((one) => (one.name === 'productionOverLimit' ? one.subject.topic : [])),
     );

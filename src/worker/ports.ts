@@ -7,6 +7,7 @@ import type { HostCalls } from '../brokers/host.ts';
 import type { CopyOrder } from '../brokers/rocketmq/slave-copy.ts';
 import type { AlertFinding } from '../core/alerts/board.ts';
 import type { AlertName } from '../core/alerts/catalogue.ts';
+import type { SubjectKind } from '../core/alerts/subject.ts';
 import type { BrokerAnswer } from '../core/leader/rocketmq-port.ts';
 import type { ClusterName, GroupName, NodeName } from '../core/primitives/identifiers.ts';
 import type { Result } from '../core/primitives/refusal.ts';
@@ -75,8 +76,12 @@ export type NodeCalls = HostCalls &
     /** The hosts of one application by its `cluster/name`, or of all. */
     serviceHosts(application: string | null): readonly ServiceHost[];
     alertContext(): AlertContext;
-    /** Replaces all alerts that have one of these names. */
-    setAlerts(names: readonly AlertName[], alerts: readonly AlertFinding[]): Promise<void>;
+    /** Replaces all alerts that have one of these names, or only those among them with this kind of subject. */
+    setAlerts(
+      names: readonly AlertName[],
+      alerts: readonly AlertFinding[],
+      about?: SubjectKind,
+    ): Promise<void>;
     /** Sends to the worker of another node. Delivery is not guaranteed. */
     send(to: NodeName, bytes: Uint8Array): void;
     log(level: 'info' | 'warn' | 'error', fields: Readonly<Record<string, unknown>>, message: string): void;
@@ -87,6 +92,7 @@ export type BacklogOrder = {
   /** The last topic that the page may include. */
   readonly last: string | null;
   readonly streams: readonly Order<Extract<Job, { kind: 'streams' }>>[];
+  readonly external: readonly Order<Extract<Job, { kind: 'queues' }>>[];
   readonly sets: readonly SetPlace[];
   readonly declarations: readonly Declaration[];
 };

@@ -7,7 +7,7 @@ import { findInOwnTail, type TailQuery } from '../brokers/streams/messages/tails
 import { messageOf } from '../core/primitives/error-message.ts';
 import type { NodeName } from '../core/primitives/identifiers.ts';
 import { accepted, type Result, refused } from '../core/primitives/refusal.ts';
-import { pageOf, rocketmqRows, streamsRows } from '../core/topics/backlogs.ts';
+import { externalRows, pageOf, rocketmqRows, streamsRows } from '../core/topics/backlogs.ts';
 import { sampledClients } from '../core/topics/clients.ts';
 import { GOVERNANCE_LIMITS } from '../core/topics/limits.ts';
 import { Features } from './features.ts';
@@ -49,16 +49,20 @@ const callsOf = (
     const view: (query: never) => unknown = features().views[name];
     return accepted(await view(query as never));
   },
-  async backlogs({ query, last, streams, sets, declarations }) {
-    const [ofStreams, ofSets] = await Promise.all([
+  async backlogs({ query, last, streams, external, sets, declarations }) {
+    const [ofStreams, sampled, ofSets] = await Promise.all([
       results.samplesOf(streams),
+      results.samplesOf(external),
       results.samplesOf(sampleOrders(sets)),
     ]);
+    const ofExternal = externalRows(sampled.samples, declarations, query, last);
     const rows = [
+      ...ofExternal.rows,
       ...streamsRows(ofStreams.samples, declarations, query, last),
       ...rocketmqRows(ofSets.samples, declarations, query, last),
     ];
-    return accepted({ ...pageOf(rows, last), problems: [...ofStreams.problems, ...ofSets.problems] });
+    const problems = [ofStreams, sampled, ofExternal, ofSets].flatMap((one) => one.problems);
+    return accepted({ ...pageOf(rows, last), problems });
   },
   async clients(query, sets, declarations) {
     const { samples, problems } = await results.samplesOf(sampleOrders(sets));

@@ -1,19 +1,14 @@
-/** The nodes' requests to a Kafka cluster. Kafka elects its own leaders, so the tier changes only its own topics there. */
+/** Creates, closes and probes topics. Kafka elects its own leaders, so the tier changes only its own topics there. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { Admin, Connection, Consumer, metadataV12, Producer } from '@platformatic/kafka';
-import { must } from '../../core/primitives/assert.ts';
+import type { Connection, metadataV12 } from '@platformatic/kafka';
 import { counted } from '../../core/primitives/figure-text.ts';
 import { accepted, type Result, refused } from '../../core/primitives/refusal.ts';
 import type { ExternalCluster, Topic } from '../../core/state/state.ts';
-import {
-  EXTERNAL_LIMITS,
-  type ExternalBroker,
-  type HostedTopic,
-  NO_TRAFFIC_FACTS,
-  positionOf,
-  type SampledTopic,
-} from '../port.ts';
-import { causeOf, deadLetterTopic, type KafkaLibrary, loadKafka } from './library.ts';
+import { EXTERNAL_LIMITS, type ExternalBroker, type HostedTopic } from '../port.ts';
+import { type Clients, connectionTo, withClients } from './clients.ts';
+import { causeOf, deadLetterTopic, PROBE_HEADER } from './library.ts';
+import { readRecords } from './records.ts';
+import { sample } from './sample.ts';
 
 const PROBE_TOPIC = 'pollux.probe';
 /** Never created. */
@@ -23,47 +18,6 @@ const BATCH_BYTES = 'max.message.bytes';
 const TOPIC_RESOURCE = 2;
 const SET = 0;
 
-type Clients = {
-  readonly external: ExternalCluster;
-  readonly library: KafkaLibrary;
-  readonly admin: Admin;
-  readonly reader: Consumer;
-  readonly writer: Producer;
-};
-
-/** Clients connect with their first request. */
-async function withClients<Value>(
-  external: ExternalCluster,
-  work: (clients: Clients) => Promise<Value>,
-): Promise<Result<Value>> {
-  const { key, addresses } = external;
-  const loaded = await loadKafka();
-  if (!loaded.ok) return loaded;
-  const library = loaded.value;
-  const { requestTimeoutMs: timeout } = EXTERNAL_LIMITS;
-  const options = {
-    clientId: 'pollux',
-    bootstrapBrokers: addresses.map(({ address }) => address),
-    timeout,
-    connectTimeout: timeout,
-    requestTimeout: timeout,
-    retries: 1,
-    retryDelay: 200,
-  };
-  const clients = {
-    admin: new library.Admin(options),
-    reader: new library.Consumer({ ...options, groupId: PROBE_TOPIC, maxWaitTime: 500 }),
-    writer: new library.Producer(options),
-  };
-  try {
-    return accepted(await work({ external, library, ...clients }));
-  } catch (error) {
-    return refused('brokerUnreachable', `Kafka cluster ${key}: ${causeOf(error)}`);
-  } finally {
-    await Promise.allSettled([clients.admin.close(), clients.reader.close(), clients.writer.close()]);
-  }
-}
-
 /** The cluster's metadata, and a connection to the broker that takes requests for the controller. */
 type Cluster = {
   readonly connection: Connection;
@@ -72,10 +26,9 @@ type Cluster = {
 };
 
 /** The client's own `listTopics` fails as long as any partition in the cluster has no leader. */
-async function describeCluster({ admin, library }: Clients): Promise<Cluster> {
-  const { controllerId } = await admin.metadata({ topics: [] });
-  const connection = (await admin.connectToBrokers([controllerId])).get(controllerId);
-  if (connection === undefined) throw new Error('no broker is the controller');
+async function describeCluster(clients: Clients): Promise<Cluster> {
+  const { admin, library } = clients;
+  const connection = await connectionTo(clients, (await admin.metadata({ topics: [] })).controllerId);
   const { brokers, topics } = await library.metadataV12.api
     .async(connection, null)
     .catch((error: unknown): metadataV12.MetadataResponse => {
@@ -175,7 +128,7 @@ async function proveClosed({ admin, writer }: Clients, topic: string): Promise<v
   const { partitionsCount = 0 } =
     (await admin.metadata({ topics: [topic], forceUpdate: true })).topics.get(topic) ?? {};
   for (let partition = 0; partition < partitionsCount; partition += 1) {
-    const headers = new Map([[Buffer.from('pollux-probe'), Buffer.from('true')]]);
+    const headers = new Map([[Buffer.from(PROBE_HEADER), Buffer.from('true')]]);
     const error = await writer.send({ messages: [{ topic, partition, headers }], acks: -1 }).then(
       () => new Error(`partition ${partition} of ${topic} still takes writes`),
       (refusal: unknown) => refusal,
@@ -203,76 +156,6 @@ async function setWritable(
     await sleep(EXTERNAL_LIMITS.kafkaSettingMs);
   }
   if (!isWritable) await proveClosed(clients, resourceName);
-}
-
-/** The time of the batch that holds this offset. Null if the partition has none there. */
-async function batchWallMs(
-  { reader }: Clients,
-  topic: string,
-  partition: number,
-  fetchOffset: bigint,
-): Promise<number | null> {
-  const { id: topicId, partitions } = must(
-    (await reader.metadata({ topics: [topic] })).topics.get(topic),
-    'the topic was listed',
-  );
-  const wanted = {
-    partition,
-    fetchOffset,
-    currentLeaderEpoch: -1,
-    lastFetchedEpoch: -1,
-    partitionMaxBytes: 1,
-  };
-  const { responses } = await reader.fetch({
-    node: partitions[partition]?.leader ?? -1,
-    topics: [{ topicId, partitions: [wanted] }],
-    maxBytes: 1,
-  });
-  const [batch] = responses[0]?.partitions[0]?.records ?? [];
-  return batch === undefined ? null : Number(batch.firstTimestamp);
-}
-
-async function sample(
-  clients: Clients,
-  { name: topic, readers }: HostedTopic,
-  withAges: boolean,
-): Promise<SampledTopic> {
-  const { admin, reader, library } = clients;
-  const topics = [topic, ...readers.map(deadLetterTopic)];
-  // Positions before ends, or a backlog could come out as 0 although a message was written in between.
-  const groups = readers.length === 0 ? [] : await admin.listConsumerGroupOffsets({ groups: [...readers] });
-  const firsts = await reader.listOffsets({ topics, timestamp: library.ListOffsetTimestamps.EARLIEST });
-  const ends = await reader.listOffsets({
-    topics,
-    isolationLevel: library.FetchIsolationLevels.READ_UNCOMMITTED,
-  });
-  let ages = withAges ? EXTERNAL_LIMITS.agesPerTopic : 0;
-  const queues = [];
-  for (const [queue, end] of (ends.get(topic) ?? []).entries()) {
-    const positions = [];
-    for (const name of readers) {
-      const committed = groups
-        .find(({ groupId }) => groupId === name)
-        ?.topics.find((one) => one.name === topic)?.partitions;
-      const next = Math.max(
-        Number(firsts.get(topic)?.[queue] ?? 0n),
-        Number(committed?.find(({ partitionIndex }) => partitionIndex === queue)?.committedOffset ?? 0n),
-      );
-      const backlog = Math.max(0, Number(end) - next);
-      if (backlog > 0) ages -= 1;
-      const wallMs = backlog > 0 && ages >= 0 ? await batchWallMs(clients, topic, queue, BigInt(next)) : null;
-      positions.push(positionOf(name, backlog, wallMs === null ? null : Math.max(0, Date.now() - wallMs)));
-    }
-    queues.push({ queue, written: Number(end), positions });
-  }
-  const lengthOf = (name: string): number =>
-    Number((ends.get(name)?.[0] ?? 0n) - (firsts.get(name)?.[0] ?? 0n));
-  return {
-    topic,
-    ...NO_TRAFFIC_FACTS,
-    queues,
-    consumerGroups: readers.map((name) => ({ name, deadLetters: lengthOf(deadLetterTopic(name)) })),
-  };
 }
 
 export const kafkaBroker = (external: ExternalCluster): ExternalBroker => ({
@@ -355,7 +238,7 @@ export const probeKafka = (
         messages: [{ topic: PROBE_TOPIC, partition: 0, value: Buffer.from('probe') }],
         acks: -1,
       });
-      if ((await batchWallMs(clients, PROBE_TOPIC, 0, offsets[0]?.offset ?? 0n)) === null)
-        throw new Error('the probe message did not come back');
+      const { wallMs } = await readRecords(clients, PROBE_TOPIC, 0, Number(offsets[0]?.offset ?? 0), 1);
+      if (wallMs === null) throw new Error('the probe message did not come back');
     });
   });

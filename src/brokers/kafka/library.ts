@@ -16,6 +16,20 @@ export async function loadKafka(): Promise<Result<KafkaLibrary>> {
   }
 }
 
+export const SDK_CLIENT_ID = 'pollux-sdk';
+/** The last header of a record that the SDK has written. */
+export const ID_HEADER = 'pollux-id';
+/** Marks the empty record with which a node finds out whether a partition still takes writes. */
+export const PROBE_HEADER = 'pollux-probe';
+
+/** The headers that a dead letter has in addition to those of its message. */
+export const LETTER_HEADERS = {
+  topic: 'pollux-topic',
+  queue: 'pollux-queue',
+  reason: 'pollux-reason',
+  attempts: 'pollux-attempts',
+} as const;
+
 /** A topic name has at most 249 characters, which two names of a tier can exceed. So a group has one such topic. */
 export const deadLetterTopic = (consumerGroup: string): string => `${consumerGroup}.dead-letters`;
 

@@ -62,7 +62,10 @@ function backlogText(paint: Paint, backlogs: readonly BacklogAnswer[]): string {
       String(messages),
       ...(kind === 'rocketmq'
         ? ['', '']
-        : [sizeText(bytes), dropped === 0 ? '0' : paint.bad(String(dropped))]),
+        : [
+            kind === undefined && bytes === 0 ? '' : sizeText(bytes),
+            dropped === 0 ? '0' : paint.bad(String(dropped)),
+          ]),
       consumerGroups.length === 0 && messages > 0
         ? paint.warning('(nobody reads it)')
         : consumerGroups

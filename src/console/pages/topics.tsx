@@ -229,12 +229,12 @@ function Stored({ topic: { cluster, name } }: { readonly topic: GroupName }) {
             {backlogs.length > 0 && (
               <Table
                 headings={['Group', 'Messages>', 'Size>']}
-                rows={backlogs.map(({ group, messages, bytes }) => ({
+                rows={backlogs.map(({ group, kind, messages, bytes }) => ({
                   key: group,
                   cells: [
                     <GroupLink cluster={cluster} name={group} />,
                     numberText(messages),
-                    bytesText(bytes),
+                    kind === 'streams' ? bytesText(bytes) : UNKNOWN,
                   ],
                 }))}
               />

@@ -589,19 +589,19 @@ export const ALERTS = {
   // Queues on Redis Streams.
   messagesDropped: {
     severity: 'critical',
-    subjects: ['topic'],
+    subjects: ['topic', 'consumerGroup'],
     meaning: 'A retention limit has dropped unacknowledged messages in the last 10 minutes',
-    remedy: 'Tell the owners of the consumer groups. `pollux topic backlog` has the total.',
+    remedy: 'Tell the owners of the consumer groups. On Streams, `pollux topic backlog` has the total.',
     page: 'guides/retention.md',
     recheckMs: 600_000,
   },
   messagesVanished: {
     severity: 'critical',
-    subjects: ['topic'],
+    subjects: ['topic', 'consumerGroup'],
     meaning:
       'Something other than pollux has deleted a queue with unacknowledged messages in the last 10 minutes',
     remedy:
-      'Find out who ran `FLUSHALL` or `DEL`, or whether the master evicts keys. Tell the owners of the consumer groups.',
+      'Find out who deleted the Kafka topic or ran `FLUSHALL` or `DEL`, or whether the master evicts keys. Tell the owners of the consumer groups.',
     page: 'guides/retention.md',
     recheckMs: 600_000,
   },
@@ -710,10 +710,20 @@ export const ALERTS = {
     severity: 'warning',
     subjects: ['group'],
     meaning:
-      "An address of an external cluster does not answer, Kafka's partitions lack replicas, or a topic could not be made there",
+      "An address of an external cluster does not answer, Kafka's partitions lack replicas, or a topic could not be made or sampled there",
     remedy:
       'Start the broker or the proxy that the alert names, or add replicas to the topic that it names. `pollux external-cluster list` checks again. The tier repairs none of this.',
     page: 'guides/kafka-and-rocketmq.md',
+    recheckMs: SAMPLING_MS,
+  },
+  offsetBeyondEnd: {
+    severity: 'critical',
+    subjects: ['consumerGroup'],
+    meaning:
+      "A consumer group's offset is beyond the end of a queue, so its consumers pass over new messages",
+    remedy:
+      'Stop the consumers, and run `pollux consumer-group rewind` with a time from before the messages that they lack.',
+    page: 'guides/kafka-and-rocketmq.md#lost-messages-on-kafka',
     recheckMs: SAMPLING_MS,
   },
   webhookFails: {

@@ -13,6 +13,7 @@ import { type Ownership, ownershipOf } from '../state/applications/ownership.ts'
 const ALSO_FOR_OWNERS: ReadonlySet<string> = new Set<AlertName>([
   'messagesDropped',
   'messagesVanished',
+  'offsetBeyondEnd',
   'retentionNearLimit',
   'retentionHeld',
   'queueStalled',

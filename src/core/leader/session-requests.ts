@@ -159,6 +159,7 @@ export type MaintenanceRequest =
   | {
       readonly type: 'sampledAlerts';
       readonly names: readonly AlertName[];
+      readonly about?: AlertFinding['subject']['kind'] | undefined;
       readonly alerts: readonly AlertFinding[];
     }
   /** The consumer groups' positions in some or all Streams of a broker group, as just read from its master. */

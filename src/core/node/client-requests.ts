@@ -131,7 +131,12 @@ function handleStreamRequest(
       answerCurrent(context, requester);
       return;
     case 'sampledAlerts':
-      context.alerts.setAll((alert) => isNamed(alert, ...request.names), request.alerts, now);
+      context.alerts.setAll(
+        (alert) =>
+          isNamed(alert, ...request.names) && (request.about ?? alert.subject.kind) === alert.subject.kind,
+        request.alerts,
+        now,
+      );
       answerCurrent(context, requester);
       return;
     case 'streamAlerts':

@@ -40,11 +40,7 @@ export const KINDS = {
   kafka: {
     title: 'Kafka',
     cannot: {
-      listBacklogs: '`pollux flows` shows it.',
-      reposition: 'Use `kafka-consumer-groups.sh --reset-offsets`.',
-      readDeadLetters: 'They are in the topic `GROUP.dead-letters`, and `pollux flows` counts them.',
       settleDeadLetters: 'Every consumer group would get a letter that is written to the topic again.',
-      search: "Use Kafka's own tools.",
       resend: 'Every consumer group would get a message that is written to the topic again.',
       forget: 'A group holds back no retention there. `kafka-consumer-groups.sh --delete` deletes one.',
       stopWrites: "Lower `limits.perSecond` in the application's file instead, which the SDK keeps to.",

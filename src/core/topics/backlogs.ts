@@ -6,6 +6,7 @@ import { pushTo } from '../routing/allocate.ts';
 import { RETRY_PREFIX } from '../state/rocketmq/topic-queries.ts';
 import type { MetadataState } from '../state/state.ts';
 import { type Declaration, type GroupPart, type JoinedGroup, joinGroups } from './consumer-groups.ts';
+import { mostOf } from './flows/meter.ts';
 import { GOVERNANCE_LIMITS } from './limits.ts';
 import type { ConsumerBacklog, StreamsBacklog } from './samples.ts';
 import { ABSENT_GROUP, type Aged, type FindingOf, type SampledQueue, type SetSample } from './samples.ts';
@@ -20,7 +21,8 @@ export type QueueBacklog = {
 
 /** The backlog of one topic on one broker group or broker set. */
 export type Backlog = Omit<StreamsBacklog, 'consumerGroups'> & {
-  readonly kind: 'streams' | 'rocketmq';
+  /** Absent on Kafka, because released clients refuse a third kind. */
+  readonly kind?: 'streams' | 'rocketmq';
   readonly sampledMsAgo: number;
   readonly consumerGroups: (ConsumerBacklog & { readonly queues?: QueueBacklog[] })[];
 };
@@ -179,6 +181,71 @@ export function rocketmqRows(
       ];
     }),
   );
+}
+
+/** The backlog rows of Kafka topics, from the sample that the flows are made of. Kafka does not say what is pending. */
+export function externalRows(
+  samples: readonly Aged<FindingOf<'queues'>>[],
+  declarations: readonly Declaration[],
+  query: BacklogQuery,
+  last: string | null,
+): { readonly rows: Backlog[]; readonly problems: Refusal[] } {
+  const owners = new Map<string, string>(
+    declarations.flatMap((one) => (one.cluster === query.cluster ? [[one.name, one.owner]] : [])),
+  );
+  const rows = samples.flatMap(({ value: { master, topics }, ageMs: sampledMsAgo }) =>
+    topics.flatMap(({ topic, queues, consumerGroups: all }): Backlog[] => {
+      const asked = all.filter(({ name }) => (query.consumerGroup ?? name) === name);
+      if (!isOnPage(query, last, topic) || (query.consumerGroup !== undefined && asked.length === 0))
+        return [];
+      const consumerGroups = asked.map(({ name, deadLetters }) => {
+        const own = queues.flatMap(({ queue, positions }) =>
+          positions.flatMap(({ consumerGroup, backlog: unread, oldestAgeMs, readers }) =>
+            consumerGroup === name ? { queue, unread, oldestAgeMs, readers: readers && [...readers] } : [],
+          ),
+        );
+        return {
+          ...{ consumerGroup: name, owner: owners.get(name) ?? null, deadLetters, queues: own },
+          ...{
+            unread: total(own.map(({ unread }) => unread)),
+            oldestAgeMs: mostOf(own, (one) => one.oldestAgeMs),
+          },
+          ...{ isEstimate: false, pending: 0, holdsRetention: false, readers: [] },
+        };
+      });
+      const messages = total(queues.map(({ oldest = 0, written }) => written - oldest));
+      const dropped = total(
+        queues.map(({ oldest = 0, positions }) =>
+          Math.max(0, ...positions.map(({ offset }) => oldest - (offset ?? oldest))),
+        ),
+      );
+      return [
+        {
+          topic,
+          group: master.slice(master.indexOf('/') + 1),
+          messages,
+          bytes: 0,
+          dropped,
+          sampledMsAgo,
+          consumerGroups,
+        },
+      ];
+    }),
+  );
+  // A question about one consumer group must not fail for a topic that the group does not read.
+  const reader = declarations.find(
+    (one) => one.cluster === query.cluster && one.name === query.consumerGroup,
+  );
+  const problems = samples
+    .flatMap(({ value }) => value.failed ?? [])
+    .filter(
+      ({ topic }) => isOnPage(query, last, topic) && (reader?.topics?.some((one) => one === topic) ?? true),
+    )
+    .map(
+      ({ topic, problem }) =>
+        ({ code: 'brokerUnreachable', message: `Topic ${topic} cannot be sampled. ${problem}` }) as const,
+    );
+  return { rows, problems };
 }
 
 /** Sorts the rows into one page. The page ends after the topic with which the RocketMQ queues on it reach the limit. */

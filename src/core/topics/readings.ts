@@ -3,6 +3,7 @@
  * backlogs and rates know only this form.
  */
 import type { BrokerKind } from '../primitives/broker-kinds.ts';
+import type { OffsetFault } from './offsets.ts';
 
 export type Reader = { readonly member: string; readonly idc: string | null };
 
@@ -20,6 +21,9 @@ export type QueuePosition = {
   readonly oldestAgeMs: number | null;
   /** The members that hold the queue. Null if that is unknown, as for POP consumers. */
   readonly readers: readonly Reader[] | null;
+  /** The committed offset, or null if there is none. Absent if the broker does not say. */
+  readonly offset?: number | null | undefined;
+  readonly fault?: OffsetFault | undefined;
 };
 
 export type ConsumerReading = {
@@ -37,6 +41,8 @@ export type ConsumerReading = {
 
 export type TopicReading = {
   readonly topic: string;
+  /** Changes when the topic is deleted and created again. Absent if the broker does not say. */
+  readonly incarnation?: string | undefined;
   /** `written` counts all messages ever written to the queue, so only its growth has a meaning. */
   readonly queues: readonly { readonly queue: number; readonly written: number }[];
   /** The key that most of the newest messages of the busiest queue have, where it can be seen. */
@@ -60,6 +66,8 @@ export type Reading = {
   /** When the master was read, by this node's monotonic clock. */
   readonly atMs: number;
   readonly topics: readonly TopicReading[];
+  /** The topics that the master has, or should have, and that could not be read. */
+  readonly failed?: readonly { readonly topic: string; readonly problem: string }[] | undefined;
 };
 
 /** A master that carries topics. `problem` says why its last sample failed, and is null if it succeeded. */

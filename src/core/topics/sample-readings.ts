@@ -3,6 +3,7 @@ import { pushTo } from '../routing/allocate.ts';
 import { RETRY_PREFIX } from '../state/rocketmq/topic-queries.ts';
 import { isWhollyPaused } from '../state/tier/consumer-groups.ts';
 import type { Declaration, JoinedGroup, Member } from './consumer-groups.ts';
+import { faultOf } from './offsets.ts';
 import type { ConsumerReading, QueuePosition, Reader, TopicReading } from './readings.ts';
 import type { QueuesSample, SessionMember, SetSample } from './samples.ts';
 
@@ -18,7 +19,7 @@ const areAllPaused = (members: readonly { readonly isPaused: boolean }[]): boole
 function streamConsumer(
   group: string,
   { topic, queues: streams }: QueuesSample['topics'][number],
-  { name, deadLetters }: QueuesSample['topics'][number]['consumerGroups'][number],
+  { name, deadLetters, plainMembers = [] }: QueuesSample['topics'][number]['consumerGroups'][number],
   { sessions, paused }: StreamConsumers,
   isExternal: boolean,
 ): ConsumerReading {
@@ -35,17 +36,23 @@ function streamConsumer(
     members.set(member, reader);
     return reader;
   };
-  const queues = streams.map(({ queue, positions }): QueuePosition => {
+  for (const member of plainMembers) readerOf(member);
+  const queues = streams.map((stream): QueuePosition => {
+    const { queue, positions } = stream;
     const position = positions.find(({ consumerGroup }) => consumerGroup === name);
-    const { backlog = 0, oldestAgeMs = null, readers: seen = [] } = position ?? {};
+    const { backlog = 0, oldestAgeMs = null, readers: seen = [], offset } = position ?? {};
     const names = seen?.length ? seen : (holders.get(queue) ?? (sessions && seen));
-    return { queue, backlog, oldestAgeMs, readers: names?.map(readerOf) ?? null };
+    const read = { queue, backlog, oldestAgeMs, readers: names?.map(readerOf) ?? null };
+    return offset === undefined ? read : { ...read, offset, fault: faultOf(stream, offset) };
   });
+  // Only the SDK obeys a pause, so one that covers no member must not silence the group's alerts.
+  const mayBePaused = listed.length > 0 || plainMembers.length === 0;
   const isKnown = isExternal || members.size > 0 || queues.every(({ readers }) => readers !== null);
   return {
     consumerGroup: name,
     members: sessions !== null && isKnown ? [...members.values()] : null,
-    isPaused: areAllPaused(listed) || paused.some((one) => one.name === name && isWhollyPaused(one)),
+    isPaused:
+      areAllPaused(listed) || (mayBePaused && paused.some((one) => one.name === name && isWhollyPaused(one))),
     deadLetters,
     queues,
   };
@@ -57,9 +64,10 @@ export const streamTopics = (
   consumers: StreamConsumers,
 ): TopicReading[] =>
   sample.topics.map((sampled) => {
-    const { topic, hotKey, overdueMs, meanBytes, consumerGroups, queues } = sampled;
+    const { topic, incarnation, hotKey, overdueMs, meanBytes, consumerGroups, queues } = sampled;
     return {
       topic,
+      ...(incarnation !== undefined && { incarnation }),
       hotKey,
       overdueMs,
       meanBytes,

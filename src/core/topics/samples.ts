@@ -79,12 +79,16 @@ const streamPositionSchema = z.object({
   renewals: z.number(),
   /** An entry and the number of entries written before it. The next sample counts from there. */
   mark: z.object({ id: z.string(), before: z.number() }).optional(),
+  /** The committed offset, unclamped, or null if there is none. Only from brokers that number their messages. */
+  offset: z.number().nullable().optional(),
 });
 export type StreamPosition = Replicated<typeof streamPositionSchema>;
 
 const streamSchema = z.object({
   queue: z.number(),
   written: z.number(),
+  /** The offset of the oldest stored message. It comes together with the positions' `offset`. */
+  oldest: z.number().optional(),
   positions: z.array(streamPositionSchema),
 });
 export type SampledStream = Replicated<typeof streamSchema>;
@@ -105,11 +109,17 @@ const queuesSampleSchema = z.object({
   topics: z.array(
     z.object({
       topic: z.string(),
+      incarnation: z.string().optional(),
       ...trafficShape,
       queues: z.array(streamSchema),
-      consumerGroups: z.array(z.object({ name: z.string(), deadLetters: z.number() })),
+      /** `plainMembers` are the members that the broker knows, and that are not the SDK's. */
+      consumerGroups: z.array(
+        z.object({ name: z.string(), deadLetters: z.number(), plainMembers: z.array(z.string()).optional() }),
+      ),
     }),
   ),
+  /** The topics that could not be sampled, although others could. */
+  failed: z.array(z.object({ topic: z.string(), problem: z.string() })).optional(),
 });
 export type QueuesSample = Replicated<typeof queuesSampleSchema>;
 

@@ -1,15 +1,18 @@
 /** A message as a Kafka record: its properties are headers, and so is its id. Other clients read and write such records too. */
 import type { Message, MessageToProduce } from '@platformatic/kafka';
+import {
+  deadLetterTopic,
+  ID_HEADER,
+  LETTER_HEADERS,
+  PROBE_HEADER,
+  SDK_CLIENT_ID,
+} from '../../brokers/kafka/library.ts';
 import type { ReceivedMessage } from '../stream-message.ts';
 import { EXTERNAL_LIMITS, type ExternalOptions, type Outgoing, type RouteCluster } from './port.ts';
 
-const ID_HEADER = 'pollux-id';
-/** Marks the empty record with which a node finds out whether a partition still takes writes. */
-const PROBE_HEADER = 'pollux-probe';
-
 export const clientOptionsOf = ({ addresses }: RouteCluster, { kafka }: ExternalOptions) => ({
   ...{
-    clientId: 'pollux-sdk',
+    clientId: SDK_CLIENT_ID,
     timeout: EXTERNAL_LIMITS.requestTimeoutMs,
     connectTimeout: EXTERNAL_LIMITS.requestTimeoutMs,
   },
@@ -25,6 +28,34 @@ export function recordOf(
   const entries = [...Object.entries(properties), [ID_HEADER, id]] as const;
   const headers = new Map(entries.map(([name, value]) => [Buffer.from(name), Buffer.from(value)]));
   return { topic, value: body, headers, ...(key !== null && { key: Buffer.from(key) }) };
+}
+
+/** Copies the record's own bytes, because the key and the headers of another producer need not be text. */
+export function letterOf(
+  consumerGroup: string,
+  { topic, partition, key, value, headers }: Message,
+  { id, reason, attempts }: { readonly id: string; readonly reason: string; readonly attempts: number },
+): MessageToProduce {
+  const own = [...headers];
+  if (String(own.at(-1)?.[0]) === ID_HEADER) own.pop();
+  const added = [
+    [LETTER_HEADERS.topic, topic],
+    [LETTER_HEADERS.queue, String(partition)],
+    [LETTER_HEADERS.reason, reason],
+    [LETTER_HEADERS.attempts, String(attempts)],
+    [ID_HEADER, id],
+  ] as const;
+  return {
+    topic: deadLetterTopic(consumerGroup),
+    // The nodes read only this partition, also of an adopted topic that has more.
+    partition: 0,
+    headers: new Map([
+      ...own,
+      ...added.map(([name, text]) => [Buffer.from(name), Buffer.from(text)] as const),
+    ]),
+    ...(key && { key }),
+    ...(value && { value }),
+  };
 }
 
 /** Null for a node's probe. */

@@ -3,10 +3,10 @@
  * only up to the oldest message that is not done. After each rebalance it begins again at the committed offsets.
  */
 import type { Consumer, Message, MessagesStream, Producer } from '@platformatic/kafka';
-import { causeOf, deadLetterTopic, type KafkaLibrary, loadKafka } from '../../brokers/kafka/library.ts';
+import { causeOf, type KafkaLibrary, loadKafka } from '../../brokers/kafka/library.ts';
 import { accepted, refused } from '../../core/primitives/refusal.ts';
 import { pause } from '../limits.ts';
-import { clientOptionsOf, messageOf, recordOf } from './kafka-records.ts';
+import { clientOptionsOf, letterOf, messageOf } from './kafka-records.ts';
 import { EXTERNAL_LIMITS, type ExternalOptions, type Fetched, type OpenSource, type Source } from './port.ts';
 
 type Place = Parameters<OpenSource>[0];
@@ -136,16 +136,10 @@ class KafkaSource implements Source {
       open.isDone = true;
     };
     const putAside = async (reason: string, attempts: number): Promise<void> => {
-      const { cluster, topic, consumerGroup } = this.#place;
-      const properties = {
-        ...message.properties,
-        'pollux-topic': topic,
-        'pollux-reason': reason,
-        'pollux-attempts': String(attempts),
-      };
+      const { cluster, consumerGroup } = this.#place;
       this.#letters ??= new this.#library.Producer(clientOptionsOf(cluster, this.#options));
       await this.#letters.send({
-        messages: [recordOf(deadLetterTopic(consumerGroup), { ...message, properties })],
+        messages: [letterOf(consumerGroup, record, { id: message.id, reason, attempts })],
         acks: this.#library.ProduceAcks.ALL,
       });
       acknowledge();

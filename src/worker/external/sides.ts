@@ -25,6 +25,7 @@ import { delayedKey } from '../../core/streams/delayed.ts';
 import { HIGHEST_ENTRY_ID } from '../../core/streams/entry-ids.ts';
 import { ROUTE_TRUSTED_MS } from '../../core/streams/queue-changes.ts';
 import { TRIM_SCRIPT } from '../../core/streams/trimming.ts';
+import { faultOf, faultText } from '../../core/topics/offsets.ts';
 import type { FeaturePorts } from '../feature.ts';
 import type { HostedTask } from '../node-side/external.ts';
 
@@ -84,8 +85,16 @@ function externalSide(ports: Ports, external: ExternalCluster, { topic, declared
     const behind = queues.flatMap(({ queue, written, positions }) =>
       positions.filter(({ backlog }) => backlog > Math.max(0, written - (upTo?.get(queue) ?? written))),
     );
+    const faults = queues.flatMap((one) =>
+      one.positions.flatMap(({ consumerGroup, offset }) => {
+        const fault = faultOf(one, offset);
+        if (fault === undefined) return [];
+        const text = `${consumerGroup} needs a rewind or a skip, because its ${faultText(`queue ${one.queue} on ${name}`, fault)}`;
+        return { consumerGroup, text };
+      }),
+    );
     const unfinished = declared.filter((group) =>
-      [...behind, ...holding].some(({ consumerGroup }) => consumerGroup === group),
+      [...behind, ...holding, ...faults].some(({ consumerGroup }) => consumerGroup === group),
     );
     if (upTo !== undefined) {
       const obstacles = unfinished.map(
@@ -102,7 +111,11 @@ function externalSide(ports: Ports, external: ExternalCluster, { topic, declared
         ...(lacksReaders
           ? ['the old queues hold messages, and no consumer group is declared with the topic']
           : []),
-        ...unfinished.map((group) => `${group} has not finished the old queues on ${name}`),
+        ...unfinished.map(
+          (group) =>
+            faults.find(({ consumerGroup }) => consumerGroup === group)?.text ??
+            `${group} has not finished the old queues on ${name}`,
+        ),
         ...delayed.value,
       ],
     });

@@ -1,7 +1,7 @@
 /** Watches the external clusters: which addresses answer, which partitions lack replicas, and the topics' positions. */
 import { connect } from 'node:net';
 import { type ReplicaHealth, replicaHealth } from '../../brokers/kafka/cluster.ts';
-import { EXTERNAL_LIMITS } from '../../brokers/port.ts';
+import { EXTERNAL_LIMITS, type SampledTopic } from '../../brokers/port.ts';
 import { askForEach } from '../../brokers/rocketmq/requests.ts';
 import type { AlertFinding } from '../../core/alerts/board.ts';
 import { aboutGroup } from '../../core/alerts/subject.ts';
@@ -16,28 +16,37 @@ import type { ExternalTask } from '../node-side/external.ts';
 import type { HostedTopics } from './hosted-topics.ts';
 import { brokerOf, hostedOn } from './sides.ts';
 
-/** A topic that the leader has not made yet is left out, so that it hides no other. */
+/**
+ * A topic that the leader has not made yet is left out. A topic that fails is listed with its problem, and the sample as a
+ * whole fails only if no topic can be read.
+ */
 export async function sampleExternal(
   ports: JobPorts,
   { external, topics }: ExternalTask,
 ): Promise<Result<QueuesSample>> {
   const broker = brokerOf(external, { node: ports.node, brokers: ports });
   const made = topics.filter(({ readers }) => readers !== undefined);
-  const sampled = await askForEach(made, (topic) =>
-    broker.sample(
-      hostedOn(external.key, topic, topic.readers?.map(({ name }) => name) ?? []),
-      ports.mayReadMessages(ports.self),
-    ),
-  );
-  return sampled.ok
+  const giveUpMs = ports.clock.now().monotonicMs + EXTERNAL_LIMITS.silentClusterMs;
+  const sampled: SampledTopic[] = [];
+  const failed: { topic: string; problem: string }[] = [];
+  const asked = await askForEach(made, async (topic) => {
+    const hosted = hostedOn(external.key, topic, topic.readers?.map(({ name }) => name) ?? []);
+    const one = await broker.sample(hosted, ports.mayReadMessages(ports.self));
+    if (one.ok) return accepted(sampled.push(one.value));
+    failed.push({ topic: topic.name, problem: one.refusal.message });
+    const isSilent = sampled.length === 0 && ports.clock.now().monotonicMs > giveUpMs;
+    return isSilent || failed.length === made.length ? one : accepted(0);
+  });
+  return asked.ok
     ? accepted({
         kind: 'queues',
         external: external.kind,
         master: external.key,
         idc: null,
-        topics: sampled.value,
+        topics: sampled,
+        failed,
       })
-    : sampled;
+    : asked;
 }
 
 const takesConnections = (address: string): Promise<boolean> =>
@@ -138,10 +147,22 @@ export class ExternalWatch implements Feature {
           : [],
       );
       // Every node sees that a topic waits for brokers. Only the leader knows of other failures to create one.
-      const unready = [...waiting, ...ofTopic].slice(0, 1);
+      const unready = [...waiting, ...ofTopic, ...(problems.length === 0 ? this.#unsampled(task) : [])].slice(
+        0,
+        1,
+      );
       return [task.external.key, { answering, problems: [...problems, ...unready] }] as const;
     };
     this.#health = new Map(await Promise.all((await this.#ports.node.externalTasks(null)).map(check)));
+  }
+
+  #unsampled({ external, topics }: ExternalTask): string[] {
+    const { finding } = this.#ports.results.outcomeOf({ kind: 'queues', group: external.key }) ?? {};
+    if (finding === undefined || topics.length === 0) return [];
+    if (!finding.ok) return [`No topic can be sampled. ${finding.refusal.message}`];
+    const [first, ...others] = (finding.value.kind === 'queues' && finding.value.failed) || [];
+    const more = others.length === 0 ? '' : ` and ${others.length} more`;
+    return first === undefined ? [] : [`Topic ${first.topic}${more} cannot be sampled. ${first.problem}`];
   }
 
   #nowMs(): number {

@@ -113,8 +113,8 @@ export class Governance implements GovernancePort {
         return current.ok ? accepted(this.#streamsTask(group, topics, withOwners)) : current;
       },
       alertContext: () => this.#alertContext(),
-      setAlerts: async (names, alerts) =>
-        void (await nodeApi.submit({ type: 'sampledAlerts', names, alerts })),
+      setAlerts: async (names, alerts, about) =>
+        void (await nodeApi.submit({ type: 'sampledAlerts', names, alerts, about })),
       propose: (command) => nodeApi.submit({ type: 'propose', command, untilApplied: true }),
       send: (to, bytes) => (this.#shares() ? send(to, bytes) : undefined),
       log,

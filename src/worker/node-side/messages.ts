@@ -18,7 +18,10 @@ import type { NodeSide } from './ports.ts';
 
 type Where = { readonly cluster?: string | undefined; readonly topic?: string | undefined };
 
-export type MessageCalls = Pick<HostCalls, 'streamsState' | 'placeFacts' | 'setFacts' | 'tailFile'> & {
+export type MessageCalls = Pick<
+  HostCalls,
+  'streamsState' | 'placeFacts' | 'setFacts' | 'externalFacts' | 'tailFile'
+> & {
   /** Passes a read barrier, and checks the tier's feature level. The places are sorted, so that a cursor can name one. */
   placesOf(where: Where, level: number): Promise<Result<readonly TopicPlace[]>>;
 };
@@ -136,7 +139,7 @@ function streamsStateOf(
   return { state: { tierId, featureLevel, sites, members, ...slice }, topics };
 }
 
-export const messageCalls = ({ nodeApi, current }: NodeSide): MessageCalls => ({
+export const messageCalls = ({ nodeApi, catalog, current }: NodeSide): MessageCalls => ({
   async placesOf(where, level) {
     const passed = await current(level);
     return passed.ok ? listPlaces(nodeApi.state(), where) : passed;
@@ -144,5 +147,13 @@ export const messageCalls = ({ nodeApi, current }: NodeSide): MessageCalls => ({
   streamsState: (places, consumerGroup) => streamsStateOf(nodeApi.state(), places, consumerGroup),
   placeFacts: (place) => factsOf(nodeApi.state(), place),
   setFacts: (place) => setFactsOf(nodeApi.state(), place),
+  externalFacts(place) {
+    const state = nodeApi.state();
+    const topic = findTopic(state, clusterName(place.cluster), topicName(place.topic));
+    const external = state.externalClusters.get(groupKey(clusterName(place.cluster), groupName(place.group)));
+    return topic === null || external === undefined
+      ? refused('stale', `Topic ${place.topic} is not on ${place.group} any more.`)
+      : accepted({ ...factsOf(state, place), external, declaredGroups: catalog.declaredFor(topic) });
+  },
   tailFile: (recordId) => nodeApi.state().history.find(({ id }) => id === recordId)?.tail?.file ?? null,
 });

@@ -109,13 +109,28 @@ export function backlogOrderOf(
     ),
   ];
   const sets = setsOfQuery(state, query);
+  // The topics behind RocketMQ's proxies are in the samples of their broker sets.
+  const externals = [...state.externalClusters.values()].filter(
+    ({ key, brokerSet }) =>
+      !brokerSet &&
+      topics.some(
+        (topic) =>
+          topic.queues.some(({ group }) => group === key) &&
+          (query.consumerGroup === undefined || catalog.declaredFor(topic).includes(query.consumerGroup)),
+      ),
+  );
   return {
     query,
     last,
     streams,
+    external: externals.map(({ key: group, addresses }) => ({
+      job: { kind: 'queues', group },
+      nodes: nodesFor(addresses[0]?.idc ?? null),
+    })),
     sets: placesOf(state, sets, nodesFor),
     declarations: declarationsFor(state, [
       ...sets,
+      ...(externals.length > 0 ? topics : []),
       ...[...masters, ...withUndeclared].flatMap((key) => state.groups.get(key) ?? []),
     ]),
   };

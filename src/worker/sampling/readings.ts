@@ -105,6 +105,7 @@ export class Readings implements Feature {
             kind: sample.external ?? 'streams',
             ...place,
             topics: streamTopics(group, sample, consumersOf(cluster)),
+            ...(sample.failed && { failed: sample.failed }),
           }
         : { kind: 'rocketmq', ...place, topics: rocketmqTopics(sample, groupsOf(cluster)) };
     });

@@ -144,6 +144,5 @@ it('what a cluster cannot honour is refused', async () => {
   await move({});
   advance('finished');
   await refusal('invalidRequest', MOVE, { body: { queues: [on('events', 4)] } });
-  await refusal('invalidRequest', '/v1/backlogs?topic=paid');
   await refusal('groupNotEmpty', `${PATH}/events`, { method: 'DELETE' });
 });

@@ -12,6 +12,7 @@ import { abortsReopen } from './aborts.ts';
 import { gatewayAccess, sdkAccess } from './access.ts';
 import { ROWS, Stage } from './cells.ts';
 import { type Ground, KINDS, PLACES, withGround } from './ground.ts';
+import { kafkaOperations } from './kafka-operations.ts';
 import { moveWithAbort, moveWithKills, roundTrip } from './moves.ts';
 import { replicasOfNewTopics } from './replicas.ts';
 import { compareSpeeds } from './speeds.ts';
@@ -86,8 +87,13 @@ const PARTS = {
   'round-trip': roundTrip,
   move: moveWithKills,
 } as const;
-const NAMES = Object.keys(PARTS);
-const CI_PARTS: readonly string[] = ['abort', 'replicas'] satisfies (keyof typeof PARTS)[];
+/** This part starts one Kafka broker of its own, and needs none of the others' servers. */
+const KAFKA_PART = 'kafka';
+const NAMES = [...Object.keys(PARTS), KAFKA_PART];
+const CI_PARTS: readonly string[] = [KAFKA_PART, 'abort', 'replicas'] satisfies (
+  | keyof typeof PARTS
+  | typeof KAFKA_PART
+)[];
 
 const USAGE = `usage: npm run -s interop -- topics [OPTIONS]
   --part PART   ${NAMES.join(', ')}; may be repeated (default: all but speed)
@@ -112,16 +118,17 @@ async function run(parameters: readonly string[], progress: Progress): Promise<O
   const why = await whyNoSites();
   const jars = why === null ? await findJars(() => undefined) : { why };
   if ('why' in jars) return { kind: 'impossible', why: [jars.why] };
-  const checks: Check[] = [];
-  await withGround(jars, keep, progress, async (ground) => {
-    for (const [name, work] of Object.entries(PARTS))
-      if (named.includes(name))
-        checks.push(
-          ...(await work(ground, progress).catch((error: unknown) => [
-            { what: `${name}: the run ends`, wrong: [String(error)] },
-          ])),
-        );
-  });
+  const checks: Check[] = named.includes(KAFKA_PART) ? await kafkaOperations() : [];
+  if (named.some((name) => name !== KAFKA_PART))
+    await withGround(jars, keep, progress, async (ground) => {
+      for (const [name, work] of Object.entries(PARTS))
+        if (named.includes(name))
+          checks.push(
+            ...(await work(ground, progress).catch((error: unknown) => [
+              { what: `${name}: the run ends`, wrong: [String(error)] },
+            ])),
+          );
+    });
   process.stdout.write(`${json ? JSON.stringify({ checks }) : textOf({ rows: [], checks })}\n`);
   return { kind: checks.every(({ wrong }) => wrong.length === 0) ? 'green' : 'red' };
 }

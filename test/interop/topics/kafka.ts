@@ -32,6 +32,12 @@ const settingsOf = (hosts: readonly Host[], id: number, data: string) => ({
   listeners: `PLAINTEXT://${hosts[id]?.address}:${PORT}${id === hosts.length - 1 ? `,CONTROLLER://${hosts[id]?.address}:${CONTROLLER_PORT}` : ''}`,
   'log.dirs': data,
   'auto.create.topics.enable': false,
+  ...(hosts.length === 1 && {
+    'offsets.topic.replication.factor': 1,
+    'transaction.state.log.replication.factor': 1,
+    'transaction.state.log.min.isr': 1,
+    'transaction.state.log.num.partitions': 1,
+  }),
   // Less work for a small machine.
   ...{
     'offsets.topic.num.partitions': 3,

@@ -33,7 +33,7 @@ function detailOf({ queues, members }: Flow): Pick<FlowDetail, 'queues' | 'idcs'
   const byIdc = new Map<string | null, FlowQueue[]>();
   for (const queue of queues) pushTo(byIdc, queue.idc, queue);
   return {
-    queues: queues.map(({ stalledMs: _, isMissing: __, readers, ...shown }) => ({
+    queues: queues.map(({ stalledMs: _, isMissing: __, fault: _fault, loss: _loss, readers, ...shown }) => ({
       ...shown,
       readers: readers && [...readers],
     })),

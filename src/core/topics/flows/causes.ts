@@ -2,6 +2,7 @@
 import { CAUSE_WORDS, type Cause, rateText, worstCause } from '../../primitives/backlog-causes.ts';
 import { counted, durationText, runsText } from '../../primitives/figure-text.ts';
 import { pushTo } from '../../routing/allocate.ts';
+import { faultText } from '../offsets.ts';
 import type { Reader, Reading } from '../readings.ts';
 import { FLOW_LIMITS } from './limits.ts';
 import { type ConsumerTrack, hasAdvanced, type PositionTrack } from './master-track.ts';
@@ -11,7 +12,8 @@ import type { Figures, QueuePlace } from './views.ts';
 type Speeds = Pick<Figures, 'backlog' | 'writtenPerSecond' | 'consumedPerSecond'>;
 
 export type FlowQueue = QueuePlace &
-  Figures & {
+  Figures &
+  Pick<PositionTrack, 'fault' | 'loss'> & {
     readonly readers: readonly Reader[] | null;
     readonly stalledMs: number;
     /** Its master cannot be sampled. The backlog is the last one known. */
@@ -39,6 +41,7 @@ export function queueCause(
   speeds: Speeds,
 ): Cause {
   const { backlog, oldestAgeMs, readers } = position;
+  if (position.fault !== undefined) return 'stuck';
   if (isPaused) return 'paused';
   // If the position advances, the queue has a reader, whatever the members report.
   const isDeserted = members?.length === 0 || (readers?.length === 0 && backlog > 0);
@@ -66,7 +69,7 @@ export function withBusyReaders(queues: readonly FlowQueue[]): readonly FlowQueu
       .map(({ member }) => member),
   );
   return queues.map((one) =>
-    one.cause === 'stuck' && one.readers?.some(({ member }) => busy.has(member))
+    one.cause === 'stuck' && one.fault === undefined && one.readers?.some(({ member }) => busy.has(member))
       ? { ...one, cause: 'slow' }
       : one,
   );
@@ -105,7 +108,7 @@ function listText(items: Iterable<string>): string {
 }
 
 /** For example `queues 0-3 on orders-a, 2 on orders-b`. */
-function queuesText(queues: readonly QueuePlace[]): string {
+export function queuesText(queues: readonly QueuePlace[]): string {
   const byGroup = new Map<string, number[]>();
   for (const { group, queue } of queues) pushTo(byGroup, group, queue);
   const places = [...byGroup].map(([group, numbers]) => `${runsText(numbers)} on ${group}`);
@@ -127,6 +130,8 @@ function evidenceOf({ figures, queues, members }: Explained): string | null {
         ? 'the consumer group has no member'
         : `no member holds ${queuesText(concerned)}${members === null ? '' : `; the group has ${counted(members.length, 'member')}`}`;
     case 'stuck': {
+      const faulty = concerned.find(({ fault }) => fault !== undefined);
+      if (faulty?.fault !== undefined) return faultText(queuesText([faulty]), faulty.fault);
       const readers = listText(concerned.flatMap((one) => one.readers ?? []).map(({ member }) => member));
       const time = durationText(mostOf(concerned, (one) => one.stalledMs) ?? 0);
       return `nothing acknowledged for ${time} in ${queuesText(concerned)}${readers === '' ? '' : `, held by ${readers}`}`;

@@ -70,7 +70,7 @@ function samplingOf<Part extends TopicPart>(
 
 function flowQueues({ master, topic, consumer, isMissing }: FlowPart): FlowQueue[] {
   return [...consumer.positions.values()].map((position) => {
-    const { queue, backlog, oldestAgeMs, readers, stalledMs } = position;
+    const { queue, backlog, oldestAgeMs, readers, stalledMs, fault, loss } = position;
     const writtenPerSecond = isMissing ? null : rateOf(topic.queues.get(queue)?.meter ?? NO_METER);
     const consumedPerSecond = isMissing ? null : rateOf(position.meter);
     const speeds = { backlog, writtenPerSecond, consumedPerSecond };
@@ -88,6 +88,8 @@ function flowQueues({ master, topic, consumer, isMissing }: FlowPart): FlowQueue
       cause,
       stalledMs,
       isMissing,
+      fault,
+      loss,
     };
   });
 }

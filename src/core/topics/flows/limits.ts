@@ -17,6 +17,8 @@ export const FLOW_LIMITS = {
   forgetMs: 60_000,
   /** A reader that acknowledges nothing for this long is stuck. Twice as long applies if the readers are unknown. */
   stuckMs: 14_000,
+  /** The alert about lost messages stays for this time after the last sample that showed the loss. */
+  lossMs: 600_000,
   /** A backlog shrinks only if consumption exceeds production by this factor. Less is noise of sampling. */
   shrinkingRatio: 1.05,
   byKind: {

@@ -13,7 +13,19 @@ type QueueTrack = {
   readonly meter: Meter;
 };
 
+/**
+ * Unread messages that a group has lost. The evidence is often gone by the next sample, because a stock consumer resets an
+ * offset that is out of range, so a loss is remembered. `atMs` and `offset` are those of the last sample that showed it.
+ */
+export type Loss = {
+  readonly name: 'offsetBeyondEnd' | 'messagesDropped' | 'messagesVanished';
+  readonly offset: number | null;
+  readonly messages: number;
+  readonly atMs: number;
+};
+
 export type PositionTrack = QueuePosition & {
+  readonly loss?: Loss | undefined;
   /** The most messages that the group has been seen to be done with, on the scale of the queue's `written`. */
   readonly done: number;
   readonly meter: Meter;
@@ -47,19 +59,52 @@ export type MasterTrack = Omit<Reading, 'topics'> & {
 };
 
 /** The time from one reading to the next. `intervalMs` is 0 if their counters cannot be compared. */
-type Step = { readonly atMs: number; readonly intervalMs: number; readonly keepsAbsent: boolean };
+type Step = {
+  readonly atMs: number;
+  readonly intervalMs: number;
+  readonly keepsAbsent: boolean;
+  /** The topic was deleted and created again in between. */
+  readonly isRecreated?: boolean;
+};
 
 /** A long backlog may be an estimate, so a position may seem to fall back by this much. */
 const jitterOf = (growth: number): number => 2 + growth / 20;
+
+function nextLoss(
+  before: PositionTrack | undefined,
+  { offset, fault, backlog }: QueuePosition,
+  written: number,
+  { atMs, isRecreated }: Step,
+): Loss | undefined {
+  if (offset === undefined) return undefined;
+  if (fault?.kind === 'beyondEnd')
+    return { name: 'offsetBeyondEnd', offset: fault.offset, messages: 0, atMs };
+  if (fault !== undefined)
+    return { name: 'messagesDropped', offset, messages: fault.bound - fault.offset, atMs };
+  if (before === undefined) return undefined;
+  if (isRecreated && before.backlog > 0)
+    return { name: 'messagesVanished', offset, messages: before.backlog, atMs };
+  const loss =
+    before.loss !== undefined && atMs - before.loss.atMs < FLOW_LIMITS.lossMs ? before.loss : undefined;
+  // Without an offset, the group's position is the oldest message, which only a removal moves.
+  const removed = offset === null && before.offset === null ? written - backlog - before.done : 0;
+  if (removed > 0)
+    return { name: 'messagesDropped', offset, messages: removed + (loss?.messages ?? 0), atMs };
+  if (loss?.name !== 'offsetBeyondEnd') return loss;
+  // New messages bring the end up to the offset, and are passed over all the same. Only moving the offset back helps.
+  if (offset === loss.offset) return { ...loss, atMs };
+  return (offset ?? 0) < (loss.offset ?? 0) ? undefined : loss;
+}
 
 function nextPosition(
   before: PositionTrack | undefined,
   position: QueuePosition,
   { written, growth }: Pick<QueueTrack, 'written' | 'growth'>,
-  intervalMs: number,
+  step: Step,
   isPaused: boolean,
 ): PositionTrack {
-  const { queue, backlog, oldestAgeMs, readers } = position;
+  const { intervalMs } = step;
+  const { queue, backlog, oldestAgeMs, readers, offset, fault } = position;
   let [done, meter] = [position.done ?? written - backlog, before?.meter ?? NO_METER];
   let stalledMs = backlog === 0 || isPaused ? 0 : (before?.stalledMs ?? 0);
   if (before !== undefined && growth !== null && intervalMs > 0) {
@@ -69,7 +114,8 @@ function nextPosition(
     const isStalled = done === before.done && before.backlog > 0 && backlog > 0 && !isPaused;
     stalledMs = isStalled ? stalledMs + intervalMs : 0;
   }
-  return { queue, backlog, oldestAgeMs, readers, done, meter, stalledMs };
+  const loss = nextLoss(before, position, written, step);
+  return { queue, backlog, oldestAgeMs, readers, offset, fault, loss, done, meter, stalledMs };
 }
 
 /** Whether the group acknowledged something in the last interval that was measured. */
@@ -79,13 +125,14 @@ function nextConsumer(
   before: ConsumerTrack | undefined,
   { consumerGroup, members, isPaused, deadLetters, queues: read }: ConsumerReading,
   queues: TopicTrack['queues'],
-  { atMs, intervalMs }: Step,
+  step: Step,
 ): ConsumerTrack {
+  const { atMs, intervalMs } = step;
   const positions = new Map<number, PositionTrack>();
   for (const position of read) {
     const queue = queues.get(position.queue) ?? { written: 0, growth: null };
     const earlier = before?.positions.get(position.queue);
-    positions.set(position.queue, nextPosition(earlier, position, queue, intervalMs, isPaused));
+    positions.set(position.queue, nextPosition(earlier, position, queue, step, isPaused));
   }
   const hasMembers = (members?.length ?? 0) > 0;
   const emptyMs = members?.length === 0 && before?.members?.length === 0 ? intervalMs : 0;
@@ -127,12 +174,19 @@ function nextTopic(before: TopicTrack | undefined, reading: TopicReading, step: 
     isWritten ||= (growth ?? 0) > 0;
   }
   const consumers = new Map(step.keepsAbsent ? before?.consumers : []);
+  const { incarnation } = reading;
+  const ofTopic =
+    incarnation === (before?.incarnation ?? incarnation) ? step : { ...step, isRecreated: true };
   for (const consumer of reading.consumers) {
     const earlier = before?.consumers.get(consumer.consumerGroup);
-    consumers.set(consumer.consumerGroup, nextConsumer(earlier, consumer, queues, stepFrom(earlier, step)));
+    consumers.set(
+      consumer.consumerGroup,
+      nextConsumer(earlier, consumer, queues, stepFrom(earlier, ofTopic)),
+    );
   }
   return {
     topic: reading.topic,
+    incarnation,
     hotKey: reading.hotKey,
     overdueMs: reading.overdueMs,
     atMs,
@@ -161,6 +215,11 @@ export function nextMaster(
   const keepsAbsent = disturbedAtMs !== null && atMs - disturbedAtMs < graceMs;
   const step = { atMs, intervalMs: isDisturbed ? 0 : gapMs, keepsAbsent };
   const topics = new Map(keepsAbsent ? before?.topics : []);
+  // A topic that could not be read keeps its last figures, which then count as missing.
+  for (const { topic } of reading.failed ?? []) {
+    const earlier = before?.topics.get(topic);
+    if (earlier !== undefined) topics.set(topic, earlier);
+  }
   for (const topic of reading.topics) {
     const earlier = before?.topics.get(topic.topic);
     topics.set(topic.topic, nextTopic(earlier, topic, stepFrom(earlier, step)));

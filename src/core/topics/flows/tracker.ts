@@ -53,16 +53,19 @@ export class FlowTracker {
     return usualRate(this.#baselines.get(topicKey(name)) ?? NO_BASELINE);
   }
 
-  /** The masters of which this node has no current sample. */
+  /** The masters and the topics of which this node has no current sample. */
   problems(): Listed['problems'] {
-    const current = new Set(
-      this.#watched.flatMap(({ master, isMissing }) => (isMissing ? [] : masterKey(master))),
+    const current = new Map(
+      this.#watched.flatMap(({ master, isMissing }) => (isMissing ? [] : [[masterKey(master), master]])),
     );
-    return this.#sources.flatMap(({ cluster, group, problem }) =>
-      current.has(masterKey({ cluster, group }))
-        ? []
-        : { cluster, group, message: problem ?? 'This node has no current sample of the master.' },
-    );
+    return this.#sources.flatMap(({ cluster, group, problem }) => {
+      const master = current.get(masterKey({ cluster, group }));
+      const messages =
+        master === undefined
+          ? [problem ?? 'This node has no current sample of the master.']
+          : (master.failed ?? []).map((one) => `Topic ${one.topic} cannot be sampled. ${one.problem}`);
+      return messages.map((message) => ({ cluster, group, message }));
+    });
   }
 
   masterRates(): MasterRate[] {

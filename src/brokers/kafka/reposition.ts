@@ -1,0 +1,100 @@
+/** Rewinds or skips a consumer group by committing its offsets. It reads every topic before it changes any. */
+import { accepted, type Refusal, type Result, refused } from '../../core/primitives/refusal.ts';
+import type { TopicPlace } from '../../core/state/topic-view.ts';
+import { backlogOf, faultOf, faultText } from '../../core/topics/offsets.ts';
+import {
+  type QueueReposition,
+  type Reposition,
+  type Repositioned,
+  refuseUnreadTopic,
+} from '../../core/topics/reposition.ts';
+import type { At, AtPlace } from './clients.ts';
+import { committedOf, membersOf } from './groups.ts';
+import { offsetsAt, readRecords } from './records.ts';
+
+type Planned = {
+  readonly place: TopicPlace;
+  readonly rows: QueueReposition[];
+  readonly notes: string[];
+  readonly commits: { partition: number; offset: bigint }[];
+};
+
+async function plan(
+  { clients, place, facts }: AtPlace,
+  { direction, consumerGroup, to }: Reposition,
+): Promise<Result<Planned>> {
+  const { topic, group } = place;
+  const oldests = await offsetsAt(clients, topic, 'earliest');
+  const committed = await committedOf(clients, consumerGroup, topic);
+  if (committed.size === 0 && !facts.declaredGroups.includes(consumerGroup))
+    return refuseUnreadTopic(consumerGroup, topic);
+  const members = await membersOf(clients, consumerGroup);
+  if (members[0] !== undefined)
+    return refused(
+      'invalidRequest',
+      `Kafka moves the offsets of a consumer group only while it has no members, and ${consumerGroup} has ${members[0].name}${members.length > 1 ? ` and ${members.length - 1} more` : ''}. Nothing was changed. Stop its consumers, and repeat the command. A pause is not enough.`,
+    );
+  const targets = await offsetsAt(clients, topic, to);
+  const planned: Planned = { place, rows: [], notes: [], commits: [] };
+  for (const [queue, written] of (await offsetsAt(clients, topic, 'now')).entries()) {
+    const [oldest, target, offset] = [
+      oldests[queue] ?? 0,
+      targets[queue] ?? written,
+      committed.get(queue) ?? null,
+    ];
+    const fault = faultOf({ oldest, written }, offset);
+    // From beyond the end, a rewind delivers all that follows the target, and a skip gives up all that precedes it.
+    const next = written - backlogOf({ oldest, written }, offset);
+    const messages = Math.max(
+      0,
+      direction === 'skip' ? target - next : (fault?.kind === 'beyondEnd' ? written : next) - target,
+    );
+    const moves = messages > 0 || fault?.kind === 'beyondEnd';
+    if (moves) planned.commits.push({ partition: queue, offset: BigInt(target) });
+    if (fault !== undefined)
+      planned.notes.push(
+        `The ${faultText(`queue ${queue} of ${topic}`, fault)}. ${moves ? `This ${direction} sets it to ${target}.` : 'Only a skip moves it forward.'}`,
+      );
+    const isStartRemoved = direction === 'rewind' && to !== 'now' && oldest > 0 && target === oldest;
+    const first =
+      isStartRemoved && oldest < written ? await readRecords(clients, topic, queue, oldest, 1) : null;
+    planned.rows.push({
+      topic,
+      group,
+      queue,
+      messages,
+      isLowerBound: false,
+      isStartRemoved,
+      oldestWallMs: first?.wallMs ?? null,
+    });
+  }
+  return accepted(planned);
+}
+
+export async function reposition(
+  at: At,
+  places: readonly TopicPlace[],
+  order: Reposition,
+): Promise<Result<Repositioned>> {
+  const plans: Planned[] = [];
+  for (const place of places) {
+    const planned = await at(place, (here) => plan(here, order));
+    if (!planned.ok) return planned;
+    plans.push(planned.value);
+  }
+  const problems: Refusal[] = [];
+  for (const { place, commits } of plans) {
+    if (order.isPlan || commits.length === 0) continue;
+    const topics = [{ name: place.topic, partitionOffsets: commits }];
+    // Kafka itself refuses this if a member has joined since the plan.
+    const done = await at(place, ({ clients }) =>
+      clients.admin.alterConsumerGroupOffsets({ groupId: order.consumerGroup, topics }).then(accepted),
+    );
+    if (!done.ok) problems.push(done.refusal);
+  }
+  return accepted({
+    queues: plans.flatMap(({ rows }) => rows),
+    notes: plans.flatMap(({ notes }) => notes),
+    problems,
+  });
+}

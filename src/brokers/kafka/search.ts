@@ -1,0 +1,198 @@
+/** Searches a topic on Kafka. Kafka indexes only the time, so each step reads the partitions between two offsets. */
+import { type Delivery, type MessageLife, SEARCH_LIMITS } from '../../core/primitives/message-life.ts';
+import { accepted, type Result } from '../../core/primitives/refusal.ts';
+import { delivery } from '../../core/topics/messages/fates.ts';
+import { isWanted } from '../../core/topics/messages/steps.ts';
+import { EXTERNAL_LIMITS } from '../port.ts';
+import type { SearchPace } from '../search-pace.ts';
+import type { Look, Looked } from '../search-step.ts';
+import type { AtPlace } from './clients.ts';
+import { readLetters } from './dead-letters.ts';
+import { committedOf } from './groups.ts';
+import { causeOf, deadLetterTopic } from './library.ts';
+import { offsetsAt, partsOf, readRecords, type StoredRecord } from './records.ts';
+
+const { kafkaFetchBytes, kafkaDisorderMs, agesPerTopic } = EXTERNAL_LIMITS;
+
+function lifeOf({ place }: AtPlace, queue: number, record: StoredRecord): MessageLife {
+  const { id, key, properties, body } = partsOf(record);
+  const { shownBytes } = SEARCH_LIMITS;
+  return {
+    ...{
+      ...place,
+      id: id ?? `${place.topic}-${queue}-${record.offset}`,
+      queue,
+      position: String(record.offset),
+    },
+    ...{
+      sentWallMs: record.wallMs,
+      storedWallMs: null,
+      application: null,
+      host: null,
+      broker: null,
+      epoch: null,
+    },
+    ...{ fate: 'stored', fateText: `Kafka cluster ${place.group} has it.`, deliveries: [] },
+    content: {
+      key: key?.slice(0, shownBytes) ?? null,
+      properties: JSON.stringify(properties).slice(0, shownBytes),
+      bodyBytes: body.length,
+      bodyBase64: body.subarray(0, shownBytes).toString('base64'),
+    },
+  };
+}
+
+/** Reads what one consumer group has done with the messages that were sent since this time. */
+async function deliveriesTo(
+  at: AtPlace,
+  group: string,
+  sinceWallMs: number,
+): Promise<(life: MessageLife) => Delivery> {
+  const { clients, place, facts } = at;
+  const committed = await committedOf(clients, group, place.topic);
+  const ends = await offsetsAt(clients, place.topic, 'now');
+  const [from = 0] = await offsetsAt(
+    clients,
+    deadLetterTopic(group),
+    Math.max(0, sinceWallMs - kafkaDisorderMs),
+  );
+  const { letters, stoppedAt } = await readLetters(at, group, {
+    from,
+    count: Number.POSITIVE_INFINITY,
+    fetches: 1,
+    shownBytes: 0,
+  });
+  return ({ id, queue, position, sentWallMs }) => {
+    const [letter, offset] = [
+      letters.findLast(({ messageId }) => messageId === id),
+      committed.get(queue) ?? 0,
+    ];
+    const unknown = (note: string): Delivery => delivery(group, 'unknown', { note });
+    if (offset > (ends[queue] ?? 0)) return unknown("The group's offset is beyond the end of the queue.");
+    if (letter !== undefined)
+      return delivery(group, 'dead', { failures: letter.attempts, reason: letter.reason });
+    if (offset <= Number(position))
+      return delivery(group, 'waiting', { note: 'Kafka does not say whether a member has fetched it.' });
+    if (stoppedAt !== null)
+      return unknown("It was acknowledged, or it is among the group's many dead letters.");
+    if ((facts.skippedWallMs.get(group) ?? 0) > (sentWallMs ?? 0))
+      return unknown('It was acknowledged, or an operator has made the group skip it.');
+    return delivery(group, 'acknowledged', {
+      note: "The group's offset has passed it. A later start would look the same.",
+    });
+  };
+}
+
+async function withDeliveries(at: AtPlace, lives: readonly MessageLife[]): Promise<readonly MessageLife[]> {
+  const sinceWallMs = Math.min(...lives.map(({ sentWallMs }) => sentWallMs ?? 0));
+  for (const group of at.facts.declaredGroups.slice(
+    0,
+    lives.length === 0 ? 0 : SEARCH_LIMITS.consumerGroups,
+  )) {
+    const deliveryOf = await deliveriesTo(at, group, sinceWallMs).catch(
+      (error: unknown) => () => delivery(group, 'unknown', { note: causeOf(error) }),
+    );
+    for (const life of lives) life.deliveries.push(deliveryOf(life));
+  }
+  return lives;
+}
+
+/** Says how far back the topic reaches, and looks up an id of the form `TOPIC-PARTITION-OFFSET`. */
+async function lookAside(at: AtPlace, { wanted, step }: Look): Promise<Looked> {
+  const {
+    clients,
+    place: { topic, group },
+  } = at;
+  const [oldests, ends] = [
+    await offsetsAt(clients, topic, 'earliest'),
+    await offsetsAt(clients, topic, 'now'),
+  ];
+  const recordsAt = (queue: number, offset: number) =>
+    offset >= (oldests[queue] ?? 0) && offset < (ends[queue] ?? 0)
+      ? readRecords(clients, topic, queue, offset, 1)
+      : null;
+  const trimmed = [...oldests.entries()].filter(([, oldest]) => oldest > 0);
+  const times: number[] = [];
+  for (const [queue, oldest] of trimmed.slice(0, agesPerTopic))
+    times.push((await recordsAt(queue, oldest))?.wallMs ?? Number.NaN);
+  const sinceWallMs = Math.max(...times);
+  const reach =
+    trimmed.length === 0
+      ? `Kafka's retention has removed nothing of ${topic} on ${group}.`
+      : Number.isNaN(new Date(sinceWallMs).getTime())
+        ? `Kafka has removed all earlier messages from some queues of ${topic} on ${group}.`
+        : `${topic} on ${group} reaches back to ${trimmed.length > agesPerTopic ? 'about ' : ''}${new Date(sinceWallMs).toISOString()}. Kafka has removed older messages.`;
+  const [, named, queue, offset] = /^(.+)-(\d{1,9})-(\d{1,15})$/.exec(wanted?.text ?? '') ?? [];
+  const [record] = (named === topic ? (await recordsAt(Number(queue), Number(offset)))?.records : null) ?? [];
+  const lives =
+    record !== undefined && isWithin(step, record) && partsOf(record).id === null
+      ? [lifeOf(at, Number(queue), record)]
+      : [];
+  return { lives: lives.filter(({ id }) => id === wanted?.text), notes: [reach], at: null };
+}
+
+const isWithin = ({ fromWallMs, untilWallMs }: Look['step'], { wallMs }: StoredRecord): boolean =>
+  wallMs >= fromWallMs && wallMs <= untilWallMs;
+
+/**
+ * Timestamps are not in the order of offsets. The rings around an id's time therefore compare every record between their
+ * offsets, so that together they leave no gap, and a range reads on for a while after its end.
+ */
+function matches({ step, wanted }: Look, record: StoredRecord): boolean {
+  if (step.kind === 'range' && !isWithin(step, record)) return false;
+  const { id, key, properties } = partsOf(record);
+  return isWanted(wanted, {
+    id: id ?? '',
+    keys: key === null ? [] : [key],
+    properties: JSON.stringify(properties),
+  });
+}
+
+/** Reads on until `limit` messages are found, or for a part of a request's time. */
+async function lookInQueues(at: AtPlace, pace: SearchPace, asked: Look): Promise<Looked> {
+  const {
+    clients,
+    place: { topic, group },
+  } = at;
+  const { step, limit } = asked;
+  const starts = await offsetsAt(clients, topic, step.fromWallMs);
+  const untilWallMs = step.untilWallMs + 1 + (step.kind === 'range' ? kafkaDisorderMs : 0);
+  const stops = await offsetsAt(clients, topic, untilWallMs > Date.now() ? 'now' : untilWallMs);
+  // Earlier requests have also paid for connecting, so this one measures the network.
+  const askedMs = pace.nowMs();
+  await offsetsAt(clients, topic, 'now');
+  const networkMs = pace.nowMs() - askedMs;
+  const endMs = pace.nowMs() + SEARCH_LIMITS.requestMs / 2;
+  let [queue = 0, offset = 0] = asked.at?.split(' ').map((text) => Number.parseInt(text, 10) || 0) ?? [];
+  const [lives, notes]: [MessageLife[], string[]] = [[], []];
+  for (; queue < starts.length; [queue, offset] = [queue + 1, 0]) {
+    const [start = 0, stop = 0] = [starts[queue], stops[queue]];
+    for (offset = Math.max(offset, start); offset < stop; ) {
+      if (lives.length >= limit || pace.nowMs() > endMs)
+        return {
+          lives,
+          notes,
+          at: `${queue} ${offset}`,
+          share: (queue + (offset - start) / (stop - start)) / starts.length,
+        };
+      const { records, next } = await pace.run(group, networkMs, () =>
+        readRecords(clients, topic, queue, offset, kafkaFetchBytes),
+      );
+      if (next === offset) {
+        notes.push(
+          `Queue ${queue} of ${topic} was not searched from offset ${offset} on, because a transaction is open.`,
+        );
+        break;
+      }
+      const found = records.filter((record) => record.offset < stop && matches(asked, record));
+      offset = found[limit - lives.length]?.offset ?? next;
+      lives.push(...found.slice(0, limit - lives.length).map((record) => lifeOf(at, queue, record)));
+    }
+  }
+  return { lives, notes, at: null };
+}
+
+export async function look(at: AtPlace, pace: SearchPace, asked: Look): Promise<Result<Looked>> {
+  const looked = await (asked.step.kind === 'aside' ? lookAside(at, asked) : lookInQueues(at, pace, asked));
+  return accepted({ ...looked, lives: await withDeliveries(at, looked.lives) });
+}

@@ -1,0 +1,43 @@
+/** The alerts about unread messages that a consumer group has lost. No bound of an owner turns them off. */
+import type { AlertFinding } from '../../alerts/board.ts';
+import { commandFor, commandLine } from '../../primitives/command-line.ts';
+import { counted } from '../../primitives/figure-text.ts';
+import { clusterName, groupKey, groupName } from '../../primitives/identifiers.ts';
+import { pushTo } from '../../routing/allocate.ts';
+import { queuesText } from './causes.ts';
+import type { Flow } from './join.ts';
+import type { Loss } from './master-track.ts';
+
+export const LOSS_ALERTS = ['offsetBeyondEnd', 'messagesDropped', 'messagesVanished'] as const;
+
+function messageOf(name: Loss['name'], flow: Flow, queues: Flow['queues']): string {
+  const { cluster, topic, consumerGroup } = flow;
+  const place = `${queuesText(queues)} of topic ${topic}`;
+  const count = counted(
+    queues.reduce((sum, { loss }) => sum + (loss?.messages ?? 0), 0),
+    'message',
+  );
+  const move = (verb: string): string =>
+    commandFor({ cluster, name: consumerGroup }, `consumer-group ${verb}`, { to: 'earliest', topic });
+  switch (name) {
+    case 'offsetBeyondEnd':
+      return `Consumer group ${consumerGroup} had an offset beyond the end of ${place}, so its consumers pass over new messages. The broker has lost the end of its log, or the offset comes from elsewhere. Stop the consumers, and run this, or name a later time: ${move('rewind')}`;
+    case 'messagesDropped':
+      return `The broker has removed up to ${count} from ${place} before consumer group ${consumerGroup} acknowledged them. ${queues.some(({ fault }) => fault !== undefined) ? `To go on with the oldest message that is left, stop the consumers and run: ${move('skip')}` : `See: ${commandLine('flows', [topic], { cluster })}`}`;
+    case 'messagesVanished':
+      return `Topic ${topic} was deleted at the broker with ${count} that consumer group ${consumerGroup} had not acknowledged, and has been created again. pollux did not delete it.`;
+  }
+}
+
+export function lossAlerts(flow: Flow): AlertFinding[] {
+  const { cluster, topic, consumerGroup } = flow;
+  const alike = new Map<string, Flow['queues'][number][]>();
+  for (const queue of flow.queues) if (queue.loss) pushTo(alike, `${queue.loss.name} ${queue.group}`, queue);
+  return [...alike.values()].flatMap((queues) => {
+    const [first] = queues;
+    if (first?.loss === undefined) return [];
+    const group = groupKey(clusterName(cluster), groupName(first.group));
+    const subject = { kind: 'consumerGroup', group, topic, consumerGroup } as const;
+    return { name: first.loss.name, subject, message: messageOf(first.loss.name, flow, queues) };
+  });
+}

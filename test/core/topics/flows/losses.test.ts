@@ -1,0 +1,67 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { ownershipOf } from '../../../../src/core/state/applications/ownership.ts';
+import { FLOW_LIMITS } from '../../../../src/core/topics/flows/limits.ts';
+import { lossAlerts } from '../../../../src/core/topics/flows/losses.ts';
+import { FlowTracker } from '../../../../src/core/topics/flows/tracker.ts';
+import { backlogOf } from '../../../../src/core/topics/offsets.ts';
+import { streamTopics } from '../../../../src/core/topics/sample-readings.ts';
+import { findingSchema } from '../../../../src/core/topics/samples.ts';
+
+const PLACE = { cluster: 'main', group: 'events', idc: null, master: 'main/events' } as const;
+
+/** Returns the function that takes one sample of a queue, and gives the names of the alerts that follow. */
+function watched() {
+  const tracker = new FlowTracker();
+  let atMs = 0;
+  return (oldest: number, offset: number | null, written: number, afterMs = 5_000): string[] => {
+    const backlog = backlogOf({ oldest, written }, offset);
+    const position = {
+      consumerGroup: 'billing',
+      backlog,
+      offset,
+      oldestAgeMs: null,
+      readers: null,
+      renewals: 0,
+    };
+    const topic = {
+      ...{ topic: 'jobs', hotKey: null, overdueMs: null, meanBytes: null },
+      queues: [{ queue: 0, oldest, written, positions: [position] }],
+      consumerGroups: [{ name: 'billing', deadLetters: 0 }],
+    };
+    const sample = findingSchema.parse({ kind: 'queues', ...PLACE, topics: [topic] });
+    assert.ok(sample.kind === 'queues');
+    atMs += afterMs;
+    tracker.add({
+      kind: 'kafka',
+      ...PLACE,
+      atMs,
+      topics: streamTopics(PLACE.group, sample, { sessions: null, paused: [] }),
+    });
+    tracker.join([{ ...PLACE, problem: null }], ownershipOf([]), atMs);
+    return tracker.topics().flatMap(({ flows }) => flows.flatMap(lossAlerts).map(({ name }) => name));
+  };
+}
+
+test('offsets at both ends of a queue, and a first offset in an old queue, raise nothing', () => {
+  const sample = watched();
+  assert.deepEqual(
+    [sample(10, null, 20), sample(10, null, 30), sample(10, 10, 30), sample(30, 30, 30)].flat(),
+    [],
+  );
+});
+
+test('the alert about an offset beyond the end stays when new messages pass that offset, until a rewind', () => {
+  const sample = watched();
+  assert.deepEqual(sample(0, 100, 50), ['offsetBeyondEnd']);
+  assert.deepEqual(sample(0, 100, 120), ['offsetBeyondEnd']);
+  assert.deepEqual(sample(0, 120, 120), ['offsetBeyondEnd']);
+  assert.deepEqual(sample(0, 10, 120), []);
+});
+
+test("the alert about removed messages outlasts a consumer's own reset, and then ends", () => {
+  const sample = watched();
+  assert.deepEqual(sample(10, 4, 20), ['messagesDropped']);
+  assert.deepEqual(sample(10, 20, 20), ['messagesDropped']);
+  assert.deepEqual(sample(10, 20, 20, FLOW_LIMITS.lossMs), []);
+});
