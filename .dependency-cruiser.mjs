@@ -147,6 +147,7 @@ const mayImport = {
     ...core('primitives', 'streams'),
     '^src/contract/',
     '^src/brokers/kafka/library',
+    '^src/brokers/rocketmq/own-property',
     ...npm(
       'ioredis',
       'node',

@@ -45,6 +45,8 @@ export type SetFacts = PlaceFacts &
   Pick<SetTask, 'cluster' | 'set' | 'masterAddress' | 'slaveAddresses'> & {
     readonly writeQueues: number;
     readonly isStatic: boolean;
+    /** The topic is declared on an external cluster, so its declared groups read through gRPC proxies. */
+    readonly isProxied: boolean;
     readonly declaredGroups: readonly string[];
     readonly traceMasters: readonly string[];
     readonly settled: readonly SettledLetters[];

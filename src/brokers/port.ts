@@ -55,7 +55,7 @@ export type SampledTopic = QueuesSample['topics'][number];
 export type ExternalBroker = {
   /** Creates what is missing of the topic and its consumer groups, which begin at its first message. */
   provision(topic: HostedTopic): Promise<Result<unknown>>;
-  /** Once this has succeeded with false, the brokers refuse every write, also after a failover. */
+  /** Once this has succeeded with false, the topic is closed, also after a failover. On RocketMQ that binds only through routes. */
   setWritable(topic: HostedTopic, isWritable: boolean): Promise<Result<unknown>>;
   sample(topic: HostedTopic, withAges: boolean): Promise<Result<SampledTopic>>;
   /** Sentences about messages that have yet to join the topic's queues. */

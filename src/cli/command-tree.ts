@@ -119,7 +119,7 @@ const TOPIC: Entry = {
     },
     {
       name: 'stop-writes',
-      description: "have RocketMQ's brokers refuse the writes to a topic for a time",
+      description: 'make a RocketMQ topic read-only for a time',
       load: async () => (await import('./commands/write-stops.ts')).stopWrites,
     },
     {

@@ -45,7 +45,7 @@ export const protectionEndpoints = {
   writeStopSet: {
     ...write('own'),
     path: '/v1/rocketmq-topics/:topic/write-stop',
-    summary: "Have the brokers refuse writes to an application's topic for a time; 0 lets them go on",
+    summary: "Make an application's topic read-only for a time; 0 lets its writes go on",
     parameters: z.strictObject({ topic: rocketmqTopicSchema }),
     query: none,
     body: z.strictObject({ forMs: z.int().min(0).max(APPLICATION_LIMITS.longestWriteStopMs) }),

@@ -143,7 +143,12 @@ const SCOPE_RULES: ReadonlyMap<string, ScopeRule> = new Map(
     deadLetterResend: consumerGroup,
     deadLetterDrop: consumerGroup,
     messageResend: consumerGroup,
-    writeStopSet: rocketmqTopic,
+    // Only a declared RocketMQ topic can be stopped. The owner of any other topic gets the endpoint's reason.
+    writeStopSet: (question) => {
+      const name = textAt(question.parameters, 'topic');
+      const isOwn = applicationsOf(question).some(({ topics }) => lists(topics, name));
+      return isOwn && !question.state.declaredTopics.has(name) ? null : rocketmqTopic(question);
+    },
     serviceRulesSet: application,
     applicationApply: declaration,
     applicationRemove: application,

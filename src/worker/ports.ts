@@ -14,7 +14,7 @@ import type { Result } from '../core/primitives/refusal.ts';
 import type { Application } from '../core/state/applications/application.ts';
 import type { ServiceHost } from '../core/state/applications/service.ts';
 import type { DeclaredTopic } from '../core/state/rocketmq/broker-set-state.ts';
-import type { BacklogPage, BacklogQuery } from '../core/topics/backlogs.ts';
+import type { BacklogPage, BacklogQuery, ProxiedTopics } from '../core/topics/backlogs.ts';
 import type { ClientQuery, SampledClients } from '../core/topics/clients.ts';
 import type { Declaration } from '../core/topics/consumer-groups.ts';
 import type { Finding, Job } from '../core/topics/samples.ts';
@@ -95,6 +95,7 @@ export type BacklogOrder = {
   readonly external: readonly Order<Extract<Job, { kind: 'queues' }>>[];
   readonly sets: readonly SetPlace[];
   readonly declarations: readonly Declaration[];
+  readonly proxied: ProxiedTopics;
 };
 
 /** The functions of the worker thread that its node can call. */

@@ -49,7 +49,7 @@ const callsOf = (
     const view: (query: never) => unknown = features().views[name];
     return accepted(await view(query as never));
   },
-  async backlogs({ query, last, streams, external, sets, declarations }) {
+  async backlogs({ query, last, streams, external, sets, declarations, proxied }) {
     const [ofStreams, sampled, ofSets] = await Promise.all([
       results.samplesOf(streams),
       results.samplesOf(external),
@@ -59,7 +59,7 @@ const callsOf = (
     const rows = [
       ...ofExternal.rows,
       ...streamsRows(ofStreams.samples, declarations, query, last),
-      ...rocketmqRows(ofSets.samples, declarations, query, last),
+      ...rocketmqRows(ofSets.samples, declarations, query, last, proxied),
     ];
     const problems = [ofStreams, sampled, ofExternal, ofSets].flatMap((one) => one.problems);
     return accepted({ ...pageOf(rows, last), problems });

@@ -1,5 +1,5 @@
 /**
- * A RocketMQ broker cannot throttle a topic, but it can refuse all its writes. At the leader, this feature stops a topic
+ * A RocketMQ broker cannot throttle a topic, but it can make it read-only. At the leader, this feature stops a topic
  * that is over its limit if its owner has asked for that, ends each stop at its time, and alerts the owner meanwhile.
  */
 import type { AlertFinding } from '../core/alerts/board.ts';

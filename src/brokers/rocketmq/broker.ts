@@ -7,8 +7,10 @@ import type { TopicPlace } from '../../core/state/topic-view.ts';
 import type { BrokerHost } from '../host.ts';
 import type { TopicBroker } from '../port.ts';
 import type { SearchPace } from '../search-pace.ts';
+import { atSet } from './messages/at-set.ts';
 import { RocketmqLetters } from './messages/dead-letters.ts';
-import { atSet, resendAtSet, rocketmqSearch } from './messages/search.ts';
+import { resendAtSet } from './messages/resend.ts';
+import { rocketmqSearch } from './messages/search.ts';
 import { reposition, type TopicAtSet } from './reposition.ts';
 import { connectorOf } from './requests.ts';
 

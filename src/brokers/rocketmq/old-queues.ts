@@ -4,7 +4,7 @@
  */
 import { counted } from '../../core/primitives/figure-text.ts';
 import { accepted, type Result } from '../../core/primitives/refusal.ts';
-import { RETRY_PREFIX } from '../../core/state/rocketmq/topic-queries.ts';
+import { popRetryTopics } from '../../core/state/rocketmq/topic-queries.ts';
 import type { AdminConnection } from '../../rocketmq/client/admin-connection.ts';
 import { ADMIN_REQUEST, RESPONSE } from '../../rocketmq/wire/codes.ts';
 import { delayOffsetsSchema, timerMetricsSchema } from '../../rocketmq/wire/messages/admin.ts';
@@ -59,7 +59,7 @@ const unreadIn = (extents: readonly Extent[], offsets: ReadonlyMap<string, numbe
  * together with the main topic.
  */
 async function unreadRetries(at: TopicAtMaster, group: string): Promise<Result<number>> {
-  const names = ['_', '+'].map((separator) => `${RETRY_PREFIX}${group}${separator}${at.topic}`);
+  const names = popRetryTopics(group, at.topic);
   const counts = await askForEach(
     names.filter((name) => at.topicNames.has(name)),
     async (topic) => {

@@ -1,11 +1,11 @@
 /** Keeps the SDK's topics on one RocketMQ broker set, in the form that clients of the gRPC proxy need. */
 import { must } from '../../core/primitives/assert.ts';
 import { accepted, type Result, refused } from '../../core/primitives/refusal.ts';
-import { DEAD_LETTER_PREFIX, RETRY_PREFIX } from '../../core/state/rocketmq/topic-queries.ts';
+import { DEAD_LETTER_PREFIX, popRetryTopics } from '../../core/state/rocketmq/topic-queries.ts';
 import type { ExternalCluster } from '../../core/state/state.ts';
+import type { SetTask } from '../../core/topics/tasks.ts';
 import type { AdminConnection, AdminRequest } from '../../rocketmq/client/admin-connection.ts';
 import { ADMIN_REQUEST } from '../../rocketmq/wire/codes.ts';
-import { allOffsetsSchema } from '../../rocketmq/wire/messages/admin.ts';
 import type { BrokerAccessPorts, HostNode } from '../host.ts';
 import {
   EXTERNAL_LIMITS,
@@ -23,22 +23,20 @@ import {
   connectorOf,
   readExtents,
   readGroups,
+  readOffsets,
   readTopics,
   updateGroup,
   updateTopic,
 } from './requests.ts';
 import type { CopyOrder } from './slave-copy.ts';
 import { awaitCopy } from './slave-copy.ts';
-import { readQueue } from './stored-messages.ts';
+import { openLetters, readQueue, settledOffsets } from './stored-messages.ts';
 
 const PERMISSION = { read: 4, readWrite: 6 } as const;
 /** The proxy refuses a message whose type its topic does not have. This one takes ordered and delayed messages too. */
 const ATTRIBUTES = { 'message.type': 'MIXED' } as const;
 /** The SDK counts the attempts, and the proxy must not make dead letters before it does. */
 const BROKER_RETRIES = 10_000;
-
-const readOffsets = (master: AdminConnection) =>
-  master.read(allOffsetsSchema, { code: ADMIN_REQUEST.getAllConsumerOffsets });
 
 async function provision(
   master: AdminConnection,
@@ -105,11 +103,11 @@ async function sample(
   master: AdminConnection,
   { name: topic, readers }: HostedTopic,
   withAges: boolean,
+  { settledLetters }: SetTask,
 ): Promise<Result<SampledTopic>> {
   const offsets = await readOffsets(master);
   if (!offsets.ok) return offsets;
-  const retryTopicsOf = (name: string): string[] =>
-    ['_', '+'].map((separator) => `${RETRY_PREFIX}${name}${separator}${topic}`);
+  const retryTopicsOf = (name: string) => popRetryTopics(name, topic);
   const names = [topic, ...readers.flatMap((name) => [DEAD_LETTER_PREFIX + name, ...retryTopicsOf(name)])];
   const read = await askForEach(names, (name) => readExtents(master, name));
   if (!read.ok) return read;
@@ -146,11 +144,19 @@ async function sample(
     queues.push({ queue, written: maxOffset, positions });
   }
   if (queues.length === 0) return refused('unknownTopic', `The master has no topic ${topic} yet.`);
-  const consumerGroups = readers.map((name) => ({
-    name,
-    deadLetters: unread(DEAD_LETTER_PREFIX + name, name, 0).backlog,
-  }));
-  return accepted({ topic, ...NO_TRAFFIC_FACTS, queues, consumerGroups });
+  const consumerGroups = await askForEach(readers, async (name) => {
+    const extent = read.value[names.indexOf(DEAD_LETTER_PREFIX + name)]?.get(0) ?? {
+      minOffset: 0,
+      maxOffset: 0,
+    };
+    const record = settledLetters.find(({ consumerGroup }) => consumerGroup === name);
+    // Without ages no message is read, so the record is trusted.
+    const settled = withAges ? await settledOffsets(master, record, extent) : accepted(record?.ranges ?? []);
+    return settled.ok ? accepted({ name, deadLetters: openLetters(extent, settled.value) }) : settled;
+  });
+  return consumerGroups.ok
+    ? accepted({ topic, ...NO_TRAFFIC_FACTS, queues, consumerGroups: consumerGroups.value })
+    : consumerGroups;
 }
 
 async function setPermission(master: AdminConnection, topic: string, perm: number): Promise<Result<unknown>> {
@@ -158,7 +164,10 @@ async function setPermission(master: AdminConnection, topic: string, perm: numbe
   if (!topics.ok) return topics;
   const config = topics.value.get(topic);
   if (config === undefined) return refused('unknownTopic', `The master has no topic ${topic} yet.`);
-  return config.perm === perm ? accepted(null) : master.ask(updateTopic(topic, { ...config, perm }));
+  // The broker keeps the attributes that a request omits, and refuses some, such as `queue.type`, even if unchanged.
+  return config.perm === perm
+    ? accepted(null)
+    : master.ask(updateTopic(topic, { ...config, perm, attributes: null }));
 }
 
 export function rocketmqBroker(
@@ -169,14 +178,14 @@ export function rocketmqBroker(
   const set = must(external.brokerSet, 'an external cluster of RocketMQ names its broker set');
   /** `atSlave` runs after `work`, so that a failover keeps the result. */
   const atMaster = async <Value>(
-    work: (master: AdminConnection) => Promise<Result<Value>>,
+    work: (master: AdminConnection, task: SetTask) => Promise<Result<Value>>,
     atSlave: (connect: Connect, order: CopyOrder) => Promise<boolean> = async () => true,
   ): Promise<Result<Value>> => {
     const task = await node.setTask(set, true);
     if (!task.ok) return task;
     const { cluster, masterAddress, slaveAddresses } = task.value;
     const connect = connectorOf(brokers, cluster);
-    const done = await connect(masterAddress, work);
+    const done = await connect(masterAddress, (master) => work(master, task.value));
     if (!done.ok) return done;
     const copies = await Promise.all(
       slaveAddresses.map((slaveAddress) => atSlave(connect, { cluster, slaveAddress, masterAddress })),
@@ -198,7 +207,7 @@ export function rocketmqBroker(
         async (connect, order) => (await connect(order.slaveAddress, change)).ok || hasCopied(connect, order),
       );
     },
-    sample: (topic, withAges) => atMaster((master) => sample(master, topic, withAges)),
+    sample: (topic, withAges) => atMaster((master, task) => sample(master, topic, withAges, task)),
     delayed: ({ name: topic }) =>
       atMaster((master) =>
         delayObstacles({ master, set, topic, topicNames: new Set(), offsets: new Map() }, []),

@@ -12,8 +12,8 @@ import { refuseUnreadTopic } from '../../core/topics/reposition.ts';
 import type { SetTask } from '../../core/topics/tasks.ts';
 import type { AdminConnection, AdminRequest } from '../../rocketmq/client/admin-connection.ts';
 import { ADMIN_REQUEST } from '../../rocketmq/wire/codes.ts';
-import { allOffsetsSchema, consumeStatsSchema } from '../../rocketmq/wire/messages/admin.ts';
-import { askEach, askForEach, type Connect, readExtents, readMembers } from './requests.ts';
+import { consumeStatsSchema } from '../../rocketmq/wire/messages/admin.ts';
+import { askEach, askForEach, type Connect, readExtents, readMembers, readOffsets } from './requests.ts';
 
 /**
  * One topic on one broker set. `isDeclared`: the declaration of the consumer group that is being rewound or skipped
@@ -23,6 +23,7 @@ export type TopicAtSet = Pick<SetTask, 'cluster' | 'set' | 'masterAddress' | 'sl
   readonly topic: string;
   readonly writeQueues: number;
   readonly isDeclared: boolean;
+  readonly isProxied: boolean;
 };
 
 /**
@@ -36,6 +37,8 @@ type PlannedQueue = {
   readonly row: QueueReposition;
   readonly offset: number;
   readonly isPastTarget: boolean;
+  /** An offset beyond the end of its queue is set even if that moves over no message. */
+  readonly isBeyondEnd: boolean;
 };
 type Planned = {
   readonly place: TopicAtSet;
@@ -51,6 +54,9 @@ const NOTES: Readonly<Record<Method, string | null>> = {
   clientSide:
     'Running members pause for 10 s for each broker set, and change over then. These brokers choose the message that is nearest to the time, so one more message of a queue may be delivered.',
 };
+
+const PROXIED_NOTE =
+  'Messages that members hold, or that wait in the retry topic of a group behind proxies, are still delivered.';
 
 async function planQueues(
   master: AdminConnection,
@@ -75,7 +81,10 @@ async function planQueues(
         : accepted(to === 'earliest' ? minOffset : maxOffset);
     if (!found.ok) return found;
     const stored = (offset: number): number => Math.min(Math.max(offset, minOffset), maxOffset);
-    const [target, committed] = [stored(found.value), stored(consumerOffset)];
+    // Such an offset does not say what the group has handled, so a skip gives up all that precedes the target.
+    const isBeyondEnd = consumerOffset > maxOffset;
+    const target = stored(found.value);
+    const committed = isBeyondEnd && direction === 'skip' ? minOffset : stored(consumerOffset);
     // Running members have read further than they have committed.
     const read = hasMembers ? stored(Math.max(committed, pullOffset)) : committed;
     const offset = direction === 'rewind' ? Math.min(target, committed) : target;
@@ -99,7 +108,7 @@ async function planQueues(
       isStartRemoved,
       oldestWallMs,
     };
-    return accepted({ row, offset, isPastTarget: committed > target });
+    return accepted({ row, offset, isPastTarget: committed > target, isBeyondEnd });
   });
 }
 
@@ -127,7 +136,7 @@ async function plan(master: AdminConnection, place: TopicAtSet, order: Repositio
   const { connectionSet, subscriptionTable, messageModel, consumeType } = members.value;
   if (messageModel === 'BROADCASTING')
     return refused('invalidRequest', `${consumerGroup} broadcasts: each member keeps its own offsets.`);
-  const offsets = await master.read(allOffsetsSchema, { code: ADMIN_REQUEST.getAllConsumerOffsets });
+  const offsets = await readOffsets(master);
   if (!offsets.ok) return offsets;
   // The broker's configuration includes its secrets, so only `useServerSideResetOffset` is read from it.
   const config = await master.ask({ code: ADMIN_REQUEST.getBrokerConfig });
@@ -136,6 +145,11 @@ async function plan(master: AdminConnection, place: TopicAtSet, order: Repositio
   // A broker with server-side resets ignores commits while an earlier reset waits for a pull, so it gets a reset even
   // without members.
   const isServerSide = /^useServerSideResetOffset=true$/m.test(config.value.toString());
+  if (place.isProxied && !isServerSide)
+    return refused(
+      'invalidRequest',
+      `The master of ${place.set} runs without useServerSideResetOffset, so it cannot move consumers that read through proxies. Nothing was changed.`,
+    );
   const method = isServerSide ? 'serverSide' : hasMembers ? 'clientSide' : 'commit';
   const queues = await planQueues(master, place, order, { method, hasMembers });
   if (!queues.ok) return queues;
@@ -154,7 +168,8 @@ async function plan(master: AdminConnection, place: TopicAtSet, order: Repositio
       );
 }
 
-const movedOf = ({ queues }: Planned): PlannedQueue[] => queues.filter(({ row }) => row.messages > 0);
+const movedOf = ({ queues }: Planned): PlannedQueue[] =>
+  queues.filter(({ row, isBeyondEnd }) => row.messages > 0 || isBeyondEnd);
 
 async function move(connect: Connect, planned: Planned, order: Reposition): Promise<Refusal[]> {
   const { place, method } = planned;
@@ -210,7 +225,10 @@ export async function reposition(
   const running = planned.value.filter((one) => one.hasMembers && movedOf(one).length > 0);
   return accepted({
     queues: planned.value.flatMap(({ queues }) => queues.map(({ row }) => row)),
-    notes: [...new Set(running.flatMap(({ method }) => NOTES[method] ?? []))],
+    notes: [
+      ...new Set(running.flatMap(({ method }) => NOTES[method] ?? [])),
+      ...(order.direction === 'skip' && places.some(({ isProxied }) => isProxied) ? [PROXIED_NOTE] : []),
+    ],
     problems: problems.ok ? problems.value.flat() : [problems.refusal],
   });
 }

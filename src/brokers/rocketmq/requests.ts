@@ -6,6 +6,7 @@ import { AdminConnection, type AdminRequest } from '../../rocketmq/client/admin-
 import { ADMIN_REQUEST, RESPONSE } from '../../rocketmq/wire/codes.ts';
 import {
   allGroupsSchema,
+  allOffsetsSchema,
   allTopicsSchema,
   consumerConnectionsSchema,
   type GroupConfig,
@@ -78,6 +79,9 @@ export async function readGroups(broker: AdminConnection): Promise<Result<Readon
   const all = await broker.read(allGroupsSchema, { code: ADMIN_REQUEST.getAllGroups });
   return all.ok ? accepted(all.value.subscriptionGroupTable) : all;
 }
+
+export const readOffsets = (broker: AdminConnection) =>
+  broker.read(allOffsetsSchema, { code: ADMIN_REQUEST.getAllConsumerOffsets });
 
 export function updateTopic(topic: string, { attributes, ...config }: TopicConfig): AdminRequest {
   const added = Object.entries(attributes ?? {}).map(([name, value]) => `+${name}=${value}`);

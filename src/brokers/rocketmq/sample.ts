@@ -19,14 +19,13 @@ import type { SetTask } from '../../core/topics/tasks.ts';
 import type { AdminConnection } from '../../rocketmq/client/admin-connection.ts';
 import { ADMIN_REQUEST, RESPONSE } from '../../rocketmq/wire/codes.ts';
 import {
-  allOffsetsSchema,
   allProducersSchema,
   clientVersionText,
   consumeStatsSchema,
   runningInfoSchema,
   timeSpansSchema,
 } from '../../rocketmq/wire/messages/admin.ts';
-import { askForEach, readExtents, readGroups, readMembers, SYSTEM_GROUP } from './requests.ts';
+import { askForEach, readExtents, readGroups, readMembers, readOffsets, SYSTEM_GROUP } from './requests.ts';
 import { settledOffsets } from './stored-messages.ts';
 import { readTraffic } from './traffic.ts';
 
@@ -80,7 +79,7 @@ class SetSampler {
     const { cluster, set, idc, declaredGroups, masterAddress, election } = this.#task;
     const configs = await readGroups(this.#broker);
     if (!configs.ok) return configs;
-    const offsets = await this.#broker.read(allOffsetsSchema, { code: ADMIN_REQUEST.getAllConsumerOffsets });
+    const offsets = await readOffsets(this.#broker);
     if (!offsets.ok) return offsets;
     this.#offsets = offsets.value.offsetTable;
     const declared = new Map(declaredGroups.map(({ name, topics }) => [name, topics]));

@@ -3,20 +3,24 @@ import { constants, inflateSync } from 'node:zlib';
 import { SEARCH_LIMITS } from '../../core/primitives/message-life.ts';
 import { accepted, type Result } from '../../core/primitives/refusal.ts';
 import type { SettledLetters } from '../../core/state/rocketmq/broker-set-state.ts';
-import { DEAD_LETTER_PREFIX, RETRY_PREFIX } from '../../core/state/rocketmq/topic-queries.ts';
-import type { Ranges } from '../../core/topics/messages/offset-ranges.ts';
+import { DEAD_LETTER_PREFIX } from '../../core/state/rocketmq/topic-queries.ts';
+import { countFrom, type Ranges } from '../../core/topics/messages/offset-ranges.ts';
 import type { AdminConnection } from '../../rocketmq/client/admin-connection.ts';
 import { ADMIN_REQUEST, RESPONSE } from '../../rocketmq/wire/codes.ts';
 import { queueEntriesSchema } from '../../rocketmq/wire/messages/admin.ts';
-import {
-  decodeStored,
-  encodeProperties,
-  type StoredMessage,
-  SYS_FLAGS,
-} from '../../rocketmq/wire/messages/stored.ts';
+import { decodeStored, type StoredMessage, SYS_FLAGS } from '../../rocketmq/wire/messages/stored.ts';
+import { ownFieldsOf } from './own-property.ts';
 import { askForEach } from './requests.ts';
 
-export const idOf = ({ properties }: StoredMessage): string => properties.get('UNIQ_KEY') ?? '';
+/** The id that RocketMQ's client has given. The broker's index and the traces know every copy of a message by it. */
+export const uniqueKeyOf = ({ properties }: StoredMessage): string => properties.get('UNIQ_KEY') ?? '';
+/** The id and the key that the producer knows. The SDK keeps both in a property of its own. */
+export const idOf = (message: StoredMessage): string =>
+  ownFieldsOf(message.properties)['id'] ?? uniqueKeyOf(message);
+export function keyOf({ properties }: StoredMessage): string | null {
+  const { id, key } = ownFieldsOf(properties);
+  return (id === undefined ? properties.get('KEYS') : key) ?? null;
+}
 export const keysOf = ({ properties }: StoredMessage): string[] => properties.get('KEYS')?.split(' ') ?? [];
 export const propertiesText = ({ properties }: StoredMessage): string =>
   JSON.stringify(Object.fromEntries(properties));
@@ -83,39 +87,6 @@ export async function readIndex(
   );
 }
 
-/** Properties that would make a broker delay the copy, or take it for a part of a transaction. */
-const NOT_RESENT =
-  /^(DELAY|REAL_TOPIC|REAL_QID|TRAN_MSG|PGROUP|TIMER_.*|__STARTDELIVERTIME|WAIT|RECONSUME_TIME|POP_CK|1ST_POP_TIME)$/;
-
-/** Writes a copy into the group's retry topic, from which its push consumers get it under the name of `topic`. */
-export function sendAgain(
-  broker: AdminConnection,
-  message: StoredMessage,
-  topic: string,
-  consumerGroup: string,
-): Promise<Result<unknown>> {
-  const kept = [...message.properties].filter(([name]) => !NOT_RESENT.test(name));
-  const properties = encodeProperties(new Map([...kept, ['RETRY_TOPIC', topic], ['WAIT', 'true']]));
-  const sysFlag = message.sysFlag & (SYS_FLAGS.compressed | SYS_FLAGS.compressionType);
-  return broker.ask({
-    code: ADMIN_REQUEST.sendMessage,
-    // `inspection/rocketmq-probe.ts` explains the short names. `j` counts the attempts so far.
-    fields: {
-      a: consumerGroup,
-      b: RETRY_PREFIX + consumerGroup,
-      c: 'TBW102',
-      d: 1,
-      e: 0,
-      f: sysFlag,
-      g: message.bornWallMs,
-      h: message.flag,
-      i: properties,
-      j: 0,
-    },
-    body: message.body,
-  });
-}
-
 /** The offsets of a dead-letter queue that were resent or dropped. None if the queue was made anew since. */
 export async function settledOffsets(
   broker: AdminConnection,
@@ -129,3 +100,9 @@ export async function settledOffsets(
     ? accepted(last.value[0]?.storedWallMs === settled.lastStoredWallMs ? settled.ranges : [])
     : last;
 }
+
+/** Counts the letters of a dead-letter queue, without those that were resent or dropped. */
+export const openLetters = (
+  { minOffset, maxOffset }: { readonly minOffset: number; readonly maxOffset: number },
+  settled: Ranges,
+): number => Math.max(0, maxOffset - minOffset - countFrom(settled, minOffset));

@@ -20,7 +20,7 @@ export const stopWrites: Complete = (command, register) =>
     command.argument('<topic>').requiredOption('--for <duration>', 'such as 5m; at most a day', readDuration),
     (invocation, { positionals: [topic], options: { for: forMs } }) => {
       if (forMs <= 0) throw usage('--for has to be longer than 0');
-      const text = `the brokers refuse writes to ${topic} for ${durationText(forMs)}; '${commandLine('topic resume-writes', [topic])}' ends that`;
+      const text = `${topic} is read-only for ${durationText(forMs)}, and producers notice that with their next poll for routes; '${commandLine('topic resume-writes', [topic])}' ends that`;
       return setStop(invocation, topic, forMs, text);
     },
   );

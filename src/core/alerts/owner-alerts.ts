@@ -45,7 +45,7 @@ export const OWNER_ALERTS = {
   writesStopped: {
     ...ofApplication,
     page: 'guides/rate-limits.md',
-    meaning: 'The brokers refuse all writes to a topic, because its owner or its rule has stopped them',
+    meaning: 'A topic is read-only for its producers, because its owner or its rule has stopped its writes',
     remedy:
       'The stop ends by itself at the time that the alert names. `pollux topic resume-writes` ends it now.',
   },

@@ -3,8 +3,9 @@ import { type Alert, isNamed } from '../alerts/board.ts';
 import type { GroupKey } from '../primitives/identifiers.ts';
 import type { Refusal } from '../primitives/refusal.ts';
 import { pushTo } from '../routing/allocate.ts';
-import { RETRY_PREFIX } from '../state/rocketmq/topic-queries.ts';
+import { popRetryTopics, RETRY_PREFIX } from '../state/rocketmq/topic-queries.ts';
 import type { MetadataState } from '../state/state.ts';
+import type { TopicPlace } from '../state/topic-view.ts';
 import { type Declaration, type GroupPart, type JoinedGroup, joinGroups } from './consumer-groups.ts';
 import { mostOf } from './flows/meter.ts';
 import { GOVERNANCE_LIMITS } from './limits.ts';
@@ -42,6 +43,15 @@ export type BacklogQuery = {
   readonly topic?: string | undefined;
   readonly consumerGroup?: string | undefined;
   readonly after?: string | undefined;
+};
+
+/**
+ * The topics of the requested cluster that are behind RocketMQ's proxies. Their brokers may name another cluster. Such a
+ * set is borrowed: it is sampled for these topics only.
+ */
+export type ProxiedTopics = {
+  readonly places: readonly TopicPlace[];
+  readonly borrowedSets: readonly string[];
 };
 
 const total = (values: readonly number[]): number => values.reduce((sum, value) => sum + value, 0);
@@ -142,6 +152,24 @@ function groupRow(group: JoinedGroup, part: GroupPart, topic: string, queues: re
   };
 }
 
+/** Members behind proxies are unknown to the brokers. What has come back from them counts with the first queue. */
+function proxiedRow(group: JoinedGroup, part: GroupPart, topic: string, queues: readonly SampledQueue[]) {
+  const retryTopics = popRetryTopics(group.name, topic);
+  const retries = part.topics.flatMap((one) => (retryTopics.includes(one.topic) ? one.queues : []));
+  const joined = queues.map((queue, at) => {
+    const parts = at === 0 ? [queue, ...retries] : [queue];
+    const ages = parts.flatMap(({ oldestAgeMs }) => oldestAgeMs ?? []);
+    const behind = total(parts.map((one) => one.behind));
+    return { ...queue, behind, oldestAgeMs: ages.length === 0 ? null : Math.max(...ages) };
+  });
+  return groupRow(
+    { ...group, areHoldersKnown: group.members.length > 0 && group.areHoldersKnown },
+    part,
+    topic,
+    joined,
+  );
+}
+
 /**
  * The backlog rows of RocketMQ topics. Retry topics are listed only while they have a backlog, or if they are asked for
  * by name.
@@ -151,13 +179,28 @@ export function rocketmqRows(
   declarations: readonly Declaration[],
   query: BacklogQuery,
   last: string | null,
+  { places, borrowedSets }: ProxiedTopics,
 ): Backlog[] {
+  const proxied = new Set(places.map(({ group, topic }) => `${group}/${topic}`));
+  const declared = new Map<string, Declaration>(
+    declarations.flatMap((one) => (one.cluster === query.cluster ? [[one.name, one]] : [])),
+  );
   const groupsAt = new Map<string, Backlog['consumerGroups']>();
   for (const group of joinGroups(samples, declarations, query.consumerGroup))
     for (const part of group.parts)
-      for (const { topic, queues } of part.topics)
-        if (isOnPage(query, last, topic))
-          pushTo(groupsAt, `${part.set}/${topic}`, groupRow(group, part, topic, queues));
+      for (const { topic, queues } of part.topics) {
+        if (!isOnPage(query, last, topic)) continue;
+        const key = `${part.set}/${topic}`;
+        const row = proxied.has(key)
+          ? proxiedRow(
+              { ...group, declaration: declared.get(group.name) ?? group.declaration },
+              part,
+              topic,
+              queues,
+            )
+          : groupRow(group, part, topic, queues);
+        pushTo(groupsAt, key, row);
+      }
   return samples.flatMap(({ value: { set, topics }, ageMs }) =>
     topics.flatMap(({ topic, messages }): Backlog[] => {
       const consumerGroups = groupsAt.get(`${set}/${topic}`)?.sort(byName) ?? [];
@@ -165,7 +208,9 @@ export function rocketmqRows(
         topic !== query.topic &&
         topic.startsWith(RETRY_PREFIX) &&
         consumerGroups.every(({ unread, pending }) => unread + pending === 0);
-      const isLeftOut = query.consumerGroup !== undefined && consumerGroups.length === 0;
+      const isLeftOut =
+        (query.consumerGroup !== undefined && consumerGroups.length === 0) ||
+        (borrowedSets.includes(set) && !proxied.has(`${set}/${topic}`));
       if (!isOnPage(query, last, topic) || isQuietRetry || isLeftOut) return [];
       return [
         {

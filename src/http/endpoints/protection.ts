@@ -41,13 +41,17 @@ export const writeStopSet = serveBody(
   ENDPOINTS.writeStopSet,
   ({ parameters: { topic: name }, body: { forMs }, by, ports }) => {
     const state = ports.nodeApi.state();
-    const topic = requireRocketmqTopic(state, name);
-    if (!topic.ok) {
-      const other = [...state.topics.values()].find((one) => one.name === name);
-      const able = other === undefined ? topic : checkOperation(viewOfTopic(state, other), 'stopWrites');
+    // Brokers also register a topic behind proxies, so its own record has to be looked for first.
+    const other = state.declaredTopics.has(name)
+      ? undefined
+      : [...state.topics.values()].find((one) => one.name === name);
+    if (other !== undefined) {
+      const able = checkOperation(viewOfTopic(state, other), 'stopWrites');
       const why = `${name} is declared behind proxies, where its writes cannot be stopped. Lower \`limits.perSecond\` in the application's file instead.`;
       return able.ok ? refused('invalidRequest', why, { field: 'topic' }) : able;
     }
+    const topic = requireRocketmqTopic(state, name);
+    if (!topic.ok) return topic;
     const sets = topic.value.queues.map(({ set }) => set);
     const { ofTopic } = ownershipOf(state.applications.values());
     // The alert that shows a stop belongs to an application.

@@ -63,7 +63,9 @@ export function checkSettings(
   settings: { retry?: unknown; maxInFlight?: unknown },
 ): Result<null> {
   const field = (['retry', 'maxInFlight'] as const).find((name) => settings[name] !== undefined);
-  if (field === undefined || !isRocketmqOnly(state, cluster)) return accepted(null);
+  // The SDK and the gateway read the topics of an external cluster, and they follow these settings.
+  const hasExternal = [...state.externalClusters.keys()].some((key) => key.startsWith(`${cluster}/`));
+  if (field === undefined || hasExternal || !isRocketmqOnly(state, cluster)) return accepted(null);
   const why =
     'RocketMQ consumers take their retries and threads from their own settings, such as maxReconsumeTimes and consumeThreadMax.';
   return refused('invalidRequest', why, { field });

@@ -92,12 +92,17 @@ export class AdminConnection {
     return parsed.kind === 'damaged' ? this.#unknownForm(request) : accepted(parsed.value);
   }
 
-  /** Sends a request, and returns a numeric header field of a successful answer. */
-  async readNumber(field: string, request: AdminRequest): Promise<Result<number>> {
+  /** Sends a request, and returns a header field of a successful answer, which has to match `form`. */
+  async readText(field: string, form: RegExp, request: AdminRequest): Promise<Result<string>> {
     const answer = await this.#answerTo(request);
     if (!answer.ok) return answer;
-    const digits = answer.value.fields.get(field) ?? '';
-    return /^-?\d{1,15}$/.test(digits) ? accepted(Number(digits)) : this.#unknownForm(request);
+    const text = answer.value.fields.get(field) ?? '';
+    return form.test(text) ? accepted(text) : this.#unknownForm(request);
+  }
+
+  async readNumber(field: string, request: AdminRequest): Promise<Result<number>> {
+    const digits = await this.readText(field, /^-?\d{1,15}$/, request);
+    return digits.ok ? accepted(Number(digits.value)) : digits;
   }
 
   #unknownForm({ code }: AdminRequest): Result<never> {

@@ -1,10 +1,11 @@
 /** Loads RocketMQ's client for its gRPC proxy, which is an optional peer, starts and stops it, and converts messages. */
 import { createHash } from 'node:crypto';
 import type { MessageOptions, MessageView, Producer, SimpleConsumer } from 'rocketmq-client-nodejs';
+import { OWN_PROPERTY, ownFieldsOf } from '../../brokers/rocketmq/own-property.ts';
 import { accepted, type Result, refused } from '../../core/primitives/refusal.ts';
 import { pause } from '../limits.ts';
 import { describeError } from '../sdk-event.ts';
-import { decodeProperties, type ReceivedMessage } from '../stream-message.ts';
+import type { ReceivedMessage } from '../stream-message.ts';
 import { EXTERNAL_LIMITS, type ExternalOptions, type Outgoing, type Place } from './port.ts';
 
 export type RocketmqLibrary = typeof import('rocketmq-client-nodejs');
@@ -87,8 +88,6 @@ export async function startClient<Of extends Client>(
   );
 }
 
-/** Holds the id, the key, and the properties that RocketMQ would refuse, drop or take for its own. */
-const OWN_PROPERTY = 'pollux';
 const MORE_PREFIX = '+';
 const isPlainName = (text: string): boolean => /^[a-z][\w.-]{0,63}$/.test(text) && text !== OWN_PROPERTY;
 const isPlainValue = (text: string): boolean => /^[^\p{Cc}]+$/u.test(text) && text.trim() !== '';
@@ -127,7 +126,7 @@ export function messageOf({
   properties,
   bornTimestamp,
 }: MessageView): ReceivedMessage {
-  const own = decodeProperties(Buffer.from(properties.get(OWN_PROPERTY) ?? '{}')) ?? {};
+  const own = ownFieldsOf(properties);
   const { id, key = null, isEmpty } = own;
   const more = Object.entries(own).flatMap(([name, value]) =>
     name.startsWith(MORE_PREFIX) ? [[name.slice(1), value] as const] : [],

@@ -108,6 +108,7 @@ function setFactsOf(state: MetadataState, place: TopicPlace): Result<SetFacts> {
     ...brokers.value,
     writeQueues: placeOf(state.topicQueues.get(place.topic), set)?.writeQueues ?? 0,
     isStatic: state.staticTopics.has(place.topic),
+    isProxied: findTopicView(state, place.cluster, place.topic)?.record === 'topic',
     declaredGroups: groups.map(({ name }) => name),
     traceMasters: traceSets.flatMap((one) => (one.cluster === cluster && one.addresses.get(0)) || []),
     settled: [...state.settledLetters.values()].filter((letters) => letters.set === set),

@@ -9,7 +9,7 @@ import { standsIn } from '../../core/routing/route.ts';
 import { idcOfSet, setsMeantBy } from '../../core/state/rocketmq/broker-set-queries.ts';
 import type { NamedSet } from '../../core/state/rocketmq/broker-set-state.ts';
 import type { MetadataState, Topic } from '../../core/state/state.ts';
-import { findTopicView } from '../../core/state/topic-view.ts';
+import { findTopicView, viewOfTopic } from '../../core/state/topic-view.ts';
 import type { BacklogQuery } from '../../core/topics/backlogs.ts';
 import { groupsWithUndeclaredStreams } from '../../core/topics/backlogs.ts';
 import type { Declaration } from '../../core/topics/consumer-groups.ts';
@@ -108,7 +108,14 @@ export function backlogOrderOf(
         .map((job) => orderOf(group, job)),
     ),
   ];
-  const sets = setsOfQuery(state, query);
+  const own = setsOfQuery(state, query);
+  const proxied = topics
+    .flatMap((topic) => viewOfTopic(state, topic).places)
+    .filter(({ kind }) => kind === 'rocketmq');
+  const borrowed = [...state.namedSets.values()].filter(
+    (set) => !own.includes(set) && proxied.some(({ group }) => group === set.name),
+  );
+  const sets = [...own, ...borrowed];
   // The topics behind RocketMQ's proxies are in the samples of their broker sets.
   const externals = [...state.externalClusters.values()].filter(
     ({ key, brokerSet }) =>
@@ -123,6 +130,7 @@ export function backlogOrderOf(
     query,
     last,
     streams,
+    proxied: { places: proxied, borrowedSets: borrowed.map(({ name }) => name) },
     external: externals.map(({ key: group, addresses }) => ({
       job: { kind: 'queues', group },
       nodes: nodesFor(addresses[0]?.idc ?? null),
@@ -131,6 +139,7 @@ export function backlogOrderOf(
     declarations: declarationsFor(state, [
       ...sets,
       ...(externals.length > 0 ? topics : []),
+      ...proxied,
       ...[...masters, ...withUndeclared].flatMap((key) => state.groups.get(key) ?? []),
     ]),
   };

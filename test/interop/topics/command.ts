@@ -14,6 +14,7 @@ import { ROWS, Stage } from './cells.ts';
 import { type Ground, KINDS, PLACES, withGround } from './ground.ts';
 import { kafkaOperations } from './kafka-operations.ts';
 import { moveWithAbort, moveWithKills, roundTrip } from './moves.ts';
+import { behindProxies } from './proxies.ts';
 import { replicasOfNewTopics } from './replicas.ts';
 import { compareSpeeds } from './speeds.ts';
 
@@ -81,6 +82,7 @@ async function tryTable(ground: Ground, progress: Progress): Promise<Check[]> {
 const PARTS = {
   speed: compareSpeeds,
   table: tryTable,
+  proxies: behindProxies,
   abort: async (ground: Ground, progress: Progress) =>
     (await Promise.all([moveWithAbort(ground, progress), abortsReopen(ground)])).flat(),
   replicas: replicasOfNewTopics,
@@ -90,7 +92,7 @@ const PARTS = {
 /** This part starts one Kafka broker of its own, and needs none of the others' servers. */
 const KAFKA_PART = 'kafka';
 const NAMES = [...Object.keys(PARTS), KAFKA_PART];
-const CI_PARTS: readonly string[] = [KAFKA_PART, 'abort', 'replicas'] satisfies (
+const CI_PARTS: readonly string[] = [KAFKA_PART, 'proxies', 'abort', 'replicas'] satisfies (
   | keyof typeof PARTS
   | typeof KAFKA_PART
 )[];
@@ -119,16 +121,17 @@ async function run(parameters: readonly string[], progress: Progress): Promise<O
   const jars = why === null ? await findJars(() => undefined) : { why };
   if ('why' in jars) return { kind: 'impossible', why: [jars.why] };
   const checks: Check[] = named.includes(KAFKA_PART) ? await kafkaOperations() : [];
-  if (named.some((name) => name !== KAFKA_PART))
-    await withGround(jars, keep, progress, async (ground) => {
-      for (const [name, work] of Object.entries(PARTS))
-        if (named.includes(name))
-          checks.push(
-            ...(await work(ground, progress).catch((error: unknown) => [
-              { what: `${name}: the run ends`, wrong: [String(error)] },
-            ])),
-          );
-    });
+  const tryParts = async (ground: Ground): Promise<void> => {
+    for (const [name, work] of Object.entries(PARTS))
+      if (named.includes(name))
+        checks.push(
+          ...(await work(ground, progress).catch((error: unknown) => [
+            { what: `${name}: the run ends`, wrong: [String(error)] },
+          ])),
+        );
+  };
+  const onGround = named.filter((name) => name !== KAFKA_PART);
+  if (onGround.length > 0) await withGround(jars, keep, progress, tryParts, onGround.join() !== 'proxies');
   process.stdout.write(`${json ? JSON.stringify({ checks }) : textOf({ rows: [], checks })}\n`);
   return { kind: checks.every(({ wrong }) => wrong.length === 0) ? 'green' : 'red' };
 }

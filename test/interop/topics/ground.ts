@@ -67,6 +67,7 @@ export async function withGround<Value>(
   keep: boolean,
   progress: Progress,
   work: (ground: Ground) => Promise<Value>,
+  withKafka = true,
 ): Promise<Value> {
   const closers: (() => Promise<unknown>)[] = [];
   const started: RedisGround[] = [];
@@ -97,20 +98,21 @@ export async function withGround<Value>(
       await prepareKafka(rocketmq.sites, rocketmq.directory, 'kafka', ['idc-a', 'idc-a', 'idc-b']),
     ];
     closers.push(() => proxy.kill(), kafka.kill);
-    progress(
-      `starting the proxy of RocketMQ ${VERSIONS.newest}, and three brokers of Kafka ${KAFKA.version}`,
-    );
+    progress(`starting the proxy of RocketMQ ${VERSIONS.newest}`);
     await proxy.start();
-    await kafka.start();
     const proxyAddress = `${host.address}:${PROXY_PORT}`;
     await operate(
       redis,
       `external-cluster set ${PLACES.rocketmq} rocketmq --broker-set set-a --address ${proxyAddress}@idc-a`,
     );
-    await operate(
-      redis,
-      `external-cluster set ${PLACES.kafka} kafka ${kafka.brokers.map(({ address, idc }) => `--address ${address}@${idc}`).join(' ')}`,
-    );
+    if (withKafka) {
+      progress(`starting three brokers of Kafka ${KAFKA.version}`);
+      await kafka.start();
+      await operate(
+        redis,
+        `external-cluster set ${PLACES.kafka} kafka ${kafka.brokers.map(({ address, idc }) => `--address ${address}@${idc}`).join(' ')}`,
+      );
+    }
     progress((await operate(redis, 'external-cluster list')).replace(/^/, 'pollux external-cluster list\n'));
     const apply: Ground['apply'] = (name, sections, ...options) => {
       const file = join(rocketmq.directory, `${name}.yaml`);

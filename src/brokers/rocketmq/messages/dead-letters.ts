@@ -8,7 +8,7 @@ import { LIMITS } from '../../../core/primitives/limits.ts';
 import { SEARCH_LIMITS } from '../../../core/primitives/message-life.ts';
 import { accepted, type Refusal, type Result, refused } from '../../../core/primitives/refusal.ts';
 import type { SettledLetters } from '../../../core/state/rocketmq/broker-set-state.ts';
-import { DEAD_LETTER_PREFIX } from '../../../core/state/rocketmq/topic-queries.ts';
+import { DEAD_LETTER_PREFIX, popRetryTopics } from '../../../core/state/rocketmq/topic-queries.ts';
 import type { TopicPlace } from '../../../core/state/topic-view.ts';
 import type {
   DeadLetter,
@@ -17,19 +17,22 @@ import type {
   SettleAction,
 } from '../../../core/topics/messages/dead-letters.ts';
 import { partsOfId } from '../../../core/topics/messages/dead-letters.ts';
-import {
-  countFrom,
-  nextOutside,
-  type Ranges,
-  withOffsets,
-} from '../../../core/topics/messages/offset-ranges.ts';
+import { nextOutside, type Ranges, withOffsets } from '../../../core/topics/messages/offset-ranges.ts';
 import type { StoredMessage } from '../../../rocketmq/wire/messages/stored.ts';
 import type { BrokerHost } from '../../host.ts';
 import type { Subscription } from '../../port.ts';
 import { readExtents } from '../requests.ts';
-import { bodyOf, idOf, propertiesText, readQueue, sendAgain, settledOffsets } from '../stored-messages.ts';
-import type { AtSet } from './life.ts';
-import { atSet, checkRetryTopic } from './search.ts';
+import {
+  bodyOf,
+  idOf,
+  keyOf,
+  openLetters,
+  propertiesText,
+  readQueue,
+  settledOffsets,
+} from '../stored-messages.ts';
+import { type AtSet, atSet } from './at-set.ts';
+import { retryTopicOf, sendAgain } from './resend.ts';
 
 /** A group has one dead-letter queue for all its topics. One request reads at most this many letters of each set. */
 const LETTERS_READ = 2_000;
@@ -57,7 +60,7 @@ function letterOf(set: string, message: StoredMessage, isWhole = false): DeadLet
     },
     ...{
       messageId: idOf(message),
-      key: message.properties.get('KEYS') ?? null,
+      key: keyOf(message),
       properties: propertiesText(message),
     },
     ...{ bodyBytes: bodyOf(message, true).length, bodyBase64: bodyOf(message, isWhole).toString('base64') },
@@ -83,7 +86,7 @@ export class RocketmqLetters {
     for (const place of this.#of.places.toSorted((one, other) => (one.group < other.group ? -1 : 1))) {
       const set = place.group;
       const read = await this.#atQueue(place, (queue) => {
-        total += queue.maxOffset - queue.minOffset - countFrom(queue.settled, queue.minOffset);
+        total += openLetters(queue, queue.settled);
         const from = set < afterSet ? queue.maxOffset : set === afterSet ? offsetOf(after ?? '') + 1 : 0;
         return this.#read(queue, from, limit + 1, letters);
       });
@@ -119,7 +122,7 @@ export class RocketmqLetters {
 
   /** Sends first and records afterwards, so that a failure may repeat a message but loses none. */
   async #settleAt(queue: Queue, action: SettleAction, ids: readonly string[]): Promise<Result<unknown>> {
-    const { topic, consumerGroup } = this.#of;
+    const { consumerGroup } = this.#of;
     const letters: StoredMessage[] = [];
     for (const id of ids) {
       const found = await this.#find(queue, id);
@@ -132,12 +135,16 @@ export class RocketmqLetters {
         'limitReached',
         `The tier remembers ${LIMITS.settledLetterRanges} separate runs of resent or dropped letters. Begin with the oldest.`,
       );
-    const checked = action === 'resend' ? await checkRetryTopic(queue, consumerGroup) : accepted(null);
-    if (!checked.ok) return checked;
     const again = 'Letters that were sent before this are still listed, and would be sent twice.';
-    for (const letter of action === 'resend' ? letters : []) {
-      const sent = await sendAgain(queue.broker, letter, topic, consumerGroup);
-      if (!sent.ok) return refused('timedOut', `${sent.refusal.message} ${again}`);
+    if (action === 'resend') {
+      const retryTopic = await retryTopicOf(queue, consumerGroup);
+      if (!retryTopic.ok) return retryTopic;
+      for (const letter of letters) {
+        const sent = await sendAgain(queue, letter, consumerGroup, retryTopic.value);
+        if (sent.ok) continue;
+        const isRefusedWhole = letter === letters[0] && sent.refusal.code === 'invalidRequest';
+        return isRefusedWhole ? sent : refused('timedOut', `${sent.refusal.message} ${again}`);
+      }
     }
     const last = letters.find(({ queueOffset }) => queueOffset + 1 === ranges.at(-1)?.[1]);
     const settled = {
@@ -180,8 +187,12 @@ export class RocketmqLetters {
   }
 
   #isOpen(settled: Ranges, { properties, queueOffset }: StoredMessage): boolean {
+    const { topic, consumerGroup } = this.#of;
+    // The broker records the topic from which the message was read last. For POP, that may be the retry topic.
+    const origins = [topic, ...popRetryTopics(consumerGroup, topic)];
     return (
-      properties.get('RETRY_TOPIC') === this.#of.topic && nextOutside(settled, queueOffset) === queueOffset
+      origins.includes(properties.get('RETRY_TOPIC') ?? '') &&
+      nextOutside(settled, queueOffset) === queueOffset
     );
   }
 

@@ -6,8 +6,12 @@
 
 import { type Delivery, type MessageLife, SEARCH_LIMITS } from '../../../core/primitives/message-life.ts';
 import { accepted, type Result } from '../../../core/primitives/refusal.ts';
-import { DEAD_LETTER_PREFIX, RETRY_PREFIX, TRACE_TOPIC } from '../../../core/state/rocketmq/topic-queries.ts';
-import type { TopicPlace } from '../../../core/state/topic-view.ts';
+import {
+  DEAD_LETTER_PREFIX,
+  popRetryTopics,
+  RETRY_PREFIX,
+  TRACE_TOPIC,
+} from '../../../core/state/rocketmq/topic-queries.ts';
 import { delivery, type Fate, fateAtMaster } from '../../../core/topics/messages/fates.ts';
 import { nextOutside } from '../../../core/topics/messages/offset-ranges.ts';
 import type { AdminConnection } from '../../../rocketmq/client/admin-connection.ts';
@@ -15,36 +19,31 @@ import { ADMIN_REQUEST } from '../../../rocketmq/wire/codes.ts';
 import { consumeStatsSchema, groupListSchema } from '../../../rocketmq/wire/messages/admin.ts';
 import { decodeBrokerEpochCache } from '../../../rocketmq/wire/messages/broker.ts';
 import type { StoredMessage } from '../../../rocketmq/wire/messages/stored.ts';
-import type { SetFacts } from '../../host.ts';
 import { SCHEDULE_TOPIC } from '../old-queues.ts';
-import { askForEach, type Connect, readMembers, SYSTEM_GROUP } from '../requests.ts';
-import { bodyOf, idOf, propertiesText, readIndex } from '../stored-messages.ts';
+import { askForEach, readMembers, SYSTEM_GROUP } from '../requests.ts';
+import { bodyOf, idOf, keyOf, propertiesText, readIndex, uniqueKeyOf } from '../stored-messages.ts';
+import { type AtSet, type Reading, readingOf } from './at-set.ts';
 import { type TracedCall, type Traces, tracesOf } from './traces.ts';
-
-export type AtSet = {
-  readonly place: TopicPlace;
-  readonly facts: SetFacts;
-  readonly broker: AdminConnection;
-  readonly connect: Connect;
-};
 
 async function copiesOf(
   broker: AdminConnection,
   topic: string,
   message: StoredMessage,
 ): Promise<Result<StoredMessage[]>> {
-  const id = idOf(message);
+  const id = uniqueKeyOf(message);
   const found = id === '' ? accepted([]) : await readIndex(broker, topic, id, message.storedWallMs);
   return found.ok
     ? accepted(
-        found.value.filter((copy) => idOf(copy) === id && copy.commitLogOffset > message.commitLogOffset),
+        found.value.filter(
+          (copy) => uniqueKeyOf(copy) === id && copy.commitLogOffset > message.commitLogOffset,
+        ),
       )
     : found;
 }
 
 /** A trace topic that cannot be read adds nothing, as if the clients did not trace. */
 async function readTraces({ facts, connect }: AtSet, message: StoredMessage): Promise<Traces> {
-  const id = idOf(message);
+  const id = uniqueKeyOf(message);
   const batches = await Promise.all(
     (id === '' ? [] : facts.traceMasters).map((address) =>
       connect(address, (broker) => readIndex(broker, TRACE_TOPIC, id)),
@@ -83,6 +82,16 @@ const NOTES: Partial<Record<Delivery['state'], string>> = {
   unknown: 'The broker does not say whether this group has fetched it.',
 };
 
+const FETCHED =
+  'A member has fetched it by POP. The broker does not say whether it was acknowledged or is still held.';
+
+/** What an offset leaves open. POP moves it when a message is fetched, and in order only when it is acknowledged. */
+const POP_NOTES: Partial<Record<Reading, typeof NOTES>> = {
+  pop: { acknowledged: FETCHED },
+  pushOrPop: { acknowledged: FETCHED },
+  orderlyPop: { waiting: 'It is not acknowledged. The broker does not say whether a member holds it.' },
+};
+
 type Known = {
   readonly message: StoredMessage;
   readonly scheduled: readonly StoredMessage[];
@@ -90,12 +99,19 @@ type Known = {
 };
 
 async function deliveryOf(
-  { broker, facts }: AtSet,
+  at: AtSet,
   consumerGroup: string,
   { message, scheduled, calls }: Known,
 ): Promise<Result<Delivery>> {
+  const { broker, facts, place } = at;
+  const reading = await readingOf(at, consumerGroup);
+  if (!reading.ok) return reading;
+  const popNotes = POP_NOTES[reading.value];
+  const popTopics = popNotes === undefined ? [] : popRetryTopics(consumerGroup, place.topic);
   const [retryTopic, deadTopic] = [RETRY_PREFIX + consumerGroup, DEAD_LETTER_PREFIX + consumerGroup];
-  const copies = await askForEach([retryTopic, deadTopic], (topic) => copiesOf(broker, topic, message));
+  const copies = await askForEach([retryTopic, deadTopic, ...popTopics], (topic) =>
+    copiesOf(broker, topic, message),
+  );
   if (!copies.ok) return copies;
   const waiting = scheduled.filter(({ properties }) => properties.get('REAL_TOPIC') === retryTopic);
   const all = [message, ...waiting, ...copies.value.flat()].sort(
@@ -133,6 +149,8 @@ async function deliveryOf(
         note: 'It was acknowledged, or an operator has made the group skip it.',
       }),
     );
+  const popNote = popNotes?.[progress.value];
+  if (popNote !== undefined) return accepted(delivery(consumerGroup, 'unknown', { ...known, note: popNote }));
   const state = progress.value === 'waiting' && failures > 0 ? 'retrying' : progress.value;
   return accepted(delivery(consumerGroup, state, { ...known, note: NOTES[state] ?? null }));
 }
@@ -192,7 +210,7 @@ export async function lifeAtSet(at: AtSet, message: StoredMessage): Promise<Resu
     ...{ application: traces.producerGroup, host: message.bornHost },
     ...(isDelayed ? DELAYED : fateAtMaster(epoch, current, facts.masterAddress)),
     content: {
-      key: message.properties.get('KEYS')?.slice(0, shownBytes) ?? null,
+      key: keyOf(message)?.slice(0, shownBytes) ?? null,
       properties: propertiesText(message).slice(0, shownBytes),
       bodyBytes: bodyOf(message, true).length,
       bodyBase64: bodyOf(message).toString('base64'),

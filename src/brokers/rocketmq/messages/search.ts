@@ -1,33 +1,20 @@
 /** Searches topics on RocketMQ: by id and key in the broker's index, and by time and trace id in its queues. */
 
 import { type MessageLife, SEARCH_LIMITS } from '../../../core/primitives/message-life.ts';
-import { accepted, type Result, refused } from '../../../core/primitives/refusal.ts';
-import { RETRY_PREFIX } from '../../../core/state/rocketmq/topic-queries.ts';
-import type { TopicPlace } from '../../../core/state/topic-view.ts';
+import { accepted, type Result } from '../../../core/primitives/refusal.ts';
 import { isWanted, type Wanted } from '../../../core/topics/messages/steps.ts';
-import type { ResendOrder } from '../../../core/topics/messages/views.ts';
 import { ADMIN_REQUEST } from '../../../rocketmq/wire/codes.ts';
 import type { StoredMessage } from '../../../rocketmq/wire/messages/stored.ts';
 import type { BrokerHost } from '../../host.ts';
 import type { SearchPace } from '../../search-pace.ts';
 import { type Look, type Looked, NOTHING, type Searcher, shareOf } from '../../search-step.ts';
 import { SCHEDULE_TOPIC } from '../old-queues.ts';
-import { connectorOf, readExtents } from '../requests.ts';
-import { idOf, keysOf, propertiesText, readIndex, readQueue, sendAgain } from '../stored-messages.ts';
-import { type AtSet, lifeAtSet } from './life.ts';
+import { readExtents } from '../requests.ts';
+import { idOf, keysOf, propertiesText, readIndex, readQueue, uniqueKeyOf } from '../stored-messages.ts';
+import { type AtSet, atSet } from './at-set.ts';
+import { lifeAtSet } from './life.ts';
 
 const TIMER_TOPIC = 'rmq_sys_wheel_timer';
-
-export async function atSet<Value>(
-  ports: BrokerHost,
-  place: TopicPlace,
-  work: (at: AtSet) => Promise<Result<Value>>,
-): Promise<Result<Value>> {
-  const facts = await ports.node.setFacts(place);
-  if (!facts.ok) return facts;
-  const connect = connectorOf(ports.brokers, facts.value.cluster);
-  return connect(facts.value.masterAddress, (broker) => work({ place, facts: facts.value, broker, connect }));
-}
 
 async function livesOf(at: AtSet, messages: readonly StoredMessage[]): Promise<Result<MessageLife[]>> {
   const lives: MessageLife[] = [];
@@ -40,17 +27,19 @@ async function livesOf(at: AtSet, messages: readonly StoredMessage[]): Promise<R
 }
 
 const isIndexed = (wanted: Wanted, message: StoredMessage): boolean =>
-  isWanted(wanted, { id: idOf(message), keys: keysOf(message), properties: '' });
+  [idOf(message), uniqueKeyOf(message)].some((id) =>
+    isWanted(wanted, { id, keys: keysOf(message), properties: '' }),
+  );
 
 async function lookInIndex(at: AtSet, { step, wanted }: Look, text: string): Promise<Result<Looked>> {
   const { broker, place } = at;
   const read = (topic: string) => readIndex(broker, topic, text, step.fromWallMs, step.untilWallMs);
   const [queued, ...timed] = await Promise.all([read(place.topic), read(SCHEDULE_TOPIC), read(TIMER_TOPIC)]);
   if (!queued.ok) return queued;
-  const delivered = new Set(queued.value.map(idOf));
+  const delivered = new Set(queued.value.map(uniqueKeyOf));
   const delayed = timed
     .flatMap((found) => (found.ok ? found.value : []))
-    .filter((one) => one.properties.get('REAL_TOPIC') === place.topic && !delivered.has(idOf(one)));
+    .filter((one) => one.properties.get('REAL_TOPIC') === place.topic && !delivered.has(uniqueKeyOf(one)));
   const isInRange = ({ storedWallMs }: StoredMessage): boolean =>
     storedWallMs >= step.fromWallMs && storedWallMs <= step.untilWallMs;
   const lives = await livesOf(
@@ -134,34 +123,3 @@ export const rocketmqSearch = (ports: BrokerHost, pace: SearchPace): Searcher =>
     return needsScan ? atSet(ports, place, (at) => lookInQueues(at, pace, look)) : accepted(NOTHING);
   },
 });
-
-/** Without its retry topic, a group has no push consumer that could get the copy. */
-export async function checkRetryTopic(
-  { broker, place }: AtSet,
-  consumerGroup: string,
-): Promise<Result<null>> {
-  const extents = await readExtents(broker, RETRY_PREFIX + consumerGroup);
-  if (!extents.ok || extents.value.size > 0) return extents.ok ? accepted(null) : extents;
-  const why = `${consumerGroup} has no retry topic on ${place.group}, so nothing was sent. A broker makes it for a push consumer in clustering mode.`;
-  return refused('unknownConsumerGroup', why, { field: 'consumerGroup' });
-}
-
-export async function resendAtSet(
-  at: AtSet,
-  { id, queue, position, consumerGroup }: ResendOrder,
-): Promise<Result<{ count: number }>> {
-  const { broker, place } = at;
-  const checked = await checkRetryTopic(at, consumerGroup);
-  const found = checked.ok
-    ? await readQueue(broker, place.topic, queue, Number.parseInt(position, 10), 1)
-    : checked;
-  if (!found.ok) return found;
-  const [message] = found.value;
-  if (message === undefined || idOf(message) !== id)
-    return refused(
-      'unknownRecord',
-      `Queue ${queue} of ${place.topic} on ${place.group} no longer has message ${id} at ${position}. Nothing was sent.`,
-    );
-  const sent = await sendAgain(broker, message, place.topic, consumerGroup);
-  return sent.ok ? accepted({ count: 1 }) : sent;
-}

@@ -348,7 +348,7 @@ export const declaredTopicSchema = z.strictObject({
   attributes: labelsSchema,
   owner: textSchema,
   labels: labelsSchema,
-  /** While this is set, the brokers refuse writes. The leader removes it once its time has come. */
+  /** While this is set, the topic is read-only. The leader removes it once its time has come. */
   writeStop: z.strictObject({ untilWallMs: wallMsSchema, by: textSchema }).optional(),
 });
 export type DeclaredTopic = Replicated<typeof declaredTopicSchema>;

@@ -15,6 +15,12 @@ export const RETRY_PREFIX = '%RETRY%';
 export const DEAD_LETTER_PREFIX = '%DLQ%';
 export const TRACE_TOPIC = 'RMQ_SYS_TRACE_TOPIC';
 
+/** The topic through which a broker retries the messages of a POP consumer, without and with `enableRetryTopicV2`. */
+export const popRetryTopics = (consumerGroup: string, topic: string): readonly [string, string] => [
+  `${RETRY_PREFIX}${consumerGroup}_${topic}`,
+  `${RETRY_PREFIX}${consumerGroup}+${topic}`,
+];
+
 const SYSTEM_TOPIC =
   /^(%RETRY%|%DLQ%|rmq_sys_|RMQ_SYS_|(TBW102|SCHEDULE_TOPIC_XXXX|SELF_TEST_TOPIC|OFFSET_MOVED_EVENT|BenchmarkTest|TRANS_CHECK_MAX_TIME_TOPIC|CHECKPOINT_TOPIC|DefaultHeartBeatSyncerTopic)$)/;
 

@@ -1,0 +1,219 @@
+/** The operators' commands on RocketMQ topics that are read by POP, through a stock proxy, beside stock Java clients. */
+import assert from 'node:assert/strict';
+import { must } from '../../../src/core/primitives/assert.ts';
+import type { Fetched } from '../../../src/sdk/external/port.ts';
+import { openRocketmqSource } from '../../../src/sdk/external/rocketmq-source.ts';
+import { Consumer, Producer } from '../../../src/sdk/index.ts';
+import { taken } from '../../support/ground.ts';
+import type { Check } from '../governance/results.ts';
+import { CLUSTER } from '../rocketmq/ground.ts';
+import { checked, type Ground, PLACES, until } from './ground.ts';
+
+/** One topic with a consumer group of the same name, and the commands about both. */
+function subjectOf({ redis: { admin }, rocketmq, pollux }: Ground, cluster: string, topic: string) {
+  const [java, query] = [rocketmq.agents['idc-a'], { cluster }];
+  const run = (line: string) => pollux(`${line} --cluster ${cluster}`);
+  return {
+    java,
+    run,
+    mqadmin: (line: string) => java.mqadmin(...line.split(' '), '-n', rocketmq.nameServers),
+    javaWrites: (count: number) =>
+      until('Java writes', async () => (await java.send(`of-${topic}`, topic, { count })).taken === count),
+    /** Asks for all topics of the cluster, as `pollux topic backlog` does. */
+    backlog: async () =>
+      taken(await admin.call('backlogList', { query }), 'the backlogs')
+        .backlogs.find((one) => one.topic === topic)
+        ?.consumerGroups.find(({ consumerGroup }) => consumerGroup === topic),
+    letters: async (consumerGroup = topic) =>
+      taken(
+        await admin.call('deadLetterList', { parameters: { topic, consumerGroup }, query }),
+        'the letters',
+      ).deadLetters,
+    find: async (text: string) =>
+      taken(await admin.call('messageSearch', { query, body: { topic, text } }), 'the search').messages,
+  };
+}
+
+async function throughSdk(ground: Ground, cluster: string, topic: string, order: boolean): Promise<void> {
+  const { java, run, javaWrites, backlog, letters, find } = subjectOf(ground, cluster, topic);
+  const retry = { maxAttempts: 1, whenOrdered: 'putAside' };
+  await ground.apply(topic, {
+    cluster,
+    topics: { [topic]: { queues: { [PLACES.rocketmq]: 2 }, order } },
+    consumerGroups: { [topic]: { topics: [topic], retry } },
+  });
+  const client = { nodes: ground.redis.tier.urls, cluster, idc: 'idc-a', onEvent: () => undefined };
+  const producer = new Producer({ ...client, sendTimeoutMs: 30_000 });
+  const send = async (id: string) =>
+    assert.equal((await producer.send(topic, { id, key: 'k', body: 'sdk 0' })).kind, 'acknowledged');
+  const got: string[] = [];
+  const timesOf = (id: string) => got.filter((one) => one === id).length;
+  const consumer = new Consumer({
+    ...{ ...client, topic, consumerGroup: topic },
+    handler: ({ id }) => {
+      got.push(id);
+      if (id.startsWith('bad') && timesOf(id) === 1) throw new Error('fails once');
+    },
+  });
+  try {
+    await javaWrites(3);
+    await send('skipped');
+    await assert.rejects(ground.pollux(`topic stop-writes ${topic} --for 1m`), /behind proxies/);
+    const witness = `${topic}-java`;
+    await java.join(witness, {
+      group: witness,
+      topic,
+      style: order ? 'orderly' : 'together',
+      allocation: 'stock',
+    });
+    await until('the backlog counts both producers', async () => (await backlog())?.unread === 4);
+    assert.equal((await backlog())?.owner, `team-${topic}`);
+    assert.ok((await backlog())?.queues?.every(({ readers }) => readers === null));
+
+    assert.match(await run(`consumer-group skip ${topic} --to now`), /\b4 messages/);
+    consumer.start();
+    for (const id of ['good', 'bad-1', 'bad-2']) await send(id);
+    await until('two dead letters are listed', async () => (await letters()).length === 2);
+    await until('the good message arrives', async () => timesOf('good') === 1);
+    assert.deepEqual(got.toSorted(), ['bad-1', 'bad-2', 'good']);
+    const idOf = async (id: string) =>
+      must(
+        (await letters()).find(({ messageId }) => messageId === id),
+        id,
+      ).id;
+    const [first, second] = [await idOf('bad-1'), await idOf('bad-2')];
+    assert.match(await run(`topic dead-letters show ${topic} ${topic} ${first}`), /key: +k\n.*sdk 0/s);
+    const stateOf = async (id: string) =>
+      (await find(id))[0]?.deliveries.find(({ consumerGroup }) => consumerGroup === topic)?.state;
+    assert.equal(await stateOf('bad-1'), 'dead');
+    await until(
+      'the search knows what it can',
+      async () => (await stateOf('good')) === (order ? 'acknowledged' : 'unknown'),
+    );
+    await until('the witness reads all', async () => java.gotBy(witness).length === 7);
+
+    const resends = [
+      `topic dead-letters resend ${topic} ${topic} ${first}`,
+      `message resend good --topic ${topic} --to ${topic}`,
+    ];
+    for (const line of resends)
+      await (order ? assert.rejects(run(line), /Nothing was sent.*in order/s) : run(line));
+    if (!order) await until('both copies arrive', async () => timesOf('bad-1') + timesOf('good') === 4);
+    await run(`topic dead-letters drop ${topic} ${topic} ${second}`);
+    assert.deepEqual(
+      (await letters()).map(({ id }) => id),
+      order ? [first] : [],
+    );
+    await until(
+      'settled letters are not counted',
+      async () => (await backlog())?.deadLetters === (order ? 1 : 0),
+    );
+
+    const toWitness = run(`message resend good --topic ${topic} --to ${witness}`);
+    await (order ? assert.rejects(toWitness, /as a new dead letter/) : toWitness);
+    assert.match(await run(`consumer-group rewind ${topic} --to earliest`), /\b7 messages/);
+    await until('the rewind delivers what was skipped', async () => new Set(got).size === 7);
+    await until(
+      'the witness got only its own copy',
+      async () => java.gotBy(witness).length === (order ? 7 : 8),
+    );
+    await java.ask('close', witness);
+  } finally {
+    await Promise.all([producer.close(), consumer.close()]);
+  }
+}
+
+/** The SDK's source stands for a stock POP consumer here: it only wraps RocketMQ's client, and knows no tier. */
+async function popOne(ground: Ground, topic: string, consumerGroup: string, act: (one: Fetched) => unknown) {
+  const cluster = {
+    name: PLACES.rocketmq,
+    kind: 'rocketmq' as const,
+    addresses: [ground.proxyAddress],
+    writable: true,
+  };
+  const opened = await openRocketmqSource({ cluster, topic, consumerGroup, isOrdered: false }, {});
+  assert.ok(opened.ok, JSON.stringify(opened));
+  const got: Fetched[] = [];
+  try {
+    await until(
+      `${consumerGroup} pops a message`,
+      async () => got.push(...(await opened.value.fetch(1))) > 0,
+    );
+    await act(must(got[0], 'one was fetched'));
+  } finally {
+    await opened.value.close();
+  }
+}
+
+async function onDeclaredTopic(ground: Ground): Promise<void> {
+  const topic = 'popped';
+  const { run, mqadmin, javaWrites, letters } = subjectOf(ground, CLUSTER, topic);
+  await ground.apply(topic, { cluster: CLUSTER, topics: { [topic]: { queues: { 'set-a': 1 } } } });
+  await javaWrites(1);
+  for (const group of [topic, 'unretried']) await mqadmin(`updateSubGroup -c ${CLUSTER} -g ${group}`);
+  await popOne(ground, topic, 'unretried', (one) => one.putAside('', 1));
+  await until('the letter is listed', async () => (await letters('unretried')).length === 1);
+  await assert.rejects(run(`topic dead-letters resend ${topic} unretried --all`), /reads no retry topic/);
+  assert.equal((await letters('unretried')).length, 1);
+
+  // The message is given back, so it becomes a dead letter from the group's retry topic.
+  await popOne(ground, topic, topic, () => undefined);
+  await popOne(ground, topic, topic, (one) => one.putAside('', 2));
+  await until('the retried letter is listed', async () => (await letters()).length === 1);
+  await run(`topic dead-letters resend ${topic} ${topic} --all`);
+  await popOne(ground, topic, topic, ({ message, earlierAttempts, acknowledge }) => {
+    assert.deepEqual([String(message.body).split(' ')[0], earlierAttempts], [`of-${topic}`, 0]);
+    acknowledge();
+  });
+}
+
+async function stopBindsByRoute(ground: Ground): Promise<void> {
+  const topic = 'stopped';
+  const { java, mqadmin, javaWrites } = subjectOf(ground, CLUSTER, topic);
+  await ground.apply(topic, { cluster: CLUSTER, topics: { [topic]: { queues: { 'set-a': 1 } } } });
+  await javaWrites(1);
+  await ground.pollux(`topic stop-writes ${topic} --for 10m`);
+  await until('a producer with a new route fails', () =>
+    java.ask('workload', 'send', topic, 1, '', 0).then(
+      () => false,
+      () => true,
+    ),
+  );
+  assert.match(await mqadmin(`sendMessage -t ${topic} -p late -b set-a -i 0`), /SEND_OK/);
+}
+
+async function closesWithAttributes(ground: Ground): Promise<void> {
+  const topic = 'attributed';
+  const { mqadmin, javaWrites, backlog } = subjectOf(ground, 'default', topic);
+  const apply = (place: string) =>
+    ground.apply(topic, {
+      topics: { [topic]: { queues: { [place]: 1 } } },
+      consumerGroups: { [topic]: { topics: [topic] } },
+    });
+  await mqadmin(`updateTopic -c ${CLUSTER} -t ${topic} -r 1 -w 1 -a +cleanup.policy=DELETE`);
+  await javaWrites(1);
+  await apply(PLACES.rocketmq);
+  await until('the topic is adopted', async () => (await backlog())?.unread === 1);
+  await apply(PLACES.streams);
+  await until('the move has closed the topic', async () => {
+    const answer = await ground.redis.admin.call('queueChangeGet', { parameters: { topic } });
+    return taken(answer, 'the change').change?.phase === 'draining';
+  });
+}
+
+export async function behindProxies(ground: Ground): Promise<Check[]> {
+  await ground.pollux(
+    `external-cluster set ${PLACES.rocketmq} rocketmq --broker-set set-a --address ${ground.proxyAddress}@idc-a --cluster ${CLUSTER}`,
+  );
+  const what = 'backlog, skip, dead letters, search, resend and rewind behind proxies';
+  return Promise.all([
+    checked(`${what}: unordered`, () => throughSdk(ground, 'default', 'loose', false)),
+    checked(`${what}: ordered`, () => throughSdk(ground, 'default', 'strict', true)),
+    checked(`${what}: in the brokers' own cluster`, () => throughSdk(ground, CLUSTER, 'local', false)),
+    checked('a POP consumer of a declared topic gets its resent dead letter', () => onDeclaredTopic(ground)),
+    checked("a stop of a topic's writes binds producers only through their route", () =>
+      stopBindsByRoute(ground),
+    ),
+    checked('a move closes a topic that has an unchangeable attribute', () => closesWithAttributes(ground)),
+  ]);
+}
