@@ -3,6 +3,7 @@ import { must } from '../../core/primitives/assert.ts';
 import { accepted, type Result, refused } from '../../core/primitives/refusal.ts';
 import { DEAD_LETTER_PREFIX, popRetryTopics } from '../../core/state/rocketmq/topic-queries.ts';
 import type { ExternalCluster } from '../../core/state/state.ts';
+import { backlogOf } from '../../core/topics/offsets.ts';
 import type { SetTask } from '../../core/topics/tasks.ts';
 import type { AdminConnection, AdminRequest } from '../../rocketmq/client/admin-connection.ts';
 import { ADMIN_REQUEST } from '../../rocketmq/wire/codes.ts';
@@ -111,17 +112,19 @@ async function sample(
   const names = [topic, ...readers.flatMap((name) => [DEAD_LETTER_PREFIX + name, ...retryTopicsOf(name)])];
   const read = await askForEach(names, (name) => readExtents(master, name));
   if (!read.ok) return read;
-  const unread = (name: string, group: string, queue: number): { next: number; backlog: number } => {
-    const { minOffset = 0, maxOffset = 0 } = read.value[names.indexOf(name)]?.get(queue) ?? {};
-    const next = Math.max(
-      minOffset,
-      offsets.value.offsetTable.get(`${name}@${group}`)?.get(String(queue)) ?? 0,
-    );
-    return { next, backlog: Math.max(0, maxOffset - next) };
+  const unread = (name: string, group: string, queue: number) => {
+    const { minOffset: oldest = 0, maxOffset: written = 0 } =
+      read.value[names.indexOf(name)]?.get(queue) ?? {};
+    const stored = offsets.value.offsetTable.get(`${name}@${group}`)?.get(String(queue)) ?? null;
+    // The offsets were read first, so traffic since then cannot put one beyond the end.
+    const backlog = backlogOf({ oldest, written }, stored);
+    return { offset: stored, next: Math.max(oldest, written - backlog), backlog };
   };
   let ages = withAges ? EXTERNAL_LIMITS.agesPerTopic : 0;
   const queues = [];
-  for (const [queue, { maxOffset }] of [...(read.value[0] ?? [])].sort(([one], [other]) => one - other)) {
+  for (const [queue, { minOffset, maxOffset }] of [...(read.value[0] ?? [])].sort(
+    ([one], [other]) => one - other,
+  )) {
     const positions = [];
     for (const name of readers) {
       // Messages that came back from a consumer count with the first queue.
@@ -133,15 +136,16 @@ async function sample(
       const oldest =
         first !== undefined && ages >= 0 ? await readQueue(master, first.from, queue, first.next, 1) : null;
       const wallMs = oldest?.ok ? oldest.value[0]?.storedWallMs : undefined;
-      positions.push(
-        positionOf(
+      positions.push({
+        offset: unread(topic, name, queue).offset,
+        ...positionOf(
           name,
           parts.reduce((sum, { backlog }) => sum + backlog, 0),
           wallMs === undefined ? null : Math.max(0, Date.now() - wallMs),
         ),
-      );
+      });
     }
-    queues.push({ queue, written: maxOffset, positions });
+    queues.push({ queue, oldest: minOffset, written: maxOffset, positions });
   }
   if (queues.length === 0) return refused('unknownTopic', `The master has no topic ${topic} yet.`);
   const consumerGroups = await askForEach(readers, async (name) => {

@@ -201,6 +201,29 @@ async function closesWithAttributes(ground: Ground): Promise<void> {
   });
 }
 
+async function beyondTheEnd(ground: Ground): Promise<void> {
+  const topic = 'overshot';
+  const { run, mqadmin, javaWrites, backlog } = subjectOf(ground, 'default', topic);
+  const apply = (place: string) =>
+    ground.apply(topic, {
+      topics: { [topic]: { queues: { [place]: 1 }, order: true } },
+      consumerGroups: { [topic]: { topics: [topic] } },
+    });
+  const change = async () =>
+    taken(await ground.redis.admin.call('queueChangeGet', { parameters: { topic } }), 'the change').change;
+  await apply(PLACES.rocketmq);
+  await javaWrites(3);
+  await until('the group has a backlog', async () => (await backlog())?.unread === 3);
+  const { address } = await ground.rocketmq.master('set-a');
+  await mqadmin(`resetOffsetByTime -g ${topic} -t ${topic} -s now -b ${address} -q 0 -o 4`);
+  await apply(PLACES.streams);
+  await until('the move names the offset', async () =>
+    /offset 4 is beyond the end/.test(String((await change())?.waitsFor)),
+  );
+  assert.match(await run(`consumer-group skip ${topic} --to now --topic ${topic}`), /\b3 messages/);
+  await until('the move ends after the skip', async () => (await change()) === null);
+}
+
 export async function behindProxies(ground: Ground): Promise<Check[]> {
   await ground.pollux(
     `external-cluster set ${PLACES.rocketmq} rocketmq --broker-set set-a --address ${ground.proxyAddress}@idc-a --cluster ${CLUSTER}`,
@@ -215,5 +238,6 @@ export async function behindProxies(ground: Ground): Promise<Check[]> {
       stopBindsByRoute(ground),
     ),
     checked('a move closes a topic that has an unchangeable attribute', () => closesWithAttributes(ground)),
+    checked('a move waits while an offset is beyond the end of its queue', () => beyondTheEnd(ground)),
   ]);
 }
