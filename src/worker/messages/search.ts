@@ -134,7 +134,11 @@ export async function search(
   const places = await ports.node.placesOf({ cluster: query.cluster, topic: query.topic }, GOVERNANCE_LEVEL);
   if (!places.ok) return places;
   const running = new Search(ports, query, searchers);
-  const progress = await running.run(cursor.value, places.value);
+  // Clients of 0.2.0 reject a page that holds a message of Kafka, so their searches of all topics must not find one.
+  const searched = places.value.filter(({ kind }) => kind !== 'kafka' || query.topic !== undefined);
+  if (searched.length < places.value.length)
+    running.notes.add('Topics on Kafka were not searched. Name such a topic to search it.');
+  const progress = await running.run(cursor.value, searched);
   return accepted({
     ...{
       messages: running.messages,

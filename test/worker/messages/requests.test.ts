@@ -18,7 +18,11 @@ const PLACES: readonly TopicPlace[] = [
 type Brokers = Partial<Record<BrokerKind, Partial<TopicBroker>>>;
 
 function viewsOf(brokers: Brokers, places = PLACES) {
-  const ports = { node: { placesOf: async () => accepted(places) } } as unknown as FeaturePorts;
+  const ports = {
+    node: { placesOf: async () => accepted(places) },
+    brokers: { clock: { now: () => ({ monotonicMs: 0, wallMs: 1e12 }) } },
+    applications: () => ({ ofTopic: () => null }),
+  } as unknown as FeaturePorts;
   return messageViews(ports, (request) => request((kind) => brokers[kind] as TopicBroker));
 }
 
@@ -95,4 +99,22 @@ test("the dead letters of a RocketMQ topic in another cluster are outside the ca
   });
   assert.ok(!page.ok);
   assert.deepEqual([page.refusal.code, page.refusal.field], ['unknownTopic', 'cluster']);
+});
+
+test('a search covers Kafka only if it names the topic, and says so otherwise', async () => {
+  let looks = 0;
+  const look: TopicBroker['look'] = async () => {
+    looks += 1;
+    return accepted({ lives: [], at: null });
+  };
+  const views = viewsOf({ kafka: { look } }, [
+    { kind: 'kafka', cluster: 'default', topic: 'orders', group: 'events' },
+  ]);
+  const query = { text: 'key-1', limit: 10, readable: 'all' } as const;
+  const ofAll = await views.messageSearch(query);
+  assert.ok(ofAll.ok);
+  assert.deepEqual([looks, ofAll.value.notes.length], [0, 1]);
+  const ofTopic = await views.messageSearch({ ...query, topic: 'orders' });
+  assert.ok(ofTopic.ok && looks > 0);
+  assert.deepEqual(ofTopic.value.notes, []);
 });
