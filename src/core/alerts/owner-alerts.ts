@@ -40,7 +40,7 @@ export const OWNER_ALERTS = {
     page: 'guides/rate-limits.md',
     meaning: "More is written to a topic than its owner's limit allows",
     remedy:
-      'Only the SDK of 0.2.0 and the Java library keep to a limit. Find the other producers with `pollux topic clients`. On RocketMQ, `pollux topic stop-writes` closes the topic for a time.',
+      'Only the SDK (0.2.0 or newer) and the Java library keep to a limit. Find the other producers with `pollux topic clients`. On RocketMQ, `pollux topic stop-writes` closes the topic for a time.',
   },
   writesStopped: {
     ...ofApplication,

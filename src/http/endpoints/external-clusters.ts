@@ -89,7 +89,7 @@ export function planOfMove(state: MetadataState, topic: Topic, to: Topic['queues
       isUnsafe
         ? 'Producers and consumers go to the new queues at once. What waits in the old ones is read when their brokers are back.'
         : ofOrder,
-      'Only the SDK of 0.2.0 and the gateway follow the topic, and only for the consumer groups that are declared with it.',
+      'Only the SDK (0.2.0 or newer) and the gateway follow the topic, and only for the consumer groups that are declared with it.',
     ],
     warnings: [
       ...(closing === null ? [] : [closing.warning]),
