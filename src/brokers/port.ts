@@ -30,6 +30,8 @@ export const EXTERNAL_LIMITS = {
   agesPerTopic: 32,
   /** RocketMQ hides a popped message from the offsets until it returns, which takes the SDK's 20 s and the broker's revival. */
   popSettleMs: 45_000,
+  /** RocketMQ's brokers store writes to a read-only topic. Producers and proxies stop with their next route, by default within 30 s. */
+  rocketmqRouteMs: 35_000,
   /** Room for the SDK's largest message and its batch. */
   kafkaBatchBytes: 2 * 1024 * 1024,
   kafkaReplicas: 3,
@@ -62,6 +64,8 @@ export type ExternalBroker = {
   delayed(topic: HostedTopic): Promise<Result<string[]>>;
   /** How long a group's backlog has to stay 0 before nothing can come again. */
   settleMs(topic: HostedTopic): number;
+  /** How long after a topic was closed the brokers may still store a write. */
+  readonly closeDelayMs: number;
 };
 
 export const NO_TRAFFIC_FACTS = { hotKey: null, overdueMs: null, meanBytes: null } as const;

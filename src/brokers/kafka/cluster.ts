@@ -171,6 +171,7 @@ export const kafkaBroker = (external: ExternalCluster): ExternalBroker => ({
   sample: (topic, withAges) => withClients(external, (clients) => sample(clients, topic, withAges)),
   delayed: async () => accepted([]),
   settleMs: () => 0,
+  closeDelayMs: 0,
 });
 
 function firstOf(names: readonly string[]): string {

@@ -218,5 +218,6 @@ export function rocketmqBroker(
       ),
     // In order, the offset moves only with acknowledgements.
     settleMs: ({ isOrdered }) => (isOrdered ? 0 : EXTERNAL_LIMITS.popSettleMs),
+    closeDelayMs: EXTERNAL_LIMITS.rocketmqRouteMs,
   };
 }

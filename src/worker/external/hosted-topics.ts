@@ -184,22 +184,24 @@ export class HostedTopics implements Feature {
     if (!rest.ok) return rest;
     const { unfinished, obstacles, ends } = rest.value;
     if (change.abort === 'requested') run.endsAtAbort ??= ends;
-    const hasSettled = (name: string, isFinished: boolean): boolean => {
+    const hasSettled = (name: string, isFinished: boolean, forMs = from.settleMs): boolean => {
       if (!isFinished) finishedMs.delete(name);
       else if (!finishedMs.has(name)) finishedMs.set(name, askedMs);
-      return askedMs - (finishedMs.get(name) ?? Number.POSITIVE_INFINITY) >= from.settleMs;
+      return askedMs - (finishedMs.get(name) ?? Number.POSITIVE_INFINITY) >= forMs;
     };
     const passed = declared.filter(
       (name) => hasSettled(name, !unfinished.includes(name)) || change.passed?.includes(name),
     );
-    if (!hasSettled(WHOLE_SIDE, obstacles.length === 0))
+    // A late write must not be left behind on a side that has left the route. After an abort, that side stays.
+    const emptyMs = Math.max(from.settleMs, change.abort === 'requested' ? 0 : from.closeDelayMs);
+    if (!hasSettled(WHOLE_SIDE, obstacles.length === 0, emptyMs))
       return accepted({
         passed,
         waitsFor:
           obstacles.length > 0
             ? obstacles
             : [
-                `the old queues have to stay empty for ${from.settleMs / 1_000} s, because a message may still arrive there`,
+                `the old queues have to stay empty for ${emptyMs / 1_000} s, because a message may still arrive there`,
               ],
       });
     const cleared = await from.clear();

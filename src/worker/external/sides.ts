@@ -52,6 +52,8 @@ export type Side = {
   rest(upTo?: EndOffsets): Promise<Result<Rest>>;
   /** How long a closed side has to look finished before it is. */
   readonly settleMs: number;
+  /** How long after `close` a producer with an outdated route can still write. */
+  readonly closeDelayMs: number;
   /** Frees what the finished side holds. */
   clear(): Promise<Result<unknown>>;
 };
@@ -131,6 +133,7 @@ function externalSide(ports: Ports, external: ExternalCluster, { topic, declared
     reopen: () => broker.setWritable(hosted, true),
     rest,
     settleMs: broker.settleMs(hosted),
+    closeDelayMs: broker.closeDelayMs,
     // These brokers have their own retention.
     clear: async () => accepted(null),
   };
@@ -246,6 +249,7 @@ function streamsSide({ node, brokers }: Ports, queues: Topic['queues'], task: Ho
       }),
     // Without order, a producer trusts its route for some seconds and does not check the fence.
     settleMs: task.topic.order ? 0 : 2 * ROUTE_TRUSTED_MS,
+    closeDelayMs: 0,
     clear: () => withMasters((masters) => allOf(masters.map(trim))),
   };
 }

@@ -29,6 +29,8 @@ async function tryAbort(ground: Ground, topic: string, { kind, order }: Case, pl
 
   await ground.apply(topic, sections(PLACES.streams));
   await until('the move waits for the group', async () => (await change())?.phase === 'draining');
+  // RocketMQ's brokers do not check a topic's permission, so its producer fails only with its next route.
+  if (kind === 'rocketmq') await until('the topic is closed', async () => !(await plain.write()));
   assert.equal(await plain.write(), false, 'the topic is closed');
   await ground.pollux(`topic abort ${topic} --no-wait`);
   await until('the plain producer writes again', plain.write);
@@ -45,6 +47,21 @@ async function tryAbort(ground: Ground, topic: string, { kind, order }: Case, pl
   }
   await until('the abort ends', async () => (await change()) === null);
   assert.ok(await plain.write(), 'the topic stays open');
+}
+
+/** Nothing else holds up the move of an empty, ordered topic. */
+async function waitsForLateWrites(ground: Ground): Promise<void> {
+  const topic = 'rocketmq-empty';
+  const sections = (place: string) => ({
+    topics: { [topic]: { queues: { [place]: 1 }, order: true } },
+    consumerGroups: { [topic]: { topics: [topic] } },
+  });
+  await ground.apply(topic, sections(PLACES.rocketmq));
+  await ground.apply(topic, sections(PLACES.streams));
+  await until('the move waits for producers with an outdated route', async () => {
+    const answer = await ground.redis.admin.call('queueChangeGet', { parameters: { topic } });
+    return /may still arrive/.test(String(taken(answer, 'the change').change?.waitsFor));
+  });
 }
 
 export async function abortsReopen(ground: Ground): Promise<Check[]> {
@@ -86,5 +103,8 @@ export async function abortsReopen(ground: Ground): Promise<Check[]> {
       },
     );
   });
+  checks.push(
+    checked('an ordered move away from RocketMQ waits for late writes', () => waitsForLateWrites(ground)),
+  );
   return Promise.all(checks).finally(() => Promise.all([admin.close(), producer.close()]));
 }
