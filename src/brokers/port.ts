@@ -1,4 +1,7 @@
-/** What the tier needs of a kind of broker in order to keep a topic there, to sample it, and to move it away. */
+/**
+ * What the tier asks of a kind of broker. `TopicBroker` serves the operators' requests on every kind. `ExternalBroker` keeps
+ * a topic on an external cluster, samples it, and closes it for a move.
+ */
 
 import type { Result } from '../core/primitives/refusal.ts';
 import type { TopicPlace } from '../core/state/topic-view.ts';
