@@ -17,13 +17,17 @@ function messageOf(name: Loss['name'], flow: Flow, queues: Flow['queues']): stri
     queues.reduce((sum, { loss }) => sum + (loss?.messages ?? 0), 0),
     'message',
   );
-  const move = (verb: string): string =>
-    commandFor({ cluster, name: consumerGroup }, `consumer-group ${verb}`, { to: 'earliest', topic });
+  const [group, toOldest] = [
+    { cluster, name: consumerGroup },
+    { to: 'earliest', topic },
+  ];
+  const rewind = commandFor(group, 'consumer-group rewind', toOldest);
+  const skip = commandFor(group, 'consumer-group skip', toOldest);
   switch (name) {
     case 'offsetBeyondEnd':
-      return `Consumer group ${consumerGroup} had an offset beyond the end of ${place}, so its consumers pass over new messages. The broker has lost the end of its log, or the offset comes from elsewhere. Stop the consumers, and run this, or name a later time: ${move('rewind')}`;
+      return `Consumer group ${consumerGroup} had an offset beyond the end of ${place}, so its consumers pass over new messages. The broker has lost the end of its log, or the offset comes from elsewhere. Stop the consumers, and run this, or name a later time: ${rewind}`;
     case 'messagesDropped':
-      return `The broker has removed up to ${count} from ${place} before consumer group ${consumerGroup} acknowledged them. ${queues.some(({ fault }) => fault !== undefined) ? `To go on with the oldest message that is left, stop the consumers and run: ${move('skip')}` : `See: ${commandLine('flows', [topic], { cluster })}`}`;
+      return `The broker has removed up to ${count} from ${place} before consumer group ${consumerGroup} acknowledged them. ${queues.some(({ fault }) => fault !== undefined) ? `To go on with the oldest message that is left, stop the consumers and run: ${skip}` : `See: ${commandLine('flows', [topic], { cluster })}`}`;
     case 'messagesVanished':
       return `Topic ${topic} was deleted at the broker with ${count} that consumer group ${consumerGroup} had not acknowledged, and has been created again. pollux did not delete it.`;
   }
