@@ -14,6 +14,7 @@ import type { AdminConnection, AdminRequest } from '../../rocketmq/client/admin-
 import { ADMIN_REQUEST } from '../../rocketmq/wire/codes.ts';
 import { consumeStatsSchema } from '../../rocketmq/wire/messages/admin.ts';
 import { askEach, askForEach, type Connect, readExtents, readMembers, readOffsets } from './requests.ts';
+import { awaitCopy } from './slave-copy.ts';
 
 /**
  * One topic on one broker set. `isDeclared`: the declaration of the consumer group that is being rewound or skipped
@@ -197,9 +198,15 @@ async function move(connect: Connect, planned: Planned, order: Reposition): Prom
   if (!done.ok) return [done.refusal];
   // Commit the offsets on the slaves too, since one of them may be the next master. By themselves they copy offsets
   // only every 12 s, and in RocketMQ 5.5.0 never.
-  const copied = await Promise.all(
-    place.slaveAddresses.map((address) => connect(address, (slave) => askEach(slave, commits))),
-  );
+  const commitAt = async (slaveAddress: string): Promise<Result<unknown>> => {
+    const commit = () => connect(slaveAddress, (slave) => askEach(slave, commits));
+    const first = await commit();
+    if (first.ok || first.refusal.code !== 'brokerRefused') return first;
+    // A slave refuses the offsets of a new topic or group, until it has copied those from its master.
+    await awaitCopy(connect, { cluster: place.cluster, slaveAddress, masterAddress: place.masterAddress });
+    return commit();
+  };
+  const copied = await Promise.all(place.slaveAddresses.map(commitAt));
   return copied.flatMap((result): Refusal[] => {
     if (result.ok) return [];
     const message = `The master of ${place.set} has made the change, but a slave has not, so a failover may undo it. ${result.refusal.message}`;
