@@ -84,7 +84,7 @@ const BUGS: readonly Bug[] = [
   },
   {
     name: 'take-a-known-data-version-for-no-news',
-    file: '../state/rocketmq/registration-plan.ts',
+    file: '../../state/rocketmq/registration-plan.ts',
     find: 'if (!standing.value.isAuthor) return true;',
     replace: 'return true;',
     shownBy: ['broker-sets-registrations', 'a body of a data version'],
@@ -105,7 +105,7 @@ const BUGS: readonly Bug[] = [
   },
   {
     name: 'give-a-wiped-permission-back-with-a-new-topic',
-    file: '../state/rocketmq/registrations.ts',
+    file: '../../state/rocketmq/registrations.ts',
     find: 'return kept === undefined && brokerId === 0;',
     replace: 'return true;',
     shownBy: ['broker-sets-registrations', 'a wiped write permission outlasts'],
