@@ -54,14 +54,14 @@ export class HttpBrokers implements DriverPort {
   /** The number of silent brokers at the last check. */
   #silentBrokers = 0;
   #handler: (observation: Observation) => void = () => undefined;
-  #cancelCheck: () => void;
+  /** Null while no broker is watched, so that a node without such brokers is not woken for them. */
+  #cancelCheck: (() => void) | null = null;
   #closed = false;
 
   constructor({ clock, timers, committed }: HttpBrokersPorts) {
     this.#committed = committed;
     this.#clock = clock;
     this.#timers = timers;
-    this.#cancelCheck = timers.after(SILENCE_CHECK_MS, () => this.#checkSilence());
   }
 
   watch(targets: readonly WatchTarget[]): void {
@@ -80,6 +80,7 @@ export class HttpBrokers implements DriverPort {
     for (const group of this.#epochs.keys()) if (!brokersOfGroup.has(group)) this.#epochs.delete(group);
     this.#brokers = brokers;
     this.#brokersOfGroup = brokersOfGroup;
+    if (this.#cancelCheck === null) this.#scheduleCheck();
   }
 
   onObservation(handler: (observation: Observation) => void): void {
@@ -145,7 +146,7 @@ export class HttpBrokers implements DriverPort {
 
   async close(): Promise<void> {
     this.#closed = true;
-    this.#cancelCheck();
+    this.#cancelCheck?.();
     for (const broker of this.#brokers.values()) dismiss(broker);
     this.#brokers.clear();
   }
@@ -260,7 +261,12 @@ export class HttpBrokers implements DriverPort {
       broker.silenceToldMs = nowMs;
       this.#handler({ ref: { group, replica }, fresh: false, outcome: { kind: 'silent', waitedMs } });
     }
-    this.#cancelCheck = this.#timers.after(SILENCE_CHECK_MS, () => this.#checkSilence());
+    this.#scheduleCheck();
+  }
+
+  #scheduleCheck(): void {
+    this.#cancelCheck =
+      this.#brokers.size === 0 ? null : this.#timers.after(SILENCE_CHECK_MS, () => this.#checkSilence());
   }
 }
 

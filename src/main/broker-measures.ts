@@ -27,6 +27,7 @@ function measured(driver: DriverPort, observed: (observation: Observation) => vo
     watch: (targets) => driver.watch(targets),
     watchMore: (targets) => driver.watchMore?.(targets),
     pace: (paces) => driver.pace?.(paces),
+    loseSites: (sites) => driver.loseSites?.(sites),
     onObservation: (handler) =>
       driver.onObservation((observation) => {
         observed(observation);

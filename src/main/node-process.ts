@@ -8,7 +8,7 @@ import { mkdirSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { BackupSchedule } from '../backup/schedule.ts';
 import type { AlertChange } from '../core/alerts/board.ts';
-import type { RocketmqPort } from '../core/leader/rocketmq-port.ts';
+
 import { NodeLoop } from '../core/node/node-loop.ts';
 import type { ClockPort, DriverPort, LogPort } from '../core/node/ports.ts';
 import { messageOf } from '../core/primitives/error-message.ts';
@@ -19,7 +19,7 @@ import type { RestoredLog } from '../core/raft/types.ts';
 import type { BrokerKind, MetadataState } from '../core/state/state.ts';
 import { HttpBrokers } from '../heartbeat/http-brokers.ts';
 import { BackgroundTimers } from '../platform/background-timers.ts';
-import { startStallWatch, systemClock, systemTimers } from '../platform/clock.ts';
+import { systemClock, systemTimers } from '../platform/clock.ts';
 import { type DiskLog, openDiskLog } from '../platform/disk-log/disk-log.ts';
 import { openTailArchive } from '../platform/disk-log/tail-archive.ts';
 import { keepLargeHeapTight } from '../platform/garbage-collection.ts';
@@ -87,6 +87,7 @@ export type ProcessPorts = {
  */
 export async function startNode(configuration: Configuration, ports: ProcessPorts): Promise<RunningNode> {
   assertLimits();
+  keepLargeHeapTight();
   const opened: Closable[] = [];
   try {
     return await openNode(configuration, ports, opened);
@@ -155,6 +156,7 @@ async function openNode(
   const self = nodeName(configuration.node);
   const dataDirectory = dataDirectoryOf(configuration);
   const logger = openLog(configuration, ports);
+  const fatal = loggedFatal(logger, ports);
   const secret: SecretReader = (source, what) => secretOf(configuration, source, what);
   const clock = nodeClock();
   const candidate = candidateOf(configuration, secret, clock.now().wallMs);
@@ -168,7 +170,6 @@ async function openNode(
   const log = await openDiskLog({ directory: dataDirectory, node: self });
   opened.push(log);
   const restored = await log.load();
-  keepLargeHeapTight();
   const membership = membershipAtStart(restored, log, configuration);
   const { admission, directoryId } = log.identity();
   const ownTierId = randomUUID();
@@ -179,7 +180,6 @@ async function openNode(
   const admittedIndex = (): number | null => taking?.admittedIndex() ?? admittedAtStart;
   const transport = transportOf(configuration, { state, log, admittedIndex, onRetired }, shared);
   opened.push(transport);
-  const fatal = loggedFatal(logger, ports);
   const runtime = new Runtime(makeLoop({ voters: membership.voters, admission }), {
     clock: clock.machine,
     log: measured(log, (entries, tookMs) => metrics.persisted(entries, tookMs)),
@@ -188,6 +188,7 @@ async function openNode(
     heartbeats,
     rocketmq: withCopyWait(asking, (slave, master) => governance.awaitCopy(slave, master)),
     writeLog: logged(logger, (event, fields) => metrics.logged(event, fields)),
+    onStall: (stalledMs) => metrics.stalled(stalledMs),
     onFatal: (error) => fatal(messageOf(error), error),
   });
   clock.follow(runtime);
@@ -211,7 +212,7 @@ async function openNode(
   });
   print(`${self} at ${ownEntryOf(configuration).site} listens on ${httpUrl}`);
   guards.announce(print);
-  const measuring = measureAlong(runtime, metrics, asking);
+  const measuring = askBrokersInTurn(asking, nodeApi, systemTimers);
   const chores = CHORES.flatMap((start): readonly Chore[] => start(configuration, parts));
   const founding = { ownTierId, autoDeclare: ports.autoDeclare, peers: () => transport.peers() };
   const ties = { ...identity, ...founding, candidate, print, isTerminal };
@@ -328,23 +329,6 @@ function openBrokers(
     accessOf: (address) => access(state(), address),
   });
   return { drivers, heartbeats, rocketmq };
-}
-
-/** Starts measuring this process's stalls, and the answer times of RocketMQ brokers. */
-function measureAlong(runtime: Runtime, metrics: NodeMetrics, rocketmq: RocketmqPort): { stop(): void } {
-  const stallWatch = startStallWatch({
-    onStall: (stalledMs) => {
-      metrics.stalled(stalledMs);
-      runtime.input({ kind: 'stalled', stalledMs });
-    },
-  });
-  const asking = askBrokersInTurn(rocketmq, runtime.nodeApi(), systemTimers);
-  return {
-    stop: () => {
-      stallWatch.stop();
-      asking.stop();
-    },
-  };
 }
 
 type TransportSources = {

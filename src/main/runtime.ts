@@ -23,11 +23,10 @@ import type { Instant } from '../core/primitives/instant.ts';
 import { type Result, refused } from '../core/primitives/refusal.ts';
 import type { ShareBytes } from '../core/state/budget.ts';
 import type { BrokerKind } from '../core/state/state.ts';
+import { createStallDetector, STALL_LIMITS } from '../platform/clock.ts';
 import { freeSoon } from '../platform/garbage-collection.ts';
 
-/** The interval of the loop's `tick` input. */
-const TICK_INTERVAL_MS = 10;
-const LATE_TICK_MS = 50;
+const LATE_TICK_MS = 40;
 
 export type HeartbeatReceiver = {
   /** Records the broker's heartbeat as this node's evidence. */
@@ -46,6 +45,8 @@ export type RuntimePorts = {
   /** Null on a node that serves no RocketMQ brokers. Such a node treats every broker as silent. */
   readonly rocketmq: RocketmqPort | null;
   readonly writeLog: (level: LogLevel, event: string, fields: Readonly<Record<string, unknown>>) => void;
+  /** Called after this process has stalled, or its clock has jumped. */
+  readonly onStall: (stalledMs: number) => void;
   /** Called once, with an error that must end the process. */
   readonly onFatal: (error: unknown) => void;
 };
@@ -63,8 +64,11 @@ export class Runtime {
   readonly #listeners = new Set<(event: TierEvent) => void>();
   readonly #appliedListeners = new Set<() => void>();
   #nextRequestId = 1;
-  #ticker: NodeJS.Timeout | null = null;
+  readonly #detectStall = createStallDetector(STALL_LIMITS);
+  #ticker: NodeJS.Timeout | undefined;
+  #tickIntervalMs = Infinity;
   #tickedMs = 0;
+  #steppedMs = 0;
   #stage: Stage = 'still';
 
   constructor(loop: RunnableLoop, ports: RuntimePorts) {
@@ -81,7 +85,7 @@ export class Runtime {
     for (const driver of this.#ports.drivers.values()) {
       driver.onObservation((observation) => this.input({ kind: 'observed', observation }));
     }
-    this.#ticker = setInterval(() => this.#tick(), TICK_INTERVAL_MS);
+
     // Apply the log before the first tick. With only the snapshot, probes could send passwords that were
     // revoked since.
     this.input({ kind: 'settle' });
@@ -89,7 +93,7 @@ export class Runtime {
 
   stop(): void {
     this.#stage = 'stopped';
-    if (this.#ticker !== null) clearInterval(this.#ticker);
+    clearInterval(this.#ticker);
     const unknown = refused('timedOut', 'This node is stopping; ask another one what became of the request.');
     for (const resolve of this.#replies.values()) resolve(unknown);
     this.#replies.clear();
@@ -100,10 +104,23 @@ export class Runtime {
    * silent while their messages are waiting in this process.
    */
   #tick(): void {
-    const isLate = performance.now() - this.#tickedMs > LATE_TICK_MS;
-    this.#tickedMs = performance.now();
+    const now = this.#ports.clock.now();
+    const stalledMs = this.#detectStall(now);
+    if (stalledMs > 0) {
+      this.#ports.onStall(stalledMs);
+      this.input({ kind: 'stalled', stalledMs });
+    }
+    const isLate = now.monotonicMs - this.#tickedMs > this.#tickIntervalMs + LATE_TICK_MS;
+    this.#tickedMs = now.monotonicMs;
     if (isLate) setImmediate(() => this.input({ kind: 'tick' }));
     else this.input({ kind: 'tick' });
+  }
+
+  #setTicker(intervalMs: number): void {
+    if (intervalMs === this.#tickIntervalMs) return;
+    this.#tickIntervalMs = intervalMs;
+    clearInterval(this.#ticker);
+    this.#ticker = setInterval(() => this.#tick(), intervalMs);
   }
 
   /** Runs one input to completion. Inputs never nest: effects are performed after the step has returned. */
@@ -111,7 +128,13 @@ export class Runtime {
     if (this.#stage !== 'runs') return;
     try {
       const { appliedIndex } = this.#loop.state();
-      for (const effect of this.#loop.step(input, this.#ports.clock.now())) this.#perform(effect);
+      const now = this.#ports.clock.now();
+      this.#steppedMs = now.monotonicMs;
+      const effects = this.#loop.step(input, now);
+      const intervalMs = this.#loop.tickIntervalMs(now);
+      // Only a tick may lengthen the interval, or a stream of inputs could put the next tick off for ever.
+      if (input.kind === 'tick' || intervalMs < this.#tickIntervalMs) this.#setTicker(intervalMs);
+      for (const effect of effects) this.#perform(effect);
       if (this.#loop.state().appliedIndex !== appliedIndex)
         for (const listener of this.#appliedListeners) listener();
     } catch (error) {
@@ -146,7 +169,7 @@ export class Runtime {
   }
 
   nodeApi(): NodeApi {
-    const now = () => this.#ports.clock.now();
+    const now = () => this.#nowOfListener();
     return {
       state: () => this.#loop.state(),
       routesRevision: () => this.#loop.routesRevision(),
@@ -171,6 +194,19 @@ export class Runtime {
         return () => this.#appliedListeners.delete(listener);
       },
     };
+  }
+
+  /**
+   * Listeners answer lookups without the loop. In a turn that is full of them, the loop still needs an input now and
+   * then, or it could not send its heartbeats.
+   */
+  #nowOfListener(): Instant {
+    const now = this.#ports.clock.now();
+    if (now.monotonicMs - this.#steppedMs > this.#tickIntervalMs + LATE_TICK_MS) {
+      this.#steppedMs = now.monotonicMs;
+      queueMicrotask(() => this.input({ kind: 'settle' }));
+    }
+    return now;
   }
 
   #submit(request: ClientRequest): Promise<ClientReply> {
@@ -236,6 +272,9 @@ export class Runtime {
         return;
       case 'pace':
         for (const driver of drivers.values()) driver.pace?.(effect.paces);
+        return;
+      case 'lostSites':
+        drivers.get('redis')?.loseSites?.(effect.sites);
         return;
       case 'probe':
         this.#probe(effect);

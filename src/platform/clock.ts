@@ -1,4 +1,4 @@
-/** The system's clock and timers, and a watchdog that detects stalls of this process. */
+/** The system's clock and timers, and the detection of stalls of this process. */
 import { uptime } from 'node:os';
 import type { ClockPort, TimerPort } from '../core/node/ports.ts';
 import type { Instant } from '../core/primitives/instant.ts';
@@ -64,7 +64,7 @@ export const systemTimers: TimerPort = {
 };
 
 type StallLimits = {
-  /** How often the clocks are read. */
+  /** The longest regular interval between two readings of the clocks. */
   readonly intervalMs: number;
   /** A clock reading that is overdue by more than this counts as a stall. */
   readonly stallMs: number;
@@ -78,7 +78,10 @@ type StallLimits = {
  */
 export const STALL_LIMITS: StallLimits = { intervalMs: 50, stallMs: 300, jumpMs: 500 };
 
-/** Returns a function that takes successive clock readings, and returns the time lost since the previous one, or 0. */
+/**
+ * Returns a function that takes successive clock readings, and returns the time lost since the previous one, or 0. Time
+ * is lost in a stall (a paused virtual machine, a blocked event loop), and when the wall clock is set.
+ */
 export function createStallDetector(limits: StallLimits): (now: Instant) => number {
   let last: Instant | null = null;
   return (now) => {
@@ -90,28 +93,4 @@ export function createStallDetector(limits: StallLimits): (now: Instant) => numb
     const apartMs = Math.abs(now.wallMs - before.wallMs - passedMs);
     return Math.max(lateMs > limits.stallMs ? lateMs : 0, apartMs > limits.jumpMs ? apartMs : 0);
   };
-}
-
-type StallWatchOptions = {
-  readonly onStall: (stalledMs: number) => void;
-  readonly clock?: ClockPort;
-  readonly limits?: StallLimits;
-};
-
-/**
- * Calls `onStall` right after this process has stalled (a paused virtual machine, a long garbage collection, a blocked
- * event loop), or after its clock has jumped (the time was set, the machine slept). Answers that seem late may then
- * only have been read late, so the node must abstain from suspecting servers. The watchdog does not keep the process
- * alive.
- */
-export function startStallWatch(options: StallWatchOptions): { stop(): void } {
-  const { onStall, clock = systemClock(), limits = STALL_LIMITS } = options;
-  const detect = createStallDetector(limits);
-  detect(clock.now());
-  const timer = setInterval(() => {
-    const stalledMs = detect(clock.now());
-    if (stalledMs > 0) onStall(stalledMs);
-  }, limits.intervalMs);
-  timer.unref();
-  return { stop: () => clearInterval(timer) };
 }

@@ -27,12 +27,30 @@ const broken = (why: string): Broken => ({ kind: 'broken', why });
 const NOT_REDIS = broken('the program at this address does not speak the Redis protocol');
 const tooLong = ({ bytes }: AnswerLimit): Broken => broken(`its answer is longer than ${bytes} bytes`);
 const LINE_FEED = 0x0a;
-const LINE_END = Buffer.from('\r\n');
-const LINE_END_BYTES = LINE_END.length;
+const CARRIAGE_RETURN = 0x0d;
+const LINE_END_BYTES = 2;
+const MOST_DIGITS = 19;
 const NOTHING = Buffer.alloc(0);
 
+/** The integer between two positions; null for anything else. No string is made, because a long list has thousands. */
+function integerIn(bytes: Buffer, from: number, end: number): number | null {
+  const isNegative = bytes[from] === 0x2d;
+  const first = isNegative ? from + 1 : from;
+  if (end <= first || end - first > MOST_DIGITS) return null;
+  let number = 0;
+  for (let at = first; at < end; at += 1) {
+    const digit = (bytes[at] ?? 0) - 0x30;
+    if (digit < 0 || digit > 9) return null;
+    number = number * 10 + digit;
+  }
+  if (!Number.isSafeInteger(number)) return Number(bytes.toString('latin1', from, end));
+  return isNegative ? -number : number;
+}
+
 export class AnswerReader {
-  #unread: Buffer = NOTHING;
+  #chunk: Buffer = NOTHING;
+  /** The position of the first unread byte in `#chunk`. */
+  #at = 0;
   /** The bulk string being read, with room for its line end. */
   #text: { readonly bytes: Buffer; filled: number } | null = null;
   /** The arrays being read, the outermost first. */
@@ -46,11 +64,12 @@ export class AnswerReader {
   }
 
   take(chunk: Buffer): void {
-    this.#unread = this.#unread.length === 0 ? chunk : Buffer.concat([this.#unread, chunk]);
+    this.#chunk = this.hasUnread() ? Buffer.concat([this.#chunk.subarray(this.#at), chunk]) : chunk;
+    this.#at = 0;
   }
 
   hasUnread(): boolean {
-    return this.#unread.length > 0;
+    return this.#at < this.#chunk.length;
   }
 
   /** Continues parsing the current answer. After a `broken` result the reader is unusable. */
@@ -61,13 +80,16 @@ export class AnswerReader {
     }
   }
 
-  /** An empty view would keep its whole chunk in memory, on each of thousands of connections. */
+  /** A chunk that was read is dropped, or one would stay in memory on each of thousands of connections. */
   #skip(bytes: number): void {
-    this.#unread = bytes === this.#unread.length ? NOTHING : this.#unread.subarray(bytes);
+    this.#at += bytes;
+    if (this.hasUnread()) return;
+    this.#chunk = NOTHING;
+    this.#at = 0;
   }
 
   #readText(text: { readonly bytes: Buffer; filled: number }): Reading | null {
-    const copied = this.#unread.copy(text.bytes, text.filled);
+    const copied = this.#chunk.copy(text.bytes, text.filled, this.#at);
     this.#skip(copied);
     text.filled += copied;
     if (text.filled < text.bytes.length) return UNFINISHED;
@@ -78,23 +100,28 @@ export class AnswerReader {
 
   #readLine(limit: AnswerLimit): Reading | null {
     if (!this.hasUnread()) return UNFINISHED;
-    const type = String.fromCharCode(this.#unread[0] ?? 0);
+    const [chunk, start] = [this.#chunk, this.#at];
+    const type = String.fromCharCode(chunk[start] ?? 0);
     if (!'+-:$*'.includes(type)) return NOT_REDIS;
-    const end = this.#unread.indexOf(LINE_END);
-    if ((end < 0 ? this.#unread.length : end) > REDIS_LIMITS.answerLineBytes)
+    const last = Math.min(chunk.length, start + REDIS_LIMITS.answerLineBytes + 1);
+    let end = start;
+    while (end < last && (chunk[end] !== CARRIAGE_RETURN || chunk[end + 1] !== LINE_FEED)) end += 1;
+    if (end - start > REDIS_LIMITS.answerLineBytes)
       return broken(`a line of its answer is longer than ${REDIS_LIMITS.answerLineBytes} bytes`);
-    if (end < 0) return UNFINISHED;
-    const line = this.#unread.toString('utf8', 1, end);
-    this.#skip(end + LINE_END_BYTES);
-    this.#used.bytes += end + LINE_END_BYTES;
+    if (end === chunk.length) return UNFINISHED;
+    this.#skip(end - start + LINE_END_BYTES);
+    this.#used.bytes += end - start + LINE_END_BYTES;
     if (this.#used.bytes > limit.bytes) return tooLong(limit);
-    if (type === '+') return this.#add(line);
+    if (type === '+') return this.#add(chunk.toString('utf8', start + 1, end));
     if (type === '-') {
-      this.#error ??= { text: line, position: this.#lists[0]?.values.length ?? null };
+      this.#error ??= {
+        text: chunk.toString('utf8', start + 1, end),
+        position: this.#lists[0]?.values.length ?? null,
+      };
       return this.#add(null);
     }
-    if (!/^-?\d{1,19}$/.test(line)) return NOT_REDIS;
-    const number = Number(line);
+    const number = integerIn(chunk, start + 1, end);
+    if (number === null) return NOT_REDIS;
     if (type === ':') return this.#add(number);
     if (number < 0) return this.#add(null);
     return type === '$' ? this.#beginText(number, limit) : this.#beginList(number, limit);
@@ -104,8 +131,8 @@ export class AnswerReader {
     this.#used.bytes += length + LINE_END_BYTES;
     if (this.#used.bytes > limit.bytes) return tooLong(limit);
     // Most strings arrive whole, and need no copy.
-    if (this.#unread[length + LINE_END_BYTES - 1] === LINE_FEED) {
-      const text = this.#unread.toString(this.#encoding, 0, length);
+    if (this.#chunk[this.#at + length + LINE_END_BYTES - 1] === LINE_FEED) {
+      const text = this.#chunk.toString(this.#encoding, this.#at, this.#at + length);
       this.#skip(length + LINE_END_BYTES);
       return this.#add(text);
     }

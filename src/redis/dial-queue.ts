@@ -12,12 +12,13 @@ type Ports = { readonly clock: ClockPort; readonly timers: TimerPort };
 
 export class DialQueue {
   readonly #ports: Ports;
-  readonly #limit = new RateLimit((LIMITS.dialsPerSecond * WINDOW_MS) / 1_000, WINDOW_MS);
+  readonly #limit: RateLimit;
   /** Oldest first, and at most one for each server. */
   readonly #waiting = new Set<() => void>();
   #isTimerSet = false;
 
-  constructor(ports: Ports) {
+  constructor(ports: Ports, perSecond: number = LIMITS.dialsPerSecond) {
+    this.#limit = new RateLimit((perSecond * WINDOW_MS) / 1_000, WINDOW_MS);
     this.#ports = ports;
   }
 

@@ -31,11 +31,10 @@ const LONGEST_ALLOWANCE_MS = 150;
  * otherwise get a check, and so a new connection, for every other probe.
  */
 const PEAK_DECAY = 0.8;
-/**
- * The most concurrent host checks, which bounds the sockets when a whole IDC falls silent. Further hosts are
- * checked with their next probe.
+/** The most concurrent host checks, which bounds the dials when a whole IDC falls silent. A further host is checked with
+ * its next probe, or when a verdict on its server is due.
  */
-const CHECKS_AT_ONCE = 64;
+const CHECKS_AT_ONCE = 16;
 
 type Probe = {
   readonly address: string;
@@ -59,8 +58,15 @@ export type HostWatch = {
   probed(outcome: ProbeOutcome): void;
   /** The same for a light probe that was answered. */
   answered(answerMs: number): void;
+  /** Runs the check that `CHECKS_AT_ONCE` has prevented, if there is one. A busy master must not be taken for a lost one. */
+  checkIfSkipped(): void;
+  /** While the server's whole site is lost, a host whose probe is overdue counts as gone without a check. */
+  setSiteLost(isLost: boolean): void;
   stop(): void;
 };
+
+const allowanceMsOf = ({ recentAnswerMs }: Probe): number =>
+  Math.min(LONGEST_ALLOWANCE_MS, Math.round(2 * recentAnswerMs));
 
 export class HostChecks {
   readonly #ports: Ports;
@@ -76,63 +82,65 @@ export class HostChecks {
     // unreachable.
     let recentAnswerMs: number | null = null;
     let cancel: (() => void) | null = null;
-    const overdue = (waitedMs: number): void => found('overdue', waitedMs);
-    const noteAnswer = (answerMs: number): void => {
-      recentAnswerMs = Math.min(LONGEST_ALLOWANCE_MS, Math.max(answerMs, PEAK_DECAY * (recentAnswerMs ?? 0)));
-    };
+    let skipped: Probe | null = null;
+    let isSiteLost = false;
     const stop = (): void => {
       cancel?.();
-      cancel = null;
+      [cancel, skipped] = [null, null];
+    };
+    const answered = (answerMs: number): void => {
+      stop();
+      recentAnswerMs = Math.min(LONGEST_ALLOWANCE_MS, Math.max(answerMs, PEAK_DECAY * (recentAnswerMs ?? 0)));
     };
     const checked = (host: HostState | null): void => {
       cancel = null;
       if (host === 'gone') recentAnswerMs = null;
       if (host !== null) found(host, 0);
     };
+    const check = (probe: Probe | null): void => {
+      if (probe === null) return;
+      stop();
+      if (isSiteLost) checked('gone');
+      else cancel = this.#check(probe, CHECK_MS + allowanceMsOf(probe), checked);
+    };
+    // A result is an input of the node's loop, and must not arrive while the loop's effects are being performed.
+    const checkSoon = (): void => {
+      if (skipped !== null) this.#ports.timers.after(0, () => check(skipped));
+    };
+    const overdue = (probe: Probe, waitedMs: number): void => {
+      [cancel, skipped] = [null, probe];
+      found('overdue', waitedMs);
+      if (isSiteLost || this.#running < CHECKS_AT_ONCE) check(skipped);
+    };
     return {
       stop,
+      answered,
       probing: (connection, isInDoubt = false, graceMs = 0) => {
         if (recentAnswerMs !== null)
-          cancel ??= this.#whenOverdue(
-            { address, recentAnswerMs, connection, isInDoubt, graceMs },
-            overdue,
-            checked,
-          );
-      },
-      answered: (answerMs) => {
-        stop();
-        noteAnswer(answerMs);
+          cancel ??= this.#whenOverdue({ address, recentAnswerMs, connection, isInDoubt, graceMs }, overdue);
       },
       probed: (outcome) => {
-        if (outcome.kind !== 'silent') stop();
-        if ('answerMs' in outcome) noteAnswer(outcome.answerMs);
+        if ('answerMs' in outcome) answered(outcome.answerMs);
+        else if (outcome.kind !== 'silent') stop();
+      },
+      checkIfSkipped: checkSoon,
+      setSiteLost: (isLost) => {
+        isSiteLost = isLost;
+        if (isLost) checkSoon();
       },
     };
   }
 
-  /**
-   * Checks the host when the probe becomes overdue. Calls `found` once, with null where nothing was learned. The
-   * returned function cancels the check.
-   */
-  #whenOverdue(
-    probe: Probe,
-    overdue: (waitedMs: number) => void,
-    found: (host: HostState | null) => void,
-  ): () => void {
+  /** Calls `overdue` once, unless the returned function cancels that. */
+  #whenOverdue(probe: Probe, overdue: (probe: Probe, waitedMs: number) => void): () => void {
     const { clock, timers } = this.#ports;
-    const allowanceMs = Math.min(LONGEST_ALLOWANCE_MS, Math.round(2 * probe.recentAnswerMs));
     const overdueMs =
-      (probe.isInDoubt ? OVERDUE_IN_DOUBT_MS : OVERDUE_MS) + Math.max(allowanceMs, probe.graceMs);
+      (probe.isInDoubt ? OVERDUE_IN_DOUBT_MS : OVERDUE_MS) + Math.max(allowanceMsOf(probe), probe.graceMs);
     const askedMs = clock.now().monotonicMs;
     const waitedMs = (): number => clock.now().monotonicMs - askedMs;
-    const check = (): void => {
-      if (this.#running >= CHECKS_AT_ONCE) found(null);
-      else cancel = this.#check(probe, CHECK_MS + allowanceMs, found);
-      overdue(waitedMs());
-    };
     let cancel = timers.after(overdueMs, () => {
-      if (waitedMs() < overdueMs + LATE_TIMER_MS) check();
-      else cancel = timers.after(LATE_TIMER_MS, check);
+      if (waitedMs() < overdueMs + LATE_TIMER_MS) overdue(probe, waitedMs());
+      else cancel = timers.after(LATE_TIMER_MS, () => overdue(probe, waitedMs()));
     });
     return () => cancel();
   }

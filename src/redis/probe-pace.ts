@@ -10,7 +10,7 @@ import { RateLimit } from '../core/primitives/rate-limit.ts';
 /** Probes per second, over all groups. */
 const BUDGETS = {
   /** Full probes of servers under close watch. The budget shrinks towards the least while the node is overloaded. */
-  close: { most: 1_200, least: 200 },
+  close: { most: 600, least: 200 },
   /** The leader's full and light probes of steady masters. */
   masters: 100,
   light: 1_000,
@@ -51,6 +51,8 @@ export type PacedGroup = {
   readonly phase: number;
   steady: GroupPace['steady'];
   servers: number;
+  /** Those of `servers` that are at a lost site. They are only dialled, so they take nothing from the budgets here. */
+  lostServers: number;
 };
 
 const spreadMs = (count: number, perSecond: number): number => Math.ceil((count * 1_000) / perSecond);
@@ -79,7 +81,7 @@ export class ProbePaces {
       );
       const phase = (batch * BATCH_SPACING) % 1;
       this.#groupsSeen += 1;
-      group = { key, phase, steady: null, servers: 0 };
+      group = { key, phase, steady: null, servers: 0, lostServers: 0 };
       this.#groups.set(key, group);
     }
     this.#count(group, 1);
@@ -96,9 +98,15 @@ export class ProbePaces {
   set({ group: key, steady }: GroupPace): void {
     const group = this.#groups.get(key);
     if (group === undefined) return;
-    this.#closeServers += (Number(steady === null) - Number(group.steady === null)) * group.servers;
+    this.#closeServers +=
+      (Number(steady === null) - Number(group.steady === null)) * (group.servers - group.lostServers);
     group.steady = steady;
     this.#quick.delete(group);
+  }
+
+  countLost(group: PacedGroup, servers: number): void {
+    group.lostServers += servers;
+    if (group.steady === null) this.#closeServers -= servers;
   }
 
   closeMs(): number {

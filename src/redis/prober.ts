@@ -2,7 +2,8 @@
 
 import { type Observation, type ReplicaRef, replicaKey } from '../core/detection/evidence.ts';
 import type { GroupPace, WatchTarget } from '../core/leader/effects.ts';
-import type { GroupKey } from '../core/primitives/identifiers.ts';
+import type { GroupKey, SiteName } from '../core/primitives/identifiers.ts';
+import { LIMITS } from '../core/primitives/limits.ts';
 import type { ControlTarget } from '../core/promotion/control.ts';
 import { DialQueue } from './dial-queue.ts';
 import { HostChecks } from './host-check.ts';
@@ -14,6 +15,7 @@ export class Prober {
   readonly #all: Watchers;
   readonly #watchers = new Map<string, ServerWatcher>();
   readonly #groups = new Map<GroupKey, readonly ServerWatcher[]>();
+  #lostSites: readonly SiteName[] = [];
   #handler: (observation: Observation) => void = () => undefined;
 
   constructor(settings: WatcherSettings, ports: WatcherPorts) {
@@ -23,6 +25,7 @@ export class Prober {
       paces: new ProbePaces(settings.probeIntervalMs),
       hosts: new HostChecks(ports),
       dials: new DialQueue(ports),
+      lostSiteDials: new DialQueue(ports, LIMITS.lostSiteDialsPerSecond),
       observe: (observation) => this.#handler(observation),
       othersOf: (watcher) => this.#ofGroup(watcher.target.group).filter((other) => other !== watcher),
     };
@@ -50,7 +53,10 @@ export class Prober {
       .filter((target) => !this.#watchers.has(replicaKey(target)))
       .map((target) => this.#add(replicaKey(target), target));
     // Only now is it known whether the new servers exceed the budget.
-    for (const watcher of added) watcher.begin();
+    for (const watcher of added) {
+      watcher.setSiteLost(this.#lostSites.includes(watcher.target.site));
+      watcher.begin();
+    }
   }
 
   pace(paces: readonly GroupPace[]): void {
@@ -62,13 +68,20 @@ export class Prober {
       }
   }
 
+  loseSites(sites: readonly SiteName[]): void {
+    this.#lostSites = sites;
+    for (const watcher of this.#watchers.values()) watcher.setSiteLost(sites.includes(watcher.target.site));
+  }
+
   /** Call this when an action has changed a server. */
   changed(ref: ReplicaRef, isAttached: boolean): void {
     this.#watchers.get(replicaKey(ref))?.changed(isAttached);
   }
 
   async probeFresh(target: ControlTarget, timeoutMs: number): Promise<Observation> {
-    const watched = { ...this.#watchers.get(replicaKey(target))?.target, ...target };
+    const watcher = this.#watchers.get(replicaKey(target));
+    watcher?.prepareVerdict();
+    const watched = { ...watcher?.target, ...target };
     const probed = await probeOnNewConnection(this.#all.ports, this.#all.settings, watched, timeoutMs);
     probed.connection?.close();
     return { ref: { group: target.group, replica: target.replica }, fresh: true, outcome: probed.outcome };

@@ -150,7 +150,8 @@ async function performWithIdentity(
   prober: Prober,
 ): Promise<ControlOutcome> {
   const act = () => evenIfFull(context, (acting) => perform(acting, action, prober));
-  if (isPreflight(action)) return vetAddress(context, await act());
+  if (isPreflight(action))
+    return vetAddress(context, await act(), 'proveWritable' in action && action.proveWritable === true);
   if (action.kind === 'release') await unmarkData(context);
   const outcome = await (action.kind === 'check' ? checkWithAddress(context, act) : act());
   // After a grant that awaits a joining slave, the connection is blocked in WAIT until that slave attaches.
@@ -364,6 +365,7 @@ export function createRedisDriver(options: RedisDriverOptions, ports: RedisDrive
       prober.watchMore(targets);
     },
     pace: (paces) => prober.pace(paces),
+    loseSites: (sites) => prober.loseSites(sites),
     onObservation: (handler) => prober.onObservation((observation) => handler(access.observed(observation))),
     probeFresh: async (target, timeoutMs) =>
       target.readsGrant

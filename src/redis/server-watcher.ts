@@ -46,6 +46,7 @@ export type Watchers = {
   readonly paces: ProbePaces;
   readonly hosts: HostChecks;
   readonly dials: DialQueue;
+  readonly lostSiteDials: DialQueue;
   observe(observation: Observation): void;
   /** The watchers of the other servers of a group. */
   othersOf(watcher: ServerWatcher): readonly ServerWatcher[];
@@ -75,6 +76,7 @@ export class ServerWatcher {
   #wasConnected = false;
   readonly #dial = (): void => void this.#send(null);
   #hasLostMaster = false;
+  #isSiteLost = false;
   /** Whether the last result was one of a slow pace. The core does not let it age, unless it hears of an overdue probe. */
   #resultHolds = false;
   #isAsking = false;
@@ -121,6 +123,28 @@ export class ServerWatcher {
     if (!this.#hasLostMaster) this.#askAtOnce();
   }
 
+  /** A verdict on this server is due. It needs the state of its host, and news from its slaves, whatever their pace. */
+  prepareVerdict(): void {
+    this.#host.checkIfSkipped();
+    for (const other of this.#all.othersOf(this))
+      if (other.#isSlow() && other.#connection !== null) other.look();
+  }
+
+  /** Either change is news about this server too, so it is probed now instead of at its pace. */
+  setSiteLost(isLost: boolean): void {
+    if (isLost === this.#isSiteLost) return;
+    this.#dials().remove(this.#dial);
+    this.#isSiteLost = isLost;
+    this.#all.paces.countLost(this.#group, isLost ? 1 : -1);
+    this.#host.setSiteLost(isLost);
+    const { backgroundTimers, timers } = this.#all.ports;
+    (backgroundTimers ?? timers).after(0, () => this.#ask(null));
+  }
+
+  #dials(): DialQueue {
+    return this.#isSiteLost ? this.#all.lostSiteDials : this.#all.dials;
+  }
+
   /** An action has changed the server. The rules expect a probe to show that within `probeIntervalMs`. */
   changed(isAttached: boolean): void {
     if (!this.#isSlow()) return;
@@ -143,7 +167,8 @@ export class ServerWatcher {
     this.#isStopped = true;
     this.#stopTimer?.();
     this.#host.stop();
-    this.#all.dials.remove(this.#dial);
+    this.#dials().remove(this.#dial);
+    if (this.#isSiteLost) this.#all.paces.countLost(this.#group, -1);
     this.#connection?.close();
     this.#all.paces.removeServer(this.#group);
   }
@@ -201,8 +226,8 @@ export class ServerWatcher {
   #ask(light: Command | null): void {
     if (this.#isAsking || this.#isStopped) return;
     if (this.#connection !== null) void this.#send(light);
-    else if (this.#wasConnected) this.#dial();
-    else if (light === null) this.#all.dials.add(this.#dial);
+    else if (this.#wasConnected && !this.#isSiteLost) this.#dial();
+    else if (light === null) this.#dials().add(this.#dial);
   }
 
   async #send(light: Command | null): Promise<void> {

@@ -103,6 +103,11 @@ export const SDK_LIMITS = {
    */
   topicsPolledAtOnce: 32,
   routesFetchedAtOnce: 8,
+  /**
+   * The rate at which a client fetches known routes again, after a burst. When an IDC is lost, every failed send asks
+   * for its route, and the nodes need their time for the failovers.
+   */
+  routeRefreshes: { perSecond: 100, burst: 200 },
   /** Time that a broker has to answer beyond the time that it was asked to block. */
   answerGraceMs: 1_000,
   /** The lowest transfer rate that the timeout for a batch of writes allows for. */

@@ -145,6 +145,8 @@ export class RouteClient {
   readonly #underWay = new Map<string, Promise<Result<RouteAnswer>>>();
   readonly #inTurn = pLimit(SDK_LIMITS.routesFetchedAtOnce);
   readonly #newsUnderWay = new Map<string, Promise<RouteAnswer | null>>();
+  /** When the next refresh is due at the rate of `routeRefreshes`. A time in the past is credit for a burst. */
+  #refreshDueMs = Number.NEGATIVE_INFINITY;
 
   constructor(options: RouteClientOptions) {
     assert(
@@ -191,9 +193,19 @@ export class RouteClient {
   refresh(topic: string): Promise<Result<RouteAnswer>> {
     const underWay = this.#underWay.get(topic);
     if (underWay !== undefined) return underWay;
-    const question = this.#inTurn(() => this.#askForRoute(topic)).finally(() => this.#underWay.delete(topic));
+    const question = this.#askInTurn(topic).finally(() => this.#underWay.delete(topic));
     this.#underWay.set(topic, question);
     return question;
+  }
+
+  async #askInTurn(topic: string): Promise<Result<RouteAnswer>> {
+    if (this.#routes.has(topic)) {
+      const { perSecond, burst } = SDK_LIMITS.routeRefreshes;
+      const [nowMs, apartMs] = [performance.now(), 1_000 / perSecond];
+      this.#refreshDueMs = Math.max(this.#refreshDueMs, nowMs - burst * apartMs) + apartMs;
+      if (this.#refreshDueMs > nowMs) await pause(this.#refreshDueMs - nowMs);
+    }
+    return this.#inTurn(() => this.#askForRoute(topic));
   }
 
   /**

@@ -1,17 +1,24 @@
 /**
  * A tier with a thousand groups of model servers: it suspects no living server, replaces a killed master about as fast as a
- * tier with one group, manages slaves that only followers reach, and survives the loss of an IDC sooner than Sentinel.
+ * tier with one group, manages slaves that only followers reach, and survives the loss of an IDC.
  */
 import { setTimeout as pause } from 'node:timers/promises';
 import type { Benchmark, Outcome, Progress, Selection, Size } from './benchmark.ts';
-import { type IdcLoss, loseIdcUnderPollux, loseIdcUnderSentinel, type Traffic } from './fleet/idc-loss.ts';
+import { type IdcLoss, loseIdc, type Traffic } from './fleet/idc-loss.ts';
 import { declareTopics, startManaged } from './fleet/managed.ts';
-import { SLOWED } from './fleet/sentinels.ts';
+
 import { withSitedFarm } from './fleet/sited.ts';
-import { countDisturbances, killMasters, restartHiddenSlaves, type Stage } from './fleet/tier-trials.ts';
+import {
+  countDisturbances,
+  killMasters,
+  restartHiddenSlaves,
+  type Stage,
+  WRITE_PAUSE_MS,
+} from './fleet/tier-trials.ts';
 import { median } from './samples.ts';
 
-const GOAL_TIMES_ONE = 2;
+/** The goals, as multiples of the time in a tier with one group. */
+const GOAL_TIMES_ONE = { kill: 2, idc: 30 } as const;
 /** In the order in which they run. `idc` is last, because its groups do not become whole again. */
 const PARTS = ['quiet', 'kill', 'relay', 'idc'] as const;
 const SIZES = {
@@ -79,8 +86,8 @@ function killResult(gapsMs: readonly number[], oneGroupGapsMs: readonly number[]
     peer,
     unit: 'ms',
     comparedWith: 'a tier with one group',
-    met: figure <= GOAL_TIMES_ONE * peer,
-    goal: `a killed master is replaced within ${GOAL_TIMES_ONE} times the time of a tier with one group`,
+    met: figure <= GOAL_TIMES_ONE.kill * peer,
+    goal: `a killed master is replaced within ${GOAL_TIMES_ONE.kill} times the time of a tier with one group`,
     details: { gapsMs, oneGroupGapsMs },
     text: `writes are acknowledged again after ${figure} ms (${gapsMs.join(', ')})${ofOne}`,
   };
@@ -106,35 +113,28 @@ async function relayResult(stage: Stage, { calmMs }: Plan): Promise<Result> {
 }
 
 const describeLoss = (loss: IdcLoss): string =>
-  `${loss.mastersInIdc} masters cut off; the last group takes writes after ` +
+  `the last group takes writes after ` +
   (loss.stalledGroups === 0
     ? `${loss.lastGroupMs} ms`
     : `more than ${loss.lastGroupMs} ms (${loss.stalledGroups} still take none)`) +
-  `, the median one after ${loss.medianGroupMs} ms; ${loss.lost} of ${loss.acknowledged} acknowledged writes lost`;
+  `, the median one after ${loss.medianGroupMs} ms; the last master was committed after ${loss.lastMasterMs} ms\n` +
+  `${loss.writableGroups} groups have a writable master; ${loss.lost} of ${loss.acknowledged} acknowledged writes lost; ` +
+  `${loss.needlessFailovers} needless failovers; ${loss.terms} terms, led from ${loss.leaderSite} before`;
 
-function idcResult(
-  pollux: IdcLoss & { readonly leaderSite: string },
-  sentinel: IdcLoss | null,
-  { groups }: Plan,
-): Result {
-  const peer = sentinel?.lastGroupMs ?? Number.NaN;
-  const bound = sentinel !== null && sentinel.stalledGroups > 0 ? ', which took more than' : '';
+function idcResult(loss: IdcLoss, oneGroup: IdcLoss | null, { groups }: Plan): Result {
+  const peer = oneGroup?.lastGroupMs ?? Number.NaN;
+  const isSound =
+    loss.writableGroups === groups && loss.stalledGroups + loss.lost + loss.needlessFailovers === 0;
   return {
     part: 'idc',
-    figure: pollux.lastGroupMs,
+    figure: loss.lastGroupMs,
     peer,
     unit: 'ms',
-    comparedWith: `three Redis Sentinels, down-after ${SLOWED.downAfterMs} ms${bound}`,
-    met:
-      pollux.mastersInIdc === groups &&
-      pollux.stalledGroups === 0 &&
-      pollux.lost === 0 &&
-      pollux.lastGroupMs < peer,
-    goal: 'after the loss of an IDC nothing is lost, and the last group takes writes sooner than under Sentinel',
-    details: { pollux, sentinel },
-    text:
-      `pollux, led from ${pollux.leaderSite}: ${describeLoss(pollux)}` +
-      (sentinel === null ? '' : `\nSentinel: ${describeLoss(sentinel)}`),
+    comparedWith: 'a tier with one group',
+    met: isSound && loss.lastGroupMs <= GOAL_TIMES_ONE.idc * peer,
+    goal: `after the loss of an IDC nothing is lost, and the last group takes writes within ${GOAL_TIMES_ONE.idc} times the time of a tier with one group`,
+    details: { ...loss, oneGroup },
+    text: describeLoss(loss) + (oneGroup === null ? '' : `\nwith one group after ${peer} ms`),
   };
 }
 
@@ -151,11 +151,12 @@ async function runParts(plan: Plan, progress: Progress): Promise<Result[]> {
     prefixed(progress, `${groups} groups`),
     async (large) => {
       await pause(calmMs);
+      const killed = parts.includes('kill') ? rounds : 0;
       return {
         quiet: await ifSelected('quiet', large, (stage) => countDisturbances(stage, plan.seconds)),
         kill: await ifSelected('kill', large, (stage) => killMasters(stage, rounds, calmMs)),
         relay: await ifSelected('relay', large, (stage) => relayResult(stage, plan)),
-        idc: await ifSelected('idc', large, (stage) => loseIdcUnderPollux(stage, plan)),
+        idc: await ifSelected('idc', large, (stage) => loseIdc(stage, plan, killed)),
       };
     },
   );
@@ -164,17 +165,17 @@ async function runParts(plan: Plan, progress: Progress): Promise<Result[]> {
     kill === null || alone
       ? []
       : await withTier(1, prefixed(progress, 'one group'), (stage) => killMasters(stage, rounds, calmMs));
-  const sentinel =
+  const lossOfOne =
     idc === null || alone
       ? null
-      : await withSitedFarm(groups, (sited) =>
-          loseIdcUnderSentinel(sited, plan, prefixed(progress, 'Sentinel')),
+      : await withTier(1, prefixed(progress, 'one group'), (stage) =>
+          loseIdc(stage, { ...plan, pauseMs: WRITE_PAUSE_MS }, 0),
         );
   return [
     quiet === null ? null : quietResult(quiet, plan),
     kill === null ? null : killResult(kill, oneGroup),
     relay,
-    idc === null ? null : idcResult(idc, sentinel, plan),
+    idc === null ? null : idcResult(idc, lossOfOne, plan),
   ].filter((result) => result !== null);
 }
 

@@ -8,6 +8,7 @@ import {
   lineage,
   parseGroupKey,
   replicaId,
+  siteName,
   term,
 } from '../../src/core/primitives/identifiers.ts';
 import { LIMITS } from '../../src/core/primitives/limits.ts';
@@ -24,6 +25,7 @@ const target = (name: string) => ({
   address: addressOf(name),
   replicationAddress: `${addressOf(name)}9`,
   kind: 'http' as const,
+  site: siteName('idc-a'),
   watchOnly: false,
   detectionMs: DETECTION_MS,
 });

@@ -43,6 +43,7 @@ function scenery(
   let depth = 0;
   let receive: (from: typeof PEER, message: PeerMessage) => void = () => undefined;
   const loop: RunnableLoop = {
+    tickIntervalMs: () => 10,
     nodesSharing: () => [],
     step: (input) => {
       assert.equal(depth, 0, 'inputs never nest');
@@ -104,6 +105,7 @@ function scenery(
     rocketmq,
     heartbeats: { note: () => undefined, hold: async () => assert.fail('held') },
     writeLog: () => undefined,
+    onStall: () => undefined,
     onFatal: (error) => {
       fatal.push(error);
       ended(error);

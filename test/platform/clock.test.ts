@@ -1,14 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, it, test } from 'node:test';
 import { setTimeout as pause } from 'node:timers/promises';
-import {
-  createStallDetector,
-  STALL_LIMITS,
-  startStallWatch,
-  steadyClock,
-  systemClock,
-  systemTimers,
-} from '../../src/platform/clock.ts';
+import { createStallDetector, steadyClock, systemClock, systemTimers } from '../../src/platform/clock.ts';
 
 describe('steady clock', () => {
   /** A machine whose clocks a test moves. */
@@ -153,27 +146,6 @@ describe('stall watch', () => {
 
     it('takes a clock that is slowly corrected for what it is', () => {
       assert.deepEqual(detect([50, 52], [50, 48], [50, 549]), [0, 0, 0]);
-    });
-
-    it('notices a real stall of this process', async () => {
-      const stalled = new Promise<number>((resolve) => {
-        const watch = startStallWatch({
-          limits: { ...STALL_LIMITS, intervalMs: 5, stallMs: 40 },
-          onStall: (stalledMs) => {
-            watch.stop();
-            resolve(stalledMs);
-          },
-        });
-      });
-      Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 80);
-      // The watch does not keep the process alive; this does.
-      const alive = setInterval(() => undefined, 1_000);
-      try {
-        const stalledMs = await stalled;
-        assert.ok(stalledMs > 40, `${stalledMs} ms`);
-      } finally {
-        clearInterval(alive);
-      }
     });
   });
 });

@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import type { Observation, ProbeOutcome } from '../../src/core/detection/evidence.ts';
 import type { DriverPort } from '../../src/core/node/ports.ts';
+import { siteName } from '../../src/core/primitives/identifiers.ts';
 import { freePort } from '../support/ports.ts';
 import {
   controlDone,
@@ -49,6 +50,7 @@ const watch = (driver: DriverPort, ...servers: readonly RedisServer[]): void =>
     servers.map((server) => ({
       ...targetOf(server, 'a'),
       kind: 'redis',
+      site: siteName('idc-a'),
       watchOnly: false,
       accounts: { version: 1, fileVersion: 1, requestedUntilWallMs: null, upstreams: [] },
       detectionMs: 1_000,
@@ -103,6 +105,7 @@ test('when one connection dies the rest of its group is asked at once, and says 
     targets.map((target) => ({
       ...target,
       kind: 'redis',
+      site: siteName('idc-a'),
       watchOnly: false,
       accounts: { version: 1, fileVersion: 1, requestedUntilWallMs: null, upstreams: [] },
       detectionMs: 1_000,

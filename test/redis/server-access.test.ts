@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import type { ProbeOutcome } from '../../src/core/detection/evidence.ts';
-import { epoch } from '../../src/core/primitives/identifiers.ts';
+import { epoch, siteName } from '../../src/core/primitives/identifiers.ts';
 import {
   control,
   controlDone,
@@ -33,7 +33,14 @@ async function fullServer(t: TestContext) {
     const seen: ProbeOutcome[] = [];
     driver.onObservation(({ outcome }) => seen.push(outcome));
     driver.watch([
-      { ...target, kind: 'redis', detectionMs: 1_000, replicationAddress: target.address, watchOnly: false },
+      {
+        ...target,
+        kind: 'redis',
+        site: siteName('idc-a'),
+        detectionMs: 1_000,
+        replicationAddress: target.address,
+        watchOnly: false,
+      },
     ]);
     const sees = (wanted: (outcome: ProbeOutcome) => boolean) => {
       seen.length = 0;

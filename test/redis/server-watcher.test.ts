@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Observation } from '../../src/core/detection/evidence.ts';
-import { parseGroupKey, replicaId } from '../../src/core/primitives/identifiers.ts';
+import { parseGroupKey, replicaId, siteName } from '../../src/core/primitives/identifiers.ts';
 import { type Connection, failure } from '../../src/redis/connections.ts';
 import { Prober } from '../../src/redis/prober.ts';
 import { VirtualGround } from '../simulation/redis/virtual-ground.ts';
@@ -40,7 +40,7 @@ class Scene {
       },
     );
     this.prober.onObservation((observation) => this.seen.push(observation));
-    const server = { kind: 'redis', detectionMs: 1_000, watchOnly: true } as const;
+    const server = { kind: 'redis', site: siteName('idc-a'), detectionMs: 1_000, watchOnly: true } as const;
     this.prober.watch(
       this.#keys().flatMap((group) =>
         [MASTER, SLAVE].map((replica) => ({ ...server, group, replica, address: replica })),
@@ -152,9 +152,9 @@ test('a start dials 200 servers a second, and more groups in doubt than the budg
   await scene.run(950);
   assert.equal(scene.seen.filter(({ fresh }) => fresh).length, 200);
   await scene.run(2_000);
-  await scene.run(400);
+  await scene.run(800);
   assert.equal(scene.seen.length, 480);
-  assert.deepEqual(scene.seen[0]?.pace, { intervalMs: 400, isClose: true });
+  assert.deepEqual(scene.seen[0]?.pace, { intervalMs: 800, isClose: true });
 });
 
 test('an overloaded node probes groups in doubt less often, and returns to the configured interval afterwards', async () => {

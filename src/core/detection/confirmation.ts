@@ -8,6 +8,7 @@ import type { Instant } from '../primitives/instant.ts';
 import { LIMITS } from '../primitives/limits.ts';
 import type { HistoryEvidence } from '../state/state-parts.ts';
 import type { ProbeResult } from './evidence.ts';
+import type { Elapsed } from './lateness.ts';
 
 type Verdict = 'dead' | 'notDead' | 'undecided';
 export type Voter = { readonly node: NodeName; readonly site: SiteName };
@@ -63,6 +64,7 @@ export type Conclusion =
 type ConfirmingNode = {
   readonly options: { readonly self: NodeName; readonly site: SiteName; readonly voters: readonly Voter[] };
   readonly leadership: { readonly term: Term };
+  readonly lateness: { readonly elapsed: Elapsed };
   takeId(): number;
 };
 
@@ -110,7 +112,10 @@ export class Confirmations<Subject> {
     this.#open.set(confirmId, round);
     const question = { term: node.leadership.term, confirmId, subject };
     for (const { node: other } of voters) if (other !== self) ask(other, question);
-    reportProbe(subject, now, (testimony, at) => this.#note(self, confirmId, testimony, at));
+    // A result may come at once. The caller must have the round before it is told of one.
+    let isReturned = false;
+    reportProbe(subject, now, (testimony, at) => this.#note(self, confirmId, testimony, at, isReturned));
+    isReturned = true;
     return round;
   }
 
@@ -133,7 +138,7 @@ export class Confirmations<Subject> {
   /** Ends the round if its verdict is clear or it has timed out. Returns null while the round is still open. */
   conclude(round: Round<Subject>, now: Instant): Conclusion | null {
     const { options } = this.#ports.node;
-    const verdict = verdictOf(round, options.voters, now);
+    const verdict = verdictOf(round, options.voters, this.#ageMs(round, now));
     if (verdict === 'undecided') return null;
     this.close(round);
     const { suspicion } = round;
@@ -152,7 +157,7 @@ export class Confirmations<Subject> {
     this.#open.clear();
   }
 
-  #note(from: NodeName, confirmId: number, testimony: ProbeResult, now: Instant): void {
+  #note(from: NodeName, confirmId: number, testimony: ProbeResult, now: Instant, tells = true): void {
     const round = this.#open.get(confirmId);
     // Take the voter's site from this node's list of voters, not from the voter's message.
     const voter = this.#ports.node.options.voters.find(({ node }) => node === from);
@@ -162,12 +167,16 @@ export class Confirmations<Subject> {
       word: { ...testimony, detail, site: voter.site },
       wallMs: now.wallMs,
     });
-    this.#ports.onProbeResult(round, now);
+    if (tells) this.#ports.onProbeResult(round, now);
+  }
+
+  #ageMs({ startedMs }: Round<Subject>, now: Instant): number {
+    return this.#ports.node.lateness.elapsed(startedMs, now.monotonicMs);
   }
 
   #dropForgotten(now: Instant): void {
     for (const round of this.#open.values()) {
-      if (now.monotonicMs - round.startedMs <= FORGOTTEN_MS) return;
+      if (this.#ageMs(round, now) <= FORGOTTEN_MS) return;
       this.close(round);
     }
   }
@@ -187,10 +196,9 @@ const wordsOf = ({ probeResults }: Round<unknown>): ReadonlyMap<NodeName, ProbeR
   new Map([...probeResults].map(([node, { word }]) => [node, word]));
 
 /** The verdict of a round so far. A round that times out without one counts as `notDead`. */
-function verdictOf(round: Round<unknown>, voters: readonly Voter[], now: Instant): Verdict {
+function verdictOf(round: Round<unknown>, voters: readonly Voter[], ageMs: number): Verdict {
   const verdict = judge(wordsOf(round), voters, round.site);
-  const isOver = now.monotonicMs - round.startedMs > ROUND_TIMEOUT_MS;
-  return verdict === 'undecided' && isOver ? 'notDead' : verdict;
+  return verdict === 'undecided' && ageMs > ROUND_TIMEOUT_MS ? 'notDead' : verdict;
 }
 
 /** Why the round did not find the server dead, from the results that found it alive. */

@@ -22,6 +22,7 @@ import {
   pingShowsMs,
   reasonToAbstain,
   receiptWindowMs,
+  silenceSince,
   stillReceiving,
 } from './suspicion.ts';
 
@@ -81,13 +82,12 @@ function wordOnRefusal(
   heardAtMs: number,
   said: string,
 ): Word {
-  const nowMs = input.now.monotonicMs;
-  if (master.link === 'up' && nowMs - heardAtMs < input.detectionMs) {
+  const silentMs = silenceSince(input, heardAtMs);
+  if (master.link === 'up' && silentMs < input.detectionMs) {
     const detail = `${said}, but its established connection still answers`;
     return { verdict: 'alive', ground: 'answer', detail };
   }
-  if (nowMs - heardAtMs >= receiptWindowMs(input))
-    return { verdict: 'dead', ground: 'refusal', detail: said };
+  if (silentMs >= receiptWindowMs(input)) return { verdict: 'dead', ground: 'refusal', detail: said };
   const sinceMs = master.link === 'down' ? (master.disconnectedAtMs ?? heardAtMs) : heardAtMs;
   const links = linksSince(input.followers, input.masterAddress, sinceMs);
   if (links.up.length > 0)
@@ -125,7 +125,7 @@ function wordWithoutAnswer(input: ProbeReportInput, said: string, waitedMs: numb
     const detail = `${said}, but its established connection answered meanwhile`;
     return { verdict: 'alive', ground: 'answer', detail };
   }
-  const silentMs = nowMs - heardAtMs;
+  const silentMs = silenceSince(input, heardAtMs);
   const { up } = linksSince(input.followers, input.masterAddress, heardAtMs);
   if (up.length > 0 && silentMs < pingShowsMs(input.probeIntervalMs)) {
     const detail = `${said}; ${up.join(', ')} still linked, and its next ping may be on the way`;

@@ -12,6 +12,7 @@ import {
   type ReplicaEvidence,
   type ServerReport,
 } from './evidence.ts';
+import type { Elapsed } from './lateness.ts';
 
 /*
  * Slaves as evidence for their master. A link that is `up` proves nothing, because it stays up until the replication
@@ -59,6 +60,13 @@ type FollowerEvidence = { readonly replica: ReplicaId; readonly evidence: Replic
 /** The detection time and the probe interval, from which `receiptWindowMs` is computed. */
 type Pace = { readonly detectionMs: number; readonly probeIntervalMs: number };
 
+/** An observer that may have been late. Without `elapsed`, it never was. */
+export type Timed = { readonly elapsed?: Elapsed };
+
+/** The time since that moment in which the observer could have noticed a sign of life. */
+export const silenceSince = ({ elapsed, now }: Timed & { readonly now: Instant }, sinceMs: number): number =>
+  elapsed?.(sinceMs, now.monotonicMs) ?? now.monotonicMs - sinceMs;
+
 /** For how long data that a slave has received counts as proof that its master is alive. */
 export const receiptWindowMs = ({ detectionMs, probeIntervalMs }: Pace): number =>
   Math.max(detectionMs, pingShowsMs(probeIntervalMs));
@@ -72,14 +80,15 @@ export function stillReceiving(
   masterAddress: string,
   sinceMs: number,
   nowMs: number,
-  pace: Pace,
+  pace: Pace & Timed,
 ): { readonly replica: ReplicaId; readonly afterMs: number } | null {
-  const earliestMs = Math.max(sinceMs, nowMs - receiptWindowMs(pace));
   let best: { readonly replica: ReplicaId; readonly afterMs: number } | null = null;
   for (const { replica, evidence } of followers) {
     const receipt = evidence?.receipt ?? null;
     const follows = evidence?.answered?.report.follows ?? null;
-    if (receipt === null || receipt.fromAddress !== masterAddress || receipt.afterMs <= earliestMs) continue;
+    if (receipt === null || receipt.fromAddress !== masterAddress || receipt.afterMs <= sinceMs) continue;
+    if ((pace.elapsed?.(receipt.afterMs, nowMs) ?? nowMs - receipt.afterMs) >= receiptWindowMs(pace))
+      continue;
     if (follows === null || !follows.linkUp || follows.address !== masterAddress) continue;
     if (best === null || receipt.afterMs > best.afterMs) best = { replica, afterMs: receipt.afterMs };
   }
@@ -119,7 +128,7 @@ export type Suspicion =
   /** This observer cannot judge. `alert`: that has lasted so long that an operator should look into it. */
   | { readonly kind: 'abstain'; readonly alert: boolean; readonly detail: string };
 
-export type ObserverInput = {
+export type ObserverInput = Timed & {
   /** This observer's evidence of the master; null when it never observed it. */
   readonly master: ReplicaEvidence | null;
   /** The master's run id, according to the committed state. */
@@ -198,9 +207,10 @@ function judgeFast(input: ObserverInput, master: ReplicaEvidence): Suspicion | n
 }
 
 /** Whether the silent master is probably just busy: its host responds, and the group's busy timeout has not passed. */
-export function isBusy({ master, timeLimit, followers, masterAddress, now }: Evidenced): boolean {
+export function isBusy(input: Evidenced): boolean {
+  const { master, timeLimit, followers, masterAddress } = input;
   if (timeLimit === undefined || master?.host !== 'there' || master.heardAtMs === null) return false;
-  if (now.monotonicMs - master.heardAtMs >= timeLimit.busyMs) return false;
+  if (silenceSince(input, master.heardAtMs) >= timeLimit.busyMs) return false;
   // A proxy accepts connections even for a dead server. But a dead server has closed its connections, including its
   // slaves'.
   const endedMs = Math.max(master.refusedAtMs ?? -Infinity, master.disconnectedAtMs ?? -Infinity);
@@ -290,7 +300,7 @@ function awaitsPing(
 
 function judgeSilence(input: ObserverInput, heardAtMs: number): Suspicion {
   const { followers, masterAddress, probeIntervalMs, now } = input;
-  const silentMs = now.monotonicMs - heardAtMs;
+  const silentMs = silenceSince(input, heardAtMs);
   if (silentMs < input.detectionMs) return { kind: 'alive' };
   const heard = `nothing heard for ${Math.round(silentMs)} ms`;
   // Start the confirmation early, so that its probes end just when a live master's slaves must have received its next
@@ -301,7 +311,7 @@ function judgeSilence(input: ObserverInput, heardAtMs: number): Suspicion {
     // Data that a slave received just after the master's last answer raises no alert. It only means waiting for the
     // next ping.
     const alert = receiving.afterMs - heardAtMs >= input.detectionMs;
-    const isOver = now.monotonicMs - receiving.afterMs >= receiptWindowMs(input) - aheadMs;
+    const isOver = silenceSince(input, receiving.afterMs) >= receiptWindowMs(input) - aheadMs;
     if (alert || !isOver)
       return { kind: 'held', alert, detail: `${heard}, but ${receiving.replica} received from it since` };
   } else {

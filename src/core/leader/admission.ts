@@ -9,7 +9,7 @@ import { LIMITS } from '../primitives/limits.ts';
 import { ranksOf } from '../state/applications/priority.ts';
 import type { MetadataState } from '../state/state.ts';
 
-/** A group or server that was refused a slot counts as waiting for this long. It asks again with each pass of its rules. */
+/** A server that was refused a slot counts as waiting for this long. It asks again with each pass of its group's rules. */
 const WAITS_FOR_MS = 2_000;
 
 /** `refusedMs` holds when a request of each rank was last refused. A lower rank comes first. */
@@ -21,45 +21,71 @@ const FAILOVER_SLOT_MS = 3_000;
 
 /**
  * Limits how many automatic failovers run at once, from the confirmation to the new epoch. If a thousand shared the
- * leader's thread, each step would run into its timeout, and none would finish.
+ * leader's thread, each step would run into its timeout, and none would finish. Further groups wait in a queue, and cost
+ * nothing until `takeNext` names them.
  */
 export class FailoverSlots {
-  /** When each slot was taken. */
+  /** When each slot was taken, oldest first. */
   readonly #taken = new Map<GroupKey, number>();
-  readonly #refusedMs = new Map<number, number>();
+  /** The waiting groups by their rank, oldest first. A lower rank comes first. Each group waits at most once. */
+  #queues: Set<GroupKey>[] = [];
+  /** The group that `takeNext` has named last. */
+  #called: GroupKey | null = null;
 
   /**
-   * Whether the group's confirmation may begin now. If so, it occupies a slot. Half of the slots are kept for the first
-   * confirmations of the best rank that waits, so that masters which are suspected again and again cannot delay a new
+   * Whether the group's confirmation may begin now. If so, it occupies a slot, and otherwise it joins the queue. Half of
+   * the slots are kept for first confirmations, so that masters which are suspected again and again cannot delay a new
    * failure. `rankOf` is called only when slots are scarce.
    */
   admits(group: GroupKey, isRepeat: boolean, rankOf: () => number, nowMs: number): boolean {
-    this.release(group);
-    for (const [other, sinceMs] of this.#taken) if (nowMs - sinceMs >= FAILOVER_SLOT_MS) this.release(other);
-    if (this.#taken.size >= LIMITS.failoversAtOnce / 2) {
-      if (isRepeat) return false;
+    this.#taken.delete(group);
+    const free = this.#freeSlots(nowMs);
+    if (isRepeat && free <= LIMITS.failoversAtOnce / 2) return false;
+    if (free === 0 || (group !== this.#called && this.isCongested())) {
+      if (this.waits(group)) return false;
       const rank = rankOf();
-      if (this.#taken.size >= LIMITS.failoversAtOnce || isOutranked(this.#refusedMs, rank, nowMs)) {
-        this.#refusedMs.set(rank, nowMs);
-        return false;
-      }
+      while (this.#queues.length <= rank) this.#queues.push(new Set());
+      this.#queues[rank]?.add(group);
+      return false;
     }
     this.#taken.set(group, nowMs);
     return true;
   }
 
+  /** Takes the first group out of the queue, if a slot is free. The caller runs its rules, which ask `admits` again. */
+  takeNext(nowMs: number): GroupKey | null {
+    const queue = this.#queues.find(({ size }) => size > 0);
+    const [first = null] = queue !== undefined && this.#freeSlots(nowMs) > 0 ? queue : [];
+    if (first !== null) queue?.delete(first);
+    this.#called = first;
+    return first;
+  }
+
+  waits(group: GroupKey): boolean {
+    return this.#queues.some((queue) => queue.has(group));
+  }
+
   /** Whether failovers are waiting for a slot. Routine work then leaves the thread to them. */
-  isCongested(nowMs: number): boolean {
-    return isOutranked(this.#refusedMs, Infinity, nowMs);
+  isCongested(): boolean {
+    return this.#queues.some(({ size }) => size > 0);
   }
 
   release(group: GroupKey): void {
     this.#taken.delete(group);
+    for (const queue of this.#queues) queue.delete(group);
   }
 
   clear(): void {
     this.#taken.clear();
-    this.#refusedMs.clear();
+    this.#queues = [];
+  }
+
+  #freeSlots(nowMs: number): number {
+    for (const [group, sinceMs] of this.#taken) {
+      if (nowMs - sinceMs < FAILOVER_SLOT_MS) break;
+      this.#taken.delete(group);
+    }
+    return LIMITS.failoversAtOnce - this.#taken.size;
   }
 }
 

@@ -95,12 +95,17 @@ export class CloseWatch {
   }
 
   /** Ends the close watch of groups without a recent doubt, and returns their new paces. */
-  endLapsed({ monotonicMs }: Instant, leads: boolean): GroupPace[] {
+  endLapsed(
+    { monotonicMs }: Instant,
+    leads: boolean,
+    isSettled: (group: GroupKey, untilMs: number) => boolean,
+  ): GroupPace[] {
     const state = this.#state();
     const paces: GroupPace[] = [];
     for (const { group: key, untilMs } of this.#close.values()) {
       if (monotonicMs < untilMs) continue;
       const group = findGroup(state, key);
+      if (group !== null && !isSettled(key, untilMs)) continue;
       // Nodes of an earlier release expect a new probe result about each server twice a second.
       if (group !== null && (group.kind !== 'redis' || state.featureLevel < GOVERNANCE_LEVEL)) continue;
       this.#close.delete(key);

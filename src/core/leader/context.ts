@@ -8,6 +8,8 @@ import { releasedName } from '../alerts/released.ts';
 import type { Voter } from '../detection/confirmation.ts';
 import { type ProbeOutcome, type ReplicaRef, replicaKey, type ServerReport } from '../detection/evidence.ts';
 import { EvidenceStore } from '../detection/evidence-store.ts';
+import { Lateness } from '../detection/lateness.ts';
+import { LostSites } from '../detection/lost-sites.ts';
 import { ObserverReports, PEER_SILENT_MS } from '../detection/observer-reports.ts';
 import { WriteRates } from '../detection/write-rates.ts';
 import type {
@@ -90,6 +92,8 @@ export class Context {
     serversKept: LIMITS.groups * LIMITS.replicasPerGroup,
   });
   readonly writeRates = new WriteRates();
+  readonly lateness = new Lateness();
+  readonly lostSites = new LostSites();
   readonly dispatcher: ControlDispatcher;
   readonly alerts = new AlertBoard((change) => this.#alertChanged(change));
   readonly claims = createPreflightClaims();
@@ -125,6 +129,7 @@ export class Context {
     this.closeWatch = new CloseWatch(state);
     this.dispatcher = createControlDispatcher({
       takeId: () => this.takeId(),
+      elapsed: this.lateness.elapsed,
       isWatchOnly: (group) => findGroup(state(), group)?.watchOnly === true,
       accountsOf: ({ group, replica }) => accountsOf(state(), findGroup(state(), group), replica),
     });
@@ -199,15 +204,16 @@ export class Context {
 
   /**
    * Issues one action on one server of a group, through a node that can reach it. Returns false if nothing was issued:
-   * the lease has expired, another action on that server is in flight, the server is in its retry backoff, or too many
-   * actions have just begun.
+   * the lease has expired, another action on that server is in flight, the server is in its retry backoff, its whole
+   * site is unreachable, or too many actions have just begun.
    */
   control(group: BrokerGroup, run: GroupRun, id: ReplicaId, action: ControlAction, now: Instant): boolean {
     const replica = findReplica(group, id);
     if (replica === null || !this.leads(now)) return false;
     if ((run.retryAtMs.get(id) ?? 0) > now.monotonicMs) return false;
+    if (this.lostSites.has(replica.site) && this.viaFor(group, id, now) === null) return false;
     const urgency = this.#urgencyOf(group, run, action);
-    if (urgency === 'routine' && this.failovers.isCongested(now.monotonicMs)) return false;
+    if (urgency === 'routine' && this.failovers.isCongested()) return false;
     if (this.dispatcher.justBegun(now.monotonicMs) >= ACTIONS_AT_ONCE[urgency]) {
       // The sweep visits only groups under close watch.
       if (urgency !== 'routine') this.closeWatch.doubt(group.key, now);
@@ -331,15 +337,16 @@ export class Context {
   }
 
   /** Whether a message from that node has arrived recently. */
-  hears(node: NodeName, now: Instant): boolean {
-    return now.monotonicMs - (this.peerHeardMs.get(node) ?? Number.NEGATIVE_INFINITY) < PEER_SILENT_MS;
+  hears(node: NodeName, now: Instant, withinMs = PEER_SILENT_MS): boolean {
+    const heardMs = this.peerHeardMs.get(node) ?? Number.NEGATIVE_INFINITY;
+    return this.lateness.elapsed(heardMs, now.monotonicMs) < withinMs;
   }
 
   /** Whether any other node at that site is reachable. Null if the site has no other node. */
-  hearsSite(site: SiteName, now: Instant): boolean | null {
+  hearsSite(site: SiteName, now: Instant, withinMs = PEER_SILENT_MS): boolean | null {
     const { self, voters } = this.options;
     const others = voters.filter((voter) => voter.site === site && voter.node !== self);
-    return others.length === 0 ? null : others.some(({ node }) => this.hears(node, now));
+    return others.length === 0 ? null : others.some(({ node }) => this.hears(node, now, withinMs));
   }
 
   /** The run id (incarnation) in the replica's last answer to this node. Null if it has never answered this node. */

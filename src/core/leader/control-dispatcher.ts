@@ -9,6 +9,7 @@
  */
 
 import { type ReplicaRef, replicaKey } from '../detection/evidence.ts';
+import type { Elapsed } from '../detection/lateness.ts';
 import { assert } from '../primitives/assert.ts';
 import type { GroupKey, NodeName, Term } from '../primitives/identifiers.ts';
 import { LIMITS } from '../primitives/limits.ts';
@@ -122,6 +123,7 @@ export type ControlDispatcher = ReturnType<typeof createControlDispatcher>;
 
 export type ControlDispatcherPorts = {
   readonly takeId: () => number;
+  readonly elapsed: Elapsed;
   readonly isWatchOnly: (group: GroupKey) => boolean;
   readonly accountsOf?: (ref: ReplicaRef) => ServerAccounts;
 };
@@ -158,7 +160,12 @@ class InFlight {
   }
 }
 
-export function createControlDispatcher({ takeId, isWatchOnly, accountsOf }: ControlDispatcherPorts) {
+export function createControlDispatcher({
+  takeId,
+  elapsed,
+  isWatchOnly,
+  accountsOf,
+}: ControlDispatcherPorts) {
   const inFlight = new InFlight();
   const outstanding = inFlight.byId;
   const paths = createPaths();
@@ -237,7 +244,7 @@ export function createControlDispatcher({ takeId, isWatchOnly, accountsOf }: Con
     expire(nowMs: number): ControlDone[] {
       const expired: ControlDone[] = [];
       for (const [steerId, entry] of outstanding) {
-        if (nowMs - entry.issuedMs < timeoutMsOf(entry.action)) continue;
+        if (elapsed(entry.issuedMs, nowMs) < timeoutMsOf(entry.action)) continue;
         inFlight.forget(steerId, entry);
         const { ref, action, phaseKey } = entry;
         const detail = `no result within ${timeoutMsOf(action)} ms`;

@@ -4,7 +4,7 @@
  */
 
 import type { AlertChange } from '../alerts/board.ts';
-import type { GroupKey, NodeName, ReplicaId } from '../primitives/identifiers.ts';
+import type { GroupKey, NodeName, ReplicaId, SiteName } from '../primitives/identifiers.ts';
 import type { ControlRequest, ControlTarget } from '../promotion/control.ts';
 import type { Command } from '../state/command.ts';
 import type { BrokerKind } from '../state/state.ts';
@@ -14,6 +14,7 @@ import type { BrokerAsk } from './rocketmq-port.ts';
 
 export type WatchTarget = ControlTarget & {
   readonly kind: BrokerKind;
+  readonly site: SiteName;
   readonly detectionMs: number;
   /**
    * The address that this server's slaves replicate from, so that a driver can map addresses to servers. Defaults to
@@ -86,6 +87,8 @@ export type CoordinatorEffect =
   /** Adds or updates these Redis servers, and leaves all others as they are. */
   | { readonly kind: 'watchMore'; readonly targets: readonly WatchTarget[] }
   | { readonly kind: 'pace'; readonly paces: readonly GroupPace[] }
+  /** All sites that this node has lost as a whole (`detection/lost-sites.ts`). */
+  | { readonly kind: 'lostSites'; readonly sites: readonly SiteName[] }
   | { readonly kind: 'reply'; readonly requester: Requester; readonly reply: ClientReply }
   /**
    * The heartbeat of a self-registering broker. Every node records it. The leader (`requester` is set) answers with the

@@ -45,6 +45,8 @@ export type GroupRun = {
   /** Phase and epoch that the fields below belong to. */
   phaseKey: string;
   phaseSinceMs: number;
+  /** When the group's rules last ran. */
+  supervisedMs: number;
   /**
    * When the leader proposed a command for this group that is not applied yet, or null. The group's rules wait for it,
    * so that none decides on outdated state.
@@ -102,6 +104,7 @@ export type GroupRun = {
 export const newGroupRun = (nowMs: number): GroupRun => ({
   phaseKey: '',
   phaseSinceMs: nowMs,
+  supervisedMs: Number.NEGATIVE_INFINITY,
   proposedAtMs: null,
   proposedType: null,
   round: null,

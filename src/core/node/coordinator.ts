@@ -6,6 +6,8 @@
 
 import type { Alert } from '../alerts/board.ts';
 import type { EvidenceRow, Observation } from '../detection/evidence.ts';
+import type { Lateness } from '../detection/lateness.ts';
+import { SITE_NODES_SILENT_MS } from '../detection/lost-sites.ts';
 import { Relay } from '../detection/observer-reports.ts';
 import { onActiveControlDone, superviseActive } from '../failover/redis/active.ts';
 import { ServerConfirmations } from '../failover/redis/detection/confirmation.ts';
@@ -30,6 +32,7 @@ import { GroupSweep } from '../leader/rules.ts';
 import { unreachable } from '../primitives/assert.ts';
 import { type GroupKey, type NodeName, term } from '../primitives/identifiers.ts';
 import type { Instant } from '../primitives/instant.ts';
+import { LIMITS } from '../primitives/limits.ts';
 import { accepted, type Result, refused } from '../primitives/refusal.ts';
 import type { ControlRequest, ControlResult } from '../promotion/control.ts';
 import type { SessionRegistry } from '../sessions/registry.ts';
@@ -71,7 +74,11 @@ const relayKey = ({ term, steerId }: Pick<ControlRequest, 'term' | 'steerId'>): 
  */
 const SWEEP_INTERVAL_MS = 20;
 /** With hundreds of groups in doubt, a larger turn of the sweep would take time from their failovers. */
-const SWEPT_AT_ONCE = 24;
+const SWEPT_AT_ONCE = 12;
+/** With more groups in doubt than that, a group in which nothing has changed is supervised at most this often. */
+const CROWDED_INTERVAL_MS = 200;
+/** Stalls that follow each other within this time are overload. Abstaining after each would stop all failovers. */
+const STALLS_APART_MS = 5_000;
 
 /** Commands that remove no server. They come once for each group of a fleet, so they renew only that group's targets. */
 const KEEPS_SERVERS: readonly CommandType[] = ['group.add', 'group.promote', 'group.noteAccounts'];
@@ -80,6 +87,7 @@ export class Coordinator {
   readonly discovery: Discovery;
   readonly disk = new DiskPace();
   readonly sessions: SessionRegistry;
+  readonly lateness: Lateness;
   readonly #context: Context;
   readonly #confirmations: ServerConfirmations;
   readonly #relay: Relay<string, RelayedAction>;
@@ -93,6 +101,7 @@ export class Coordinator {
   #lastShareMs = Number.NEGATIVE_INFINITY;
   #doubtedAllMs = Number.NEGATIVE_INFINITY;
   #leaderHeardMs = Number.NEGATIVE_INFINITY;
+  #stalledMs = Number.NEGATIVE_INFINITY;
   #watched = false;
   /** The Redis groups whose servers or logins the driver has yet to learn. */
   readonly #toRenew = new Set<GroupKey>();
@@ -106,10 +115,10 @@ export class Coordinator {
       leaseUntilMs: 0,
     });
     this.#context.adoptMembers();
-    this.#confirmations = new ServerConfirmations(this.#context, ({ subject }, now) => {
-      const group = findGroup(state(), subject.ref.group);
-      if (group !== null) this.#reconcile(group, now);
-    });
+    this.lateness = this.#context.lateness;
+    this.#confirmations = new ServerConfirmations(this.#context, ({ subject }, now) =>
+      this.#reconcileKey(subject.ref.group, now),
+    );
     this.#alerts = new AlertSharing(this.#context);
     this.#nodes = new NodeWatch(this.#context, restartedMs, this.disk);
     this.#servers = new ServerWatch(this.#context);
@@ -122,6 +131,10 @@ export class Coordinator {
 
   leads(now: Instant): boolean {
     return this.#context.leads(now);
+  }
+
+  hasDoubts(): boolean {
+    return this.#context.closeWatch.groups().size > 0;
   }
 
   /** The node that leadership should be transferred to, or null. A successor is returned once, not on every call. */
@@ -177,16 +190,18 @@ export class Coordinator {
     this.#nodes.tick(now);
     if (!this.#watched) this.#watchAll(now);
     else if (this.#toRenew.size > 0) this.#renewTargets(now);
+    this.#updateLostSites(now);
     for (const done of this.#context.dispatcher.expire(now.monotonicMs)) this.#onControlDone(done, now);
     for (const feature of this.#features.all) feature.tick?.(now, isCurrent);
     if (now.monotonicMs - this.#lastSweepMs >= SWEEP_INTERVAL_MS) {
       this.#lastSweepMs = now.monotonicMs;
       this.#sweepOn(now);
     }
+    this.#beginQueuedFailovers(now);
     this.#beginCloseWatch(now);
     if (now.monotonicMs - this.#lastShareMs >= SHARE_INTERVAL_MS) {
       this.#lastShareMs = now.monotonicMs;
-      this.#setPaces(this.#context.closeWatch.endLapsed(now, this.#context.leadership.leading));
+      this.#endLapsedDoubts(now);
       this.#sharing.share(now);
       const alerts = this.#alerts.nextMessage(now);
       if (alerts !== null) this.#context.sendToOthers(alerts);
@@ -300,7 +315,7 @@ export class Coordinator {
     if (context.evidenceStore.of(ref) === null) noteFirstProbe(context, group, now);
     this.#servers.note(ref, outcome, now.monotonicMs);
     noticeLostGrants(context, group, observation);
-    this.#sharing.record(group, observation, now);
+    const isChange = this.#sharing.record(group, observation, now);
     if (outcome.kind === 'answered') {
       const run = context.runs.get(group.key);
       const { report } = outcome;
@@ -310,9 +325,12 @@ export class Coordinator {
       if (run !== undefined) noteResync(run, ref.replica, report);
     }
     // The deadlines of a steady group are seconds away, so one pass for each probe of its master is enough.
-    if (context.closeWatch.has(group.key) || ref.replica === group.master) this.#reconcile(group, now);
+    const isDue = context.closeWatch.has(group.key)
+      ? isChange || this.#isDue(group.key, now)
+      : ref.replica === group.master;
+    if (isDue) this.#reconcile(group, now);
     // When many groups come into doubt together, the next tick tells the other nodes of them in one message.
-    if (context.closeWatch.groups().size <= SWEPT_AT_ONCE) this.#beginCloseWatch(now);
+    if (!this.#isCrowded()) this.#beginCloseWatch(now);
     return context.takeEffects();
   }
 
@@ -350,8 +368,9 @@ export class Coordinator {
     return this.#context.takeEffects();
   }
 
-  stalled(_stalledMs: number, now: Instant): void {
-    this.#context.stalledUntilMs = now.monotonicMs;
+  stalled({ monotonicMs }: Instant): void {
+    if (monotonicMs - this.#stalledMs >= STALLS_APART_MS) this.#context.stalledUntilMs = monotonicMs;
+    this.#stalledMs = monotonicMs;
   }
 
   peerHeard(from: NodeName, now: Instant): void {
@@ -408,10 +427,53 @@ export class Coordinator {
   #sweepOn(now: Instant): void {
     const context = this.#context;
     if (!context.leads(now)) return;
-    for (const { group: key } of this.#sweep.next(context.closeWatch.groups(), SWEPT_AT_ONCE)) {
-      const group = findGroup(context.state(), key);
-      if (group !== null) this.#reconcile(group, now);
+    for (const { group: key } of this.#sweep.next(context.closeWatch.groups(), SWEPT_AT_ONCE))
+      if (this.#isDue(key, now)) this.#reconcileKey(key, now);
+  }
+
+  #isCrowded(): boolean {
+    return this.#context.closeWatch.groups().size > SWEPT_AT_ONCE;
+  }
+
+  /** Whether a group in doubt gets a pass of its rules although nothing has changed in it. */
+  #isDue(key: GroupKey, { monotonicMs }: Instant): boolean {
+    const { runs, failovers, lateness } = this.#context;
+    if (!this.#isCrowded()) return true;
+    const supervisedMs = runs.get(key)?.supervisedMs ?? Number.NEGATIVE_INFINITY;
+    return !failovers.waits(key) && lateness.elapsed(supervisedMs, monotonicMs) >= CROWDED_INTERVAL_MS;
+  }
+
+  /** The leader ends a close watch only once the group's rules have run and found no reason to keep it. */
+  #endLapsedDoubts(now: Instant): void {
+    const { closeWatch, leadership, runs } = this.#context;
+    const isSettled = (key: GroupKey, untilMs: number): boolean =>
+      !leadership.leading || (runs.get(key)?.supervisedMs ?? Infinity) >= untilMs - CROWDED_INTERVAL_MS;
+    this.#setPaces(closeWatch.endLapsed(now, leadership.leading, isSettled));
+  }
+
+  #beginQueuedFailovers(now: Instant): void {
+    const { failovers } = this.#context;
+    if (!this.leads(now)) return;
+    for (let left = LIMITS.failoversAtOnce; left > 0; left -= 1) {
+      const key = failovers.takeNext(now.monotonicMs);
+      if (key === null) return;
+      this.#reconcileKey(key, now);
     }
+  }
+
+  #updateLostSites(now: Instant): void {
+    const context = this.#context;
+    const sites = context.lostSites.update(
+      (site) => site !== context.options.site && context.hearsSite(site, now, SITE_NODES_SILENT_MS) !== true,
+    );
+    if (sites === null) return;
+    context.log(sites.length > 0 ? 'warn' : 'info', 'sites.unreachable', { sites });
+    context.emit({ kind: 'lostSites', sites });
+  }
+
+  #reconcileKey(key: GroupKey, now: Instant): void {
+    const group = findGroup(this.#context.state(), key);
+    if (group !== null) this.#reconcile(group, now);
   }
 
   /** Tells the driver, and as the leader the other nodes too, which groups have come under close watch. */
@@ -461,6 +523,7 @@ export class Coordinator {
     const context = this.#context;
     if (!context.leads(now)) return;
     const run = this.#runOf(group, now);
+    run.supervisedMs = now.monotonicMs;
     // The probes of a steady group's master drive its rules, so a group without such probes stays in the sweep.
     const isProbed =
       group.master !== null && context.evidenceStore.of({ group: group.key, replica: group.master })?.pace;

@@ -71,10 +71,11 @@ export class Discovery {
     return this.#awaitingSinceMs.size > 0;
   }
 
-  tick(isCurrent: boolean, now: Instant): void {
+  /** `isLed`: this node's state is up to date, or will be in a moment. It then needs no proofs of its own. */
+  tick(isLed: boolean, now: Instant): void {
     for (const key of this.#awaitingSinceMs.keys())
       if (!this.#isAwaiting(key, now)) this.#awaitingSinceMs.delete(key);
-    if (!isCurrent) {
+    if (!isLed) {
       for (const group of this.#sweep.next(this.#context.state().groups, GRANT_READS.groupsPerTick))
         this.#readGrantIfDue(group, now);
     } else if (this.#reads.size > 0) {

@@ -21,7 +21,7 @@ import type { Context } from '../leader/context.ts';
 import type { CoordinatorMessage, NodeReport, SharedObservation } from '../leader/messages.ts';
 import type { GroupKey, NodeName } from '../primitives/identifiers.ts';
 import type { Instant } from '../primitives/instant.ts';
-import { findGroup } from '../state/queries.ts';
+import { findGroup, findReplica } from '../state/queries.ts';
 import type { BrokerGroup } from '../state/state.ts';
 import { isDeclared } from './watching.ts';
 
@@ -70,14 +70,16 @@ export class EvidenceSharing {
     this.#report = report;
   }
 
-  /** Records one of this node's probe results. A change puts the group under close watch. */
-  record(group: BrokerGroup, observation: Observation, now: Instant): void {
-    const { evidenceStore, closeWatch } = this.#context;
+  /** Records one of this node's probe results. Returns whether it shows a change, which puts the group under close watch. */
+  record(group: BrokerGroup, observation: Observation, now: Instant): boolean {
+    const { evidenceStore, closeWatch, lostSites } = this.#context;
     const { ref } = observation;
     const before = evidenceStore.of(ref);
     evidenceStore.record(observation, now);
     const after = evidenceStore.of(ref);
-    if (after === null) return;
+    if (after === null) return false;
+    const site = group.kind === 'redis' ? findReplica(group, ref.replica)?.site : undefined;
+    if (site !== undefined) lostSites.note(site, observation);
     const change = changeOf(before, after, !group.watchOnly);
     if (change !== 'none') closeWatch.doubt(group.key, now, change);
     const shared = this.#sharedOf(ref);
@@ -89,6 +91,7 @@ export class EvidenceSharing {
     if (!isRepeat) this.#news.add(shared);
     else if (this.#isDueAgain(shared, after, now)) this.#repeats.add(shared);
     if (ref.replica !== group.master) this.#tellOfLostHost(observation, now);
+    return change !== 'none';
   }
 
   /** Records another node's message, and returns its results about declared servers. */

@@ -8,6 +8,8 @@
  *    entries that a majority and its own disk hold. Evidence and requests never wait for the disk.
  *  - Votes and append responses are sent only after their batch is on disk.
  *  - Committed entries are applied in order, once they are on this node's disk. Requesters are answered after that.
+ *  - While the node is late or waits for its disk, any input first sends the Raft messages that keep its peers' timers
+ *    from expiring. So load alone causes no election.
  */
 
 import type { CoordinatorEffect, Requester } from '../leader/effects.ts';
@@ -76,6 +78,16 @@ function comesOnce(input: NodeInput): boolean {
   }
 }
 
+const TICK_MS = { busy: 10, atRest: 50 } as const;
+/** How long a node keeps the short interval between ticks after it was given work. */
+const BUSY_FOR_MS = 3_000;
+
+/** Whether the input may begin work that ticks drive. Heartbeats, probe results and the nodes' routine messages do not. */
+function endsRest(input: NodeInput): boolean {
+  if (input.kind !== 'peer') return ['request', 'persisted', 'broker', 'handOver'].includes(input.kind);
+  return input.message.kind === 'forward' && input.message.request.type !== 'readBarrier';
+}
+
 /** Inputs that wait for the disk, in order of arrival. The limit applies only to inputs that would be repeated. */
 export class Inbox {
   readonly #limit: number;
@@ -92,8 +104,10 @@ export class Inbox {
     return true;
   }
 
+  /** One tick stands for all, and comes last: it would not see the heartbeats and votes that wait behind it. */
   takeAll(): readonly NodeInput[] {
-    const waiting = this.#waiting;
+    const waiting = this.#waiting.filter(({ kind }) => kind !== 'tick');
+    if (waiting.length < this.#waiting.length) waiting.push({ kind: 'tick' });
     this.#waiting = [];
     return waiting;
   }
@@ -122,6 +136,9 @@ export class NodeLoop {
   readonly #members: MemberChanges;
   #persistOut: { readonly id: number; readonly sinceMs: number; readonly hasSnapshot: boolean } | null = null;
   #isSettleAsked = false;
+  #busyUntilMs = Number.NEGATIVE_INFINITY;
+  /** When this node's state was last known to be up to date. */
+  #currentMs = Number.NEGATIVE_INFINITY;
   readonly #snapshots: Snapshots;
   /** The requesters of the heartbeats that this node's driver has yet to answer, by id. */
   readonly #heartbeats = new Map<number, Requester>();
@@ -188,6 +205,10 @@ export class NodeLoop {
   }
 
   #step(input: NodeInput, now: Instant): readonly NodeEffect[] {
+    const lateMs = this.#coordinator.lateness.note(now.monotonicMs, input.kind === 'tick');
+    if (lateMs > 0) this.#raft.discount(lateMs);
+    if (lateMs > 0 || (input.kind === 'tick' && this.#persistOut !== null)) this.#keepAlive(now);
+    if (endsRest(input)) this.#busyUntilMs = now.monotonicMs + BUSY_FOR_MS;
     if (this.#waits(input, now)) this.#enqueue(input);
     else {
       this.#handle(input, now);
@@ -209,8 +230,30 @@ export class NodeLoop {
     if (this.#persistOut === null || input.kind === 'persisted') return false;
     // Snapshot work never waits, because the pending batch may hold a snapshot that has to be decoded first.
     if (input.kind === 'snapshotSlice' || input.kind === 'snapshotStaged') return false;
-    const waitedMs = now.monotonicMs - this.#persistOut.sinceMs;
-    return waitedMs >= this.#options.raft.electionTimeoutMs || waitsForDisk(input, this.#raft);
+    return this.#isDiskStuck(now) || waitsForDisk(input, this.#raft);
+  }
+
+  /** A late node may just not have noticed yet that the write is complete. */
+  #isDiskStuck({ monotonicMs }: Instant): boolean {
+    if (this.#persistOut === null) return false;
+    const waitedMs = this.#coordinator.lateness.elapsed(this.#persistOut.sinceMs, monotonicMs);
+    return waitedMs >= this.#options.raft.electionTimeoutMs;
+  }
+
+  #keepAlive(now: Instant): void {
+    const messages = this.#isDiskStuck(now) ? [] : this.#raft.takeKeepAlive(now.monotonicMs);
+    if (messages.length === 0) return;
+    this.#noticeLeadership(now);
+    this.#out.raft(messages);
+  }
+
+  /** The time after which the next `tick` is wanted. Waking the thread is most of what a node at rest costs. */
+  tickIntervalMs({ monotonicMs }: Instant): number {
+    const { heartbeatIntervalMs } = this.#options.raft;
+    const isLed = (this.#leaderWatch.heardAgoMs(monotonicMs) ?? Infinity) < 2 * heartbeatIntervalMs;
+    if (!isLed || monotonicMs < this.#busyUntilMs || this.#coordinator.hasDoubts()) return TICK_MS.busy;
+    // A whole number of ticks spans a heartbeat interval. The extra millisecond allows for a timer that fires early.
+    return 1 + Math.ceil(heartbeatIntervalMs / Math.ceil(heartbeatIntervalMs / TICK_MS.atRest));
   }
 
   #enqueue(input: NodeInput): void {
@@ -346,7 +389,7 @@ export class NodeLoop {
         return;
       }
       case 'stalled':
-        this.#coordinator.stalled(input.stalledMs, now);
+        this.#coordinator.stalled(now);
         return;
       case 'handOver':
         this.#handOver(now);
@@ -362,7 +405,10 @@ export class NodeLoop {
   #persisted(persistId: number, now: Instant): void {
     const batch = this.#persistOut;
     assert(batch?.id === persistId, 'what is reported as persisted is the batch that is out');
-    if (!batch.hasSnapshot) this.#coordinator.disk.written(now.monotonicMs - batch.sinceMs, now.monotonicMs);
+    const { disk, lateness } = this.#coordinator;
+    // A node that was late cannot tell how long its disk took.
+    if (!batch.hasSnapshot && lateness.since(batch.sinceMs) === 0)
+      disk.written(now.monotonicMs - batch.sinceMs, now.monotonicMs);
     this.#persistOut = null;
     this.#finishBatch(now);
   }
@@ -379,9 +425,17 @@ export class NodeLoop {
     this.#askHowCurrent(now);
     this.#letInAgain(now);
     const isCurrent = this.isCurrent(now);
-    const silentMs = this.#leaderWatch.heardAgoMs(now.monotonicMs) ?? Infinity;
-    this.#coordinator.noteLeader(isCurrent && silentMs < this.#options.raft.electionTimeoutMs / 2, now);
-    this.#coordinator.discovery.tick(isCurrent, now);
+    const { lateness } = this.#coordinator;
+    const { monotonicMs } = now;
+    const { electionTimeoutMs } = this.#options.raft;
+    const heardMs = monotonicMs - (this.#leaderWatch.heardAgoMs(monotonicMs) ?? Infinity);
+    const hearsLeader = lateness.elapsed(heardMs, monotonicMs) < electionTimeoutMs / 2;
+    if (isCurrent) this.#currentMs = monotonicMs;
+    // Under load, the leader's answers are late now and then. Probing as if it were gone would only add to that load.
+    const isLed =
+      isCurrent || (hearsLeader && lateness.elapsed(this.#currentMs, monotonicMs) < electionTimeoutMs);
+    this.#coordinator.noteLeader(isLed && hearsLeader, now);
+    this.#coordinator.discovery.tick(isLed, now);
     this.#perform(this.#coordinator.tick(now, isCurrent));
   }
 

@@ -10,7 +10,7 @@ import type { CoordinatorEffect, GroupPace, WatchTarget } from '../leader/effect
 import type { CoordinatorMessage } from '../leader/messages.ts';
 import type { ClientReply, ClientRequest, HeartbeatOrders } from '../leader/requests.ts';
 import type { BrokerAnswer } from '../leader/rocketmq-port.ts';
-import type { Epoch, GroupKey, NodeName } from '../primitives/identifiers.ts';
+import type { Epoch, GroupKey, NodeName, SiteName } from '../primitives/identifiers.ts';
 import type { Instant } from '../primitives/instant.ts';
 import type { Result } from '../primitives/refusal.ts';
 import type { ControlRequest, ControlResult, ControlTarget } from '../promotion/control.ts';
@@ -106,6 +106,8 @@ export type DriverPort = {
   watchMore?(targets: readonly WatchTarget[]): void;
   /** Changes how often these groups are probed. A driver whose brokers send heartbeats has no such method. */
   pace?(paces: readonly GroupPace[]): void;
+  /** Redis only: these sites, and no others, are unreachable as a whole. */
+  loseSites?(sites: readonly SiteName[]): void;
   /** Called for every observation of an established or fresh probe. */
   onObservation(handler: (observation: Observation) => void): void;
   /** One probe on a new connection, answered within `timeoutMs`. */
@@ -146,7 +148,7 @@ export type NodeInput =
 /** The coordinator's effects that reach the ports unchanged. */
 type PassedOn = Extract<
   CoordinatorEffect,
-  { kind: 'steer' | 'probe' | 'askBroker' | 'watch' | 'watchMore' | 'pace' | 'publish' | 'log' }
+  { kind: 'steer' | 'probe' | 'askBroker' | 'watch' | 'watchMore' | 'pace' | 'lostSites' | 'publish' | 'log' }
 >;
 
 export type NodeEffect =

@@ -19,10 +19,11 @@ function* managedServers(context: Context, sinceMs: number): Generator<ReplicaRe
   }
 }
 
-function isLockedOut(context: Context, sinceMs: number): boolean {
+function isLockedOut(context: Context, sinceMs: number, now: Instant): boolean {
   let hasServers = false;
   for (const ref of managedServers(context, sinceMs)) {
-    if ((context.evidenceStore.of(ref)?.reportAtMs ?? sinceMs) > sinceMs) return false;
+    const reportAtMs = context.evidenceStore.of(ref)?.reportAtMs ?? Number.NEGATIVE_INFINITY;
+ if (context.lateness.elapsed(reportAtMs, now.monotonicMs) < UNHEARD_MS) return false;
     hasServers = true;
   }
   return hasServers;
@@ -51,7 +52,7 @@ export function successorOfUnfitLeader(
   now: Instant,
 ): NodeName | null {
   const sinceMs = now.monotonicMs - UNHEARD_MS;
-  const lockedOut = isLockedOut(context, sinceMs);
+  const lockedOut = isLockedOut(context, sinceMs, now);
   if (!lockedOut && outvotedBy.length === 0) return null;
   const able = nodesThatControl(context, sinceMs, now).filter((node) => context.hears(node, now));
   const successor = able.find((node) => lockedOut || outvotedBy.includes(node));

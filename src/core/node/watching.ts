@@ -32,12 +32,13 @@ export function targetsOf(context: Context, groups: Iterable<BrokerGroup>, now: 
       context.watchingSinceMs.set(group.key, now.monotonicMs + waitMs);
       context.closeWatch.doubt(group.key, now);
     }
-    for (const { id, endpoints } of group.replicas) {
+    for (const { id, site, endpoints } of group.replicas) {
       targets.push({
         group: group.key,
         replica: id,
         address: endpoints.client,
         kind: group.kind,
+        site,
         detectionMs: group.detectionMs,
         replicationAddress: endpoints.replication,
         watchOnly: group.watchOnly,
@@ -188,7 +189,7 @@ export function successorWithBrokerAccess(
     for (const { id } of group.replicas) {
       const ref = { group: group.key, replica: id };
       const heardAtMs = Math.max(watchingSinceMs, context.evidenceStore.of(ref)?.heardAtMs ?? 0);
-      if (now.monotonicMs - heardAtMs < UNHEARD_MS) return null;
+      if (context.lateness.elapsed(heardAtMs, now.monotonicMs) < UNHEARD_MS) return null;
       successor ??= context.nodesThatReach(ref, now).at(0) ?? null;
     }
   }

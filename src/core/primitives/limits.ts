@@ -105,9 +105,11 @@ export const LIMITS = {
   /** With more groups than this, watching is a large part of a node's work, and yields to elections and failovers. */
   groupsOfSmallTier: 100,
   /** Automatic failovers of groups that a leader runs at once. Further suspected masters wait for their confirmation. */
-  failoversAtOnce: 32,
+  failoversAtOnce: 48,
   /** Servers without a probe connection that a node dials in one second. A connection that was just lost does not wait. */
   dialsPerSecond: 200,
+  /** The same for the servers at sites that are unreachable as a whole. The first answer ends that state. */
+  lostSiteDialsPerSecond: 40,
   /** Periodic checks of servers that a leader begins in one second, over all groups. */
   checksPerSecond: 15,
   /** Pending probes of a node that confirm a suspicion. A new request evicts the oldest. */

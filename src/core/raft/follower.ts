@@ -7,7 +7,7 @@ import type { NodeName } from '../primitives/identifiers.ts';
 import type { NodeState } from './node-state.ts';
 import { NO_ROUND } from './rounds.ts';
 import { SnapshotAssembly } from './snapshot-assembly.ts';
-import type { RaftEntry, RaftMessage, RaftSnapshot } from './types.ts';
+import type { RaftEntry, RaftEnvelope, RaftMessage, RaftSnapshot } from './types.ts';
 
 type Append = Extract<RaftMessage, { type: 'append' }>;
 type Chunk = Extract<RaftMessage, { type: 'snapshotChunk' }>;
@@ -16,6 +16,8 @@ type Outcome = Extract<RaftMessage, { type: 'appendReply' }>['outcome'];
 export class Follower {
   readonly #state: NodeState;
   readonly #assembly: SnapshotAssembly;
+  /** The last acceptance of an append that this node has sent, and when it last did. */
+  #replied: { readonly envelope: RaftEnvelope; atMs: number } | null = null;
 
   constructor(state: NodeState) {
     this.#state = state;
@@ -62,6 +64,27 @@ export class Follower {
     const rejectedIndex = message.type === 'append' ? message.previousIndex : message.snapshot.index;
     const outcome: Outcome = { accepted: false, rejectedIndex, hintIndex: lastIndex, hintTerm: lastTerm };
     this.#answer(from, message.round, outcome);
+  }
+
+  /** These messages are being sent, because their batch is on disk. */
+  sent(envelopes: readonly RaftEnvelope[]): void {
+    const envelope = envelopes.findLast(
+      ({ message }) => message.type === 'appendReply' && message.outcome.accepted,
+    );
+    if (envelope !== undefined) this.#replied = { envelope, atMs: this.#state.nowMs };
+  }
+
+  /**
+   * The last reply to the current leader, once in each heartbeat interval. To the leader it is a duplicate: a sign of
+   * life for check-quorum, which renews no lease because its round is old.
+   */
+  repeatReply(): readonly RaftEnvelope[] {
+    const { nowMs, leader, term, options } = this.#state;
+    const replied = this.#replied;
+    if (replied?.envelope.to !== leader || replied.envelope.message.term !== term) return [];
+    if (nowMs - replied.atMs < options.heartbeatIntervalMs) return [];
+    replied.atMs = nowMs;
+    return [replied.envelope];
   }
 
   #judge({ previousIndex, previousTerm, entries, commitIndex }: Append): Outcome {

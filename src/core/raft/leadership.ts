@@ -91,6 +91,18 @@ export class Leadership {
     return 'leads';
   }
 
+  discount(lateMs: number): void {
+    for (const progress of this.#replication.followers.values()) progress.heardMs += lateMs;
+  }
+
+  /** Queues the heartbeats between two ticks. Returns false if they are not due. */
+  collectHeartbeats(): boolean {
+    this.#beatIfDueWithin(0);
+    if (!this.#isBroadcastDue) return false;
+    this.collect();
+    return true;
+  }
+
   /**
    * Appends the commands, and returns the index of each. Null during a leadership transfer, or while too many bytes are
    * uncommitted.

@@ -19,6 +19,7 @@ import type {
   Ahead,
   Configuration,
   RaftEntry,
+  RaftEnvelope,
   RaftMessage,
   RaftOptions,
   RaftSnapshot,
@@ -35,6 +36,16 @@ import type {
 export type RaftCore = {
   /** Advances the time, which drives elections, heartbeats, check-quorum and the retry of snapshot chunks. */
   tick(nowMs: number): void;
+  /**
+   * This node was late for so long, and may not have read its peers' messages. The election timer and check-quorum leave
+   * that time out. The lease does not, because other nodes' clocks have kept running.
+   */
+  discount(lateMs: number): void;
+  /**
+   * The messages that keep an overloaded node's peers from giving it up, if they are due: a leader's heartbeats, or a
+   * follower's last reply once more. It may be called at any time, and its messages are sent at once.
+   */
+  takeKeepAlive(nowMs: number): readonly RaftEnvelope[];
   /**
    * Enters this term if it is higher, as if a peer had sent it. A leader steps down, and the next leader has a higher
    * term.
@@ -174,6 +185,17 @@ class Consensus implements RaftCore {
       default:
         unreachable(outcome);
     }
+  }
+
+  discount(lateMs: number): void {
+    this.#state.electionDeadlineMs += lateMs;
+    this.#leadership?.discount(lateMs);
+  }
+
+  takeKeepAlive(nowMs: number): readonly RaftEnvelope[] {
+    this.#advanceTime(nowMs);
+    if (this.#leadership === null) return this.#follower.repeatReply();
+    return this.#leadership.collectHeartbeats() ? this.#state.outbox.takeNow() : [];
   }
 
   step(from: NodeName, message: RaftMessage, nowMs: number): void {
@@ -344,6 +366,7 @@ class Consensus implements RaftCore {
     const snapshotToRestore = this.#state.durability.settle();
     if (snapshotToRestore !== null) this.#appliedIndex = snapshotToRestore.index;
     const messages = this.#state.outbox.takeAfterPersist();
+    this.#follower.sent(messages);
     if (this.#election.countOwnVote()) this.#lead();
     this.#leadership?.advanceCommit();
     const refusedReads = this.#refusedReads;

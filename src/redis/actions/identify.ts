@@ -145,15 +145,20 @@ async function findLivingTier(context: ActionContext, tierId: string): Promise<S
 
 /**
  * Adds to an inspection the problems with the address, and the two ownership markers (a disabled user and a
- * function library) that adoption would put on the server.
+ * function library) that adoption would put on the server. `isRepeat`: an earlier round of this preflight has found no such
+ * problem, so its nine connections are not opened again.
  */
-export async function vetAddress(context: ActionContext, outcome: ControlOutcome): Promise<ControlOutcome> {
+export async function vetAddress(
+  context: ActionContext,
+  outcome: ControlOutcome,
+  isRepeat: boolean,
+): Promise<ControlOutcome> {
   const { settings, target } = context;
   if (target.tier === undefined || outcome.kind !== 'inspected') return outcome;
   const { inspection } = outcome;
   const [livingTier, processes] = await Promise.all([
-    findLivingTier(context, target.tier.id),
-    sampleProcesses(SAMPLES.preflight, (addressIndex) =>
+    isRepeat ? null : findLivingTier(context, target.tier.id),
+    sampleProcesses(isRepeat ? 0 : SAMPLES.preflight, (addressIndex) =>
       openUnprepared(settings, { ...target, addressIndex }),
     ),
   ]);

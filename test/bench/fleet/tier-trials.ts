@@ -13,7 +13,7 @@ import { describeUsage, totalOf, watchUsage } from './usage.ts';
 
 const SECONDS_PER_PROGRESS_LINE = 60;
 /** Short, so that the gap which the writer measures is that of the failover. */
-const WRITE_PAUSE_MS = 5;
+export const WRITE_PAUSE_MS = 5;
 const HIDDEN_SLAVES = 5;
 const REJOINS_WITHIN_MS = 60_000;
 

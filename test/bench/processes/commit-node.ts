@@ -107,6 +107,7 @@ async function start(question: CommitNodeStart): Promise<Node> {
     },
     rocketmq: null,
     writeLog: () => undefined,
+    onStall: () => undefined,
     onFatal: (error) => {
       throw error;
     },

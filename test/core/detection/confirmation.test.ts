@@ -10,6 +10,7 @@ import {
   type Voter,
 } from '../../../src/core/detection/confirmation.ts';
 import type { ProbeResult, ProbeResultGround } from '../../../src/core/detection/evidence.ts';
+import { Lateness } from '../../../src/core/detection/lateness.ts';
 import { type NodeName, nodeName, siteName, term } from '../../../src/core/primitives/identifiers.ts';
 import { LIMITS } from '../../../src/core/primitives/limits.ts';
 import { at } from './evidence-fixture.ts';
@@ -44,6 +45,7 @@ function scenery(roundsAtOnce = 2) {
         ],
       },
       leadership,
+      lateness: new Lateness(),
       takeId: () => {
         id += 1;
         return id;

@@ -16,19 +16,30 @@ const admitted = (
     slots.admits(parseGroupKey(`main/${name}-${nth}`), isRepeat, () => rank, atMs),
   ).length;
 
-test('a slot is free again when its failover has ended, or is stalled', () => {
+/** The groups that leave the queue now, in their order. Each takes its slot. */
+function called(slots: FailoverSlots, atMs = 0): string[] {
+  const names: string[] = [];
+  for (let key = slots.takeNext(atMs); key !== null; key = slots.takeNext(atMs))
+    if (slots.admits(key, false, () => 0, atMs)) names.push(key);
+  return names;
+}
+
+test('a slot goes to the group that has waited longest when its failover has ended, or is stalled', () => {
   const slots = new FailoverSlots();
-  assert.equal(admitted(slots, 'a'), ALL);
-  assert.deepEqual([slots.isCongested(0), slots.isCongested(2_000)], [true, false]);
+  assert.equal(admitted(slots, 'a', { count: ALL + 3 }), ALL);
+  assert.deepEqual([slots.isCongested(), called(slots)], [true, []]);
   slots.release(parseGroupKey('main/a-0'));
-  assert.equal(admitted(slots, 'b'), 1);
-  assert.equal(admitted(slots, 'c', { atMs: 3_000 }), ALL);
+  assert.equal(admitted(slots, 'b', { count: 1 }), 0);
+  assert.deepEqual(called(slots), [`main/a-${ALL}`]);
+  slots.release(parseGroupKey(`main/a-${ALL + 1}`));
+  assert.deepEqual(called(slots, 3_000), [`main/a-${ALL + 2}`, 'main/b-0']);
+  assert.equal(slots.isCongested(), false);
 });
 
 test('masters that are suspected again and again hold up neither new failures nor routine work', () => {
   const slots = new FailoverSlots();
   assert.equal(admitted(slots, 'old', { isRepeat: true }), ALL / 2);
-  assert.equal(slots.isCongested(0), false);
+  assert.equal(slots.isCongested(), false);
   assert.equal(admitted(slots, 'new'), ALL / 2);
 });
 
@@ -38,5 +49,5 @@ test('a free slot is left for a waiting group of a higher class', () => {
   assert.equal(admitted(slots, 'high', { count: 1 }), 0);
   slots.release(parseGroupKey('main/low-0'));
   assert.equal(admitted(slots, 'other', { rank: 2 }), 0);
-  assert.equal(admitted(slots, 'high', { count: 1 }), 1);
+  assert.deepEqual(called(slots), ['main/high-0']);
 });

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { Lateness } from '../../../src/core/detection/lateness.ts';
 import { createControlDispatcher } from '../../../src/core/leader/control-dispatcher.ts';
 import { type NodeName, nodeName, term } from '../../../src/core/primitives/identifiers.ts';
 import type { ControlOutcome } from '../../../src/core/promotion/control.ts';
@@ -20,7 +21,11 @@ function newDispatcher(watchOnly = false) {
     last += 1;
     return last;
   };
-  const dispatcher = createControlDispatcher({ takeId, isWatchOnly: () => watchOnly });
+  const dispatcher = createControlDispatcher({
+    takeId,
+    elapsed: new Lateness().elapsed,
+    isWatchOnly: () => watchOnly,
+  });
   const result = (steerId: number, replica = M) =>
     ({ steerId, term: term(3), ref: where(replica).ref, outcome: DONE }) as const;
   return { dispatcher, result };

@@ -5,6 +5,7 @@ import { afterEach, describe, it } from 'node:test';
 import { nodeName } from '../../../src/core/primitives/identifiers.ts';
 import { LIMITS } from '../../../src/core/primitives/limits.ts';
 import { seededRandom } from '../../../src/core/primitives/seeded-random.ts';
+import { NO_ROUND } from '../../../src/core/raft/rounds.ts';
 import { FEATURE_LEVEL } from '../../../src/core/state/state-parts.ts';
 import { FRAME, frameOf, jsonFrame } from '../../../src/platform/peers/frames.ts';
 import type { TcpTransportOptions } from '../../../src/platform/peers/transport.ts';
@@ -357,7 +358,7 @@ describe('TCP transport: who is let in', () => {
 });
 
 describe('TCP transport: news gives way', () => {
-  it('writes an append without entries after the answers of its turn, and with entries that follow it', async () => {
+  it('writes an append that only announces a commit after the answers of its turn, and with entries that follow it', async () => {
     const network = tcpNetwork();
     try {
       const [one, other] = [network.open(a), network.open(b)];
@@ -368,21 +369,24 @@ describe('TCP transport: news gives way', () => {
       // A tick's callback has a turn of its own, after which nothing is left to write.
       await new Promise((turn) => setImmediate(turn));
       const before = sent();
-      one.send(b, appendOf([], 11));
+      one.send(b, appendOf([], NO_ROUND));
       await new Promise<void>((answered) => process.nextTick(answered));
       assert.equal(sent(), before, 'news is not written before answers are');
       await new Promise((turn) => setImmediate(turn));
       assert.equal(sent(), before + 1, 'news alone leaves with the turn');
-      one.send(b, appendOf([], 12));
+      one.send(b, appendOf([], NO_ROUND));
       one.send(b, appendOf(entries(1, 10), 13));
       await new Promise<void>((written) => process.nextTick(written));
       assert.equal(sent(), before + 3, 'entries take along what waits, and wait for nothing');
+      one.send(b, appendOf([], 14));
+      await new Promise<void>((written) => process.nextTick(written));
+      assert.equal(sent(), before + 4, 'a heartbeat waits for nothing');
       const roundsReceived = (): number[] =>
         atOther.received.flatMap(({ message }) =>
           message.kind === 'raft' && message.message.type === 'append' ? [message.message.round] : [],
         );
-      await atOther.until(() => roundsReceived().length === 3, 'three appends');
-      assert.deepEqual(roundsReceived(), [11, 12, 13]);
+      await atOther.until(() => roundsReceived().length === 4, 'four appends');
+      assert.deepEqual(roundsReceived(), [NO_ROUND, NO_ROUND, 13, 14]);
     } finally {
       await network.dispose();
     }

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { inspect } from 'node:util';
 import type { DriverPort } from '../../../src/core/node/ports.ts';
+import { siteName } from '../../../src/core/primitives/identifiers.ts';
 import type { ControlTarget } from '../../../src/core/promotion/control.ts';
 import type { ServerIdentity } from '../../../src/core/promotion/identity.ts';
 import { WAIT_LIMIT_MS } from '../../support/eventually.ts';
@@ -76,7 +77,9 @@ for (const appendOnly of ['yes', 'no'])
     const { accounts: _open, ...target } = declared(server);
     await new Promise<void>((seen) => {
       driver.onObservation(({ outcome }) => outcome.kind === 'answered' && seen());
-      driver.watch([{ ...target, kind: 'redis', watchOnly: false, detectionMs: 1_000 }]);
+      driver.watch([
+        { ...target, kind: 'redis', site: siteName('idc-a'), watchOnly: false, detectionMs: 1_000 },
+      ]);
     });
     await server.client().set('k', '1');
     assert.equal((await identityOf(driver, server)).hasJustStartedEmpty, appendOnly === 'no');

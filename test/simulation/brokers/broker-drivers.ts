@@ -48,6 +48,7 @@ function withTurns(driver: DriverPort, turns: Turns): DriverPort {
     watch: wanting((targets) => driver.watch(targets)),
     watchMore: wanting((targets) => driver.watchMore?.(targets)),
     pace: wanting((paces) => driver.pace?.(paces)),
+    loseSites: wanting((sites) => driver.loseSites?.(sites)),
     onObservation: (handler) => driver.onObservation(handler),
     probeFresh: wanting((target, timeoutMs) => driver.probeFresh(target, timeoutMs)),
     control: wanting((request) => driver.control(request)),

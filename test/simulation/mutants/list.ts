@@ -15,6 +15,7 @@ import { MEMBER_MUTANTS } from './member-mutants.ts';
 import { MOVE_MUTANTS } from './move-mutants.ts';
 import type { Mutant } from './mutant.ts';
 import { NODE_MUTANTS } from './node-mutants.ts';
+import { OVERLOAD_MUTANTS } from './overload-mutants.ts';
 import { RESTART_MUTANTS } from './restart-mutants.ts';
 import { ROTATION_MUTANTS } from './rotation-mutants.ts';
 import { SERVER_CHANGE_MUTANTS } from './server-change-mutants.ts';
@@ -28,6 +29,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...MOVE_MUTANTS,
   ...ROTATION_MUTANTS,
   ...DETECTION_MUTANTS,
+  ...OVERLOAD_MUTANTS,
   ...STATUS_MUTANTS,
   ...NODE_MUTANTS,
   ...DISCOVERY_MUTANTS,

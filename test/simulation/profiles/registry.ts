@@ -8,6 +8,7 @@ import { detection } from './detection.ts';
 import { failover } from './failover.ts';
 import { heartbeats } from './heartbeats.ts';
 import { members } from './members.ts';
+import { overload } from './overload.ts';
 import type { Profile } from './profile.ts';
 import { renamedCommands } from './renamed-commands.ts';
 import { rotations } from './rotations.ts';
@@ -16,7 +17,8 @@ import { serverClocks } from './server-clocks.ts';
 import { unlikeNodes } from './unlike-nodes.ts';
 
 const PROFILES: readonly { readonly profile: Profile; readonly weight: number }[] = [
-  { profile: consensus, weight: 2.03125 },
+  { profile: consensus, weight: 1.96875 },
+  { profile: overload, weight: 0.0625 },
   { profile: heartbeats, weight: 0.125 },
   { profile: members, weight: 0.5 },
   { profile: queueChanges, weight: 0.0625 },

@@ -5,7 +5,7 @@ import { inspect } from 'node:util';
 import type { Observation, ServerReport } from '../../../src/core/detection/evidence.ts';
 import type { DriverPort } from '../../../src/core/node/ports.ts';
 import { must } from '../../../src/core/primitives/assert.ts';
-import { epoch, parseGroupKey, replicaId, term } from '../../../src/core/primitives/identifiers.ts';
+import { epoch, parseGroupKey, replicaId, siteName, term } from '../../../src/core/primitives/identifiers.ts';
 import type { ControlAction, ControlOutcome } from '../../../src/core/promotion/control.ts';
 import { createRedisDriver } from '../../../src/redis/redis-driver.ts';
 import { SILENT_JOURNAL } from './journal.ts';
@@ -351,7 +351,17 @@ test('probes tell a silent, a refused, a full and an answering server apart', as
   const seen: Observation[] = [];
   driver.onObservation((observation) => seen.push(observation));
   const { address } = ground.of('m');
-  driver.watch([{ group: GROUP, replica: M, address, kind: 'redis', watchOnly: false, detectionMs: 1_000 }]);
+  driver.watch([
+    {
+      group: GROUP,
+      replica: M,
+      address,
+      kind: 'redis',
+      site: siteName('idc-a'),
+      watchOnly: false,
+      detectionMs: 1_000,
+    },
+  ]);
   const kinds = async (forMs: number): Promise<string[]> => {
     seen.length = 0;
     await ground.run(forMs);

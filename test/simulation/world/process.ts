@@ -3,12 +3,27 @@
  * stands still. When it goes on, what came over one connection is in order, but which connection is read first is
  * chance, and so is whether timers are before them. A pause may also begin between a step and its effects, which then
  * happen late, as if nothing had been.
+ *
+ * Processor time is free unless the process has a `Load`. It then works in turns, as Node does: first the timers that are
+ * due, then everything that has arrived, and each callback occupies the thread for a while.
  */
 import type { NodeEffect } from '../../../src/core/node/ports.ts';
 import type { SeededRandom } from '../../../src/core/primitives/seeded-random.ts';
 import type { World } from './world.ts';
 
 type Arrival = { readonly source: string; readonly run: () => void };
+
+export type Load = {
+  /** The processor time of each of the node's own callbacks. */
+  readonly callbackMs: number;
+  /** The processor time of clients' lookups in each turn. */
+  readonly clientsMs: number;
+};
+
+/** Lookups give the loop an input this often, as `Runtime` has them do. */
+const LOOKUPS_MS = 50;
+
+type Work = { readonly run: () => void; readonly costMs: number };
 
 export class Process {
   readonly #world: World;
@@ -19,6 +34,9 @@ export class Process {
   #arrived: Arrival[] = [];
   #due: (() => void)[] = [];
   #held: (() => void)[] = [];
+  #load: Load | null = null;
+  /** Whether a turn under load is under way, so that nothing else can run. */
+  #isInTurn = false;
 
   constructor(world: World, random: SeededRandom) {
     this.#world = world;
@@ -53,13 +71,14 @@ export class Process {
   /** `source` names the connection, or whatever else keeps things in order. */
   arrive(source: string, run: () => void): void {
     if (this.#isOver) return;
-    if (this.isPaused) this.#arrived.push({ source, run });
+    // A driver calls the loop from its own callback, which has had its turn.
+    if (this.isPaused || (this.#isInTurn && source !== 'drivers')) this.#arrived.push({ source, run });
     else run();
   }
 
   timer(run: () => void): void {
     if (this.#isOver) return;
-    if (this.isPaused) this.#due.push(run);
+    if (this.isPaused || this.#isInTurn) this.#due.push(run);
     else run();
   }
 
@@ -74,6 +93,41 @@ export class Process {
       if (this.isPaused) this.#held.push(() => perform(effect));
       else if (!this.#isOver) perform(effect);
     }
+  }
+
+  /** Null ends the load after the present turn. `lookup` stands for a portion of clients' lookups. */
+  setLoad(load: Load | null, lookup: () => void): void {
+    this.#load = load;
+    if (load !== null && !this.#isInTurn) this.#turn(lookup);
+  }
+
+  #turn(lookup: () => void): void {
+    const load = this.#load;
+    this.#isInTurn = load !== null;
+    if (load === null) {
+      this.resume();
+      return;
+    }
+    const own = (runs: readonly (() => void)[]): Work[] =>
+      runs.map((run) => ({ run, costMs: load.callbackMs }));
+    const lookups = Array.from({ length: Math.ceil(load.clientsMs / LOOKUPS_MS) }, () => ({
+      run: lookup,
+      costMs: LOOKUPS_MS,
+    }));
+    this.#work(own(this.#due.splice(0)), () =>
+      this.#work([...own(this.#byConnection(this.#arrived.splice(0))), ...lookups], () => this.#turn(lookup)),
+    );
+  }
+
+  #work(queue: Work[], done: () => void): void {
+    const next = queue.shift();
+    if (this.#isOver) return;
+    if (next === undefined) {
+      done();
+      return;
+    }
+    next.run();
+    this.#world.at(next.costMs, () => this.#work(queue, done));
   }
 
   resume(): void {

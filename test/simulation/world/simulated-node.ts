@@ -21,7 +21,7 @@ import { NodeClock } from './node-clock.ts';
 import { nodeOptions } from './node-options.ts';
 import { NodeTimers } from './node-timers.ts';
 import type { Standing } from './places.ts';
-import { Process } from './process.ts';
+import { type Load, Process } from './process.ts';
 import { SimulatedDisk, withOwnBytes } from './simulated-disk.ts';
 import { type Directory, directoryOf, TakingPart } from './taking-part.ts';
 import { Violation } from './violation.ts';
@@ -234,6 +234,12 @@ export class SimulatedNode {
     this.#life?.process.pause(forMs, afterStep);
   }
 
+  /** Processor time becomes scarce, or with null free again. A load must not be combined with a pause. */
+  setLoad(load: Load | null): void {
+    const life = this.#life;
+    life?.process.setLoad(load, () => this.#step(life, { kind: 'settle' }));
+  }
+
   /** The machine stands still, and does not count the time. */
   suspend(forMs: number): void {
     this.clock.suspend(forMs);
@@ -401,6 +407,10 @@ export class SimulatedNode {
       case 'pace':
         if (effect.paces.some(({ steady }) => steady?.master != null)) this.#world.count('steady');
         for (const driver of life.drivers.values()) driver.pace?.(effect.paces);
+        return;
+      case 'lostSites':
+        if (effect.sites.length > 0) this.#world.count('sitesLost');
+        life.drivers.get('redis')?.loseSites?.(effect.sites);
         return;
       case 'probe':
         this.#probe(life, effect);

@@ -219,7 +219,7 @@ function awayForMs(
   // A link that reports `up` but delivers nothing counts as lost since its last byte.
   const linkedMs = silence?.sinceMs ?? seenLinkedMs;
   // At least 1, because 0 means that the replica is linked now.
-  return Math.max(1, untilMs - Math.max(linkedMs, run.phaseSinceMs, watchingMs));
+  return Math.max(1, context.lateness.elapsed(Math.max(linkedMs, run.phaseSinceMs, watchingMs), untilMs));
 }
 
 function missingText(group: BrokerGroup, run: GroupRun, now: Instant): string {

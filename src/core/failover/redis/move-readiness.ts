@@ -71,7 +71,8 @@ export function hasDroppedOut(context: Context, group: BrokerGroup, id: ReplicaI
   const sinceMs = Math.max(evidence.heardAtMs, context.stalledUntilMs ?? 0);
   return (
     hasEnded(context, group, id) ||
-    master.atMs - master.answerMs - sinceMs > overdueAfterMs(context, group, evidence)
+    context.lateness.elapsed(sinceMs, master.atMs - master.answerMs) >
+      overdueAfterMs(context, group, evidence)
   );
 }
 

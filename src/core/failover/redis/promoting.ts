@@ -120,7 +120,7 @@ function watchCandidate(
   const ref = { group: group.key, replica: phase.candidate };
   const evidence = context.evidenceStore.of(ref);
   const heardMs = Math.max(evidence?.heardAtMs ?? 0, run.phaseSinceMs);
-  if (now.monotonicMs - heardMs < group.detectionMs) return;
+  if (context.lateness.elapsed(heardMs, now.monotonicMs) < group.detectionMs) return;
   const suspicion = `nothing heard of the candidate for ${Math.round(now.monotonicMs - heardMs)} ms`;
   const { site } = must(findReplica(group, phase.candidate), 'the candidate is a replica');
   const server = { ref, incarnation: phase.incarnation };
@@ -179,8 +179,10 @@ function activate(
     connectedSlaves: report.connectedSlaves,
     versionSinceMs: now.monotonicMs,
   };
-  // Slaves are attached only after a probe has shown the candidate as a master, so probe it now.
-  probeNow(context, group, phase.candidate);
+  // Slaves are attached only after a probe has shown the candidate as a master, so probe it now. At a slow pace
+  // the driver has done so already, on its open connection.
+  const { pace } = context.evidenceStore.of({ group: group.key, replica: phase.candidate }) ?? {};
+  if ((pace?.intervalMs ?? 0) <= context.options.probeIntervalMs) probeNow(context, group, phase.candidate);
   context.propose(
     run,
     {

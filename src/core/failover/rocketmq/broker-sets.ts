@@ -340,6 +340,7 @@ export class BrokerSets {
       silenceMs: this.#silenceMs(set, registration ?? null, broker),
       now,
       stalledUntilMs,
+      elapsed: this.#context.lateness.elapsed,
       site: options.site,
       brokerSiteHeard: site === null ? null : this.#context.hearsSite(site, now),
     });

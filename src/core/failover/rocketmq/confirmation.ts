@@ -6,7 +6,8 @@
 import { type ConfirmationPorts, Confirmations, type Round } from '../../detection/confirmation.ts';
 import { CONFIRMATION_PROBE_MS, type ProbeResult } from '../../detection/evidence.ts';
 import { neverReached, probeResultOf, type Witness, type Word } from '../../detection/probe-result.ts';
-import { reasonToAbstain } from '../../detection/suspicion.ts';
+import type { Timed } from '../../detection/suspicion.ts';
+import { reasonToAbstain, silenceSince } from '../../detection/suspicion.ts';
 import type { Context } from '../../leader/context.ts';
 import type { BrokerRef } from '../../leader/messages.ts';
 import { type BrokerAnswer, hasAnswered } from '../../leader/rocketmq-port.ts';
@@ -63,15 +64,16 @@ export const confirmBrokers = ({
  * closes it after any slow answer. A refused connection proves nothing while heartbeats arrive. So a node says `dead`
  * only if heartbeats have stopped and a new connection is refused, or after a full detection time of silence.
  */
-type BrokerProbeResultInput = Witness & {
-  /** The evidence from before the fresh probe; null if this node has never had contact with the broker. */
-  readonly own: BrokerEvidence | null;
-  readonly name: GroupName;
-  readonly answer: BrokerAnswer;
-  readonly silenceMs: number;
-  readonly now: Instant;
-  readonly stalledUntilMs: number | null;
-};
+type BrokerProbeResultInput = Timed &
+  Witness & {
+    /** The evidence from before the fresh probe; null if this node has never had contact with the broker. */
+    readonly own: BrokerEvidence | null;
+    readonly name: GroupName;
+    readonly answer: BrokerAnswer;
+    readonly silenceMs: number;
+    readonly now: Instant;
+    readonly stalledUntilMs: number | null;
+  };
 
 const alive = (detail: string): Word => ({ verdict: 'alive', ground: 'answer', detail });
 
@@ -102,12 +104,9 @@ function wordOnHeartbeats(
   };
 }
 
-function wordOnSilence(
-  { silenceMs, now }: BrokerProbeResultInput,
-  own: BrokerEvidence,
-  waitedMs: number,
-): Word {
-  const silentMs = now.monotonicMs - own.heardAtMs;
+function wordOnSilence(input: BrokerProbeResultInput, own: BrokerEvidence, waitedMs: number): Word {
+  const { silenceMs } = input;
+  const silentMs = silenceSince(input, own.heardAtMs);
   if (waitedMs <= 0) return wordOnHeartbeats(silenceMs, own, silentMs);
   const said = `silent for ${Math.round(waitedMs)} ms`;
   if (silentMs < waitedMs) return alive(`${said}, but heard meanwhile`);

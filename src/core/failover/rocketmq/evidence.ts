@@ -5,7 +5,8 @@
  */
 
 import { ObserverReports } from '../../detection/observer-reports.ts';
-import { reasonToAbstain } from '../../detection/suspicion.ts';
+import type { Timed } from '../../detection/suspicion.ts';
+import { reasonToAbstain, silenceSince } from '../../detection/suspicion.ts';
 import type { BrokerPeriods, BrokerRef, BrokerSeen, HeartbeatSeen } from '../../leader/messages.ts';
 import type { ClusterName, GroupName, NodeName } from '../../primitives/identifiers.ts';
 import type { Instant } from '../../primitives/instant.ts';
@@ -221,7 +222,7 @@ export type BrokerSuspicion =
   | { readonly kind: 'heardElsewhere'; readonly detail: string }
   | { readonly kind: 'abstain'; readonly detail: string };
 
-type SuspectInput = {
+type SuspectInput = Timed & {
   /** Null if this node has never had contact with the broker. */
   readonly own: BrokerEvidence | null;
   /** The newest contact with the broker at any other node. */
@@ -255,11 +256,11 @@ export function suspectBroker(input: SuspectInput): BrokerSuspicion {
       detail: `its connection ended, nothing heard for ${silentMs} ms`,
     };
   }
-  const silentMs = own === null ? watchedMs : now.monotonicMs - own.heardAtMs;
+  const silentMs = silenceSince(input, own?.heardAtMs ?? input.watchingSinceMs);
   if (silentMs < silenceMs) return { kind: 'alive' };
   const detail =
     own === null ? 'never heard since this node started' : `nothing heard for ${Math.round(silentMs)} ms`;
-  if (elsewhereAtMs !== null && now.monotonicMs - elsewhereAtMs < silenceMs)
+  if (elsewhereAtMs !== null && silenceSince(input, elsewhereAtMs) < silenceMs)
     return { kind: 'heardElsewhere', detail: `${detail}, but another node hears it` };
   return { kind: 'suspect', path: own === null ? 'neverHeard' : 'silence', detail };
 }

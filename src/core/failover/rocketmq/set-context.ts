@@ -308,6 +308,7 @@ export class SetContext {
       now,
       watchingSinceMs: this.watchingSinceMs,
       stalledUntilMs: this.context.stalledUntilMs,
+      elapsed: this.context.lateness.elapsed,
     });
   }
 

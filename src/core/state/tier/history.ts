@@ -38,7 +38,7 @@ export const withStep = (record: HistoryRecord, step: HistoryStep): HistoryRecor
 });
 
 export const findRecord = (store: MetadataState, recordId: string): HistoryRecord | null =>
-  store.history.find((record) => record.id === recordId) ?? null;
+  store.history.findLast((record) => record.id === recordId) ?? null;
 
 /** The outcomes in which a master was found dead but has not been replaced. */
 export const LEFT_ALONE = ['unprovable', 'automaticStopped', 'coolingDown', 'wouldHave'] as const;

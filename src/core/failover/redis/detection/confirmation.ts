@@ -16,6 +16,7 @@ import { reportProbe } from '../../../detection/probe-result.ts';
 import { isGone, lostByMs, type ObserverInput, silentLinkForMs } from '../../../detection/suspicion.ts';
 import type { Context } from '../../../leader/context.ts';
 import type { Suspect } from '../../../leader/group-run.ts';
+import type { SiteName } from '../../../primitives/identifiers.ts';
 import type { Instant } from '../../../primitives/instant.ts';
 import { LIMITS } from '../../../primitives/limits.ts';
 import { busyTimeoutOf } from '../../../state/groups/settings.ts';
@@ -71,7 +72,13 @@ function probeAndReport(
     return;
   }
   const { group, replica } = known;
-  const timeoutMs = probeTimeMs(observerOf(context, group, suspect, now));
+  const observer = observerOf(context, group, suspect, now);
+  const shared = resultAtLostSite(context, observer, ref, replica.site);
+  if (shared !== null) {
+    say(shared, now);
+    return;
+  }
+  const timeoutMs = probeTimeMs(observer);
   const isLast = probedMs + timeoutMs >= Math.min(CONFIRMATION_PROBE_MS, group.detectionMs);
   const probeId = context.takeId();
   const [oldest] = probes.keys();
@@ -80,9 +87,13 @@ function probeAndReport(
     // The group may have been removed since.
     const probed = findServer(context, suspect);
     if (probed === null) return;
-    const observer = observerOf(context, probed.group, suspect, at);
     const brokerSiteHeard = context.hearsSite(probed.replica.site, at);
-    const testimony = reportProbe({ ...observer, site, freshProbe, brokerSiteHeard });
+    const testimony = reportProbe({
+      ...observerOf(context, probed.group, suspect, at),
+      site,
+      freshProbe,
+      brokerSiteHeard,
+    });
     if (isLast || testimony.verdict === 'dead' || freshProbe.outcome.kind !== 'silent') say(testimony, at);
     else probeAndReport(context, probes, suspect, at, say, probedMs + timeoutMs);
   });
@@ -93,6 +104,29 @@ function probeAndReport(
     target: { ...ref, address: replica.endpoints.client },
     timeoutMs,
   });
+}
+
+/**
+ * This node's result without a new probe, if the server's whole site is lost and the last periodic probe finds it dead.
+ * A new connection would only show once more that the site accepts none. Null in any other case.
+ */
+function resultAtLostSite(
+  context: Context,
+  observer: ObserverInput,
+  ref: ReplicaRef,
+  site: SiteName,
+): ProbeResult | null {
+  const outcome = observer.master?.newest.outcome;
+  if (!context.lostSites.has(site) || outcome?.kind !== 'silent') return null;
+  const result = reportProbe({
+    ...observer,
+    site: context.options.site,
+    freshProbe: { ref, fresh: false, outcome },
+    brokerSiteHeard: context.hearsSite(site, observer.now),
+  });
+  return result.verdict === 'dead'
+    ? { ...result, detail: `${result.detail}; all of ${site} is unreachable` }
+    : null;
 }
 
 /** The timeout of a short probe is this time plus three round trips: to connect, to log in and to ask. */
@@ -147,6 +181,7 @@ export function observerOf(
     now,
     watchingSinceMs: context.watchingSinceMs.get(group.key) ?? now.monotonicMs,
     stalledUntilMs: context.stalledUntilMs,
+    elapsed: context.lateness.elapsed,
   };
 }
 

@@ -20,6 +20,9 @@ export const REMOVE_AFTER_AT_LEAST_MS = 2_000;
  */
 const MASTER_OUTLIVES_MS = 300;
 
+/** A node that was late for longer than this does not trust its check of a host, which takes about as long. */
+const LATE_MS = 200;
+
 export const removeAfterMs = (group: BrokerGroup): number =>
   Math.max(REMOVE_AFTER_AT_LEAST_MS, 2 * group.detectionMs);
 
@@ -60,7 +63,7 @@ function hasLostItsHost(context: Context, group: BrokerGroup, id: ReplicaId, now
   const evidence = evidenceOf(context, group, id);
   if (id === group.master || !isHostGone(evidence) || !busyTimeoutOf(group).hurriesWhenGone) return false;
   const heardMs = evidence?.heardAtMs ?? 0;
-  if (now.monotonicMs - heardMs >= removeAfterMs(group) || (context.stalledUntilMs ?? 0) > heardMs)
+  if (now.monotonicMs - heardMs >= removeAfterMs(group) || context.lateness.since(heardMs) > LATE_MS)
     return false;
   const master = evidenceOfMaster(context, group);
   // The master just became reachable again. The same outage probably hid this slave.

@@ -53,6 +53,9 @@ import { shortfallText, whyUnread, worstCaseBytes } from './shortfall.ts';
  */
 const NEXT_ROUND_MS = { first: 50, longest: 500 } as const;
 
+/** After so many rounds without the verdict `dead`, a master no longer has the priority of a new failure. */
+const EMPTY_ROUNDS_AS_FIRST = 2;
+
 const MASTER_IN_DOUBT = ['held', ...LEFT_ALONE] as const;
 
 /**
@@ -108,7 +111,8 @@ export function suspectMaster(
 
 function getsSlot(context: Context, { key }: BrokerGroup, run: GroupRun, { monotonicMs }: Instant): boolean {
   const rankOf = (): number => context.resyncs.rankOf(context.state(), key, monotonicMs);
-  return context.failovers.admits(key, run.wasJudged, rankOf, monotonicMs);
+  const isRepeat = run.wasJudged && (run.emptyRounds === 0 || run.emptyRounds > EMPTY_ROUNDS_AS_FIRST);
+  return context.failovers.admits(key, isRepeat, rankOf, monotonicMs);
 }
 
 /** For each ground of suspicion: whether the master may still be running, because it answers or did a moment ago. */
