@@ -70,6 +70,7 @@ const rotationPlanSchema = z.object({
       predictedMs: millisecondsSchema,
     }),
   ),
+  /** It and the times of the steps are only assumed while a group that would move has no `predictedGapMs`. */
   predictedMs: millisecondsSchema,
   /** The planned move of each group, those with a problem first. Each master leaves its IDC once, and returns. */
   groups: z.array(
@@ -80,6 +81,7 @@ const rotationPlanSchema = z.object({
       from: placeSchema,
       /** The server that would become master. Null if the master cannot be moved now; `problem` then says why. */
       to: placeSchema.nullable(),
+      /** Null if the master cannot be moved, or if this tier has not measured a move of its kind yet. */
       predictedGapMs: millisecondsSchema.nullable(),
       /** Which earlier measurements `predictedGapMs` is based on, in words. */
       basis: z.string(),

@@ -91,18 +91,22 @@ export function termsOf(words: readonly string[], options: TermOptions): Rotatio
 
 function planText(paint: Paint, plan: RotationPlanAnswer): string {
   const bullets = (lines: readonly string[]): string => lineList(lines.map((line) => `- ${line}`));
+  const isMeasured = plan.groups.every(({ to, predictedGapMs }) => to === null || predictedGapMs !== null);
+  const groups = counted(plan.groups.length + plan.leftOff, 'group');
   const head = facts([
     ['plan for', 'a rotation (nothing was changed)'],
     [
       'predicted',
-      `${durationText(plan.predictedMs)} for ${counted(plan.groups.length + plan.leftOff, 'group')}`,
+      isMeasured
+        ? `${durationText(plan.predictedMs)} for ${groups}`
+        : `not yet for ${groups}: predictions come from the moves of earlier drills`,
     ],
     ...termsFacts(plan.terms),
   ]);
   const steps = plan.steps.map((step, index) => [
     `${index + 1} ${stepName(step)}`,
     step.kind === 'hold' ? '' : String(step.groups),
-    durationText(step.predictedMs),
+    isMeasured || step.groups === 0 ? durationText(step.predictedMs) : 'not measured yet',
   ]);
   const moves = plan.groups.flatMap(({ from, to, kind, predictedGapMs, basis, ...name }) => {
     if (to === null) return [];

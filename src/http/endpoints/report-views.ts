@@ -8,7 +8,7 @@ import { keyParts } from '../../core/primitives/identifiers.ts';
 import { accepted, type Result, refused } from '../../core/primitives/refusal.ts';
 import { sizeText } from '../../core/primitives/size-text.ts';
 import { stalledWaitCount } from '../../core/promotion/draining.ts';
-import { predictedMsOf } from '../../core/state/rotations/prediction.ts';
+import { kindsMeasuredBefore, predictedMsOf } from '../../core/state/rotations/prediction.ts';
 import {
   currentStep,
   gapIn,
@@ -141,7 +141,12 @@ export function reportSummaryView(state: MetadataState, report: Report): ReportS
   const rows = rowsOf(state, report);
   const totals = report.archive?.totals ?? totalsOf(rows, idcsOf(state));
   const pause = lastingPause(report);
-  const steps = report.steps.map((step) => stepView(step, pause));
+  const measured = kindsMeasuredBefore(state, report);
+  const isGuess = ({ groups }: Step): boolean => groups > 0 && rows.some(({ kind }) => !measured.has(kind));
+  const steps = report.steps.map((step) => ({
+    ...stepView(step, pause),
+    ...(isGuess(step) && { predictedMs: null }),
+  }));
   const index = currentStep(report);
   return {
     ...{ id, kind, by, startedWallMs, endedWallMs, steps, pause },
@@ -153,7 +158,7 @@ export function reportSummaryView(state: MetadataState, report: Report): ReportS
     abort: abort && { by: abort.by, reason: abort.reason, wallMs: abort.wallMs },
     totals: {
       ...totals,
-      predictedMs: predictedMsOf(report.steps),
+      predictedMs: report.steps.some(isGuess) ? null : predictedMsOf(report.steps),
       tookMs: endedWallMs === null ? null : steps.reduce((sum, { tookMs }) => sum + (tookMs ?? 0), 0),
       lostBytes: totals.lostBytes?.toString() ?? null,
     },
@@ -172,9 +177,14 @@ export function reportView(state: MetadataState, report: Report): DrillReport {
   const evacuated = report.steps
     .filter(({ kind, state }) => kind === 'evacuation' && state !== 'waiting')
     .map(({ idc }) => idc);
+  const measured = kindsMeasuredBefore(state, report);
   const groups = troubleFirst(rowsOf(state, report), idcs).map((row) => {
     const count = stalledWaitCount(state.groups.get(row.group), evacuated);
-    return { ...groupView(row, idcs), ...(count !== null && { stalledWaitCount: count }) };
+    return {
+      ...groupView(row, idcs),
+      ...(!measured.has(row.kind) && { predictedGapMs: null }),
+      ...(count !== null && { stalledWaitCount: count }),
+    };
   });
   return {
     ...summary,

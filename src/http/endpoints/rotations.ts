@@ -38,7 +38,7 @@ import { termsOf } from './schedules.ts';
 const BASES: Readonly<Record<Prediction['basis'], string>> = {
   own: 'its moves in the last drill',
   alike: 'moves of its kind in earlier drills',
-  default: 'a default: no move of its kind was measured yet',
+  default: 'nothing: no move of its kind was measured yet',
 };
 
 /** The maximum number of groups that one warning names. */
@@ -116,7 +116,7 @@ function planView(state: MetadataState, terms: RotationTerms, plan: Plan): Rotat
     return {
       ...keyParts(row.group),
       ...{ kind: standing.kind, from: row.from, to: row.move?.to ?? null },
-      predictedGapMs: row.move === null ? null : gapMs,
+      predictedGapMs: row.move === null || basis === 'default' ? null : gapMs,
       basis: BASES[basis],
       problem: row.problem?.message ?? null,
     };
