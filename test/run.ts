@@ -15,12 +15,10 @@ import { run } from 'node:test';
 import { spec } from 'node:test/reporters';
 import { pathToFileURL } from 'node:url';
 import { parseArgs } from 'node:util';
-import { bundleCommand } from './runner/bundled-command.ts';
 import { Progress } from './runner/progress.ts';
 import { RunTally } from './runner/run-tally.ts';
 import { isInRun, RUNS, type Run } from './runner/runs.ts';
 import { batchesOf, groupOfTestFile, needsTheMachineAlone } from './runner/test-group.ts';
-import { BUNDLE_VARIABLE } from './support/pollux-process.ts';
 import { repositoryRoot, walkFiles } from './support/repository.ts';
 import { RUN_VARIABLE } from './support/run-length.ts';
 import { type Lanes, sideBySide } from './support/side-by-side.ts';
@@ -69,9 +67,6 @@ if (files.length === 0) {
 }
 // Processes that run tests inherit it.
 if (runName !== undefined) process.env[RUN_VARIABLE] = runName;
-const isOfThisBuild = values.root === repositoryRoot && process.env['POLLUX_UNDER_TEST'] === undefined;
-if (group === 'real' && runName !== 'short' && isOfThisBuild)
-  process.env[BUNDLE_VARIABLE] = await bundleCommand(values.root);
 
 /** The file that is run for one of the source tree. */
 function executable(file: string): string {

@@ -16,7 +16,7 @@ import { readText } from '../manual/markdown.ts';
 import { issue } from '../support/certificates.ts';
 import { eventually } from '../support/eventually.ts';
 import { ownHost } from '../support/own-host.ts';
-import { unbundledEntry } from '../support/pollux-process.ts';
+import { polluxEntry } from '../support/pollux-process.ts';
 import { createSites } from '../support/sites.ts';
 
 const IMAGE = readText('deploy/container/Containerfile');
@@ -99,7 +99,7 @@ async function formTier(
     );
     // The capability lets the user read a checkout in anybody's home directory.
     const asUser = `setpriv --reuid ${user} --regid ${group} --clear-groups --pdeathsig KILL --inh-caps +dac_read_search --ambient-caps +dac_read_search`;
-    host.start(`exec ${asUser} node ${unbundledEntry} ${command} 2>log`, {
+    host.start(`exec ${asUser} node ${polluxEntry} ${command} 2>log`, {
       ...Object.fromEntries(secrets),
       HOSTNAME: host.hostname,
     });

@@ -92,7 +92,7 @@ describe('the installed package', () => {
       assert.ok(version.startsWith(`v${node}.`), version);
       const installed = join(folder, 'node_modules/pollux');
       const files = (await run(installed, 'find', '.', '-type', 'f')).split('\n');
-      assert.ok(files.includes('./dist/src/main/pollux.js'));
+      assert.ok(files.includes('./dist/command/pollux.js'));
       assert.ok(files.includes('./dist/types/sdk/index.d.ts'));
       assert.ok(files.includes('./docs/start/sentinel.md'));
       // The next tests use Redis alone, without the clients of Kafka and RocketMQ.

@@ -17,7 +17,7 @@ import { BrokerCaller } from '../support/broker-caller.ts';
 import { goTo, openTab, startBrowser } from '../support/browser.ts';
 import { ANSWER_TIMEOUT_MS, eventually } from '../support/eventually.ts';
 import { type Ground, isWhole, operate, prepareGround, TOPIC, taken } from '../support/ground.ts';
-import { runPollux, unbundledEntry } from '../support/pollux-process.ts';
+import { polluxEntry, runPollux } from '../support/pollux-process.ts';
 import { readBack } from '../support/read-back.ts';
 import { remotingClient } from '../support/remoting-client.ts';
 import { longTest } from '../support/run-length.ts';
@@ -71,7 +71,7 @@ async function startInitTier(): Promise<Tier> {
   for (const { site, name } of PLACES) hosts.push(await sites.host(site, name));
   // The bundle of the tests is not beside the unit file that `init` copies.
   execFileSync(process.execPath, [
-    unbundledEntry,
+    polluxEntry,
     'init',
     ...hosts.map(({ address }) => address),
     '--rocketmq',

@@ -1,22 +1,17 @@
 /** The built `pollux` command as a process of its own: what it printed and the code it ended with. */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
+import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { WAIT_LIMIT_MS } from './eventually.ts';
 
 /** POLLUX_UNDER_TEST names the command of another build, to see that a test fails on a release with the fault. */
-export const unbundledEntry = resolve(
-  import.meta.dirname,
-  process.env['POLLUX_UNDER_TEST'] ??
-    (import.meta.dirname.includes('/dist/') ? '../../src/main/pollux.js' : '../../dist/src/main/pollux.js'),
-);
-/** `test/run.ts` names a bundle of the same code there, which starts sooner. */
-export const BUNDLE_VARIABLE = 'POLLUX_TEST_BUNDLE';
-const bundle = process.env[BUNDLE_VARIABLE];
-/** A copy of the build with a planted bug inherits the variable, and has to run its own code. */
-const isOfThisBuild =
-  bundle !== undefined && resolve(bundle, '../..') === resolve(unbundledEntry, '../../..');
-export const polluxEntry = isOfThisBuild ? bundle : unbundledEntry;
+const underTest = process.env['POLLUX_UNDER_TEST'];
+const built = resolve(import.meta.dirname, import.meta.dirname.includes('/dist/') ? '../..' : '../../dist');
+export const unbundledEntry = resolve(import.meta.dirname, underTest ?? resolve(built, 'src/main/pollux.js'));
+const bundle = resolve(built, 'command/pollux.js');
+/** The command that ships. A copy of the build with a planted bug has no bundle, and runs its own files. */
+export const polluxEntry = underTest === undefined && existsSync(bundle) ? bundle : unbundledEntry;
 const running = new Set<ChildProcess>();
 
 process.once('exit', () => {

@@ -1,6 +1,7 @@
 /** `pollux init`: writes a folder for each host of a new tier, with its configuration, secrets, certificate and systemd unit. */
 import { hash, randomBytes } from 'node:crypto';
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { createRequire } from 'node:module';
 import { dirname, join, resolve } from 'node:path';
 import { InvalidArgumentError } from 'commander';
 import { shellWord } from '../../core/primitives/command-line.ts';
@@ -18,7 +19,8 @@ import { certifyNode } from '../security/node-certificate.ts';
 import { lineList, type Paint, section, table } from '../terminal.ts';
 import { readHost } from './member.ts';
 
-const UNIT = new URL('../../../../deploy/pollux.service', import.meta.url);
+/** The package finds itself by name, because this file is at another depth in the bundled command. */
+const UNIT = join(createRequire(import.meta.url).resolve('pollux/package.json'), '../deploy/pollux.service');
 
 const PLACES = [
   { name: 'pollux-a', site: 'idc-a', siteKind: 'idc' },

@@ -4,7 +4,7 @@ import { copyFileSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { parse } from 'yaml';
 import { eventually } from '../../../support/eventually.ts';
-import { unbundledEntry } from '../../../support/pollux-process.ts';
+import { polluxEntry } from '../../../support/pollux-process.ts';
 import { Agent } from '../agent.ts';
 import { CLIENT_IDC, CLUSTER, type GroundPlan, type RocketmqGround } from '../ground.ts';
 import { VERSIONS } from '../jars.ts';
@@ -18,7 +18,7 @@ const RELEASES = [VERSIONS.newest, VERSIONS.naming] as const;
 /** The nodes take their section `rocketmq` and their certificate from `init`. No node runs at the hosts that it names. */
 function newTierGround(directory: string): GroundPlan {
   const [out, hosts] = [join(directory, 'tier'), ['127.0.0.1', '127.0.0.2', '127.0.0.3']];
-  execFileSync(process.execPath, [unbundledEntry, 'init', ...hosts, '--rocketmq', '--out', out]);
+  execFileSync(process.execPath, [polluxEntry, 'init', ...hosts, '--rocketmq', '--out', out]);
   const inFolder = (file: string): string => join(out, 'pollux-a', file);
   const text = readFileSync(inFolder('site.yaml'), 'utf8');
   const { rocketmq, tls } = parse(text.replaceAll(/(?<=[fF]ile: )[\w.-]+/g, inFolder));
