@@ -81,7 +81,10 @@ export class Runtime {
     if (this.#stage === 'stopped') return;
     this.#stage = 'runs';
     this.#loop = loop;
-    this.#ports.transport.onMessage((from, message) => this.input({ kind: 'peer', from, message }));
+    this.#ports.transport.onMessage((from, message) => {
+      this.input({ kind: 'peer', from, message });
+      this.#tickIfSoonDue();
+    });
     for (const driver of this.#ports.drivers.values()) {
       driver.onObservation((observation) => this.input({ kind: 'observed', observation }));
     }
@@ -114,6 +117,18 @@ export class Runtime {
     this.#tickedMs = now.monotonicMs;
     if (isLate) setImmediate(() => this.input({ kind: 'tick' }));
     else this.input({ kind: 'tick' });
+  }
+
+  /**
+   * A follower at rest is woken by each heartbeat anyway. If it ticks then, it needs no wake-up for the tick, and its own
+   * messages reach the leader together with its reply.
+   */
+  #tickIfSoonDue(): void {
+    const dueInMs = this.#tickedMs + this.#tickIntervalMs - this.#ports.clock.now().monotonicMs;
+    const isSoonDue = dueInMs > 0 && dueInMs < this.#tickIntervalMs / 4;
+    if (!isSoonDue || this.#stage !== 'runs' || this.#loop.leads()) return;
+    this.#ticker?.refresh();
+    this.#tick();
   }
 
   #setTicker(intervalMs: number): void {

@@ -173,15 +173,15 @@ class Exchange {
         this.close();
       };
       const batch: Batch = { commands, answers: [], settle, timeout: timeoutAfterReads(timeoutMs, timeOut) };
-      this.#write(commands.map(encodeCommand).join(''), this.#batches.push(batch) > 1);
+      this.#batches.push(batch);
+      this.#write(commands.map(encodeCommand).join(''));
     });
   }
 
-  /** An action pipelines dozens of commands. Those after the first share one system call. */
-  #write(text: string, isPipelined: boolean): void {
-    if (isPipelined && this.#unsent === '') process.nextTick(() => this.#flush());
+  /** An action pipelines dozens of commands. They share one system call, and wake the server once. */
+  #write(text: string): void {
+    if (this.#unsent === '') process.nextTick(() => this.#flush());
     this.#unsent += text;
-    if (!isPipelined) this.#flush();
   }
 
   #flush(): void {

@@ -44,6 +44,7 @@ function scenery(
   let receive: (from: typeof PEER, message: PeerMessage) => void = () => undefined;
   const loop: RunnableLoop = {
     tickIntervalMs: () => 10,
+    leads: () => true,
     nodesSharing: () => [],
     step: (input) => {
       assert.equal(depth, 0, 'inputs never nest');

@@ -247,11 +247,17 @@ export class NodeLoop {
     this.#out.raft(messages);
   }
 
+  leads(): boolean {
+    return this.#leaderWatch.leading;
+  }
+
   /** The time after which the next `tick` is wanted. Waking the thread is most of what a node at rest costs. */
   tickIntervalMs({ monotonicMs }: Instant): number {
     const { heartbeatIntervalMs } = this.#options.raft;
     const isLed = (this.#leaderWatch.heardAgoMs(monotonicMs) ?? Infinity) < 2 * heartbeatIntervalMs;
     if (!isLed || monotonicMs < this.#busyUntilMs || this.#coordinator.hasDoubts()) return TICK_MS.busy;
+    // A follower's tick is due a little after the next heartbeat, so that the runtime can handle both at once.
+    if (!this.leads()) return TICK_MS.atRest + TICK_MS.busy;
     // A whole number of ticks spans a heartbeat interval. The extra millisecond allows for a timer that fires early.
     return 1 + Math.ceil(heartbeatIntervalMs / Math.ceil(heartbeatIntervalMs / TICK_MS.atRest));
   }

@@ -174,20 +174,22 @@ async function lookCloser(
   known: Inspection,
 ): Promise<Step<Inspection>> {
   const problems = [...known.problems];
-  const preparation = await readPreparation(session, context);
+  const [preparation, users, settings, profile, audience, watched] = await Promise.all([
+    readPreparation(session, context),
+    session.askForStrings(['ACL', 'USERS']),
+    readSettings(session, ['save', 'appendonly', 'aclfile']),
+    readProfile(context, session),
+    readAudience(session),
+    watchedBySentinel(session),
+  ]);
   if (!preparation.ok) return preparation;
-  const users = await session.askForStrings(['ACL', 'USERS']);
   if (!users.ok) return users;
+  if (!settings.ok) return settings;
+  if (!profile.ok) return profile;
+  if (!audience.ok) return audience;
+  if (!watched.ok) return watched;
   const foreign = preparation.value.knowsKeeper ? null : foreignUsers(users.value);
   if (foreign !== null) problems.push({ code: foreign.code, message: foreign.detail });
-  const settings = await readSettings(session, ['save', 'appendonly', 'aclfile']);
-  if (!settings.ok) return settings;
-  const profile = await readProfile(context, session);
-  if (!profile.ok) return profile;
-  const audience = await readAudience(session);
-  if (!audience.ok) return audience;
-  const watched = await watchedBySentinel(session);
-  if (!watched.ok) return watched;
   if (watched.value) {
     problems.push({
       code: 'watchedBySentinel',
