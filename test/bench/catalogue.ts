@@ -1,25 +1,17 @@
 /** Every benchmark by the name it is asked for. README.md of this folder has a row for each, which a test compares. */
 
-import { allocation } from './allocation.ts';
 import type { Benchmark } from './benchmark.ts';
-import { commits } from './commits.ts';
-import { consoleCost } from './console.ts';
-import { core } from './core.ts';
 import { election } from './election.ts';
 import { etcdCommits } from './etcd-commits.ts';
 import { failover } from './failover.ts';
 import { fleet } from './fleet.ts';
 import { governance } from './governance.ts';
-import { heap } from './heap.ts';
 import { mass } from './mass.ts';
-import { memory } from './memory.ts';
 import { partition } from './partition.ts';
 import { protection } from './protection.ts';
-import { restart } from './restart.ts';
 import { rocketmq } from './rocketmq.ts';
 import { rocketmqFailover } from './rocketmq-failover.ts';
 import { routes } from './routes.ts';
-import { sampler } from './sampler.ts';
 import { sdk } from './sdk.ts';
 import { sentinel } from './sentinel.ts';
 import { state } from './state.ts';
@@ -28,7 +20,6 @@ import { watching } from './watching.ts';
 
 export const BENCHMARKS: Readonly<Record<string, Benchmark>> = {
   routes,
-  commits,
   tls,
   etcd: etcdCommits,
   election,
@@ -37,18 +28,11 @@ export const BENCHMARKS: Readonly<Record<string, Benchmark>> = {
   mass,
   watching,
   fleet,
-  core,
-  allocation,
-  memory,
-  heap,
-  restart,
   state,
-  console: consoleCost,
   sdk,
   sentinel,
   rocketmq,
   'rocketmq-failover': rocketmqFailover,
-  sampler,
   governance,
   protection,
 };

@@ -27,7 +27,7 @@ test('what is no benchmark ends with 2 and the names of those that are', async (
   for (const words of [
     ['constructor'],
     [],
-    ['routes', 'commits'],
+    ['routes', 'tls'],
     ['routes', '--jsno'],
     ['watching', '--only', '41'],
   ]) {
@@ -36,17 +36,6 @@ test('what is no benchmark ends with 2 and the names of those that are', async (
     assert.equal(stdout, '');
     for (const name of names) assert.match(stderr, new RegExp(`^ {2}${name} `, 'm'));
   }
-});
-
-test('with --json the last line is one object with figure, peer, ratio, unit and met', async () => {
-  const { code, stdout } = await run('allocation', '--tiny', '--json');
-  assert.equal(code, 0);
-  const result: unknown = JSON.parse(stdout.trimEnd().split('\n').at(-1) ?? '');
-  assert.ok(typeof result === 'object' && result !== null);
-  const kinds = new Map(Object.entries(result).map(([key, value]) => [key, typeof value]));
-  for (const key of ['figure', 'peer', 'ratio']) assert.equal(kinds.get(key), 'number', key);
-  assert.equal(kinds.get('unit'), 'string');
-  assert.equal(kinds.get('met'), 'boolean');
 });
 
 test('the README has a row for each benchmark and for nothing else', async () => {

@@ -4,11 +4,10 @@
  */
 import { setTimeout as pause } from 'node:timers/promises';
 import Table from 'cli-table3';
-import { LOOPBACK } from '../support/machine.ts';
 import type { Benchmark, Outcome, Progress, Selection, Size } from './benchmark.ts';
 import { startFarm } from './fleet/farm.ts';
 import { declareTopics, startManaged, watchDisturbances } from './fleet/managed.ts';
-import { startSentinels } from './fleet/sentinels.ts';
+import { startSentinel } from './fleet/sentinel.ts';
 import { type Servers, startRealServers } from './fleet/servers.ts';
 import { measureUsage, type Usage, type Windows } from './fleet/usage.ts';
 import { rounded } from './samples.ts';
@@ -110,13 +109,13 @@ async function measureSentinel(
   windows: Windows,
   progress: Progress,
 ): Promise<Usage> {
-  const sentinels = await startSentinels(servers.groups, [LOOPBACK]);
+  const sentinel = await startSentinel(servers.groups);
   try {
-    const pids = sentinels.map((sentinel) => sentinel.pid());
+    const pids = [sentinel.pid()];
     progress(`all groups are whole; pid ${pids.join()}`);
     return (await measureUsage(pids, servers, load, windows, progress)).first;
   } finally {
-    await Promise.all(sentinels.map((sentinel) => sentinel.stop()));
+    await sentinel.stop();
   }
 }
 

@@ -27,7 +27,6 @@ const BY_HAND_ONLY: readonly string[] = [
   'fleet',
   'rocketmq',
   'rocketmq-failover',
-  'sampler',
 ];
 
 /** A few seconds on a quiet machine; this is for one that never ends. */
@@ -48,6 +47,8 @@ for (const [name, { needs = [] }] of Object.entries(BENCHMARKS)) {
       assert.ok('figure' in result && typeof result.figure === 'number' && result.figure > 0, stdout);
       assert.ok('peer' in result && typeof result.peer === 'number' && result.peer > 0, stdout);
       assert.ok('ratio' in result && typeof result.ratio === 'number' && result.ratio > 0, stdout);
+      assert.ok('unit' in result && typeof result.unit === 'string', stdout);
+      assert.ok('met' in result && typeof result.met === 'boolean', stdout);
     });
   if (needs.length > 0)
     test(`${name} says what it needs where that is missing`, async () => {

@@ -8,7 +8,6 @@ import { MASTERS_IDC, type Server, SLAVES_IDC } from './servers.ts';
 
 const FARM = 'farm';
 const SURVIVING_SITES = [SLAVES_IDC, 'witness'] as const;
-export const SITES = [MASTERS_IDC, ...SURVIVING_SITES] as const;
 
 export type SitedFarm = {
   readonly farm: Farm;

@@ -1,12 +1,10 @@
 /**
- * A node for the commit benchmark: loop, runtime, disk log and peer transport of a real one, without listeners and
- * brokers. It notes the size of every batch that it syncs, and as the leader it is its own client: commands enter at
- * the face that listeners use, so that what is measured is consensus and disk, not HTTP.
+ * A node whose commits are measured. It has the loop, runtime, disk log and peer transport of a real one, but no listeners
+ * and no brokers. As the leader it proposes the commands itself, so the figure is of consensus and disk, and not of HTTP.
  */
 
 import type { NodeApi } from '../../../src/core/node/node-api.ts';
 import { NodeLoop } from '../../../src/core/node/node-loop.ts';
-import type { LogPort } from '../../../src/core/node/ports.ts';
 import { nodeName, siteName } from '../../../src/core/primitives/identifiers.ts';
 import { LIMITS } from '../../../src/core/primitives/limits.ts';
 import { refused } from '../../../src/core/primitives/refusal.ts';
@@ -21,7 +19,7 @@ import { createLogger } from '../../../src/platform/logger.ts';
 import { tcpTransport } from '../../../src/platform/peers/transport.ts';
 import { peerTlsOf } from '../../support/certificates.ts';
 import { percentile } from '../samples.ts';
-import { type Batch, type CommitLoad, type CommitNodeStart, commitNodeQuestion } from './commit-messages.ts';
+import { type CommitLoad, type CommitNodeStart, commitNodeQuestion } from './commit-messages.ts';
 import { answerQuestions } from './forked.ts';
 
 const ELECTION_TIMEOUT_MS = 500;
@@ -29,28 +27,13 @@ const HEARTBEAT_INTERVAL_MS = 50;
 /** Keys are used again and again: the tier holds only so many, and its state is not what is measured. */
 const KEYS = 1_000;
 
-type Node = { readonly nodeApi: NodeApi; readonly batches: Batch[] };
-
-/** Everything passes through; what was written is noted. */
-const noting = (log: LogPort, batches: Batch[]): LogPort => ({
-  load: () => log.load(),
-  close: () => log.close(),
-  stageSnapshot: (index, data) => log.stageSnapshot(index, data),
-  persist: (batch) => {
-    const bytes = batch.entries.reduce((total, { data }) => total + data.length, 0);
-    batches.push({ entries: batch.entries.length, bytes });
-    return log.persist(batch);
-  },
-});
-
-async function start(question: CommitNodeStart): Promise<Node> {
+async function start(question: CommitNodeStart): Promise<NodeApi> {
   const { node, directory, nodes } = question;
   const self = nodeName(node);
   const own = must(nodes.find(({ name }) => name === node));
   const clock = systemClock();
   const logger = createLogger({ level: 'error', node, to: { kind: 'stderr' } });
-  const batches: Batch[] = [];
-  const disk = noting(await openDiskLog({ directory, node: self }), batches);
+  const disk = await openDiskLog({ directory, node: self });
   const voters = nodes.map(({ name, site }) => ({ node: nodeName(name), site: siteName(site) }));
   const loop = new NodeLoop(
     {
@@ -114,7 +97,7 @@ async function start(question: CommitNodeStart): Promise<Node> {
   });
   runtime.start();
   await transport.start();
-  return { nodeApi: runtime.nodeApi(), batches };
+  return runtime.nodeApi();
 }
 
 /** Commands of exactly `bytes` bytes in the log, a new one each time, as a listener makes them. */
@@ -157,22 +140,20 @@ function must<Value>(value: Value | undefined | null): Value {
   return value;
 }
 
-let node: Node | null = null;
+let node: NodeApi | null = null;
 answerQuestions(commitNodeQuestion, async (question) => {
   switch (question.kind) {
     case 'start':
       node = await start(question);
       return {};
     case 'status': {
-      const { role, commitIndex, appliedIndex } = must(node).nodeApi.status();
+      const { role, commitIndex, appliedIndex } = must(node).status();
       return {
-        isLeader: role === 'leader' && must(node).nodeApi.isCurrent() && appliedIndex > 0,
+        isLeader: role === 'leader' && must(node).isCurrent() && appliedIndex > 0,
         commitIndex,
       };
     }
     case 'commit':
-      return commit(must(node).nodeApi, question);
-    case 'batches':
-      return { batches: must(node).batches.splice(0) };
+      return commit(must(node), question);
   }
 });

@@ -50,9 +50,9 @@ async function startGroup(
   return { name, servers };
 }
 
-export const monitorLines = (name: string, masterAddress: string, downAfterMs = DOWN_AFTER_MS): string[] => [
+export const monitorLines = (name: string, masterAddress: string): string[] => [
   `sentinel monitor ${name} ${masterAddress.replace(':', ' ')} ${QUORUM}`,
-  `sentinel down-after-milliseconds ${name} ${downAfterMs}`,
+  `sentinel down-after-milliseconds ${name} ${DOWN_AFTER_MS}`,
   `sentinel failover-timeout ${name} ${FAILOVER_TIMEOUT_MS}`,
   `sentinel parallel-syncs ${name} 1`,
 ];
