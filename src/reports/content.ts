@@ -1,5 +1,7 @@
 /** What the report of a drill says, in plain text and without a format. Times are UTC. */
+
 import type { DrillReport, ReportGroup, ReportStep, ReportSummary } from '../contract/drill-reports.ts';
+import type { RotationPlanAnswer } from '../contract/rotations.ts';
 import { counted, durationText } from '../core/primitives/figure-text.ts';
 import { sizeText } from '../core/primitives/size-text.ts';
 
@@ -70,6 +72,10 @@ export const PAUSE_CAUSES: Readonly<Record<DrillReport['pauses'][number]['cause'
 };
 
 export const stateOf = ({ state }: Pick<ReportSummary | ReportStep, 'state'>): Cell => STATES[state];
+
+/** Whether moves like each of the plan's were measured. If not, its times are only the defaults that schedules use. */
+export const isMeasured = ({ groups }: RotationPlanAnswer): boolean =>
+  groups.every(({ to, predictedGapMs }) => to === null || predictedGapMs !== null);
 
 export const stepName = ({ kind, idc }: Pick<ReportStep, 'kind' | 'idc'>): string =>
   ({ evacuation: `evacuate ${idc}`, hold: `hold ${idc} empty`, return: `return to ${idc}` })[kind];

@@ -143,7 +143,7 @@ describe('an operator at the console', () => {
     await click('Plan a rotation');
     await dialog().getByLabel('Hold each for').selectOption('60 min');
     await dialog().getByLabel('Return when well for').selectOption('1 s');
-    await reads(dialog(), /The plan: about.*Evacuate idc-a.*Return to idc-b.*orders-a-3 in idc-b.*--hold 1h/);
+    await reads(dialog(), /The plan: .*Evacuate idc-a.*Return to idc-b.*orders-a-3 in idc-b.*--hold 1h/);
     assert.match(await runShown('--plan'), /orders-a/);
     assert.deepEqual(await barriersOf(page), []);
     await confirm('Start the rotation');

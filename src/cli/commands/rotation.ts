@@ -10,7 +10,7 @@ import { commandLine } from '../../core/primitives/command-line.ts';
 import { counted, durationText } from '../../core/primitives/figure-text.ts';
 import { GUARD_DEFAULTS, ROTATION_DEFAULTS } from '../../core/primitives/limits.ts';
 import { sizeText } from '../../core/primitives/size-text.ts';
-import { groupName, KIND_NAMES, placeText, stepName, termsFacts } from '../../reports/content.ts';
+import { groupName, isMeasured, KIND_NAMES, placeText, stepName, termsFacts } from '../../reports/content.ts';
 import { readCount, readDuration, readSeconds, readSize } from '../option-values.ts';
 import { done, EXIT, type Outcome } from '../outcome.ts';
 import { extend, type Invocation, type OptionsOf, type Subcommand } from '../register.ts';
@@ -91,13 +91,12 @@ export function termsOf(words: readonly string[], options: TermOptions): Rotatio
 
 function planText(paint: Paint, plan: RotationPlanAnswer): string {
   const bullets = (lines: readonly string[]): string => lineList(lines.map((line) => `- ${line}`));
-  const isMeasured = plan.groups.every(({ to, predictedGapMs }) => to === null || predictedGapMs !== null);
   const groups = counted(plan.groups.length + plan.leftOff, 'group');
   const head = facts([
     ['plan for', 'a rotation (nothing was changed)'],
     [
       'predicted',
-      isMeasured
+      isMeasured(plan)
         ? `${durationText(plan.predictedMs)} for ${groups}`
         : `not yet for ${groups}: predictions come from the moves of earlier drills`,
     ],
@@ -106,7 +105,7 @@ function planText(paint: Paint, plan: RotationPlanAnswer): string {
   const steps = plan.steps.map((step, index) => [
     `${index + 1} ${stepName(step)}`,
     step.kind === 'hold' ? '' : String(step.groups),
-    isMeasured || step.groups === 0 ? durationText(step.predictedMs) : 'not measured yet',
+    isMeasured(plan) || step.groups === 0 ? durationText(step.predictedMs) : 'not measured yet',
   ]);
   const moves = plan.groups.flatMap(({ from, to, kind, predictedGapMs, basis, ...name }) => {
     if (to === null) return [];

@@ -180,7 +180,13 @@ function Told({ report, frame }: OfReport & { readonly frame: PulseFrame }) {
             'of acknowledged writes',
           ],
           ['Longest gap', spanText(totals.longestGapMs), ofSets],
-          ['Took', spanText(totals.tookMs), `${spanText(totals.predictedMs)} predicted`],
+          [
+            'Took',
+            spanText(totals.tookMs),
+            totals.predictedMs === null
+              ? 'no earlier move to predict from'
+              : `${spanText(totals.predictedMs)} predicted`,
+          ],
           ['Groups', totals.groups, `${totals.away} with another master than at the start`],
         ]}
       />

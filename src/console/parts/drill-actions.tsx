@@ -6,7 +6,7 @@ import type { DrillPlanAnswer } from '../../contract/drills.ts';
 import type { RotationPlanAnswer } from '../../contract/rotations.ts';
 import { commandLine } from '../../core/primitives/command-line.ts';
 import { counted } from '../../core/primitives/figure-text.ts';
-import { stepName } from '../../reports/content.ts';
+import { isMeasured, stepName } from '../../reports/content.ts';
 import { durationWord } from '../commands.ts';
 import { PAGE_LIMITS } from '../limits.ts';
 import { linkTo } from '../places.ts';
@@ -107,7 +107,10 @@ function RotationPlan({ plan }: { readonly plan: RotationPlanAnswer }) {
   const shown = plan.groups.slice(0, PAGE_LIMITS.homeRows);
   return (
     <>
-      <h3>The plan: about {spanText(plan.predictedMs)} in all</h3>
+      <h3>
+        The plan:{' '}
+        {isMeasured(plan) ? `about ${spanText(plan.predictedMs)} in all` : 'no move was measured yet'}
+      </h3>
       {plan.obstacles.map((text) => (
         <Callout key={text} tone="critical" title={text} />
       ))}
@@ -119,8 +122,8 @@ function RotationPlan({ plan }: { readonly plan: RotationPlanAnswer }) {
           <li key={`${step.kind} ${step.idc}`}>
             <b>{stepTitle(step)}</b>
             <span class="muted small">
-              {step.kind !== 'hold' && `${counted(step.groups, 'group')}, `}
-              {spanText(step.predictedMs)}
+              {step.kind === 'hold' ? spanText(step.predictedMs) : counted(step.groups, 'group')}
+              {step.kind !== 'hold' && isMeasured(plan) && `, ${spanText(step.predictedMs)}`}
             </span>
           </li>
         ))}

@@ -64,6 +64,7 @@ describe('/v1/rotations', () => {
       { idc: 'idc-a', longestMs: 40, source: 'producers' },
       { idc: 'idc-b', longestMs: 0, source: 'tier' },
     ]);
+    assert.equal((await report()).groups[0]?.predictedGapMs, null, 'no move has been measured');
     await ask(ENDPOINTS.rotationPause, `${path}/pause`, post({ reason: '<b>lunch</b>' }));
     assert.match(
       (await report()).headline,
