@@ -31,7 +31,8 @@ const LONGEST_ALLOWANCE_MS = 150;
  * otherwise get a check, and so a new connection, for every other probe.
  */
 const PEAK_DECAY = 0.8;
-/** The most concurrent host checks, which bounds the dials when a whole IDC falls silent. A further host is checked with
+/**
+ * The most concurrent host checks, which bounds the dials when a whole IDC falls silent. A further host is checked with
  * its next probe, or when a verdict on its server is due.
  */
 const CHECKS_AT_ONCE = 16;

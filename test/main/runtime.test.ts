@@ -40,6 +40,8 @@ function scenery(
   const inputs: NodeInput[] = [];
   const fatal: unknown[] = [];
   const waiting: { readonly kind: NodeInput['kind']; readonly found: (input: NodeInput) => void }[] = [];
+  const time = { monotonicMs: 0, wallMs: 0 };
+  const stalls: number[] = [];
   let depth = 0;
   let receive: (from: typeof PEER, message: PeerMessage) => void = () => undefined;
   const loop: RunnableLoop = {
@@ -87,7 +89,7 @@ function scenery(
     ended = resolve;
   });
   const runtime = new Runtime(loop, {
-    clock: { now: () => ({ monotonicMs: 0, wallMs: 0 }) },
+    clock: { now: () => ({ ...time }) },
     log: {
       stageSnapshot: async () => undefined,
       load: async () => assert.fail('loaded'),
@@ -106,7 +108,7 @@ function scenery(
     rocketmq,
     heartbeats: { note: () => undefined, hold: async () => assert.fail('held') },
     writeLog: () => undefined,
-    onStall: () => undefined,
+    onStall: (stalledMs) => stalls.push(stalledMs),
     onFatal: (error) => {
       fatal.push(error);
       ended(error);
@@ -118,7 +120,11 @@ function scenery(
       waiting.push({ kind, found });
     });
   const fromPeer = (): void => receive(PEER, { kind: 'raft', message: { type: 'timeoutNow', term: 1 } });
-  return { runtime, loop, inputs, fatal, end, next, fromPeer };
+  const passTime = (durationMs: number): void => {
+    time.monotonicMs += durationMs;
+    time.wallMs += durationMs;
+  };
+  return { runtime, loop, inputs, fatal, stalls, end, next, fromPeer, passTime };
 }
 
 const onRequest =
@@ -170,6 +176,27 @@ test('a node that was admitted starts with the loop that knows of it', () => {
   };
   runtime.start({ ...loop, step });
   assert.deepEqual([inputs, later], [[], [{ kind: 'settle' }]]);
+});
+
+test('the loop learns of a stall before the tick that follows it', async () => {
+  const { runtime, inputs, stalls, next, passTime } = scenery(() => [], neverDone);
+  runtime.start();
+  await next('tick');
+  passTime(5_000);
+  await next('tick');
+  assert.deepEqual([inputs.at(-1)?.kind, stalls.length], ['stalled', 1]);
+});
+
+test('lookups that fill a turn give the loop an input, so that it can send heartbeats', async () => {
+  const { runtime, inputs, passTime } = scenery(() => [], neverDone);
+  runtime.start();
+  const inputsAfter = async (durationMs: number): Promise<number> => {
+    passTime(durationMs);
+    runtime.nodeApi().status();
+    await Promise.resolve();
+    return inputs.length;
+  };
+  assert.deepEqual([await inputsAfter(20), await inputsAfter(60), await inputsAfter(20)], [1, 2, 2]);
 });
 
 test('a batch that is on disk is reported with its number', async () => {

@@ -37,6 +37,17 @@ test('a host is gone only if every attempt to connect is lost', async (t) => {
   assert.equal(await check(server.address, losing(3), null), 'gone');
 });
 
+test('a host at a lost site counts as gone without a connection attempt', async () => {
+  const ports = { clock: systemClock(), timers: systemTimers, openConnection: () => assert.fail('dialled') };
+  const found: string[] = [];
+  const watch = new HostChecks(ports).watch('127.0.0.1:1', (state) => found.push(state));
+  watch.answered(1);
+  watch.setSiteLost(true);
+  watch.probing(null);
+  await eventually('the probe is overdue', async () => found.length > 0);
+  assert.deepEqual(found, ['overdue', 'gone']);
+});
+
 test('behind a full listen backlog, the acknowledged probe shows that the host is there', async (t) => {
   const server = await serverFor(t, { config: ['tcp-backlog 1'] });
   const settings = { address: server.address, credentials: null, tls: null, timeoutMs: 100 };

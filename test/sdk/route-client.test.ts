@@ -54,6 +54,17 @@ describe('route client', () => {
     await eventually('the polls arrive', async () => polls() === SDK_LIMITS.topicsPolledAtOnce);
   });
 
+  test('after a burst, a client fetches known routes again at a limited rate', async () => {
+    const asking = client([await node(route(5))]);
+    const { perSecond, burst } = SDK_LIMITS.routeRefreshes;
+    const topics = Array.from({ length: burst + perSecond }, (_, nth) => `orders-${nth}`);
+    const refreshAll = () => Promise.all(topics.map((topic) => asking.refresh(topic)));
+    await refreshAll();
+    const startedMs = performance.now();
+    assert.ok((await refreshAll()).every(({ ok }) => ok));
+    assert.ok(performance.now() - startedMs > 900, 'those beyond the burst take a second');
+  });
+
   test('a node of a lost tier does not take a client of the restored one back', async () => {
     const restored = await node(
       route(5, { stale: true, revision: { incarnation: 'new', index: 5, restoredEpoch: 60 } }),

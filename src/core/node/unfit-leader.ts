@@ -23,7 +23,7 @@ function isLockedOut(context: Context, sinceMs: number, now: Instant): boolean {
   let hasServers = false;
   for (const ref of managedServers(context, sinceMs)) {
     const reportAtMs = context.evidenceStore.of(ref)?.reportAtMs ?? Number.NEGATIVE_INFINITY;
- if (context.lateness.elapsed(reportAtMs, now.monotonicMs) < UNHEARD_MS) return false;
+    if (context.lateness.elapsed(reportAtMs, now.monotonicMs) < UNHEARD_MS) return false;
     hasServers = true;
   }
   return hasServers;

@@ -5,9 +5,9 @@
 import { assert } from '../primitives/assert.ts';
 import type { NodeName } from '../primitives/identifiers.ts';
 import type { NodeState } from './node-state.ts';
-import { NO_ROUND } from './rounds.ts';
 import { SnapshotAssembly } from './snapshot-assembly.ts';
 import type { RaftEntry, RaftEnvelope, RaftMessage, RaftSnapshot } from './types.ts';
+import { NO_ROUND } from './types.ts';
 
 type Append = Extract<RaftMessage, { type: 'append' }>;
 type Chunk = Extract<RaftMessage, { type: 'snapshotChunk' }>;

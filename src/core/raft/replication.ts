@@ -7,8 +7,8 @@ import type { NodeName } from '../primitives/identifiers.ts';
 import type { NodeState } from './node-state.ts';
 import { Progress, type SnapshotTransfer } from './progress.ts';
 import { reachedByMajority } from './quorum.ts';
-import { NO_ROUND } from './rounds.ts';
 import type { RaftEntry, RaftMessage } from './types.ts';
+import { NO_ROUND } from './types.ts';
 
 type AppendReply = Extract<RaftMessage, { type: 'appendReply' }>;
 type SnapshotReply = Extract<RaftMessage, { type: 'snapshotReply' }>;

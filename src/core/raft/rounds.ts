@@ -9,12 +9,6 @@
  * nothing.
  */
 
-/**
- * The round number of an append that only announces a commit. It gets no reply; an older release does reply, and the
- * leader ignores that.
- */
-export const NO_ROUND = 0;
-
 export class Rounds {
   readonly #begunMs: Float64Array;
   readonly #before: number;

@@ -10,7 +10,7 @@ import { createServer } from 'node:net';
 import { performance } from 'node:perf_hooks';
 import type { PeerMessage, TransportPort } from '../../core/node/ports.ts';
 import type { NodeName } from '../../core/primitives/identifiers.ts';
-import { NO_ROUND } from '../../core/raft/rounds.ts';
+import { NO_ROUND } from '../../core/raft/types.ts';
 import { FEATURE_LEVEL } from '../../core/state/state-parts.ts';
 import type { Logger } from '../logger.ts';
 import { PeerAcceptor, type PeerGuard } from './acceptor.ts';
@@ -22,7 +22,8 @@ import type { Hello } from './handshake.ts';
 import { PeerLink, type PeerLinkStatus } from './link.ts';
 import { type KnownMembers, Roster } from './roster.ts';
 
-/** An append that only announces a commit can wait until clients have their answers, and is then often written together
+/**
+ * An append that only announces a commit can wait until clients have their answers, and is then often written together
  * with the next entries. A heartbeat must not wait for the end of a long turn.
  */
 const isNews = (message: PeerMessage): boolean =>

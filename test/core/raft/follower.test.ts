@@ -2,8 +2,8 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { InvariantError } from '../../../src/core/primitives/assert.ts';
 import { isWellFormed } from '../../../src/core/raft/follower.ts';
-import { NO_ROUND } from '../../../src/core/raft/rounds.ts';
 import type { RaftMessage } from '../../../src/core/raft/types.ts';
+import { NO_ROUND } from '../../../src/core/raft/types.ts';
 import { append, B, bytes, C, entry, newCore, only, restored, sent, settle } from './harness.ts';
 
 const NOW_MS = 5_000;

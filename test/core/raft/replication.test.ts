@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { describe, it, test } from 'node:test';
 import type { RaftCore } from '../../../src/core/raft/raft-core.ts';
-import { NO_ROUND } from '../../../src/core/raft/rounds.ts';
 import type { RaftMessage } from '../../../src/core/raft/types.ts';
+import { NO_ROUND } from '../../../src/core/raft/types.ts';
 import { B, bytes, C, elect, established, newCore, only, restored, sent, settle, took } from './harness.ts';
 
 const NOW_MS = 5_000;

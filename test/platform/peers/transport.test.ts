@@ -5,7 +5,7 @@ import { afterEach, describe, it } from 'node:test';
 import { nodeName } from '../../../src/core/primitives/identifiers.ts';
 import { LIMITS } from '../../../src/core/primitives/limits.ts';
 import { seededRandom } from '../../../src/core/primitives/seeded-random.ts';
-import { NO_ROUND } from '../../../src/core/raft/rounds.ts';
+import { NO_ROUND } from '../../../src/core/raft/types.ts';
 import { FEATURE_LEVEL } from '../../../src/core/state/state-parts.ts';
 import { FRAME, frameOf, jsonFrame } from '../../../src/platform/peers/frames.ts';
 import type { TcpTransportOptions } from '../../../src/platform/peers/transport.ts';
