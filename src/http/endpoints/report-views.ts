@@ -8,7 +8,7 @@ import { keyParts } from '../../core/primitives/identifiers.ts';
 import { accepted, type Result, refused } from '../../core/primitives/refusal.ts';
 import { sizeText } from '../../core/primitives/size-text.ts';
 import { stalledWaitCount } from '../../core/promotion/draining.ts';
-import { kindsMeasuredBefore, predictedMsOf } from '../../core/state/rotations/prediction.ts';
+import { predictedMsOf } from '../../core/state/rotations/prediction.ts';
 import {
   currentStep,
   gapIn,
@@ -65,7 +65,7 @@ const groupView = (row: ReportRow, idcs: readonly SiteName[]): ReportGroup => ({
   kind: row.kind,
   began: row.began,
   ended: row.latest,
-  predictedGapMs: row.predictedGapMs,
+  predictedGapMs: row.isUnmeasured ? null : row.predictedGapMs,
   gaps: idcs.map((idc) => ({ idc, ...gapIn(row, idc) })),
   lostBytes: row.lostBytes?.toString() ?? null,
   lossDetail: lossDetailOf(row),
@@ -141,8 +141,7 @@ export function reportSummaryView(state: MetadataState, report: Report): ReportS
   const rows = rowsOf(state, report);
   const totals = report.archive?.totals ?? totalsOf(rows, idcsOf(state));
   const pause = lastingPause(report);
-  const measured = kindsMeasuredBefore(state, report);
-  const isGuess = ({ groups }: Step): boolean => groups > 0 && rows.some(({ kind }) => !measured.has(kind));
+  const isGuess = ({ groups }: Step): boolean => groups > 0 && rows.some(({ isUnmeasured }) => isUnmeasured);
   const steps = report.steps.map((step) => ({
     ...stepView(step, pause),
     ...(isGuess(step) && { predictedMs: null }),
@@ -177,14 +176,9 @@ export function reportView(state: MetadataState, report: Report): DrillReport {
   const evacuated = report.steps
     .filter(({ kind, state }) => kind === 'evacuation' && state !== 'waiting')
     .map(({ idc }) => idc);
-  const measured = kindsMeasuredBefore(state, report);
   const groups = troubleFirst(rowsOf(state, report), idcs).map((row) => {
     const count = stalledWaitCount(state.groups.get(row.group), evacuated);
-    return {
-      ...groupView(row, idcs),
-      ...(!measured.has(row.kind) && { predictedGapMs: null }),
-      ...(count !== null && { stalledWaitCount: count }),
-    };
+    return { ...groupView(row, idcs), ...(count !== null && { stalledWaitCount: count }) };
   });
   return {
     ...summary,

@@ -3,7 +3,7 @@ import { afterEach, describe, it } from 'node:test';
 import { ENDPOINTS } from '../../../src/contract/endpoints.ts';
 import { siteName } from '../../../src/core/primitives/identifiers.ts';
 import { accepted } from '../../../src/core/primitives/refusal.ts';
-import { ROTATIONS_LEVEL } from '../../../src/core/state/state-parts.ts';
+import { ROTATIONS_LEVEL, TOPICS_LEVEL } from '../../../src/core/state/state-parts.ts';
 import { fakeNode, keyOf, must } from '../fake-node.ts';
 import { closeListeners, openListener } from '../listener-fixture.ts';
 
@@ -54,6 +54,7 @@ describe('/v1/rotations', () => {
 
   it('begins, pauses and aborts, and says at each moment how it goes on', async () => {
     const { node, ask, refusal } = await upgraded();
+    must(node.apply({ type: 'tier.raiseLevel', level: TOPICS_LEVEL }));
     await refusal('unauthorized', '/v1/rotations', { ...post(), token: false });
     const { rotationId } = await ask(ENDPOINTS.rotationBegin, '/v1/rotations', post(), 202);
     const path = `/v1/rotations/${rotationId}`;

@@ -10,7 +10,7 @@ import { type Drill, movableKey } from '../site-moves/drill-state.ts';
 import type { MetadataState } from '../state.ts';
 import { GOVERNANCE_LEVEL } from '../state-parts.ts';
 import { idcsOf, longestGapMs } from './report-queries.ts';
-import type { MovedKind, Pace, Report, ReportRow, RotationTerms, Step } from './report-state.ts';
+import type { MovedKind, Pace, ReportRow, RotationTerms, Step } from './report-state.ts';
 
 /**
  * The durations that are assumed until a move has been measured. A schedule needs them to fit a rotation into its
@@ -89,14 +89,6 @@ export function predictorOf(state: MetadataState): Predict {
       : { ...typical, basis: 'alike' };
   };
 }
-
-/** The kinds of broker whose moves had been measured when this report began. For the others it stores the defaults. */
-export const kindsMeasuredBefore = ({ reports }: MetadataState, report: Report): ReadonlySet<string> =>
-  new Set(
-    reports
-      .slice(0, Math.max(0, reports.indexOf(report)))
-      .flatMap(({ archive }) => Object.keys(archive?.paces ?? {})),
-  );
 
 const waitingStep = (kind: Step['kind'], idc: SiteName, groups: number, predictedMs: number): Step => ({
   kind,

@@ -97,6 +97,8 @@ export const reportRowSchema = z.strictObject({
   /** The group's current master, updated until the report ends. */
   latest: placeSchema.nullable(),
   predictedGapMs: countSchema,
+  /** Set, from `TOPICS_LEVEL` on, if no move of this kind had been measured. The predictions are then only defaults. */
+  isUnmeasured: z.literal(true).optional(),
   /** The longest write outage that the producers of each IDC have measured. */
   gaps: z.array(z.strictObject({ idc: siteNameSchema, longestMs: countSchema })),
   /** The bytes of acknowledged writes that the group lost. Null if unknown. */

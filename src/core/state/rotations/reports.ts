@@ -8,6 +8,7 @@ import { setSlavesDrained } from '../groups/sync-set.ts';
 import { type Standing, standingOf } from '../site-moves/drill-queries.ts';
 import { type Drill, type DrillMove, type Movable, movableKey } from '../site-moves/drill-state.ts';
 import type { MutableMetadata } from '../state.ts';
+import { TOPICS_LEVEL } from '../state-parts.ts';
 import { type Predict, predictedStep, predictorOf, typicalPaces } from './prediction.ts';
 import {
   currentStep,
@@ -33,13 +34,14 @@ export function changeStep(store: MutableMetadata, index: number, change: Partia
   }));
 }
 
-const rowOf = (standing: Standing, predict: Predict): ReportRow => ({
+const rowOf = ({ featureLevel }: MutableMetadata, standing: Standing, predict: Predict): ReportRow => ({
   group: standing.group,
   ...(standing.isBrokerSet && { isBrokerSet: true }),
   kind: standing.kind,
   began: standing.master,
   latest: standing.master,
   predictedGapMs: predict(standing).gapMs,
+  ...(featureLevel >= TOPICS_LEVEL && predict(standing).basis === 'default' && { isUnmeasured: true }),
   gaps: [],
   lostBytes: 0n,
   incident: null,
@@ -59,7 +61,7 @@ type Beginning = Pick<Report, 'id' | 'kind' | 'by' | 'terms' | 'window' | 'start
 
 export function beginReport(store: MutableMetadata, head: Beginning, standings: readonly Standing[]): void {
   const predict = predictorOf(store);
-  const rows = new Map(standings.map((standing) => [movableKey(standing), rowOf(standing, predict)]));
+  const rows = new Map(standings.map((standing) => [movableKey(standing), rowOf(store, standing, predict)]));
   const idcs = idcsOf(store);
   const former = troubleFirst(store.reportRows.values(), idcs);
   const archive = {
@@ -87,7 +89,7 @@ export function reportDrillBegun(store: MutableMetadata, drill: Drill, standings
   changeStep(store, currentStep(rotation), begun);
   // Add rows for groups that were declared after the rotation began.
   for (const standing of standings.filter((one) => !store.reportRows.has(movableKey(one))))
-    store.reportRows.set(movableKey(standing), rowOf(standing, predict));
+    store.reportRows.set(movableKey(standing), rowOf(store, standing, predict));
 }
 
 const stepOfDrill = (store: MutableMetadata, drill: Drill): number =>
