@@ -452,14 +452,15 @@ describe('node loop', () => {
 describe('inbox', () => {
   const tick: NodeInput = { kind: 'tick' };
 
-  test('what waits is taken once, in order, and bounded', () => {
+  test('what waits is taken once, in order but for one tick at the end, and bounded', () => {
     const inbox = new Inbox();
     const handOver: NodeInput = { kind: 'handOver' };
-    const inputs: NodeInput[] = [tick, handOver, { kind: 'tick' }];
-    for (const input of inputs) inbox.add(input);
-    assert.deepEqual(inbox.takeAll(), inputs);
+    const message = { kind: 'raft', message: { type: 'timeoutNow', term: 1 } } as const;
+    const fromPeer: NodeInput = { kind: 'peer', from: nodeName('b'), message };
+    for (const input of [tick, handOver, tick, fromPeer]) inbox.add(input);
+    assert.deepEqual(inbox.takeAll(), [handOver, fromPeer, tick]);
     assert.deepEqual(inbox.takeAll(), []);
-    for (let count = 0; count < LIMITS.inboxInputs + 10; count += 1) inbox.add(tick);
+    for (let count = 0; count < LIMITS.inboxInputs + 10; count += 1) inbox.add(fromPeer);
     assert.equal(inbox.add(handOver), true, 'it would not be said again');
     assert.equal(inbox.takeAll().length, LIMITS.inboxInputs + 1);
   });

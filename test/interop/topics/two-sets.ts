@@ -48,14 +48,17 @@ export async function throughGateway(ground: Ground): Promise<void> {
       'the gateway gets its own',
       async () => new Set(sales.map(({ body }) => String(body))).size === COUNT + letters.length,
     );
-    const { backlogs } = JSON.parse(await ground.pollux(`topic backlog sales --json --cluster ${CLUSTER}`));
-    assert.deepEqual(
-      backlogs.map((row: { group: string; messages: number }) => [row.group, row.messages]),
-      [
-        ['set-a', letters.length],
-        ['set-b', COUNT],
-      ],
-    );
+    await until('a sample shows where the messages are stored', async () => {
+      const { backlogs } = JSON.parse(await ground.pollux(`topic backlog sales --json --cluster ${CLUSTER}`));
+      assert.deepEqual(
+        backlogs.map((row: { group: string; messages: number }) => [row.group, row.messages]),
+        [
+          ['set-a', letters.length],
+          ['set-b', COUNT],
+        ],
+      );
+      return true;
+    });
 
     const entries = Array.from({ length: 24 }, (_, nth) => ({
       id: `entry-${nth}`,
