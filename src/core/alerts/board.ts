@@ -3,6 +3,7 @@
  * leader starts from its mirror. So a change of leader neither clears an alert nor raises it again.
  */
 import type { Cause } from '../primitives/backlog-causes.ts';
+import type { GroupKey } from '../primitives/identifiers.ts';
 import type { Instant } from '../primitives/instant.ts';
 import {
   ALERTS,
@@ -79,6 +80,8 @@ export class AlertBoard {
    * the names.
    */
   readonly #subjects = new Map<string, Map<string, Slot>>();
+  /** The entries of `#subjects` that belong to each broker group. */
+  readonly #groups = new Map<GroupKey | undefined, Set<Map<string, Slot>>>();
   readonly #onChange: (change: AlertChange) => void;
 
   constructor(onChange: (change: AlertChange) => void) {
@@ -127,10 +130,18 @@ export class AlertBoard {
     return false;
   }
 
-  /** Like {@link set}, for a rule that lists all its findings at once. `isOfRule` selects the alerts that it owns. */
-  setAll(isOfRule: (alert: Alert) => boolean, findings: readonly AlertFinding[], now: Instant): void {
+  /**
+   * Like {@link set}, for a rule that lists all its findings at once. `isOfRule` selects the alerts that it owns. A rule
+   * that runs for each broker group names it, because a lost IDC leaves thousands of alerts about the others.
+   */
+  setAll(
+    isOfRule: (alert: Alert) => boolean,
+    findings: readonly AlertFinding[],
+    now: Instant,
+    group?: GroupKey,
+  ): void {
     const found = new Set(findings.map(({ name, subject }) => alertId(name, subject)));
-    for (const { alert, inheritedUntilMs } of this.#slots())
+    for (const { alert, inheritedUntilMs } of this.#slots(group))
       if (inheritedUntilMs === null && isOfRule(alert) && !found.has(alert.id)) this.#remove(alert);
     for (const { name, subject, message, backlogCause } of findings)
       this.raise(name, subject, message, now, backlogCause);
@@ -182,8 +193,9 @@ export class AlertBoard {
     return this.#subjects.size === 0 ? undefined : this.#subjects.get(subjectKey(subject));
   }
 
-  *#slots(): Generator<Slot> {
-    for (const slots of this.#subjects.values()) yield* slots.values();
+  *#slots(group?: GroupKey): Generator<Slot> {
+    const subjects = group === undefined ? this.#subjects.values() : (this.#groups.get(group) ?? []);
+    for (const slots of subjects) yield* slots.values();
   }
 
   #put(alert: Alert): void {
@@ -191,14 +203,22 @@ export class AlertBoard {
     const slots = this.#subjects.get(key) ?? new Map<string, Slot>();
     const isNew = !slots.has(alert.name);
     this.#subjects.set(key, slots.set(alert.name, { alert, inheritedUntilMs: null }));
-    if (isNew) this.#onChange({ type: 'alertRaised', alert });
+    if (!isNew) return;
+    const { group } = alert.subject;
+    this.#groups.set(group, (this.#groups.get(group) ?? new Set()).add(slots));
+    this.#onChange({ type: 'alertRaised', alert });
   }
 
   #remove(alert: Alert): void {
     const key = subjectKey(alert.subject);
     const slots = this.#subjects.get(key);
     slots?.delete(alert.name);
-    if (slots?.size === 0) this.#subjects.delete(key);
+    if (slots?.size === 0) {
+      const { group } = alert.subject;
+      this.#subjects.delete(key);
+      this.#groups.get(group)?.delete(slots);
+      if (this.#groups.get(group)?.size === 0) this.#groups.delete(group);
+    }
     this.#onChange({ type: 'alertCleared', alert });
   }
 }

@@ -4,6 +4,7 @@
  */
 
 import { type ReplicaEvidence, type ReplicaRef, replicaKey } from '../detection/evidence.ts';
+import type { Elapsed } from '../detection/lateness.ts';
 import type { GroupKey } from '../primitives/identifiers.ts';
 import { LIMITS } from '../primitives/limits.ts';
 import { ranksOf } from '../state/applications/priority.ts';
@@ -16,7 +17,10 @@ const WAITS_FOR_MS = 2_000;
 const isOutranked = (refusedMs: ReadonlyMap<number, number>, rank: number, nowMs: number): boolean =>
   [...refusedMs].some(([other, atMs]) => other < rank && nowMs - atMs < WAITS_FOR_MS);
 
-/** A failover that takes longer is stalled, and costs the leader little. It continues without its slot. */
+/**
+ * A failover that takes longer is stalled, and costs the leader little. It continues without its slot. The leader's own
+ * lateness does not count, or an overloaded leader would admit ever more failovers.
+ */
 const FAILOVER_SLOT_MS = 3_000;
 
 /**
@@ -31,6 +35,11 @@ export class FailoverSlots {
   #queues: Set<GroupKey>[] = [];
   /** The group that `takeNext` has named last. */
   #called: GroupKey | null = null;
+  readonly #elapsed: Elapsed;
+
+  constructor(elapsed: Elapsed) {
+    this.#elapsed = elapsed;
+  }
 
   /**
    * Whether the group's confirmation may begin now. If so, it occupies a slot, and otherwise it joins the queue. Half of
@@ -82,7 +91,7 @@ export class FailoverSlots {
 
   #freeSlots(nowMs: number): number {
     for (const [group, sinceMs] of this.#taken) {
-      if (nowMs - sinceMs < FAILOVER_SLOT_MS) break;
+      if (this.#elapsed(sinceMs, nowMs) < FAILOVER_SLOT_MS) break;
       this.#taken.delete(group);
     }
     return LIMITS.failoversAtOnce - this.#taken.size;

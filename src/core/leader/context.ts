@@ -98,7 +98,7 @@ export class Context {
   readonly alerts = new AlertBoard((change) => this.#alertChanged(change));
   readonly claims = createPreflightClaims();
   readonly resyncs = new Resyncs();
-  readonly failovers = new FailoverSlots();
+  readonly failovers = new FailoverSlots(this.lateness.elapsed);
   readonly runs = new Map<GroupKey, GroupRun>();
   /** The requesters who wait for the fence of their move to be committed, by the id of its history record. */
   readonly moveRequesters = new Map<string, Requester>();
@@ -199,7 +199,10 @@ export class Context {
   }
 
   awaitsProposal(run: GroupRun, now: Instant): boolean {
-    return run.proposedAtMs !== null && now.monotonicMs - run.proposedAtMs < PROPOSAL_TIMEOUT_MS;
+    return (
+      run.proposedAtMs !== null &&
+      this.lateness.elapsed(run.proposedAtMs, now.monotonicMs) < PROPOSAL_TIMEOUT_MS
+    );
   }
 
   /**

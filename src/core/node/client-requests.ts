@@ -159,9 +159,5 @@ function setStreamAlerts(
   now: Instant,
 ): void {
   if (findGroup(context.state(), group) === null) return;
-  context.alerts.setAll(
-    (alert) => alert.subject.group === group && isNamed(alert, ...STREAM_ALERTS),
-    alerts,
-    now,
-  );
+  context.alerts.setAll((alert) => isNamed(alert, ...STREAM_ALERTS), alerts, now, group);
 }

@@ -76,6 +76,8 @@ export class NodeWatch {
   readonly #upSinceMs = new Map<NodeName, number>();
   #tickedMs = -Infinity;
   #listeningSinceMs = Infinity;
+  /** The last tick at which this node had listened long enough to call a peer silent. */
+  #judgedMs = -Infinity;
   #leaderKnownMs = -Infinity;
 
   /** `restartedMs`: when this process began; null at a node's first start. */
@@ -91,6 +93,7 @@ export class NodeWatch {
       this.#upSinceMs.clear();
     }
     this.#tickedMs = monotonicMs;
+    if (monotonicMs - this.#listeningSinceMs >= PEER_SILENT_MS) this.#judgedMs = monotonicMs;
     if (this.#context.leadership.leader !== null) this.#leaderKnownMs = monotonicMs;
   }
 
@@ -131,10 +134,12 @@ export class NodeWatch {
     );
     fresh.set(self, { report: this.#ownReport(now), atMs: now.monotonicMs, entriesAhead: 0 });
     const mostAhead = Math.max(...[...fresh.values()].map(({ entriesAhead }) => entriesAhead));
-    const notUp = this.listenedMs(now) < PEER_SILENT_MS ? 'unknown' : 'silent';
+    // A peer that was silent before this node stalled stays so, or its alert would come and go under load.
+    const judgedMs = this.listenedMs(now) < PEER_SILENT_MS ? this.#judgedMs : now.monotonicMs;
     const nodes = this.#nodes().map(({ node, site }): NodeHealth => {
       const told = fresh.get(node);
       const unheard = told === undefined ? [] : this.#unheardBy(node, told.report, now);
+      const notUp = judgedMs - this.#heardMs(node, now) >= PEER_SILENT_MS ? 'silent' : 'unknown';
       const up = unheard.length > 0 ? 'partlyCut' : 'up';
       return {
         node,

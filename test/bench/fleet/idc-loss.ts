@@ -58,7 +58,12 @@ async function waitForWrites(writer: Writer, limitMs: number, progress: Progress
   }
 }
 
-const logLineSchema = z.object({ time: z.string(), group: z.string().optional(), term: z.int().optional() });
+const logLineSchema = z.object({
+  time: z.string(),
+  group: z.string().optional(),
+  epoch: z.int().optional(),
+  term: z.int().optional(),
+});
 
 /** The nodes' log lines of one event. */
 const logged = ({ tier }: Stage, event: RegExp) =>
@@ -71,13 +76,15 @@ const logged = ({ tier }: Stage, event: RegExp) =>
 function readLogs(stage: Stage, cutWallMs: number, killed: number) {
   const failovers = logged(stage, /"event":"failover\.fencing".*"by":"pollux"/);
   const afterCut = failovers.filter(({ wallMs }) => wallMs >= cutWallMs);
+  // A leader may propose the fence of one epoch more than once.
+  const epochs = new Set(failovers.map(({ group, epoch }) => `${group} ${epoch}`));
   const elections = logged(stage, /"event":"leadership\.taken"/);
   const highestTerm = (untilMs: number): number =>
     Math.max(...elections.map(({ wallMs, term = 0 }) => (wallMs < untilMs ? term : 0)));
   return {
     lastMasterMs:
       Math.max(...logged(stage, /"event":"group\.active"/).map(({ wallMs }) => wallMs)) - cutWallMs,
-    needlessFailovers: failovers.length - killed - new Set(afterCut.map(({ group }) => group)).size,
+    needlessFailovers: epochs.size - killed - new Set(afterCut.map(({ group }) => group)).size,
     terms: highestTerm(Infinity) - highestTerm(cutWallMs),
   };
 }

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { Lateness } from '../../../src/core/detection/lateness.ts';
 import { FailoverSlots } from '../../../src/core/leader/admission.ts';
 import { parseGroupKey } from '../../../src/core/primitives/identifiers.ts';
 import { LIMITS } from '../../../src/core/primitives/limits.ts';
@@ -25,7 +26,7 @@ function called(slots: FailoverSlots, atMs = 0): string[] {
 }
 
 test('a slot goes to the group that has waited longest when its failover has ended, or is stalled', () => {
-  const slots = new FailoverSlots();
+  const slots = new FailoverSlots(new Lateness().elapsed);
   assert.equal(admitted(slots, 'a', { count: ALL + 3 }), ALL);
   assert.deepEqual([slots.isCongested(), called(slots)], [true, []]);
   slots.release(parseGroupKey('main/a-0'));
@@ -37,17 +38,25 @@ test('a slot goes to the group that has waited longest when its failover has end
 });
 
 test('masters that are suspected again and again hold up neither new failures nor routine work', () => {
-  const slots = new FailoverSlots();
+  const slots = new FailoverSlots(new Lateness().elapsed);
   assert.equal(admitted(slots, 'old', { isRepeat: true }), ALL / 2);
   assert.equal(slots.isCongested(), false);
   assert.equal(admitted(slots, 'new'), ALL / 2);
 });
 
 test('a free slot is left for a waiting group of a higher class', () => {
-  const slots = new FailoverSlots();
+  const slots = new FailoverSlots(new Lateness().elapsed);
   admitted(slots, 'low', { rank: 2 });
   assert.equal(admitted(slots, 'high', { count: 1 }), 0);
   slots.release(parseGroupKey('main/low-0'));
   assert.equal(admitted(slots, 'other', { rank: 2 }), 0);
   assert.deepEqual(called(slots), ['main/high-0']);
+});
+
+test('a leader that is late itself does not take its failovers for stalled', () => {
+  const lateness = new Lateness();
+  const slots = new FailoverSlots(lateness.elapsed);
+  admitted(slots, 'a', { count: ALL + 1 });
+  for (const tickMs of [0, 5_000]) lateness.note(tickMs, true);
+  assert.deepEqual(called(slots, 5_000), []);
 });

@@ -99,3 +99,17 @@ test('a node that stays without a leader does not repeat what the last one said'
     SHOWN_WITHOUT_LEADER_MS + WITHIN_MS,
   );
 });
+
+test('a silent node stays silent in the view of a node that has stalled meanwhile', () => {
+  const tier = new GroupTier();
+  const observer = tier.tier.follower();
+  const victim = NODES.find((node) => node !== observer && node !== tier.leader) ?? assert.fail();
+  tier.isolate(victim);
+  tier.tier.run(WITHIN_MS);
+  tier.tier.stalledDisks.add(observer);
+  tier.ask(addRequest());
+  tier.tier.run(4_000);
+  tier.tier.releaseDisk(observer);
+  tier.tier.run(100);
+  assert.equal(viewAt(tier, observer).nodes.find(({ node }) => node === victim)?.state, 'silent');
+});

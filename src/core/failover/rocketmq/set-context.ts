@@ -253,7 +253,10 @@ export class SetContext {
   }
 
   awaitsProposal({ proposedAtMs }: SetRun, now: Instant): boolean {
-    return proposedAtMs !== null && now.monotonicMs - proposedAtMs < PROPOSAL_TIMEOUT_MS;
+    return (
+      proposedAtMs !== null &&
+      this.context.lateness.elapsed(proposedAtMs, now.monotonicMs) < PROPOSAL_TIMEOUT_MS
+    );
   }
 
   answerAll(run: SetRun, reply: ClientReply): void {
