@@ -119,7 +119,7 @@ const describeLoss = (loss: IdcLoss): string =>
     : `more than ${loss.lastGroupMs} ms (${loss.stalledGroups} still take none)`) +
   `, the median one after ${loss.medianGroupMs} ms; the last master was committed after ${loss.lastMasterMs} ms\n` +
   `${loss.writableGroups} groups have a writable master; ${loss.lost} of ${loss.acknowledged} acknowledged writes lost; ` +
-  `${loss.needlessFailovers} needless failovers; ${loss.terms} terms, led from ${loss.leaderSite} before`;
+  `${loss.needlessFailovers} needless failovers; ${loss.needlessElections} elections before the cut; ${loss.terms} terms after it, led from ${loss.leaderSite} before`;
 
 function idcResult(loss: IdcLoss, oneGroup: IdcLoss | null, { groups }: Plan): Result {
   const peer = oneGroup?.lastGroupMs ?? Number.NaN;

@@ -37,6 +37,8 @@ export type IdcLoss = {
   readonly needlessFailovers: number;
   /** Terms of Raft that began after the cut. */
   readonly terms: number;
+  /** Elections between the first one and the cut, which only load can have caused. */
+  readonly needlessElections: number;
   readonly leaderSite: string;
   readonly acknowledged: number;
   /** Acknowledged writes that the masters lack. */
@@ -85,6 +87,7 @@ function readLogs(stage: Stage, cutWallMs: number, killed: number) {
     lastMasterMs:
       Math.max(...logged(stage, /"event":"group\.active"/).map(({ wallMs }) => wallMs)) - cutWallMs,
     needlessFailovers: epochs.size - killed - new Set(afterCut.map(({ group }) => group)).size,
+    needlessElections: elections.filter(({ wallMs }) => wallMs < cutWallMs).length - 1,
     terms: highestTerm(Infinity) - highestTerm(cutWallMs),
   };
 }
