@@ -62,6 +62,7 @@ async function waitForWrites(writer: Writer, limitMs: number, progress: Progress
 
 const logLineSchema = z.object({
   time: z.string(),
+  node: z.string(),
   group: z.string().optional(),
   epoch: z.int().optional(),
   term: z.int().optional(),
@@ -83,7 +84,9 @@ function readLogs(stage: Stage, cutWallMs: number, killed: number) {
   const elections = logged(stage, /"event":"leadership\.taken"/);
   const highestTerm = (untilMs: number): number =>
     Math.max(...elections.map(({ wallMs, term = 0 }) => (wallMs < untilMs ? term : 0)));
+  const leader = elections.find(({ term }) => term === highestTerm(cutWallMs))?.node;
   return {
+    leaderSite: stage.tier.nodes.find(({ name }) => name === leader)?.site ?? 'no site',
     lastMasterMs:
       Math.max(...logged(stage, /"event":"group\.active"/).map(({ wallMs }) => wallMs)) - cutWallMs,
     needlessFailovers: epochs.size - killed - new Set(afterCut.map(({ group }) => group)).size,
@@ -113,7 +116,6 @@ export async function loseIdc(stage: Stage, traffic: Traffic, killed: number): P
   try {
     progress('every group takes writes');
     await pause(traffic.calmMs);
-    const leaderSite = (await stage.tier.leader()).site;
     await writer.mark({ clips: true });
     const cutWallMs = Date.now();
     await stage.loseIdc();
@@ -128,7 +130,6 @@ export async function loseIdc(stage: Stage, traffic: Traffic, killed: number): P
       stalledGroups: isBack.filter((back) => !back).length,
       writableGroups: areWritable.filter(Boolean).length,
       ...readLogs(stage, cutWallMs, killed),
-      leaderSite,
       acknowledged: acknowledged.length,
       lost: acknowledged.filter((id) => !kept.has(id)).length,
     };
