@@ -72,6 +72,8 @@ export type HostCalls = {
   setBrokers(set: GroupName): Result<Pick<SetTask, 'cluster' | 'set' | 'masterAddress' | 'slaveAddresses'>>;
   /** The other broker sets of these sets' clusters. */
   setsBeside(sets: readonly GroupName[]): GroupName[];
+  /** The broker set that has a broker at this address, whether that broker runs or not. */
+  setOfBroker(address: string): GroupName | null;
   /** Whether a RocketMQ topic of this name is declared on any broker set. */
   isDeclaredOnSets(topic: string): boolean;
   queueChangeTask(topic: string): Promise<Result<QueueChangeTask>>;

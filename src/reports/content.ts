@@ -129,6 +129,18 @@ function titleOf({ kind, idcs, terms, steps: [first] }: DrillReport): string {
 function figuresOf({ totals, groups, endedWallMs }: DrillReport): ReportContent['figures'] {
   const gap = (label: string, longestMs: number | null, isBrokerSet: boolean): ReportContent['figures'] => {
     const ofKind = groups.filter(({ kind }) => (kind === 'rocketmq') === isBrokerSet);
+    const seenMs = Math.max(
+      0,
+      ...ofKind.flatMap((one) => [longestGapOf(one) ?? 0, ...one.moves.map(({ heldMs }) => heldMs ?? 0)]),
+    );
+    if (longestMs === null && seenMs > 0)
+      return [
+        {
+          label,
+          value: cell(`at least ${knownDuration(seenMs)}`),
+          note: 'not every change of master was measured',
+        },
+      ];
     if (longestMs === null)
       return ofKind.length === 0 ? [] : [{ label, value: cell('not measured', 'quiet'), note: '' }];
     const worst = ofKind.find((group) => longestGapOf(group) === longestMs);

@@ -4,7 +4,7 @@ import { aboutBrokerSet } from '../core/alerts/subject.ts';
 import { SAMPLED_ALERTS, type SampledAlert } from '../core/leader/session-requests.ts';
 import { type GroupName, groupKey } from '../core/primitives/identifiers.ts';
 import { ConsumerAlerts, limited } from '../core/topics/consumer-alerts.ts';
-import { joinGroups } from '../core/topics/consumer-groups.ts';
+import { type JoinedGroup, joinGroups } from '../core/topics/consumer-groups.ts';
 import { LastingAlerts } from '../core/topics/lasting.ts';
 import { GOVERNANCE_LIMITS } from '../core/topics/limits.ts';
 import type { Feature, FeaturePorts } from './feature.ts';
@@ -62,8 +62,30 @@ export class BrokerSets implements Feature {
     );
     if (!isNews || !isComplete || this.#nowMs() - atMs < JUDGE_EVERY_MS) return;
     this.#judged = { atMs: this.#nowMs(), revision: this.#results.revision, sets: sets.length };
-    await this.#node.setAlerts(SAMPLED_ALERTS, this.#alerts(sets, await this.#node.alertContext()));
+    const context = await this.#node.alertContext();
+    // Keep the last good sample of a set whose sampling fails now, so that the failure does not clear its alerts.
+    const samples = sets.flatMap(({ set }) => this.#results.lastFinding({ kind: 'rocketmq', set }) ?? []);
+    const groups = joinGroups(samples, context.declarations);
+    await this.#node.setAlerts(SAMPLED_ALERTS, this.#alerts(sets, groups, context));
     for (const rule of SETTING_ALERTS) await this.#node.setAlerts([rule.name], this.#withSetting(sets, rule));
+    await this.#noteBroadcasting(groups);
+  }
+
+  /** Commits which declared groups broadcast, so that they get no backlog once their members have stopped. */
+  async #noteBroadcasting(groups: readonly JoinedGroup[]): Promise<void> {
+    for (const { declaration, members, parts } of groups) {
+      if (declaration === null || members.length === 0) continue;
+      const isBroadcasting = parts.every((part) => part.members.length === 0 || part.isBroadcasting);
+      if (isBroadcasting === (declaration.isBroadcasting ?? false)) continue;
+      const { cluster, name } = declaration;
+      const noted = await this.#node.propose({
+        type: 'consumerGroup.noteBroadcasting',
+        cluster,
+        name,
+        isBroadcasting,
+      });
+      if (!noted.ok) return;
+    }
   }
 
   #withSetting(
@@ -100,7 +122,11 @@ export class BrokerSets implements Feature {
     return { master, topics, changedMs, firstMs: before?.firstMs ?? this.#nowMs() };
   }
 
-  #alerts(sets: readonly WatchedSet[], context: AlertContext): SampledAlert[] {
+  #alerts(
+    sets: readonly WatchedSet[],
+    groups: readonly JoinedGroup[],
+    context: AlertContext,
+  ): SampledAlert[] {
     const failing = sets.flatMap(({ cluster, set }): SampledAlert[] => {
       const message = this.#reconcileProblem(set, context);
       return message === null
@@ -108,10 +134,6 @@ export class BrokerSets implements Feature {
         : [{ name: 'declarationsNotApplied', subject: aboutBrokerSet(groupKey(cluster, set)), message }];
     });
     const unapplied = this.#unapplied.confirmed(failing, context.raisedIds, this.#nowMs());
-    // Keep the last good sample of a set whose sampling fails now, so that the failure does not clear its
-    // alerts.
-    const samples = sets.flatMap(({ set }) => this.#results.lastFinding({ kind: 'rocketmq', set }) ?? []);
-    const groups = joinGroups(samples, context.declarations);
     return [...limited(unapplied), ...this.#consumerAlerts.find(groups, context.raisedIds, this.#nowMs())];
   }
 

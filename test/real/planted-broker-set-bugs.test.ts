@@ -20,6 +20,27 @@ type Bug = {
 
 const BUGS: readonly Bug[] = [
   {
+    name: 'move-an-open-master',
+    file: 'master-closure.ts',
+    find: 'isReachable ? master : null',
+    replace: 'null',
+    shownBy: ['master-closure', 'an operator'],
+  },
+  {
+    name: 'reopen-before-the-master-steps-down',
+    file: 'master-closure.ts',
+    find: 'isDeposed && run.tellings.get(master.id)?.done === true',
+    replace: 'isDeposed',
+    shownBy: ['master-closure', 'a drill closes'],
+  },
+  {
+    name: 'trust-a-closure-that-has-ended',
+    file: 'master-closure.ts',
+    find: "answer.kind === 'acknowledged' && record",
+    replace: 'record',
+    shownBy: ['master-closure', 'a master that somebody reopens'],
+  },
+  {
     name: 'elect-only-who-answers',
     file: 'choose-master.ts',
     find: "typeof why !== 'string' || heard === undefined",

@@ -84,6 +84,13 @@ export async function readGroups(broker: AdminConnection): Promise<Result<Readon
 export const readOffsets = (broker: AdminConnection) =>
   broker.read(allOffsetsSchema, { code: ADMIN_REQUEST.getAllConsumerOffsets });
 
+/** Reads the settings and the offsets of all consumer groups. */
+export async function readGroupTables(broker: AdminConnection) {
+  const [groups, offsets] = await Promise.all([readGroups(broker), readOffsets(broker)]);
+  if (!groups.ok) return groups;
+  return offsets.ok ? accepted({ groups: groups.value, offsets: offsets.value.offsetTable }) : offsets;
+}
+
 export function updateTopic(topic: string, { attributes, ...config }: TopicConfig): AdminRequest {
   const added = Object.entries(attributes ?? {}).map(([name, value]) => `+${name}=${value}`);
   return {

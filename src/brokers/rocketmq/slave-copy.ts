@@ -12,12 +12,7 @@ import { ADMIN_REQUEST } from '../../rocketmq/wire/codes.ts';
 import { allOffsetsSchema } from '../../rocketmq/wire/messages/admin.ts';
 import { askForEach, type Connect, readGroups, readTopics } from './requests.ts';
 
-/**
- * A request to wait until a slave has copied its master's topics, groups and offsets. The cluster determines the
- * account and certificates that are used for the brokers.
- */
 export type CopyOrder = {
-  readonly cluster: string | null;
   readonly slaveAddress: string;
   readonly masterAddress: string;
 };

@@ -209,7 +209,7 @@ function Reports({
     ...rotations.map((one) => ({
       ...one,
       name: 'Rotation',
-      gapMs: one.totals.longestGapMs,
+      gapMs: one.totals.longestGapMs ?? one.totals.longestBrokerSetGapMs,
       lost: lostText(one.totals.lostBytes),
     })),
     ...drills

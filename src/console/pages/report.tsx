@@ -152,8 +152,9 @@ function Exports({ id }: { readonly id: string }) {
 
 function Told({ report, frame }: OfReport & { readonly frame: PulseFrame }) {
   const { totals, pauses, steps } = report;
+  const hasOnlySets = report.groups.every(({ kind }) => kind === 'rocketmq');
   const ofSets =
-    totals.longestBrokerSetGapMs === null
+    hasOnlySets || totals.longestBrokerSetGapMs === null
       ? 'without an acknowledgement'
       : `${spanText(totals.longestBrokerSetGapMs)} for RocketMQ`;
   const stroke = <span class="muted small">The mark on each bar is the prediction.</span>;
@@ -179,7 +180,7 @@ function Told({ report, frame }: OfReport & { readonly frame: PulseFrame }) {
             <State tone={totals.lostBytes === '0' ? 'ok' : 'warning'}>{lostText(totals.lostBytes)}</State>,
             'of acknowledged writes',
           ],
-          ['Longest gap', spanText(totals.longestGapMs), ofSets],
+          ['Longest gap', spanText(hasOnlySets ? totals.longestBrokerSetGapMs : totals.longestGapMs), ofSets],
           [
             'Took',
             spanText(totals.tookMs),

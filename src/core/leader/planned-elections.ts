@@ -23,14 +23,16 @@ export type PlannedElections = {
   /** Whether the master role could be moved now without loss, and to which broker. */
   plan(set: BrokerSet, wish: ElectionWish, now: Instant): Result<ElectionTarget>;
   /**
-   * Starts a planned election of broker `to`. It waits until the broker has copied its master's metadata, probes the
-   * brokers again, and elects the broker if its lag is still small.
+   * Starts a planned election of broker `to`. It waits until the broker has copied its master's metadata, closes the
+   * master for sends, probes the brokers again, and elects the broker if its lag is still small.
    */
   begin(set: BrokerSet, to: number, by: string, now: Instant): void;
   /** Whether a search for a master is running, for whatever reason, or an election is waiting for its commit. */
   isUnderWay(set: BrokerSet, now: Instant): boolean;
   /** Gives a planned election up, unless it is proposed already. */
   cancel(set: BrokerSet, now: Instant): void;
+  /** Since when the master that a planned election replaces has been closed for sends. Null once it is reopened. */
+  closedSinceMs(set: BrokerSet, now: Instant): number | null;
   /** Why the last planned election elected nobody. */
   failureOf(set: BrokerSet, now: Instant): string | null;
   /**

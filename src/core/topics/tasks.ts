@@ -62,6 +62,7 @@ export type SetTask = {
     readonly name: string;
     readonly topics: readonly string[];
     readonly mayConsume: boolean | null;
+    readonly isBroadcasting?: true | undefined;
   }[];
 };
 
@@ -184,6 +185,7 @@ export function* setTaskOf(state: MetadataState, name: GroupName, wallMs: number
     declaredGroups: groups.map((group) => ({
       name: group.name,
       topics: group.topics ?? [],
+      isBroadcasting: group.isBroadcasting,
       mayConsume: isWhollyPaused(group) ? false : (group.wasResumed ?? null),
     })),
   });

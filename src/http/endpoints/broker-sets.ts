@@ -343,7 +343,10 @@ export const brokerSetElect = serveBody(
       to !== from &&
       set.value.syncStateSet.includes(to.id)
     ) {
-      const copy = await governance.awaitCopy(to.address, from.address);
+      const copy = await governance.runMoveStep(to.address, {
+        kind: 'awaitCopy',
+        masterAddress: from.address,
+      });
       if (copy.kind === 'answeredError')
         return refused('notCaughtUp', `Nothing was changed: ${copy.remark}.`);
     }

@@ -49,7 +49,7 @@ function stepView(step: Step, pause: Pause | null): ReportStep {
 
 function lossDetailOf({ lostBytes, incident, isBrokerSet, moves }: ReportRow): string {
   if (lostBytes === null && incident === null && isBrokerSet)
-    return 'each new master was in the sync state set, but brokers newer than 5.3.3 answer SEND_OK to messages that are under way when they step down, and this master is not known to be older';
+    return 'each new master was in the sync state set, but brokers newer than 5.3.3 answer SEND_OK to messages that are under way when they step down, and this master is not known to have been closed for sends until then; see the records of its moves';
   if (lostBytes === null) return `the loss is unknown: ${incident ?? 'see the records of its moves'}`;
   if (lostBytes > 0n) return `at most ${sizeText(Number(lostBytes))} were lost: ${incident}`;
   if (incident === null && moves.every(({ recordId }) => recordId === null))

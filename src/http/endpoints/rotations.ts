@@ -75,7 +75,7 @@ function missingNodes({ nodeApi }: HttpListenerPorts): string[] {
 }
 
 function warningsOf(state: MetadataState, { rows, findings }: Plan): string[] {
-  const mayLose = ({ group, isBrokerSet }: DrillPlanRow): boolean =>
+  const isClosedFirst = ({ group, isBrokerSet }: DrillPlanRow): boolean =>
     isBrokerSet === true &&
     [...(movableSet(state, group)?.brokers.values() ?? [])].some((broker) => !stepsDownSafely(state, broker));
   const withoutOldIdc = (outlook: string) =>
@@ -99,8 +99,8 @@ function warningsOf(state: MetadataState, { rows, findings }: Plan): string[] {
       'RocketMQ moves without loss only with allAckInSyncStateSet=true, which pollux doctor checks',
     ),
     ...warningOf(
-      rows.filter(mayLose),
-      'Brokers newer than 5.3.3 may lose the messages that are under way at a move, and these are not known to be older',
+      rows.filter(isClosedFirst),
+      'A master newer than 5.3.3 is closed for sends with updateBrokerConfig before it moves. That makes the broker rewrite its configuration file, in',
     ),
   ];
 }

@@ -53,6 +53,7 @@ export const ADMIN_REQUEST = {
   updateConsumerOffset: 15,
   updateTopic: 17,
   getAllTopics: 21,
+  updateBrokerConfig: 25,
   getBrokerConfig: 26,
   getRuntimeInfo: 28,
   searchOffset: 29,

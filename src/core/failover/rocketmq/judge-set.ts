@@ -13,6 +13,7 @@ import { stopOfBrokerSet, wasNeverMastered } from '../../state/rocketmq/broker-s
 import type { Broker, BrokerSet } from '../../state/rocketmq/broker-set-state.ts';
 import { isEpochOf } from './choose-master.ts';
 import type { BrokerConfirmations, BrokerRound } from './confirmation.ts';
+import { reopenMaster } from './master-closure.ts';
 import { acceptLoss, cooldownLeftMs, cooldownMessage, noteSuspicion, stopMessage } from './records.ts';
 import { beginSearch, driveSearch, searchForSuccessor } from './search-master.ts';
 import type { SetContext, SetRun } from './set-context.ts';
@@ -44,6 +45,7 @@ export function judgeSet(parts: JudgeParts, set: BrokerSet, now: Instant): void 
   const run = sets.run(set, now);
   updateAlerts(sets, set, now);
   tellRoles(sets, set, run, now);
+  reopenMaster(sets, set, run, now);
   if (sets.awaitsProposal(run, now)) return;
   if (run.search !== null) {
     driveSearch(sets, set, run, now, (again, at) => judgeSet(parts, again, at));

@@ -12,7 +12,7 @@ import { masterBrokerOf } from '../../state/rocketmq/broker-set-queries.ts';
 import type { Broker, BrokerSet } from '../../state/rocketmq/broker-set-state.ts';
 import { knownObstacle } from './broker-access.ts';
 import { type JudgeParts, judgeSet } from './judge-set.ts';
-import { beginSearch } from './search-master.ts';
+import { beginPlannedSearch } from './master-closure.ts';
 import type { SetContext } from './set-context.ts';
 
 /**
@@ -103,7 +103,7 @@ function begin(
     const unchecked =
       answer.kind === 'acknowledged' ? '' : '; its topics, groups and offsets could not be compared';
     const detail = `broker ${to} takes over as planned${unchecked}`;
-    beginSearch(sets, current, run, { ...search, by, detail }, at, (again, then) =>
+    beginPlannedSearch(sets, current, { ...search, by, detail }, at, (again, then) =>
       judgeSet(parts, again, then),
     );
   });
@@ -117,13 +117,17 @@ export function plannedElections(parts: JudgeParts): PlannedElections {
     begin: (set, to, by, now) => begin(parts, set, { to, by }, now),
     isUnderWay(set, now) {
       const run = sets.run(set, now);
-      return run.search !== null || run.copyWait !== null || sets.awaitsProposal(run, now);
+      return (
+        run.search !== null || run.copyWait !== null || run.closure !== null || sets.awaitsProposal(run, now)
+      );
     },
     cancel(set, now) {
       const run = sets.run(set, now);
       run.copyWait = null;
+      if (run.closure !== null) run.closure.isCancelled = true;
       if (run.search?.reason === 'drill') run.search = null;
     },
+    closedSinceMs: (set, now) => sets.run(set, now).closure?.sinceMs ?? null,
     failureOf: (set, now) => sets.run(set, now).abortedMove,
     whyNotWell: (set, counts, now) => whyNotWell(sets, set, [...set.brokers.values()].filter(counts), now),
     lagBytes: (set, broker) => lagBytes(sets, set, broker),

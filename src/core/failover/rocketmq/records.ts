@@ -13,7 +13,7 @@ import type { GroupName, SiteName } from '../../primitives/identifiers.ts';
 import type { Instant } from '../../primitives/instant.ts';
 import { LIMITS } from '../../primitives/limits.ts';
 import type { Refusal, Result } from '../../primitives/refusal.ts';
-import { isRoleStepOf, roleStep } from '../../primitives/stored-details.ts';
+import { isRoleStepOf, roleStep, STEPPED_DOWN_CLOSED } from '../../primitives/stored-details.ts';
 import type { Command } from '../../state/command.ts';
 import type { BrokerSet, BrokerSetRecord } from '../../state/rocketmq/broker-set-state.ts';
 import type { AutomaticStop, MetadataState } from '../../state/state.ts';
@@ -69,6 +69,16 @@ export function noteRoleTaken(
   if (record.steps.some((step) => isRoleStepOf(step, broker))) return;
   const { step, detail } = roleStep(broker, how);
   addLine(sets, record, step, detail, now);
+}
+
+export function noteSteppedDownClosed(sets: SetContext, record: BrokerSetRecord, now: Instant): void {
+  addLine(
+    sets,
+    record,
+    STEPPED_DOWN_CLOSED,
+    `broker ${record.from} refused sends until it had stepped down`,
+    now,
+  );
 }
 
 /**

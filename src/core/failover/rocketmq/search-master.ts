@@ -160,8 +160,8 @@ const ANSWERS_RENEWED_MS = 2_000;
 /** A planned move is refused if its target lags the running master by more than this. */
 const PLANNED_LAG_BYTES = 1_048_576n;
 
-type JudgeAgain = (set: BrokerSet, now: Instant) => void;
-type NewSearch = Omit<Search, 'sinceMs' | 'collection'>;
+export type JudgeAgain = (set: BrokerSet, now: Instant) => void;
+export type NewSearch = Omit<Search, 'sinceMs' | 'collection'>;
 
 export function beginSearch(
   sets: SetContext,

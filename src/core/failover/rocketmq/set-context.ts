@@ -69,6 +69,18 @@ export type Telling = {
   nextMs: number;
 };
 
+/** A master that was told to refuse sends for a planned election; see `master-closure.ts`. */
+export type Closure = {
+  readonly master: Broker;
+  readonly masterEpoch: number;
+  readonly successor: number;
+  readonly sinceMs: number;
+  /** `drained`: the master refuses sends, and its successor has all that it accepted before. */
+  phase: 'closing' | 'drained' | 'notDrained' | 'reopening';
+  /** The drill was aborted, so no election follows. */
+  isCancelled: boolean;
+};
+
 /** Why a broker that sends heartbeats cannot be probed. */
 export type Obstacle = { readonly cause: 'brokerRefuses' | 'brokerUnreachable'; readonly detail: string };
 
@@ -132,6 +144,7 @@ export type SetRun = {
    * wait.
    */
   copyWait: object | null;
+  closure: Closure | null;
   /** Why the last election for a drill elected no broker. */
   abortedMove: string | null;
   /** The state of the periodic check whether each broker can be probed, by broker id. */
@@ -165,6 +178,7 @@ export const newSetRun = (nowMs: number): SetRun => ({
   silentElectionsMs: [],
   aheadAskedMs: Number.NEGATIVE_INFINITY,
   copyWait: null,
+  closure: null,
   abortedMove: null,
   access: new Map(),
   requesters: [],

@@ -12,8 +12,9 @@ import { accepted, type RefusalCode, refused } from '../../primitives/refusal.ts
 import { stopOfBrokerSet, wasNeverMastered } from '../../state/rocketmq/broker-set-queries.ts';
 import type { BrokerSet } from '../../state/rocketmq/broker-set-state.ts';
 import { firstMaster } from './choose-master.ts';
+import { beginPlannedSearch } from './master-closure.ts';
 import { logAlterRefused } from './records.ts';
-import { beginSearch, searchForSuccessor } from './search-master.ts';
+import { beginSearch, type JudgeAgain, searchForSuccessor } from './search-master.ts';
 import { isFoundDead, type SetContext, type SetRun } from './set-context.ts';
 
 /** A request that waits longer than this for an election is refused, and can be repeated. A broker's own timeout is 3 s. */
@@ -21,7 +22,6 @@ const REQUESTER_MS = 2_500;
 
 type ElectMaster = Extract<BrokerSetRequest, { kind: 'electMaster' }>;
 type AlterSyncStateSet = Extract<BrokerSetRequest, { kind: 'alterSyncStateSet' }>;
-type JudgeAgain = (set: BrokerSet, now: Instant) => void;
 
 export function brokerSetRequest(
   sets: SetContext,
@@ -175,7 +175,9 @@ function designate(
   if (sets.awaitsProposal(run, now))
     return refused('busy', `Broker set ${set.name} is getting a master already.`);
   if (wasNeverMastered(set)) return firstMaster(sets, set, run, request, now);
-  if (run.search?.reason === 'operator') return refused('busy', `A move of ${set.name} is under way.`);
+  const isClosed = !unsafe && run.closure?.masterEpoch === set.masterEpoch;
+  if (run.search?.reason === 'operator' || isClosed)
+    return refused('busy', `A move of ${set.name} is under way.`);
   const search = {
     reason: 'operator',
     candidates: [brokerId],
@@ -184,7 +186,7 @@ function designate(
     by,
     evidence: [],
   } as const;
-  beginSearch(sets, set, run, { ...search, detail: `broker ${brokerId} was asked for` }, now, judgeAgain);
+  beginPlannedSearch(sets, set, { ...search, detail: `broker ${brokerId} was asked for` }, now, judgeAgain);
   return null;
 }
 
@@ -223,7 +225,9 @@ export function expireRequesters(sets: SetContext, run: SetRun, { monotonicMs }:
   const goesOn =
     run.search?.reason === 'operator'
       ? '. The election goes on, and waits for the next heartbeat of a broker that cannot be asked'
-      : '';
+      : run.closure?.phase === 'closing'
+        ? '. The election goes on once the sends in flight have finished'
+        : '';
   const reply = refused('timedOut', `No master was elected in time; ask again${goesOn}.`);
   for (const { requester } of overdue) sets.context.emit({ kind: 'reply', requester, reply });
 }

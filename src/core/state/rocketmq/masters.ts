@@ -1,11 +1,12 @@
 /** Masters of RocketMQ's broker sets, and the sync state sets that they keep. */
 
 import { z } from 'zod';
-import { MAX_EPOCH } from '../../primitives/identifiers.ts';
+import { groupKey, MAX_EPOCH } from '../../primitives/identifiers.ts';
 import { LIMITS } from '../../primitives/limits.ts';
 import { accepted, type Result, refused } from '../../primitives/refusal.ts';
+import { STEPPED_DOWN_CLOSED } from '../../primitives/stored-details.ts';
 import { commandRule } from '../command-rule.ts';
-import { reportMaster } from '../rotations/reports.ts';
+import { reportClosedMaster, reportMaster } from '../rotations/reports.ts';
 import type { MutableMetadata } from '../state.ts';
 import {
   BROKER_SETS_LEVEL,
@@ -111,6 +112,7 @@ export function brokerSetElect(store: MutableMetadata, command: BrokerSetElect):
 /**
  * The acknowledged bytes that an election loses, or null if unknown. Electing a member of the sync state set loses
  * none. The exception is a running master whose RocketMQ release may still acknowledge sends while it steps down.
+ * Its loss stays unknown until the record gets the step `STEPPED_DOWN_CLOSED`.
  */
 function lostBytesOf(store: MutableMetadata, set: BrokerSet, command: BrokerSetElect): bigint | null {
   if (!set.syncStateSet.includes(command.master)) return command.predictedLossBytes;
@@ -358,6 +360,8 @@ function brokerSetAddStep(store: MutableMetadata, command: BrokerSetAddStep): Re
     ...record,
     steps: [...record.steps, step],
   });
+  if (command.step === STEPPED_DOWN_CLOSED)
+    reportClosedMaster(store, { group: groupKey(record.cluster, record.name), isBrokerSet: true }, record.id);
   return accepted(null);
 }
 

@@ -103,6 +103,11 @@ export const reportRowSchema = z.strictObject({
   gaps: z.array(z.strictObject({ idc: siteNameSchema, longestMs: countSchema })),
   /** The bytes of acknowledged writes that the group lost. Null if unknown. */
   lostBytes: offsetSchema.nullable(),
+  /**
+   * What `lostBytes` becomes again once the old master of the last planned election is known to have stepped down without
+   * sends in flight. From `TOPICS_LEVEL` on.
+   */
+  lostBytesIfClosed: offsetSchema.optional(),
   /** The reason and history record of an unplanned change of master, or of one that lost writes. Otherwise null. */
   incident: detailSchema.nullable(),
   moves: z.array(reportedMoveSchema),

@@ -9,6 +9,7 @@ import { type Standing, standingOf } from '../site-moves/drill-queries.ts';
 import { type Drill, type DrillMove, type Movable, movableKey } from '../site-moves/drill-state.ts';
 import type { MutableMetadata } from '../state.ts';
 import { TOPICS_LEVEL } from '../state-parts.ts';
+import { patched } from '../tier/patches.ts';
 import { type Predict, predictedStep, predictorOf, typicalPaces } from './prediction.ts';
 import {
   currentStep,
@@ -146,13 +147,23 @@ export function reportMaster(store: MutableMetadata, movable: Movable, change: M
   if (row === undefined || runningReport(store) === null) return;
   const { recordId, reason, isPlanned, lostBytes } = change;
   const isIncident = (lostBytes ?? 0n) > 0n || (!isPlanned && (lostBytes === null || row.incident === null));
+  const mayBeProven =
+    store.featureLevel >= TOPICS_LEVEL && row.isBrokerSet && isPlanned && lostBytes === null;
   store.reportRows.set(movableKey(row), {
-    ...row,
+    ...patched(row, { lostBytesIfClosed: mayBeProven ? row.lostBytes : null }),
     latest: standingOf(store, movable)?.master ?? null,
     lostBytes: row.lostBytes === null || lostBytes === null ? null : row.lostBytes + lostBytes,
     incident: isIncident ? `${reason}, record ${recordId}` : row.incident,
     moves: row.moves.map((move) => (move.state === 'moving' ? { ...move, recordId } : move)),
   });
+}
+
+/** Records that the planned election with this history record lost nothing, because its old master was closed for sends. */
+export function reportClosedMaster(store: MutableMetadata, movable: Movable, recordId: string): void {
+  const row = store.reportRows.get(movableKey(movable));
+  if (row?.lostBytesIfClosed === undefined || row.moves.at(-1)?.recordId !== recordId) return;
+  const { lostBytesIfClosed: lostBytes, ...rest } = row;
+  store.reportRows.set(movableKey(row), { ...rest, lostBytes });
 }
 
 /** Records in the running report that a group or broker set was removed. */

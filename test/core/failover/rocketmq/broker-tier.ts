@@ -115,7 +115,11 @@ export class BrokerTier {
   }
 
   /** Gives every broker these traits. */
-  with(traits: Partial<Pick<FakeBroker, 'obstacle' | 'heartbeatMs' | 'pollMs' | 'noticesSilence'>>): this {
+  with(
+    traits: Partial<
+      Pick<FakeBroker, 'obstacle' | 'heartbeatMs' | 'pollMs' | 'noticesSilence' | 'isBusy' | 'closing'>
+    >,
+  ): this {
     for (const broker of this.brokers) Object.assign(broker, traits);
     return this;
   }
@@ -239,6 +243,7 @@ export class BrokerTier {
     this.#answers();
     for (const broker of this.brokers) {
       for (const message of broker.acknowledgedAlone.splice(0)) this.acknowledged.add(message);
+      broker.closedForMs = Math.max(0, broker.closedForMs - STEP_MS);
       broker.ghostSteps =
         broker.role === 'master' && this.set.master !== broker.id ? broker.ghostSteps + 1 : 0;
       if (broker.role !== 'master') continue;
@@ -274,7 +279,7 @@ export class BrokerTier {
   /** One message; acknowledged once everybody who has to hold it does: by its master alone where that is all of the set. */
   #write(master: FakeBroker): void {
     this.#messages += 1;
-    master.log.push(`${master.masterEpoch}:${this.#messages}`);
+    if (master.closedForMs <= 0) master.log.push(`${master.masterEpoch}:${this.#messages}`);
     for (const slave of this.brokers) {
       const follows = slave.role === 'slave' && slave.follows === master.id;
       if (!follows || slave.state !== 'up' || slave.masterEpoch !== master.masterEpoch) continue;

@@ -6,6 +6,7 @@
 
 import type { BrokerAnswer, BrokerAsk } from '../../../../src/core/leader/rocketmq-port.ts';
 import type { NodeName, SiteName } from '../../../../src/core/primitives/identifiers.ts';
+import { LIMITS } from '../../../../src/core/primitives/limits.ts';
 import type { BrokerSet } from '../../../../src/core/state/rocketmq/broker-set-state.ts';
 import { NAME } from './broker-signs.ts';
 
@@ -64,6 +65,12 @@ export class FakeBroker {
   obstacle: { readonly alive: BrokerAnswer; readonly dead?: BrokerAnswer } | null = null;
   /** Whether it has copied its master's topics, groups and offsets; null: the answer takes longer than a node waits. */
   copy: BrokerAnswer | null = { kind: 'acknowledged' };
+  /** The answer to `closeMaster`. With `refused` the broker stays open; null: the answer is lost. */
+  closing: BrokerAnswer | null = { kind: 'acknowledged' };
+  /** The time until `startAcceptSendRequestTimeStamp`. */
+  closedForMs = 0;
+  /** Its producers never stop, so a send is in flight whenever it is open. */
+  isBusy = false;
   /** `brokerHeartbeatInterval`. */
   heartbeatMs = 1_000;
   /** `syncBrokerMetadataPeriod`. */
@@ -80,6 +87,15 @@ export class FakeBroker {
   /** What 1007 and 1008 come to. */
   answer(ask: BrokerAsk): BrokerAnswer | null {
     if (ask.kind === 'awaitCopy') return this.copy;
+    if (ask.kind === 'closeMaster') {
+      if (this.closing?.kind !== 'refused') this.closedForMs = LIMITS.masterClosedMs;
+      return this.closing;
+    }
+    if (ask.kind === 'reopenMaster') {
+      const wasClosed = this.closedForMs > 0;
+      this.closedForMs = 0;
+      return wasClosed ? { kind: 'acknowledged' } : { kind: 'answeredError', code: 0, remark: 'it was open' };
+    }
     if (ask.kind === 'probe')
       return {
         kind: 'answered',
@@ -99,6 +115,8 @@ export class FakeBroker {
     if (master === null || masterEpoch <= this.masterEpoch) return;
     if (this.role === 'master' && master !== this.id && this.ghostSteps > LIVE_STEPS)
       this.#acknowledgeAlone();
+    if (this.role === 'master' && master !== this.id && this.isBusy && this.closedForMs <= 0)
+      this.acknowledgedAlone.push(`${this.masterEpoch}:in flight`);
     this.masterEpoch = masterEpoch;
     this.follows = master;
     this.asked = null;

@@ -1,6 +1,11 @@
 /** RocketMQ brokers in memory, on a clock that may be moved by hand. They keep rocketmq-port-contract.ts as real ones do. */
 
-import type { BrokerAnswer, BrokerAsk, RocketmqPort } from '../../../../src/core/leader/rocketmq-port.ts';
+import {
+  type BrokerAnswer,
+  type BrokerAsk,
+  isMoveAsk,
+  type RocketmqPort,
+} from '../../../../src/core/leader/rocketmq-port.ts';
 import type { ClockPort, TimerPort } from '../../../../src/core/node/ports.ts';
 import { splitAddress } from '../../../../src/core/primitives/address.ts';
 import { BrokerModel, type BrokerSetup } from './broker-model.ts';
@@ -99,7 +104,7 @@ function answerOf(broker: Placed | undefined, ask: BrokerAsk): BrokerAnswer | nu
 }
 
 function answerOfLive(model: BrokerModel, ask: BrokerAsk): BrokerAnswer {
-  if (ask.kind === 'changeActingMaster' || ask.kind === 'awaitCopy') return { kind: 'acknowledged' };
+  if (ask.kind === 'changeActingMaster' || isMoveAsk(ask)) return { kind: 'acknowledged' };
   if (ask.kind === 'changeRole') {
     model.changeRole(ask);
     return { kind: 'acknowledged' };

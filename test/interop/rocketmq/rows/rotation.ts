@@ -4,6 +4,7 @@ import { rotationEndpoints } from '../../../../src/contract/rotations.ts';
 import { eventually } from '../../../support/eventually.ts';
 import { CLIENT_IDC, type RocketmqGround, type SetPlan } from '../ground.ts';
 import { VERSIONS } from '../jars.ts';
+import { pollux } from '../near/ground.ts';
 import type { Findings, Row } from '../row.ts';
 import { copiedTopics, topicOf } from '../topics.ts';
 import { acknowledged, allSend, type Flow, longestGapMs, SEND_INTERVAL_MS } from '../traffic.ts';
@@ -27,10 +28,10 @@ export class SetLoad {
     );
   }
 
-  async start(): Promise<void> {
+  async start(pauseMs = SEND_INTERVAL_MS): Promise<void> {
     await copiedTopics(this.#ground);
     await Promise.all(
-      this.#flows.map(({ agent, name, topic }) => agent.ask('produce', name, topic, SEND_INTERVAL_MS)),
+      this.#flows.map(({ agent, name, topic }) => agent.ask('produce', name, topic, pauseMs)),
     );
     await allSend(this.#flows);
     this.#sinceMs = Date.now();
@@ -63,7 +64,8 @@ async function rotate(ground: RocketmqGround, findings: Findings): Promise<void>
   if (operator === null) throw new Error('only our nodes rotate');
   await ground.begin();
   const load = new SetLoad(ground);
-  await load.start();
+  // With hardly a pause, a send is in flight whenever a master steps down.
+  await load.start(1);
   const { rotationId } = await eventually('the rotation begins', async () => {
     const { status, body } = await operator('POST', '/v1/rotations', TERMS);
     if (status !== 202) throw new Error(JSON.stringify(body));
@@ -75,6 +77,8 @@ async function rotate(ground: RocketmqGround, findings: Findings): Promise<void>
     return shown;
   });
   findings.expect(report.state === 'completed', report.headline);
+  // This command ends with the rotation's exit code.
+  findings.progress(await pollux(ground, 'drill', 'show', '--follow'));
   findings.figure('took', `${report.totals.tookMs} ms (predicted ${report.totals.predictedMs})`);
   await ground.settle();
   const flows = await load.finish();
@@ -96,13 +100,32 @@ async function rotate(ground: RocketmqGround, findings: Findings): Promise<void>
       `${name} was not moved twice`,
     );
     findings.expect((await ground.master(name)).place.idc === idcs[0], `the master of ${name} is not back`);
-    // Brokers newer than 5.3.3 answer SEND_OK to what a move cuts off. The report must not call that nothing.
-    const mayLose = version === 'newest' && told?.lostBytes !== '0';
+    findings.expect(tierMs > 0, `the report has no gap of ${name}`);
     findings.expect(
-      sum('lost') === 0 || mayLose,
+      sum('lost') === 0 && told?.lostBytes === '0',
       `${sum('lost')} with SEND_OK of ${name} are gone, and the report says ${told?.lostBytes}`,
     );
   }
+  await restartsAsSlave(ground, findings);
+}
+
+/** A broker rewrites its file when it is closed, with the id and the role of a master. One that dies then must not return as a master. */
+async function restartsAsSlave(ground: RocketmqGround, findings: Findings): Promise<void> {
+  const master = await ground.master('set-a');
+  const setting = ['-k', 'startAcceptSendRequestTimeStamp', '-v', String(Date.now())];
+  await ground.agents[CLIENT_IDC].mqadmin(
+    'updateBrokerConfig',
+    '-b',
+    master.address,
+    ...setting,
+    '-n',
+    ground.nameServers,
+  );
+  await master.kill();
+  await eventually('set-a has a new master', async () => (await ground.master('set-a')) !== master);
+  await ground.repair();
+  await ground.whole();
+  findings.expect((await ground.master('set-a')) !== master, 'the old master has taken over again');
 }
 
 export const ROTATION_ROW: Row = {

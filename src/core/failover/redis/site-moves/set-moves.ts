@@ -57,8 +57,8 @@ export class SetMoves {
   }
 
   /**
-   * Measures how long a move blocks writes. With `minInSyncReplicas=2` a set acknowledges nothing from its election
-   * until a slave is in its sync state set.
+   * Measures how long a move blocks writes. With `minInSyncReplicas=2` a set acknowledges nothing from the closure of
+   * its master, or else from the election, until a slave is in its sync state set.
    */
   applied(command: Command, now: Instant): void {
     if (command.type !== 'brokerSet.elect' && command.type !== 'brokerSet.alterSyncStateSet') return;
@@ -67,7 +67,8 @@ export class SetMoves {
     const move = set && drillMoves.get(movableKey({ group: set.key, isBrokerSet: true }));
     if (set === undefined || move?.state !== 'moving') return;
     if (set.syncStateSet.length > 1) this.#rows.endHold(move, now);
-    else if (set.masterEpoch > move.epoch) this.#rows.of(move).heldSinceMs ??= now.monotonicMs;
+    else if (set.masterEpoch > move.epoch)
+      this.#rows.of(move).heldSinceMs ??= this.#elections.closedSinceMs(set, now) ?? now.monotonicMs;
   }
 
   /** Advances a row by one step, but never begins its move. */
@@ -205,6 +206,8 @@ export class SetMoves {
   #arrived(drill: Drill, move: DrillMove, set: BrokerSet, now: Instant): void {
     const progress = this.#rows.of(move);
     progress.arrivedMs ??= now.monotonicMs;
+    // The report needs the old master's answer to the reopening, which shows that the move lost nothing.
+    if (this.#elections.closedSinceMs(set, now) !== null) return;
     const late = this.#elections.whyNotWell(set, ({ address }) => address !== '', now);
     const detail = `broker ${set.master} is the master in epoch ${set.masterEpoch}${late === null ? '' : `; ${late}`}`;
     // A set that was already at its destination before its move began is not waited for.

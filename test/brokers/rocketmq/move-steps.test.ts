@@ -1,0 +1,63 @@
+/** The closure of a master, at brokers whose clock is years away from the node's. */
+import assert from 'node:assert/strict';
+import { type TestContext, test } from 'node:test';
+import { LIMITS } from '../../../src/core/primitives/limits.ts';
+import { ADMIN_REQUEST, RESPONSE } from '../../../src/rocketmq/wire/codes.ts';
+import { bytesOf } from '../../rocketmq/client/scripted-broker.ts';
+import type { AdminBroker } from './admin-broker.ts';
+import { twoSets } from './two-sets.ts';
+
+const BROKER_NOW_MS = 5_000 + 1_024 * 86_400_000 + 3_723_000;
+
+function withRuntime({ server }: AdminBroker) {
+  const table = {
+    bootTimestamp: '5000',
+    runtime: '[ 1,024 days, 1 hours, 2 minutes, 3 seconds ]',
+    startAcceptSendRequestTimeStamp: '0',
+    commitLogMaxOffset: '700',
+  };
+  server.script = (request, socket) => {
+    if (request.code === ADMIN_REQUEST.updateBrokerConfig)
+      Object.assign(table, Object.fromEntries([String(request.body).trim().split('=')]));
+    socket.write(bytesOf(request, { code: RESPONSE.success, body: Buffer.from(JSON.stringify({ table })) }));
+  };
+  return table;
+}
+
+async function moving(t: TestContext) {
+  const { master, slave, port } = await twoSets(t);
+  const { address } = master.server;
+  return {
+    master: withRuntime(master),
+    slave: withRuntime(slave),
+    close: async () =>
+      (await port.runMoveStep(address, { kind: 'closeMaster', slaveAddress: slave.server.address })).kind,
+    reopen: async () => (await port.runMoveStep(address, { kind: 'reopenMaster' })).kind,
+  };
+}
+
+test("a closure ends by the broker's own clock, and only a closed broker confirms its reopening", async (t) => {
+  const { master, close, reopen } = await moving(t);
+  assert.equal(await close(), 'acknowledged');
+  assert.equal(Number(master.startAcceptSendRequestTimeStamp), BROKER_NOW_MS + LIMITS.masterClosedMs);
+  assert.deepEqual(
+    [await reopen(), master.startAcceptSendRequestTimeStamp, await reopen()],
+    ['acknowledged', '0', 'answeredError'],
+  );
+});
+
+test('a slave that lacks one byte is not confirmed', async (t) => {
+  const { slave, close } = await moving(t);
+  slave.commitLogMaxOffset = '699';
+  assert.equal(await close(), 'answeredError');
+});
+
+test("an operator's longer closure stays", async (t) => {
+  const { master, close, reopen } = await moving(t);
+  const until = String(BROKER_NOW_MS + 3_600_000);
+  master.startAcceptSendRequestTimeStamp = until;
+  assert.deepEqual(
+    [await close(), await reopen(), master.startAcceptSendRequestTimeStamp],
+    ['acknowledged', 'acknowledged', until],
+  );
+});
