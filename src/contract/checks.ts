@@ -31,6 +31,13 @@ export const checkEndpoints = {
       securityGaps: securityGapsSchema,
       /** The messages about this node's certificates that expire soon. */
       expiringCertificates: z.array(z.string()),
+      /**
+       * RocketMQ's brokers, by whether their hook for rate limits asks the leader for shares. Absent without such brokers, and null if
+       * the leader cannot tell. `isNeeded`: a broker without the hook has a topic with a limit.
+       */
+      rateLimitHooks: z
+        .object({ present: z.array(z.string()), absent: z.array(z.string()), isNeeded: z.boolean() })
+        .nullish(),
     }),
   },
 } as const satisfies Record<string, EndpointEntry>;

@@ -18,6 +18,7 @@ const LEAST_FREE_BYTES = 1_024 ** 3;
 /** A node holds two connections to each server. The rest is for its clients and files. */
 const OPEN_FILES = { perBroker: 2, besides: 4_096, usedShare: 0.8 } as const;
 const ALERTS_SHOWN = 10;
+const BROKERS_SHOWN = 6;
 
 /** `advice` does not fail the command: the tier keeps its promises, and could be safer. */
 type Finding = { readonly level: 'problem' | 'advice'; readonly text: string };
@@ -123,6 +124,24 @@ function gapFindings(nodes: readonly NodeChecks[]): Finding[] {
   );
 }
 
+/** Which RocketMQ brokers refuse sends beyond a rate limit. A tier without such brokers has no such check. */
+function hookChecks(nodes: readonly NodeChecks[]): Check[] {
+  if (nodes.every(({ rateLimitHooks }) => rateLimitHooks === undefined)) return [];
+  const name = 'rate limits';
+  const [hooks] = nodes.flatMap(({ rateLimitHooks }) => rateLimitHooks ?? []);
+  if (hooks === undefined) {
+    const why =
+      'It is not known which brokers enforce them: the leader is new or missing, or an upgrade is unfinished.';
+    return [{ name, passed: '', findings: [advice(why)] }];
+  }
+  const { present, absent, isNeeded } = hooks;
+  const enforced = `enforced by ${present.length} of ${counted(present.length + absent.length, 'RocketMQ broker')}`;
+  const others = firstNames(absent, BROKERS_SHOWN);
+  const remedy = `They are ${enforced}. To limit stock producers, add the jar pollux-rocketmq-broker to ${others}.`;
+  const passed = absent.length === 0 ? enforced : `${enforced}; no topic has a limit on ${others}`;
+  return [{ name, passed, findings: isNeeded ? [advice(remedy)] : [] }];
+}
+
 /** Asks each node at the address that the tier gives to clients. */
 async function askNodes(
   { connection }: Invocation,
@@ -188,6 +207,7 @@ function checksOf(
       nodes.flatMap(reachFindings),
     ),
     check('broker settings', 'none was found that breaks a promise'),
+    ...hookChecks(nodes),
     check('loss of an IDC', 'every group recovers by itself, without loss', ofIdcs),
     check(
       'certificates',

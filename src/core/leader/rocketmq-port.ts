@@ -10,6 +10,24 @@ export type BrokerEpoch = {
   readonly endOffset: bigint;
 };
 
+/** The steps of a planned move. Each takes several requests, so the leader's worker runs it. None is relayed by another node. */
+export type MoveAsk =
+  /**
+   * Waits until a slave has copied the topics, groups and offsets that its master has now, and is then `acknowledged`.
+   * The answer is `answeredError` if the slave does not copy them in time, and `silent` if they cannot be compared.
+   */
+  | { readonly kind: 'awaitCopy'; readonly masterAddress: string }
+  /**
+   * Makes a master refuse sends for `LIMITS.masterClosedMs`, and is `acknowledged` once the slave has all earlier ones.
+   * The answer is `answeredError` if the slave does not catch up, and `refused` if the master cannot be closed.
+   */
+  | { readonly kind: 'closeMaster'; readonly slaveAddress: string }
+  /** Ends that closure. It is `acknowledged` only if the broker was still closed. */
+  | { readonly kind: 'reopenMaster' };
+
+export const isMoveAsk = (ask: BrokerAsk): ask is MoveAsk =>
+  ask.kind === 'awaitCopy' || ask.kind === 'closeMaster' || ask.kind === 'reopenMaster';
+
 export type BrokerAsk =
   /** A new connection, then GET_BROKER_EPOCH_CACHE (1007). Any well-formed answer shows a live process. */
   | { readonly kind: 'probe' }
@@ -25,12 +43,7 @@ export type BrokerAsk =
       readonly syncStateSet: readonly number[];
       readonly syncStateSetEpoch: number;
     }
-  /**
-   * Waits until a slave has copied the topics, groups and offsets that its master has now, and is then `acknowledged`.
-   * The answer is `answeredError` if the slave does not copy them in time, and `silent` if they cannot be compared.
-   * This request is never relayed through another node.
-   */
-  | { readonly kind: 'awaitCopy'; readonly masterAddress: string }
+  | MoveAsk
   /** NOTIFY_MIN_BROKER_ID_CHANGE (905): the broker with the smallest id acts as master. No other node relays it. */
   | {
       readonly kind: 'changeActingMaster';

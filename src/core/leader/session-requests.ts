@@ -73,7 +73,22 @@ const allocationPollSchema = z.object({
 });
 export type AllocationPoll = Message<typeof allocationPollSchema>;
 
-/** A client of the Java library asks for its shares of rate limits. `clusters` are those that may own its names. */
+/** What a caller of the Java jars says of itself. `calls` counts its sends or the calls of its listener, since its start. */
+const javaCallerSchema = z.discriminatedUnion('role', [
+  z.object({ role: z.literal('broker'), address: z.string() }),
+  z.object({
+    role: z.enum(['producer', 'consumer group']),
+    cluster: z.string(),
+    group: z.string(),
+    topics: z.array(z.string()),
+    calls: countSchema,
+    slowCalls: countSchema,
+  }),
+]);
+export type JavaCaller = Message<typeof javaCallerSchema>;
+export type HeardCaller = JavaCaller & { readonly client: string; readonly heardMsAgo: number };
+
+/** A client of the Java library, or a broker's hook, asks for its shares of rate limits. `clusters` are those that may own its names. */
 const rateRequestSchema = z.object({
   type: z.literal('rateShares'),
   client: z.string(),
@@ -81,6 +96,7 @@ const rateRequestSchema = z.object({
   clusters: z.array(z.string()),
   names: z.array(z.string()),
   rates: ratesSchema,
+  caller: javaCallerSchema.optional(),
 });
 export type RateRequest = Message<typeof rateRequestSchema>;
 
@@ -92,6 +108,8 @@ export const SESSION_REQUEST_SCHEMAS = [
   z.object({ type: z.literal('clientSession'), cluster: clusterNameSchema, report: reportSchema }),
   allocationPollSchema,
   rateRequestSchema,
+  /** From `TOPICS_LEVEL` on. */
+  z.object({ type: z.literal('javaCallers'), of: z.enum(['brokers', 'clients']) }),
   z.object({
     type: z.literal('clientList'),
     cluster: clusterNameSchema.nullable(),
@@ -104,6 +122,7 @@ export const isSessionRequest = (request: { readonly type: string }): request is
   request.type === 'clientSession' ||
   request.type === 'allocationPoll' ||
   request.type === 'rateShares' ||
+  request.type === 'javaCallers' ||
   request.type === 'clientList';
 
 /** How far the consumer groups have read one Stream. */
@@ -176,6 +195,8 @@ export type SessionReply =
   /** Each polling member's queues. Null means that the listed members divide the whole topic, as in a preview. */
   | { readonly kind: 'polledShares'; readonly shares: readonly PolledShare[] | null }
   | { readonly kind: 'rateShares'; readonly shares: readonly RateShare[] }
+  /** `isComplete` is false while a new leader collects reports. */
+  | { readonly kind: 'javaCallers'; readonly callers: readonly HeardCaller[]; readonly isComplete: boolean }
   | { readonly kind: 'clientList'; readonly list: ClientList };
 
 type Counts = Readonly<Record<string, number>>;

@@ -123,6 +123,7 @@ function handleStreamRequest(
     case 'clientSession':
     case 'allocationPoll':
     case 'rateShares':
+    case 'javaCallers':
     case 'clientList':
       sessions.request(requester, request, now);
       return;

@@ -120,3 +120,9 @@ export const RATE_LIMITS = {
     saturation: 0.7,
   },
 } as const;
+
+export const JAVA_CALLER_LIMITS = {
+  callers: 10_000,
+  /** Longer than the weekly report's interval, so that it sees the last totals of a client that has stopped. */
+  keptMs: 60_000,
+} as const;

@@ -29,6 +29,7 @@ import {
   type SessionReport,
 } from '../streams/session-messages.ts';
 import { ProducerGaps } from './gaps.ts';
+import { JavaCallers } from './java-callers.ts';
 import { POLL_LIMITS, SESSION_LIMITS } from './limits.ts';
 import { listKey, type PolledList, Pollers } from './pollers.ts';
 import { RateShares } from './rate-shares.ts';
@@ -69,6 +70,7 @@ export class SessionRegistry {
   readonly gaps: ProducerGaps;
   readonly #context: Pick<Context, 'state' | 'emit' | 'leads'>;
   readonly #rates: RateShares;
+  readonly #javaCallers = new JavaCallers();
   readonly #sessions = new Map<string, Session>();
   readonly #rosters = new Map<string, Roster>();
   readonly #toRebalance = new Set<Roster>();
@@ -107,6 +109,7 @@ export class SessionRegistry {
         return;
       case 'rateShares': {
         const client = `library ${request.client}`;
+        if (request.caller !== undefined) this.#javaCallers.note(client, request.caller, now.monotonicMs);
         const withinMs = request.rates.some(({ isHeldBack }) => isHeldBack) ? 0 : REPORT_LIMITS.holdMs;
         this.#rates.report(
           { ...request, client, withinMs, isRocketmqClient: true },
@@ -114,6 +117,12 @@ export class SessionRegistry {
           this.#isCollecting(now.monotonicMs),
         );
         this.#reply(requester, accepted({ kind: 'rateShares', shares: this.#rates.of(client) }));
+        return;
+      }
+      case 'javaCallers': {
+        const callers = this.#javaCallers.list(request.of, now.monotonicMs);
+        const isComplete = !this.#isCollecting(now.monotonicMs);
+        this.#reply(requester, accepted({ kind: 'javaCallers', callers, isComplete }));
         return;
       }
       case 'clientList':
@@ -176,6 +185,7 @@ export class SessionRegistry {
     this.#collectsUntilMs = null;
     this.gaps.clear();
     this.#rates.clear();
+    this.#javaCallers.clear();
   }
 
   figures(): ClientFigures {

@@ -1,13 +1,17 @@
 /** This node's part of `pollux doctor`. */
-import { ENDPOINTS } from '../../contract/endpoints.ts';
+import { type AnswerOf, ENDPOINTS } from '../../contract/endpoints.ts';
 import type { NodeApi } from '../../core/node/node-api.ts';
 import { accepted } from '../../core/primitives/refusal.ts';
 import type { BrokerSet } from '../../core/state/rocketmq/broker-set-state.ts';
+import { limitedTopicsOn } from '../../core/state/rocketmq/kind-queries.ts';
 import type { BrokerGroup } from '../../core/state/state.ts';
+import { TOPICS_LEVEL } from '../../core/state/state-parts.ts';
 import { inSlices, mapInSteps } from '../../platform/turns.ts';
 import { serve } from '../endpoint.ts';
 
 const EXAMPLES = 5;
+/** A broker's hook asks every 1.5 s, and waits 3 s for a node that is down. */
+const HOOK_HEARD_WITHIN_MS = 10_000;
 
 type Reach = { readonly text: string; readonly isReached: boolean };
 
@@ -30,10 +34,32 @@ function brokersOf(nodeApi: NodeApi, { cluster, name, brokers }: BrokerSet): Rea
   }));
 }
 
+async function rateLimitHooks(nodeApi: NodeApi): Promise<AnswerOf<'checks'>['rateLimitHooks']> {
+  const mayAsk = nodeApi.isCurrent() && nodeApi.state().featureLevel >= TOPICS_LEVEL;
+  const reply = mayAsk ? await nodeApi.submit({ type: 'javaCallers', of: 'brokers' }) : null;
+  if (!reply?.ok || reply.value.kind !== 'javaCallers' || !reply.value.isComplete) return null;
+  const heard = new Set(
+    reply.value.callers.flatMap((one) =>
+      one.role === 'broker' && one.heardMsAgo < HOOK_HEARD_WITHIN_MS ? one.address : [],
+    ),
+  );
+  const brokers = [...nodeApi.state().registrations.values()];
+  const absent = brokers.filter(({ address }) => !heard.has(address));
+  const namesOf = (some: typeof brokers): string[] =>
+    some.map(({ name, address }) => `${name} (${address})`).sort();
+  return {
+    present: namesOf(brokers.filter(({ address }) => heard.has(address))),
+    absent: namesOf(absent),
+    isNeeded: [...new Set(absent.map(({ name }) => name))].some(
+      (set) => limitedTopicsOn(nodeApi.state(), set).size > 0,
+    ),
+  };
+}
+
 export const checks = serve(
   ENDPOINTS.checks,
   async ({ ports: { nodeApi, machine, nodeAlerts, securityGaps } }) => {
-    const { groups, brokerSets } = nodeApi.state();
+    const { groups, brokerSets, registrations } = nodeApi.state();
     const [ofGroups, ofSets] = [[...groups.values()], [...brokerSets.values()]];
     const all = [
       ...(await inSlices(mapInSteps(ofGroups, (group) => serversOf(nodeApi, group)))),
@@ -46,6 +72,7 @@ export const checks = serve(
       brokers: all.length,
       unreached: unreached.length,
       examples: unreached.slice(0, EXAMPLES).map(({ text }) => text),
+      ...(registrations.size > 0 && { rateLimitHooks: await rateLimitHooks(nodeApi) }),
       securityGaps: securityGaps?.() ?? [],
       expiringCertificates: nodeAlerts().flatMap(({ name, message }) =>
         name === 'certificateExpires' ? message : [],

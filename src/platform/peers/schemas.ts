@@ -56,6 +56,7 @@ const replySchema = z.discriminatedUnion('ok', [
         'sessionOrders',
         'polledShares',
         'rateShares',
+        'javaCallers',
         'clientList',
       ]),
     }),

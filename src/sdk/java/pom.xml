@@ -4,30 +4,37 @@
          xsi:schemaLocation="http://maven.apache.org/POM/4.0.0 http://maven.apache.org/xsd/maven-4.0.0.xsd">
   <modelVersion>4.0.0</modelVersion>
   <groupId>pollux</groupId>
-  <artifactId>pollux-rocketmq</artifactId>
+  <artifactId>pollux-rocketmq-parent</artifactId>
   <version>0.3.0</version>
-  <description>Lets RocketMQ consumers read the queues of their own IDC, and holds clients to rate limits.</description>
+  <packaging>pom</packaging>
+  <modules>
+    <module>client</module>
+    <module>spring</module>
+    <module>broker</module>
+  </modules>
   <properties>
     <maven.compiler.source>8</maven.compiler.source>
     <maven.compiler.target>8</maven.compiler.target>
     <project.build.sourceEncoding>UTF-8</project.build.sourceEncoding>
+    <!-- Seen from a module. -->
+    <jars>${project.basedir}/../../../../dist/java</jars>
   </properties>
-  <dependencies>
-    <!-- The application brings its own release. Compiling against the oldest supported one keeps newer methods out. -->
-    <dependency>
-      <groupId>org.apache.rocketmq</groupId>
-      <artifactId>rocketmq-client</artifactId>
-      <version>4.9.7</version>
-      <scope>provided</scope>
-    </dependency>
-  </dependencies>
   <build>
-    <sourceDirectory>.</sourceDirectory>
-    <directory>../../../dist/java</directory>
+    <directory>${jars}/${project.artifactId}</directory>
     <plugins>
       <plugin>
         <artifactId>maven-compiler-plugin</artifactId>
         <version>3.13.0</version>
+        <configuration>
+          <proc>none</proc>
+        </configuration>
+      </plugin>
+      <plugin>
+        <artifactId>maven-jar-plugin</artifactId>
+        <version>3.4.1</version>
+        <configuration>
+          <outputDirectory>${jars}</outputDirectory>
+        </configuration>
       </plugin>
     </plugins>
   </build>

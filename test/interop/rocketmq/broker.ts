@@ -3,7 +3,7 @@ import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import type { Host } from '../../support/sites.ts';
 import { type BrokerExtras, CLUSTER, type Idc, type Settings } from './ground.ts';
-import { type Jars, VERSIONS } from './jars.ts';
+import { BROKER_HOOK, type Jars, VERSIONS } from './jars.ts';
 import { JavaProcess } from './java-process.ts';
 
 const PORT = 10_911;
@@ -109,6 +109,7 @@ export class Broker {
       version: VERSIONS[place.version],
       main: 'org.apache.rocketmq.broker.BrokerStartup',
       parameters: ['-c', configFile],
+      ...(place.hasHook && { classes: BROKER_HOOK }),
       properties: { 'rocketmq.zone': place.idc, ...place.properties },
       home: this.home,
       says: 'boot success',

@@ -23,6 +23,8 @@ export type BrokerExtras = {
   readonly properties?: Settings;
   /** Texts by their path below the broker's home, such as `conf/plain_acl.yml`. */
   readonly files?: Readonly<Record<string, string>>;
+  /** Our hook for rate limits is on the broker's class path. */
+  readonly hasHook?: boolean;
   /** No controller mode: the first broker is the master with id 0, and the others are its slaves. */
   readonly fixedRoles?: boolean;
 };

@@ -4,7 +4,7 @@
  */
 import { execFile } from 'node:child_process';
 import { createHash } from 'node:crypto';
-import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { promisify } from 'node:util';
 import { repositoryRoot } from '../../support/repository.ts';
@@ -26,7 +26,9 @@ const CLASSES = join(OUTPUT, 'classes');
 /** The library has the version of the package. */
 const { version: release } = JSON.parse(readFileSync(resolve(repositoryRoot, 'package.json'), 'utf8'));
 const LIBRARY_SOURCE = resolve(repositoryRoot, 'src/sdk/java');
-const LIBRARY = resolve(repositoryRoot, `dist/java/pollux-rocketmq-${release}.jar`);
+const ownJar = (artifact: string): string => resolve(repositoryRoot, `dist/java/${artifact}-${release}.jar`);
+const LIBRARY = ownJar('pollux-rocketmq');
+export const BROKER_HOOK = ownJar('pollux-rocketmq-broker');
 /** The class path of the agent beside RocketMQ's jars. */
 export const AGENT_CLASSES = `${CLASSES}:${LIBRARY}`;
 
@@ -60,8 +62,8 @@ async function resolveVersion(
   version: string,
   artifact?: string,
   group = 'org.apache.rocketmq',
+  pom = source(artifact === undefined ? 'pom.xml' : 'proxy-pom.xml'),
 ): Promise<void> {
-  const pom = source(artifact === undefined ? 'pom.xml' : 'proxy-pom.xml');
   const name = artifact ?? version;
   const isThere = (): boolean =>
     existsSync(classPathFile(name)) && classPath(name).split(':').every(existsSync);
@@ -87,7 +89,7 @@ async function resolveVersion(
 /** By Maven, as a user builds it. */
 async function buildLibrary(): Promise<void> {
   const files = readdirSync(LIBRARY_SOURCE, { recursive: true, encoding: 'utf8' }).filter((name) =>
-    /\.(java|xml)$/.test(name),
+    statSync(join(LIBRARY_SOURCE, name)).isFile(),
   );
   await once(
     'library',
@@ -154,6 +156,18 @@ async function compileAgainst(artifact: string, file: string, classes: string): 
 export async function findGrpcJars(): Promise<Jars> {
   for (const { artifact, version } of Object.values(GRPC)) await resolveVersion(version, artifact);
   return compileAgainst(GRPC.client.artifact, source('java-grpc/GrpcApplication.java'), GRPC_CLASSES);
+}
+
+export const SPRING = { artifact: 'rocketmq-spring-boot-starter', version: '2.3.3' } as const;
+const SPRING_PROGRAM = join(OUTPUT, 'spring-classes');
+/** The application is compiled without our jars. At run time it has the starter, and the library that the starter depends on. */
+export const SPRING_CLASSES = [SPRING_PROGRAM, ownJar('pollux-rocketmq-spring-boot-starter'), LIBRARY].join(
+  ':',
+);
+
+export async function findSpringJars(): Promise<Jars> {
+  await resolveVersion(SPRING.version, SPRING.artifact, undefined, source('java-spring/pom.xml'));
+  return compileAgainst(SPRING.artifact, source('java-spring/Shop.java'), SPRING_PROGRAM);
 }
 
 /** Alibaba Sentinel's transport, which brings `sentinel-core` along. */

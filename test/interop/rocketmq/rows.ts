@@ -9,6 +9,7 @@ import { CONSUMER_ROWS } from './rows/consumers.ts';
 import { CONTROLLER_ROWS } from './rows/controller.ts';
 import { COUNT_ROW, FAULT_ROWS } from './rows/faults.ts';
 import { GRPC_PROXY_ROWS } from './rows/grpc-proxy.ts';
+import { LIMIT_ROWS } from './rows/limits.ts';
 import { MESSAGE_ROWS, TOPICS_ROW } from './rows/messages.ts';
 import { MOVING_IN_ROWS } from './rows/moving-in.ts';
 import { LOOKING_ROWS, MOVING_ROWS } from './rows/mqadmin.ts';
@@ -22,6 +23,7 @@ import { RESTARTS_ROW } from './rows/restarts.ts';
 import { ROTATION_ROW } from './rows/rotation.ts';
 import { ROUTE_ROWS } from './rows/routes.ts';
 import { SECURED_ROWS } from './rows/secured.ts';
+import { SPRING_ROWS } from './rows/spring.ts';
 
 export const ROWS: readonly Row[] = [
   TOPICS_ROW,
@@ -36,6 +38,8 @@ export const ROWS: readonly Row[] = [
   NEAR_SHORT_ROW,
   ...CONSUMER_ROWS,
   ...NEAR_ROWS,
+  ...SPRING_ROWS,
+  ...LIMIT_ROWS,
   QUEUE_CHANGE_ROW,
   ...MOVING_IN_ROWS,
   ...SECURED_ROWS,
@@ -54,6 +58,8 @@ export const CI_ROWS: readonly string[] = [
   'kill-master',
   'cut-off-master',
   'near-short',
+  'spring-starter',
+  'limit-stock',
   'secured-acl-1',
   'secured-tls-mutual',
   'unquoted-keys',

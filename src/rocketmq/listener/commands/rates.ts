@@ -1,43 +1,121 @@
 /**
- * The request by which pollux's Java library (`sdk/java`) asks for its shares of rate limits. The header names the
- * `client` and the `kind`: `topic` or `consumerGroup`. The body has a line `NAME` for each topic or group, followed by
- * ` RATE HELD-BACK SHARE` once a rate was measured. The answer has a line `NAME SHARE IS-LIMIT` for each share.
+ * The request by which pollux's Java jars (`sdk/java`) ask for their shares of rate limits. The body has a line `NAME` for each
+ * topic or group in use, followed by ` RATE HELD-BACK SHARE` once a rate was measured. The answer has a line `NAME SHARE IS-LIMIT`
+ * for each share.
+ *
+ * A client's header names the `client` and the `kind`: `topic` or `consumerGroup`. Since 0.3.0 it also has the client's `group`, and
+ * its totals of `calls` and `slowCalls`. A broker's header has only its address, as `broker`.
  */
+import type { JavaCaller, RateRequest } from '../../../core/leader/session-requests.ts';
 import { LIMITS } from '../../../core/primitives/limits.ts';
+import { accepted, type Result, refused } from '../../../core/primitives/refusal.ts';
+import { limitedTopicsOn } from '../../../core/state/rocketmq/kind-queries.ts';
+import { RETRY_PREFIX } from '../../../core/state/rocketmq/topic-queries.ts';
 import { GOVERNANCE_LEVEL } from '../../../core/state/state-parts.ts';
-import { type RateUse, REPORT_LIMITS } from '../../../core/streams/session-messages.ts';
+import { type RateShare, type RateUse, REPORT_LIMITS } from '../../../core/streams/session-messages.ts';
 import { REQUEST, RESPONSE } from '../../wire/codes.ts';
 import { type Answer, failure, notSupported, successBody } from '../answer.ts';
 import type { Call, ListenerCommand } from '../command.ts';
 import { textIn } from '../names.ts';
 
 const LINE = /^(\S{1,255})(?: (\d{1,9}(?:\.\d{1,9})?) (true|false) (\d{1,9}(?:\.\d{1,9})?))?$/;
+const GROUP = /^[\w%|-]{1,255}$/;
+const TOTAL = /^\d{1,15}$/;
 const MOST_BODY_BYTES = 256 * 1024;
+/** The leader keeps this many of a producer's topics, by which the weekly report finds its owner. */
+const REPORTED_TOPICS = 8;
 
-async function share({ listener: { nodeApi }, request }: Call): Promise<Answer> {
-  const state = nodeApi.state();
-  if (state.featureLevel < GOVERNANCE_LEVEL) return notSupported(request.code);
-  const [client, kind] = [textIn(request.fields, 'client'), textIn(request.fields, 'kind')];
+type Uses = Pick<RateRequest, 'names' | 'rates'>;
+type Shares = Promise<Result<readonly RateShare[]>>;
+
+function usesIn(body: Buffer): Uses {
   const [names, rates]: [string[], RateUse[]] = [[], []];
-  const lines = request.body.toString('utf8', 0, MOST_BODY_BYTES).split('\n', REPORT_LIMITS.topics);
+  const lines = body.toString('utf8', 0, MOST_BODY_BYTES).split('\n', REPORT_LIMITS.topics);
   for (const [, name, rate, isHeldBack, own] of lines.map((line) => LINE.exec(line) ?? [])) {
     if (name === undefined) continue;
     names.push(name);
     if (rate !== undefined)
       rates.push({ name, perSecond: Number(rate), isHeldBack: isHeldBack === 'true', share: Number(own) });
   }
+  return { names, rates };
+}
+
+async function askLeader({ listener }: Call, request: Omit<RateRequest, 'type'>): Shares {
+  const reply = await listener.nodeApi.submit({ type: 'rateShares', ...request });
+  return reply.ok ? accepted(reply.value.kind === 'rateShares' ? reply.value.shares : []) : reply;
+}
+
+/** Undefined for an older library, and for a client whose topics are on no broker. */
+function clientOf({ listener, request }: Call, isProducer: boolean, { names }: Uses): JavaCaller | undefined {
+  const { topicQueues, namedSets } = listener.nodeApi.state();
+  const [group = '', calls = '', slowCalls = ''] = ['group', 'calls', 'slowCalls'].map((name) =>
+    textIn(request.fields, name),
+  );
+  const topics = isProducer ? names.filter((name) => topicQueues.has(name)).slice(0, REPORTED_TOPICS) : [];
+  const [place] = topicQueues.get(topics[0] ?? RETRY_PREFIX + group) ?? [];
+  const cluster = place && namedSets.get(place.name)?.cluster;
+  if (cluster === undefined || !GROUP.test(group) || !TOTAL.test(calls) || !TOTAL.test(slowCalls))
+    return undefined;
+  const role = isProducer ? 'producer' : 'consumer group';
+  return { role, cluster, group, topics, calls: Number(calls), slowCalls: Number(slowCalls) };
+}
+
+async function sharesOfClient(call: Call, uses: Uses): Shares {
+  const { fields } = call.request;
+  const [client, kind] = [textIn(fields, 'client'), textIn(fields, 'kind')];
   if (
     (kind !== 'topic' && kind !== 'consumerGroup') ||
     client === '' ||
     client.length > LIMITS.opaqueCharacters
   )
-    return failure(RESPONSE.systemError, 'expected a client, and the kind topic or consumerGroup');
-  const clusters = [...new Set([...state.namedSets.values()].map(({ cluster }) => cluster))].sort();
-  const reply = await nodeApi.submit({ type: 'rateShares', client, kind, clusters, names, rates });
-  if (!reply.ok) return failure(RESPONSE.systemError, reply.refusal.message);
-  const shares = reply.value.kind === 'rateShares' ? reply.value.shares : [];
+    return refused('invalidRequest', 'expected a client, and the kind topic or consumerGroup');
+  const { namedSets } = call.listener.nodeApi.state();
+  const clusters = [...new Set([...namedSets.values()].map(({ cluster }) => cluster))].sort();
+  const caller = clientOf(call, kind === 'topic', uses);
+  return askLeader(call, { client, kind, clusters, ...uses, ...(caller && { caller }) });
+}
+
+/**
+ * A broker gets a share of every limited topic of its set, so that it limits from the first send on, also as a new master. Only the
+ * topics that it reports as in use take from the shares of others.
+ */
+async function sharesOfBroker(call: Call, address: string, { names, rates }: Uses): Shares {
+  const { gate, nodeApi } = call.listener;
+  // The broker drops each limit that the answer lacks.
+  if (!(await gate.whenCurrent()))
+    return refused('noLeader', 'this node cannot confirm that its state is current');
+  const set = nodeApi.state().registrations.get(address)?.name;
+  if (set === undefined) return refused('unknownBrokerSet', 'no broker is registered at that address');
+  const limited = limitedTopicsOn(nodeApi.state(), set);
+  const divided = await askLeader(call, {
+    client: `broker ${address}`,
+    kind: 'topic',
+    clusters: [...new Set([...limited.values()].map(({ cluster }) => cluster))],
+    names: names.filter((name) => limited.has(name)),
+    rates,
+    caller: { role: 'broker', address },
+  });
+  if (!divided.ok) return divided;
+  const inUse = new Map(divided.value.map(({ name, perSecond }) => [name, perSecond]));
+  return accepted(
+    [...limited].map(([name, { equalShare }]) => ({
+      name,
+      perSecond: inUse.get(name) ?? equalShare,
+      isLimit: true,
+    })),
+  );
+}
+
+async function share(call: Call): Promise<Answer> {
+  const { listener, request } = call;
+  if (listener.nodeApi.state().featureLevel < GOVERNANCE_LEVEL) return notSupported(request.code);
+  const [broker, uses] = [textIn(request.fields, 'broker'), usesIn(request.body)];
+  const shares = await (broker === '' ? sharesOfClient(call, uses) : sharesOfBroker(call, broker, uses));
+  if (!shares.ok) return failure(RESPONSE.systemError, shares.refusal.message);
   return successBody(
-    Buffer.from(shares.map(({ name, perSecond, isLimit }) => `${name} ${perSecond} ${isLimit}`).join('\n')),
+    Buffer.from(
+      shares.value.map(({ name, perSecond, isLimit }) => `${name} ${perSecond} ${isLimit}`).join('\n'),
+    ),
   );
 }
 

@@ -77,6 +77,8 @@ public final class Agent {
         return Workload.perform(nameServers, of);
       case "tracked":
         return Tracked.perform(nameServers, of);
+      case "features":
+        return Features.perform(nameServers, of);
       case "flood":
         return Flood.perform(nameServers, of);
       case "read":

@@ -1,10 +1,13 @@
 /** The ground for nearness: a broker set with its master in each IDC, a client in each, and the operator's command line. */
 
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { stringify } from 'yaml';
 import { eventually } from '../../../support/eventually.ts';
 import { runPollux } from '../../../support/pollux-process.ts';
 import type { Sites } from '../../../support/sites.ts';
 import type { Tier } from '../../../support/tier.ts';
-import type { GroundPlan, RocketmqGround, SetPlan } from '../ground.ts';
+import { CLUSTER, type GroundPlan, type RocketmqGround, type SetPlan } from '../ground.ts';
 
 export const QUEUES_PER_SET = 4;
 /** RocketMQ's default, which the agent otherwise shortens. */
@@ -51,6 +54,17 @@ export const quickGround = async (_: string, sites: Sites): Promise<GroundPlan> 
   ...(await nearGround(sites, { pollMs: 1_000 })),
   processOptions: ['--import', new URL('./end-workers.js', import.meta.url).href],
 });
+
+/** The brokers have our hook for rate limits: those of set-b in the oldest release that it supports. */
+export const hookedGround = (_: string, sites: Sites): Promise<GroundPlan> =>
+  nearGround(sites, {
+    pollMs: 1_000,
+    sets: SETS.map((set) => ({
+      ...set,
+      hasHook: true,
+      version: set.name === 'set-b' ? 'older' : set.version,
+    })),
+  });
 
 /** Brokers serve POP only with their timer wheel. */
 export const popGround = (_: string, sites: Sites): Promise<GroundPlan> => {
@@ -101,4 +115,18 @@ export async function addTopic(
       const routes = JSON.stringify([await routeIn('idc-a'), await routeIn('idc-b')]);
       return ground.sets.every(({ name }) => routes.includes(name));
     });
+}
+
+/** Applies the file of an application of class S4. An apply that has timed out continues where it stopped. */
+export async function apply(
+  ground: RocketmqGround,
+  name: string,
+  sections: Readonly<Record<string, unknown>>,
+): Promise<void> {
+  const file = join(ground.directory, `${name}.yaml`);
+  writeFileSync(
+    file,
+    stringify({ name, cluster: CLUSTER, owner: `team-${name}`, contact: name, class: 'S4', ...sections }),
+  );
+  await eventually(`${name} is applied`, () => pollux(ground, 'apply', file));
 }

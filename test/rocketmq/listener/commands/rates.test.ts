@@ -47,7 +47,11 @@ async function tierWithLimits(t: TestContext) {
     const request = { fields: { client: 'caller', kind }, body: Buffer.from(names.join('\n')) };
     return String((await client.ask(REQUEST.shareRates, request)).body).match(/^\S+/gm) ?? [];
   };
-  return { store: node.store, shared };
+  const ask = async (fields: Record<string, string>, lines: string): Promise<string> => {
+    const { code, body } = await client.ask(REQUEST.shareRates, { fields, body: Buffer.from(lines) });
+    return code === RESPONSE.success ? String(body) : 'refused';
+  };
+  return { store: node.store, shared, ask };
 }
 
 test('a topic has shares only while it is on RocketMQ', async (t) => {
@@ -71,4 +75,13 @@ test('a consumer group has shares only if it reads from RocketMQ', async (t) => 
   // Without other brokers a group needs no retry topic, which a broadcasting one never has.
   store.groups.clear();
   assert.deepEqual(await shared('consumerGroup', ['unseen']), ['unseen']);
+});
+
+test('a broker learns the limits of its own topics, and takes a share only of those in use', async (t) => {
+  const { ask } = await tierWithLimits(t);
+  const broker = { broker: '10.1.0.9:10911' };
+  assert.equal(await ask(broker, ''), 'bills 1000 true');
+  assert.equal(await ask({ client: 'one', kind: 'topic' }, 'bills'), 'bills 1000 true');
+  assert.equal(await ask(broker, 'bills\norders'), 'bills 500 true');
+  assert.equal(await ask({ broker: '10.1.0.8:10911' }, ''), 'refused');
 });

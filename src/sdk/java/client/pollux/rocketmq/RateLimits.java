@@ -1,18 +1,18 @@
 package pollux.rocketmq;
 
-import java.util.concurrent.TimeUnit;
+import java.util.Collections;
+import java.util.Set;
+import java.util.WeakHashMap;
+import org.apache.rocketmq.client.ClientConfig;
 import org.apache.rocketmq.client.consumer.DefaultMQPushConsumer;
-import org.apache.rocketmq.client.exception.MQClientException;
-import org.apache.rocketmq.client.hook.CheckForbiddenContext;
-import org.apache.rocketmq.client.hook.CheckForbiddenHook;
 import org.apache.rocketmq.client.hook.ConsumeMessageContext;
 import org.apache.rocketmq.client.hook.ConsumeMessageHook;
 import org.apache.rocketmq.client.producer.DefaultMQProducer;
-import org.apache.rocketmq.common.message.MessageBatch;
 
 /**
  * Holds a producer to its share of each topic's rate limit, and a consumer to its share of its group's. The limits are in
- * the application's file at the pollux tier. Call {@code RateLimits.install} once, before the client's start.
+ * the application's file at the pollux tier, which also learns how many sends and listener calls are slow. Call
+ * {@code RateLimits.install} before the client's start. A second call for the same client does nothing.
  */
 @SuppressWarnings("deprecation") // Only the implementation classes take hooks, in every release.
 public final class RateLimits {
@@ -22,6 +22,9 @@ public final class RateLimits {
   /** The response code of that exception, or of its cause. */
   public static final int RATE_LIMITED = 29_429;
 
+  static final String HOOK_NAME = "pollux-rate-limits";
+  private static final Set<ClientConfig> INSTALLED = Collections.synchronizedSet(Collections.newSetFromMap(new WeakHashMap<>()));
+
   private RateLimits() {}
 
   /** A send waits for its turn, for at most half of the producer's send timeout. */
@@ -30,46 +33,34 @@ public final class RateLimits {
   }
 
   public static void install(DefaultMQProducer producer, WhenLimited whenLimited) {
-    Shares shares = new Shares(producer, "topic");
-    producer.getDefaultMQProducerImpl().registerCheckForbiddenHook(new CheckForbiddenHook() {
-      @Override
-      public String hookName() {
-        return "pollux-rate-limits";
-      }
-
-      @Override
-      public void checkForbidden(CheckForbiddenContext context) throws MQClientException {
-        String topic = context.getMq().getTopic();
-        int messages = 1;
-        if (context.getMessage() instanceof MessageBatch) {
-          messages = 0;
-          for (Object unused : (MessageBatch) context.getMessage()) messages++;
-        }
-        long waitNanos = TimeUnit.MILLISECONDS.toNanos(producer.getSendMsgTimeout() / 2);
-        if (!shares.of(context.getGroup(), topic).pass(messages, waitNanos, whenLimited == WhenLimited.WAIT)) {
-          throw new MQClientException(RATE_LIMITED, "Topic " + topic + " has reached the rate that pollux allows.");
-        }
-      }
-    });
+    if (!INSTALLED.add(producer)) return;
+    SendHooks hooks = new SendHooks(producer, whenLimited);
+    producer.getDefaultMQProducerImpl().registerCheckForbiddenHook(hooks);
+    producer.getDefaultMQProducerImpl().registerSendMessageHook(hooks);
   }
 
   /** The consumer's threads wait before they call its listener. */
   public static void install(DefaultMQPushConsumer consumer) {
+    if (!INSTALLED.add(consumer)) return;
     Shares shares = new Shares(consumer, "consumerGroup");
+    ThreadLocal<Long> startNanos = ThreadLocal.withInitial(System::nanoTime);
     consumer.getDefaultMQPushConsumerImpl().registerConsumeMessageHook(new ConsumeMessageHook() {
       @Override
       public String hookName() {
-        return "pollux-rate-limits";
+        return HOOK_NAME;
       }
 
       @Override
       public void consumeMessageBefore(ConsumeMessageContext context) {
         String group = consumer.getConsumerGroup();
         shares.of(group, group).pass(context.getMsgList().size(), Long.MAX_VALUE, true);
+        startNanos.set(System.nanoTime());
       }
 
       @Override
-      public void consumeMessageAfter(ConsumeMessageContext context) {}
+      public void consumeMessageAfter(ConsumeMessageContext context) {
+        shares.countCall(startNanos.get());
+      }
     });
   }
 }

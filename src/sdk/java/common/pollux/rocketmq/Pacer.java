@@ -8,7 +8,6 @@ import java.util.concurrent.locks.ReentrantLock;
 /** A token bucket for one share. It follows src/sdk/pacer.ts, with threads that wait in the order of their arrival. */
 final class Pacer {
   private static final double SECOND = TimeUnit.SECONDS.toNanos(1);
-  private static final double BURST_SECONDS = 0.2;
   private static final long WINDOW_NANOS = TimeUnit.MILLISECONDS.toNanos(400);
   private static final long LONGEST_SLEEP_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
   /** The first messages wait this long for the tier's first answer. */
@@ -16,6 +15,7 @@ final class Pacer {
 
   private final CountDownLatch isKnown = new CountDownLatch(1);
   private final ReentrantLock line = new ReentrantLock(true);
+  private final double burstSeconds;
   private final Runnable onHeldBack;
   /** NaN while no limit applies. */
   private volatile double perSecond = Double.NaN;
@@ -27,7 +27,9 @@ final class Pacer {
   private long passed;
   private double measured = Double.NaN;
 
-  Pacer(Runnable onHeldBack) {
+  /** {@code burstSeconds} is the capacity of the bucket, in seconds of its share. */
+  Pacer(double burstSeconds, Runnable onHeldBack) {
+    this.burstSeconds = burstSeconds;
     this.onHeldBack = onHeldBack;
   }
 
@@ -38,7 +40,7 @@ final class Pacer {
       if (!isKnown.await(FIRST_WAIT_MS, TimeUnit.MILLISECONDS)) settle();
       if (Double.isNaN(perSecond)) return true;
       if (isLimit && !waits) return tryTake(messages) == 0;
-      if (!line.tryLock(withinNanos, TimeUnit.NANOSECONDS)) return false;
+      if (!line.tryLock(withinNanos - (System.nanoTime() - startNanos), TimeUnit.NANOSECONDS)) return false;
       try {
         for (long waitNanos = tryTake(messages); waitNanos > 0; waitNanos = tryTake(messages)) {
           if (System.nanoTime() - startNanos >= withinNanos) return false;
@@ -55,7 +57,7 @@ final class Pacer {
   }
 
   /** Returns 0 if the messages have passed, and otherwise the time to wait. */
-  private synchronized long tryTake(int messages) {
+  synchronized long tryTake(int messages) {
     if (Double.isNaN(perSecond)) return 0;
     long now = fill();
     if (tokens >= 1) {
@@ -70,7 +72,7 @@ final class Pacer {
 
   private long fill() {
     long now = System.nanoTime();
-    tokens = Math.min(1 + perSecond * BURST_SECONDS, tokens + perSecond * (now - filledNanos) / SECOND);
+    tokens = Math.min(1 + perSecond * burstSeconds, tokens + perSecond * (now - filledNanos) / SECOND);
     filledNanos = now;
     return now;
   }
@@ -89,6 +91,15 @@ final class Pacer {
     this.perSecond = share;
     this.isLimit = isLimit;
     settle();
+  }
+
+  boolean hasLimit() {
+    return isLimit;
+  }
+
+  /** Fills the bucket, as if no message had passed for a long time. */
+  synchronized void fillUp() {
+    tokens = 1 + perSecond * burstSeconds;
   }
 
   /** Ends the wait for the tier's first answer. */

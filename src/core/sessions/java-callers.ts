@@ -1,0 +1,39 @@
+/** The clients and brokers that have lately asked for shares through pollux's Java jars, for the weekly report and for `doctor`. */
+import type { HeardCaller, JavaCaller } from '../leader/session-requests.ts';
+import { JAVA_CALLER_LIMITS, SESSION_LIMITS } from './limits.ts';
+
+export class JavaCallers {
+  /** By client id, the least recently heard first. */
+  readonly #heard = new Map<string, { readonly caller: JavaCaller; readonly atMs: number }>();
+
+  note(client: string, caller: JavaCaller, nowMs: number): void {
+    this.#heard.delete(client);
+    this.#expire(nowMs);
+    if (this.#heard.size < JAVA_CALLER_LIMITS.callers) this.#heard.set(client, { caller, atMs: nowMs });
+  }
+
+  list(of: 'brokers' | 'clients', nowMs: number): HeardCaller[] {
+    this.#expire(nowMs);
+    const listed: HeardCaller[] = [];
+    let bytes = 0;
+    for (const [client, { caller, atMs }] of this.#heard) {
+      if ((caller.role === 'broker') !== (of === 'brokers')) continue;
+      const row = { ...caller, client, heardMsAgo: nowMs - atMs };
+      bytes += JSON.stringify(row).length;
+      if (bytes > SESSION_LIMITS.listBytes) break;
+      listed.push(row);
+    }
+    return listed;
+  }
+
+  clear(): void {
+    this.#heard.clear();
+  }
+
+  #expire(nowMs: number): void {
+    for (const [client, { atMs }] of this.#heard) {
+      if (nowMs - atMs < JAVA_CALLER_LIMITS.keptMs) return;
+      this.#heard.delete(client);
+    }
+  }
+}

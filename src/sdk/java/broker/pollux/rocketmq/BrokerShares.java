@@ -1,0 +1,95 @@
+package pollux.rocketmq;
+
+import java.util.HashMap;
+import java.util.Map;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.Semaphore;
+import java.util.concurrent.TimeUnit;
+import org.apache.rocketmq.remoting.RemotingClient;
+import pollux.rocketmq.ShareRequest.Share;
+
+/**
+ * A broker's shares of the rate limits of its topics. The tier's answer names all those topics, and bounds their number. The broker
+ * competes with clients for a limit only while it counts sends, so slaves and idle masters take nothing from the others.
+ */
+final class BrokerShares {
+  /** A broker cannot make a send wait as a client does, so it allows a longer burst. */
+  private static final double BURST_SECONDS = 1;
+  /** A topic is no longer reported after this time without a counted send. */
+  private static final long IDLE_NANOS = TimeUnit.SECONDS.toNanos(3);
+  /** A shorter failure, such as an election or the time until the broker has registered, is not logged. */
+  private static final long QUIET_NANOS = TimeUnit.SECONDS.toNanos(60);
+
+  private final class Topic {
+    final Pacer pacer = new Pacer(BURST_SECONDS, news::release);
+    volatile long usedNanos = System.nanoTime() - IDLE_NANOS;
+
+    Topic(Share share) {
+      pacer.setShare(share.perSecond, true);
+      pacer.fillUp();
+    }
+
+    boolean isIdle() {
+      return System.nanoTime() - usedNanos >= IDLE_NANOS;
+    }
+  }
+
+  private final Map<String, Topic> topics = new ConcurrentHashMap<>();
+  private final Semaphore news = new Semaphore(0);
+  private long answeredNanos = System.nanoTime();
+  private boolean hasWarned;
+
+  boolean isLimited(String name) {
+    return topics.containsKey(name);
+  }
+
+  boolean tryTake(String name, int messages) {
+    Topic topic = topics.get(name);
+    if (topic == null) return true;
+    topic.usedNanos = System.nanoTime();
+    return topic.pacer.tryTake(messages) == 0;
+  }
+
+  /** Starts the thread that asks the tier for as long as the broker runs. */
+  void follow(BrokerSettings settings) {
+    RemotingClient client = settings.startClient();
+    Thread thread = new Thread(() -> {
+      try {
+        while (true) {
+          news.drainPermits();
+          Map<String, Pacer> used = usedPacers();
+          refresh(client, settings.address(), used);
+          news.tryAcquire(ShareRequest.periodMs(used.values()), TimeUnit.MILLISECONDS);
+        }
+      } catch (InterruptedException stopping) {
+        client.shutdown();
+      }
+    }, "pollux-rates");
+    thread.setDaemon(true);
+    thread.start();
+  }
+
+  private Map<String, Pacer> usedPacers() {
+    Map<String, Pacer> used = new HashMap<>();
+    topics.forEach((name, topic) -> {
+      if (!topic.isIdle()) used.put(name, topic.pacer);
+      // This starts a new measurement, so that the idle time does not lower the next reported rate.
+      else topic.pacer.use();
+    });
+    return used;
+  }
+
+  private void refresh(RemotingClient client, String address, Map<String, Pacer> used) {
+    try {
+      Map<String, Share> shares = new ShareRequest().with("broker", address).send(client, used);
+      topics.keySet().retainAll(shares.keySet());
+      shares.forEach((name, share) -> topics.computeIfAbsent(name, unused -> new Topic(share)).pacer.setShare(share.perSecond, true));
+      answeredNanos = System.nanoTime();
+      hasWarned = false;
+    } catch (Exception failure) {
+      if (hasWarned || System.nanoTime() - answeredNanos < QUIET_NANOS) return;
+      RateLimitHook.LOG.warning("This broker keeps its last shares of rate limits, because pollux gives none: " + failure);
+      hasWarned = true;
+    }
+  }
+}

@@ -1,0 +1,104 @@
+package pollux.rocketmq;
+
+import java.nio.ByteBuffer;
+import java.util.Map;
+import java.util.logging.Level;
+import java.util.logging.Logger;
+import org.apache.rocketmq.common.AbortProcessException;
+import org.apache.rocketmq.remoting.RPCHook;
+import org.apache.rocketmq.remoting.protocol.RemotingCommand;
+import org.apache.rocketmq.remoting.protocol.RemotingSysResponseCode;
+import org.apache.rocketmq.remoting.protocol.RequestCode;
+
+/**
+ * Refuses the sends beyond this broker's share of a topic's rate limit. The broker loads it from its class path, and calls it
+ * before every request. Retries, dead letters and probes go to topics that have no limit, and the end of a transaction is no send.
+ *
+ * <p>Invariant: a fault in this hook neither refuses a send nor keeps the broker from starting.
+ */
+public final class RateLimitHook implements RPCHook {
+  static final Logger LOG = Logger.getLogger(RateLimitHook.class.getName());
+  /** Every message of the TypeScript SDK has this property, and that SDK keeps limits itself. */
+  private static final String SDK_PROPERTY = "pollux\u0001";
+  /** With this producer group, a slave that acts as master hands delayed and transactional messages to another set. */
+  private static final String BROKER_GROUP = "InnerProducerGroup_";
+
+  /** A class of its own, so that the JVM can load the hook on RocketMQ 4, which lacks this exception. */
+  private static final class Refusal extends AbortProcessException {
+    private Refusal(String topic) {
+      super(RemotingSysResponseCode.SYSTEM_BUSY, "Topic " + topic + " has reached the rate that pollux allows.");
+    }
+
+    static RuntimeException of(String topic) {
+      return new Refusal(topic);
+    }
+
+    /** A flood of refusals has to be cheap, and the broker never prints their stack. */
+    @Override
+    public Throwable fillInStackTrace() {
+      return this;
+    }
+  }
+
+  private final BrokerShares shares = new BrokerShares();
+  private volatile boolean hasFailed;
+
+  public RateLimitHook() {
+    try {
+      Class.forName("org.apache.rocketmq.common.AbortProcessException");
+      shares.follow(new BrokerSettings());
+    } catch (ClassNotFoundException tooOld) {
+      LOG.warning("pollux limits no sends at this broker: that needs RocketMQ 5.1.4 or newer.");
+    } catch (Exception | LinkageError failure) {
+      LOG.log(Level.WARNING, "pollux limits no sends at this broker.", failure);
+    }
+  }
+
+  @Override
+  public void doBeforeRequest(String remoteAddress, RemotingCommand request) {
+    String exceeded = null;
+    try {
+      exceeded = exceededTopicOf(request);
+    } catch (RuntimeException | LinkageError failure) {
+      if (!hasFailed) LOG.log(Level.WARNING, "pollux lets a send pass that it cannot count. This is logged once.", failure);
+      hasFailed = true;
+    }
+    if (exceeded != null) throw Refusal.of(exceeded);
+  }
+
+  @Override
+  public void doAfterResponse(String remoteAddress, RemotingCommand request, RemotingCommand response) {}
+
+  /** Counts a send, and returns its topic if it is beyond the share. Null for every request that may pass. */
+  private String exceededTopicOf(RemotingCommand request) {
+    int code = request.getCode();
+    boolean hasShortNames = code == RequestCode.SEND_MESSAGE_V2 || code == RequestCode.SEND_BATCH_MESSAGE;
+    if (!hasShortNames && code != RequestCode.SEND_MESSAGE) return null;
+    Map<String, String> header = request.getExtFields();
+    String topic = header.get(hasShortNames ? "b" : "topic");
+    if (!shares.isLimited(topic)) return null;
+    String properties = header.getOrDefault(hasShortNames ? "i" : "properties", "");
+    if (isPaced(properties, topic) || header.get(hasShortNames ? "a" : "producerGroup").startsWith(BROKER_GROUP)) return null;
+    boolean isBatch = Boolean.parseBoolean(header.get(hasShortNames ? "m" : "batch"));
+    return shares.tryTake(topic, isBatch ? messagesIn(request.getBody()) : 1) ? null : topic;
+  }
+
+  /** The library's mark names the topic, because a consumer may forward a message with its properties to another topic. */
+  private static boolean isPaced(String properties, String topic) {
+    String delimited = '\u0002' + properties + '\u0002';
+    return delimited.contains('\u0002' + SDK_PROPERTY)
+        || delimited.contains('\u0002' + ShareRequest.PACED_PROPERTY + '\u0001' + topic + '\u0002');
+  }
+
+  /** Each message of a batch begins with its size. */
+  private static int messagesIn(byte[] batch) {
+    ByteBuffer bytes = ByteBuffer.wrap(batch);
+    int messages = 0;
+    for (int at = 0; at < batch.length; messages++) {
+      int size = bytes.getInt(at);
+      if (size < Integer.BYTES) throw new IllegalArgumentException("A message of a batch has the size " + size);
+      at += size;
+    }
+    return messages;
+  }
+}
