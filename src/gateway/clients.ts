@@ -3,6 +3,7 @@ import { hostname } from 'node:os';
 import { accepted, type Result, refused } from '../core/primitives/refusal.ts';
 import { Producer, type ProducerOptions } from '../sdk/producer.ts';
 import type { SdkEvent } from '../sdk/sdk-event.ts';
+import { tagExpression } from '../sdk/tags.ts';
 import type { Caller } from './callers.ts';
 import { GATEWAY_LIMITS } from './limits.ts';
 import { Subscription } from './subscription.ts';
@@ -51,14 +52,22 @@ export class Clients {
     return this.#subscriptions.get(`${topic} ${consumerGroup} ${token}`);
   }
 
-  subscribe(caller: Caller, reading: Reading): Result<Subscription> {
+  subscribe(caller: Caller, reading: Reading, tags: readonly string[] | undefined): Result<Subscription> {
     const known = this.find(caller, reading);
+    if (known !== undefined && known.tagExpression !== tagExpression(tags)) {
+      const why = `Consumer group ${reading.consumerGroup} reads the tags ${known.tagExpression} here. Callers with different tags would skip each other's messages. Use another group, or stop its callers for ${GATEWAY_LIMITS.subscriptionIdleMs / 1_000} s first.`;
+      return refused('invalidRequest', why, { field: 'tags' });
+    }
     if (known === undefined && this.#isFull()) return FULL;
     const member = `gateway-${hostname()
       .replace(/[^\w.-]/g, '-')
       .slice(0, 64)}`;
     const subscription =
-      known ?? new Subscription({ ...this.#optionsOf(caller), ...reading, member }, this.#onEvent);
+      known ??
+      new Subscription(
+        { ...this.#optionsOf(caller), ...reading, member, ...(tags && { tags }) },
+        this.#onEvent,
+      );
     this.#subscriptions.set(`${reading.topic} ${reading.consumerGroup} ${caller.token}`, subscription);
     return accepted(subscription);
   }

@@ -2,17 +2,21 @@
 import { z } from 'zod';
 import { errorAnswerSchema } from '../contract/errors.ts';
 import { nameSchema } from '../contract/scalars.ts';
+import { isTag, TAG_EXPECTED, TAG_LIMITS } from '../sdk/tags.ts';
 import { GATEWAY_LIMITS } from './limits.ts';
 
 const { messagesPerRequest, longestWaitMs, leaseMs } = GATEWAY_LIMITS;
 
 export const parametersSchema = z.strictObject({ topic: nameSchema, consumerGroup: nameSchema.optional() });
 
+const tagSchema = z.string().refine(isTag, { error: TAG_EXPECTED });
+
 const outgoingSchema = z
   .strictObject({
     body: z.string().optional().meta({ description: 'a text, which is stored as UTF-8' }),
     bodyBase64: z.base64().optional().meta({ description: 'bytes, instead of `body`' }),
     key: z.string().optional(),
+    tag: tagSchema.optional(),
     properties: z.record(z.string(), z.string()).optional(),
     id: z
       .string()
@@ -45,6 +49,7 @@ const receivedSchema = z.object({
   receipt: z.string().meta({ description: 'valid only at the gateway that gave it' }),
   id: z.string(),
   key: z.string().nullable(),
+  tag: z.string().nullable(),
   body: z.string().optional().meta({ description: 'if the body is UTF-8' }),
   bodyBase64: z.string().optional().meta({ description: 'otherwise' }),
   properties: z.record(z.string(), z.string()),
@@ -77,6 +82,10 @@ export const OPERATIONS = {
       max: z.int().min(1).max(messagesPerRequest).default(1),
       waitMs: z.int().min(0).max(longestWaitMs).default(20_000),
       leaseMs: lease,
+      tags: z.array(tagSchema).min(1).max(TAG_LIMITS.perConsumer).optional().meta({
+        description:
+          'the group skips all messages without one of these tags, so all its callers need the same',
+      }),
     }),
     answer: z.object({ messages: z.array(receivedSchema) }),
   },

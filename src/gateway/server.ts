@@ -61,12 +61,13 @@ function statusOf(outcome: SendOutcome): number {
 }
 
 const messageOf = (
-  { body, bodyBase64 = '', key, properties, id, delayMs }: Outgoing,
+  { body, bodyBase64 = '', key, tag, properties, id, delayMs }: Outgoing,
   trace: FastifyRequest['headers'],
 ) => ({
   body: body ?? Buffer.from(bodyBase64, 'base64'),
   ...{
     ...(key !== undefined && { key }),
+    ...(tag && { tag }),
     ...(properties && { properties }),
     ...(id && { id }),
     ...(delayMs && { delayMs }),
@@ -242,7 +243,9 @@ export class Gateway {
   async #receive({ caller, reading, request, reply }: Call): Promise<Result<Answer>> {
     const wish = parse('body', OPERATIONS.receive.body, request.body ?? {});
     if (!wish.ok) return wish;
-    const subscription = this.#isStopping ? STOPPING : this.#clients.subscribe(caller, reading);
+    const subscription = this.#isStopping
+      ? STOPPING
+      : this.#clients.subscribe(caller, reading, wish.value.tags);
     if (!subscription.ok) return subscription;
     const messages = await subscription.value.receive(wish.value, (end) => reply.raw.once('close', end));
     if (messages.ok) this.#messages.inc({ event: 'receive' }, messages.value.length);

@@ -9,6 +9,7 @@ import { Consumer } from '../sdk/consumer.ts';
 import { DEMAND, type Delivery, type Demand } from '../sdk/consuming/delivery.ts';
 import type { ConsumerInit } from '../sdk/consuming/options.ts';
 import type { SdkEvent } from '../sdk/sdk-event.ts';
+import { tagExpression } from '../sdk/tags.ts';
 import { GATEWAY_LIMITS } from './limits.ts';
 import type { Received } from './operations.ts';
 
@@ -30,6 +31,7 @@ const LASTING: ReadonlySet<string> = new Set([
 const expiry = (): Error => new Error('The caller did not answer within its lease.');
 
 export class Subscription {
+  readonly tagExpression: string;
   readonly #consumer: Consumer;
   readonly #polls = new Set<Poll>();
   readonly #leases = new Map<string, Lease>();
@@ -39,6 +41,7 @@ export class Subscription {
   refusal: Refusal | null = null;
 
   constructor(options: ConsumerInit, onEvent: (event: SdkEvent) => void) {
+    this.tagExpression = tagExpression(options.tags);
     const own = {
       maxInFlight: GATEWAY_LIMITS.leasesPerSubscription,
       handler: (delivery: Delivery) => this.#handOut(delivery),
@@ -121,14 +124,14 @@ export class Subscription {
     for (const poll of this.#polls) poll.end(refusal);
   }
 
-  #handOut({ id, key, body, properties, bornWallMs, attempt, signal }: Delivery): Promise<void> {
+  #handOut({ id, key, tag, body, properties, bornWallMs, attempt, signal }: Delivery): Promise<void> {
     const [poll] = this.#polls;
     if (poll === undefined) throw new Error('No caller was waiting for the message.');
     const receipt = randomUUID();
     const content = isUtf8(body) ? { body: body.toString() } : { bodyBase64: body.toString('base64') };
     poll.bytes += body.length;
     // The messages that are ready in this turn join the same answer.
-    if (poll.messages.push({ receipt, id, key, ...content, properties, bornWallMs, attempt }) === 1)
+    if (poll.messages.push({ receipt, id, key, tag, ...content, properties, bornWallMs, attempt }) === 1)
       setImmediate(() => poll.end());
     if (poll.messages.length >= poll.max || poll.bytes >= GATEWAY_LIMITS.answerBytes) poll.end();
     return new Promise((resolve, reject) => {

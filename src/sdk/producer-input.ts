@@ -12,6 +12,7 @@ import { DELAYED_LIMITS } from '../core/streams/delayed.ts';
 import { SDK_LIMITS } from './limits.ts';
 import { isSchema } from './message-schema.ts';
 import { type EncodedMessage, encodeMessage, traceOf } from './stream-message.ts';
+import { isTag, TAG_EXPECTED, TAG_PROPERTY } from './tags.ts';
 
 type Fields = Readonly<Record<string, unknown>>;
 
@@ -157,7 +158,10 @@ export function readMessage(
   if (carrier != null && !isRecord(carrier))
     return wrongInput('trace', carrier, '`{ traceparent, tracestate }`');
   const trace = carrier == null ? null : traceOf(carrier);
-  const properties = trace === null ? given.value : { ...given.value, ...trace };
+  const { tag } = message;
+  if (tag != null && !isTag(tag)) return wrongInput('tag', tag, TAG_EXPECTED);
+  const tagged = tag == null ? given.value : { ...given.value, [TAG_PROPERTY]: tag };
+  const properties = trace === null ? tagged : { ...tagged, ...trace };
   const key = textOf(message['key']);
   const encoded = encodeMessage(id, { body: body.value, key, properties, delayMs }, Date.now());
   if (!encoded.ok) return encoded;

@@ -15,6 +15,8 @@ export type OutgoingMessage<Body = string | Uint8Array> = {
    * when its queues change.
    */
   readonly key?: string;
+  /** The kind of message, such as `paid`. Consumers can subscribe by it. */
+  readonly tag?: string;
   /** Short texts beside the body, such as a trace id; at most 64. */
   readonly properties?: Readonly<Record<string, string>>;
   /** The message id; by default a new UUIDv7. Every retry carries the same id, so that consumers can deduplicate. */

@@ -34,7 +34,7 @@ export async function post(url: string, token: string, body: unknown): Promise<H
 export async function receive(
   groupUrl: string,
   token: string,
-  wish: Readonly<Record<string, number>>,
+  wish: Readonly<Record<string, unknown>>,
 ): Promise<Received[]> {
   const { status, json } = await post(`${groupUrl}/receive`, token, wish);
   return status === 200

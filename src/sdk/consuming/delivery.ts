@@ -6,6 +6,7 @@ import type { ConsumerTimes } from './limits.ts';
 
 /** A message as a handler gets it, and where it was read. */
 export type Delivery<Value = unknown> = ReceivedMessage & {
+  readonly tag: string | null;
   readonly topic: string;
   /** The broker group. */
   readonly group: string;
@@ -46,6 +47,7 @@ export type MemberSettings = {
   readonly cluster: string;
   readonly idc: string | null;
   readonly topics: readonly string[];
+  readonly tags?: readonly string[] | undefined;
   readonly consumerGroup: string;
   readonly member: string;
   readonly application: string;

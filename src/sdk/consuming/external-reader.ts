@@ -9,6 +9,7 @@ import { EXTERNAL_LIMITS, type Fetched, type OpenSource, type Source } from '../
 import { parseBody } from '../message-schema.ts';
 import { describeError } from '../sdk-event.ts';
 import { traceOf } from '../stream-message.ts';
+import { isSubscribed, tagOf } from '../tags.ts';
 import type { PooledQueue } from './handler-pool.ts';
 import { CONSUMER_LIMITS } from './limits.ts';
 import { retryDelayMs } from './postponed.ts';
@@ -125,7 +126,11 @@ export class ExternalReader implements PooledQueue {
       }
       const batch = await source.fetch(window - messages);
       onFetched();
-      for (const fetched of batch) this.#add({ fetched, attempt: fetched.earlierAttempts + 1 });
+      for (const fetched of batch) {
+        if (isSubscribed(settings.tags, fetched.message))
+          this.#add({ fetched, attempt: fetched.earlierAttempts + 1 });
+        else fetched.acknowledge();
+      }
       pool.fill();
     }
     return null;
@@ -205,6 +210,7 @@ export class ExternalReader implements PooledQueue {
     try {
       await handler({
         ...message,
+        tag: tagOf(message),
         topic,
         group: cluster.name,
         queue,

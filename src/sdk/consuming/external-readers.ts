@@ -22,7 +22,7 @@ export class ExternalReaders {
   }
 
   follow(routes: readonly RouteAnswer[]): void {
-    const { consumerGroup } = this.#context.settings;
+    const { consumerGroup, tags } = this.#context.settings;
     const wanted = new Set<string>();
     for (const route of routes) {
       const clusters = (route.external?.clusters ?? []).filter(({ name }) =>
@@ -36,7 +36,7 @@ export class ExternalReaders {
       for (const cluster of clusters) {
         const key = `${route.topic} ${cluster.name} ${cluster.addresses.toSorted()}`;
         wanted.add(key);
-        const place = { cluster, topic: route.topic, isOrdered: route.order, consumerGroup };
+        const place = { cluster, topic: route.topic, isOrdered: route.order, consumerGroup, tags };
         // After a short pause, a key's next message must not start beside the handler of its last.
         if (!this.#readers.has(key))
           this.#readers.set(

@@ -13,6 +13,7 @@ import { wrongInput } from '../producer-input.ts';
 import type { Member, RouteClientOptions } from '../route-client.ts';
 import type { SdkListener } from '../sdk-event.ts';
 import { defaultApplication } from '../system-ports.ts';
+import { isTag, TAG_EXPECTED, TAG_LIMITS } from '../tags.ts';
 import type { Handler, MemberSettings, StartFrom } from './delivery.ts';
 import { CONSUMER_TIMES } from './limits.ts';
 
@@ -23,6 +24,8 @@ export type ConsumerInit<Value = unknown> = RouteClientOptions &
     readonly topic?: string;
     /** The topics to read, instead of `topic`. They share the connections and the handlers. */
     readonly topics?: readonly string[];
+    /** Only messages with one of these tags are handled. The group skips the others, so all its members need the same tags. */
+    readonly tags?: readonly string[];
     /** Members of one consumer group share the messages of a topic; each group gets all of them. */
     readonly consumerGroup: string;
     /** Names this consumer to operators; default: the host name. Several consumers may share a name. */
@@ -99,6 +102,14 @@ const RULES: Readonly<Record<Exclude<keyof ConsumerInit, keyof RouteClientOption
     (value) =>
       Array.isArray(value) && value.length > 0 && value.length <= REPORT_LIMITS.topics && value.every(isName),
   ],
+  tags: [
+    `an array of 1 to ${TAG_LIMITS.perConsumer} tags, each ${TAG_EXPECTED}`,
+    (value) =>
+      Array.isArray(value) &&
+      value.length > 0 &&
+      value.length <= TAG_LIMITS.perConsumer &&
+      value.every(isTag),
+  ],
   consumerGroup: NAME,
   member: NAME,
   application: [
@@ -168,6 +179,7 @@ export function checkOptions(
     return invalid('members', `lacks ${member}`, 'all members of the consumer group, this one included');
   return accepted({
     topics: topic == null ? [...new Set(topics)] : [topic],
+    tags: options.tags?.slice(),
     consumerGroup,
     member,
     application: options.application ?? defaultApplication(),

@@ -10,6 +10,7 @@ import { isLater } from '../../core/streams/entry-ids.ts';
 import { deadLettersKey, streamKey } from '../../core/streams/keys.ts';
 import { STALE_GENERATION } from '../../core/streams/ownership-scripts.ts';
 import type { Queue } from '../../core/streams/session-messages.ts';
+import { isSubscribed } from '../tags.ts';
 import type { PooledQueue, Room, Trial } from './handler-pool.ts';
 import type { Lease } from './lease.ts';
 import { CONSUMER_LIMITS } from './limits.ts';
@@ -489,7 +490,7 @@ export class QueueReader implements PooledQueue {
     const jobs: Job[] = [];
     work.nextBatch();
     for (const { entryId, message, bytes } of entries) {
-      if (typeof message === 'string') {
+      if (typeof message === 'string' || !isSubscribed(this.#context.settings.tags, message)) {
         tenure.skipped.push(entryId);
         if (message === 'malformed')
           this.#context.settings.onEvent({ type: 'malformedEntry', group, queue, entryId });

@@ -13,6 +13,7 @@ import type { LeaseStandby, OpenBrokerLink, TimePort } from '../ports.ts';
 import { describeError } from '../sdk-event.ts';
 import type { Meter } from '../session.ts';
 import { type ReceivedMessage, traceOf } from '../stream-message.ts';
+import { tagOf } from '../tags.ts';
 import type { MemberSettings } from './delivery.ts';
 import { type HandlerPool, Pace, type Trial } from './handler-pool.ts';
 import type { ConsumerTimes } from './limits.ts';
@@ -209,6 +210,7 @@ export class QueueWork {
       ended = handler({
         id,
         key,
+        tag: tagOf(job.message),
         body,
         properties,
         bornWallMs,

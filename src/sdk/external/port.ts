@@ -96,4 +96,7 @@ export type Source = {
   close(): Promise<void>;
 };
 
-export type OpenSource = (place: Place & { readonly consumerGroup: string }) => Promise<Result<Source>>;
+/** A source may leave out the messages without one of `tags`, if its broker can filter. */
+export type OpenSource = (
+  place: Place & { readonly consumerGroup: string; readonly tags?: readonly string[] | undefined },
+) => Promise<Result<Source>>;

@@ -6,6 +6,7 @@ import { accepted, type Result, refused } from '../../core/primitives/refusal.ts
 import { pause } from '../limits.ts';
 import { describeError } from '../sdk-event.ts';
 import type { ReceivedMessage } from '../stream-message.ts';
+import { isTag, TAG_PROPERTY, tagOf } from '../tags.ts';
 import { EXTERNAL_LIMITS, type ExternalOptions, type Outgoing, type Place } from './port.ts';
 
 export type RocketmqLibrary = typeof import('rocketmq-client-nodejs');
@@ -93,6 +94,26 @@ const isPlainName = (text: string): boolean => /^[a-z][\w.-]{0,63}$/.test(text) 
 const isPlainValue = (text: string): boolean => /^[^\p{Cc}]+$/u.test(text) && text.trim() !== '';
 const isPlainKey = (text: string | null): text is string => text !== null && /^[\w.:-]{1,64}$/.test(text);
 
+/** A longer key stays only in the SDK's own property, because RocketMQ limits the size of all properties together. */
+const KEY_CHARACTERS = 1_024;
+
+/**
+ * Makes the SDK's id the message's id in RocketMQ, for which the client has no option. The broker's index then finds the message by that
+ * id, and its keys hold only the key that was sent.
+ */
+export function withOwnIds(producer: Producer): Producer {
+  const requests = producer.getRpcClientManager();
+  const send = requests.sendMessage.bind(requests);
+  requests.sendMessage = (endpoints, request, timeoutMs) => {
+    for (const message of request.getMessagesList()) {
+      const { id = null } = ownFieldsOf(message.getUserPropertiesMap());
+      if (isPlainKey(id)) message.getSystemProperties()?.setMessageId(id);
+    }
+    return send(endpoints, request, timeoutMs);
+  };
+  return producer;
+}
+
 export function rocketmqMessageOf(
   { topic, isOrdered }: Place,
   { id, key, body, properties, delayMs }: Outgoing,
@@ -109,8 +130,12 @@ export function rocketmqMessageOf(
     ...(body.length === 0 && { isEmpty: 'true' }),
     ...Object.fromEntries(more),
   };
+  const tag = tagOf({ properties });
   return {
-    ...{ topic, body: body.length === 0 ? Buffer.from(' ') : body, keys: [id, key].filter(isPlainKey) },
+    topic,
+    body: body.length === 0 ? Buffer.from(' ') : body,
+    keys: key !== null && isPlainValue(key) && key.length <= KEY_CHARACTERS ? [key] : [],
+    ...(isTag(tag) && { tag }),
     properties: new Map([...plain, [OWN_PROPERTY, JSON.stringify(own)]]),
     ...(delayMs > 0 && { delay: delayMs }),
     ...(isOrdered &&
@@ -121,6 +146,7 @@ export function rocketmqMessageOf(
 export function messageOf({
   messageId,
   keys,
+  tag,
   messageGroup,
   body,
   properties,
@@ -137,7 +163,7 @@ export function messageOf({
     id: id ?? messageId,
     key: id === undefined ? messageGroup || keys[0] || null : key,
     body: isEmpty === undefined ? body : Buffer.alloc(0),
-    properties: Object.fromEntries([...plain, ...more]),
+    properties: { ...Object.fromEntries([...plain, ...more]), ...(tag && { [TAG_PROPERTY]: tag }) },
     bornWallMs: bornTimestamp?.getTime() ?? 0,
   };
 }

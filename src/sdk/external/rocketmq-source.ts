@@ -6,6 +6,7 @@ import { createRequire } from 'node:module';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { MessageQueue, MessageView, SimpleConsumer } from 'rocketmq-client-nodejs';
 import { accepted } from '../../core/primitives/refusal.ts';
+import { tagExpression } from '../tags.ts';
 import { EXTERNAL_LIMITS, type ExternalOptions, type Fetched, type OpenSource, type Source } from './port.ts';
 import {
   clientOptionsOf,
@@ -83,7 +84,7 @@ class RocketmqSource implements Source {
       const request = client['wrapReceiveMessageRequest'](
         count,
         queue,
-        new this.#library.FilterExpression('*'),
+        new this.#library.FilterExpression(tagExpression(this.#place.tags)),
         invisibleMs,
         pollMs,
       );
@@ -187,7 +188,7 @@ export async function openRocketmqSource(place: Place, options: ExternalOptions)
   if (!library.ok) return library;
   const reading = {
     consumerGroup: place.consumerGroup,
-    subscriptions: new Map([[place.topic, '*']]),
+    subscriptions: new Map([[place.topic, tagExpression(place.tags)]]),
     awaitDuration: pollMs,
     maxRetryAttempts: 1,
   };

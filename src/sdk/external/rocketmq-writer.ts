@@ -17,6 +17,7 @@ import {
   rocketmqMessageOf,
   type Started,
   startClient,
+  withOwnIds,
 } from './rocketmq-client.ts';
 
 type Connection = { readonly started: Promise<Result<Started<Producer>>>; sends: number };
@@ -69,14 +70,14 @@ export class RocketmqWriter implements Writer {
     const library = await loadRocketmq();
     if (!library.ok) return library;
     // The SDK retries by itself, and has to know when a message may have been written.
-    return startClient(
-      this.#place,
-      (address) =>
+    return startClient(this.#place, (address) =>
+      withOwnIds(
         new library.value.Producer({
           ...clientOptionsOf(address, this.#options),
           topic: this.#place.topic,
           maxAttempts: 1,
         }),
+      ),
     );
   }
 
