@@ -354,6 +354,7 @@ function* consumerGroups({ saved, held, author }: Sides): Generator<Item> {
       paused: _paused,
       wasResumed: _resumed,
       proxiedTopics: _proxied,
+      isBroadcasting: _broadcasting,
       ...declared
     } = group;
     const { cluster, name, owner, topics = [], maxInFlight = null } = group;
@@ -365,8 +366,8 @@ function* consumerGroups({ saved, held, author }: Sides): Generator<Item> {
     yield {
       kind: 'consumer group',
       name: key,
-      saved: { ...group, pauses: [], wasResumed: true, proxiedTopics: [] },
-      held: present && { ...present, pauses: [], wasResumed: true, proxiedTopics: [] },
+      saved: { ...group, pauses: [], wasResumed: true, proxiedTopics: [], isBroadcasting: true },
+      held: present && { ...present, pauses: [], wasResumed: true, proxiedTopics: [], isBroadcasting: true },
       add: { type: 'consumerGroup.add', ...declared },
       overwrite:
         held.featureLevel >= CONSUMERS_LEVEL

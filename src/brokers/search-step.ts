@@ -24,7 +24,12 @@ export type Looked = {
 
 export const NOTHING: Looked = { lives: [], at: null };
 
+/** The topic and id under which a message can be searched for, or a sentence that says that it is not there. */
+export type Located = { readonly topic: string; readonly id: string } | { readonly absence: string };
+
 export type Searcher = {
+  /** For a kind whose ids can name a message's position. Null if the text is no such id. */
+  locate?(text: string): Promise<Result<Located | null>>;
   /** One look does a bounded amount of work. */
   look(place: TopicPlace, look: Look): Promise<Result<Looked>>;
   /** For each queue from which messages have been removed, the time of the oldest one that is left; null if none is. */

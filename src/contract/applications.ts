@@ -32,6 +32,12 @@ const boundsSchema = z.strictObject({
   consumptionIdleMs: bound('the longest time in which a consumer group handles nothing while messages wait'),
   surgePerSecond: bound('production is a surge if it passes this rate and has at least doubled'),
   consumerGoneMs: bound('the longest time for which a consumer group that had members may have none'),
+  minMembers: z
+    .int()
+    .min(1)
+    .nullable()
+    .optional()
+    .meta({ description: 'the fewest members that a consumer group may have' }),
   imbalance: bound('the most that one queue may receive, as a multiple of the mean of the other queues', 1),
   deadLetters: bound('the most dead letters that a consumer group may have'),
   overdueMs: bound('the longest time by which a delayed message may be late'),
@@ -182,6 +188,10 @@ const changeSchema = z.object({
     description:
       'absent in a plan and for `keep`. `begun`: a change of queues continues in the background. `skipped`: not tried after a failure',
   }),
+  isStored: z.literal(true).optional().meta({
+    description:
+      'only with `failed`: the tier has the change, and only a RocketMQ master has not taken it yet',
+  }),
   refusal: errorAnswerSchema.shape.error.optional().meta({ description: 'only with `failed`' }),
 });
 export type ApplicationChange = z.infer<typeof changeSchema>;
@@ -284,7 +294,20 @@ export const applicationEndpoints = {
     path: '/v1/unowned',
     summary: 'Topics and consumer groups without an application, each as an application would declare it',
     answer: z.object({
-      topics: z.array(z.object({ ...unownedShape, declaration: topicAnswerSchema })),
+      topics: z.array(
+        z.object({
+          ...unownedShape,
+          declaration: topicAnswerSchema,
+          writers: z.array(z.string()).optional().meta({
+            description:
+              "the SDK's applications, and on RocketMQ the producer groups or hosts of sampled messages; absent if none is known",
+          }),
+          readers: z
+            .array(z.string())
+            .optional()
+            .meta({ description: 'its consumer groups; absent if none is known' }),
+        }),
+      ),
       consumerGroups: z.array(z.object({ ...unownedShape, declaration: consumerGroupAnswerSchema })),
       leftOff: countSchema,
       problems: z.array(z.string()).meta({ description: 'why the lists may be incomplete' }),

@@ -6,6 +6,7 @@ import {
   MESSAGE_FATES,
   type MessageLife,
   SEARCH_LIMITS,
+  TRANSACTION_STATES,
 } from '../core/primitives/message-life.ts';
 import { type EndpointEntry, none, read, write } from './endpoint-shapes.ts';
 import { errorAnswerSchema } from './errors.ts';
@@ -31,6 +32,9 @@ const deliverySchema = z.object({
   failures: unlessUnknown(countSchema, 'the failed attempts'),
   reason: unlessUnknown(z.string(), 'why the last attempt failed, for a caller who may read that'),
   note: z.string().nullable(),
+  consumedWallMs: wallMsSchema.optional().meta({
+    description: "when the last attempt began, by the consumer's clock; only from a trace of RocketMQ",
+  }),
 });
 
 const lifeSchema = z.object({
@@ -52,6 +56,10 @@ const lifeSchema = z.object({
       '`survived`: a later master has it. `cutOff`: only an old master had it. `removed`: only its dead letter is left',
   }),
   fateText: z.string(),
+  transaction: z.enum(TRANSACTION_STATES).optional().meta({
+    description:
+      'only for a transaction of RocketMQ that is not committed; `fate` is then `delayed` or `removed`',
+  }),
   deliveries: z.array(deliverySchema),
   content: z
     .object({

@@ -1,7 +1,7 @@
 /** Wires the governance worker to its node. */
 
 import { Worker } from 'node:worker_threads';
-import type { RocketmqPort } from '../core/leader/rocketmq-port.ts';
+import { isMoveAsk, type RocketmqPort } from '../core/leader/rocketmq-port.ts';
 import type { NodeApi } from '../core/node/node-api.ts';
 import type { ClockPort } from '../core/node/ports.ts';
 import { GOVERNANCE_LIMITS } from '../core/topics/limits.ts';
@@ -63,9 +63,9 @@ export function openGovernance(
   return governance;
 }
 
-/** Wraps the port so that `awaitCopy` runs in the worker. */
-export const withCopyWait = (port: RocketmqPort, awaitCopy: Governance['awaitCopy']): RocketmqPort => ({
+/** Wraps the port so that the steps of planned moves run in the worker. */
+export const withMoveSteps = (port: RocketmqPort, runMoveStep: Governance['runMoveStep']): RocketmqPort => ({
   ask: (address, ask, timeoutMs) =>
-    ask.kind === 'awaitCopy' ? awaitCopy(address, ask.masterAddress) : port.ask(address, ask, timeoutMs),
+    isMoveAsk(ask) ? runMoveStep(address, ask) : port.ask(address, ask, timeoutMs),
   close: () => port.close(),
 });

@@ -32,7 +32,7 @@ import type { Governance } from '../worker/node-side/governance.ts';
 import { measuredDrivers } from './broker-measures.ts';
 import { type Configuration, ConfigurationError } from './config.ts';
 import { hostAndPort } from './config-schema.ts';
-import { openGovernance, withCopyWait } from './governance.ts';
+import { openGovernance, withMoveSteps } from './governance.ts';
 import { Guards } from './guards.ts';
 import { listening, openListeners } from './listeners.ts';
 import { configuredNodes, loopOptions, type OwnFounding, ownEntryOf } from './loop-options.ts';
@@ -186,7 +186,7 @@ async function openNode(
     transport,
     drivers: measuredDrivers(drivers, (observation) => metrics.observed(observation)),
     heartbeats,
-    rocketmq: withCopyWait(asking, (slave, master) => governance.awaitCopy(slave, master)),
+    rocketmq: withMoveSteps(asking, (address, ask) => governance.runMoveStep(address, ask)),
     writeLog: logged(logger, (event, fields) => metrics.logged(event, fields)),
     onStall: (stalledMs) => metrics.stalled(stalledMs),
     onFatal: (error) => fatal(messageOf(error), error),

@@ -20,8 +20,8 @@ export function sentText({ application, host }: MessageLife): string {
   return application === null ? `from ${host}; its application is not known` : `by ${application} on ${host}`;
 }
 
-export function storedText({ group, queue, position, broker, epoch }: MessageLife): string {
-  const where = `queue ${queue} of ${group}${position === null ? '' : ` at ${position}`}`;
+export function storedText({ group, queue, position, broker, epoch, transaction }: MessageLife): string {
+  const where = `${transaction ? 'the half messages' : `queue ${queue}`} of ${group}${position === null ? '' : ` at ${position}`}`;
   return `in ${where}${broker === null ? '' : `, by ${broker}`}; ${epoch === null ? 'its epoch is not known' : `epoch ${epoch}`}`;
 }
 

@@ -1,10 +1,10 @@
 /** Encodes replies as RESP2 or RESP3 text, to be written as latin1. */
 
 import { unreachable } from '../core/primitives/assert.ts';
+import { matchesGlob } from '../core/primitives/glob.ts';
 import type { Steps } from '../core/primitives/steps.ts';
 import { joinInSteps } from '../platform/turns.ts';
 import type { Publication } from './events/group-events.ts';
-import { matchesGlob } from './glob.ts';
 import { bulk, type Protocol, printable, type Reply } from './reply.ts';
 import { type SentinelUser, sees } from './users.ts';
 

@@ -6,10 +6,10 @@
 
 import { createHash, timingSafeEqual } from 'node:crypto';
 import { hasExpired, hasPermission } from '../core/access/roles.ts';
+import { matchesGlob } from '../core/primitives/glob.ts';
 import type { SiteName } from '../core/primitives/identifiers.ts';
 import type { OperatorToken } from '../core/state/state.ts';
 import { findToken, grantOf } from '../core/state/tier/tokens.ts';
-import { matchesGlob } from './glob.ts';
 import type { SentinelUserSettings } from './ports.ts';
 import type { Protocol } from './reply.ts';
 

@@ -3,7 +3,7 @@
 import type { NotificationViews } from '../core/applications/notices.ts';
 import type { ReportViews } from '../core/applications/report/views.ts';
 import type { ServiceViews } from '../core/applications/services/traffic.ts';
-import type { BrokerAnswer } from '../core/leader/rocketmq-port.ts';
+import type { BrokerAnswer, MoveAsk } from '../core/leader/rocketmq-port.ts';
 import type { GroupKey } from '../core/primitives/identifiers.ts';
 import type { Result } from '../core/primitives/refusal.ts';
 import type { ChangeView } from '../core/state/topic-view.ts';
@@ -50,9 +50,6 @@ export type GovernancePort = {
   reconcile(sets: readonly string[], names?: readonly string[]): Promise<Result<null>>;
   /** The conditions that a running change of queues is still waiting for, from the leader's driver. */
   queueChangeObstacles(change: Pick<ChangeView, 'key' | 'sinceIndex'>): Promise<Result<readonly string[]>>;
-  /**
-   * Waits until a slave has copied its master's topics, groups and offsets. See `awaitCopy` in
-   * `context/rocketmq-port.ts`.
-   */
-  awaitCopy(slaveAddress: string, masterAddress: string): Promise<BrokerAnswer>;
+  /** Runs one step of a planned move at the RocketMQ broker with this address. */
+  runMoveStep(address: string, ask: MoveAsk): Promise<BrokerAnswer>;
 };

@@ -4,11 +4,10 @@
  */
 
 import type { HostCalls } from '../brokers/host.ts';
-import type { CopyOrder } from '../brokers/rocketmq/slave-copy.ts';
 import type { AlertFinding } from '../core/alerts/board.ts';
 import type { AlertName } from '../core/alerts/catalogue.ts';
 import type { SubjectKind } from '../core/alerts/subject.ts';
-import type { BrokerAnswer } from '../core/leader/rocketmq-port.ts';
+import type { BrokerAnswer, MoveAsk } from '../core/leader/rocketmq-port.ts';
 import type { MaintenanceRequest } from '../core/leader/session-requests.ts';
 import type { ClusterName, GroupName, NodeName } from '../core/primitives/identifiers.ts';
 import type { Result } from '../core/primitives/refusal.ts';
@@ -113,7 +112,7 @@ export type WorkerCalls = {
     change: Pick<ChangeView, 'key' | 'sinceIndex'>,
     leaders: readonly NodeName[],
   ): Promise<Result<readonly string[]>>;
-  awaitCopy(order: CopyOrder): Promise<BrokerAnswer>;
+  runMoveStep(cluster: string | null, address: string, ask: MoveAsk): Promise<BrokerAnswer>;
   receive(from: NodeName, bytes: Uint8Array): void;
   /** A liveness check of the thread. */
   ping(): void;

@@ -3,8 +3,8 @@ import type { MessagePort } from 'node:worker_threads';
 import { type BirpcReturn, createBirpc } from 'birpc';
 import type { WithBrokers } from '../brokers/kinds.ts';
 import { withBrokers } from '../brokers/kinds.ts';
+import { runMoveStep } from '../brokers/rocketmq/move-steps.ts';
 import { connectorOf } from '../brokers/rocketmq/requests.ts';
-import { awaitCopy } from '../brokers/rocketmq/slave-copy.ts';
 import { SearchPace } from '../brokers/search-pace.ts';
 import { MAINTENANCE_TIMING } from '../brokers/streams/limits.ts';
 import type { TailFinder } from '../brokers/streams/messages/tails.ts';
@@ -77,7 +77,7 @@ const callsOf = (
       ),
     ]);
   },
-  awaitCopy: (order) => awaitCopy(connectorOf(brokers, order.cluster), order),
+  runMoveStep: (cluster, address, ask) => runMoveStep(connectorOf(brokers, cluster), address, ask),
   receive: (from, bytes) => peers.receive(from, bytes),
   ping: () => undefined,
 });

@@ -9,5 +9,5 @@ export const IDLE_GOVERNANCE: GovernancePort = {
   clients: async () => accepted({ clients: [], leftOff: 0, undeclared: [], problems: [] }),
   reconcile: async () => accepted(null),
   queueChangeObstacles: async () => accepted([]),
-  awaitCopy: async () => ({ kind: 'silent', waitedMs: 0 }),
+  runMoveStep: async () => ({ kind: 'silent', waitedMs: 0 }),
 };

@@ -2,7 +2,9 @@
 export const OWN_PROPERTY = 'pollux';
 
 /** Empty for a message of another producer. */
-export function ownFieldsOf(properties: ReadonlyMap<string, string>): Readonly<Record<string, string>> {
+export function ownFieldsOf(
+  properties: Pick<ReadonlyMap<string, string>, 'get'>,
+): Readonly<Record<string, string>> {
   try {
     const entries = Object.entries(JSON.parse(properties.get(OWN_PROPERTY) ?? '{}'));
     return Object.fromEntries(

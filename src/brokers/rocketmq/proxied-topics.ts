@@ -19,6 +19,7 @@ import {
   connectorOf,
   readExtents,
   readGroups,
+  readGroupTables,
   readOffsets,
   readTopics,
   updateGroup,
@@ -38,23 +39,21 @@ const refuseAbsent = (topic: string): Result<never> =>
 
 type GroupConfigs = Extract<Awaited<ReturnType<typeof readGroups>>, { ok: true }>['value'];
 
-const groupUpdates = (held: GroupConfigs, { readers, isOrdered }: Side): AdminRequest[] =>
+/** `adopted` are the readers that other clients used first. Those clients make their dead letters by `retryMaxTimes`, so it stays. */
+type Provision = Side & { readonly adopted: readonly string[] };
+
+const groupUpdates = (held: GroupConfigs, { readers, isOrdered, adopted }: Provision): AdminRequest[] =>
   readers.flatMap((name) => {
     const group = held.get(name);
-    const consumeMessageOrderly = isOrdered || group?.['consumeMessageOrderly'] === true;
-    const isAsWanted =
-      group?.['consumeMessageOrderly'] === consumeMessageOrderly && group['retryMaxTimes'] === BROKER_RETRIES;
-    return isAsWanted
-      ? []
-      : updateGroup(name, {
-          consumeEnable: true,
-          ...group,
-          consumeMessageOrderly,
-          retryMaxTimes: BROKER_RETRIES,
-        });
+    const wanted = {
+      consumeMessageOrderly: isOrdered || group?.['consumeMessageOrderly'] === true,
+      ...(!adopted.includes(name) && { retryMaxTimes: BROKER_RETRIES }),
+    };
+    const isAsWanted = Object.entries(wanted).every(([setting, value]) => group?.[setting] === value);
+    return isAsWanted ? [] : updateGroup(name, { consumeEnable: true, ...group, ...wanted });
   });
 
-async function provisionAt(master: AdminConnection, side: Side): Promise<Result<unknown>> {
+async function provisionAt(master: AdminConnection, side: Provision): Promise<Result<unknown>> {
   const {
     topic,
     queues: [own],
@@ -161,7 +160,7 @@ function atMasters<Value>(
     const done = await connect(masterAddress, (master) => work(master, set));
     if (!done.ok) return done;
     const copies = await Promise.all(
-      slaveAddresses.map((slaveAddress) => atSlave(connect, { cluster, slaveAddress, masterAddress })),
+      slaveAddresses.map((slaveAddress) => atSlave(connect, { slaveAddress, masterAddress })),
     );
     return copies.every(Boolean)
       ? done
@@ -176,7 +175,7 @@ const hasCopied: AtSlave = async (connect, order) =>
  * A proxy reads a consumer group's settings from a random master of the cluster, whichever sets have the topic. So they are
  * written to the other sets too, or the proxy would at times ignore the order of keys. It cannot choose a set without a master.
  */
-async function provisionElsewhere({ node, brokers }: BrokerHost, side: Side): Promise<Result<unknown>> {
+async function provisionElsewhere({ node, brokers }: BrokerHost, side: Provision): Promise<Result<unknown>> {
   const own = side.places.map(({ group }) => groupName(group));
   const others = side.readers.length === 0 ? [] : await node.setsBeside(own);
   return askForEach(others, async (set) => {
@@ -189,9 +188,24 @@ async function provisionElsewhere({ node, brokers }: BrokerHost, side: Side): Pr
   });
 }
 
+/** The readers that have an offset at some master, and the SDK's `retryMaxTimes` at none. The tier sets that before any offset. */
+async function adoptedReaders(host: BrokerHost, side: Side): Promise<Result<string[]>> {
+  const masters = await atMasters(host, side, readGroupTables);
+  if (!masters.ok) return masters;
+  const withOffsets = new Set(
+    masters.value.flatMap(({ offsets }) => [...offsets.keys()].map((key) => key.split('@')[1])),
+  );
+  const isOwn = (name: string): boolean =>
+    masters.value.some(({ groups }) => groups.get(name)?.['retryMaxTimes'] === BROKER_RETRIES);
+  return accepted(side.readers.filter((name) => withOffsets.has(name) && !isOwn(name)));
+}
+
 export async function provision(host: BrokerHost, side: Side): Promise<Result<unknown>> {
-  const made = await atMasters(host, side, (master) => provisionAt(master, side), hasCopied);
-  return made.ok ? provisionElsewhere(host, side) : made;
+  const adopted = await adoptedReaders(host, side);
+  if (!adopted.ok) return adopted;
+  const wanted = { ...side, adopted: adopted.value };
+  const made = await atMasters(host, side, (master) => provisionAt(master, wanted), hasCopied);
+  return made.ok ? provisionElsewhere(host, wanted) : made;
 }
 
 export function setWritable(host: BrokerHost, side: Side, isWritable: boolean): Promise<Result<unknown>> {

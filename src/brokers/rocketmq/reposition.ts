@@ -203,7 +203,7 @@ async function move(connect: Connect, planned: Planned, order: Reposition): Prom
     const first = await commit();
     if (first.ok || first.refusal.code !== 'brokerRefused') return first;
     // A slave refuses the offsets of a new topic or group, until it has copied those from its master.
-    await awaitCopy(connect, { cluster: place.cluster, slaveAddress, masterAddress: place.masterAddress });
+    await awaitCopy(connect, { slaveAddress, masterAddress: place.masterAddress });
     return commit();
   };
   const copied = await Promise.all(place.slaveAddresses.map(commitAt));

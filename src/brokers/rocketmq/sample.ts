@@ -98,7 +98,7 @@ class SetSampler {
     const offsets = await readOffsets(this.#broker);
     if (!offsets.ok) return offsets;
     this.#offsets = offsets.value.offsetTable;
-    const declared = new Map(declaredGroups.map(({ name, topics }) => [name, topics]));
+    const declared = new Map(declaredGroups.map((group) => [group.name, group]));
     const names = new Set([...configs.value.keys(), ...this.#ports.topicsElsewhere.keys()]);
     const groups = await askForEach(
       [...names].filter((name) => !SYSTEM_GROUP.test(name)),
@@ -234,21 +234,25 @@ class SetSampler {
   async #group(
     name: string,
     mayConsume: boolean,
-    declaredTopics: readonly string[] | undefined,
+    declared: SetTask['declaredGroups'][number] | undefined,
   ): Promise<Result<SampledGroup>> {
     const online = await readMembers(this.#broker, name);
     if (!online.ok) return online;
     const { connectionSet, subscriptionTable, messageModel, consumeType } = online.value;
     const subscribed = [...subscriptionTable.keys()];
-    const isBroadcasting = messageModel === 'BROADCASTING';
     const expected = [
       ...subscribed,
-      ...(declaredTopics ?? []),
+      ...(declared?.topics ?? []),
       ...(this.#ports.topicsElsewhere.get(name) ?? []),
     ];
     const sdkCluster = this.#task.proxiedGroups.get(name);
-    const isAbandoned =
-      declaredTopics === undefined && sdkCluster === undefined && connectionSet.length === 0;
+    const isBroadcasting =
+      connectionSet.length > 0
+        ? messageModel === 'BROADCASTING'
+        : declared?.isBroadcasting === true &&
+          sdkCluster === undefined &&
+          !this.#hasCommitted(name, expected);
+    const isAbandoned = declared === undefined && sdkCluster === undefined && connectionSet.length === 0;
     const topics = isBroadcasting ? accepted([]) : await this.#positions(name, expected, isAbandoned);
     if (!topics.ok) return topics;
     const deadLetters = await this.#deadLettersOf(name);
@@ -269,6 +273,13 @@ class SetSampler {
       topics: topics.value,
       deadLetters: deadLetters.value,
     });
+  }
+
+  /** Broadcasting members commit nothing. So a group with offsets may have members that the broker does not list, behind a proxy. */
+  #hasCommitted(consumerGroup: string, topics: readonly string[]): boolean {
+    return topics.some((topic) =>
+      [...(this.#offsets.get(`${topic}@${consumerGroup}`)?.values() ?? [])].some((offset) => offset > 0),
+    );
   }
 
   /**
@@ -372,10 +383,11 @@ class SetSampler {
     return [...(all.ok ? all.value.data : [])]
       .filter(([producerGroup]) => producerGroup !== INNER_PRODUCER)
       .flatMap(([producerGroup, clients]) =>
-        clients.map((client) => ({
-          ...{ producerGroup, clientId: client.clientId, version: clientVersionText(client) },
-          idc: this.#ports.idcOfClient(client.clientId, client.remoteIP.replace(/^.*\//, '')),
-        })),
+        clients.map((client) => {
+          const [{ clientId }, address] = [client, client.remoteIP.replace(/^.*\//, '')];
+          const idc = this.#ports.idcOfClient(clientId, address);
+          return { producerGroup, clientId, address, idc, version: clientVersionText(client) };
+        }),
       );
   }
 

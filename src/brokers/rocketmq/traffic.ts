@@ -1,5 +1,5 @@
 /**
- * Reads what a RocketMQ master's offsets do not say about its topics: message sizes, hot keys and overdue delayed
+ * Reads what a RocketMQ master's offsets do not say about its topics: message sizes, senders, hot keys and overdue delayed
  * messages. Messages are read by position, because a pull by an own consumer group can keep slaves from copying
  * offsets. A request that fails leaves its figure unknown, and does not fail the sample.
  */
@@ -17,11 +17,11 @@ import {
   timerLagSchema,
   timerMetricsSchema,
 } from '../../rocketmq/wire/messages/admin.ts';
-import { decodeStored } from '../../rocketmq/wire/messages/stored.ts';
+import { decodeStored, type StoredMessage } from '../../rocketmq/wire/messages/stored.ts';
 import { SCHEDULE_TOPIC } from './old-queues.ts';
 import { readExtents } from './requests.ts';
 
-const { hotQueue: HOT, overdue: OVERDUE, sizesPerSample, viewedBytes } = GOVERNANCE_LIMITS;
+const { hotQueue: HOT, overdue: OVERDUE, senders: SENDERS, sizesPerSample, viewedBytes } = GOVERNANCE_LIMITS;
 
 type Counts = Pick<TopicTraffic, 'topic' | 'queues'>;
 
@@ -46,10 +46,10 @@ async function view(
   broker: AdminConnection,
   topic: string,
   entry: QueueEntry,
-): Promise<ReadonlyMap<string, string>> {
+): Promise<StoredMessage | undefined> {
   const request = { code: ADMIN_REQUEST.viewMessage, fields: { topic, offset: entry.physicOffset } };
   const stored = entry.physicSize > viewedBytes ? null : await broker.ask(request);
-  return (stored?.ok && decodeStored(stored.value)[0]?.properties) || new Map();
+  return stored?.ok ? decodeStored(stored.value)[0] : undefined;
 }
 
 /** How late each topic's oldest overdue message is. `isComplete` is false if other topics may have some too. */
@@ -70,7 +70,7 @@ async function overdueLevels(broker: AdminConnection, wallMs: number): Promise<O
       ({ tagsCode }) => tagsCode > 0 && wallMs - tagsCode >= OVERDUE.graceMs,
     )) {
       left -= 1;
-      const topic = (await view(broker, SCHEDULE_TOPIC, entry)).get('REAL_TOPIC') ?? '';
+      const topic = (await view(broker, SCHEDULE_TOPIC, entry))?.properties.get('REAL_TOPIC') ?? '';
       byTopic.set(topic, Math.max(byTopic.get(topic) ?? 0, Math.round(wallMs - entry.tagsCode)));
     }
   }
@@ -88,10 +88,11 @@ async function overdueTimers(broker: AdminConnection): Promise<ReadonlyMap<strin
 }
 
 /** Measures the topics that have got messages, those first whose last measurement is oldest. */
-async function measureSizes(
+async function measureNewest(
   broker: AdminConnection,
   topics: readonly Counts[],
   before: ReadonlyMap<string, TopicTraffic>,
+  countsOnly: boolean,
 ) {
   const due = topics.flatMap((counts) => {
     const last = before.get(counts.topic);
@@ -101,17 +102,27 @@ async function measureSizes(
     const grown = counts.queues.find(({ queue, written }) => written > (earlier.get(queue) ?? 0));
     return grown === undefined ? [] : { counts, queue: grown.queue, sinceMs: last?.measuredWallMs ?? 0 };
   });
-  const sizes = new Map<string, number | null>();
+  const measured = new Map<string, Pick<TopicTraffic, 'meanBytes' | 'senders'>>();
   for (const { counts, queue } of due
     .sort((one, other) => one.sinceMs - other.sinceMs)
     .slice(0, sizesPerSample)) {
-    const bytes = (await newestEntries(broker, counts, queue)).map(({ physicSize }) => physicSize);
-    sizes.set(counts.topic, bytes.length === 0 ? null : Math.round(sum(bytes) / bytes.length));
+    const { topic } = counts;
+    const entries = await newestEntries(broker, counts, queue);
+    const senders = [...(before.get(topic)?.senders ?? [])];
+    for (const entry of countsOnly ? [] : entries.slice(-SENDERS.viewed)) {
+      const message = await view(broker, topic, entry);
+      if (message !== undefined) senders.unshift(`${message.bornHost}:${message.bornPort}`);
+    }
+    const bytes = entries.map(({ physicSize }) => physicSize);
+    measured.set(topic, {
+      meanBytes: bytes.length === 0 ? null : Math.round(sum(bytes) / bytes.length),
+      senders: [...new Set(senders)].slice(0, SENDERS.kept),
+    });
   }
-  return sizes;
+  return measured;
 }
 
-/** With `countsOnly` no message is fetched, so hot keys and late delay levels are not known. */
+/** With `countsOnly` no message is fetched, so senders, hot keys and late delay levels are not known. */
 export async function readTraffic(
   broker: AdminConnection,
   topics: readonly Counts[],
@@ -121,10 +132,10 @@ export async function readTraffic(
 ): Promise<TopicTraffic[]> {
   if (topics.length === 0) return [];
   const earlier = new Map(before.map((one) => [one.topic, one]));
-  const [levels, timers, sizes] = await Promise.all([
+  const [levels, timers, measured] = await Promise.all([
     countsOnly ? { byTopic: new Map<string, number>(), isComplete: false } : overdueLevels(broker, wallMs),
     overdueTimers(broker),
-    measureSizes(broker, topics, earlier),
+    measureNewest(broker, topics, earlier, countsOnly),
   ]);
   const hot = hotQueues(countsOnly ? [] : topics, before);
   const traffic: TopicTraffic[] = [];
@@ -133,16 +144,17 @@ export async function readTraffic(
     const queue = hot.get(topic);
     const keys: string[] = [];
     for (const entry of queue === undefined ? [] : await newestEntries(broker, counts, queue)) {
-      const properties = await view(broker, topic, entry);
-      keys.push(properties.get('__SHARDINGKEY') ?? properties.get('KEYS') ?? '');
+      const properties = (await view(broker, topic, entry))?.properties;
+      keys.push(properties?.get('__SHARDINGKEY') ?? properties?.get('KEYS') ?? '');
     }
     const lateMs = Math.max(levels.byTopic.get(topic) ?? 0, timers.get(topic) ?? 0);
     traffic.push({
       ...counts,
       hotKey: queue === undefined ? null : hotKeyOf(queue, keys),
       overdueMs: lateMs > 0 || levels.isComplete ? lateMs : null,
-      meanBytes: sizes.get(topic) ?? earlier.get(topic)?.meanBytes ?? null,
-      measuredWallMs: sizes.has(topic) ? wallMs : (earlier.get(topic)?.measuredWallMs ?? 0),
+      senders: (measured.get(topic) ?? earlier.get(topic))?.senders ?? [],
+      meanBytes: measured.get(topic)?.meanBytes ?? earlier.get(topic)?.meanBytes ?? null,
+      measuredWallMs: measured.has(topic) ? wallMs : (earlier.get(topic)?.measuredWallMs ?? 0),
     });
   }
   return traffic;

@@ -2,8 +2,9 @@
 
 import { applicationText } from '../../contract/application-text.ts';
 import type { ApplicationDeclaration } from '../../contract/applications.ts';
-import { type ServiceClass, WITHHELD } from '../../core/primitives/applications.ts';
+import { APPLICATION_LIMITS, type ServiceClass, WITHHELD } from '../../core/primitives/applications.ts';
 import { commandLine } from '../../core/primitives/command-line.ts';
+import { matchesGlob } from '../../core/primitives/glob.ts';
 import { isRefusedWith } from '../ask.ts';
 import { done, EXIT, failureOutcome, type Outcome } from '../outcome.ts';
 import type { Invocation } from '../register.ts';
@@ -40,7 +41,9 @@ async function withUnowned(
     ['unknownConsumerGroup', 'consumer group', options.consumerGroup, consumerGroups],
   ] as const;
   for (const [code, noun, names, rows] of lists) {
-    const missing = names?.find((name) => !rows.some(({ declaration }) => declaration.name === name));
+    const missing = names?.find(
+      (name) => !rows.some(({ declaration }) => matchesGlob(name, declaration.name)),
+    );
     const next = `'${commandLine('application unowned', [], { cluster })}' lists those that there are`;
     if (missing !== undefined)
       return refusal(code, `cluster ${cluster} has no ${noun} ${missing} without an application`, next);
@@ -49,12 +52,66 @@ async function withUnowned(
     rows: readonly { declaration: One }[],
     names?: readonly string[],
   ): One[] =>
-    rows.map(({ declaration }) => declaration).filter(({ name }) => options.unowned || names?.includes(name));
+    rows
+      .map(({ declaration }) => declaration)
+      .filter(({ name }) => options.unowned || names?.some((pattern) => matchesGlob(pattern, name)));
   return {
     ...application,
     topics: [...application.topics, ...chosen(topics, options.topic)],
     consumerGroups: [...application.consumerGroups, ...chosen(consumerGroups, options.consumerGroup)],
   };
+}
+
+const LISTS = [
+  { list: 'topics', option: 'topic', noun: 'topic', most: APPLICATION_LIMITS.topicsPerApplication },
+  {
+    list: 'consumerGroups',
+    option: 'consumerGroup',
+    noun: 'consumer group',
+    most: APPLICATION_LIMITS.consumerGroupsPerApplication,
+  },
+] as const;
+
+/**
+ * Has the tier plan the file, because brokers may hold what no application can declare. Such a topic or group is left out if only a
+ * pattern chose it, so that it does not hold up the others. `before` is the application without what it adopts.
+ */
+async function applicable(
+  invocation: Invocation,
+  before: ApplicationDeclaration,
+  application: ApplicationDeclaration,
+  options: ExportOptions,
+): Promise<ApplicationDeclaration | Outcome> {
+  const { client, cluster, progress } = invocation;
+  for (const { list, noun, most } of LISTS)
+    if (application[list].length > most)
+      return refusal(
+        'limitReached',
+        `${application.name} would have ${application[list].length} ${noun}s, and an application may have ${most}`,
+        "divide them among several applications, with patterns such as --topic 'hotel_*' and --consumer-group 'hotel_*'",
+      );
+  const plan = await progress.during(
+    'checking the file',
+    client.call('applicationPlan', { query: { cluster }, body: { application } }),
+  );
+  if (plan.ok) return application;
+  if (plan.failure.kind !== 'refused') return failureOutcome(plan.failure);
+  const { field = '', message } = plan.failure.refusal;
+  const [, refusedList, position] = field.split('.');
+  for (const { list, option, noun } of LISTS) {
+    const name = application[list][Number(position)]?.name;
+    if (list !== refusedList || name === undefined) continue;
+    if (options[option]?.includes(name) || before[list].some((one) => one.name === name))
+      return failureOutcome(plan.failure, { place: `${noun} ${name}` });
+    progress.note(`pollux: ${noun} ${name} is left out: ${message}`);
+    return applicable(
+      invocation,
+      before,
+      { ...application, [list]: application[list].toSpliced(Number(position), 1) },
+      options,
+    );
+  }
+  return failureOutcome(plan.failure);
 }
 
 export async function exportFile(
@@ -70,7 +127,15 @@ export async function exportFile(
   if (!held.ok && !(isNew && adopts)) return failureOutcome(held.failure);
   const before: ApplicationDeclaration = held.ok
     ? held.value.declaration
-    : { name, owner: '', contact: '', businessLine: '', class: 'S3', topics: [], consumerGroups: [] };
+    : {
+        name,
+        owner: name,
+        contact: 'unknown',
+        businessLine: '',
+        class: 'S3',
+        topics: [],
+        consumerGroups: [],
+      };
   if (before.webhook?.endsWith(WITHHELD))
     return refusal(
       'unauthorized',
@@ -79,10 +144,15 @@ export async function exportFile(
     );
   const { owner = before.owner, contact = before.contact, class: serviceClass = before.class } = options;
   const head = { ...before, owner, contact, class: serviceClass };
-  const declaration = adopts ? await withUnowned(invocation, head, options) : head;
+  const wanted = adopts ? await withUnowned(invocation, head, options) : head;
+  if ('exit' in wanted) return wanted;
+  const isAsStored = !adopts && owner === before.owner && contact === before.contact;
+  const declaration = isAsStored ? wanted : await applicable(invocation, before, wanted, options);
   if ('exit' in declaration) return declaration;
-  if (owner === '' || contact === '')
-    progress.note('pollux: fill in owner and contact before you apply the file');
+  if (isNew && (options.owner === undefined || options.contact === undefined))
+    progress.note(
+      'pollux: fill in owner and contact before you apply the file; it has placeholders for them',
+    );
   const text = applicationText(declaration, cluster);
   return done({ cluster, declaration, text }, text);
 }

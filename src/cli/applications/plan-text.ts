@@ -16,6 +16,7 @@ const ACTIONS = {
 const OUTCOMES = {
   done: 'done',
   begun: 'begun, and continues in the background',
+  stored: 'stored, and waits for a master',
   failed: 'FAILED',
   skipped: 'not tried',
 } as const;
@@ -28,7 +29,8 @@ function fieldLine(paint: Paint, { field, from, to }: ApplicationChange['fields'
 }
 
 function changeLines(paint: Paint, change: ApplicationChange): string[] {
-  const { kind, name, action, outcome } = change;
+  const { kind, name, action } = change;
+  const outcome = change.isStored ? 'stored' : change.outcome;
   const { sign, brush } = ACTIONS[action];
   const removal = optionsText({ [kind === 'topic' ? 'remove-topic' : 'remove-consumer-group']: name });
   const verb =

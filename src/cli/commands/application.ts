@@ -4,6 +4,7 @@ import { applicationText } from '../../contract/application-text.ts';
 import type { ApplicationSummary } from '../../contract/applications.ts';
 import { SERVICE_CLASSES } from '../../core/primitives/applications.ts';
 import { commandLine } from '../../core/primitives/command-line.ts';
+import { firstNames } from '../../core/primitives/lists.ts';
 import { exportFile } from '../applications/export.ts';
 import { collect } from '../option-values.ts';
 import { done, EXIT, type Outcome } from '../outcome.ts';
@@ -64,10 +65,14 @@ const exportCommand: Subcommand = (register) =>
     new Command('export')
       .description("print an application's file; it may be a new application that adopts what has no owner")
       .argument('<application>')
-      .option('--topic <name>', 'add this topic, which has no application yet; repeatable', collect(String))
+      .option(
+        '--topic <name>',
+        "add the topics without an application that have this name, or match a pattern such as 'hotel_*'; repeatable",
+        collect(String),
+      )
       .option(
         '--consumer-group <name>',
-        'add this consumer group, which has no application yet; repeatable',
+        'add the consumer groups without an application that have this name, or match this pattern; repeatable',
         collect(String),
       )
       .option('--unowned', "add all of the cluster's topics and consumer groups that have no application")
@@ -91,6 +96,10 @@ const remove: Subcommand = (register) =>
     },
   );
 
+const USERS_SHOWN = 3;
+const usersText = (names: readonly string[] | undefined): string =>
+  names === undefined ? '-' : firstNames(names, USERS_SHOWN);
+
 const unowned: Subcommand = (register) =>
   register(
     new Command('unowned').description(
@@ -99,15 +108,23 @@ const unowned: Subcommand = (register) =>
     async ({ ask, paint }) => {
       const answer = await ask('asking the brokers', 'unownedList', {});
       const { topics, consumerGroups, leftOff, problems } = answer;
-      const rowsOf = (kind: string, found: typeof topics | typeof consumerGroups): string[][] =>
-        found.map(({ cluster, declaration, source, owner }) => [
-          ...[kind, `${cluster}/${declaration.name}`],
-          ...[source === 'declared' ? 'declared' : 'only on the brokers', owner],
-        ]);
-      const rows = [...rowsOf('topic', topics), ...rowsOf('consumer group', consumerGroups)];
+      const cellsOf = ({
+        cluster,
+        declaration,
+        source,
+        owner,
+      }: (typeof topics | typeof consumerGroups)[number]): string[] => [
+        `${cluster}/${declaration.name}`,
+        source === 'declared' ? 'declared' : 'only on the brokers',
+        owner,
+      ];
+      const rows = [
+        ...topics.map((one) => ['topic', ...cellsOf(one), usersText(one.writers), usersText(one.readers)]),
+        ...consumerGroups.map((one) => ['consumer group', ...cellsOf(one), '', '']),
+      ];
       const next =
-        "'pollux application export APPLICATION --topic TOPIC --consumer-group GROUP' writes a file that adopts them";
-      const listed = `${table(paint, ['KIND', 'NAME', 'SOURCE', 'NOTED OWNER'], rows)}\n${leftOff > 0 ? `and ${leftOff} more\n` : ''}\n${next}`;
+        "'pollux application export APPLICATION --topic TOPIC --consumer-group GROUP' writes a file that adopts them; * in a name matches any text";
+      const listed = `${table(paint, ['KIND', 'NAME', 'SOURCE', 'NOTED OWNER', 'WRITTEN BY', 'READ BY'], rows)}\n${leftOff > 0 ? `and ${leftOff} more\n` : ''}\n${next}`;
       if (problems.length === 0)
         return done(answer, rows.length > 0 ? listed : 'every topic and consumer group has an application');
       const text = lineList([

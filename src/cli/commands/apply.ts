@@ -103,6 +103,7 @@ function targetsOf(
 function nextStepIn({ name, nodes }: Target, failure: AdminFailure): string | undefined {
   if (name !== null && isRefusedWith(failure, 'unauthorized'))
     return `put a token of this environment's tier into ${tokenVariable(name)}`;
+  if (isRefusedWith(failure, 'unknownGroup')) return "check the file's cluster, and the names under queues";
   if (nodes !== undefined && failure.kind === 'unreachable')
     return "check the environment's nodes in the file; --environment chooses the others";
   return undefined;
@@ -205,6 +206,10 @@ function summaryOf(reports: readonly Report[], isPlan: boolean, hasBegun: boolea
       ? `${counted(count, 'change')} planned; nothing was changed`
       : `${counted(count, 'change')} applied`;
   }
+  const isWaiting = ({ changes }: Report): boolean =>
+    changes?.every(({ outcome, isStored }) => outcome !== 'failed' || isStored) === true;
+  if (reports.every(isWaiting))
+    return 'pollux: everything is stored, and the tier brings it to the masters by itself; the same command succeeds once they have it';
   if (!hasBegun) return reports.length > 1 ? 'pollux: no environment was changed' : '';
   const states = reports.flatMap(({ target, state }) =>
     target.name === null ? [] : `${target.name} ${state}`,

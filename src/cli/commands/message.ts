@@ -72,6 +72,8 @@ const BRUSHES = {
   unknown: 'quiet',
 } as const;
 
+const TRANSACTION_WORDS = { open: 'open transaction', rolledBack: 'rolled back' } as const;
+
 const stateText = (paint: Paint, { state }: Delivery): string => paint[BRUSHES[state]](DELIVERY_WORDS[state]);
 const at = (wallMs: number | null): string => (wallMs === null ? '' : `${timeText(wallMs)} `);
 
@@ -86,7 +88,11 @@ function lifeText(paint: Paint, life: MessageLife): string {
       ? [['contents', "only the topic's owner and operators may read them"] as const]
       : [['key', content.key ?? '-'] as const, ['properties', content.properties ?? '-'] as const]),
   ]);
-  const rows = deliveries.map((one) => [one.consumerGroup, stateText(paint, one), deliveryText(one)]);
+  const rows = deliveries.map((one) => [
+    one.consumerGroup,
+    stateText(paint, one),
+    at(one.consumedWallMs ?? null) + deliveryText(one),
+  ]);
   return [
     `${head}\n`,
     rows.length === 0 ? '' : `\n${table(paint, ['CONSUMER GROUP', 'THE MESSAGE', 'DETAILS'], rows)}\n`,
@@ -103,7 +109,8 @@ function listText(paint: Paint, messages: readonly MessageLife[]): string {
   const rows = messages.map((life) => [
     at(life.storedWallMs).trim() || '-',
     ...[life.topic, life.id, life.content?.key ?? '-'],
-    life.deliveries.map((one) => `${one.consumerGroup}: ${stateText(paint, one)}`).join(', ') || life.fate,
+    life.deliveries.map((one) => `${one.consumerGroup}: ${stateText(paint, one)}`).join(', ') ||
+      (life.transaction ? TRANSACTION_WORDS[life.transaction] : life.fate),
   ]);
   return `${table(paint, ['STORED', 'TOPIC', 'ID', 'KEY', 'STATE'], rows)}\n${counted(messages.length, 'message')}; 'pollux message find ID' tells the life of one`;
 }

@@ -97,7 +97,7 @@ function Life({ life }: { readonly life: MessageLife }) {
           <li key={one.consumerGroup}>
             <State tone={DELIVERY_TONES[one.state]}>{one.consumerGroup}</State>
             <span>
-              <b>{DELIVERY_WORDS[one.state]}</b> {deliveryText(one)}
+              <b>{DELIVERY_WORDS[one.state]}</b> {when(one.consumedWallMs ?? null)} {deliveryText(one)}
             </span>
             {position !== null && (
               <ActionButton opens={() => <Resend life={life} position={position} to={one.consumerGroup} />}>

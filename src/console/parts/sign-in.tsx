@@ -112,6 +112,12 @@ function Account() {
 
 export const AccountButton = () => (
   <button type="button" class="plain account" onClick={() => openDialog(<Account />)}>
-    {caller.value === null ? 'Sign in' : `${caller.value.by} · ${caller.value.role}`}
+    {caller.value === null ? (
+      'Sign in'
+    ) : (
+      <>
+        <span title={caller.value.by}>{caller.value.by}</span> · {caller.value.role}
+      </>
+    )}
   </button>
 );

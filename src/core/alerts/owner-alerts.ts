@@ -55,6 +55,12 @@ export const OWNER_ALERTS = {
     remedy:
       'Start its consumers. If they are stopped on purpose, pause the group with `pollux consumer-group pause`.',
   },
+  tooFewMembers: {
+    ...ofApplication,
+    meaning: 'A consumer group has fewer members than its owner has set',
+    remedy:
+      "Start the missing consumers. If the group is smaller on purpose, change `minMembers` in the application's file.",
+  },
   queuesUnbalanced: {
     ...ofApplication,
     meaning: 'One queue of a topic receives far more messages than the others',

@@ -4,11 +4,12 @@ import { type Cause, rateText } from '../primitives/backlog-causes.ts';
 import type { BrokerKind } from '../primitives/broker-kinds.ts';
 import { commandLine } from '../primitives/command-line.ts';
 import { counted, durationText } from '../primitives/figure-text.ts';
+import { firstNames } from '../primitives/lists.ts';
 import type { Bounds } from '../state/applications/application.ts';
 import { causeText, drainMsOf, isStuck } from '../topics/flows/causes.ts';
 import { busiestOf, type Flow, type JoinedTopic } from '../topics/flows/join.ts';
 import { FLOW_LIMITS } from '../topics/flows/limits.ts';
-import { leastOf, sumOf } from '../topics/flows/meter.ts';
+import { leastOf, mostOf, sumOf } from '../topics/flows/meter.ts';
 
 export type Measured = {
   /** The alert is due while this is above the bound. Null if the samples do not tell. */
@@ -111,6 +112,25 @@ function consumerGone(flows: GroupFlows): Measured {
   };
 }
 
+const MEMBERS_NAMED = 5;
+
+/** This bound is a lower one, so the figure only says whether it is broken. The long confirmation outlasts a member's restart. */
+function tooFewMembers(flows: GroupFlows, _nowMs: number, least: number): Measured {
+  const [{ cluster, consumerGroup }] = flows;
+  const names = [
+    ...new Set(flows.flatMap(({ members }) => members?.map(({ member }) => member) ?? [])),
+  ].sort();
+  const count = names.length + (mostOf(flows, ({ namesakes }) => namesakes) ?? 0);
+  const isKnown = flows.every(({ members }) => members !== null);
+  const left = count === 0 ? '' : ` (${firstNames(names, MEMBERS_NAMED)})`;
+  return {
+    figure: count >= least || flows.some(({ isPaused }) => isPaused) ? 0 : isKnown ? Infinity : null,
+    confirmMs: unsettled,
+    message: () =>
+      `Consumer group ${consumerGroup} has ${counted(count, 'member')}${left}, and should have at least ${least}. Start its missing consumers, and then check: ${commandLine('flows', [], { 'consumer-group': consumerGroup, cluster })}`,
+  };
+}
+
 function deadLettersFound(flows: GroupFlows): Measured {
   const count = sumOf(flows, (flow) => flow.deadLetters) ?? 0;
   const { cluster, topic, consumerGroup } = flows.reduce((most, flow) =>
@@ -126,6 +146,7 @@ function deadLettersFound(flows: GroupFlows): Measured {
 
 export const GROUP_RULES: readonly Rule<GroupFlows>[] = [
   { name: 'consumerGone', bound: 'consumerGoneMs', measure: consumerGone },
+  { name: 'tooFewMembers', bound: 'minMembers', measure: tooFewMembers },
   { name: 'deadLettersFound', bound: 'deadLetters', measure: deadLettersFound },
 ];
 

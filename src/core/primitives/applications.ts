@@ -27,6 +27,8 @@ export const APPLICATION_LIMITS = {
   longestWriteStopMs: 86_400_000,
   /** The most topics, and the most consumer groups, in one list of what has no application. */
   unownedListed: 2_000,
+  /** The most writers, and the most readers, that are named for one topic of that list. */
+  usersListed: 16,
 } as const;
 
 /** Ends a webhook's URL whose path and query are withheld. A declaration with this ending is refused. */

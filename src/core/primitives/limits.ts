@@ -220,6 +220,8 @@ export const LIMITS = {
   topicsPerNote: 100,
   /** A planned election waits this long for a slave to copy topics, groups and offsets. Slaves copy every 12 s. */
   slaveCopyMs: 28_000,
+  /** A RocketMQ master that is closed for a planned election opens by itself after this time. */
+  masterClosedMs: 10_000,
   /** Plans of allocations, drills and rotations that one node works on or keeps waiting. */
   plansAtOnce: 16,
   /** Longest RocketMQ topic name. A POP retry topic's name contains a group's and a topic's: up to 390 characters. */

@@ -2,6 +2,7 @@
 import type { BrokerKind } from './broker-kinds.ts';
 
 export const MESSAGE_FATES = ['stored', 'survived', 'cutOff', 'delayed', 'removed'] as const;
+export const TRANSACTION_STATES = ['open', 'rolledBack'] as const;
 export const DELIVERY_STATES = [
   'waiting',
   'held',
@@ -19,6 +20,7 @@ export type Delivery = {
   readonly failures: number | null;
   readonly reason: string | null;
   readonly note: string | null;
+  readonly consumedWallMs?: number | undefined;
 };
 
 export type MessageLife = {
@@ -37,6 +39,7 @@ export type MessageLife = {
   readonly epoch: number | null;
   readonly fate: (typeof MESSAGE_FATES)[number];
   readonly fateText: string;
+  readonly transaction?: (typeof TRANSACTION_STATES)[number] | undefined;
   readonly deliveries: Delivery[];
   readonly content: {
     readonly key: string | null;
@@ -68,6 +71,8 @@ export const SEARCH_LIMITS = {
   /** Messages that are fetched at once from a RocketMQ queue, and asked for from its index. */
   rocketmqBatch: 8,
   indexResults: 32,
+  /** The records of ended transactions that are read to tell whether one is still open. */
+  transactionRecords: 32,
   /** The consumer groups of one message that are looked at. */
   consumerGroups: 64,
 } as const;

@@ -29,6 +29,9 @@ export const isRoleStepOf = (
   broker: number,
 ): boolean => step === ROLE_STEP && /^broker (\d+)/.exec(detail)?.[1] === String(broker);
 
+/** The step of an election's record which says that the old master had no send in flight when it stepped down. */
+export const STEPPED_DOWN_CLOSED = 'steppedDownClosed';
+
 /** The `detail` of a rewind or skip in the history of changes. It must begin with `CLUSTER/CONSUMER-GROUP`. */
 export const repositionDetail = (cluster: string, consumerGroup: string, text: string): string =>
   `${cluster}/${consumerGroup}: ${text}`;

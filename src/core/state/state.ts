@@ -528,6 +528,8 @@ export const consumerGroupSchema = z.strictObject({
   topics: z.array(topicNameSchema).max(LIMITS.topicsPerConsumerGroup).optional(),
   /** RocketMQ's own topics that the group has read with the SDK. The leader has prepared it there for the proxies. */
   proxiedTopics: z.array(topicNameSchema).max(LIMITS.topicsPerConsumerGroup).optional(),
+  /** The group's last members on RocketMQ were broadcasting. Brokers forget that when the members leave. */
+  isBroadcasting: z.literal(true).optional(),
   retry: retrySchema.optional(),
   maxInFlight: z.int().min(1).max(LIMITS.handlersPerMember).optional(),
 });

@@ -6,7 +6,10 @@ import { isPausedMember } from '../routing/library-assignment.ts';
 import type { ConsumerGroup } from '../state/state.ts';
 import type { Aged, SampledGroup, SampledMember, SetSample } from './samples.ts';
 
-export type Declaration = Pick<ConsumerGroup, 'cluster' | 'name' | 'owner' | 'pauses' | 'topics'>;
+export type Declaration = Pick<
+  ConsumerGroup,
+  'cluster' | 'name' | 'owner' | 'pauses' | 'topics' | 'isBroadcasting'
+>;
 
 /** The group as one master knows it. */
 export type GroupPart = SampledGroup & Pick<SetSample, 'set' | 'idc'> & { readonly ageMs: number };

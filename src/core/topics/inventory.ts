@@ -8,6 +8,8 @@ export type Inventory = {
     readonly name: string;
     readonly queues: readonly { readonly group: string; readonly queues: number }[];
   }[];
+  /** By RocketMQ topic, the producer groups that sent its sampled messages, or their hosts if they have disconnected. */
+  readonly writers?: ReadonlyMap<string, readonly string[]>;
   /** One sentence for each master that could not be read, so that the lists may lack what it holds. */
   readonly problems: readonly string[];
 };

@@ -51,6 +51,8 @@ export const GOVERNANCE_LIMITS = {
   },
   /** How many RocketMQ topics one sample measures the message size of. */
   sizesPerSample: 16,
+  /** How many of such a topic's newest messages are fetched for their sender, and how many senders are remembered. */
+  senders: { viewed: 3, kept: 8 },
   /** A larger RocketMQ message is not fetched for its key. */
   viewedBytes: 256 * 1024,
   /** A delayed message is overdue after `graceMs`. `oldest` of them are read to find their topics. */

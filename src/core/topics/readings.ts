@@ -39,6 +39,8 @@ export type ConsumerReading = {
   readonly consumerGroup: string;
   /** All living members of the group, also those without a queue here. Null if that is unknown. */
   readonly members: readonly Reader[] | null;
+  /** How many further members share a name with one of `members`. The SDK names a member after its host by default. */
+  readonly namesakes?: number | undefined;
   /** The brokers deliver nothing to the group, or it has members and a pause binds each of them. */
   readonly isPaused: boolean;
   /** The group's dead letters at this master. A RocketMQ group's count stands with its first topic only. */

@@ -40,6 +40,9 @@ function bindsAllMembers(
   return members.length === 0 ? sessions === null && isDeclared() : members.every(({ isPaused }) => isPaused);
 }
 
+const namesakesIn = (listed: readonly SessionMember[]): number =>
+  listed.length - new Set(listed.map(({ member }) => member)).size;
+
 function queuesConsumer(
   group: string,
   { topic, queues: streams, heldQueues }: SampledTopic,
@@ -93,6 +96,7 @@ function queuesConsumer(
   return {
     consumerGroup: name,
     members: sessions !== null && isKnown ? [...members.values()] : null,
+    namesakes: namesakesIn(listed),
     isPaused: bindsAllMembers(name, [...listed, ...others], known),
     deadLetters,
     leases,
@@ -176,6 +180,7 @@ function setConsumers(
       pushTo(consumers, read.topic, {
         consumerGroup: group.name,
         members: isProxied && known.sessions === null ? null : members,
+        namesakes: namesakesIn(listed),
         isPaused,
         ...(at === 0 ? { deadLetters, retries } : { deadLetters: 0 }),
         allDeadLetters: deadLetters,
@@ -194,7 +199,9 @@ function setTopics(
   isWanted: (topic: string) => boolean,
 ): TopicReading[] {
   const consumers = setConsumers(set, groups, knownOf, isWanted);
-  const trafficOf = new Map(traffic.map(({ measuredWallMs: _, ...one }) => [one.topic, one]));
+  const trafficOf = new Map(
+    traffic.map(({ measuredWallMs: _, senders: _senders, ...one }) => [one.topic, one]),
+  );
   return topics
     .filter(({ topic }) => isWanted(topic))
     .map(({ topic, messages, heldQueues }) => ({

@@ -247,6 +247,8 @@ const topicTrafficSchema = z.object({
   ...trafficShape,
   /** When `meanBytes` was measured; 0 if never. Topics take turns by it. */
   measuredWallMs: z.number(),
+  /** The addresses from which the sampled messages came, the latest first. */
+  senders: z.array(z.string()).optional(),
 });
 export type TopicTraffic = Replicated<typeof topicTrafficSchema>;
 
@@ -267,7 +269,7 @@ const setSampleSchema = z.object({
   topics: z.array(z.object({ topic: z.string(), messages: z.number(), heldQueues: z.number().optional() })),
   failed: failedSchema,
   vanished: z.array(vanishedSchema).optional(),
-  producers: z.array(z.object({ ...clientShape, producerGroup: z.string() })),
+  producers: z.array(z.object({ ...clientShape, producerGroup: z.string(), address: z.string().optional() })),
   groups: z.array(groupSchema),
   master: z.string().optional(),
   /** The topics of applications, without retry and dead-letter topics. */

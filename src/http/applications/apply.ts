@@ -75,7 +75,7 @@ export async function applySteps(
     if (!isChange(step)) return [];
     if (step.change.action === 'keep') return [step.change];
     if (!committed.has(step)) return [{ ...step.change, outcome: 'skipped' }];
-    if (!taken.ok && setsOf(step).length > 0) return [failed(step, taken.refusal)];
+    if (!taken.ok && setsOf(step).length > 0) return [{ ...failed(step, taken.refusal), isStored: true }];
     return [{ ...step.change, outcome: beginsQueueChange(step) ? 'begun' : 'done' }];
   });
   if (taken.ok || changes.some(({ outcome }) => outcome === 'failed')) return changes;
@@ -90,6 +90,7 @@ export async function applySteps(
       fields: [],
       notes,
       outcome: 'failed',
+      isStored: true,
       refusal: taken.refusal,
     },
   ];

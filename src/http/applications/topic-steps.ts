@@ -72,7 +72,11 @@ function recordOf({ state, cluster }: Planning, layout: readonly QueueCounts[]):
     return refused('invalidRequest', 'A topic is either on Redis Streams or on RocketMQ.', {
       field: 'queues',
     });
-  const why = `Cluster ${cluster} has no broker group or broker set ${unknown}; \`pollux status\` shows all.`;
+  const home = state.namedSets.get(groupName(unknown))?.cluster;
+  const why =
+    home === undefined
+      ? `Cluster ${cluster} has no broker group or broker set ${unknown}; \`pollux status\` shows all.`
+      : `Broker set ${unknown} is in cluster ${home}, not in ${cluster}. Write \`cluster: ${home}\` into the application's file.`;
   return refused('unknownGroup', why, { field: `queues.${unknown}` });
 }
 

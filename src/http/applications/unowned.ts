@@ -1,8 +1,11 @@
 /** Lists the topics and consumer groups without an application: declared ones, and those that only brokers have. */
 import type { AnswerOf } from '../../contract/endpoints.ts';
+import type { ClientRow } from '../../core/leader/session-requests.ts';
 import { APPLICATION_LIMITS } from '../../core/primitives/applications.ts';
 import { groupName } from '../../core/primitives/identifiers.ts';
+import { byText } from '../../core/primitives/lists.ts';
 import { type Steps, VALUE_WORK_BYTES } from '../../core/primitives/steps.ts';
+import { pushTo } from '../../core/routing/allocate.ts';
 import { ownershipOf } from '../../core/state/applications/ownership.ts';
 import { isSystemTopic } from '../../core/state/rocketmq/topic-queries.ts';
 import type { MetadataState } from '../../core/state/state.ts';
@@ -72,4 +75,34 @@ export function* unownedOf(
     }
   }
   return found;
+}
+
+/** Sorts the lists, and adds who writes and reads each topic, which suggests its owner. */
+export function withUsers(
+  found: Unowned,
+  inventories: ReadonlyMap<string, Inventory>,
+  sessions: readonly ClientRow[],
+): Unowned {
+  const [writers, readers] = [new Map<string, string[]>(), new Map<string, string[]>()];
+  for (const [cluster, inventory] of inventories) {
+    for (const [topic, names] of inventory.writers ?? []) writers.set(`${cluster}/${topic}`, [...names]);
+    for (const { name, topics } of inventory.consumerGroups)
+      for (const topic of topics) pushTo(readers, `${cluster}/${topic}`, name);
+  }
+  for (const { cluster, topics, application, consumer } of sessions)
+    if (consumer === null && application)
+      for (const topic of topics) pushTo(writers, `${cluster}/${topic}`, application);
+  const keyOf = (row: { cluster: string; declaration: { name: string } }): string =>
+    `${row.cluster}/${row.declaration.name}`;
+  const listed = (names: readonly string[] | undefined) =>
+    names && [...new Set(names)].sort().slice(0, APPLICATION_LIMITS.usersListed);
+  return {
+    topics: found.topics.toSorted(byText(keyOf)).map((row) => ({
+      ...row,
+      writers: listed(writers.get(keyOf(row))),
+      readers: listed(readers.get(keyOf(row))),
+    })),
+    consumerGroups: found.consumerGroups.toSorted(byText(keyOf)),
+    leftOff: found.leftOff,
+  };
 }

@@ -23,10 +23,11 @@ import {
 } from '../applications/declarations.ts';
 import { isChange, planApplication } from '../applications/plan.ts';
 import type { Step } from '../applications/steps.ts';
-import { unownedOf } from '../applications/unowned.ts';
+import { unownedOf, withUsers } from '../applications/unowned.ts';
 import { type HttpListenerPorts, propose, readBarrier, serve, serveBody } from '../endpoint.ts';
 import { brokerSetsOf } from './rocketmq-groups.ts';
 import { checkAllRead } from './rocketmq-topics.ts';
+import { listClients } from './sessions.ts';
 import { inCluster } from './topics.ts';
 
 const WORST_FIRST = ['critical', 'warning', 'unknown', 'healthy'] as const;
@@ -151,7 +152,9 @@ export const unownedList = serve(ENDPOINTS.unownedList, async ({ query, ports })
   };
   const inventories = new Map(await Promise.all([...clusters].map(inventoryOf)));
   const problems = [...new Set([...inventories.values()].flatMap((one) => one.problems))];
-  return accepted({ ...(await inSlices(unownedOf(state, inventories))), problems });
+  const found = await inSlices(unownedOf(state, inventories));
+  const sessions = ports.nodeApi.isCurrent() ? await listClients(ports, query) : null;
+  return accepted({ ...withUsers(found, inventories, sessions?.ok ? sessions.value.clients : []), problems });
 });
 
 export const applicationPolicySet = serveBody(ENDPOINTS.applicationPolicySet, ({ body, by, ports }) =>

@@ -55,6 +55,7 @@ function consumerGroupView(
     retry: _,
     wasResumed: _resumed,
     proxiedTopics: _proxied,
+    isBroadcasting: _broadcasting,
     ...declared
   } = group;
   if (!hasSettings(state)) return declared;

@@ -12,6 +12,8 @@ import {
   type BrokerAnswer,
   type BrokerAsk,
   hasAnswered,
+  isMoveAsk,
+  type MoveAsk,
   type RocketmqPort,
 } from '../../core/leader/rocketmq-port.ts';
 import type { ClockPort } from '../../core/node/ports.ts';
@@ -61,11 +63,8 @@ const NOTHING_SAID = {
   brokerName: null,
 } as const;
 
-/**
- * The requests that this client makes. `awaitCopy` is left to the governance worker, because it takes many requests
- * with long answers.
- */
-type SingleAsk = Exclude<BrokerAsk, { kind: 'awaitCopy' }>;
+/** The requests that this client makes. */
+type SingleAsk = Exclude<BrokerAsk, MoveAsk>;
 
 function requestOf(ask: SingleAsk): RequestContent {
   if (ask.kind === 'probe') return { code: REQUEST.getBrokerEpochCache };
@@ -179,7 +178,7 @@ export class BrokerClient implements RocketmqPort {
 
   async ask(address: string, ask: BrokerAsk, timeoutMs: number): Promise<BrokerAnswer> {
     const endpoint = endpointOf(address);
-    if (this.#isClosed || endpoint === null || ask.kind === 'awaitCopy') return NEVER_SENT;
+    if (this.#isClosed || endpoint === null || isMoveAsk(ask)) return NEVER_SENT;
     const out = this.#out.get(address) ?? 0;
     const share = this.#backoff.hasAnswered(address) ? 1 : ROCKETMQ_LIMITS.unansweredShare;
     if (this.#outTogether >= this.#guard.mostRequests * share || out >= ROCKETMQ_LIMITS.connectionsPerBroker)

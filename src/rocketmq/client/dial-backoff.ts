@@ -7,10 +7,10 @@
  * routine probes drain it. So a node that gets a broker's heartbeats but cannot connect to it can still probe
  * at once when the leader asks for confirmation.
  */
-import type { BrokerAsk } from '../../core/leader/rocketmq-port.ts';
+import type { BrokerAsk, MoveAsk } from '../../core/leader/rocketmq-port.ts';
 import { LIMITS } from '../../core/primitives/limits.ts';
 
-type Kind = Exclude<BrokerAsk['kind'], 'awaitCopy'>;
+type Kind = Exclude<BrokerAsk, MoveAsk>['kind'];
 
 /**
  * The token buckets for addresses that never answered, by kind of request. The refill time of a token doubles with each

@@ -3,12 +3,12 @@ import { isIP } from 'node:net';
 import { type AdoptionTerms, declarationOf, placeServers } from '../../core/adoption/course.ts';
 import { isLoopback } from '../../core/adoption/survey.ts';
 import { SERVER_IS_BUSY } from '../../core/leader/control-dispatcher.ts';
+import { matchesGlob } from '../../core/primitives/glob.ts';
 import { clusterName, type GroupName, groupKey, groupName } from '../../core/primitives/identifiers.ts';
 import { GROUP_DEFAULTS, LIMITS } from '../../core/primitives/limits.ts';
 import { notGivenBack } from '../../core/state/groups/releases.ts';
 import { BUSY_TIMEOUT_LEVEL, changeOf } from '../../core/state/groups/settings.ts';
 import type { BrokerGroup } from '../../core/state/state.ts';
-import { matchesGlob } from '../glob.ts';
 import { array, bulks, error, integer, OK, type Reply, record } from '../reply.ts';
 import {
   type Call,

@@ -150,6 +150,20 @@ export async function search(
   query: SearchQuery,
   searchers: Searchers,
 ): Promise<Result<SearchPage>> {
+  const located = (await searchers('rocketmq').locate?.(query.text ?? '')) ?? accepted(null);
+  if (!located.ok) return located;
+  const { value: found } = located;
+  if (found === null) return searchPlaces(ports, query, searchers);
+  if ('absence' in found)
+    return accepted({ messages: [], progress: 1, notes: [found.absence], problems: [], next: null });
+  return searchPlaces(ports, { ...query, topic: query.topic ?? found.topic, text: found.id }, searchers);
+}
+
+async function searchPlaces(
+  ports: FeaturePorts,
+  query: SearchQuery,
+  searchers: Searchers,
+): Promise<Result<SearchPage>> {
   const cursor = cursorOf(query.cursor, Math.floor(ports.brokers.clock.now().wallMs));
   if (!cursor.ok) return cursor;
   const places = await ports.node.placesOf({ cluster: query.cluster, topic: query.topic }, GOVERNANCE_LEVEL);

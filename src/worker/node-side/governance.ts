@@ -8,7 +8,7 @@ import type { HostCalls, StreamsTask } from '../../brokers/host.ts';
 import { type Catalog, catalogOf } from '../../brokers/streams/catalog.ts';
 import { isNamed } from '../../core/alerts/board.ts';
 import type { AlertName } from '../../core/alerts/catalogue.ts';
-import type { BrokerAnswer } from '../../core/leader/rocketmq-port.ts';
+import type { BrokerAnswer, MoveAsk } from '../../core/leader/rocketmq-port.ts';
 import { SAMPLED_ALERTS } from '../../core/leader/session-requests.ts';
 import type { NodeFinding } from '../../core/node/node-health.ts';
 import type { ClockPort } from '../../core/node/ports.ts';
@@ -190,10 +190,11 @@ export class Governance implements GovernancePort {
     return this.#silentMs < STOPPED_AFTER_MS ? [] : [{ node, name: 'workerStopped', message }];
   }
 
-  async awaitCopy(slaveAddress: string, masterAddress: string): Promise<BrokerAnswer> {
+  async runMoveStep(address: string, ask: MoveAsk): Promise<BrokerAnswer> {
+    const masterAddress = ask.kind === 'awaitCopy' ? ask.masterAddress : address;
     const cluster = this.#ports.nodeApi.state().registrations.get(masterAddress)?.cluster ?? null;
     const answer = await this.#worker.call(async (worker) =>
-      accepted(await worker.awaitCopy({ cluster, slaveAddress, masterAddress })),
+      accepted(await worker.runMoveStep(cluster, address, ask)),
     );
     return answer.ok ? answer.value : { kind: 'silent', waitedMs: 0 };
   }

@@ -21,7 +21,7 @@ type Where = { readonly cluster?: string | undefined; readonly topic?: string | 
 
 export type MessageCalls = Pick<
   HostCalls,
-  'streamsState' | 'externalTasks' | 'placeFacts' | 'setFacts' | 'externalFacts' | 'tailFile'
+  'streamsState' | 'externalTasks' | 'placeFacts' | 'setFacts' | 'externalFacts' | 'tailFile' | 'setOfBroker'
 > & {
   /** Passes a read barrier, and checks the tier's feature level. The places are sorted, so that a cursor can name one. */
   placesOf(where: Where, level: number): Promise<Result<readonly TopicPlace[]>>;
@@ -145,6 +145,13 @@ function streamsStateOf(
 }
 
 export const messageCalls = ({ nodeApi, catalog, current }: NodeSide): MessageCalls => ({
+  setOfBroker(address) {
+    const { registrations, brokerSets } = nodeApi.state();
+    const controlled = [...brokerSets.values()].find(({ brokers }) =>
+      [...brokers.values()].some((one) => one.address === address),
+    );
+    return (registrations.get(address) ?? controlled)?.name ?? null;
+  },
   async placesOf(where, level) {
     const passed = await current(level);
     return passed.ok ? listPlaces(nodeApi.state(), where) : passed;

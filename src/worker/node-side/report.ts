@@ -1,7 +1,7 @@
 /** The parts of the state that the worker needs for the weekly report. */
-import type { ClientRow } from '../../core/leader/session-requests.ts';
+import type { ClientRow, HeardCaller } from '../../core/leader/session-requests.ts';
 import type { GroupName } from '../../core/primitives/identifiers.ts';
-import { CONSUMERS_LEVEL } from '../../core/state/state-parts.ts';
+import { CONSUMERS_LEVEL, TOPICS_LEVEL } from '../../core/state/state-parts.ts';
 import type { NodeSide } from './ports.ts';
 
 export type ReportCalls = {
@@ -10,9 +10,17 @@ export type ReportCalls = {
     readonly sessions: readonly ClientRow[] | null;
     readonly sets: readonly GroupName[];
   }>;
+  /** The clients with the Java library, from the leader. Their counts are totals, so a missed answer loses nothing. */
+  javaClients(): Promise<readonly HeardCaller[]>;
 };
 
 export const reportCalls = ({ nodeApi }: NodeSide): ReportCalls => ({
+  async javaClients() {
+    const { namedSets, featureLevel } = nodeApi.state();
+    if (namedSets.size === 0 || featureLevel < TOPICS_LEVEL) return [];
+    const answer = await nodeApi.submit({ type: 'javaCallers', of: 'clients' });
+    return answer.ok && answer.value.kind === 'javaCallers' ? answer.value.callers : [];
+  },
   async reportSources() {
     const { namedSets, topics, featureLevel } = nodeApi.state();
     const sets = [...namedSets.keys()];

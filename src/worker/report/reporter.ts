@@ -77,6 +77,7 @@ export class Reporter implements Feature {
     const { sessions, sets } = await node.reportSources();
     this.#collected.hasSessions = sessions !== null;
     this.#clients.noteSessions(sessions ?? [], wallMs);
+    if (sets.length > 0) this.#clients.noteJavaClients(await node.javaClients(), wallMs);
     for (const set of sets) {
       const sample = results.lastFinding({ kind: 'rocketmq', set });
       if (sample !== null) this.#clients.noteSample(sample.value, wallMs - sample.ageMs);
@@ -114,7 +115,7 @@ export class Reporter implements Feature {
       !hasVersionRule &&
         'Client versions are not checked, because `governance.report` sets no rule for them.',
       topics.some(({ kind }) => kind === 'rocketmq') &&
-        "RocketMQ's producers do not report how long a send takes.",
+        "RocketMQ's producers report how long a send takes only with pollux's Java library.",
     ].filter((note) => note !== false);
     const period = { fromWallMs: wallMs - watchedMs, toWallMs: wallMs };
     return { node: self, ...period, ...byOwner(findings, filter), clusters, notes };

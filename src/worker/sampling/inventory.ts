@@ -7,6 +7,7 @@ import { RETRY_PREFIX } from '../../core/state/rocketmq/topic-queries.ts';
 import type { Inventory } from '../../core/topics/inventory.ts';
 import type { Sample } from '../../core/topics/samples.ts';
 import { ABSENT_GROUP } from '../../core/topics/samples.ts';
+import { writersIn } from '../../core/topics/writers.ts';
 import type { FeaturePorts } from '../feature.ts';
 
 /** Pairs of a consumer group and a topic that it reads. */
@@ -53,7 +54,12 @@ export async function takeInventory(
       for (const { name } of consumerGroups) if (name !== ABSENT_GROUP) pushTo(groups, name, topic);
     }
   }
+  const writers = new Map<string, string[]>();
+  for (const { value } of declared.samples)
+    for (const { topic, producerGroup, host } of 'producers' in value ? writersIn(value) : [])
+      pushTo(writers, topic, producerGroup ?? host);
   return {
+    ...(writers.size > 0 && { writers }),
     consumerGroups: sorted(groups).map(([name, read]) => ({
       name,
       topics: [...new Set(read)].filter((topic) => !topic.startsWith(RETRY_PREFIX)).sort(),

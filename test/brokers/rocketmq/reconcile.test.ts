@@ -114,7 +114,8 @@ test('the tier learns which topics are ordered, and how many replicas the master
 
 test("the wait for a slave's copy ends once it has the master's topics, groups and offsets", async (t) => {
   const { master, slave, port } = await twoSets(t);
-  const awaitCopy = () => port.awaitCopy(slave.server.address, master.server.address);
+  const awaitCopy = () =>
+    port.runMoveStep(slave.server.address, { kind: 'awaitCopy', masterAddress: master.server.address });
   slave.refusedCodes.add(ADMIN_REQUEST.updateConsumerOffset);
   const looks = (): number => slave.count(ADMIN_REQUEST.getAllConsumerOffsets);
   for (const change of [
@@ -137,9 +138,12 @@ test('a planned move commits the offsets that the slave lacks, but none of a del
   for (const { groups } of [master, slave]) groups.set('billing', {}).set('audit', {});
   master.offsets.set('orders@billing', 7).set('orders@audit', 3).set('deleted@billing', 9);
   slave.offsets.set('orders@audit', 4);
-  assert.deepEqual(await port.awaitCopy(slave.server.address, master.server.address), {
-    kind: 'acknowledged',
-  });
+  assert.deepEqual(
+    await port.runMoveStep(slave.server.address, { kind: 'awaitCopy', masterAddress: master.server.address }),
+    {
+      kind: 'acknowledged',
+    },
+  );
   assert.deepEqual(Object.fromEntries(slave.offsets), { 'orders@audit': 4, 'orders@billing': 7 });
 });
 

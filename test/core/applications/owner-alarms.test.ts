@@ -23,6 +23,7 @@ const CASES: readonly Case[] = [
     (one) => one.set({ writes: 0 }),
     /Nothing has been written/,
   ],
+  ['tooFewMembers', { minMembers: 1 }, (one) => one.stopConsumers(), /0 members, and should have at least 1/],
   ['productionSurge', { surgePerSecond: 20 }, (one) => one.set({ writes: 50 }), /surged from .* to 100\/s/],
   ['deadLettersFound', { deadLetters: 0 }, (one) => Object.assign(one, { deadLetters: 1 }), /1 dead letter/],
   ['delayedOverdue', { overdueMs: 10_000 }, (one) => Object.assign(one, { overdueMs: 20_000 }), /overdue/],
@@ -110,4 +111,14 @@ test('a raised alert outlasts an outage of the master', () => {
   const traffic = new Traffic('S4', { backlog: 20 }).stopConsumers().run(50);
   traffic.problem = 'connection refused';
   assert.deepEqual(traffic.run(300).raised, ['backlogTooLarge']);
+});
+
+test('the backlog of a rewind raises nothing while it shrinks, but does if it stays', () => {
+  const afterRewind = (reads: number): string[] => {
+    const traffic = new Traffic('S1').run(300);
+    for (const { waiting } of traffic.queues) waiting.unshift(...Array<number>(500).fill(1_000_000));
+    return [...traffic.set({ reads }).run(120).everRaised];
+  };
+  assert.deepEqual(afterRewind(4), []);
+  assert.deepEqual(afterRewind(1), ['backlogTooOld']);
 });

@@ -437,6 +437,12 @@ const everyCommand: { readonly [Type in Command['type']]: Extract<Command, { typ
     name: topicName('paid'),
     batchBytes: 1_048_588,
   },
+  'consumerGroup.noteBroadcasting': {
+    type: 'consumerGroup.noteBroadcasting',
+    cluster: ofBilling.cluster,
+    name: ofBilling.name,
+    isBroadcasting: true,
+  },
   'consumerGroup.noteProxied': {
     type: 'consumerGroup.noteProxied',
     cluster: ofBilling.cluster,

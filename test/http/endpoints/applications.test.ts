@@ -27,7 +27,9 @@ const lines = ({ changes }: AnswerOf<'applicationPlan'>): string[] =>
 async function open(governance = IDLE_GOVERNANCE) {
   const node = fakeNode();
   node.store.featureLevel = GOVERNANCE_LEVEL;
-  node.answer = () => accepted({ kind: 'current', index: node.store.appliedIndex });
+  const list = { isComplete: true, isDealt: true, clients: [], leftOff: 0, undeclared: [] };
+  node.answer = ({ kind }) =>
+    accepted(kind === 'clientList' ? { kind, list } : { kind: 'current', index: node.store.appliedIndex });
   const listener = await openListener(node, undefined, undefined, undefined, { governance });
   const apply = async (application: object, remove = {}, query = '') =>
     lines(await listener.ask(ENDPOINTS.applicationApply, PATH + query, { body: { application, remove } }));

@@ -8,12 +8,14 @@ export type Letter = {
   readonly body: Buffer;
   readonly id?: string;
   readonly key?: string;
+  readonly tag?: string;
   readonly properties?: Record<string, string>;
   readonly delayMs?: number;
 };
 export type Got = {
   readonly id: string;
   readonly key: string | null;
+  readonly tag: string | null;
   readonly body: Buffer;
   readonly properties: Readonly<Record<string, string>>;
   readonly attempt: number;
@@ -24,7 +26,7 @@ export type Access = {
   /** For each letter `acknowledged`, `unknown`, or the code of its refusal. */
   send(topic: string, letters: readonly Letter[]): Promise<string[]>;
   /** Reads as the consumer group that has the topic's name. Returns what stops that. */
-  consume(topic: string, handler: (got: Got) => void): () => Promise<unknown>;
+  consume(topic: string, handler: (got: Got) => void, tags?: readonly string[]): () => Promise<unknown>;
   close(): Promise<void>;
 };
 
@@ -32,14 +34,20 @@ const outcomesSchema = z.array(z.object({ kind: z.string(), code: z.string().opt
 const wordsOf = (outcomes: unknown): string[] =>
   outcomesSchema.parse(outcomes).map(({ kind, code }) => code ?? kind);
 
-export function sdkAccess({ urls }: Tier): Access {
-  const client = { nodes: urls, idc: 'idc-a', onEvent: () => undefined };
+export function sdkAccess({ urls }: Tier, cluster = 'default'): Access {
+  const client = { nodes: urls, cluster, idc: 'idc-a', onEvent: () => undefined };
   const producer = new Producer({ ...client, sendTimeoutMs: 30_000 });
   return {
     name: 'sdk',
     send: async (topic, letters) => wordsOf(await producer.sendBatch(topic, letters)),
-    consume: (topic, handler) => {
-      const consumer = new Consumer({ ...client, topic, consumerGroup: topic, handler });
+    consume: (topic, handler, tags) => {
+      const consumer = new Consumer({
+        ...client,
+        topic,
+        consumerGroup: topic,
+        handler,
+        ...(tags && { tags }),
+      });
       consumer.start();
       return () => consumer.close();
     },
@@ -56,7 +64,7 @@ export function gatewayAccess(url: string, token: string): Access {
         (await post(`${url}/v1/topics/${topic}/messages`, token, { messages })).json['outcomes'],
       );
     },
-    consume: (topic, handler) => {
+    consume: (topic, handler, tags) => {
       const group = `${url}/v1/topics/${topic}/consumer-groups/${topic}`;
       let isStopped = false;
       const loop = async (): Promise<void> => {
@@ -64,6 +72,7 @@ export function gatewayAccess(url: string, token: string): Access {
           for (const { receipt, body, bodyBase64 = '', ...rest } of await receive(group, token, {
             max: 16,
             waitMs: 1_000,
+            ...(tags && { tags }),
           })) {
             const answer = await Promise.resolve()
               .then(() =>

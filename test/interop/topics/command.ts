@@ -18,6 +18,8 @@ import { throughThePort } from './port.ts';
 import { behindProxies } from './proxies.ts';
 import { replicasOfNewTopics } from './replicas.ts';
 import { compareSpeeds } from './speeds.ts';
+import { tagsPass } from './tags.ts';
+import { takesOverPlatform } from './takeover.ts';
 
 /** Returns what is wrong in each row. */
 async function tryColumn(stage: Stage, progress: Progress): Promise<(string | null)[]> {
@@ -85,16 +87,18 @@ const PARTS = {
   table: tryTable,
   port: throughThePort,
   proxies: behindProxies,
+  tags: tagsPass,
   abort: async (ground: Ground, progress: Progress) =>
     (await Promise.all([moveWithAbort(ground, progress), abortsReopen(ground)])).flat(),
   replicas: replicasOfNewTopics,
   'round-trip': roundTrip,
+  takeover: takesOverPlatform,
   move: moveWithKills,
 } as const;
 /** This part starts one Kafka broker of its own, and needs none of the others' servers. */
 const KAFKA_PART = 'kafka';
 const NAMES = [...Object.keys(PARTS), KAFKA_PART];
-const CI_PARTS: readonly string[] = [KAFKA_PART, 'port', 'proxies', 'abort', 'replicas'] satisfies (
+const CI_PARTS: readonly string[] = [KAFKA_PART, 'port', 'proxies', 'tags', 'abort', 'replicas'] satisfies (
   | keyof typeof PARTS
   | typeof KAFKA_PART
 )[];

@@ -64,7 +64,12 @@ const PLAN: GroundPlan = {
       version: 'newest',
       idcs: ['idc-b'],
       fixedRoles: true,
-      settings: { timerWheelEnable: true, enableMixedMessageType: true },
+      settings: {
+        timerWheelEnable: true,
+        enableMixedMessageType: true,
+        traceTopicEnable: true,
+        transactionCheckInterval: 10_000,
+      },
     },
   ],
 };
@@ -86,7 +91,7 @@ export async function withGround<Value>(
         const redis = await prepareRedis({
           layout: [{ group: PLACES.streams, sites: ['idc-a', 'idc-b'] }],
           machineFor,
-          tier: { machineFor },
+          tier: { machineFor, configuration: { governance: { report: { rocketmq: { oldest: '5.0.0' } } } } },
         });
         started.push(redis);
         closers.push(() =>

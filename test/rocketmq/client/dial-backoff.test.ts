@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { it } from 'node:test';
-import type { BrokerAsk } from '../../../src/core/leader/rocketmq-port.ts';
+import type { BrokerAsk, MoveAsk } from '../../../src/core/leader/rocketmq-port.ts';
 import { DialBackoff } from '../../../src/rocketmq/client/dial-backoff.ts';
 
 const ADDRESS = 'broker:10911';
@@ -9,7 +9,7 @@ const MINUTE_MS = 60_000;
 /** Tries at that distance for ten minutes. Returns the connections of the last one. */
 function lastMinute(
   backoff: DialBackoff,
-  kind: Exclude<BrokerAsk['kind'], 'awaitCopy'>,
+  kind: Exclude<BrokerAsk, MoveAsk>['kind'],
   everyMs: number,
 ): number {
   let connections = 0;

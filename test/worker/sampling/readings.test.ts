@@ -238,6 +238,7 @@ describe('a reading of RocketMQ', () => {
       {
         consumerGroup: 'billing',
         members,
+        namesakes: 0,
         isPaused: false,
         deadLetters: 3,
         allDeadLetters: 3,

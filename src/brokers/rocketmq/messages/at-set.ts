@@ -4,13 +4,7 @@ import { popRetryTopics, RETRY_PREFIX } from '../../../core/state/rocketmq/topic
 import type { TopicPlace } from '../../../core/state/topic-view.ts';
 import type { AdminConnection } from '../../../rocketmq/client/admin-connection.ts';
 import type { BrokerHost, SetFacts } from '../../host.ts';
-import { type Connect, connectorOf, readGroups, readMembers, readOffsets } from '../requests.ts';
-
-async function readTables(broker: AdminConnection) {
-  const [groups, offsets] = await Promise.all([readGroups(broker), readOffsets(broker)]);
-  if (!groups.ok) return groups;
-  return offsets.ok ? accepted({ groups: groups.value, offsets: offsets.value.offsetTable }) : offsets;
-}
+import { type Connect, connectorOf, readGroupTables, readMembers } from '../requests.ts';
 
 export type AtSet = {
   readonly place: TopicPlace;
@@ -18,7 +12,7 @@ export type AtSet = {
   readonly broker: AdminConnection;
   readonly connect: Connect;
   /** The settings and offsets of all consumer groups. They are read once for each connection. */
-  tables(): ReturnType<typeof readTables>;
+  tables(): ReturnType<typeof readGroupTables>;
 };
 
 export async function atSet<Value>(
@@ -30,9 +24,9 @@ export async function atSet<Value>(
   if (!facts.ok) return facts;
   const connect = connectorOf(ports.brokers, facts.value.cluster);
   return connect(facts.value.masterAddress, (broker) => {
-    let read: ReturnType<typeof readTables> | undefined;
+    let read: ReturnType<typeof readGroupTables> | undefined;
     const tables = () => {
-      read ??= readTables(broker);
+      read ??= readGroupTables(broker);
       return read;
     };
     return work({ place, facts: facts.value, broker, connect, tables });

@@ -124,7 +124,12 @@ async function deliveryOf(
     own.map(({ outcome }) => outcome).filter((one) => one !== null && one !== 'succeeded'),
   ];
   const failures = Math.max(failed.length, ...all.map(({ reconsumeTimes }) => reconsumeTimes));
-  const known = { member: lastCall?.host ?? null, failures, reason: failed.at(-1)?.reason ?? null };
+  const known = {
+    member: lastCall?.host ?? null,
+    failures,
+    reason: failed.at(-1)?.reason ?? null,
+    ...(lastCall && lastCall.wallMs > 0 && { consumedWallMs: lastCall.wallMs }),
+  };
   if (newest.topic === SCHEDULE_TOPIC) return accepted(delivery(consumerGroup, 'retrying', known));
   if (newest.topic === deadTopic) {
     const ranges =

@@ -13,15 +13,20 @@ import { askForEach, readExtents } from '../requests.ts';
 import { idOf, keysOf, propertiesText, readIndex, readQueue, uniqueKeyOf } from '../stored-messages.ts';
 import { type AtSet, atSet } from './at-set.ts';
 import { lifeAtSet } from './life.ts';
+import { locateOffsetId } from './offset-ids.ts';
+import { HALF_TOPIC, transactionFate } from './transactions.ts';
 
 const TIMER_TOPIC = 'rmq_sys_wheel_timer';
 
 async function livesOf(at: AtSet, messages: readonly StoredMessage[]): Promise<Result<MessageLife[]>> {
   const lives: MessageLife[] = [];
   for (const message of messages) {
+    const fate = message.topic === HALF_TOPIC ? await transactionFate(at, message) : accepted({});
+    if (!fate.ok) return fate;
+    if (fate.value === null) continue;
     const life = await lifeAtSet(at, message);
     if (!life.ok) return life;
-    lives.push(life.value);
+    lives.push({ ...life.value, ...fate.value });
   }
   return accepted(lives);
 }
@@ -34,17 +39,26 @@ const isIndexed = (wanted: Wanted, message: StoredMessage): boolean =>
 async function lookInIndex(at: AtSet, { step, wanted }: Look, text: string): Promise<Result<Looked>> {
   const { broker, place } = at;
   const read = (topic: string) => readIndex(broker, topic, text, step.fromWallMs, step.untilWallMs);
-  const [queued, ...timed] = await Promise.all([read(place.topic), read(SCHEDULE_TOPIC), read(TIMER_TOPIC)]);
+  const [queued, ...aside] = await Promise.all([
+    read(place.topic),
+    read(SCHEDULE_TOPIC),
+    read(TIMER_TOPIC),
+    read(HALF_TOPIC),
+  ]);
   if (!queued.ok) return queued;
   const delivered = new Set(queued.value.map(uniqueKeyOf));
-  const delayed = timed
+  const copies = aside
     .flatMap((found) => (found.ok ? found.value : []))
     .filter((one) => one.properties.get('REAL_TOPIC') === place.topic && !delivered.has(uniqueKeyOf(one)));
+  // The broker stores an open transaction again at each check, and a long delay at each turn of its timer.
+  const waiting = copies.filter(
+    (one) => one === copies.find((first) => uniqueKeyOf(first) === uniqueKeyOf(one)),
+  );
   const isInRange = ({ storedWallMs }: StoredMessage): boolean =>
     storedWallMs >= step.fromWallMs && storedWallMs <= step.untilWallMs;
   const lives = await livesOf(
     at,
-    [...queued.value, ...delayed].filter((one) => isIndexed(wanted, one) && isInRange(one)),
+    [...queued.value, ...waiting].filter((one) => isIndexed(wanted, one) && isInRange(one)),
   );
   const isCut = queued.value.length >= SEARCH_LIMITS.indexResults && wanted?.byContent;
   const notes = isCut
@@ -130,6 +144,7 @@ async function oldestLeft({ broker, place: { topic } }: AtSet): Promise<Result<(
 }
 
 export const rocketmqSearch = (ports: BrokerHost, pace: SearchPace): Searcher => ({
+  locate: (text) => locateOffsetId(ports, text),
   oldestLeft: (place) => atSet(ports, place, oldestLeft),
   async look(place, look) {
     const { step, wanted } = look;

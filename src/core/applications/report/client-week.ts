@@ -1,25 +1,27 @@
 /** What producers and consumers did in the last week. Clients come and go, so their figures are summed by day. */
 
-import type { ClientRow } from '../../leader/session-requests.ts';
+import type { ClientRow, HeardCaller } from '../../leader/session-requests.ts';
 import { counted, durationText } from '../../primitives/figure-text.ts';
 import { type FindingKind, WEEK_MS } from '../../primitives/finding-kinds.ts';
 import { sum } from '../../primitives/lists.ts';
+import { pushTo } from '../../routing/allocate.ts';
 import type { Application } from '../../state/applications/application.ts';
 import type { Ownership } from '../../state/applications/ownership.ts';
 import { BUCKETS, type Measures, SLOW_MS } from '../../streams/session-messages.ts';
 import type { SetSample } from '../../topics/samples.ts';
+import { writersIn } from '../../topics/writers.ts';
 import type { WeighedFinding } from './findings.ts';
 import { WEEKLY_LIMITS } from './limits.ts';
 
 export type VersionRule = { readonly oldest?: string | undefined; readonly barred: readonly string[] };
 export type VersionRules = Readonly<Record<'sdk' | 'rocketmq', VersionRule>>;
 
-/** A consumer group, or the producers that share a name. `topic` is one that such a producer writes. */
+/** A consumer group, or the producers that share a name. `topics` are those that they were seen to use, the latest first. */
 type Subject = {
   readonly cluster: string;
   readonly role: 'producer' | 'consumer group';
   readonly name: string;
-  readonly topic: string | null;
+  readonly topics: readonly string[];
 };
 
 type Counts = { slow: number; all: number };
@@ -69,32 +71,39 @@ export class ClientWeek {
       if (session === null || measures === null) continue;
       const subject: Subject =
         consumer === null
-          ? { cluster, role: 'producer', name: application ?? '', topic: topics[0] ?? null }
-          : { cluster, role: 'consumer group', name: consumer.consumerGroup, topic: null };
+          ? { cluster, role: 'producer', name: application ?? '', topics }
+          : { cluster, role: 'consumer group', name: consumer.consumerGroup, topics };
       const tally = this.#tallyOf(subject, wallMs);
       if (tally === null) continue;
       this.#noteVersion(tally, 'sdk', `SDK ${version}`, wallMs);
-      const [before, now] = [this.#sessions.get(session), countsOf(measures)];
-      const slow = Math.max(now.slow, before?.slow ?? 0);
-      this.#sessions.set(session, { slow, all: now.all, wallMs });
-      const day = Math.floor(wallMs / WEEKLY_LIMITS.dayMs);
-      const counts = tally.days.get(day) ?? { slow: 0, all: 0 };
-      tally.days.set(day, counts);
-      counts.slow += slow - (before?.slow ?? 0);
-      counts.all += Math.max(0, now.all - (before?.all ?? 0));
-      if (slow > (before?.slow ?? 0)) tally.lastSlowWallMs = wallMs;
+      this.#noteCounts(tally, session, countsOf(measures), wallMs);
     }
     this.#expire(wallMs);
   }
 
-  noteSample({ cluster, producers, groups }: SetSample, wallMs: number): void {
+  noteJavaClients(callers: readonly HeardCaller[], wallMs: number): void {
+    for (const caller of callers) {
+      if (caller.role === 'broker') continue;
+      const { cluster, role, group: name, topics, client, calls, slowCalls } = caller;
+      const tally = this.#tallyOf({ cluster, role, name, topics }, wallMs);
+      if (tally !== null) this.#noteCounts(tally, client, { slow: slowCalls, all: calls }, wallMs);
+    }
+  }
+
+  noteSample(sample: SetSample, wallMs: number): void {
+    const { cluster, producers, groups } = sample;
+    const written = new Map<string | null, string[]>();
+    for (const { producerGroup, topic } of writersIn(sample)) pushTo(written, producerGroup, topic);
     for (const { producerGroup: name, version } of producers) {
-      const tally = this.#tallyOf({ cluster, role: 'producer', name, topic: null }, wallMs);
+      const tally = this.#tallyOf(
+        { cluster, role: 'producer', name, topics: written.get(name) ?? [] },
+        wallMs,
+      );
       if (tally !== null) this.#noteVersion(tally, 'rocketmq', version, wallMs);
     }
-    for (const { name, members } of groups)
+    for (const { name, members, subscribed } of groups)
       for (const { version, report } of members) {
-        const tally = this.#tallyOf({ cluster, role: 'consumer group', name, topic: null }, wallMs);
+        const tally = this.#tallyOf({ cluster, role: 'consumer group', name, topics: subscribed }, wallMs);
         if (tally === null) continue;
         this.#noteVersion(tally, 'rocketmq', version, wallMs);
         const durationMs = report?.handlingMs ?? 0;
@@ -105,11 +114,39 @@ export class ClientWeek {
 
   findings(applications: Ownership & { readonly all: readonly Application[] }): WeighedFinding[] {
     const byName = new Map(applications.all.map((one) => [`${one.cluster}/${one.name}`, one]));
-    const ownerOf = ({ cluster, role, name, topic }: Subject): Application | undefined =>
-      role === 'consumer group'
-        ? applications.ofConsumerGroup(cluster, name)?.application
-        : (byName.get(`${cluster}/${name}`) ?? applications.ofTopic(cluster, topic ?? '')?.application);
-    return [...this.#tallies.values()].flatMap((tally) => findingsOf(tally, ownerOf(tally) ?? null));
+    return [...this.#tallies.values()].flatMap((tally) => {
+      const { cluster, role, name, topics } = tally;
+      const own =
+        role === 'producer'
+          ? byName.get(`${cluster}/${name}`)
+          : applications.ofConsumerGroup(cluster, name)?.application;
+      const ofTopics = new Map<Application, string>();
+      for (const topic of topics) {
+        const application = applications.ofTopic(cluster, topic)?.application;
+        if (application !== undefined && application !== own) ofTopics.set(application, topic);
+      }
+      const [ofFirstTopic = null] = role === 'producer' ? ofTopics.keys() : [];
+      return [
+        ...(own !== undefined || ofTopics.size === 0 ? versionFindings(tally, own ?? null, '') : []),
+        ...[...ofTopics].flatMap(([application, topic]) =>
+          versionFindings(tally, application, ` It uses topic ${topic}.`),
+        ),
+        ...speedFindings(tally, own ?? ofFirstTopic),
+      ];
+    });
+  }
+
+  /** Adds to the day's counts what a client's totals have grown by. */
+  #noteCounts(tally: Tally, session: string, totals: Counts, wallMs: number): void {
+    const before = this.#sessions.get(session) ?? { slow: 0, all: 0 };
+    const slow = Math.max(totals.slow, before.slow);
+    this.#sessions.set(session, { slow, all: totals.all, wallMs });
+    const day = Math.floor(wallMs / WEEKLY_LIMITS.dayMs);
+    const counts = tally.days.get(day) ?? { slow: 0, all: 0 };
+    tally.days.set(day, counts);
+    counts.slow += slow - before.slow;
+    counts.all += Math.max(0, totals.all - before.all);
+    if (slow > before.slow) tally.lastSlowWallMs = wallMs;
   }
 
   #tallyOf(subject: Subject, wallMs: number): Tally | null {
@@ -120,7 +157,10 @@ export class ClientWeek {
     const tally: Tally = {
       ...(known ?? empty),
       ...subject,
-      topic: subject.topic ?? known?.topic ?? null,
+      topics: [...new Set([...subject.topics, ...(known?.topics ?? [])])].slice(
+        0,
+        WEEKLY_LIMITS.topicsPerTally,
+      ),
       seenWallMs: wallMs,
     };
     this.#tallies.set(key, tally);
@@ -152,18 +192,25 @@ export class ClientWeek {
   }
 }
 
-function findingsOf(tally: Tally, application: Application | null): WeighedFinding[] {
-  const { cluster, role, name, days, slowestMean } = tally;
-  const about = { cluster, application, subject: `${role} ${name}` };
-  const findings = [...tally.versions.values()].map(
-    ({ kind, detail, wallMs }): WeighedFinding => ({
-      ...about,
-      kind,
-      detail,
-      weight: 0,
-      lastSeenWallMs: wallMs,
-    }),
-  );
+const aboutOf = ({ cluster, role, name }: Subject, application: Application | null) => ({
+  cluster,
+  application,
+  subject: `${role} ${name}`,
+});
+
+const versionFindings = (tally: Tally, application: Application | null, suffix: string): WeighedFinding[] =>
+  [...tally.versions.values()].map(({ kind, detail, wallMs }) => ({
+    ...aboutOf(tally, application),
+    kind,
+    detail: detail + suffix,
+    weight: 0,
+    lastSeenWallMs: wallMs,
+  }));
+
+function speedFindings(tally: Tally, application: Application | null): WeighedFinding[] {
+  const { role, days, slowestMean } = tally;
+  const about = aboutOf(tally, application);
+  const findings: WeighedFinding[] = [];
   const total = (field: keyof Counts): number => [...days.values()].reduce((sum, day) => sum + day[field], 0);
   const share = total('slow') / Math.max(1, total('all'));
   if (share >= WEEKLY_LIMITS.slowShare) {
@@ -171,8 +218,7 @@ function findingsOf(tally: Tally, application: Application | null): WeighedFindi
       role === 'producer' ? (['slowSending', 'send'] as const) : (['slowHandling', 'handler call'] as const);
     const detail = `${Math.round(share * 100)} % of ${counted(total('all'), call)} took over ${SLOW_MS} ms.`;
     findings.push({ ...about, kind, detail, weight: share, lastSeenWallMs: tally.lastSlowWallMs });
-  }
-  if (slowestMean !== null) {
+  } else if (slowestMean !== null) {
     const detail = `Handling took ${durationText(slowestMean.durationMs)} on average in its slowest minute.`;
     findings.push({ ...about, kind: 'slowHandling', detail, weight: 1, lastSeenWallMs: slowestMean.wallMs });
   }

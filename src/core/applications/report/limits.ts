@@ -13,5 +13,7 @@ export const WEEKLY_LIMITS = {
   sessionKeptMs: 300_000,
   /** The producers and consumer groups whose figures one node keeps. */
   tallies: 20_000,
+  /** The topics that are kept for one of them, to find their owners. */
+  topicsPerTally: 32,
   findingsListed: 2_000,
 } as const;

@@ -26,6 +26,8 @@ export const boundsSchema = z.strictObject({
   surgePerSecond: bound,
   /** The longest time for which a consumer group that had members may have none. */
   consumerGoneMs: bound,
+  /** The fewest members that a consumer group may have. */
+  minMembers: bound,
   /** The most that one queue may receive, as a multiple of the mean of the topic's other queues. */
   imbalance: bound,
   /** The most dead letters that a consumer group may have. */

@@ -15,6 +15,7 @@ const OFF: BoundsInForce = {
   consumptionIdleMs: null,
   surgePerSecond: null,
   consumerGoneMs: null,
+  minMembers: null,
   imbalance: null,
   deadLetters: null,
   overdueMs: null,

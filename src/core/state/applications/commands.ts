@@ -4,7 +4,7 @@ import { APPLICATION_LIMITS, shownWebhook } from '../../primitives/applications.
 import { accepted, type Result, refused } from '../../primitives/refusal.ts';
 import { commandRule } from '../command-rule.ts';
 import type { HistoryChange, MetadataState, MutableMetadata } from '../state.ts';
-import { GOVERNANCE_LEVEL, type Replicated, textSchema, wallMsSchema } from '../state-parts.ts';
+import { GOVERNANCE_LEVEL, type Replicated, TOPICS_LEVEL, textSchema, wallMsSchema } from '../state-parts.ts';
 import { addChange } from '../tier/history.ts';
 import { differencesText, patched } from '../tier/patches.ts';
 import { type Application, applicationSchema } from './application.ts';
@@ -176,7 +176,14 @@ const level = { command: GOVERNANCE_LEVEL };
 
 export const APPLICATION_COMMANDS = [
   // A route contains its topic's rate limit.
-  commandRule(setSchema, set, 'routes', level),
+  commandRule(setSchema, set, 'routes', {
+    ...level,
+    fields: {
+      'application.bounds.minMembers': TOPICS_LEVEL,
+      'application.topics.bounds.minMembers': TOPICS_LEVEL,
+      'application.consumerGroups.bounds.minMembers': TOPICS_LEVEL,
+    },
+  }),
   commandRule(setRulesSchema, setRules, 'nothing', level),
   commandRule(removeSchema, remove, 'routes', level),
   commandRule(setPolicySchema, setPolicy, 'nothing', level),

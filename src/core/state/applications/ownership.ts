@@ -31,7 +31,19 @@ export function ownershipOf(applications: Iterable<Application>): Ownership {
 }
 
 /** The rate limits of each application's topics, by name. A changed application is a new object. */
-const RATE_LIMITS_OF = new WeakMap<Application, ReadonlyMap<string, number | undefined>>();
+const RATE_LIMITS_OF = new WeakMap<Application, ReadonlyMap<string, number>>();
+
+export function rateLimitsOf(application: Application): ReadonlyMap<string, number> {
+  const known = RATE_LIMITS_OF.get(application);
+  if (known !== undefined) return known;
+  const limits = new Map(
+    application.topics.flatMap(({ name, limits }) =>
+      limits?.perSecond === undefined ? [] : [[name, limits.perSecond]],
+    ),
+  );
+  RATE_LIMITS_OF.set(application, limits);
+  return limits;
+}
 
 /** A topic's rate limit, or null. It serves routes, for which the index of `ownershipOf` would cost too much to build. */
 export function rateLimitOf(
@@ -40,13 +52,8 @@ export function rateLimitOf(
   topic: string,
 ): number | null {
   for (const application of applications) {
-    if (application.cluster !== cluster) continue;
-    let limits = RATE_LIMITS_OF.get(application);
-    if (limits === undefined) {
-      limits = new Map(application.topics.map((owned) => [owned.name, owned.limits?.perSecond]));
-      RATE_LIMITS_OF.set(application, limits);
-    }
-    if (limits.has(topic)) return limits.get(topic) ?? null;
+    const limit = application.cluster === cluster ? rateLimitsOf(application).get(topic) : undefined;
+    if (limit !== undefined) return limit;
   }
   return null;
 }

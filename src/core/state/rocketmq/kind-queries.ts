@@ -5,6 +5,7 @@
  */
 
 import { groupName } from '../../primitives/identifiers.ts';
+import { rateLimitsOf } from '../applications/ownership.ts';
 import type { MetadataState } from '../state.ts';
 import { findTopicView } from '../topic-view.ts';
 import { setsMeantBy } from './broker-set-queries.ts';
@@ -15,6 +16,18 @@ export const isTopicOnRocketmq = (state: MetadataState, cluster: string, name: s
   const topic = findTopicView(state, cluster, name);
   return topic !== null && [topic, ...topic.places].some(({ kind }) => kind === 'rocketmq');
 };
+
+/** The topics with a rate limit that have queues on this broker set. `equalShare` divides the limit among the topic's sets. */
+export function limitedTopicsOn(state: MetadataState, set: string) {
+  const limited = new Map<string, { readonly cluster: string; readonly equalShare: number }>();
+  for (const application of state.applications.values())
+    for (const [topic, perSecond] of rateLimitsOf(application)) {
+      const [{ cluster }, places] = [application, state.topicQueues.get(topic) ?? []];
+      if (places.some(({ name }) => name === set) && isTopicOnRocketmq(state, cluster, topic))
+        limited.set(topic, { cluster, equalShare: perSecond / places.length });
+    }
+  return limited;
+}
 
 const hasOtherBrokers = ({ groups, externalClusters }: MetadataState, cluster: string): boolean =>
   [...groups.values()].some((group) => group.cluster === cluster) ||

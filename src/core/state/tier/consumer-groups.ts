@@ -123,7 +123,7 @@ function put(store: MutableMetadata, group: ConsumerGroup): Result<null> {
 
 /** Declares a consumer group. Without `author`, no history entry is written. Only a restore gives `pauses`. */
 const addSchema = consumerGroupSchema
-  .omit({ allocationPolicy: true, paused: true, wasResumed: true, proxiedTopics: true })
+  .omit({ allocationPolicy: true, paused: true, wasResumed: true, proxiedTopics: true, isBroadcasting: true })
   .extend({ type: z.literal('consumerGroup.add'), author: z.strictObject(authorShape).optional() });
 
 function add(store: MutableMetadata, command: Replicated<typeof addSchema>): Result<null> {
@@ -187,6 +187,21 @@ function noteProxied(store: MutableMetadata, command: Replicated<typeof noteProx
   const { topics = [], proxiedTopics: former = [] } = found.value;
   const proxiedTopics = topics.filter((topic) => topic === command.topic || former.includes(topic));
   return put(store, { ...found.value, proxiedTopics });
+}
+
+/** The leader has seen members of the group that broadcast, or that no longer do. */
+const noteBroadcastingSchema = consumerGroupSchema
+  .pick({ cluster: true, name: true })
+  .extend({ type: z.literal('consumerGroup.noteBroadcasting'), isBroadcasting: z.boolean() });
+
+function noteBroadcasting(
+  store: MutableMetadata,
+  command: Replicated<typeof noteBroadcastingSchema>,
+): Result<null> {
+  const found = requireConsumerGroup(store, command.cluster, command.name);
+  return found.ok
+    ? put(store, patched(found.value, { isBroadcasting: command.isBroadcasting || null }))
+    : found;
 }
 
 /** Removes a consumer group's declaration. Its read positions in the Redis Streams are kept. */
@@ -285,6 +300,7 @@ export const CONSUMER_GROUP_COMMANDS = [
   }),
   commandRule(setSchema, set, 'nothing', { command: level }),
   commandRule(noteProxiedSchema, noteProxied, 'routes', { command: TOPICS_LEVEL }),
+  commandRule(noteBroadcastingSchema, noteBroadcasting, 'nothing', { command: TOPICS_LEVEL }),
   commandRule(removeSchema, remove, 'nothing', { command: level }),
   commandRule(pauseSchema, pause, 'nothing', { command: level }),
   commandRule(resumeSchema, resume, 'nothing', { command: level }),

@@ -20,7 +20,7 @@ export type Sampling = {
   readonly newestAtMs: number;
   /** One of its masters cannot be sampled. */
   readonly isIncomplete: boolean;
-  /** When one of its masters last changed, failed or returned. For a flow, a pause counts too. */
+  /** When one of its masters last changed, failed or returned. For a flow, a pause or a rewind counts too. */
   readonly disturbedAtMs: number | null;
 };
 
@@ -29,6 +29,7 @@ export type Flow = FlowName &
     readonly figures: Figures;
     readonly queues: readonly FlowQueue[];
     readonly members: readonly Reader[] | null;
+    readonly namesakes: number;
     readonly isPaused: boolean;
     readonly deadLetters: number;
     /** How long the group has acknowledged nothing in any queue while messages waited. */
@@ -118,12 +119,13 @@ function joinFlow(name: FlowName, parts: readonly FlowPart[]): Flow {
     newestAtMs: sampling.newestAtMs,
     isIncomplete: sampling.isIncomplete,
     disturbedAtMs: mostOf(
-      [sampling.disturbedAtMs, ...consumers.map((one) => one.pausedAtMs)],
+      [sampling.disturbedAtMs, ...consumers.flatMap((one) => [one.pausedAtMs, one.rewoundAtMs])],
       (atMs) => atMs,
     ),
     figures: totalOf(queues),
     queues,
     members: membersOf(parts),
+    namesakes: mostOf(present, ({ consumer }) => consumer.namesakes ?? 0) ?? 0,
     isPaused: consumers.some(({ isPaused }) => isPaused),
     deadLetters: sumOf(consumers, (one) => one.deadLetters) ?? 0,
     idleMs: Math.min(mostOf(queues, (one) => one.stalledMs) ?? 0, sinceReadMs),

@@ -32,7 +32,7 @@ export const FLOW_LIMITS = {
     /** Kafka takes 9 s to miss a broker, and a group 10 s to miss one of the SDK's members. */
     kafka: { inFlightMs: 5_000, outageMs: 25_000, graceMs: 30_000 },
   },
-  /** The backlog that a pause or a failover left raises no alert if it will be gone within this time of the event. */
+  /** The backlog that a pause, a rewind or a failover left raises no alert if it will be gone within this time of the event. */
   recoveryMs: 900_000,
   /** How long samples must show a condition. `unsettled` applies while a backlog's cause is still changing. */
   confirmMs: { brief: 8_000, usual: 18_000, unsettled: 28_000 },

@@ -37,6 +37,7 @@ export type ConsumerTrack = Omit<ConsumerReading, 'queues'> & {
   readonly atMs: number;
   readonly positions: ReadonlyMap<number, PositionTrack>;
   readonly pausedAtMs: number | null;
+  readonly rewoundAtMs: number | null;
   readonly readAtMs: number | null;
   readonly hadMembers: boolean;
   readonly withoutMembersMs: number;
@@ -110,7 +111,8 @@ function nextPosition(
   if (before !== undefined && growth !== null && intervalMs > 0) {
     const isRewound = done < before.done - jitterOf(growth);
     if (!isRewound) done = Math.max(done, before.done);
-    meter = metered(meter, intervalMs, isRewound ? 0 : done - before.done);
+    // The interval of a rewind says nothing about the group's speed.
+    if (!isRewound) meter = metered(meter, intervalMs, done - before.done);
     const isStalled = done === before.done && before.backlog > 0 && backlog > 0 && !isPaused;
     stalledMs = isStalled ? stalledMs + intervalMs : 0;
   }
@@ -123,27 +125,35 @@ export const hasAdvanced = ({ meter }: PositionTrack): boolean => (meter[1] ?? 0
 
 function nextConsumer(
   before: ConsumerTrack | undefined,
-  { consumerGroup, members, isPaused, deadLetters, queues: read }: ConsumerReading,
+  { consumerGroup, members, namesakes, isPaused, deadLetters, queues: read }: ConsumerReading,
   queues: TopicTrack['queues'],
   step: Step,
 ): ConsumerTrack {
   const { atMs, intervalMs } = step;
   const positions = new Map<number, PositionTrack>();
+  let rewoundAtMs = before?.rewoundAtMs ?? null;
+  // A group that keeps seeking back must not have its backlog excused for ever.
+  const mayRewind = intervalMs > 0 && atMs - (rewoundAtMs ?? -Infinity) > FLOW_LIMITS.recoveryMs;
   for (const position of read) {
     const queue = queues.get(position.queue) ?? { written: 0, growth: null };
     const earlier = before?.positions.get(position.queue);
-    positions.set(position.queue, nextPosition(earlier, position, queue, step, isPaused));
+    const next = nextPosition(earlier, position, queue, step, isPaused);
+    positions.set(position.queue, next);
+    const isComparable = earlier !== undefined && queue.growth !== null && !position.isEstimate;
+    if (mayRewind && isComparable && next.done < earlier.done) rewoundAtMs = atMs;
   }
   const hasMembers = (members?.length ?? 0) > 0;
   const emptyMs = members?.length === 0 && before?.members?.length === 0 ? intervalMs : 0;
   return {
     consumerGroup,
     members,
+    namesakes,
     isPaused,
     deadLetters,
     atMs,
     positions,
     pausedAtMs: isPaused ? atMs : (before?.pausedAtMs ?? null),
+    rewoundAtMs,
     readAtMs: [...positions.values()].some(hasAdvanced) ? atMs : (before?.readAtMs ?? null),
     hadMembers: hasMembers || before?.hadMembers === true,
     withoutMembersMs: hasMembers || isPaused ? 0 : (before?.withoutMembersMs ?? 0) + emptyMs,

@@ -3,7 +3,7 @@ import { commandLine } from '../../primitives/command-line.ts';
 import type { Delivery, MessageLife } from '../../primitives/message-life.ts';
 import { isLater } from '../../streams/entry-ids.ts';
 
-export type Fate = Pick<MessageLife, 'fate' | 'fateText'>;
+export type Fate = Pick<MessageLife, 'fate' | 'fateText' | 'transaction'>;
 
 /** For a message that the current master has. `epoch` is the one in which it was written. */
 export function fateAtMaster(epoch: number | null, current: number | null, master: string): Fate {

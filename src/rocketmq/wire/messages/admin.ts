@@ -60,6 +60,33 @@ export const timerMetricsSchema = z.object({ timingCount: tableOf(z.object({ cou
 /** How many seconds the timer wheel is behind, from the broker's runtime information. RocketMQ 4 has no wheel. */
 export const timerLagSchema = z.object({ table: z.object({ timerReadBehind: z.coerce.number().catch(0) }) });
 
+/** A broker's uptime, such as `[ 1,024 days, 3 hours, 0 minutes, 7 seconds ]`. The JVM's locale groups the digits. */
+const uptimeMsSchema = z
+  .string()
+  .regex(/\d days, \d+ hours, \d+ minutes, \d+ seconds/)
+  .transform((text) => {
+    const [days = 0, hours = 0, minutes = 0, seconds = 0] = text
+      .split(/[a-z]+/)
+      .map((part) => Number(part.replace(/\D/g, '')));
+    return (((days * 24 + hours) * 60 + minutes) * 60 + seconds) * 1_000;
+  });
+
+/** The runtime information that a planned move needs. `wallMs` is the broker's own clock, too early by less than a second. */
+export const sendStateSchema = z
+  .object({
+    table: z.object({
+      bootTimestamp: z.coerce.number(),
+      runtime: uptimeMsSchema,
+      startAcceptSendRequestTimeStamp: z.coerce.number(),
+      commitLogMaxOffset: z.coerce.bigint(),
+    }),
+  })
+  .transform(({ table }) => ({
+    wallMs: table.bootTimestamp + table.runtime,
+    closedUntilWallMs: table.startAcceptSendRequestTimeStamp,
+    maxOffset: table.commitLogMaxOffset,
+  }));
+
 /** Where a message is in the commit log, and how many bytes it takes there. */
 const queueEntrySchema = z.object({ physicOffset: count, physicSize: count, tagsCode: count.catch(0) });
 export type QueueEntry = z.output<typeof queueEntrySchema>;

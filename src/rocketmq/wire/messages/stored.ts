@@ -9,6 +9,7 @@ export type StoredMessage = {
   readonly sysFlag: number;
   readonly bornWallMs: number;
   readonly bornHost: string;
+  readonly bornPort: number;
   readonly storedWallMs: number;
   /** `host:port` of the broker that was the master. */
   readonly storeAddress: string;
@@ -45,7 +46,7 @@ function decodeOne(stored: Buffer): StoredMessage {
   const [, magic, , queue, flag] = [int(), int(), int(), int(), int()];
   const [queueOffset, commitLogOffset, sysFlag] = [long(), long(), int()];
   const host = (v6Flag: number): string => hostText(bytes(sysFlag & v6Flag ? 16 : 4));
-  const [bornWallMs, bornHost] = [long(), host(SYS_FLAGS.bornHostV6), int()];
+  const [bornWallMs, bornHost, bornPort] = [long(), host(SYS_FLAGS.bornHostV6), int()];
   const [storedWallMs, storeHost, storePort] = [long(), host(SYS_FLAGS.storeHostV6), int()];
   const [reconsumeTimes, , body] = [int(), long(), sized(4)];
   const topic = sized(magic === LONG_TOPIC_MAGIC ? 2 : 1).toString();
@@ -64,6 +65,7 @@ function decodeOne(stored: Buffer): StoredMessage {
       sysFlag,
       bornWallMs,
       bornHost,
+      bornPort,
       storedWallMs,
       reconsumeTimes,
       body,
@@ -86,6 +88,17 @@ export function decodeStored(body: Buffer): StoredMessage[] {
     if (!(error instanceof RangeError)) throw error;
   }
   return messages;
+}
+
+/** Null unless the text has the form of an offset id: an IP address, a port and an offset, in hexadecimal. */
+export function decodeOffsetId(text: string): Pick<StoredMessage, 'storeAddress' | 'commitLogOffset'> | null {
+  const [, ip, port = '', offset = ''] =
+    /^([\dA-F]{8}|[\dA-F]{32})0000([\dA-F]{4})([\dA-F]{16})$/i.exec(text) ?? [];
+  if (ip === undefined) return null;
+  return {
+    storeAddress: `${hostText(Buffer.from(ip, 'hex'))}:${Number.parseInt(port, 16)}`,
+    commitLogOffset: Number.parseInt(offset, 16),
+  };
 }
 
 export const encodeProperties = (properties: Iterable<readonly [string, string]>): string =>

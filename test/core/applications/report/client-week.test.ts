@@ -69,12 +69,28 @@ describe("the clients' week", () => {
     const members = [member('Java 5.1.0', 20), member('Java 4.10.0', 950), member('GO', 0)];
     const producers = [{ producerGroup: 'shop', version: 'Java 4.8.0' }];
     const week = new ClientWeek(RULES);
-    const sample: unknown = { cluster: 'default', producers, groups: [{ name: 'counting', members }] };
+    const sample: unknown = {
+      cluster: 'default',
+      producers,
+      groups: [{ name: 'counting', members, subscribed: [] }],
+    };
     week.noteSample(sample as SetSample, 0);
     assert.deepEqual(linesOf(week), [
       'oldClient shop producer shop: It runs Java 4.8.0; the oldest accepted version is 4.9.0.',
       'barredClient stats consumer group counting: It runs Java 5.1.0, which is barred.',
       'slowHandling stats consumer group counting: Handling took 950 ms on average in its slowest minute.',
+    ]);
+  });
+
+  it('names an old consumer to its own owner and to the owner of the topic that it reads', () => {
+    const groups = [{ name: 'counting', members: [{ version: 'Java 4.8.0' }], subscribed: ['orders'] }];
+    const week = new ClientWeek(RULES);
+    const sample: unknown = { cluster: 'default', producers: [], groups };
+    week.noteSample(sample as SetSample, 0);
+    const finding = 'consumer group counting: It runs Java 4.8.0; the oldest accepted version is 4.9.0.';
+    assert.deepEqual(linesOf(week), [
+      `oldClient stats ${finding}`,
+      `oldClient shop ${finding} It uses topic orders.`,
     ]);
   });
 });

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { matchesGlob } from '../../src/sentinel/glob.ts';
+import { matchesGlob } from '../../../src/core/primitives/glob.ts';
 
 describe('matchesGlob', () => {
   const cases: readonly (readonly [pattern: string, text: string, matches: boolean])[] = [

@@ -1,5 +1,5 @@
 /**
- * Glob patterns of PSUBSCRIBE: `*`, `?`, classes such as `[-+]sdown`, `[^a-c]`, and `\` before a literal
+ * Glob patterns, as Redis has them for PSUBSCRIBE: `*`, `?`, classes such as `[-+]sdown`, `[^a-c]`, and `\` before a literal
  * character. Bytes are compared, and case counts.
  *
  * It backtracks only to the last star, so the cost is at most the length of the pattern times that of the
