@@ -28,8 +28,10 @@ async function open(governance = IDLE_GOVERNANCE) {
   const node = fakeNode();
   node.store.featureLevel = GOVERNANCE_LEVEL;
   const list = { isComplete: true, isDealt: true, clients: [], leftOff: 0, undeclared: [] };
-  node.answer = ({ kind }) =>
-    accepted(kind === 'clientList' ? { kind, list } : { kind: 'current', index: node.store.appliedIndex });
+  node.answer = ({ type }) =>
+    accepted(
+      type === 'clientList' ? { kind: type, list } : { kind: 'current', index: node.store.appliedIndex },
+    );
   const listener = await openListener(node, undefined, undefined, undefined, { governance });
   const apply = async (application: object, remove = {}, query = '') =>
     lines(await listener.ask(ENDPOINTS.applicationApply, PATH + query, { body: { application, remove } }));

@@ -3,13 +3,19 @@ import assert from 'node:assert/strict';
 import { post, startGateway } from '../../support/gateway.ts';
 import { taken } from '../../support/ground.ts';
 import type { Check } from '../governance/results.ts';
-import { type Access, type Got, gatewayAccess, sdkAccess } from './access.ts';
+import { type Access, type Got, gatewayAccess, type Letter, sdkAccess } from './access.ts';
 import { checked, type Ground, KINDS, PLACES, until } from './ground.ts';
 
 const TAGS = ['paid', '已发货'];
 const body = Buffer.from('x');
 const namesOf = (got: readonly Got[]): string[] =>
   [...new Set(got.map(({ tag, key }) => `${tag}/${key}`))].sort();
+
+/** The first send to a broker that has just started may time out. Duplicates do not disturb these checks. */
+const deliver = (access: Access, topic: string, letters: readonly Letter[]) =>
+  until(`${topic} takes the messages`, async () =>
+    (await access.send(topic, letters)).every((outcome) => outcome === 'acknowledged'),
+  );
 
 async function filters({ redis: { admin } }: Ground, access: Access, topic: string): Promise<void> {
   const got: Got[] = [];
@@ -21,15 +27,15 @@ async function filters({ redis: { admin } }: Ground, access: Access, topic: stri
       key: 'k',
       ...(tag && { tag }),
     }));
-    assert.deepEqual([...new Set(await access.send(topic, letters))], ['acknowledged']);
-    await until('the tagged messages arrive', async () => got.length >= TAGS.length);
+    await deliver(access, topic, letters);
+    await until('the tagged messages arrive', async () => namesOf(got).length >= TAGS.length);
     await until('the others are skipped', async () => {
       const [row] = taken(await admin.call('backlogList', { query: { topic } }), 'the backlog').backlogs;
       assert.deepEqual(
-        [row?.messages, row?.consumerGroups.map(({ unread, pending }) => unread + pending)],
-        [letters.length, [0]],
+        row?.consumerGroups.map(({ unread, pending }) => unread + pending),
+        [0],
       );
-      return true;
+      return (row?.messages ?? 0) >= letters.length;
     });
     assert.deepEqual(namesOf(got), ['paid/k', '已发货/k']);
   } finally {
@@ -46,10 +52,16 @@ async function besideJava(
   const got: Got[] = [];
   const stop = gateway.consume(topic, (one) => void got.push(one), ['paid']);
   try {
-    for (const { name, send } of [sdk, gateway])
-      await send(
+    for (const access of [sdk, gateway])
+      await deliver(
+        access,
         topic,
-        ['viewed', 'paid'].map((tag) => ({ body, tag, id: `${name}-${tag}`, key: `客户 ${name}` })),
+        ['viewed', 'paid'].map((tag) => ({
+          body,
+          tag,
+          id: `${access.name}-${tag}`,
+          key: `客户 ${access.name}`,
+        })),
       );
     for (const tag of ['viewed', 'paid']) await java.ask('features', 'send', topic, tag, 'java');
     const subscribedWallMs = Date.now();

@@ -13,7 +13,8 @@ import type { GroundPlan, RocketmqGround } from '../ground.ts';
 import { apply, hookedGround, pollux, polluxOf } from '../near/ground.ts';
 import type { Findings, Row } from '../row.ts';
 
-const LIMIT = 100;
+/** Far below what one producer sends on a busy machine. */
+const LIMIT = 50;
 const WINDOW_MS = 30_000;
 const TOLERANCE = 0.1;
 const QUEUES = { 'set-a': 2, 'set-b': 2 } as const;
@@ -95,6 +96,7 @@ async function holdsStockProducers(ground: RocketmqGround, findings: Findings): 
     const [one, many, other] = await Promise.all([single.measure(), batches.measure(), beside.measure()]);
     expectLimit(findings, `stored ${when}`, one.perSecond);
     findings.figure('refused', one.failed);
+    findings.expect(one.failed > 0, `${when}, the producer was too slow to reach the limit`);
     expectLimit(findings, 'in batches', many.perSecond);
     findings.expect(
       other.failed === 0 && other.perSecond > 0,
