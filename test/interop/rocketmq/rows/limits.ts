@@ -71,7 +71,7 @@ function expectLimit(findings: Findings, what: string, perSecond: number): void 
   );
 }
 
-const doctorSays = (ground: RocketmqGround, line: RegExp) =>
+export const doctorSays = (ground: RocketmqGround, line: RegExp) =>
   eventually('doctor names the brokers with the hook', async () => {
     assert.match((await runPollux(['doctor'], environmentOf(polluxOf(ground)))).stdout, line);
     return true;

@@ -19,6 +19,7 @@ import { VERSIONS } from '../jars.ts';
 import { nearGround, pollux } from '../near/ground.ts';
 import { STEPS } from '../near/steps.ts';
 import type { Findings, Row } from '../row.ts';
+import { doctorSays } from './limits.ts';
 import { tell } from './near.ts';
 
 const COUNT = 30;
@@ -48,6 +49,8 @@ const pair = (name: SetName, version: SetPlan['version'], settings = {}, propert
   settings: { totalReplicas: 2, minInSyncReplicas: 1, ...settings },
   properties,
 });
+
+const withHook = (set: SetPlan): SetPlan => ({ ...set, hasHook: true });
 
 const statusesOf = async (tier: Tier): Promise<string> =>
   JSON.stringify(
@@ -89,6 +92,9 @@ async function killMasters(ground: RocketmqGround, findings: Findings): Promise<
   const { pollux } = ground.tier;
   await ground.whole();
   if (pollux !== null) for (const { name } of ground.sets) await awaitAccess(pollux, name);
+  // The hook has a connection of its own to the nodes, which needs the broker's TLS settings and account.
+  if (pollux !== null && ground.sets.every(({ hasHook }) => hasHook))
+    await doctorSays(ground, /ok +rate limits +enforced by (\d) of \1/);
   const refusals = (): number =>
     pollux === null ? 0 : logsOf(pollux).split(/roleRefused|nodeAlert.raised.*brokerAccess/).length;
   const before = refusals();
@@ -140,7 +146,7 @@ const signaturesIn = (directory: string, requiredFor: readonly string[]) => ({
 });
 
 const secondAclGround = (directory: string): GroundPlan => ({
-  sets: [pair('set-a', 'newest', SECOND_ACL), pair('set-b', 'middle', SECOND_ACL)],
+  sets: [pair('set-a', 'newest', SECOND_ACL), pair('set-b', 'middle', SECOND_ACL)].map(withHook),
   startsBrokers: true,
   configuration: {
     rocketmq: {
@@ -250,7 +256,7 @@ function mutualTlsGround(directory: string): GroundPlan {
   };
   const listenerTls = { mode: 'enforcing', caFile, ...node };
   return {
-    sets: [pair('set-a', 'newest', {}, properties)],
+    sets: [withHook(pair('set-a', 'newest', {}, properties))],
     configuration: { rocketmq: { listenerTls, brokers: { tls: { caFile, ...node, serverName: 'java' } } } },
     stock: { properties },
     client: { properties },
