@@ -4,7 +4,7 @@ import { applicationText } from '../../contract/application-text.ts';
 import type { ApplicationSummary } from '../../contract/applications.ts';
 import { SERVICE_CLASSES } from '../../core/primitives/applications.ts';
 import { commandLine } from '../../core/primitives/command-line.ts';
-import { firstNames } from '../../core/primitives/lists.ts';
+import { byText, firstNames } from '../../core/primitives/lists.ts';
 import { exportFile } from '../applications/export.ts';
 import { collect } from '../option-values.ts';
 import { done, EXIT, type Outcome } from '../outcome.ts';
@@ -118,9 +118,12 @@ const unowned: Subcommand = (register) =>
         source === 'declared' ? 'declared' : 'only on the brokers',
         owner,
       ];
+      const byName = byText(([, name = '']: string[]) => name);
       const rows = [
-        ...topics.map((one) => ['topic', ...cellsOf(one), usersText(one.writers), usersText(one.readers)]),
-        ...consumerGroups.map((one) => ['consumer group', ...cellsOf(one), '', '']),
+        ...topics
+          .map((one) => ['topic', ...cellsOf(one), usersText(one.writers), usersText(one.readers)])
+          .sort(byName),
+        ...consumerGroups.map((one) => ['consumer group', ...cellsOf(one), '', '']).sort(byName),
       ];
       const next =
         "'pollux application export APPLICATION --topic TOPIC --consumer-group GROUP' writes a file that adopts them; * in a name matches any text";

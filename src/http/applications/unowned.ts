@@ -3,7 +3,6 @@ import type { AnswerOf } from '../../contract/endpoints.ts';
 import type { ClientRow } from '../../core/leader/session-requests.ts';
 import { APPLICATION_LIMITS } from '../../core/primitives/applications.ts';
 import { groupName } from '../../core/primitives/identifiers.ts';
-import { byText } from '../../core/primitives/lists.ts';
 import { type Steps, VALUE_WORK_BYTES } from '../../core/primitives/steps.ts';
 import { pushTo } from '../../core/routing/allocate.ts';
 import { ownershipOf } from '../../core/state/applications/ownership.ts';
@@ -77,7 +76,7 @@ export function* unownedOf(
   return found;
 }
 
-/** Sorts the lists, and adds who writes and reads each topic, which suggests its owner. */
+/** Adds who writes and reads each topic, which suggests its owner. */
 export function withUsers(
   found: Unowned,
   inventories: ReadonlyMap<string, Inventory>,
@@ -97,12 +96,11 @@ export function withUsers(
   const listed = (names: readonly string[] | undefined) =>
     names && [...new Set(names)].sort().slice(0, APPLICATION_LIMITS.usersListed);
   return {
-    topics: found.topics.toSorted(byText(keyOf)).map((row) => ({
+    ...found,
+    topics: found.topics.map((row) => ({
       ...row,
       writers: listed(writers.get(keyOf(row))),
       readers: listed(readers.get(keyOf(row))),
     })),
-    consumerGroups: found.consumerGroups.toSorted(byText(keyOf)),
-    leftOff: found.leftOff,
   };
 }
