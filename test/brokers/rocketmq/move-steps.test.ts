@@ -52,6 +52,13 @@ test('a slave that lacks one byte is not confirmed', async (t) => {
   assert.equal(await close(), 'answeredError');
 });
 
+for (const field of ['bootTimestamp', 'commitLogMaxOffset'] as const)
+  test(`a master with an empty ${field} is neither closed nor confirmed`, async (t) => {
+    const { master, close } = await moving(t);
+    master[field] = '';
+    assert.deepEqual([await close(), master.startAcceptSendRequestTimeStamp], ['refused', '0']);
+  });
+
 test("an operator's longer closure stays", async (t) => {
   const { master, close, reopen } = await moving(t);
   const until = String(BROKER_NOW_MS + 3_600_000);

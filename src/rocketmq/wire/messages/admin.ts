@@ -71,14 +71,17 @@ const uptimeMsSchema = z
     return (((days * 24 + hours) * 60 + minutes) * 60 + seconds) * 1_000;
   });
 
+/** Coercion would read an empty value as 0, and a move would then count as lossless without evidence. */
+const digitsSchema = z.string().regex(/^\d+$/);
+
 /** The runtime information that a planned move needs. `wallMs` is the broker's own clock, too early by less than a second. */
 export const sendStateSchema = z
   .object({
     table: z.object({
-      bootTimestamp: z.coerce.number(),
+      bootTimestamp: digitsSchema.transform(Number),
       runtime: uptimeMsSchema,
-      startAcceptSendRequestTimeStamp: z.coerce.number(),
-      commitLogMaxOffset: z.coerce.bigint(),
+      startAcceptSendRequestTimeStamp: digitsSchema.transform(Number),
+      commitLogMaxOffset: digitsSchema.transform(BigInt),
     }),
   })
   .transform(({ table }) => ({
