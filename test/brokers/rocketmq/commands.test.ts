@@ -2,9 +2,11 @@
 import assert from 'node:assert/strict';
 import { afterEach, type TestContext, test } from 'node:test';
 import { accepted } from '../../../src/core/primitives/refusal.ts';
-import { ADMIN_REQUEST } from '../../../src/rocketmq/wire/codes.ts';
+import { ADMIN_REQUEST, RESPONSE } from '../../../src/rocketmq/wire/codes.ts';
 import { BROKER_A, CLUSTER } from '../../core/state/broker-set-fixture.ts';
 import { closeListeners } from '../../http/listener-fixture.ts';
+import { bytesOf } from '../../rocketmq/client/scripted-broker.ts';
+import { PLAIN } from './admin-broker.ts';
 import { commandsAt, twoSets } from './two-sets.ts';
 
 afterEach(closeListeners);
@@ -52,6 +54,20 @@ test('a member that does not report leaves readers unknown, and a master that is
     /orders broker-a billing 6 [\s\S]*No broker answers at/,
   );
   assert.match(await pollux('clients'), /Clients of RocketMQ may be missing\. No broker answers at/);
+});
+
+test('a search says so when it cannot look for open transactions', async (t) => {
+  const { master, register, pollux } = await operated(t);
+  master.topics.set('transfers', PLAIN);
+  register(master);
+  master.server.script = (request, socket) => {
+    const isHalf = request.fields.get('topic') === 'RMQ_SYS_TRANS_HALF_TOPIC';
+    socket.write(bytesOf(request, { code: isHalf ? RESPONSE.systemError : RESPONSE.queryNotFound }));
+  };
+  assert.match(
+    await pollux('message find pending --topic transfers', 1),
+    /open transactions of broker-a may be missing/,
+  );
 });
 
 test('readers share one sample, which only reads', async (t) => {

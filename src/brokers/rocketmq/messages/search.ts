@@ -61,11 +61,15 @@ async function lookInIndex(at: AtSet, { step, wanted }: Look, text: string): Pro
     [...queued.value, ...waiting].filter((one) => isIndexed(wanted, one) && isInRange(one)),
   );
   const isCut = queued.value.length >= SEARCH_LIMITS.indexResults && wanted?.byContent;
-  const notes = isCut
-    ? [
-        `${place.group} gives only the newest ${SEARCH_LIMITS.indexResults} messages of a key. Name an earlier range for more.`,
-      ]
-    : [];
+  const notes = aside.flatMap((found) =>
+    found.ok
+      ? []
+      : `Delayed messages or open transactions of ${place.group} may be missing. ${found.refusal.message}`,
+  );
+  if (isCut)
+    notes.push(
+      `${place.group} gives only the newest ${SEARCH_LIMITS.indexResults} messages of a key. Name an earlier range for more.`,
+    );
   return lives.ok ? accepted({ lives: lives.value, notes, at: null }) : lives;
 }
 
