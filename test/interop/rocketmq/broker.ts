@@ -1,6 +1,8 @@
 /** A small broker, in controller mode as a rule, with its own directory, that is killed and started again with what it had. */
+
 import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
+import { connectorOf } from '../../../src/brokers/rocketmq/requests.ts';
 import type { Host } from '../../support/sites.ts';
 import { type BrokerExtras, CLUSTER, type Idc, type Settings } from './ground.ts';
 import { BROKER_HOOK, type Jars, VERSIONS } from './jars.ts';
@@ -151,3 +153,12 @@ export const propertiesOf = (settings: Settings): string =>
   `${Object.entries(settings)
     .map(([key, value]) => `${key}=${value}`)
     .join('\n')}\n`;
+
+/** The nodes' own admin connection, to a broker without ACL or TLS. */
+export const connectToBroker = connectorOf(
+  {
+    accessOfCluster: () => ({ account: null, tls: null, settings: { account: '', tls: '' } }),
+    mayDial: () => true,
+  },
+  null,
+);

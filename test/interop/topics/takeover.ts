@@ -3,11 +3,12 @@ import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { askEach, connectorOf, updateTopic } from '../../../src/brokers/rocketmq/requests.ts';
+import { askEach, updateTopic } from '../../../src/brokers/rocketmq/requests.ts';
 import { taken } from '../../support/ground.ts';
 import type { Check } from '../governance/results.ts';
 import type { Progress } from '../outcome.ts';
 import { Agent } from '../rocketmq/agent.ts';
+import { connectToBroker } from '../rocketmq/broker.ts';
 import { CLUSTER } from '../rocketmq/ground.ts';
 import { VERSIONS } from '../rocketmq/jars.ts';
 import { sdkAccess } from './access.ts';
@@ -252,17 +253,10 @@ async function createTopics({ rocketmq }: Ground): Promise<void> {
     ...names.map((name) => updateTopic(name, config)),
     updateTopic('hotel_closed', { ...config, writeQueueNums: 0 }),
   ];
-  const connect = connectorOf(
-    {
-      accessOfCluster: () => ({ account: null, tls: null, settings: { account: '', tls: '' } }),
-      mayDial: () => true,
-    },
-    null,
-  );
   const { address } = await rocketmq.master('set-b');
   await until(
     'the topics exist',
-    async () => (await connect(address, (master) => askEach(master, requests))).ok,
+    async () => (await connectToBroker(address, (master) => askEach(master, requests))).ok,
   );
 }
 

@@ -1,7 +1,10 @@
 /** Real brokers in a rotation: what producers felt beside what was predicted, and every SEND_OK read back. */
+import assert from 'node:assert/strict';
+import { runMoveStep } from '../../../../src/brokers/rocketmq/move-steps.ts';
 import { drillReportSchema } from '../../../../src/contract/drill-reports.ts';
 import { rotationEndpoints } from '../../../../src/contract/rotations.ts';
 import { eventually } from '../../../support/eventually.ts';
+import { connectToBroker } from '../broker.ts';
 import { CLIENT_IDC, type RocketmqGround, type SetPlan } from '../ground.ts';
 import { VERSIONS } from '../jars.ts';
 import { pollux } from '../near/ground.ts';
@@ -106,21 +109,31 @@ async function rotate(ground: RocketmqGround, findings: Findings): Promise<void>
       `${sum('lost')} with SEND_OK of ${name} are gone, and the report says ${told?.lostBytes}`,
     );
   }
+  await opensByItself(ground, findings);
   await restartsAsSlave(ground, findings);
+}
+
+/** Closes a master and never reopens it, as a leader does that dies during a move. */
+async function opensByItself(ground: RocketmqGround, findings: Findings): Promise<void> {
+  const master = await ground.master('set-a');
+  const slave = ground.brokers.find((one) => one.place.set === 'set-a' && one !== master);
+  const takesSend = async (): Promise<boolean> =>
+    (await ground.agents[CLIENT_IDC].send('closure', topicOf('set-a'), { count: 1 })).taken === 1;
+  await eventually('the open master takes a send', takesSend);
+  const closedMs = Date.now();
+  const { kind } = await runMoveStep(connectToBroker, master.address, {
+    kind: 'closeMaster',
+    slaveAddress: slave?.address ?? '',
+  });
+  findings.expect(kind === 'acknowledged', `the closure ended as ${kind}`);
+  await assert.rejects(takesSend, /Send \[3\] times, still failed/);
+  await eventually('the master opens by itself', takesSend);
+  findings.figure('opened by itself after', Date.now() - closedMs, 'ms');
 }
 
 /** A broker rewrites its file when it is closed, with the id and the role of a master. One that dies then must not return as a master. */
 async function restartsAsSlave(ground: RocketmqGround, findings: Findings): Promise<void> {
   const master = await ground.master('set-a');
-  const setting = ['-k', 'startAcceptSendRequestTimeStamp', '-v', String(Date.now())];
-  await ground.agents[CLIENT_IDC].mqadmin(
-    'updateBrokerConfig',
-    '-b',
-    master.address,
-    ...setting,
-    '-n',
-    ground.nameServers,
-  );
   await master.kill();
   await eventually('set-a has a new master', async () => (await ground.master('set-a')) !== master);
   await ground.repair();
