@@ -384,7 +384,8 @@ class SetSampler {
       .filter(([producerGroup]) => producerGroup !== INNER_PRODUCER)
       .flatMap(([producerGroup, clients]) =>
         clients.map((client) => {
-          const [{ clientId }, address] = [client, client.remoteIP.replace(/^.*\//, '')];
+          const { clientId, remoteIP } = client;
+          const address = remoteIP.replace(/^.*\//, '');
           const idc = this.#ports.idcOfClient(clientId, address);
           return { producerGroup, clientId, address, idc, version: clientVersionText(client) };
         }),

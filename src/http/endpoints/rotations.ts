@@ -100,7 +100,7 @@ function warningsOf(state: MetadataState, { rows, findings }: Plan): string[] {
     ),
     ...warningOf(
       rows.filter(isClosedFirst),
-      'A master newer than 5.3.3 is closed for sends with updateBrokerConfig before it moves. That makes the broker rewrite its configuration file, in',
+      'A master newer than 5.3.3 is closed for sends before it moves, which makes it rewrite its configuration file. This may affect',
     ),
   ];
 }

@@ -22,7 +22,8 @@ export function limitedTopicsOn(state: MetadataState, set: string) {
   const limited = new Map<string, { readonly cluster: string; readonly equalShare: number }>();
   for (const application of state.applications.values())
     for (const [topic, perSecond] of rateLimitsOf(application)) {
-      const [{ cluster }, places] = [application, state.topicQueues.get(topic) ?? []];
+      const { cluster } = application;
+      const places = state.topicQueues.get(topic) ?? [];
       if (places.some(({ name }) => name === set) && isTopicOnRocketmq(state, cluster, topic))
         limited.set(topic, { cluster, equalShare: perSecond / places.length });
     }
