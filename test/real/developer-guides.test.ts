@@ -1,0 +1,90 @@
+/** The code of the guides to testing and to generated clients, as printed, against `pollux dev`. */
+import assert from 'node:assert/strict';
+import { execFile, spawnSync } from 'node:child_process';
+import { mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { promisify } from 'node:util';
+import { portsFrom } from '../../src/main/dev/local-tier.ts';
+import { codeBlocksOf } from '../manual/markdown.ts';
+import { freeDevPort, startDev } from '../support/dev.ts';
+import { leftOutIf } from '../support/left-out.ts';
+import { long } from '../support/long.ts';
+import { polluxEntry } from '../support/pollux-process.ts';
+import { repositoryRoot } from '../support/repository.ts';
+import { tierDirectory } from '../support/tier.ts';
+
+const GENERATOR = 'org.openapitools:openapi-generator-cli:7.16.0';
+/** The generated client needs pydantic 2, which Debian 12 lacks. */
+const PYTHON_PACKAGES = 'python=3.12 pydantic>=2 urllib3 python-dateutil';
+const COMMAND_LIMIT_MS = 600_000;
+
+/** It continues the guide's program, with what the guide does not show. */
+const MORE_PYTHON = `
+from pollux_gateway import ApiException, Batch, ExtendRequest, GiveBackRequest, ReceivedMessage
+assert ReceivedMessage.from_dict({**messages[0].to_dict(), "isResent": True}).is_resent
+batch = Batch(messages=[Message(body={"cents": 5}, tag="paid", properties={"a": "b"}), Message(body_base64="AP8=")])
+assert len(gateway.send("orders", SendRequest(batch)).actual_instance.outcomes) == 2
+retried = set()
+while len(retried) < 2:
+    for message in gateway.receive("orders", "billing", ReceiveRequest()).messages:
+        receipts = [message.receipt]
+        assert gateway.extend("orders", "billing", ExtendRequest(receipts=receipts)).count == 1
+        if message.attempt == 1:
+            gateway.give_back("orders", "billing", GiveBackRequest(receipts=receipts))
+        else:
+            assert gateway.acknowledge("orders", "billing", AcknowledgeRequest(receipts=receipts)).count == 1
+            retried.add((message.body, message.body_base64, message.tag))
+assert retried == {('{"cents":5}', None, "paid"), (None, "AP8=", None)}, retried
+try:
+    gateway.send("no-such-topic", SendRequest(Message(body="x")))
+except ApiException as refusal:
+    print(refusal.status)
+`;
+
+const blocksOf = (guide: string, wanted: string) =>
+  codeBlocksOf(readFileSync(join(repositoryRoot, 'docs/guides', guide), 'utf8')).filter(
+    ({ language }) => language === wanted,
+  );
+
+test('the guides for developers work as printed', long('governance'), async (t) => {
+  const folder = tierDirectory();
+  const port = await freeDevPort();
+  const gateway = `http://127.0.0.1:${portsFrom(port)('gateway', 0)}`;
+  // With NODE_TEST_CONTEXT, the inner test runner would run no file.
+  const env = { ...process.env, GATEWAY: gateway, POLLUX_TOKEN: undefined, NODE_TEST_CONTEXT: undefined };
+  const run = async (program: string, line: string): Promise<string> =>
+    (await promisify(execFile)(program, line.split(' '), { cwd: folder, env, timeout: COMMAND_LIMIT_MS }))
+      .stdout;
+  const dev = await startDev(t, [process.execPath, polluxEntry, 'dev', '--port', String(port)], folder);
+
+  await t.test('the unit tests and the integration test pass', async () => {
+    mkdirSync(join(folder, 'node_modules'));
+    symlinkSync(repositoryRoot, join(folder, 'node_modules/pollux'));
+    for (const { lead, code } of blocksOf('testing.md', 'mjs')) {
+      const name = /`(\S+\.mjs)`:$/.exec(lead)?.[1] ?? assert.fail(lead);
+      writeFileSync(join(folder, name), code.replace(':7400', `:${port}`));
+    }
+    assert.match(await run(process.execPath, '--test'), /pass 3\n/);
+  });
+
+  const missing = ['mvn', 'micromamba'].find((program) => spawnSync('which', [program]).status !== 0);
+  await t.test(
+    'a generated Python client does every operation',
+    leftOutIf(missing ? `there is no ${missing}` : null),
+    async () => {
+      writeFileSync(join(folder, 'openapi.json'), await (await fetch(`${gateway}/openapi.json`)).text());
+      writeFileSync(join(folder, 'example.py'), `${blocksOf('gateway.md', 'python')[0]?.code}${MORE_PYTHON}`);
+      await Promise.all([
+        run('mvn', `-q -B dependency:copy -Dartifact=${GENERATOR} -DoutputDirectory=. -Dmdep.stripVersion`),
+        run('micromamba', `create -qy --no-pyc -p ./python -c conda-forge ${PYTHON_PACKAGES}`),
+      ]);
+      await run(
+        'java',
+        '-jar openapi-generator-cli.jar generate -i openapi.json -g python --package-name pollux_gateway',
+      );
+      assert.equal(await run(join(folder, 'python/bin/python'), 'example.py'), 'hello\n404\n');
+    },
+  );
+  await dev.end();
+});
