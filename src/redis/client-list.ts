@@ -25,10 +25,10 @@ export type ClientEntry = {
 const valueIn = (line: string, separator: string, name: string): string =>
   line.split(`${separator}${name}=`, 2)[1]?.split(separator, 1)[0] ?? '';
 
-/** Lists all connections of the server, or with `type` only those of its replicas. */
+/** Lists all connections of the server, or with `type` only those of its replicas, or the one to its master. */
 export async function listClients(
   session: ControlConnection,
-  type?: 'replica',
+  type?: 'replica' | 'master',
 ): Promise<Step<readonly ClientEntry[]>> {
   const list = await session.ask(['CLIENT', 'LIST', ...(type === undefined ? [] : ['TYPE', type])]);
   if (!list.ok) return list;

@@ -37,6 +37,7 @@ import { type InfoFields, parseInfo, REPORT_SECTIONS, serverReport } from './inf
 import { REDIS_LIMITS } from './limits.ts';
 import { type Step, stop, stopFrom, taken } from './outcome.ts';
 import { otherTierMarks, refuseLivingTier, tierMark, tierOfMark } from './tier-mark.ts';
+import { withDeclaredUpstream } from './upstream-addresses.ts';
 
 const stringsSchema = z.array(z.string());
 
@@ -98,6 +99,12 @@ export function reportFrom(fields: InfoFields): Step<ServerReport> {
     : taken(report);
 }
 
+/** The server's report, in which its upstream has the declared address. */
+export function reportFor(target: SessionTarget, fields: Step<InfoFields>): Step<ServerReport> {
+  const report = fields.ok ? reportFrom(fields.value) : fields;
+  return report.ok ? taken(withDeclaredUpstream(target, report.value)) : report;
+}
+
 function sessionOn(connection: Connection, target: SessionTarget): ControlConnection {
   const timeoutMs = REDIS_LIMITS.controlCommandTimeoutMs;
   const ask = async (command: Command): Promise<Step<Reply>> => {
@@ -127,10 +134,7 @@ function sessionOn(connection: Connection, target: SessionTarget): ControlConnec
       return answer.ok ? answer : stopFrom(answer);
     },
     reportFields,
-    report: async () => {
-      const fields = await reportFields();
-      return fields.ok ? reportFrom(fields.value) : fields;
-    },
+    report: async () => reportFor(target, await reportFields()),
     isOpen: () => connection.isOpen(),
     close: () => connection.close(),
   };

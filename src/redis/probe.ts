@@ -19,6 +19,7 @@ import {
 } from './info-report.ts';
 import { type CallFailure, isAuthenticationError } from './outcome.ts';
 import { nameProbe } from './tier-mark.ts';
+import { withDeclaredUpstream } from './upstream-addresses.ts';
 
 export type ProbeSettings = {
   readonly steeringSecret: string;
@@ -59,7 +60,12 @@ function isCountDue(connection: Connection, nowMs: number): boolean {
   return lastMs !== undefined;
 }
 
-export async function ask(connection: Connection, timeoutMs: number, clock: ClockPort): Promise<Asked> {
+export async function ask(
+  connection: Connection,
+  timeoutMs: number,
+  clock: ClockPort,
+  target?: ControlTarget,
+): Promise<Asked> {
   const askedMs = clock.now().monotonicMs;
   const counts = isCountDue(connection, askedMs);
   const answer = await connection.call(
@@ -69,7 +75,8 @@ export async function ask(connection: Connection, timeoutMs: number, clock: Cloc
   const answerMs = clock.now().monotonicMs - askedMs;
   if (!answer.ok) return { outcome: outcomeOf(answer, answerMs) };
   const fields = parseProbedInfo(String(answer.value));
-  const read = serverReport(fields);
+  const found = serverReport(fields);
+  const read = found === null ? null : withDeclaredUpstream(target?.accounts, found);
   const report = counts && read !== null ? { ...read, changeCount: changeCountOf(fields) } : read;
   if (report === null)
     return { outcome: { kind: 'answeredError', answerMs, error: 'INFO is not that of a master or a slave' } };
@@ -223,7 +230,7 @@ async function probeAs(
   const connection = opened.value;
   if (managed !== undefined && settings.credentials?.username === PROBE_USER)
     nameAfterTier(connection, managed);
-  const { outcome, configFile } = await ask(connection, Math.max(1, timeoutMs - elapsedMs()), clock);
+  const { outcome, configFile } = await ask(connection, Math.max(1, timeoutMs - elapsedMs()), clock, managed);
   if (outcome.kind === 'answered') return { outcome, connection, configFile };
   connection.close();
   // A connection that ended before its first answer was never established, because the server refused it.

@@ -30,7 +30,7 @@ import { chooseLogins, release } from './actions/release.ts';
 import { withPlacesFreed } from './actions/room.ts';
 import { take } from './actions/take.ts';
 import { type OpenConnection, openConnection } from './connections.ts';
-import { type ControlConnection, openSession, type SessionTarget } from './control-connection.ts';
+import { type ControlConnection, openSession, reportFor, type SessionTarget } from './control-connection.ts';
 import { markData, unmarkData } from './data-mark.ts';
 import { probeGrant } from './grant-probe.ts';
 import { loginsOf, settingsFor } from './group-access.ts';
@@ -91,6 +91,8 @@ const DEFAULTS = {
 type HeldSession = {
   readonly identity: string;
   readonly session: ControlConnection;
+  /** The target of the newest action. A connection outlives changes of the group's servers and of their IP addresses. */
+  target: SessionTarget;
   stopIdling: () => void;
 };
 type Lane = { waiting: number; tail: Promise<unknown> };
@@ -214,13 +216,19 @@ function createSessionHolder(timers: TimerPort) {
       if (entry?.identity === identity && entry.session.isOpen()) {
         entry.stopIdling();
         entry.stopIdling = startIdling(key);
+        entry.target = target;
         return { ok: true, value: entry.session } as const;
       }
       drop(key);
       const opened = await openSession(settings, target);
       if (!opened.ok) return opened;
-      held.set(key, { session: opened.value, identity, stopIdling: startIdling(key) });
-      return opened;
+      const session: ControlConnection = {
+        ...opened.value,
+        report: async () => reportFor(added.target, await session.reportFields()),
+      };
+      const added: HeldSession = { session, target, identity, stopIdling: startIdling(key) };
+      held.set(key, added);
+      return { ok: true, value: session } as const;
     },
   };
 }

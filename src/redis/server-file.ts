@@ -6,6 +6,7 @@
  * deleted for the moment of writing, and the file gets a saved copy under a reserved name. After a restart
  * the copy restores a user that is missing.
  */
+
 import { type IncludedUsers, includedUsersSchema } from '../core/state/groups/as-found.ts';
 import {
   type AccessEntry,
@@ -21,11 +22,12 @@ import {
   WRITER_USER,
 } from './access-rules.ts';
 import type { ActionContext } from './actions/context.ts';
-import { type Command, parseAddress } from './connections.ts';
+import type { Command } from './connections.ts';
 import { accountCommands, type ControlConnection, upstreamLogin, withWriter } from './control-connection.ts';
 import { MIN_REPLICAS_OUT_OF_REACH } from './limits.ts';
 import { MANAGED_SETTINGS, setCommand } from './managed-settings.ts';
 import { type Step, stop, taken } from './outcome.ts';
+import { upstreamEndpoint } from './upstream-addresses.ts';
 
 /** Disables the writer, so that the line which it leaves in the file allows no login. */
 export const DISABLE_WRITER: Command = ['ACL', 'SETUSER', WRITER_USER, 'off', 'resetpass'];
@@ -143,7 +145,7 @@ export async function writeServerFile(
 ): Promise<Step<null>> {
   const followAgain: Command[] = [];
   if (followed !== undefined) {
-    const master = parseAddress(followed);
+    const master = upstreamEndpoint(target, followed);
     if (master === null) return stop('mismatch', 'badAddress', `${followed} is not host:port`);
     followAgain.push(upstreamLogin(settings, target, followed), [
       'REPLICAOF',

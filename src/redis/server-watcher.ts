@@ -277,7 +277,10 @@ export class ServerWatcher {
     const { settings, ports } = this.#all;
     // The connection may have been opened before an upgrade enabled connection names.
     if (!this.target.watchOnly) nameAfterTier(connection, this.target);
-    this.#ended(connection, (await ask(connection, settings.probeTimeoutMs, ports.clock)).outcome);
+    this.#ended(
+      connection,
+      (await ask(connection, settings.probeTimeoutMs, ports.clock, this.target)).outcome,
+    );
   }
 
   #ended(connection: Connection, outcome: ProbeOutcome): void {

@@ -3,15 +3,18 @@
  * that one is slow or down, is behind the revision that this client has seen, or does not know the topic, which may
  * also mean that it lags. Invariant: the route of a topic never goes back to an older revision.
  */
+
 import { readFileSync } from 'node:fs';
 import pLimit from 'p-limit';
 import { type AllocationAnswer, allocationAnswerSchema } from '../contract/allocation.ts';
 import { type RouteAnswer, routeAnswerSchema } from '../contract/routes.ts';
 import { nameSchema, type Revision } from '../contract/scalars.ts';
+import { splitAddress } from '../core/primitives/address.ts';
 import { assert } from '../core/primitives/assert.ts';
 import { DEFAULT_CLUSTER } from '../core/primitives/command-line.ts';
 import { accepted, type Refusal, type Result, refused } from '../core/primitives/refusal.ts';
 import { decodeText } from '../core/primitives/saved-text.ts';
+import { resolver } from '../net/outbound/resolver.ts';
 import { backoffMs, pause, SDK_LIMITS } from './limits.ts';
 import { type NodeAccess, type NodeQuestion, requestPartsOf } from './node-http.ts';
 import { NodeList } from './node-list.ts';
@@ -123,6 +126,23 @@ function wrongOption({ nodes, token }: RouteClientOptions, requestTimeoutMs: num
   return requestTimeoutMs >= 1 ? null : wrong('requestTimeoutMs', 'a number of at least 1');
 }
 
+function noteStandbyNodes(nodes: readonly string[]): void {
+  const hosts = nodes
+    .filter((node) => URL.canParse(node))
+    .map((node) => new URL(node).hostname)
+    // A host in brackets is an IPv6 address.
+    .filter((host) => !host.startsWith('['));
+  for (const host of hosts) resolver.noteStandbys(host, hosts);
+}
+
+function noteStandbyServers({ groups }: RouteAnswer): void {
+  for (const { master, slaves } of groups) {
+    if (master === null) continue;
+    const slaveHosts = slaves.map(({ address }) => splitAddress(address).host);
+    resolver.noteStandbys(splitAddress(master.address).host, slaveHosts);
+  }
+}
+
 /**
  * Looks up where a topic is written and read, for applications that talk to the brokers themselves. Producers and
  * consumers have one inside.
@@ -157,6 +177,7 @@ export class RouteClient {
     assert(options.nodes.length <= SDK_LIMITS.nodesPerClient, `at most ${SDK_LIMITS.nodesPerClient} nodes`);
     this.cluster = options.cluster ?? DEFAULT_CLUSTER;
     this.#nodes = new NodeList(options.nodes);
+    noteStandbyNodes(options.nodes);
     this.#parts = requestPartsOf(options);
     this.#requestTimeoutMs = Math.min(
       Number(options.requestTimeoutMs ?? DEFAULT_REQUEST_TIMEOUT_MS),
@@ -316,6 +337,7 @@ export class RouteClient {
   }
 
   #remember(topic: string, route: RouteAnswer): void {
+    noteStandbyServers(route);
     this.#routes.delete(topic);
     this.#routes.set(topic, route);
     const [oldest] = this.#routes.keys();

@@ -85,7 +85,12 @@ const CROWDED_INTERVAL_MS = 200;
 const STALLS_APART_MS = 5_000;
 
 /** Commands that remove no server. They come once for each group of a fleet, so they renew only that group's targets. */
-const KEEPS_SERVERS: readonly CommandType[] = ['group.add', 'group.promote', 'group.noteAccounts'];
+const KEEPS_SERVERS: readonly CommandType[] = [
+  'group.add',
+  'group.promote',
+  'group.noteAccounts',
+  'group.noteAddresses',
+];
 
 export class Coordinator {
   readonly discovery: Discovery;
@@ -588,10 +593,12 @@ export class Coordinator {
   #announce(type: CommandType, key: GroupKey, group: BrokerGroup | null, index: number): void {
     if (type === 'group.remove') this.#context.forgetGroup(key);
     // The logins that probes use change during an adoption and with a server's accounts, so renew the probe targets.
+    // Probes also need the servers' IP addresses, to tell which server a slave follows.
     if (
       group === null ||
       group.master === null ||
       type === 'group.noteAccounts' ||
+      type === 'group.noteAddresses' ||
       type === 'group.setAccess'
     ) {
       if (group?.kind === 'redis' && KEEPS_SERVERS.includes(type)) this.#toRenew.add(key);

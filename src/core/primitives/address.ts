@@ -4,6 +4,9 @@ export function splitAddress(address: string): { readonly host: string; readonly
   return { host: address.slice(0, colon).replace(/^\[(.*)\]$/, '$1'), port: address.slice(colon + 1) };
 }
 
+/** Whether the host of a `host:port` is a name, and not an IP address. */
+export const isHostName = (address: string): boolean => !/^[\d.]+$|:/.test(splitAddress(address).host);
+
 /** The "bad ports" of the Fetch standard. They belong to other protocols, and `fetch` never connects to them. */
 const BLOCKED_PORTS: ReadonlySet<number> = new Set([
   1, 7, 9, 11, 13, 15, 17, 19, 20, 21, 22, 23, 25, 37, 42, 43, 53, 69, 77, 79, 87, 95, 101, 102, 103, 104,

@@ -33,6 +33,7 @@ import {
   countSchema,
   epochSchema,
   incarnationSchema,
+  ipSchema,
   lineageSchema,
   replicaIdSchema,
 } from '../state/state-parts.ts';
@@ -54,7 +55,13 @@ const accountsSchema: z.ZodType<ServerAccounts> = z.object({
   keepsAdministrator: z.boolean().optional(),
   tier: z.object({ id: z.string(), claim: z.enum(['adoption', 'restore']).nullable() }).optional(),
   upstreams: z
-    .array(z.object({ replica: replicaIdSchema, address: anyAddressSchema }))
+    .array(
+      z.object({
+        replica: replicaIdSchema,
+        address: anyAddressSchema,
+        resolved: z.object({ ip: ipSchema, isCurrent: z.boolean() }).optional(),
+      }),
+    )
     .max(LIMITS.replicasPerGroup),
 });
 

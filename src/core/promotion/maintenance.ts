@@ -2,13 +2,16 @@
  * Maintenance: work on Redis servers that no proof depends on, such as repairing a link or serving a reader. It changes
  * no server's right to acknowledge writes, so the leader drops its result when a failover needs the server.
  */
+
 import { z } from 'zod';
 import type { Message } from '../detection/message-parts.ts';
+import { LIMITS } from '../primitives/limits.ts';
 import { readerSchema } from '../state/state.ts';
 import {
   addressSchema,
   countSchema,
   incarnationSchema,
+  ipSchema,
   lineageSchema,
   replicaIdSchema,
 } from '../state/state-parts.ts';
@@ -27,6 +30,16 @@ const taskSchema = z.discriminatedUnion('kind', [
   /** On a slave: reconnects, if it still follows that address and receives nothing. */
   z.object({
     kind: z.literal('reconnect'),
+    expectedIncarnation: incarnationSchema,
+    upstreamAddress: addressSchema,
+  }),
+  /** Reads the IP addresses of a server's replication links. This task and the next two need feature level 9. */
+  z.object({ kind: z.literal('readAddresses') }),
+  /** On a master: delays writes for the moment that a slave needs to reconnect. */
+  z.object({ kind: z.literal('holdWrites') }),
+  /** On a slave that has a working link to that address: follows the upstream's IP address instead of its name. */
+  z.object({
+    kind: z.literal('followIp'),
     expectedIncarnation: incarnationSchema,
     upstreamAddress: addressSchema,
   }),
@@ -87,7 +100,21 @@ const linkEndSchema = z.object({
 });
 export type LinkEnd = Message<typeof linkEndSchema>;
 
+const addressReadingSchema = z.object({
+  incarnation: incarnationSchema,
+  /** The IP address at which the node that read the server has reached it. */
+  dialledIp: z.string().nullable(),
+  /** The IP address at which a slave is connected to its upstream. Null if it has no link. */
+  upstreamIp: ipSchema.nullable(),
+  /** Whether the slave would resolve a host name to connect again. */
+  followsName: z.boolean(),
+  /** The IP addresses from which the server's slaves are connected. */
+  slaves: z.array(z.object({ replica: replicaIdSchema, ip: ipSchema })).max(LIMITS.replicasPerGroup),
+});
+export type AddressReading = Message<typeof addressReadingSchema>;
+
 export const MAINTENANCE_OUTCOME_SCHEMAS = [
+  z.object({ kind: z.literal('addressesRead'), reading: addressReadingSchema }),
   programsReadSchema,
   z.object({ kind: z.literal('linkRead'), end: linkEndSchema }),
   /** The first contact with an outside replica: its original settings were read, and nothing was changed. */

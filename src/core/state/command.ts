@@ -23,6 +23,7 @@ import { FAILOVER_COMMANDS } from './groups/failover.ts';
 import { OBSERVATION_COMMANDS } from './groups/observe.ts';
 import { READER_COMMANDS } from './groups/readers.ts';
 import { RELEASE_COMMANDS } from './groups/releases.ts';
+import { NOTE_ADDRESSES } from './groups/resolved-addresses.ts';
 import { RESTART_COMMANDS } from './groups/restarts.ts';
 import { SERVER_CHANGE_COMMANDS } from './groups/server-changes.ts';
 import { SERVER_NOTES_COMMANDS } from './groups/server-notes.ts';
@@ -63,6 +64,7 @@ const [first, ...others] = [
   ...SERVER_NOTES_COMMANDS,
   ...ACCOUNTS_COMMANDS,
   ...ACCESS_COMMANDS,
+  NOTE_ADDRESSES,
   ...UNKNOWN_SERVER_COMMANDS,
   ...HISTORY_COMMANDS,
   ...STOP_COMMANDS,

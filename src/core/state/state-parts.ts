@@ -58,6 +58,8 @@ const branded = <Brand>(schema: z.ZodType<string> | z.ZodType<number>): z.ZodTyp
 const nameSchema = z.string().min(1).max(LIMITS.nameCharacters).regex(NAME_PATTERN);
 export const opaqueSchema = z.string().min(1).max(LIMITS.opaqueCharacters);
 
+export const ipSchema = z.string().regex(/^[\da-f.:]{2,45}$/i);
+
 export const siteNameSchema = branded<SiteName>(nameSchema);
 export const nodeNameSchema = branded<NodeName>(nameSchema);
 export const clusterNameSchema = branded<ClusterName>(nameSchema);

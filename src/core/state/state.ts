@@ -60,6 +60,7 @@ import {
   historyEvidenceSchema,
   historyStepSchema,
   incarnationSchema,
+  ipSchema,
   labelsSchema,
   lineageSchema,
   nodeNameSchema,
@@ -148,6 +149,12 @@ export const accountsVersionSchema = z.literal([1, 2]);
 
 export const unknownServerKindSchema = z.enum(['otherServer', 'otherTier']);
 
+export const resolvedAddressSchema = z.strictObject({
+  ip: ipSchema,
+  /** The process that has this address. Null if the group's servers no longer agree with the nodes about addresses. */
+  incarnation: incarnationSchema.nullable(),
+});
+
 const replicaSchema = declaredReplicaSchema.extend({
   /** Set while an unknown server answers at this replica's address (`groups/unknown-servers.ts`). */
   stranger: unknownServerKindSchema.optional(),
@@ -158,6 +165,8 @@ const replicaSchema = declaredReplicaSchema.extend({
   incarnation: incarnationSchema.nullable(),
   /** The version of pollux's accounts in the server's file (`groups/accounts.ts`). Absent means 1. */
   accountsVersion: accountsVersionSchema.optional(),
+  /** The IP address behind the server's host name (`groups/resolved-addresses.ts`). */
+  resolved: resolvedAddressSchema.optional(),
   notes: serverNotesSchema.optional(),
   pendingAlignment: pendingAlignmentSchema.optional(),
   ...replicaMarksShape,

@@ -1,6 +1,8 @@
 /** The parts of the replicated state that the governance worker gets. It never sees the whole state. */
+
 import type { ClusterName, GroupName, NodeName, SiteName } from '../primitives/identifiers.ts';
 import { compareText } from '../primitives/lists.ts';
+import { nameHash } from '../primitives/name-hash.ts';
 import { countsOn, groupsOf } from '../primitives/queue-counts.ts';
 import { accepted, type Result, refused } from '../primitives/refusal.ts';
 import { type Steps, VALUE_WORK_BYTES } from '../primitives/steps.ts';
@@ -13,7 +15,7 @@ import type {
 } from '../state/rocketmq/broker-set-state.ts';
 import { proxiesOf } from '../state/rocketmq/proxies.ts';
 import { declarationInForce } from '../state/rocketmq/queue-changes.ts';
-import { placeOf, topicHash } from '../state/rocketmq/topic-places.ts';
+import { placeOf } from '../state/rocketmq/topic-places.ts';
 import { DEAD_LETTER_PREFIX, isSystemTopic, RETRY_PREFIX } from '../state/rocketmq/topic-queries.ts';
 import type { MetadataState } from '../state/state.ts';
 import { isWhollyPaused } from '../state/tier/consumer-groups.ts';
@@ -78,7 +80,7 @@ function isReportedElsewhere(
   places: readonly SetQueues[],
 ): boolean {
   const [idc, cluster] = [idcOfSet(state, name), state.namedSets.get(name)?.cluster];
-  const start = topicHash(retryTopic);
+  const start = nameHash(retryTopic);
   for (let turn = 0; turn < places.length; turn += 1) {
     const set = state.namedSets.get(places[(start + turn) % places.length]?.name ?? name);
     if (set?.addresses.has(0) && set.cluster === cluster && idcOfSet(state, set.name) === idc)

@@ -11,7 +11,7 @@ import { removeAfterMs } from '../failover/redis/detection/dead-slave.ts';
 import { CLOSE_BYTES, moveTarget } from '../failover/redis/planned-move.ts';
 import { authorOf, cooldownLeftMs, lifting } from '../leader/brakes.ts';
 import { newGroupRun } from '../leader/group-run.ts';
-import { splitAddress } from '../primitives/address.ts';
+import { isHostName } from '../primitives/address.ts';
 import { must } from '../primitives/assert.ts';
 import { commandFor } from '../primitives/command-line.ts';
 import { epoch, type NodeName, type ReplicaId, replicaId } from '../primitives/identifiers.ts';
@@ -22,6 +22,7 @@ import { chooseEligible, eligibilityOf } from '../promotion/eligibility.ts';
 import { planEpoch } from '../promotion/new-epoch.ts';
 import { predictSet } from '../promotion/predict.ts';
 import { ruleOfMembers, type WriteRule } from '../promotion/write-rule.ts';
+import { currentIpOf } from '../state/groups/resolved-addresses.ts';
 import { busyTimeoutOf } from '../state/groups/settings.ts';
 import {
   acknowledgingCount,
@@ -390,8 +391,6 @@ function removalMs({ after, group, master, fateOf }: Scene, slave: ServerView): 
   );
 }
 
-const isHostName = (address: string): boolean => !/^[\d.]+$|:/.test(splitAddress(address).host);
-
 export const NAMES_IN_USE = 'namesInUse';
 
 function withoutDns({ group, master }: Scene, degraded: boolean): Outlook {
@@ -399,9 +398,14 @@ function withoutDns({ group, master }: Scene, degraded: boolean): Outlook {
     !group.replicas.some(({ endpoints }) => isHostName(endpoints.replication) || isHostName(endpoints.client))
   )
     return untouched(master, degraded);
-  const detail =
-    'Open connections stay up, and nodes remember the addresses. Servers resolve names themselves, so after a failover or ' +
-    'a broken link a slave finds no master. Put the names into the hosts files of the servers, or declare IP addresses.';
+  const replicatesByIp = group.replicas.every(
+    (server) => !isHostName(server.endpoints.replication) || currentIpOf(server) !== null,
+  );
+  const detail = replicatesByIp
+    ? 'Open connections stay up, nodes remember the addresses, and slaves replicate from IP addresses, so failovers work. ' +
+      'A node that restarts finds no server, and a client that has to resolve a name finds no master.'
+    : 'Open connections stay up, and nodes remember the addresses. Servers resolve names themselves, so after a failover or ' +
+      'a broken link a slave finds no master. Put the names into the hosts files of the servers, or declare IP addresses.';
   return outlook('unaffected', NAMES_IN_USE, detail, { nextMaster: master, degraded });
 }
 

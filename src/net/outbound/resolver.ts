@@ -12,6 +12,7 @@ import { LOOKUPS_AT_ONCE, type LookUp, lookupsInTurn } from './lookups.ts';
 /** The most host names that are cached. Beyond this, the least recently used name is evicted. */
 const NAMES_KEPT = 65_536;
 const REFRESH_AFTER_MS = 1_000;
+const REFRESH_STANDBY_AFTER_MS = 10_000;
 /**
  * Most concurrent lookups for names that are already known. The rest of `LOOKUPS_AT_ONCE` is reserved for new
  * names.
@@ -30,6 +31,8 @@ type Entry = {
   code: string | null;
   answeredMs: number | null;
   lookup: Promise<void> | null;
+  /** The names that this process would dial if this host failed. */
+  standbys: readonly string[];
 };
 
 export type DialOptions = {
@@ -81,6 +84,7 @@ export class Resolver {
     this.#unresolved.set(socket, host);
     return socket.once('connect', () => {
       if (addressIndex === 0) entry.worked = socket.remoteAddress ?? null;
+      this.#refreshStandbys(entry);
     });
   }
 
@@ -99,6 +103,30 @@ export class Resolver {
     return this.#entries.get(name)?.addresses ?? [];
   }
 
+  /** The IP address at which this process has last reached the host; null if it never has. */
+  workingAddress(host: string): string | null {
+    return isIP(host) === 0 ? (this.#entries.get(host)?.worked ?? null) : host;
+  }
+
+  /**
+   * Names the hosts that would take over from `host`. They are resolved in advance, because the failure of an IDC takes
+   * name servers with it. A process that never connects to `host` does not resolve them.
+   */
+  noteStandbys(host: string, standbys: readonly string[]): void {
+    if (isIP(host) !== 0) return;
+    const entry = this.#entryOf(host);
+    entry.standbys = standbys.filter((name) => name !== host && isIP(name) === 0);
+    if (entry.worked !== null) this.#refreshStandbys(entry);
+  }
+
+  #refreshStandbys({ standbys }: Entry): void {
+    for (const name of standbys) {
+      const entry = this.#entryOf(name);
+      const ageMs = this.#nowMs() - (entry.answeredMs ?? Number.NEGATIVE_INFINITY);
+      if (ageMs >= REFRESH_STANDBY_AFTER_MS) void this.#refresh(name, entry);
+    }
+  }
+
   #entryOf(name: string): Entry {
     const entry = this.#entries.get(name) ?? {
       addresses: [],
@@ -106,6 +134,7 @@ export class Resolver {
       code: null,
       answeredMs: null,
       lookup: null,
+      standbys: [],
     };
     this.#entries.delete(name);
     this.#entries.set(name, entry);

@@ -4,10 +4,10 @@
  */
 
 import type { ControlAction, ControlOutcome, TimeFence } from '../../core/promotion/control.ts';
-import { parseAddress } from '../connections.ts';
 import { type ControlConnection, upstreamLogin } from '../control-connection.ts';
 import { PING_PERIOD, setCommand, timeFenceSettings } from '../managed-settings.ts';
 import { done, failed, stop } from '../outcome.ts';
+import { upstreamEndpoint } from '../upstream-addresses.ts';
 import { renewUsersIfBehind } from '../users/renewal.ts';
 import {
   type ActionContext,
@@ -21,7 +21,7 @@ import {
 type Attach = Extract<ControlAction, { kind: 'attach' }>;
 
 export async function attach(context: ActionContext, action: Attach): Promise<ControlOutcome> {
-  const master = parseAddress(action.masterAddress);
+  const master = upstreamEndpoint(context.target, action.masterAddress);
   if (master === null)
     return failed(stop('refused', 'badAddress', `${action.masterAddress} is not host:port`));
   const opened = await context.session();

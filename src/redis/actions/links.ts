@@ -10,10 +10,11 @@ import type { LinkEnd, MaintenanceTask } from '../../core/promotion/maintenance.
 import { derivePassword, parseAccessEntry, replicationUser, takesPassword } from '../access-rules.ts';
 import { type ClientEntry, killCommand, listClients, replicasIn } from '../client-list.ts';
 import { parseAddress } from '../connections.ts';
-import { type ControlConnection, upstreamLogin } from '../control-connection.ts';
+import { type ControlConnection, type SessionTarget, upstreamLogin } from '../control-connection.ts';
 import { integerField } from '../info-report.ts';
 import { done, failed, type Step, stop, taken } from '../outcome.ts';
 import { readSettings } from '../prepare.ts';
+import { upstreamEndpoint } from '../upstream-addresses.ts';
 import { type ActionContext, expectIncarnation, pause } from './context.ts';
 import { withRoom } from './room.ts';
 
@@ -91,6 +92,23 @@ export async function dropLink(session: ControlConnection, slave: ReplicaId): Pr
 }
 
 /**
+ * Where a slave connects next. If it gets no link to its upstream's IP address, it tries the declared name, which it may
+ * resolve differently. If it gets no link to the name, DNS may be down, so it tries the IP address again.
+ */
+async function endpointToRetry(
+  target: SessionTarget,
+  session: ControlConnection,
+  upstreamAddress: string,
+): Promise<ReturnType<typeof parseAddress>> {
+  const declared = parseAddress(upstreamAddress);
+  const resolved = upstreamEndpoint(target, upstreamAddress);
+  if (resolved?.host === declared?.host) return declared;
+  const fields = await session.info(['replication']);
+  if (!fields.ok || fields.value.get('master_link_status') === 'up') return resolved;
+  return fields.value.get('master_host') === resolved?.host ? declared : resolved;
+}
+
+/**
  * Makes a slave reconnect to its upstream. Redis ignores `REPLICAOF` for the server that it follows already. So the
  * same transaction first points the slave at an address that refuses connections (the blackhole). That aborts a
  * link, a handshake or a transfer, and keeps the offset for a partial resync.
@@ -102,7 +120,7 @@ export async function reconnect(
 ): Promise<ControlOutcome> {
   const report = await expectIncarnation(session, expectedIncarnation);
   if (!report.ok) return failed(report);
-  const upstream = parseAddress(upstreamAddress);
+  const upstream = await endpointToRetry(target, session, upstreamAddress);
   // A server that was fenced meanwhile has to stay fenced.
   if (upstream === null || report.value.follows?.address !== upstreamAddress)
     return failed(stop('mismatch', 'notVerified', `it does not follow ${upstreamAddress}`));

@@ -7,6 +7,7 @@ import { controlUser, derivePassword } from '../access-rules.ts';
 import { openAs } from '../control-connection.ts';
 import { done, failed } from '../outcome.ts';
 import type { ActionContext } from './context.ts';
+import { followIp, holdWrites, readAddresses } from './link-addresses.ts';
 import { dropLink, makeRoom, readLink, reconnect } from './links.ts';
 import { readPrograms } from './programs.ts';
 import { admitReaders, pointReader, releaseReader } from './readers.ts';
@@ -45,6 +46,12 @@ export async function maintenance(context: ActionContext, task: MaintenanceTask)
       return makeRoom(context, session.value, task.slave);
     case 'reconnect':
       return reconnect(context, session.value, task);
+    case 'readAddresses':
+      return readAddresses(context, session.value);
+    case 'holdWrites':
+      return holdWrites(session.value);
+    case 'followIp':
+      return followIp(context, session.value, task);
     case 'readPrograms':
       return readPrograms(session.value, task.withReceivers);
     case 'admitReaders':

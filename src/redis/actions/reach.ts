@@ -7,8 +7,7 @@
  * very server.
  */
 import { randomUUID } from 'node:crypto';
-import { isIP } from 'node:net';
-import { splitAddress } from '../../core/primitives/address.ts';
+import { isHostName, splitAddress } from '../../core/primitives/address.ts';
 import type { DeclaredServer, Inspection } from '../../core/promotion/control.ts';
 import { resolver } from '../../net/outbound/resolver.ts';
 import type { Command, Connection } from '../connections.ts';
@@ -29,8 +28,6 @@ const TRIAL = { withinMs: 2_500, intervalMs: 10 } as const;
 /** Redis blocks while it waits for DNS. The command that ends the trial has to outlast that. */
 const TRIAL_ANSWER_TIMEOUT_MS = 120_000;
 const READ_REFUSED_LOGINS: Command = ['ACL', 'LOG', '32'];
-
-const isName = (address: string): boolean => isIP(splitAddress(address).host) === 0;
 
 function tlsProblem(
   usesTls: boolean,
@@ -54,7 +51,7 @@ function nameWarning({ replication }: DeclaredServer): Finding {
     addresses.length > 1 ? ` They try only one of its addresses (${addresses.slice(0, 4).join(', ')}).` : '';
   return {
     code: 'followedByName',
-    message: `Its slaves resolve ${host} themselves, and are blocked while DNS does not answer.${several} Put the name into their hosts files, or declare an IP address.`,
+    message: `Its slaves resolve ${host} themselves at first, and are blocked while DNS does not answer.${several} pollux then gives them the IP address, if nodes and servers agree about it. Check that later with: pollux what-if dns`,
   };
 }
 
@@ -118,7 +115,7 @@ async function tryToFollow(
 
 const cannotReach = ({ replica, replication }: DeclaredServer, usesTls: boolean): Finding => ({
   code: 'cannotReachServer',
-  message: `It does not reach ${replica} at ${replication}, so it could not follow it. Its log has the reason. On its host, check ${isName(replication) ? 'the first address of that name, ' : ''}${usesTls ? 'tls-replication, the certificates, ' : ''}the route and the firewall`,
+  message: `It does not reach ${replica} at ${replication}, so it could not follow it. Its log has the reason. On its host, check ${isHostName(replication) ? 'the first address of that name, ' : ''}${usesTls ? 'tls-replication, the certificates, ' : ''}the route and the firewall`,
 });
 
 const withFindings = (
@@ -213,13 +210,13 @@ export async function withReach(
   const isSetByPollux = inspection.prepared && context.target.access?.replicatesByTls !== undefined;
   const problem = isSetByPollux ? null : tlsProblem(usesTls, settings.value, others);
   const named = servers.filter(
-    ({ replica, replication }) => replica === context.replica && isName(replication),
+    ({ replica, replication }) => replica === context.replica && isHostName(replication),
   );
   const read = withFindings(inspection, problem === null ? [] : [problem], named.map(nameWarning));
   const { follows } = inspection.report;
   const doubtful = others.filter(
     ({ client, replication }) =>
-      (usesTls || isName(replication) || replication !== client) &&
+      (usesTls || isHostName(replication) || replication !== client) &&
       !(follows?.linkUp === true && follows.address === replication),
   );
   if (problem !== null || doubtful.length === 0) return taken(read);

@@ -151,6 +151,7 @@ async function planRole(
   { role }: ReleaseOrder,
   { grants }: Accounts,
 ): Promise<Step<RoleChange>> {
+  // This report shows the IP address that a slave follows, so the slave gets its master's declared name back.
   const fields = await session.reportFields();
   if (!fields.ok) return fields;
   const report = reportFrom(fields.value);

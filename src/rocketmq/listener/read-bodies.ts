@@ -9,9 +9,10 @@
 
 import type { GroupName } from '../../core/primitives/identifiers.ts';
 import { LIMITS } from '../../core/primitives/limits.ts';
+import { nameHash } from '../../core/primitives/name-hash.ts';
 import type { DataVersion, NamedSet } from '../../core/state/rocketmq/broker-set-state.ts';
 import { isSameVersion, type RegistrationHead } from '../../core/state/rocketmq/registration-rules.ts';
-import { rewrittenBetween, topicHash } from '../../core/state/rocketmq/topic-places.ts';
+import { rewrittenBetween } from '../../core/state/rocketmq/topic-places.ts';
 import type { MetadataState } from '../../core/state/state.ts';
 import {
   type KnownPieces,
@@ -97,7 +98,7 @@ export class ReadBodies {
     // places.
     if (pieces.size > set.topics / PIECE_TOPICS.least) pieces.clear();
     for (const { key, bytes, checksum: sum, names } of parsed)
-      pieces.set(key, { key, bytes, checksum: sum, hashes: names.map(topicHash) });
+      pieces.set(key, { key, bytes, checksum: sum, hashes: names.map(nameHash) });
     this.#drop(name);
     kept.countedBytes = BYTES.set + pieces.size * BYTES.piece + bodies.size * BYTES.body;
     if (kept.countedBytes > this.#mostBytes) return;

@@ -163,6 +163,7 @@ const everyCommand: { readonly [Type in Command['type']]: Extract<Command, { typ
     overlaps: [{ user: 'shop', leftMs: 1 }],
     wallMs: 7,
   },
+  'group.noteAddresses': { type: 'group.noteAddresses', key: ORDERS, servers: [] },
   'group.noteLostUsers': { type: 'group.noteLostUsers', key: ORDERS, lost: ['shop'], restored: [] },
   'group.acknowledge': { type: 'group.acknowledge', key: ORDERS, by: 'operator', note: '', wallMs: 7 },
   'group.noteCheckpoint': {

@@ -100,3 +100,19 @@ test('where no address of a name connects, the reason names each of them', async
   const [error] = await once(resolver.dial({ host: 'two.test', port }), 'error');
   assert.match(describeError(error), both);
 });
+
+test('a standby is resolved once its host is in use, and is then dialled while DNS is silent', async (t) => {
+  const { port, resolver, lookups, clock, reach, answer } = await setUp(t);
+  resolver.noteStandbys('one.test', ['two.test']);
+  assert.equal(lookups.length, 0);
+  await Promise.all([reach(), answer({ addresses: ['127.0.0.1'] })]);
+  assert.equal(lookups.length, 1);
+  await answer({ addresses: ['127.0.0.2'] });
+  clock.nowMs += 2_000;
+  resolver.noteStandbys('one.test', ['two.test']);
+  assert.equal(lookups.length, 0, 'not every poll of a route causes a lookup');
+  const socket = resolver.dial({ host: 'two.test', port });
+  t.after(() => socket.destroy());
+  await once(socket, 'connect');
+  assert.equal(socket.remoteAddress, '127.0.0.2');
+});

@@ -32,6 +32,7 @@ import { addStep, noteFencedReturn, recordOfFailover } from './detection/records
 import { masterIncarnation, reachableReads, recordFloor, suspectMaster } from './detection/suspicion.ts';
 import { absencesOf } from './maintenance/absence-state.ts';
 import { absencesText, alertOnAbsentSlaves, shortageText } from './maintenance/absences.ts';
+import { driveLinkAddresses } from './maintenance/link-addresses.ts';
 import { repairLinks } from './maintenance/link-repair.ts';
 import { driveReaders } from './maintenance/readers.ts';
 import { hasMaintenance } from './maintenance/tasks.ts';
@@ -99,6 +100,7 @@ export function superviseActive(
   alertOnDegraded(context, group, run, now);
   repairLinks(context, group, run, now);
   driveSyncSet(context, group, run, now);
+  driveLinkAddresses(context, group, run, now);
   driveReaders(context, group, run, now);
 }
 

@@ -24,6 +24,7 @@ import { ACCESS_LEVEL, type GroupAccess } from './access-state.ts';
 import { AS_FOUND_LEVEL, type UsersIn } from './as-found.ts';
 import { refuseUnknownReplica, requireGroup } from './group-changes.ts';
 import { usersInOf } from './releases.ts';
+import { currentIpOf } from './resolved-addresses.ts';
 import type { UserRecord } from './user-record.ts';
 
 export type AccountsVersion = Replicated<typeof accountsVersionSchema>;
@@ -51,6 +52,19 @@ export const ADOPTION_REQUEST_MS = 120_000;
  */
 export type ControllingTier = { readonly id: string; readonly claim: 'adoption' | 'restore' | null };
 
+type Upstream = {
+  readonly replica: ReplicaId;
+  readonly address: string;
+  /** The IP address behind the host name. Slaves may still follow it, but are given it only while it `isCurrent`. */
+  readonly resolved?: { readonly ip: string; readonly isCurrent: boolean } | undefined;
+};
+
+function asUpstream(server: Replica): Upstream {
+  const upstream = { replica: server.id, address: server.endpoints.replication };
+  if (server.resolved === undefined) return upstream;
+  return { ...upstream, resolved: { ip: server.resolved.ip, isCurrent: currentIpOf(server) !== null } };
+}
+
 /** What a driver has to know to log in at one server. */
 export type ServerAccounts = {
   /** The version of pollux's accounts that the server should have. */
@@ -64,7 +78,7 @@ export type ServerAccounts = {
   /** The time until which the operator's own login may be sent to the server. Null outside of an adoption. */
   readonly requestedUntilWallMs: number | null;
   /** The servers that this server may replicate from. It uses a different password at each. */
-  readonly upstreams: readonly { readonly replica: ReplicaId; readonly address: string }[];
+  readonly upstreams: readonly Upstream[];
   /** Whether a raised `maxclients` is recorded by a marker ACL user. Left out below {@link ROOM_MARK_LEVEL}. */
   readonly marksRoom?: boolean | undefined;
   /** The pollux tier that controls the server. Left out below {@link IDENTITY_LEVEL}. */
@@ -137,7 +151,7 @@ export function accountsOf(state: MetadataState, group: BrokerGroup | null, id: 
     ...(state.featureLevel < AS_FOUND_LEVEL ? {} : { usersIn: usersInOf(group, id) }),
     ...(state.featureLevel < ROOM_MARK_LEVEL ? {} : { marksRoom: true }),
     requestedUntilWallMs: requestedUntil(state, group),
-    upstreams: group.replicas.map((other) => ({ replica: other.id, address: other.endpoints.replication })),
+    upstreams: group.replicas.map(asUpstream),
     ...tierOf(state, group),
     ...logins,
   };

@@ -3,9 +3,11 @@
  * by set name, for binary search. Arrays are replaced, never changed. Topics that a set holds with the same
  * settings share one object.
  */
+
 import { must } from '../../primitives/assert.ts';
 import type { GroupName } from '../../primitives/identifiers.ts';
 import { LIMITS } from '../../primitives/limits.ts';
+import { nameHash } from '../../primitives/name-hash.ts';
 import { accepted, type Result, refused } from '../../primitives/refusal.ts';
 import type { MetadataState, MutableMetadata } from '../state.ts';
 import {
@@ -112,13 +114,6 @@ export function checkTopics(
     : accepted(null);
 }
 
-/** The 32-bit FNV-1a hash of a topic name. A collision is harmless: a node only compares one more topic. */
-export function topicHash(topic: string): number {
-  let hash = 0x811c_9dc5;
-  for (let at = 0; at < topic.length; at += 1) hash = Math.imul(hash ^ topic.charCodeAt(at), 0x0100_0193);
-  return hash >>> 0;
-}
-
 /**
  * Records a change of a set's topics. It always replaces the set's object, so callers can detect changes by
  * comparing object identity.
@@ -131,7 +126,7 @@ function noteChange(
 ): void {
   const set = must(store.namedSets.get(name), `${name} has topics and is not registered`);
   const { rewrites } = set;
-  const hashes = rewritten.slice(-LIMITS.rewritesPerSet).map(topicHash);
+  const hashes = rewritten.slice(-LIMITS.rewritesPerSet).map(nameHash);
   const noted = rewrites !== undefined && {
     rewrites: {
       sinceIndex: rewrites.sinceIndex,

@@ -235,6 +235,9 @@ export class FakeServers {
     }
     if (action.kind === 'upkeep' && action.task.kind === 'readPrograms')
       return structuredClone(server.programs);
+    // These servers have names but no IP addresses.
+    if (action.kind === 'upkeep' && action.task.kind === 'readAddresses')
+      return { kind: 'done', report: null };
     if (action.kind === 'check') {
       const check = { findings: [], administrators: [], fileWrites: 0, fileWritten: false };
       return { kind: 'checked', check };
