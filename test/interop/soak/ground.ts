@@ -1,4 +1,6 @@
 /** One tier with Redis groups, RocketMQ sets and a gateway, at three sites with latency between them. */
+import { join } from 'node:path';
+import { pathToFileURL } from 'node:url';
 import { must } from '../../../src/core/primitives/assert.ts';
 import { eventually } from '../../support/eventually.ts';
 import {
@@ -9,6 +11,7 @@ import {
   takenByLeader,
 } from '../../support/ground.ts';
 import { type PolluxProcess, startPollux } from '../../support/pollux-process.ts';
+import { repositoryRoot } from '../../support/repository.ts';
 import { delaySites, type SiteDelay } from '../../support/site-delay.ts';
 import type { Host, Sites } from '../../support/sites.ts';
 import { environmentOf, PATIENT_CONSENSUS, type Tier } from '../../support/tier.ts';
@@ -34,11 +37,13 @@ const CONFIGURATION = {
 /** A degraded group has acknowledged writes that only its master holds, and the run may kill that master. */
 const DURABLE = ['appendonly yes', 'appendfsync always'];
 
-/**
- * The heap of a node on a machine with 512 MB. With more room, Node 24 collects old garbage only about every 20 minutes,
- * which looks like a leak.
- */
-const SMALL_HEAP = ['--max-old-space-size=256', '--max-semi-space-size=8'];
+/** With these options a node's resident memory follows what it keeps, and not the garbage that V8 has yet to collect. */
+const SMALL_HEAP = [
+  '--max-old-space-size=256',
+  '--max-semi-space-size=8',
+  '--expose-gc',
+  `--import=${pathToFileURL(join(repositoryRoot, 'dist/test/interop/soak/processes/collect-garbage.js'))}`,
+];
 
 /** A process that a fault can hit. Its name is also that of its host. */
 export type Target = {

@@ -23,9 +23,17 @@ const BROKER_SETTINGS = {
   transactionCheckMax: 1_000_000,
 };
 
+/** The manual's settings for two brokers newer than 5.3.3, which can lose messages with `allAckInSyncStateSet`. */
+const WAITS_FOR_BOTH = { allAckInSyncStateSet: false, inSyncReplicas: 2 };
+
 /** `set-a` refuses writes while a broker is missing, and `set-b` goes on with one. */
 export const SETS: readonly SetPlan[] = [
-  { name: 'set-a', version: 'newest', idcs: ['idc-a', 'idc-b'], settings: BROKER_SETTINGS },
+  {
+    name: 'set-a',
+    version: 'newest',
+    idcs: ['idc-a', 'idc-b'],
+    settings: { ...BROKER_SETTINGS, ...WAITS_FOR_BOTH },
+  },
   {
     name: 'set-b',
     version: 'older',
