@@ -136,6 +136,7 @@ class Reconciler {
     const traits = traitsOf(this.#task, held.value, earlier);
     await this.#noteOrdered(traits);
     await this.#noteMinInSync(settings);
+    await this.#noteFixedCopies(settings);
     await copyOffsetsForSlaves(this.#ports.connect, this.#master, this.#task.slaveAddresses);
     return accepted({
       ...{ kind: 'reconcile', masterEpoch: election?.masterEpoch ?? null, restoredTopics, traits },
@@ -266,6 +267,16 @@ class Reconciler {
     // An unrecorded value counts as 1, the broker's default, which every sync state set satisfies.
     if (digits === undefined || Number(digits) === (election?.minInSyncReplicas ?? 1)) return;
     await this.#ports.propose({ type: 'brokerSet.noteWrites', name, minInSyncReplicas: Number(digits) });
+  }
+
+  /** Records whether the master waits for a fixed number of copies. A tier below feature level 9 refuses the note. */
+  async #noteFixedCopies(settings: string): Promise<void> {
+    const { set: name, election } = this.#task;
+    const copies = Number(/^inSyncReplicas=(\d{1,4})$/m.exec(settings)?.[1]);
+    if (election === null || Number.isNaN(copies)) return;
+    const fixedCopies = copies > 1 && /^allAckInSyncStateSet=false$/m.test(settings) ? copies : null;
+    if (fixedCopies !== election.fixedCopies)
+      await this.#ports.propose({ type: 'brokerSet.noteWrites', name, fixedCopies });
   }
 }
 

@@ -45,6 +45,7 @@ export type SetTask = {
     readonly recordId: string | null;
     readonly isRecent: boolean;
     readonly minInSyncReplicas: number | null;
+    readonly fixedCopies: number | null;
   } | null;
   /** The set's topics according to the routes: those of applications, with their retry and dead-letter topics. */
   readonly topics: ReadonlyMap<string, SetQueues>;
@@ -112,6 +113,7 @@ function electionOf(state: MetadataState, name: GroupName, wallMs: number): SetT
     recordId: state.brokerSetHistory.findLast((record) => record.name === name)?.id ?? null,
     isRecent: hasNewMaster(state, name, wallMs, GOVERNANCE_LIMITS.restoreWithinMs),
     minInSyncReplicas: set.minInSyncReplicas ?? null,
+    fixedCopies: set.fixedCopies ?? null,
   };
 }
 

@@ -23,6 +23,7 @@ import {
 } from '../../state/rocketmq/broker-set-queries.ts';
 import { type Broker, type BrokerSet, PERMISSION_BITS } from '../../state/rocketmq/broker-set-state.ts';
 import type { MetadataState } from '../../state/state.ts';
+import { masterHeartbeatOf } from './confirmed-offset.ts';
 import { acceptLoss } from './records.ts';
 import type { SetContext } from './set-context.ts';
 
@@ -144,7 +145,7 @@ export class SetOutages {
   /** Returns whether the master has confirmed further messages since the last call. */
   #noteConfirmation(set: BrokerSet, watch: Watch): boolean {
     const master = masterBrokerOf(set);
-    const heartbeat = master && this.#sets.heartbeatOf(this.#sets.refOf(set, master));
+    const heartbeat = master && masterHeartbeatOf(this.#sets, set, master);
     if (heartbeat?.confirmOffset === undefined || heartbeat.epoch < set.masterEpoch) {
       watch.confirmation = null;
       return false;

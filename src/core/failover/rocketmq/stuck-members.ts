@@ -11,13 +11,14 @@
 import type { Instant } from '../../primitives/instant.ts';
 import { losesLastRemoteMember, masterBrokerOf } from '../../state/rocketmq/broker-set-queries.ts';
 import type { BrokerSet } from '../../state/rocketmq/broker-set-state.ts';
+import { masterHeartbeatOf } from './confirmed-offset.ts';
 import { renew } from './records.ts';
 import type { SetContext, SetRun } from './set-context.ts';
 
 export function dropStuckMembers(sets: SetContext, set: BrokerSet, run: SetRun, now: Instant): void {
   const master = masterBrokerOf(set);
   if (master === null || run.search !== null || run.round !== null || run.death !== null) return;
-  const said = sets.heartbeatOf(sets.refOf(set, master));
+  const said = masterHeartbeatOf(sets, set, master);
   const { stall } = run;
   if (said?.confirmOffset === undefined || said.epoch !== set.masterEpoch) return;
   const { confirmOffset, maxOffset, atMs } = said;

@@ -126,6 +126,8 @@ export const brokerSetSchema = z.strictObject({
   uncleanElection: z.literal(true).optional(),
   /** The master's `minInSyncReplicas` setting. With a smaller sync state set the master refuses writes. */
   minInSyncReplicas: countSchema.optional(),
+  /** The master's `inSyncReplicas`, if it waits for that many copies and not for its sync state set. At least 2. */
+  fixedCopies: countSchema.optional(),
   /** Set while writes are blocked, because the policy keeps a lost slave in the sync state set. */
   isBlocked: z.literal(true).optional(),
 });

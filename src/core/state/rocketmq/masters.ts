@@ -365,26 +365,32 @@ function brokerSetAddStep(store: MutableMetadata, command: BrokerSetAddStep): Re
   return accepted(null);
 }
 
+const FIXED_COPIES_LEVEL = 9;
+
 /** Records whether the master takes writes. If it does not, routes send producers to other sets. */
 const brokerSetNoteWritesSchema = z.strictObject({
   type: z.literal('brokerSet.noteWrites'),
   name: groupNameSchema,
   minInSyncReplicas: countSchema.optional(),
+  fixedCopies: countSchema.nullish(),
   isBlocked: z.literal(true).nullish(),
 });
 
 function brokerSetNoteWrites(
   store: MutableMetadata,
-  { name, minInSyncReplicas, isBlocked }: Replicated<typeof brokerSetNoteWritesSchema>,
+  { name, minInSyncReplicas, fixedCopies, isBlocked }: Replicated<typeof brokerSetNoteWritesSchema>,
 ): Result<null> {
   const found = requireBrokerSet(store, name);
   if (!found.ok) return found;
-  changeBrokerSet(store, patched(found.value, { minInSyncReplicas, isBlocked }));
+  changeBrokerSet(store, patched(found.value, { minInSyncReplicas, fixedCopies, isBlocked }));
   return accepted(null);
 }
 
 export const MASTER_COMMANDS = [
-  commandRule(brokerSetNoteWritesSchema, brokerSetNoteWrites, 'nothing', { command: GOVERNANCE_LEVEL }),
+  commandRule(brokerSetNoteWritesSchema, brokerSetNoteWrites, 'nothing', {
+    fields: { fixedCopies: FIXED_COPIES_LEVEL },
+    command: GOVERNANCE_LEVEL,
+  }),
   commandRule(brokerSetElectSchema, brokerSetElect, 'nothing'),
   commandRule(brokerSetLoseMasterSchema, brokerSetLoseMaster, 'nothing'),
   commandRule(brokerSetRaiseEpochSchema, brokerSetRaiseEpoch, 'nothing'),

@@ -287,7 +287,8 @@ export class BrokerTier {
       broker.channels.set(node, channel);
     }
     const maxOffset = BigInt(broker.log.length);
-    const confirmOffset = broker.role === 'master' ? BigInt(broker.confirmed) : maxOffset;
+    const confirmOffset =
+      broker.role === 'master' && broker.reportsConfirmed ? BigInt(broker.confirmed) : maxOffset;
     const said = { epoch: broker.epochs.at(-1) ?? 0, maxOffset, confirmOffset, zone: broker.site };
     this.tier.input(node, { kind: 'broker', heard: heartbeat(broker.id, { channel, ...said }) });
   }

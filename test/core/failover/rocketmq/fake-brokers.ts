@@ -74,6 +74,8 @@ export class FakeBroker {
   /** False: its change of role hangs, although it still sends heartbeats and answers probes. */
   takesRoles = true;
   minInSyncReplicas = 0;
+  /** False stands for `allAckInSyncStateSet=false`, with which a master reports all its messages as confirmed. */
+  reportsConfirmed = true;
   /** `brokerHeartbeatInterval`. */
   heartbeatMs = 1_000;
   /** `syncBrokerMetadataPeriod`. */

@@ -72,6 +72,19 @@ test('an outage that another alert explains gets no second one, and that alert c
   world.until(() => world.alertOf('shortage') === undefined, 'cleared', 6_000);
 });
 
+test('a master that waits for a fixed number of copies is an alert only while its slave is missing', () => {
+  const world = new BrokerTier([IDC_A, IDC_B], 1).with({ noticesSilence: false }).upgraded().begin();
+  for (const broker of world.brokers) broker.reportsConfirmed = false;
+  world.commit({ type: 'brokerSet.noteWrites', name: NAME, fixedCopies: 2 });
+  world.alertJudge = new AlertJudge();
+  world.run(30_000);
+  world.broker(2).state = 'silent';
+  world.run(22_000);
+  assert.match(world.alertOf('shortage') ?? '', /No slave .* confirms/);
+  repair(world);
+  world.until(() => world.alertOf('shortage') === undefined, 'cleared', 6_000);
+});
+
 test('a set with fixed roles is an alert while only its slave is registered', () => {
   const { tier, leader } = foundedTier();
   const messages = () =>
