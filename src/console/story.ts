@@ -162,15 +162,19 @@ function lossOf({ loss, tail, reason, steps, candidates }: HistoryRecordAnswer):
  * The conclusion about lost messages after a RocketMQ election. Unless the election was unsafe, the new master was in
  * the sync state set, and so holds everything that the whole set acknowledged.
  */
-function lossOfElection({ unsafe, predictedLossBytes: bytes }: BrokerSetRecordAnswer): Conclusion {
+function lossOfElection({ unsafe, reason, predictedLossBytes: bytes }: BrokerSetRecordAnswer): Conclusion {
   if (unsafe) return unprovenLoss({ predictedBytes: bytes, measuredBytes: null }, '');
   const beyond =
     bytes === null || bytes === '0' ? '' : ` The old master was seen with ${bytesText(bytes)} more.`;
+  const exception =
+    reason === 'masterLost'
+      ? ' From RocketMQ 5.4.0 on, a master that was cut off can stop waiting when it returns, and those messages are lost.'
+      : '';
   const text = 'Nothing that the sync set acknowledged was lost.';
   return {
     tone: 'ok',
     text,
-    detail: `Brokers wait for the whole set with allAckInSyncStateSet=true.${beyond}`,
+    detail: `Brokers wait for the whole set with allAckInSyncStateSet=true.${exception}${beyond}`,
   };
 }
 

@@ -41,7 +41,10 @@ export const brokerSetRecordSchema = z.object({
       detail: z.string(),
     }),
   ),
-  /** The predicted loss of acknowledged messages, in bytes; null if it is unknown. */
+  /**
+   * The predicted loss of acknowledged messages, in bytes; null if it is unknown. It does not count what an old master
+   * acknowledges after the election (the alert `brokerDropsSlaves`).
+   */
   predictedLossBytes: decimalSchema.nullable(),
   /**
    * The election's timeline. It includes the role changes that brokers acknowledged, and the times in this epoch when

@@ -3,6 +3,7 @@ import type { AlertFinding } from '../core/alerts/board.ts';
 import { aboutBrokerSet } from '../core/alerts/subject.ts';
 import { SAMPLED_ALERTS, type SampledAlert } from '../core/leader/session-requests.ts';
 import { type GroupName, groupKey } from '../core/primitives/identifiers.ts';
+import { SETTING_ALERTS, type SettingAlert } from '../core/topics/broker-settings.ts';
 import { ConsumerAlerts, limited } from '../core/topics/consumer-alerts.ts';
 import { type JoinedGroup, joinGroups } from '../core/topics/consumer-groups.ts';
 import { LastingAlerts } from '../core/topics/lasting.ts';
@@ -11,20 +12,6 @@ import type { Feature, FeaturePorts } from './feature.ts';
 import type { RemoteNode } from './job-ports.ts';
 import type { AlertContext, WatchedSet } from './ports.ts';
 import type { SharedResults } from './shared-results.ts';
-
-/** The alerts about a master's settings, each with the field of a sample that raises it. */
-const SETTING_ALERTS = [
-  {
-    name: 'brokerCreatesTopics',
-    field: 'createsTopics',
-    text: 'autoCreateTopicEnable=true, so it creates any topic that a producer names',
-  },
-  {
-    name: 'brokerAcknowledgesEarly',
-    field: 'acknowledgesEarly',
-    text: 'allAckInSyncStateSet=false, so a failover can lose messages that got SEND_OK. Set it to true on all brokers of the set',
-  },
-] as const;
 
 /** Alerts are evaluated at most this often, and only after a new result. */
 const JUDGE_EVERY_MS = 5_000;
@@ -96,18 +83,16 @@ export class BrokerSets implements Feature {
     }
   }
 
-  #withSetting(
-    sets: readonly WatchedSet[],
-    { name, field, text }: (typeof SETTING_ALERTS)[number],
-  ): AlertFinding[] {
+  #withSetting(sets: readonly WatchedSet[], { name, faultOf }: SettingAlert): AlertFinding[] {
     return sets
-      .filter(({ set }) => this.#results.lastFinding({ kind: 'rocketmq', set })?.value[field])
-      .slice(0, GOVERNANCE_LIMITS.alertsPerName)
-      .map(({ cluster, set }) => ({
-        name,
-        subject: aboutBrokerSet(groupKey(cluster, set)),
-        message: `The master of broker set ${set} has ${text}.`,
-      }));
+      .flatMap((watched): AlertFinding[] => {
+        const { cluster, set } = watched;
+        const fault = faultOf(this.#results.lastFinding({ kind: 'rocketmq', set })?.value ?? {}, watched);
+        if (fault === null) return [];
+        const message = `The master of broker set ${set} has ${fault}.`;
+        return [{ name, subject: aboutBrokerSet(groupKey(cluster, set)), message }];
+      })
+      .slice(0, GOVERNANCE_LIMITS.alertsPerName);
   }
 
   /** Begins the reconciliation of one set if it is due. */

@@ -16,6 +16,7 @@ import type { Application } from '../core/state/applications/application.ts';
 import type { ServiceHost } from '../core/state/applications/service.ts';
 import type { ChangeView, Holder, TopicView } from '../core/state/topic-view.ts';
 import type { BacklogPage, BacklogQuery } from '../core/topics/backlogs.ts';
+import type { SetTraits } from '../core/topics/broker-settings.ts';
 import type { ClientQuery, SampledClients } from '../core/topics/clients.ts';
 import type { Declaration } from '../core/topics/consumer-groups.ts';
 import type { SampledHolder } from '../core/topics/readings.ts';
@@ -42,7 +43,7 @@ export type SetPlace = {
  * A RocketMQ broker set that has a master. `master` and `topics` are fingerprints that change when the master or its
  * topics do.
  */
-export type WatchedSet = SetPlace & { readonly master: string; readonly topics: string };
+export type WatchedSet = SetPlace & SetTraits & { readonly master: string; readonly topics: string };
 
 export type ControlledBroker = { readonly cluster: string; readonly address: string };
 

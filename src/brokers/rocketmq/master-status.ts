@@ -2,6 +2,7 @@
  * Reads a RocketMQ master's settings and runtime information for its sample. Both are costly, so a sample usually takes them over
  * from the previous one: for its runtime information a broker walks all 1.2 million slots of its timer wheel, even if they are empty.
  */
+import type { MasterSettings } from '../../core/topics/broker-settings.ts';
 import { GOVERNANCE_LIMITS } from '../../core/topics/limits.ts';
 import type { Aged, SetSample } from '../../core/topics/samples.ts';
 import type { AdminConnection } from '../../rocketmq/client/admin-connection.ts';
@@ -12,7 +13,7 @@ import { topicsWithTimers } from './traffic.ts';
 const { masterStatus: STATUS, overdue: OVERDUE } = GOVERNANCE_LIMITS;
 
 type Runtime = NonNullable<SetSample['runtime']>;
-type MasterStatus = Pick<SetSample, 'createsTopics' | 'acknowledgesEarly'> & { readonly runtime: Runtime };
+type MasterStatus = MasterSettings & { readonly runtime: Runtime };
 
 /** `histogram` is that of the broker's last minute of writes, such as `[<=0ms]:7 [0~10ms]:2 … [500ms~1s]:0 [1~2s]:0`. */
 function slowShareOf(histogram: string): number | null {
@@ -47,10 +48,12 @@ async function readStatus(master: AdminConnection): Promise<MasterStatus> {
   const info = await readRuntimeInfo(master);
   const runtime = { ...info, ageMs: 0, hasTimerWheel: lines.has('timerWheelEnable=true') };
   if (!config.ok) return { runtime };
+  const [, inSyncReplicas = '1'] = /^inSyncReplicas=(\d{1,4})$/m.exec(config.value.toString()) ?? [];
   return {
     runtime,
     createsTopics: lines.has('autoCreateTopicEnable=true'),
     acknowledgesEarly: lines.has('enableControllerMode=true') && lines.has('allAckInSyncStateSet=false'),
+    inSyncReplicas: Number(inSyncReplicas),
   };
 }
 
@@ -78,12 +81,12 @@ export async function masterStatusOf(
   wallMs: number,
 ): Promise<MasterStatus> {
   if (before?.value.runtime === undefined) return readStatus(master);
-  const { createsTopics, acknowledgesEarly, runtime } = before.value;
+  const { createsTopics, acknowledgesEarly, inSyncReplicas, runtime } = before.value;
   const ageMs = before.ageMs + runtime.ageMs;
   if (ageMs >= STATUS.periodMs) return readStatus(master);
   if (ageMs >= STATUS.shortestPauseMs && (await mayTimerWheelLag(master, runtime, wallMs))) {
     const waiting = await topicsWithTimers(master);
     if (waiting.some((topic) => topics.has(topic))) return readStatus(master);
   }
-  return { createsTopics, acknowledgesEarly, runtime: { ...runtime, ageMs } };
+  return { createsTopics, acknowledgesEarly, inSyncReplicas, runtime: { ...runtime, ageMs } };
 }

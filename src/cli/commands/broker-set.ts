@@ -52,6 +52,17 @@ const reasonText = (paint: Paint, { reason, unsafe }: BrokerSetRecordAnswer): st
 const lossText = ({ predictedLossBytes }: BrokerSetRecordAnswer): string =>
   predictedLossBytes === null ? 'nobody can say' : `${predictedLossBytes} bytes`;
 
+/** The loss is predicted at the election, so it cannot include what the old master does when it returns. */
+const uncountedLoss = ({ reason, to }: BrokerSetRecordAnswer): [string, string][] =>
+  reason === 'masterLost' && to !== null
+    ? [
+        [
+          'not counted',
+          "what a cut-off master of 5.4.0 or newer acknowledged later: 'pollux alerts explain brokerDropsSlaves'",
+        ],
+      ]
+    : [];
+
 /** A table of elections, in the order in which the node returned them: newest first. */
 function electionTable(paint: Paint, records: readonly BrokerSetRecordAnswer[]): string {
   return table(
@@ -82,6 +93,7 @@ function electionText(paint: Paint, record: BrokerSetRecordAnswer): string {
     ['master epoch', String(record.masterEpoch)],
     ['by', record.by],
     ['at most lost', lossText(record)],
+    ...uncountedLoss(record),
   ]);
   const evidenceTable = table(
     paint,

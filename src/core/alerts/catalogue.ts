@@ -355,8 +355,18 @@ export const ALERTS = {
     meaning:
       'A master answers SEND_OK before its whole sync state set has a message, so a failover can lose it',
     remedy:
-      'Set `allAckInSyncStateSet=true` in the configuration file of each broker, and restart the brokers.',
+      'Set `allAckInSyncStateSet=true` in the configuration file of each broker, and restart the brokers. Alternatively set `inSyncReplicas` to the number of brokers in the set.',
     page: 'guides/from-rocketmq.md',
+    recheckMs: SAMPLING_MS,
+  },
+  brokerDropsSlaves: {
+    severity: 'notice',
+    subjects: ['brokerSet'],
+    meaning:
+      'A master of this RocketMQ release can lose messages that got SEND_OK if it is cut off and replaced',
+    remedy:
+      'Let the master wait for every broker of its set, or run RocketMQ 5.3.4. The alert names the settings, and what they cost.',
+    page: 'guides/rocketmq-failover.md#a-replaced-master-that-acknowledges',
     recheckMs: SAMPLING_MS,
   },
   brokerCreatesTopics: {

@@ -278,6 +278,8 @@ const setSampleSchema = z.object({
   createsTopics: z.boolean().optional(),
   /** The broker runs in controller mode without `allAckInSyncStateSet`. Absent if it did not say. */
   acknowledgesEarly: z.boolean().optional(),
+  /** How many brokers a send waits for in that case, with the master. Nodes of 0.3.0 leave this out. */
+  inSyncReplicas: z.number().optional(),
   /** The master's runtime information, which was read `ageMs` before this sample. Nodes of 0.3.0 leave this out. */
   runtime: z
     .object({

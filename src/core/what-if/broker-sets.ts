@@ -34,7 +34,8 @@ import {
 } from './present.ts';
 
 export const BROKER_SETTINGS_ASSUMED =
-  'RocketMQ brokers are assumed to run with allAckInSyncStateSet=true, which pollux doctor checks. Without it a failover may lose messages.';
+  'RocketMQ brokers are assumed to run with allAckInSyncStateSet=true, which pollux doctor checks. Without it a failover may lose messages, unless inSyncReplicas counts all brokers; such a set takes no writes while one is missing. ' +
+  'With it, a master of 5.4.0 or newer that is cut off and replaced may lose messages too, which this forecast does not count (pollux alerts explain brokerDropsSlaves).';
 
 /** Estimated durations of the brokers' own steps, with their default settings. */
 const ESTIMATES_MS = {

@@ -31,7 +31,7 @@ import type { ProtectionLine } from './groups.ts';
 
 /**
  * Which clients of a RocketMQ broker set are protected against loss. An unmodified broker acknowledges by its own settings,
- * which nobody outside can see. So these lines name the settings that are needed, and never claim that they are set.
+ * which pollux cannot enforce. So these lines name the settings that are needed, and never claim that they are set.
  */
 function brokerSetProtection(set: BrokerSet | null): ProtectionLine[] {
   if (set === null) {
@@ -46,8 +46,14 @@ function brokerSetProtection(set: BrokerSet | null): ProtectionLine[] {
   return [
     {
       client:
-        'producers that got SEND_OK, all brokers with allAckInSyncStateSet=true and minInSyncReplicas=2, and, newer than 5.3.3, haHousekeepingInterval=86400000',
+        'producers that got SEND_OK, all brokers with allAckInSyncStateSet=true and minInSyncReplicas=2, and, from 5.4.0 on, haHousekeepingInterval=86400000; or all with allAckInSyncStateSet=false and an inSyncReplicas of all brokers',
       protection: `every member of the sync state set has the message, ${whoFollows(set)}${whereNow(set)}`,
+    },
+    {
+      client:
+        'producers that are cut off together with a master of 5.4.0 or newer that has allAckInSyncStateSet=true',
+      protection:
+        'nothing: if that master is replaced, it can answer SEND_OK when the cut heals, and those messages are lost (pollux alerts explain brokerDropsSlaves)',
     },
     {
       client: 'producers that got any other status, such as FLUSH_SLAVE_TIMEOUT',
@@ -56,7 +62,7 @@ function brokerSetProtection(set: BrokerSet | null): ProtectionLine[] {
     {
       client: 'all producers, where a broker lacks one of these settings',
       protection:
-        'nothing: its master acknowledges what nobody else has. pollux cannot see the settings, and cannot fence an unmodified broker: an isolated master takes writes until pollux reaches it again',
+        'nothing: its master acknowledges what nobody else has. pollux cannot enforce the settings, and cannot fence an unmodified broker: an isolated master takes writes until pollux reaches it again',
     },
     {
       client: 'consumers',

@@ -30,7 +30,7 @@ export function brokerSetWarnings(state: MetadataState, rows: readonly DrillPlan
   return [
     ...warningOf(
       all,
-      'RocketMQ moves without loss only with allAckInSyncStateSet=true, which pollux doctor checks',
+      'RocketMQ moves without loss only with allAckInSyncStateSet=true or an inSyncReplicas of all brokers, which pollux doctor checks',
     ),
     ...warningOf(
       all,

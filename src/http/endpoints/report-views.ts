@@ -60,9 +60,13 @@ function lossDetailOf({ lostBytes, incident, isBrokerSet, moves }: ReportRow): s
   if (incident === null && moves.every(({ recordId }) => recordId === null))
     return 'its master did not change';
   const ground = isBrokerSet
-    ? 'each new master was in the sync state set, which holds all that was acknowledged if brokers run with allAckInSyncStateSet=true'
+    ? 'each new master was in the sync state set, which holds all that was acknowledged if brokers run with allAckInSyncStateSet=true or an inSyncReplicas of all brokers'
     : 'each new master was proven to hold all that was acknowledged';
-  return incident === null ? ground : `${ground}; not planned: ${incident}`;
+  if (incident === null) return ground;
+  const exception = isBrokerSet
+    ? '; what a master of 5.4.0 or newer acknowledged after it was cut off and replaced is not counted'
+    : '';
+  return `${ground}${exception}; not planned: ${incident}`;
 }
 
 const moveView = ({ changedWallMs, gaps, heldMs, ...move }: ReportedMove): ReportGroup['moves'][number] => ({

@@ -23,6 +23,7 @@ import { setsMeantBy } from '../../core/state/rocketmq/broker-set-queries.ts';
 import { CONSUMERS_LEVEL, GOVERNANCE_LEVEL } from '../../core/state/state-parts.ts';
 import type { ChangeView } from '../../core/state/topic-view.ts';
 import type { BacklogPage, BacklogQuery } from '../../core/topics/backlogs.ts';
+import { setTraitsOf } from '../../core/topics/broker-settings.ts';
 import type { ClientQuery, SampledClients } from '../../core/topics/clients.ts';
 import { GOVERNANCE_LIMITS } from '../../core/topics/limits.ts';
 import { brokersOf, nodesFor, queueChangeTaskOf, setTaskOf } from '../../core/topics/tasks.ts';
@@ -352,7 +353,12 @@ export class Governance implements GovernancePort {
     return placesOf(state, mastered, this.#nodesFor).map((place) => {
       const set = state.namedSets.get(place.set);
       const master = `${set?.addresses.get(0)} ${state.brokerSets.get(place.set)?.masterEpoch}`;
-      return { ...place, master, topics: `${set?.topics} ${set?.rewrites?.count}` };
+      return {
+        ...place,
+        ...setTraitsOf(state, place.set),
+        master,
+        topics: `${set?.topics} ${set?.rewrites?.count}`,
+      };
     });
   }
 

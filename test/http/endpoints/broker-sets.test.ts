@@ -118,6 +118,7 @@ describe('broker sets', () => {
         told,
         /allAckInSyncStateSet=true and minInSyncReplicas=2.* haHousekeepingInterval=86400000/,
       );
+      assert.match(told, /cut off together with a master of 5.4.0 or newer .*: nothing/);
       assert.match(told, /cannot fence an unmodified broker/);
       assert.match(told, /now one of them is in another IDC/);
       const named = await ask(ENDPOINTS.brokerSetGet, `${path}/broker-b`);

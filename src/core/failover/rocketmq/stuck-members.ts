@@ -1,7 +1,7 @@
 /**
  * Removes a member from a sync state set when it keeps its master waiting. A master does not notice a slave whose
  * machine or link goes silent: it counts the slave as caught up for as long as the socket accepts data. Closing
- * the connection would end that wait, but brokers newer than 5.3.3 then drop the slave without the controller's
+ * the connection would end that wait, but brokers from 5.4.0 on then drop the slave without the controller's
  * consent. Operators therefore turn that off (`haHousekeepingInterval`), and pollux removes the slave instead.
  *
  * The master adopts the smaller set when it next polls for its role. Until then it waits for more brokers than the

@@ -166,3 +166,15 @@ export const stepsDownSafely = (
   { address }: Broker,
 ): boolean =>
   (registrations.get(address)?.version ?? Number.POSITIVE_INFINITY) <= LAST_RELEASE_THAT_STEPS_DOWN_SAFELY;
+
+/** The ordinal of RocketMQ 5.4.0. */
+const FIRST_RELEASE_THAT_DROPS_SLAVES = 493;
+
+/**
+ * Whether this broker, as a master, is known to take a slave whose connection closes out of its sync state set without the
+ * controller's consent. It then acknowledges the sends that were waiting for that slave, even if the slave has replaced it.
+ */
+export const dropsSlavesUnasked = (
+  { registrations }: Pick<MetadataState, 'registrations'>,
+  { address }: Broker,
+): boolean => (registrations.get(address)?.version ?? 0) >= FIRST_RELEASE_THAT_DROPS_SLAVES;

@@ -1,0 +1,64 @@
+/** Judges the settings of a RocketMQ master, as its sample reports them. */
+import type { GroupName } from '../primitives/identifiers.ts';
+import { dropsSlavesUnasked, masterBrokerOf } from '../state/rocketmq/broker-set-queries.ts';
+import type { MetadataState } from '../state/state.ts';
+import type { SetSample } from './samples.ts';
+
+/** What the state knows about a broker set that decides which settings are safe. */
+export type SetTraits = {
+  /** Running or not. Of a set under another controller, only the registered brokers are known. */
+  readonly brokerCount: number;
+  /** The tier elects the set's master, and that broker's release drops slaves without the tier's consent. */
+  readonly masterDropsSlaves: boolean;
+};
+
+export function setTraitsOf(
+  state: Pick<MetadataState, 'brokerSets' | 'namedSets' | 'registrations'>,
+  name: GroupName,
+): SetTraits {
+  const set = state.brokerSets.get(name);
+  if (set === undefined)
+    return { brokerCount: state.namedSets.get(name)?.addresses.size ?? 0, masterDropsSlaves: false };
+  const master = masterBrokerOf(set);
+  return {
+    brokerCount: set.brokers.size,
+    masterDropsSlaves: master !== null && dropsSlavesUnasked(state, master),
+  };
+}
+
+export type MasterSettings = Pick<SetSample, 'createsTopics' | 'acknowledgesEarly' | 'inSyncReplicas'>;
+
+export type SettingAlert = {
+  readonly name: 'brokerCreatesTopics' | 'brokerAcknowledgesEarly' | 'brokerDropsSlaves';
+  /** Completes the sentence "The master has …". It is null if the settings are in order, or unknown. */
+  faultOf(settings: MasterSettings, set: SetTraits): string | null;
+};
+
+export const SETTING_ALERTS: readonly SettingAlert[] = [
+  {
+    name: 'brokerCreatesTopics',
+    faultOf: ({ createsTopics }) =>
+      createsTopics ? 'autoCreateTopicEnable=true, so it creates any topic that a producer names' : null,
+  },
+  {
+    name: 'brokerAcknowledgesEarly',
+    faultOf: ({ acknowledgesEarly, inSyncReplicas = 1 }, { brokerCount }) => {
+      if (!acknowledgesEarly || inSyncReplicas >= Math.max(2, brokerCount)) return null;
+      const alternative = brokerCount > 1 ? `, or set inSyncReplicas=${brokerCount} there` : '';
+      return `allAckInSyncStateSet=false, so a failover can lose messages that got SEND_OK. Set it to true on all brokers of the set${alternative}`;
+    },
+  },
+  {
+    name: 'brokerDropsSlaves',
+    faultOf: ({ acknowledgesEarly }, { brokerCount, masterDropsSlaves }) => {
+      // With `allAckInSyncStateSet` a broker ignores `inSyncReplicas`.
+      if (acknowledgesEarly !== false || !masterDropsSlaves || brokerCount < 2) return null;
+      return (
+        'allAckInSyncStateSet=true, which is not enough in RocketMQ 5.4.0 and newer: a master that was cut off and replaced ' +
+        'can answer SEND_OK to messages that are then lost. To prevent that, run 5.3.4, or set allAckInSyncStateSet=false, ' +
+        `inSyncReplicas=${brokerCount} and minInSyncReplicas=${brokerCount} on all brokers of the set. ` +
+        'With those settings it takes no writes while a broker is missing'
+      );
+    },
+  },
+];
