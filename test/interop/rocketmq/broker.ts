@@ -9,6 +9,7 @@ import { BROKER_HOOK, type Jars, VERSIONS } from './jars.ts';
 import { JavaProcess } from './java-process.ts';
 
 const PORT = 10_911;
+export const REPLICATION_PORT = PORT + 1;
 
 export type BrokerTimes = 'short' | 'default';
 
@@ -29,7 +30,7 @@ export type BrokerPlace = BrokerExtras & {
  */
 const SAFE = { allAckInSyncStateSet: true, minInSyncReplicas: 2, totalReplicas: 3 } as const;
 /**
- * From 5.5.0 on a master that gives up the connection to a slave takes it out of its own sync state set whatever its
+ * From 5.4.0 on a master that gives up the connection to a slave takes it out of its own sync state set whatever its
  * controller says. One that is cut off together with another broker would then acknowledge what these two alone have, and
  * what is gone once they learn of their successor. So silence is no reason to give a connection up; a slave that lags is
  * taken out by haMaxTimeSlaveNotCatchup, which the controller has to agree to.

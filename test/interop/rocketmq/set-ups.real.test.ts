@@ -10,6 +10,7 @@ import { NEW_TIER_ROW } from './rows/new-tier.ts';
 import { PROBED_GAPS_ROW } from './rows/probed-gaps.ts';
 import { QUEUE_CHANGE_ROW } from './rows/queue-changes.ts';
 import { REGISTRATION_ROWS } from './rows/registrations.ts';
+import { REPLACED_MASTER_ROWS } from './rows/replaced-master.ts';
 import { RESTARTS_ROW } from './rows/restarts.ts';
 import { ROUTE_ROWS } from './rows/routes.ts';
 import { SECURED_ROWS } from './rows/secured.ts';
@@ -28,6 +29,7 @@ const rows = [
   ...GRPC_PROXY_ROWS,
   ...REGISTRATION_ROWS,
   ...CONTROLLER_ROWS,
+  ...REPLACED_MASTER_ROWS,
 ];
 
 /** One row for each way that the README names. */

@@ -32,6 +32,7 @@ final class Load implements Runnable {
     DefaultMQProducer producer = new DefaultMQProducer("sends-" + name, Account.hook());
     producer.setNamesrvAddr(nameServers);
     producer.setPollNameServerInterval(POLL_NAME_SERVER_INTERVAL_MS);
+    producer.setSendMsgTimeout(Integer.getInteger("agent.sendTimeoutMs", producer.getSendMsgTimeout()));
     synchronized (Receiver.class) {
       producer.start();
     }

@@ -2,6 +2,7 @@
 import { eventually, WAIT_LIMIT_MS } from '../../../support/eventually.ts';
 import type { Broker } from '../broker.ts';
 import { type RocketmqGround, SETS, type SetName, SITES, type Site, type TierNode } from '../ground.ts';
+import { healReplicationLast } from '../replication.ts';
 import type { Findings, Row } from '../row.ts';
 import { lastStatus, type Traffic, trafficOn, unacknowledged } from '../traffic.ts';
 
@@ -33,6 +34,8 @@ type FaultPlan = {
   readonly goOn: readonly SetName[];
   /** After the rest has gone on, until it is repaired. */
   readonly lasts?: (scene: Scene, fromMs: number) => Promise<void>;
+  /** The first set's master is replaced behind a cut, which therefore has to heal in a fixed order. */
+  readonly cutsOffMaster?: boolean;
 };
 
 function fault(name: string, what: string, plan: FaultPlan): Row {
@@ -71,6 +74,7 @@ async function tryFault(
       );
     told('messages go on');
     await plan.lasts?.(scene, fromMs);
+    if (plan.cutsOffMaster === true) await healReplicationLast(ground, scene.masters['set-a']);
     await ground.repair();
     const byHand = await ground.settle();
     if (byHand.length > 0) findings.figure('restarted by hand', byHand.length);
@@ -203,6 +207,7 @@ export const FAULT_ROWS: readonly Row[] = [
       await failsOver(scene, 'set-a', fromMs);
     },
     goOn: allSets,
+    cutsOffMaster: true,
   }),
   fault('kill-leading', 'the leading node is ended with SIGKILL', {
     act: async ({ ground }) => (await ground.leading()).kill(),
@@ -245,6 +250,7 @@ export const FAULT_ROWS: readonly Row[] = [
       act: cutIdc,
       goOn: ['set-b'],
       lasts: cutLasts,
+      cutsOffMaster: true,
     },
   ),
   fault(
@@ -257,6 +263,7 @@ export const FAULT_ROWS: readonly Row[] = [
       act: cutIdc,
       goOn: ['set-b'],
       lasts: cutLasts,
+      cutsOffMaster: true,
     },
   ),
   fault(

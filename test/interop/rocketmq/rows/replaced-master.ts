@@ -1,0 +1,150 @@
+/**
+ * A master is cut off together with a producer, and is replaced. It then reaches its former slave before any node, and finds
+ * their connection closed. Its settings decide whether it acknowledges the send that was waiting for that slave.
+ */
+import assert from 'node:assert/strict';
+import { brokerSetDetailSchema } from '../../../../src/contract/broker-sets.ts';
+import { must } from '../../../../src/core/primitives/assert.ts';
+import { ADMIN_REQUEST } from '../../../../src/rocketmq/wire/codes.ts';
+import { eventually } from '../../../support/eventually.ts';
+import { connectToBroker, propertiesOf } from '../broker.ts';
+import { CLIENT_IDC, type GroundPlan, type RocketmqGround, type Settings } from '../ground.ts';
+import { polluxOf } from '../near/ground.ts';
+import { replicationOf } from '../replication.ts';
+import type { Findings, Row } from '../row.ts';
+import { copiedTopics, createTopics, EVERYWHERE } from '../topics.ts';
+import { acknowledged, allSend, type Flow, SEND_INTERVAL_MS } from '../traffic.ts';
+import { doctorSays } from './limits.ts';
+
+const SET = 'set-a';
+/** Neither broker nor producer gives a send up, so exactly one is waiting when the link returns, however slow the machine is. */
+const SEND_WAITS_MS = 3_600_000;
+const SETTING_ALERTS = ['brokerCreatesTopics', 'brokerAcknowledgesEarly', 'brokerDropsSlaves'];
+
+const patientPair = (): GroundPlan => ({
+  sets: [
+    {
+      name: SET,
+      version: 'newest',
+      idcs: ['idc-a', 'idc-b'],
+      settings: { totalReplicas: 2, slaveTimeout: SEND_WAITS_MS },
+    },
+  ],
+  client: { properties: { 'agent.sendTimeoutMs': SEND_WAITS_MS } },
+});
+
+async function configureBrokers({ brokers }: RocketmqGround, settings: Settings): Promise<void> {
+  const request = { code: ADMIN_REQUEST.updateBrokerConfig, body: Buffer.from(propertiesOf(settings)) };
+  for (const { address } of brokers) {
+    const answer = await connectToBroker(address, (broker) => broker.ask(request));
+    if (!answer.ok) throw new Error(answer.refusal.message);
+  }
+}
+
+const hasOnlyAlert = (ground: RocketmqGround, wanted: string) =>
+  eventually(`${wanted} is the only alert about the settings of ${SET}`, async () => {
+    const { body } = await polluxOf(ground).call('GET', `/v1/broker-sets/${SET}`);
+    const names = brokerSetDetailSchema.parse(body).alerts.map(({ name }) => name);
+    assert.deepEqual(
+      SETTING_ALERTS.filter((name) => names.includes(name)),
+      [wanted],
+    );
+    return true;
+  });
+
+async function startProducer(ground: RocketmqGround, name: string): Promise<Flow> {
+  await ground.whole();
+  await createTopics(ground);
+  await copiedTopics(ground);
+  const flow = { name, topic: EVERYWHERE, agent: ground.agents[CLIENT_IDC] };
+  await flow.agent.ask('produce', name, flow.topic, SEND_INTERVAL_MS);
+  await allSend([flow]);
+  return flow;
+}
+
+async function replaceMaster(ground: RocketmqGround, { agent, name }: Flow): Promise<void> {
+  const { sites, brokers, tier } = ground;
+  const master = await ground.master(SET);
+  const slave = must(
+    brokers.find((broker) => broker !== master),
+    'the set has two brokers',
+  );
+  // A send that is under way when the cut begins might still reach the slave.
+  await agent.ask('rest', name);
+  try {
+    const link = await sites.cut(master.name, slave.name);
+    await sites.cut(agent.host.name, slave.name);
+    await sites.cut(
+      [master.name, agent.host.name],
+      tier.nodes.map((node) => node.name),
+    );
+    const before = await replicationOf(master);
+    await agent.ask('goOn', name);
+    await eventually(
+      'a send waits at the master',
+      async () => (await replicationOf(master)).masterCommitLogMaxOffset > before.masterCommitLogMaxOffset,
+    );
+    await eventually('the slave has become master', async () => (await replicationOf(slave)).master);
+    await link.heal();
+    await eventually(
+      "the old master finds its slave's connection closed",
+      async () => (await replicationOf(master)).haConnectionInfo.length === 0,
+    );
+  } finally {
+    await ground.repair();
+  }
+  await ground.whole();
+}
+
+async function countLost(flow: Flow, findings: Findings): Promise<number> {
+  const held = (await flow.agent.read(flow.topic)).get(flow.name) ?? new Set();
+  const lost = acknowledged(flow).filter(({ n }) => !held.has(n)).length;
+  findings.figure('SEND_OK', acknowledged(flow).length);
+  findings.figure('of them gone', lost);
+  return lost;
+}
+
+async function withAllAck(ground: RocketmqGround, findings: Findings): Promise<void> {
+  const flow = await startProducer(ground, 'all-ack');
+  await replaceMaster(ground, flow);
+  const ifFixed = 'If this release of RocketMQ has fixed the fault, exempt it in the alert and the manual';
+  await flow.agent
+    .ask('halt', flow.name)
+    .catch((error: unknown) => findings.wrong.push(`the send still waits (${String(error)}). ${ifFixed}`));
+  findings.expect((await countLost(flow, findings)) > 0, `nothing was lost. ${ifFixed}`);
+  await hasOnlyAlert(ground, 'brokerDropsSlaves');
+  await doctorSays(ground, /advice +alerts +The master of broker set set-a has allAckInSyncStateSet=true/);
+}
+
+/** The waiting send is never answered, so this row is the last on its ground. */
+async function withCountedBrokers(ground: RocketmqGround, findings: Findings): Promise<void> {
+  // The alert about `autoCreateTopicEnable` proves that the tier has judged the new settings.
+  await configureBrokers(ground, {
+    inSyncReplicas: 2,
+    allAckInSyncStateSet: false,
+    autoCreateTopicEnable: true,
+  });
+  const flow = await startProducer(ground, 'counted');
+  await replaceMaster(ground, flow);
+  const { taken, last } = await flow.agent.send('afterwards', flow.topic, { count: 1 });
+  findings.expect(taken === 1, `the new master answers ${last}`);
+  findings.expect((await countLost(flow, findings)) === 0, 'a message with SEND_OK is gone');
+  await hasOnlyAlert(ground, 'brokerCreatesTopics');
+}
+
+export const REPLACED_MASTER_ROWS: readonly Row[] = [
+  {
+    name: 'replaced-master-loses',
+    what: 'with allAckInSyncStateSet it acknowledges a message that is then lost, and a notice names the risk',
+    at: 'pollux',
+    ground: patientPair,
+    run: withAllAck,
+  },
+  {
+    name: 'replaced-master-waits',
+    what: 'with inSyncReplicas of all brokers it loses nothing, and no alert objects to that setting',
+    at: 'pollux',
+    ground: patientPair,
+    run: withCountedBrokers,
+  },
+];
