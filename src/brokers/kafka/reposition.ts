@@ -23,7 +23,7 @@ type Planned = {
 
 async function plan(
   { client, place, facts }: AtPlace,
-  { direction, consumerGroup, to }: Reposition,
+  { direction, consumerGroup, to, isPlan, isPrecheck }: Reposition,
 ): Promise<Result<Planned>> {
   const { topic, group } = place;
   const log = await openLog(client, topic);
@@ -34,13 +34,20 @@ async function plan(
   const committed = byTopic.get(topic) ?? new Map<number, number>();
   if (committed.size === 0 && !facts.declaredGroups.includes(consumerGroup))
     return refuseUnreadTopic(consumerGroup, topic);
-  if (members[0] !== undefined)
-    return refused(
-      'invalidRequest',
-      `Kafka moves the offsets of a consumer group only while it has no members, and ${consumerGroup} has ${members[0].name}${members.length > 1 ? ` and ${members.length - 1} more` : ''}. Nothing was changed. Stop its consumers, and repeat the command. A pause is not enough.`,
-    );
-  const targets = await log.offsetsAt(to);
   const planned: Planned = { place, rows: [], notes: [], commits: new Map() };
+  if (members[0] !== undefined) {
+    const others = members.length > 1 ? ` and ${members.length - 1} more` : '';
+    const obstacle = `Kafka moves the offsets of a consumer group only while it has no members, and ${consumerGroup} has ${members[0].name}${others}.`;
+    if (!isPlan || isPrecheck)
+      return refused(
+        'invalidRequest',
+        `${obstacle} Nothing was changed. Stop its consumers, and repeat the command. A pause is not enough.`,
+      );
+    planned.notes.push(
+      `${obstacle} Stop its consumers before the ${direction}. The count goes by their last commit.`,
+    );
+  }
+  const targets = await log.offsetsAt(to);
   for (const [queue, written] of (await log.offsetsAt('now')).entries()) {
     const [oldest, target, offset] = [
       oldests[queue] ?? 0,
@@ -100,7 +107,7 @@ export async function reposition(
   }
   return accepted({
     queues: plans.flatMap(({ rows }) => rows),
-    notes: plans.flatMap(({ notes }) => notes),
+    notes: [...new Set(plans.flatMap(({ notes }) => notes))],
     problems,
   });
 }

@@ -8,6 +8,8 @@ export type Reposition = {
   /** The consumer group continues with the first message that was stored at this wall time or later. */
   readonly to: number | 'earliest' | 'now';
   readonly isPlan: boolean;
+  /** Set for a plan that the change follows at once. It is refused wherever the change would be. */
+  readonly isPrecheck?: boolean;
 };
 
 /** `contract/consumer-groups.ts` explains the fields. */

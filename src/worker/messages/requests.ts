@@ -129,7 +129,7 @@ async function reposition(
   const at = (kind: BrokerKind, isPlan: boolean) =>
     brokerOf(kind).reposition(
       places.filter((place) => place.kind === kind),
-      { ...order, isPlan },
+      { ...order, isPlan, isPrecheck: isPlan && !order.isPlan },
     );
   for (const kind of kinds.length > 1 && !order.isPlan ? kinds : []) {
     const planned = await at(kind, true);

@@ -121,7 +121,10 @@ const plainMember =
       assert.match(taken(flow, 'the flow').causeText, /^slower than production/);
       return true;
     });
-    assert.match(JSON.stringify(await reposition('Rewind', 'earliest')), /only while it has no members/);
+    assert.match(
+      JSON.stringify(await reposition('Rewind', 'earliest')),
+      /invalidRequest.*only while it has no members/,
+    );
     assert.equal(await java('committed'), '1');
     await java('leave');
     assert.equal(await running, 'key-1');
