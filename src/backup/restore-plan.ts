@@ -24,6 +24,7 @@ import { runningRotation } from '../core/state/rotations/report-queries.ts';
 import { TIER_RULE } from '../core/state/site-moves/drill-state.ts';
 import type {
   BrokerGroup,
+  ExternalCluster,
   MetadataState,
   MutableMetadata,
   RestoredEpochs,
@@ -321,13 +322,17 @@ function savedTopic({ saved, held }: Sides, topic: Topic, present: Topic | undef
   return { ...topic, ...(retention && { retention }) };
 }
 
+/** Dead letters that were settled since the backup are no difference in the declaration. */
+const declaredPartOf = (external: ExternalCluster | undefined) =>
+  external && { ...external, settledLetters: [] };
+
 function* externalClusters({ saved, held, author }: Sides): Generator<Item> {
   for (const [name, external] of saved.externalClusters)
     yield {
       kind: 'external cluster',
       name,
-      saved: external,
-      held: held.externalClusters.get(name),
+      saved: declaredPartOf(external),
+      held: declaredPartOf(held.externalClusters.get(name)),
       add: { type: 'externalCluster.set', external, ...author },
     };
 }

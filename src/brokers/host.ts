@@ -69,6 +69,8 @@ export type ExternalFacts = PlaceFacts & {
   readonly declaredGroups: readonly string[];
   readonly batchBytes: Topic['batchBytes'];
   readonly kafkaNote: KafkaNote | undefined;
+  /** Whether a move is closing or has closed the topic at this place. */
+  readonly isLeaving: boolean;
   readonly featureLevel: number;
 };
 

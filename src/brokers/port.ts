@@ -44,6 +44,8 @@ export const EXTERNAL_LIMITS = {
   rocketmqRouteMs: 35_000,
   /** Room for the SDK's largest message and its batch. */
   kafkaBatchBytes: 2 * 1024 * 1024,
+  /** What the headers of a dead letter, and the framing of its batch, add to a record. */
+  kafkaLetterOverheadBytes: 64 * 1024,
   kafkaReplicas: 3,
   /** The most undeclared consumer groups of one cluster that are read. */
   kafkaGroups: 2_000,

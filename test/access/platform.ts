@@ -92,6 +92,7 @@ export const SUBJECTS: readonly Subject[] = [
   { name: '%RETRY%bank-readers', on: 'set-a', rights: OF_BANKS_GROUP },
   { name: '%RETRY%bank-readers_owned-on-set-a', on: 'set-a', rights: OF_BANKS_GROUP },
   { name: 'bank-consumers.dead-letters', on: 'kafka', rights: OF_BANKS_GROUP },
+  { name: 'bank-consumers.pollux-resent', on: 'kafka', rights: OF_BANKS_GROUP },
   { name: '%DLQ%gone-readers', on: 'set-a', rights: CLOSED },
   // The retries of a group without an owner, whose name begins like that of the group of `spy`.
   { name: '%RETRY%spy-readers_stock', on: 'set-a', rights: CLOSED },

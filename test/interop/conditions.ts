@@ -24,3 +24,9 @@ export const COLD_BROKER: Condition = {
   because: 'the first send to a broker timed out',
   pattern: /\bunknown\b|timedOut|Send \[\d\] times, still failed/,
 };
+
+/** A consumer on Kafka joins a second group for resent messages, and its first deliveries do not wait for that. */
+export const NO_RESENT_READER_YET: Condition = {
+  because: 'a new consumer on Kafka did not read resent messages yet',
+  pattern: /No member of \S+ reads resent messages/,
+};

@@ -6,7 +6,7 @@ import type { Result } from '../../core/primitives/refusal.ts';
 import { accepted, refused } from '../../core/primitives/refusal.ts';
 import type { ExternalCluster, Topic } from '../../core/state/state.ts';
 import type { Holder } from '../../core/state/topic-view.ts';
-import type { Side } from '../../core/topics/sides.ts';
+import type { EndOffsets, Remainder, Side } from '../../core/topics/sides.ts';
 import { remainderOf } from '../../core/topics/sides.ts';
 import type { BrokerHost } from '../host.ts';
 import { holderKey } from '../host.ts';
@@ -15,7 +15,10 @@ import type { SearchPace } from '../search-pace.ts';
 import { type At, type AtPlace, type Cluster, openCluster, refuseFailure } from './access.ts';
 import { ClientPool, type Lease } from './client-pool.ts';
 import { closeTopic, planClosing, reopenTopic } from './closing/closing.ts';
-import { getLetter, listLetters } from './dead-letters.ts';
+import { groupsWithUnreadCopies, warningsOfLetters } from './dead-letters/leaving.ts';
+import { getLetter, listLetters } from './dead-letters/read.ts';
+import { resendMessage } from './dead-letters/resend.ts';
+import { settleLetters } from './dead-letters/settle.ts';
 import { FirstMessages } from './first-messages.ts';
 import { existingAmong, takeInventory } from './inventory.ts';
 import { notesOf } from './notes.ts';
@@ -46,7 +49,7 @@ async function sample(
     readers: readers.map(({ name }) => name),
   }));
   const { sampled, failed, restMs } = await sampleTopics(
-    client,
+    { client, external },
     wanted,
     order.countsOnly ? null : firstMessages,
   );
@@ -63,6 +66,26 @@ async function sample(
     }),
     restMs,
   };
+}
+
+/** `firstMessages` is null on a node that reads no messages. */
+async function remainder(
+  here: AtPlace,
+  side: Side,
+  upTo: EndOffsets | undefined,
+  firstMessages: FirstMessages | null,
+): Promise<Remainder> {
+  const { sampled, failed } = await sampleTopics(here, [side], firstMessages);
+  if (sampled[0] === undefined) throw new Error(failed[0]?.problem);
+  const ofQueues = remainderOf(side, sampled[0].queues, [], upTo);
+  // After an abort the topic stays here, and resent messages have no place in the order of keys.
+  const waiting =
+    upTo === undefined ? await groupsWithUnreadCopies(here, side.readers, firstMessages !== null) : [];
+  const ofCopies = waiting.map(
+    (group) =>
+      `${group} has not finished its resent messages on ${here.place.group}, which only the SDK and the gateway read`,
+  );
+  return { ...ofQueues, obstacles: [...ofQueues.obstacles, ...ofCopies], settleMs: 0, closeDelayMs: 0 };
 }
 
 /** The clusters that one request uses. */
@@ -134,31 +157,31 @@ export function openKafka(
     inventory: (holder) => ofHolder(holder, takeInventory),
     existing: (holder, names) => ofHolder(holder, ({ client }) => existingAmong(client, names)),
     provision: (side) => ofSide(side, (here) => provision(here, side, notesOf(node, here.place))),
-    planClosing: (side, purpose) => ofSide(side, (here) => planClosing(here, purpose)),
+    planClosing: (side, purpose) =>
+      ofSide(side, async (here) => {
+        const plan = await planClosing(here, purpose);
+        const ofLetters =
+          purpose === 'move' && brokers.mayReadMessages(brokers.self) ? await warningsOfLetters(here) : [];
+        return { ...plan, warnings: [...plan.warnings, ...ofLetters] };
+      }),
     setWritable: (side, isWritable) =>
       ofSide(side, (here) => {
         const notes = notesOf(node, here.place);
         return isWritable ? reopenTopic(here, notes) : closeTopic(here, side, notes);
       }),
     remainder: (side, upTo) =>
-      ofSide(side, async ({ client }) => {
-        const { sampled, failed } = await sampleTopics(
-          client,
-          [side],
-          brokers.mayReadMessages(brokers.self) ? firstMessages : null,
-        );
-        if (sampled[0] === undefined) throw new Error(failed[0]?.problem);
-        return { ...remainderOf(side, sampled[0].queues, [], upTo), settleMs: 0, closeDelayMs: 0 };
-      }),
+      ofSide(side, (here) =>
+        remainder(here, side, upTo, brokers.mayReadMessages(brokers.self) ? firstMessages : null),
+      ),
     oldestLeft: (place) => at(place, oldestLeft),
     look: (place, asked) => at(place, (here) => look(here, pace, asked)),
     send: ([place], batch) => at(place, (here) => send(here, batch)),
     tail: (place, order) => at(place, (here) => tail(here, order)),
-    resend: async () => refuseOperation('kafka', 'resend'),
+    resend: (place, order) => at(place, (here) => resendMessage(here, order)),
     reposition: (places, order) => reposition(at, places, order),
     deadLetters: (of, query) => listLetters(at, of, query),
     deadLetter: (of, id) => getLetter(at, of, id),
-    settleDeadLetters: async () => refuseOperation('kafka', 'settleDeadLetters'),
+    settleDeadLetters: (of, action, ids) => settleLetters(at, { node, of, action, ids }),
     cancel: async () => refuseOperation('kafka', 'manageDelayed'),
     forget: async () => refuseOperation('kafka', 'forget'),
     close,

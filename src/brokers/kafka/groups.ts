@@ -5,6 +5,7 @@ import { type Assignment, decodeAssignment } from './client/consumer-protocol.ts
 import { committedOffsets, findCoordinators, type Offsets } from './client/coordinators.ts';
 import { asError, type KafkaClient, type Metadata, orThrow, type Target } from './client/kafka-client.ts';
 import { causeOf, consumerGroupDescribe } from './client/library.ts';
+import { isResentGroup } from './client/records.ts';
 
 type Member = { readonly clientId: string; readonly name: string; readonly held: Assignment };
 
@@ -95,7 +96,9 @@ export async function readGroups(
 /** Reads the `declared` groups, and all others that this user may describe. `problems` says why some may be missing. */
 export async function surveyGroups(client: KafkaClient, { brokers }: Metadata, declared: readonly string[]) {
   const lists = await Promise.all(brokers.map((broker) => listAt(client, broker).catch(asError)));
-  const listed = lists.flatMap((list) => (list instanceof Error ? [] : list));
+  const listed = lists
+    .flatMap((list) => (list instanceof Error ? [] : list))
+    .filter(({ groupId }) => !isResentGroup(groupId));
   const namesOf = (isEmpty: boolean): string[] =>
     listed.flatMap(({ groupId, groupState }) => ((groupState === 'Empty') === isEmpty ? groupId : [])).sort();
   const { kafkaGroups: limit } = EXTERNAL_LIMITS;

@@ -5,7 +5,7 @@ import type { Inventory } from '../../core/topics/inventory.ts';
 import { GOVERNANCE_LIMITS } from '../../core/topics/limits.ts';
 import type { Cluster } from './access.ts';
 import { isKafkaError, type KafkaClient } from './client/kafka-client.ts';
-import { deadLetterTopic } from './client/records.ts';
+import { deadLetterTopic, resentTopic } from './client/records.ts';
 import { surveyGroups, topicsOf } from './groups.ts';
 import { PROBE_TOPIC } from './topics.ts';
 
@@ -19,7 +19,7 @@ export async function takeInventory(
   const known = new Set([
     PROBE_TOPIC,
     ...declared.map(({ name }) => name),
-    ...[...readers, ...groups.keys()].map(deadLetterTopic),
+    ...[...readers, ...groups.keys()].flatMap((name) => [deadLetterTopic(name), resentTopic(name)]),
   ]);
   const { group } = keyParts(external.key);
   return {

@@ -5,10 +5,12 @@ import { groupBy, sum } from '../../core/primitives/lists.ts';
 import { backlogOf } from '../../core/topics/offsets.ts';
 import type { SampledTopic, StreamPosition } from '../../core/topics/samples.ts';
 import { EXTERNAL_LIMITS } from '../port.ts';
+import type { Cluster } from './access.ts';
 import { type KafkaClient, orThrow } from './client/kafka-client.ts';
 import { causeOf } from './client/library.ts';
 import { listOffsets } from './client/partitions.ts';
 import { deadLetterTopic, SDK_CLIENT_ID } from './client/records.ts';
+import { countUnsettled, settledOffsets } from './dead-letters/letter-log.ts';
 import type { FirstMessage, FirstMessages } from './first-messages.ts';
 import { type Group, surveyGroups, topicsOf } from './groups.ts';
 import { logOf } from './topic-log.ts';
@@ -96,11 +98,16 @@ const storedIn = (extents: readonly Extent[]): number =>
 
 /** A topic that cannot be read is listed in `failed`, and hides no other. Without `firstMessages`, no message is read. */
 export async function sampleTopics(
-  client: KafkaClient,
+  { client, external }: Pick<Cluster, 'client' | 'external'>,
   topics: readonly Wanted[],
   firstMessages: FirstMessages | null,
 ) {
   const { groupCount, partitionsOf, extentsOf, groupsOf } = await readFigures(client, topics);
+  const deadLettersOf = (group: string): number => {
+    const { topicId } = orThrow(partitionsOf(deadLetterTopic(group))[0]);
+    const { oldest, written } = orThrow(extentsOf(deadLetterTopic(group))[0]);
+    return countUnsettled(settledOffsets(external, group, topicId), oldest, written);
+  };
   const sample = async (wanted: Wanted): Promise<SampledTopic> => {
     const { topic, readers } = wanted;
     const [partitions, extents, groups] = [partitionsOf(topic), extentsOf(topic), groupsOf(wanted)];
@@ -125,9 +132,7 @@ export async function sampleTopics(
       })),
       consumerGroups: groups.map((group) => ({
         name: group.name,
-        deadLetters: readers.includes(group.name)
-          ? storedIn(extentsOf(deadLetterTopic(group.name)).slice(0, 1))
-          : 0,
+        deadLetters: readers.includes(group.name) ? deadLettersOf(group.name) : 0,
         plainMembers: plainMembersOf(group).map(({ name }) => name),
       })),
     };

@@ -10,8 +10,8 @@ import { NOTHING } from '../search-step.ts';
 import type { AtPlace } from './access.ts';
 import { committedOf } from './client/coordinators.ts';
 import { causeOf } from './client/library.ts';
-import { deadLetterTopic, partsOf, type StoredRecord } from './client/records.ts';
-import { readLetters } from './dead-letters.ts';
+import { partsOf, positionalId, type StoredRecord } from './client/records.ts';
+import { openLetterLog } from './dead-letters/letter-log.ts';
 import { openLog } from './topic-log.ts';
 
 const { kafkaFetchBytes, kafkaDisorderMs } = EXTERNAL_LIMITS;
@@ -25,7 +25,7 @@ export function lifeOf(
   const { shownBytes } = SEARCH_LIMITS;
   return {
     ...place,
-    id: id ?? `${place.topic}-${queue}-${record.offset}`,
+    id: id ?? positionalId(place.topic, queue, record.offset),
     queue,
     position: String(record.offset),
     sentWallMs: record.wallMs,
@@ -53,26 +53,23 @@ async function deliveriesTo(
   const { client, place, facts } = at;
   const committed = await committedOf(client, group, place.topic);
   const ends = await (await openLog(client, place.topic)).offsetsAt('now');
-  const letterLog = await openLog(client, deadLetterTopic(group));
+  const letterLog = await openLetterLog(at, group);
   const [from = 0] = await letterLog.offsetsAt(Math.max(0, sinceWallMs - kafkaDisorderMs));
-  const { letters, stoppedAt } = await readLetters(at, group, {
-    from,
-    count: Number.POSITIVE_INFINITY,
-    fetches: 1,
-    shownBytes: 0,
-  });
+  const { letters, next } = await letterLog.read(from);
   return ({ id, queue, position, sentWallMs }) => {
-    const [letter, offset] = [
-      letters.findLast(({ messageId }) => messageId === id),
-      committed.get(queue) ?? 0,
-    ];
+    const letter = letters.findLast(({ original }) => original.id === id);
+    const offset = committed.get(queue) ?? 0;
     const unknown = (note: string): Delivery => delivery(group, 'unknown', { note });
     if (offset > (ends[queue] ?? 0)) return unknown("The group's offset is beyond the end of the queue.");
     if (letter !== undefined)
-      return delivery(group, 'dead', { failures: letter.attempts, reason: letter.reason });
+      return delivery(group, 'dead', {
+        failures: letter.attempts,
+        reason: letter.reason,
+        note: letter.isSettled ? 'Its dead letter was resent or dropped.' : null,
+      });
     if (offset <= Number(position))
       return delivery(group, 'waiting', { note: 'Kafka does not say whether a member has fetched it.' });
-    if (stoppedAt !== null)
+    if (next < letterLog.end)
       return unknown("It was acknowledged, or it is among the group's many dead letters.");
     if ((facts.skippedWallMs.get(group) ?? 0) > (sentWallMs ?? 0))
       return unknown('It was acknowledged, or an operator has made the group skip it.');

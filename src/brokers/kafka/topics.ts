@@ -7,7 +7,7 @@ import type { Cluster } from './access.ts';
 import { changeSettings, createTopic, readSettings, type TopicSettings } from './admin.ts';
 import { isKafkaError, orThrow } from './client/kafka-client.ts';
 import { produce } from './client/partitions.ts';
-import { deadLetterTopic } from './client/records.ts';
+import { deadLetterTopic, resentTopic } from './client/records.ts';
 import type { Notes } from './notes.ts';
 import { inSyncOf, placementOf, replicasOfNewTopic } from './placement.ts';
 import { logOf } from './topic-log.ts';
@@ -15,6 +15,9 @@ import { logOf } from './topic-log.ts';
 export const PROBE_TOPIC = 'pollux.probe';
 /** A dead letter stays until somebody removes it. Kafka's default retention would remove it after a week, and end its alert. */
 const KEPT = { 'retention.ms': -1, 'retention.bytes': -1, 'cleanup.policy': 'delete' } as const;
+const DAY_MS = 86_400_000;
+/** Kafka forgets the offsets of a group after a week without members. A copy that stayed longer would be delivered again. */
+const RESENT = { ...KEPT, 'retention.ms': 6 * DAY_MS, 'segment.ms': DAY_MS } as const;
 const WRITE = { timeout: EXTERNAL_LIMITS.requestTimeoutMs } as const;
 
 /** Returns the names of the topics that existed already, and the ids of those that it has created. */
@@ -51,6 +54,31 @@ async function createMissing(
   return { existing, createdIds };
 }
 
+export async function createResentTopic(cluster: Cluster, consumerGroup: string): Promise<void> {
+  await createMissing(cluster, [resentTopic(consumerGroup)], 1, RESENT);
+}
+
+/** A topic that cannot be created prevents no other. */
+async function createResentTopics(cluster: Cluster, groups: readonly string[]): Promise<void> {
+  const { topics } = await cluster.client.metadata(groups.map(resentTopic));
+  const lacking = groups.filter((group) =>
+    isKafkaError(topics.get(resentTopic(group)), 'UNKNOWN_TOPIC_OR_PARTITION'),
+  );
+  await Promise.allSettled(lacking.map((group) => createResentTopic(cluster, group)));
+}
+
+/** An adopted topic may take larger records than pollux's own. A limit that somebody has chosen for the letters stays. */
+async function fitLettersTo({ client }: Cluster, topic: string, groups: readonly string[]): Promise<void> {
+  const { kafkaBatchBytes, kafkaLetterOverheadBytes } = EXTERNAL_LIMITS;
+  const names = groups.map(deadLetterTopic);
+  const settings = await readSettings(client, [topic, ...names], ['max.message.bytes']);
+  const limitOf = (name: string): number =>
+    Number(orThrow(settings.get(name)).get('max.message.bytes')?.value);
+  for (const name of names)
+    if (limitOf(topic) > kafkaBatchBytes && limitOf(name) === kafkaBatchBytes)
+      await changeSettings(client, name, { 'max.message.bytes': limitOf(topic) + kafkaLetterOverheadBytes });
+}
+
 export async function provision(
   cluster: Cluster,
   { topic, queues, readers }: Side,
@@ -62,6 +90,9 @@ export async function provision(
   // pollux 0.2 set no retention. One that somebody has set for the topic stays.
   for (const [name, settings] of await readSettings(cluster.client, existing, ['retention.ms']))
     if (orThrow(settings).get('retention.ms')?.isInherited) await changeSettings(cluster.client, name, KEPT);
+  if (readers.length === 0) return;
+  // Consumers wait for the provisioning, and work without these two: a resend is then refused, and a large letter is cut.
+  await Promise.allSettled([createResentTopics(cluster, readers), fitLettersTo(cluster, topic, readers)]);
 }
 
 /** Writes one message with `acks=all`, and fetches it again. `timed` measures both, without the login. */

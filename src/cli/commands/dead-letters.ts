@@ -147,7 +147,7 @@ async function settleAll(
     const query = { cluster, limit: String(Math.min(left, DEAD_LETTERS_PER_REQUEST)) };
     const page = await client.call('deadLetterList', { parameters, query });
     if (!page.ok) return stopped(page.failure);
-    const { deadLetters: found, total, problems } = page.value;
+    const { deadLetters: found, total, next, problems } = page.value;
     if (found.length > 0) {
       const body = { ids: found.map(({ id }) => id) };
       const answer = await client.call(action.endpoint, { parameters, query: { cluster }, body });
@@ -155,7 +155,9 @@ async function settleAll(
       count += answer.value.count;
     }
     left = Math.min(left, total) - found.length;
-    if (left <= 0 || found.length === 0)
+    // On RocketMQ and Kafka, `total` includes the letters of the group's other topics.
+    const wasLastPage = next === null && problems.length === 0;
+    if (left <= 0 || found.length === 0 || wasLastPage)
       return doneAsFarAsRead({ count, problems }, settledText(action, count));
   }
 }
@@ -183,6 +185,6 @@ const settling =
 export const deadLetters = subcommands(
   list,
   show,
-  settling('resend', 'move dead letters to the end of their queues, for this consumer group only'),
+  settling('resend', 'deliver dead letters again, to this consumer group only'),
   settling('drop', 'delete dead letters permanently'),
 );

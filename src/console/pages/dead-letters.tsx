@@ -2,25 +2,13 @@
 import { useState } from 'preact/hooks';
 import type { AnswerOf } from '../../contract/endpoints.ts';
 import type { FlowDetailAnswer } from '../../contract/flows.ts';
-import { cannotText, whyNot } from '../../core/primitives/broker-kinds.ts';
 import { commandLine } from '../../core/primitives/command-line.ts';
 import { counted } from '../../core/primitives/figure-text.ts';
 import { deadLettersLink, type FlowName, flowLink } from '../../reports/places.ts';
 import { PAGE_LIMITS } from '../limits.ts';
 import { changeQuery, openDialog, queryValue } from '../navigation.ts';
 import { Action, ActionButton, ownedBy } from '../parts/action.tsx';
-import {
-  Callout,
-  Card,
-  Dialog,
-  Empty,
-  Loaded,
-  Notes,
-  PageHead,
-  Problems,
-  Table,
-  Time,
-} from '../parts/basics.tsx';
+import { Callout, Card, Dialog, Empty, Loaded, PageHead, Problems, Table, Time } from '../parts/basics.tsx';
 import { Contents, IfPermitted, previewOf } from '../parts/contents.tsx';
 import { requestAtIdc, useAnswer } from '../tier/hooks.ts';
 import { capitalized } from '../words.ts';
@@ -32,7 +20,7 @@ const SETTLEMENTS = {
   resend: {
     endpoint: 'deadLetterResend',
     done: 'Resent',
-    plan: 'Only this consumer group gets them again, after the messages that were written since.',
+    plan: 'Only this consumer group gets them again, outside their original order.',
   },
   drop: {
     endpoint: 'deadLetterDrop',
@@ -113,9 +101,8 @@ function List({
   const [chosen, setChosen] = useState<readonly string[]>([]);
   const all = deadLetters.map(({ id }) => id);
   const ids = all.filter((id) => chosen.includes(id));
-  const canSettle = whyNot(flow.kind, 'settleDeadLetters') === null;
   const isAll = ids.length === all.length;
-  const buttons = canSettle && all.length > 0 && (
+  const buttons = all.length > 0 && (
     <div class="buttons">
       <button type="button" class="plain" onClick={() => setChosen(isAll ? [] : all)}>
         {isAll ? 'Select none' : `Select these ${all.length}`}
@@ -135,12 +122,7 @@ function List({
     key: letter.id,
     cells: [
       <label class="tick">
-        <input
-          type="checkbox"
-          hidden={!canSettle}
-          checked={ids.includes(letter.id)}
-          onChange={() => toggle(letter.id)}
-        />
+        <input type="checkbox" checked={ids.includes(letter.id)} onChange={() => toggle(letter.id)} />
         <Time wallMs={letter.deadWallMs} />
       </label>,
       ...cellsOf(flow, letter),
@@ -149,7 +131,6 @@ function List({
   return (
     <Card title={counted(total, 'dead letter')} aside={buttons}>
       <Problems problems={problems} />
-      {!canSettle && <Notes notes={[cannotText(flow.kind, 'settleDeadLetters')]} />}
       {rows.length === 0 ? (
         <Empty>A message comes here when its last attempt has failed.</Empty>
       ) : (

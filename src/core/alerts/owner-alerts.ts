@@ -91,8 +91,7 @@ export const OWNER_ALERTS = {
   deadLettersFound: {
     ...ofApplication,
     meaning: 'A consumer group has more dead letters than its owner allows',
-    remedy:
-      'Fix the handler, and then resend or drop the dead letters. On Streams, `pollux topic dead-letters` does both.',
+    remedy: 'Fix the handler, and then resend or drop the dead letters with `pollux topic dead-letters`.',
   },
   delayedOverdue: {
     ...ofApplication,

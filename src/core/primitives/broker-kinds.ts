@@ -33,6 +33,8 @@ export type KindDeclaration = {
   readonly title: string;
   /** Whether closing a topic can harm its producers, so that the brokers have to be asked first. */
   readonly closingCanHarm: boolean;
+  /** Whether others create topics there that the tier's state does not show, so that a plan has to ask the brokers for them. */
+  readonly hasUnregisteredTopics: boolean;
   /** Whether the tier removes the messages that all consumer groups have acknowledged, to free the brokers' memory. */
   readonly trimsAcknowledged: boolean;
   /** Names the setting that decides how far back a topic reaches. */
@@ -44,12 +46,14 @@ export type KindDeclaration = {
 };
 
 const NEW_GROUPS = 'The tier creates each group at the first message. Skip the group instead.';
+const NEEDS_SDK_MEMBER = 'A resend needs a running member with the SDK or the gateway.';
 const NO_TIMER = 'Kafka has no delayed messages.';
 
 export const KINDS = {
   streams: {
     title: 'Redis Streams',
     closingCanHarm: false,
+    hasUnregisteredTopics: false,
     trimsAcknowledged: true,
     retentionText: `On Redis Streams, a handled message is kept for its topic's retention.keepAcknowledged (pollux topic set --keep-acknowledged), by default ${LIMITS.defaultKeepAcknowledgedMs / 60_000} minutes.`,
     cannot: { stopOverLimit: 'A stop binds only the SDK and the gateway, which keep to the limit anyway.' },
@@ -61,6 +65,7 @@ export const KINDS = {
   rocketmq: {
     title: 'RocketMQ',
     closingCanHarm: false,
+    hasUnregisteredTopics: false,
     trimsAcknowledged: false,
     retentionText:
       "On RocketMQ, a message is kept for the brokers' fileReservedTime, unless their disks fill up.",
@@ -82,6 +87,7 @@ export const KINDS = {
   kafka: {
     title: 'Kafka',
     closingCanHarm: true,
+    hasUnregisteredTopics: true,
     trimsAcknowledged: false,
     retentionText: "On Kafka, a message is kept within its topic's retention.ms and retention.bytes.",
     cannot: {
@@ -89,14 +95,13 @@ export const KINDS = {
       delayInOrder: NO_TIMER,
       manageDelayed: NO_TIMER,
       startFrom: NEW_GROUPS,
-      settleDeadLetters:
-        'Every consumer group would get a letter that is written to the topic again. `kafka-delete-records.sh` removes old letters.',
-      resend: 'Every consumer group would get a message that is written to the topic again.',
       forget: 'A group holds back no retention there. `kafka-consumer-groups.sh --delete` deletes one.',
     },
     reach: {
       retry: 'It goes to the topic `GROUP.dead-letters`.',
       reposition: 'The group must have no members.',
+      settleDeadLetters: NEEDS_SDK_MEMBER,
+      resend: NEEDS_SDK_MEMBER,
       search: 'The topic has to be named.',
       stopWrites:
         'The brokers refuse producers at once: by an ACL where the cluster allows one, and otherwise by a size limit.',
@@ -120,3 +125,5 @@ export const refuseOperation = (kind: BrokerKind, operation: TopicOperation): Re
 
 /** On Kafka, a consumer group's dead letters are in the topic of its name with this suffix. */
 export const KAFKA_DEAD_LETTER_SUFFIX = '.dead-letters';
+/** The messages that are resent to it are in the topic with this suffix. */
+export const KAFKA_RESENT_SUFFIX = '.pollux-resent';

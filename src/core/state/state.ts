@@ -75,7 +75,7 @@ import {
   topicNameSchema,
   wallMsSchema,
 } from './state-parts.ts';
-import { kafkaNoteSchema } from './tier/kafka-notes.ts';
+import { kafkaNoteSchema, settledOnKafkaSchema } from './tier/kafka-notes.ts';
 
 // The tier itself.
 
@@ -473,6 +473,7 @@ export const externalClusterSchema = z.strictObject({
   kind: z.enum(['kafka', 'rocketmq']),
   brokerSet: groupNameSchema.optional(),
   addresses: z.array(z.strictObject({ idc: siteNameSchema, address: addressSchema })).min(1),
+  settledLetters: z.array(settledOnKafkaSchema).optional(),
 });
 export type ExternalCluster = Replicated<typeof externalClusterSchema>;
 

@@ -216,6 +216,10 @@ export const messageCalls = ({ nodeApi, catalog, current }: NodeSide): MessageCa
           declaredGroups: catalog.declaredFor(topic),
           batchBytes: topic.batchBytes,
           kafkaNote: topic.kafkaNotes?.find((note) => note.external === external.key),
+          isLeaving:
+            topic.change !== undefined &&
+            topic.change.phase !== 'preparing' &&
+            !topic.change.to.some(({ group }) => group === external.key),
           featureLevel: state.featureLevel,
         });
   },

@@ -460,6 +460,12 @@ const everyCommand: { readonly [Type in Command['type']]: Extract<Command, { typ
     by: 'anna',
     wallMs: 1_000,
   },
+  'externalCluster.noteSettled': {
+    type: 'externalCluster.noteSettled',
+    key: groupKey(ofBilling.cluster, groupName('events')),
+    settled: { consumerGroup: 'billing', topicId: 'id-of-letters', ranges: [[0, 3]] },
+    former: [[0, 1]],
+  },
   'topic.noteOnKafka': {
     type: 'topic.noteOnKafka',
     cluster: ofBilling.cluster,

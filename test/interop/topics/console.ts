@@ -1,6 +1,6 @@
 /** Pause, rewind and dead letters in a real browser, on RocketMQ and Kafka, with messages that stock producers wrote. */
 import assert from 'node:assert/strict';
-import { cannotText, KINDS, whyNot } from '../../../src/core/primitives/broker-kinds.ts';
+import { KINDS } from '../../../src/core/primitives/broker-kinds.ts';
 import { deadLettersLink, flowLink } from '../../../src/reports/places.ts';
 import { reads, startBrowser } from '../../support/browser.ts';
 import { type ConsoleUser, signedInUser } from '../../support/console-user.ts';
@@ -8,6 +8,7 @@ import { eventually } from '../../support/eventually.ts';
 import type { Check } from '../governance/results.ts';
 import { CLUSTER } from '../rocketmq/ground.ts';
 import { checked, type Ground } from './ground.ts';
+import { resentReadersAre } from './kafka/reader.ts';
 import { type Subject, subjectOf, withThree } from './port.ts';
 import { stockClientsOf } from './stock.ts';
 
@@ -28,8 +29,7 @@ async function work(user: ConsoleUser, subject: Subject): Promise<void> {
       await confirm('Resume', `resume ${group}`);
       await eventually('the messages come', async () => got.length === 3);
       await visit(deadLettersLink(name), /1 dead letter.*after \d attempt/);
-      if (whyNot(stock.kind, 'settleDeadLetters') !== null)
-        return reads(main, cannotText(stock.kind, 'settleDeadLetters'));
+      if (stock.kind === 'kafka') await resentReadersAre(subject.ground, group, topic, 1);
       await click('Select these 1');
       await click('Resend…');
       await confirm('Resend', 'dead-letters resend', 'Resent 1 of 1');

@@ -5,12 +5,12 @@
 import assert from 'node:assert/strict';
 import pLimit from 'p-limit';
 import { must } from '../../../src/core/primitives/assert.ts';
-import { cannotText, KINDS, type TopicOperation, whyNot } from '../../../src/core/primitives/broker-kinds.ts';
+import { KINDS } from '../../../src/core/primitives/broker-kinds.ts';
 import { Consumer, type Delivery, Producer } from '../../../src/sdk/index.ts';
 import { eventually, WAIT_LIMIT_MS } from '../../support/eventually.ts';
 import { taken } from '../../support/ground.ts';
 import { type Condition, repeatOn } from '../../support/repeat-on.ts';
-import { APPLY_TIMED_OUT } from '../conditions.ts';
+import { APPLY_TIMED_OUT, NO_RESENT_READER_YET } from '../conditions.ts';
 import type { Check } from '../governance/results.ts';
 import { CLUSTER } from '../rocketmq/ground.ts';
 import { checked, type Ground, PLACES } from './ground.ts';
@@ -101,12 +101,7 @@ export function subjectOf(ground: Ground, stock: Stock, name: string) {
       assert.match(found?.message ?? '', pattern);
       return found?.message ?? '';
     },
-    /** Runs the command where the kind has the operation, and otherwise expects the declared reason. Returns whether it ran. */
-    async attempt(operation: TopicOperation, line: string): Promise<boolean> {
-      if (whyNot(kind, operation) === null) return run(line).then(() => true);
-      await assert.rejects(run(line), (error) => String(error).includes(cannotText(kind, operation)));
-      return false;
-    },
+    resend: (line: string) => repeatOn([NO_RESENT_READER_YET], () => run(line)),
     async send(id: string, sendTimeoutMs = 8_000) {
       const producer = new Producer({ ...client, sendTimeoutMs });
       return producer.send(topic, { id, key: id, body: 'sdk 0' }).finally(() => producer.close());
@@ -145,7 +140,7 @@ export async function withThree(subject: Subject, places?: readonly string[]): P
 }
 
 async function readsAndRepositions(subject: Subject): Promise<void> {
-  const { stock, topic, group, flow, backlogIs, consuming, run, find, attempt } = subject;
+  const { stock, topic, group, flow, backlogIs, consuming, run, find, resend } = subject;
   const beganWallMs = Date.now();
   await withThree(subject);
   await sent(subject, 'mine');
@@ -159,8 +154,8 @@ async function readsAndRepositions(subject: Subject): Promise<void> {
       await eventually('it is a member', async () => (await flow()).members?.[0]?.idc === 'idc-a');
       await backlogIs(0);
       const [{ id } = assert.fail('the SDK finds its own id')] = (await find({ text: 'mine' })).messages;
-      if (await attempt('resend', `message resend ${id} --topic ${topic} --to ${group}`))
-        await eventually('the copy arrives', async () => got[4]?.isResent === true);
+      await resend(`message resend ${id} --topic ${topic} --to ${group}`);
+      await eventually('the copy arrives', async () => got[4]?.isResent === true);
     },
   );
   assert.deepEqual(
@@ -234,7 +229,7 @@ async function sendsAndTails(subject: Subject): Promise<void> {
 }
 
 async function keepsBytes(subject: Subject): Promise<void> {
-  const { ground, stock, topic, group, declare, backlogIs, consuming, attempt } = subject;
+  const { ground, stock, topic, group, declare, backlogIs, consuming, resend } = subject;
   const body = Buffer.from([0x00, 0xff, 0x80, 0xc3, 0x28]);
   const request = { parameters: { topic, consumerGroup: group }, query: { cluster: stock.cluster } };
   const letters = async () =>
@@ -250,9 +245,10 @@ async function keepsBytes(subject: Subject): Promise<void> {
         (await letters()).map(({ bodyBase64, key }) => [bodyBase64, key]),
         [[body.toString('base64'), '0']],
       );
-      if (await attempt('settleDeadLetters', `topic dead-letters resend ${topic} ${group} --all`))
-        await eventually('the letter comes again', async () => got.length === 2);
+      await resend(`topic dead-letters resend ${topic} ${group} --all`);
+      await eventually('the letter comes again', async () => got.length === 2);
       for (const one of got) assert.deepEqual([one.body, one.key], [body, '0']);
+      assert.deepEqual(await letters(), []);
     },
   );
 }

@@ -1,7 +1,7 @@
 /** A record as a message: its headers are the properties, and the last one is the id. Other clients read and write such records too. */
 
 import { isUtf8 } from 'node:buffer';
-import { KAFKA_DEAD_LETTER_SUFFIX } from '../../../core/primitives/broker-kinds.ts';
+import { KAFKA_DEAD_LETTER_SUFFIX, KAFKA_RESENT_SUFFIX } from '../../../core/primitives/broker-kinds.ts';
 
 export const SDK_CLIENT_ID = 'pollux-sdk';
 /** The last header of a record that the SDK has written. */
@@ -9,16 +9,20 @@ export const ID_HEADER = 'pollux-id';
 /** Marks the empty record with which a node finds out whether a partition still takes writes. Those of 0.3.0 may be stored. */
 export const PROBE_HEADER = 'pollux-probe';
 
-/** The headers that a dead letter has in addition to those of its message. */
-export const LETTER_HEADERS = {
-  topic: 'pollux-topic',
-  queue: 'pollux-queue',
-  reason: 'pollux-reason',
-  attempts: 'pollux-attempts',
-} as const;
-
 /** A topic name has at most 249 characters, which two names of a tier can exceed. So a group has one such topic. */
 export const deadLetterTopic = (consumerGroup: string): string => consumerGroup + KAFKA_DEAD_LETTER_SUFFIX;
+
+export const resentTopic = (consumerGroup: string): string => consumerGroup + KAFKA_RESENT_SUFFIX;
+
+/** The Kafka group that reads a consumer group's resent messages of one topic. No name in a tier can have a tilde. */
+export const resentGroup = (consumerGroup: string, topic: string): string =>
+  `${resentTopic(consumerGroup)}~${topic}`;
+
+export const isResentGroup = (name: string): boolean => name.includes(`${KAFKA_RESENT_SUFFIX}~`);
+
+/** The id of a record that another producer has written. */
+export const positionalId = (topic: string, partition: number, offset: number): string =>
+  `${topic}-${partition}-${offset}`;
 
 /** A record of Kafka, byte for byte. */
 export type KafkaRecord = {
@@ -46,27 +50,12 @@ export function recordOf(message: {
   return { key: key === null ? null : Buffer.from(key), value: body, headers };
 }
 
-/** Copies the record's own bytes, because the key and the headers of another producer need not be text. */
-export function letterOf(
-  { key, value, headers }: KafkaRecord,
-  about: {
-    readonly id: string;
-    readonly topic: string;
-    readonly queue: number;
-    readonly reason: string;
-    readonly attempts: number;
-  },
-): KafkaRecord {
-  const own = headers.at(-1)?.[0] === ID_HEADER ? headers.slice(0, -1) : headers;
-  const added = textHeaders({
-    [LETTER_HEADERS.topic]: about.topic,
-    [LETTER_HEADERS.queue]: String(about.queue),
-    [LETTER_HEADERS.reason]: about.reason,
-    [LETTER_HEADERS.attempts]: String(about.attempts),
-    [ID_HEADER]: about.id,
-  });
-  return { key, value, headers: [...own, ...added] };
-}
+/** The size of a record without its framing. */
+export const bytesOf = ({ key, value, headers }: KafkaRecord): number =>
+  headers.reduce(
+    (total, [name, bytes]) => total + Buffer.byteLength(name) + (bytes?.length ?? 0),
+    (key?.length ?? 0) + (value?.length ?? 0),
+  );
 
 /** Bytes that are not UTF-8 are shown with `\xNN` escapes, because decoding would make different keys equal. */
 const textOf = (bytes: Buffer | null): string =>

@@ -3,7 +3,7 @@
  * in a request, so every name of a topic leads to the same owner. `grants.ts` decides what follows for a caller.
  */
 
-import { KAFKA_DEAD_LETTER_SUFFIX } from '../../primitives/broker-kinds.ts';
+import { KAFKA_DEAD_LETTER_SUFFIX, KAFKA_RESENT_SUFFIX } from '../../primitives/broker-kinds.ts';
 import { groupName, keyParts } from '../../primitives/identifiers.ts';
 import { groupBy } from '../../primitives/lists.ts';
 import {
@@ -178,12 +178,11 @@ const claimIn = (state: MetadataState, cluster: string, name: string): Claim | u
 
 function accessOnKafka(state: MetadataState, cluster: string, name: string): TopicAccess {
   if (KAFKA_SYSTEM_TOPICS.has(name)) return { kind: 'system' };
-  // pollux creates a group's dead-letter topic with the group, so only an operator can have given it to an application.
+  // pollux creates a group's own topics with the group, so only an operator can have given one to an application.
   const claim = claimIn(state, cluster, name);
   if (claim !== undefined) return claim;
-  const group = name.endsWith(KAFKA_DEAD_LETTER_SUFFIX)
-    ? name.slice(0, -KAFKA_DEAD_LETTER_SUFFIX.length)
-    : null;
+  const suffix = [KAFKA_DEAD_LETTER_SUFFIX, KAFKA_RESENT_SUFFIX].find((one) => name.endsWith(one));
+  const group = suffix === undefined ? null : name.slice(0, -suffix.length);
   return group !== null && state.consumerGroups.has(`${cluster}/${group}`)
     ? { kind: 'ofConsumerGroup', application: ownerOfGroup(state, cluster, group) }
     : { kind: 'neverOwned' };

@@ -3,7 +3,7 @@
  * they name a group. The SDK reaches it through that broker's own client.
  */
 import { z } from 'zod';
-import type { GroupKey } from '../../primitives/identifiers.ts';
+import { type GroupKey, keyParts } from '../../primitives/identifiers.ts';
 import { LIMITS } from '../../primitives/limits.ts';
 import { groupsOf } from '../../primitives/queue-counts.ts';
 import { accepted, type Result, refused } from '../../primitives/refusal.ts';
@@ -18,6 +18,7 @@ import {
   wallMsSchema,
 } from '../state-parts.ts';
 import { addChange } from './history.ts';
+import { KAFKA_SETTLING_LEVEL, settledOnKafkaSchema } from './kafka-notes.ts';
 
 /** The keys of the external clusters among these queues. */
 export const externalsOf = (
@@ -88,7 +89,8 @@ function set(store: MutableMetadata, { external, by, wallMs }: Replicated<typeof
   const foreign = addresses.find(({ idc }) => store.sites.get(idc)?.kind !== 'idc');
   if (foreign !== undefined)
     return refused('unknownSite', `${foreign.idc} is not an IDC of this tier.`, { field: 'addresses' });
-  store.externalClusters.set(key, external);
+  const settledLetters = former?.settledLetters;
+  store.externalClusters.set(key, settledLetters === undefined ? external : { ...external, settledLetters });
   const detail = `${key}: ${kind} at ${addresses.map(({ address }) => address).join(', ')}`;
   addChange(store, { scope: { kind: 'all' }, change: 'externalClusterSet', by, detail, wallMs });
   return accepted(null);
@@ -116,9 +118,43 @@ function remove(store: MutableMetadata, { key, by, wallMs }: Replicated<typeof r
   return accepted(null);
 }
 
+/** Replaces a consumer group's settled letters, if its ranges are still the `former` ones. */
+const noteSettledSchema = z.strictObject({
+  type: z.literal('externalCluster.noteSettled'),
+  key: groupKeySchema,
+  settled: settledOnKafkaSchema,
+  former: settledOnKafkaSchema.shape.ranges,
+});
+
+function noteSettled(
+  store: MutableMetadata,
+  { key, settled, former }: Replicated<typeof noteSettledSchema>,
+): Result<null> {
+  const external = store.externalClusters.get(key);
+  if (external === undefined) return refused('unknownGroup', `No external cluster ${key} is declared.`);
+  const all = external.settledLetters ?? [];
+  const earlier = all.find(({ consumerGroup }) => consumerGroup === settled.consumerGroup);
+  const ranges = earlier?.topicId === settled.topicId ? earlier.ranges : [];
+  if (ranges.join() !== former.join())
+    return refused(
+      'stale',
+      `Another request has just resent or dropped letters of ${settled.consumerGroup}.`,
+    );
+  // Leaving out removed groups bounds the list by the limit on consumer groups.
+  const others = all.filter(
+    (one) => one !== earlier && store.consumerGroups.has(`${keyParts(key).cluster}/${one.consumerGroup}`),
+  );
+  store.externalClusters.set(key, { ...external, settledLetters: [...others, settled] });
+  return accepted(null);
+}
+
 const level = { command: GOVERNANCE_LEVEL };
 
 export const EXTERNAL_CLUSTER_COMMANDS = [
-  commandRule(setSchema, set, 'routes', level),
+  commandRule(setSchema, set, 'routes', {
+    ...level,
+    fields: { 'external.settledLetters': KAFKA_SETTLING_LEVEL },
+  }),
+  commandRule(noteSettledSchema, noteSettled, 'nothing', { command: KAFKA_SETTLING_LEVEL }),
   commandRule(removeSchema, remove, 'nothing', level),
 ] as const;

@@ -30,7 +30,12 @@ type Cursor = {
   retryAtMs: number;
 };
 
-export type Taken = { readonly partition: number; readonly record: StoredRecord; acknowledge(): void };
+export type Taken = {
+  readonly partition: number;
+  readonly record: StoredRecord;
+  acknowledge(): void;
+  isLost(): boolean;
+};
 
 type Listener = {
   onRecords(): void;
@@ -101,7 +106,12 @@ export class Fetcher {
       const record = buffered.pop();
       if (record === undefined) continue;
       pending.add(record.offset);
-      taken.push({ partition: place.partition, record, acknowledge: () => pending.delete(record.offset) });
+      taken.push({
+        partition: place.partition,
+        record,
+        acknowledge: () => pending.delete(record.offset),
+        isLost: this.isStopped,
+      });
       this.#cursors.delete(cursor);
       this.#cursors.add(cursor);
     }

@@ -23,6 +23,12 @@ export const KAFKA_LIMITS = {
   failuresBeforeReport: 6,
   /** A failure that goes on is reported again after this time. */
   reportAgainMs: 2_000,
+  /** The pause before a member tries again to read resent messages. Kafka logs each request that an ACL denies. */
+  resentPauseMs: { first: 500, longest: 30_000 },
+  /** A larger dead letter is compressed at once. A broker closes the connection at a request of 100 MiB, and names no cause. */
+  plainLetterBytes: 2 * 1024 * 1024,
+  /** What a letter that is too large keeps of its key, its body, its id and its reason. */
+  cutLetterBytes: 1_024,
 } as const;
 
 /** `timeout` is the time for which a leader waits for its replicas. */

@@ -1,5 +1,6 @@
 /** A consumer of the SDK that keeps what it gets and hears. Its group has the name of its first topic. */
 import assert from 'node:assert/strict';
+import { resentGroup } from '../../../../src/brokers/kafka/client/records.ts';
 import { Consumer, type Delivery } from '../../../../src/sdk/index.ts';
 import { eventually } from '../../../support/eventually.ts';
 import type { KafkaGround } from '../ground.ts';
@@ -12,6 +13,13 @@ export const clientOf = ({ redis, kafka }: KafkaGround) => ({
   kafka: kafka.login,
   onEvent: () => undefined,
 });
+
+/** Waits until so many members read the group's resent messages, and one of them has their partition. */
+export const resentReadersAre = ({ kafka }: KafkaGround, group: string, topic: string, count: number) =>
+  eventually(`${count} members of ${group} read resent messages`, async () => {
+    const held: string[] = (await kafka.java('assigned', resentGroup(group, topic))).match(/\d+/g) ?? [];
+    return held.length === count && (count === 0 || held.includes('1'));
+  });
 
 export async function withReader(
   ground: KafkaGround,

@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import type { TestContext } from 'node:test';
 import { KafkaClient, type Target } from '../../../../src/brokers/kafka/client/kafka-client.ts';
 import { type KafkaLibrary, loadKafka } from '../../../../src/brokers/kafka/client/library.ts';
+import { resentTopic } from '../../../../src/brokers/kafka/client/records.ts';
 import type { SourcePlace } from '../../../../src/sdk/external/port.ts';
 
 const TOPIC = 'clicks';
@@ -10,7 +11,9 @@ const GROUP = 'billing';
 export const ERRORS = {
   none: 0,
   offsetOutOfRange: 1,
+  unknownTopic: 3,
   notLeader: 6,
+  tooLarge: 10,
   notEnoughReplicas: 19,
   notEnoughReplicasAfterAppend: 20,
   unknownMember: 25,
@@ -57,6 +60,7 @@ class FakeBroker {
   /** The answer to heartbeats, until the member joins again. */
   heartbeatError: number = ERRORS.none;
   produceError: number = ERRORS.none;
+  maxValueBytes = Number.POSITIVE_INFINITY;
   isCoordinatorDown = false;
   refusesConnections = false;
   /** The member id that each join has named. */
@@ -126,7 +130,8 @@ class FakeBroker {
   }
 
   #produce(records: readonly Produced[]) {
-    const errorCode = this.produceError;
+    const isTooLarge = records.some(({ value }) => value.length > this.maxValueBytes);
+    const errorCode = isTooLarge ? ERRORS.tooLarge : this.produceError;
     const baseOffset = BigInt(this.produced.length);
     if (errorCode === ERRORS.none) this.produced.push(...records);
     return { responses: [{ partitionResponses: [{ index: records[0]?.partition, errorCode, baseOffset }] }] };
@@ -153,11 +158,17 @@ class FakeBroker {
     return [{ name: TOPIC, partitions }];
   }
 
+  /** The topic of resent messages is missing, which must not disturb a consumer. */
   #metadata(names: readonly string[]) {
     const partitions = this.partitions.map((_, index) => ({ partitionIndex: index, leaderId: index }));
     return {
       brokers: this.partitions.map((_, nodeId) => ({ nodeId, host: HOST, port: nodeId + 1 })),
-      topics: names.map((name) => ({ name, topicId: this.topicId, errorCode: 0, partitions })),
+      topics: names.map((name) => ({
+        name,
+        topicId: this.topicId,
+        errorCode: name === resentTopic(GROUP) ? ERRORS.unknownTopic : ERRORS.none,
+        partitions,
+      })),
     };
   }
 

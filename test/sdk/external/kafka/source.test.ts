@@ -217,6 +217,19 @@ test('a message is done only once its dead letter is stored, in the partition th
   );
 });
 
+test('a message that is too large for a dead letter is cut, and its partition goes on', async (t) => {
+  const large = 'x'.repeat(5_000);
+  const { broker, partition, first, pass } = await startReading(t, { entries: [large] });
+  broker.maxValueBytes = large.length - 1;
+  await first(large).putAside('it fails', 1);
+  await pass();
+  assert.equal(partition.committed, 1);
+  assert.deepEqual(
+    broker.produced.map(({ value }) => value.length),
+    [KAFKA_LIMITS.cutLetterBytes],
+  );
+});
+
 test('a source that closes commits what is done, and then leaves the group', async (t) => {
   const { broker, partition, source, first } = await startReading(t, { entries: ['a', 'b'] });
   first('a').acknowledge();

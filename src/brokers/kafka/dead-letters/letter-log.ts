@@ -1,0 +1,73 @@
+/** A consumer group has one topic of dead letters for all its topics. A letter's id is `CLUSTER:TIME-OFFSET`. */
+import { type Result, refused } from '../../../core/primitives/refusal.ts';
+import type { ExternalCluster } from '../../../core/state/state.ts';
+import { countFrom, nextOutside, type Ranges } from '../../../core/topics/messages/offset-ranges.ts';
+import { EXTERNAL_LIMITS, type Subscription } from '../../port.ts';
+import type { AtPlace } from '../access.ts';
+import { orThrow } from '../client/kafka-client.ts';
+import { decodeLetter, type Letter } from '../client/letters.ts';
+import { deadLetterTopic, type StoredRecord } from '../client/records.ts';
+import { logOf } from '../topic-log.ts';
+
+export type StoredLetter = Letter & {
+  readonly id: string;
+  readonly deadWallMs: number;
+  readonly isSettled: boolean;
+};
+
+export const offsetOf = (id: string): number => Number(id.slice(id.lastIndexOf('-') + 1));
+
+/** The offsets of the letters that were resent or dropped. `topicId` is that of the dead-letter topic. */
+export const settledOffsets = (external: ExternalCluster, consumerGroup: string, topicId: string): Ranges =>
+  external.settledLetters?.find((one) => one.consumerGroup === consumerGroup && one.topicId === topicId)
+    ?.ranges ?? [];
+
+export const countUnsettled = (settled: Ranges, oldest: number, end: number): number =>
+  end - oldest - (countFrom(settled, oldest) - countFrom(settled, end));
+
+export const refuseUnknownLetter = ({ consumerGroup, topic }: Subscription, id: string): Result<never> =>
+  refused(
+    'unknownDeadLetter',
+    `${consumerGroup} has no dead letter ${id} of topic ${topic}. \`pollux topic dead-letters list\` shows what there is.`,
+  );
+
+export const refuseUndeclared = (consumerGroup: string, topic: string): Result<never> =>
+  refused('unknownConsumerGroup', `Consumer group ${consumerGroup} is not declared with topic ${topic}.`);
+
+export async function openLetterLog({ client, external, place }: AtPlace, consumerGroup: string) {
+  const partition = orThrow((await client.partitionsOf(deadLetterTopic(consumerGroup)))[0]);
+  const log = logOf(client, [partition]);
+  const [oldest = 0] = await log.offsetsAt('earliest');
+  const [end = 0] = await log.offsetsAt('now');
+  const { topicId } = partition;
+  const settled = settledOffsets(external, consumerGroup, topicId);
+  const lettersOf = (record: StoredRecord): StoredLetter[] => {
+    const letter = decodeLetter(record, place.topic);
+    const { offset, wallMs: deadWallMs } = record;
+    const id = `${place.group}:${deadWallMs}-${offset}`;
+    return letter === null
+      ? []
+      : [{ ...letter, id, deadWallMs, isSettled: nextOutside(settled, offset) !== offset }];
+  };
+  const read = async (from: number) => {
+    if (!(from >= oldest && from < end)) return { letters: [], next: end };
+    const { records, next } = await log.read(0, from, EXTERNAL_LIMITS.kafkaFetchBytes);
+    return { letters: records.flatMap(lettersOf), next };
+  };
+  let lastRead: readonly StoredLetter[] = [];
+  return {
+    topicId,
+    oldest,
+    end,
+    settled,
+    offsetsAt: log.offsetsAt,
+    /** One fetch. It leaves out the letters of other topics. */
+    read,
+    /** Finds a letter that is not settled. Letters that are asked for in the order of their offsets share their fetches. */
+    async find(id: string): Promise<StoredLetter | undefined> {
+      if (!lastRead.some((letter) => letter.id === id)) lastRead = (await read(offsetOf(id))).letters;
+      return lastRead.find((letter) => letter.id === id && !letter.isSettled);
+    },
+  };
+}
+export type LetterLog = Awaited<ReturnType<typeof openLetterLog>>;

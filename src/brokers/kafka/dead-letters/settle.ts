@@ -1,0 +1,145 @@
+/** Resends or drops dead letters. It sends first and records afterwards, so a failure may repeat a message but loses none. */
+import { LIMITS } from '../../../core/primitives/limits.ts';
+import { groupBy } from '../../../core/primitives/lists.ts';
+import { accepted, type Result, refused } from '../../../core/primitives/refusal.ts';
+import { KAFKA_SETTLING_LEVEL } from '../../../core/state/tier/kafka-notes.ts';
+import { partsOfId, type SettleAction } from '../../../core/topics/messages/dead-letters.ts';
+import { withOffsets } from '../../../core/topics/messages/offset-ranges.ts';
+import type { Counted } from '../../../core/topics/messages/views.ts';
+import type { HostNode } from '../../host.ts';
+import { EXTERNAL_LIMITS, type Subscription } from '../../port.ts';
+import type { At, AtPlace } from '../access.ts';
+import type { Original } from '../client/letters.ts';
+import { bytesOf } from '../client/records.ts';
+import {
+  type LetterLog,
+  offsetOf,
+  openLetterLog,
+  refuseUndeclared,
+  refuseUnknownLetter,
+} from './letter-log.ts';
+import { checkResendable, readOriginal, refuseFailedWrite, writeCopies } from './resend.ts';
+
+type Order = {
+  readonly node: Pick<HostNode, 'propose'>;
+  readonly of: Subscription;
+  readonly action: SettleAction;
+  readonly ids: readonly string[];
+};
+
+/** The part of an order at one cluster. Its `ids` are in the order of their offsets. */
+type Settling = Order & { readonly here: AtPlace; readonly log: LetterLog };
+
+/** For a resend, the message of a letter that was cut comes from its topic. */
+async function messageOf({ of, action, here, log }: Settling, id: string): Promise<Result<Original>> {
+  const letter = await log.find(id);
+  if (letter === undefined) return refuseUnknownLetter(of, id);
+  if (letter.cutFromBytes === null || action === 'drop') return accepted(letter.original);
+  const { queue, offset, bornWallMs } = letter.original;
+  const whole = offset === null ? null : await readOriginal(here, queue, offset);
+  // A topic that was created again has another record at that offset.
+  return whole?.bornWallMs === bornWallMs
+    ? accepted(whole)
+    : refused(
+        'unknownRecord',
+        `Dead letter ${id} has only the beginning of its message, and topic ${of.topic} no longer has the whole. It can only be dropped.`,
+      );
+}
+
+const rangesWith = ({ settled, oldest }: LetterLog, ids: readonly string[]) =>
+  withOffsets(settled, ids.map(offsetOf), oldest);
+
+const noteSettled = ({ node, of, here, log }: Settling, ids: readonly string[]): Promise<Result<unknown>> =>
+  node.propose({
+    type: 'externalCluster.noteSettled',
+    key: here.external.key,
+    settled: { consumerGroup: of.consumerGroup, topicId: log.topicId, ranges: rangesWith(log, ids) },
+    former: log.settled,
+  });
+
+/** Reads the letters again batch by batch, because those of one request can have hundreds of megabytes. */
+async function* batchesOf(settling: Settling): AsyncGenerator<Original[]> {
+  let batch: Original[] = [];
+  let bytes = 0;
+  for (const id of settling.ids) {
+    const message = await messageOf(settling, id);
+    if (!message.ok) throw new Error(message.refusal.message);
+    const ownBytes = bytesOf(message.value.record);
+    if (batch.length > 0 && bytes + ownBytes > EXTERNAL_LIMITS.kafkaBatchBytes / 2) {
+      yield batch;
+      batch = [];
+      bytes = 0;
+    }
+    batch.push(message.value);
+    bytes += ownBytes;
+  }
+  yield batch;
+}
+
+async function resend(settling: Settling): Promise<Result<unknown>> {
+  const { of, here, ids, log } = settling;
+  const resendable = await checkResendable(here, of.consumerGroup);
+  if (!resendable.ok) return resendable;
+  let count = 0;
+  try {
+    for await (const batch of batchesOf(settling)) {
+      await writeCopies(here, of.consumerGroup, batch);
+      count += batch.length;
+    }
+  } catch (error) {
+    const sent = ids.slice(0, count);
+    if (count > 0 && rangesWith(log, sent).length <= LIMITS.settledLetterRanges)
+      await noteSettled(settling, sent);
+    return refuseFailedWrite(error, count);
+  }
+  const noted = await noteSettled(settling, ids);
+  return noted.ok
+    ? noted
+    : refused(
+        'timedOut',
+        `${noted.refusal.message} The letters were resent, but may still be listed. Drop those, or they would be sent twice.`,
+      );
+}
+
+/** Finds all letters before it changes any. */
+async function settleAt(here: AtPlace, order: Order): Promise<Result<unknown>> {
+  const { consumerGroup, topic } = order.of;
+  if (here.facts.featureLevel < KAFKA_SETTLING_LEVEL)
+    return refused(
+      'upgradeUnfinished',
+      'Dead letters on Kafka can be resent or dropped only after `pollux tier upgrade finish`.',
+    );
+  if (!here.facts.declaredGroups.includes(consumerGroup)) return refuseUndeclared(consumerGroup, topic);
+  const ids = order.ids.toSorted((one, other) => offsetOf(one) - offsetOf(other));
+  const settling = { ...order, ids, here, log: await openLetterLog(here, consumerGroup) };
+  for (const id of ids) {
+    const found = await messageOf(settling, id);
+    if (!found.ok) return found;
+  }
+  if (rangesWith(settling.log, ids).length > LIMITS.settledLetterRanges)
+    return refused(
+      'limitReached',
+      `The tier remembers ${LIMITS.settledLetterRanges} separate runs of resent or dropped letters. Begin with the oldest, also in the other topics of ${consumerGroup}.`,
+    );
+  return order.action === 'resend' ? resend(settling) : noteSettled(settling, ids);
+}
+
+export async function settleLetters(at: At, order: Order): Promise<Result<Counted>> {
+  let count = 0;
+  for (const [cluster, ids] of groupBy(new Set(order.ids), (id) => partsOfId(id).group)) {
+    const place = order.of.places.find(({ group }) => group === cluster);
+    const settled =
+      place === undefined
+        ? refuseUnknownLetter(order.of, ids[0] ?? '')
+        : await at(place, (here) => settleAt(here, { ...order, ids }));
+    if (!settled.ok)
+      return count === 0
+        ? settled
+        : refused(
+            'timedOut',
+            `${settled.refusal.message} ${count} letters on other brokers were done before.`,
+          );
+    count += ids.length;
+  }
+  return accepted({ count });
+}

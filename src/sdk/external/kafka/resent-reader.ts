@@ -1,0 +1,95 @@
+/**
+ * Reads the messages that were resent to a consumer group, as a member of a separate Kafka group. In the group itself, a subscription
+ * to their topic would fail every rebalance whose leader may not describe it, and that leader can be any stock consumer.
+ *
+ * The reader is a member only while it can read, so the nodes see from the members whether a resend would arrive. It reports no
+ * failure, because the consumer works without it: a refused resend tells the operator what is missing.
+ */
+import { type KafkaClient, orThrow } from '../../../brokers/kafka/client/kafka-client.ts';
+import { decodeLetter, type Original } from '../../../brokers/kafka/client/letters.ts';
+import { fetchRecords, listOffsets } from '../../../brokers/kafka/client/partitions.ts';
+import { resentGroup, resentTopic } from '../../../brokers/kafka/client/records.ts';
+import { pauseMs } from '../../../core/primitives/instant.ts';
+import { pause } from '../../limits.ts';
+import type { SourcePlace } from '../port.ts';
+import type { Taken } from './fetcher.ts';
+import { GroupReader, type ReaderListener } from './group-reader.ts';
+import { KAFKA_LIMITS } from './settings.ts';
+
+type Listener = Omit<ReaderListener, 'onFailure'>;
+type Resent = { readonly taken: Taken; readonly original: Original };
+
+/** Kafka lets a client join a group without any right to its topics, so only a fetch shows that. */
+async function canRead(client: KafkaClient, topic: string): Promise<boolean> {
+  try {
+    const partition = orThrow((await client.partitionsOf(topic))[0]);
+    const from = orThrow((await listOffsets(client, [partition], 'now'))[0]);
+    orThrow((await fetchRecords(client, [{ ...partition, from }], { maxBytes: 1 }))[0]);
+    return true;
+  } catch {
+    return false;
+  }
+}
+
+export class ResentReader {
+  readonly #newClient: () => KafkaClient;
+  readonly #place: SourcePlace;
+  readonly #listener: Listener;
+  readonly #closing = new AbortController();
+  #running: Promise<void> | undefined;
+  #reader: GroupReader | null = null;
+  #endAttempt: () => void = () => undefined;
+
+  constructor(newClient: () => KafkaClient, place: SourcePlace, listener: Listener) {
+    this.#newClient = newClient;
+    this.#place = place;
+    this.#listener = listener;
+  }
+
+  /** Further calls do nothing. */
+  start(): void {
+    this.#running ??= this.#run();
+  }
+
+  /** Passes over the messages of the consumer group's other topics, which have readers of their own. */
+  take(count: number): Resent[] {
+    const resent: Resent[] = [];
+    while (resent.length < count) {
+      const [taken] = this.#reader?.take(1) ?? [];
+      if (taken === undefined) break;
+      const letter = decodeLetter(taken.record, this.#place.topic);
+      if (letter === null) taken.acknowledge();
+      else resent.push({ taken, original: letter.original });
+    }
+    return resent;
+  }
+
+  async close(): Promise<void> {
+    this.#closing.abort();
+    this.#endAttempt();
+    await this.#running;
+  }
+
+  async #run(): Promise<void> {
+    const { signal } = this.#closing;
+    for (let failures = 1; !signal.aborted; failures += 1) {
+      await this.#readUntilFailure(this.#newClient());
+      if (!signal.aborted) await pause(pauseMs(KAFKA_LIMITS.resentPauseMs, failures), signal);
+    }
+  }
+
+  async #readUntilFailure(client: KafkaClient): Promise<void> {
+    const topic = resentTopic(this.#place.consumerGroup);
+    const consumerGroup = resentGroup(this.#place.consumerGroup, this.#place.topic);
+    const ended = new Promise<false>((resolve) => {
+      this.#endAttempt = () => resolve(false);
+    });
+    if (!(await Promise.race([ended, canRead(client, topic)]))) return client.close();
+    const listener = { ...this.#listener, onFailure: this.#endAttempt };
+    const reader = new GroupReader(client, { consumerGroup, topic }, listener);
+    this.#reader = reader;
+    await ended;
+    this.#reader = null;
+    await reader.close();
+  }
+}
