@@ -16,6 +16,7 @@ import { type HttpListenerPorts, readBarrier } from '../endpoint.ts';
 import { checkClosingByMoves } from '../endpoints/closing.ts';
 import { checkRecount, replicaWarnings } from '../endpoints/external-clusters.ts';
 import { checkAllRead } from '../endpoints/rocketmq-topics.ts';
+import { withAdoptions } from './adoptions.ts';
 import { checkClosedTopics } from './closed-topics.ts';
 import { approvalsNeeded, checkGrantable, grantsNeeded } from './consents.ts';
 import { grantWarnings } from './grant-checks.ts';
@@ -113,10 +114,17 @@ export async function checkedPlan(
   if (!approvals.ok) return approvals;
   const ofClosing = await checkClosingByMoves(ports, commands);
   if (!ofClosing.ok) return ofClosing;
-  const ofReplicas = await replicaWarnings(ports, commands);
-  const warningsOf = (command: Command) => [...(ofClosing.value.get(command) ?? []), ...ofReplicas(command)];
+  const [ofReplicas, worded] = await Promise.all([
+    replicaWarnings(ports, commands),
+    withAdoptions(ports, { state, cluster, application: body.application, steps: planned.value }),
+  ]);
   const ofWebhook = await webhookWarnings(ports, cluster, body.application);
-  const steps = planned.value.map(({ change, ...step }) => {
+  const steps = worded.map(({ change, ...step }) => {
+    // An adopted topic keeps the replicas that it has.
+    const warningsOf = (command: Command) =>
+      change.action === 'adopt' && command.type === 'topic.add'
+        ? []
+        : [...(ofClosing.value.get(command) ?? []), ...ofReplicas(command)];
     const warnings = (change.kind === 'application' ? ofWebhook : step.commands.flatMap(warningsOf)).map(
       (text) => `Warning: ${text}`,
     );

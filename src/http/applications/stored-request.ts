@@ -51,9 +51,12 @@ const planLines = (changes: readonly ApplicationChange[]): string[] =>
     ),
   ]);
 
+/** A plan says `create` for an adoption while the brokers do not answer. An adoption that matters shows in the consents and fields. */
+const comparable = (line: string): string => line.replace(/^adopt /, 'create ');
+
 function lacking(lines: readonly string[], others: readonly string[]): string[] {
-  const known = new Set(others);
-  return lines.filter((line) => !known.has(line));
+  const known = new Set(others.map(comparable));
+  return lines.filter((line) => !known.has(comparable(line)));
 }
 
 /** Without a digest, any apply since the request may have replaced the webhook. */

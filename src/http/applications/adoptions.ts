@@ -1,0 +1,64 @@
+/** Finds the topics and consumer groups of a plan that exist on their brokers, although the state does not know them. */
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { ApplicationDeclaration } from '../../contract/applications.ts';
+import { KINDS } from '../../core/primitives/broker-kinds.ts';
+import type { MetadataState, Topic } from '../../core/state/state.ts';
+import { placeOn, type TopicPlace } from '../../core/state/topic-view.ts';
+import type { HttpListenerPorts } from '../endpoint.ts';
+import type { Step } from './steps.ts';
+
+/** An operator can declare topics while their brokers are down, so a plan waits only this long for them. */
+const BROKERS_WAIT_MS = 3_000;
+
+type Plan = {
+  readonly state: MetadataState;
+  readonly cluster: string;
+  readonly application: ApplicationDeclaration;
+  readonly steps: readonly Step[];
+};
+
+const placesToAsk = (state: MetadataState, topic: Topic | undefined): TopicPlace[] =>
+  topic?.queues
+    .map(({ group }) => placeOn(state, topic, group))
+    .filter(({ kind }) => KINDS[kind].hasUnregisteredTopics) ?? [];
+
+async function existingTopics({ governance }: HttpListenerPorts, { state, steps }: Plan): Promise<string[]> {
+  const added = steps
+    .flatMap(({ commands }) => commands)
+    .flatMap((command) => (command.type === 'topic.add' ? command.topic : []));
+  const places = added.flatMap((topic) => placesToAsk(state, topic));
+  if (places.length === 0) return [];
+  const answer = await governance.view('existingTopics', { places });
+  return answer.ok && answer.value.ok ? answer.value.value : [];
+}
+
+/** An inventory is costly, so it is taken only if a new consumer group reads an existing topic at such a place. */
+async function existingGroups(
+  { governance }: HttpListenerPorts,
+  { state, cluster, application }: Plan,
+  adoptedTopics: readonly string[],
+): Promise<string[]> {
+  const exists = (topic: string): boolean =>
+    adoptedTopics.includes(topic) || placesToAsk(state, state.topics.get(`${cluster}/${topic}`)).length > 0;
+  const mayAdopt = application.consumerGroups.some(
+    ({ name, topics = [] }) => !state.consumerGroups.has(`${cluster}/${name}`) && topics.some(exists),
+  );
+  if (!mayAdopt) return [];
+  const inventory = await governance.view('inventory', { cluster });
+  return inventory.ok ? inventory.value.consumerGroups.map(({ name }) => name) : [];
+}
+
+/** The steps, with `adopt` in place of `create` for what exists. This changes only their wording: `consents.ts` decides who may adopt. */
+export async function withAdoptions(ports: HttpListenerPorts, plan: Plan): Promise<Step[]> {
+  const answered = new AbortController();
+  const timedOut = sleep<string[]>(BROKERS_WAIT_MS, [], { signal: answered.signal });
+  const topics = await Promise.race([existingTopics(ports, plan), timedOut]);
+  const groups = await Promise.race([existingGroups(ports, plan, topics), timedOut]);
+  answered.abort();
+  return plan.steps.map((step) => {
+    const { kind, name, action } = step.change;
+    const exists =
+      (kind === 'topic' && topics.includes(name)) || (kind === 'consumerGroup' && groups.includes(name));
+    return action === 'create' && exists ? { ...step, change: { ...step.change, action: 'adopt' } } : step;
+  });
+}
