@@ -14,7 +14,7 @@ import { findGrpcJars, type Jars, KAFKA, VERSIONS } from '../rocketmq/jars.ts';
 import { rocketmqTierOf } from '../rocketmq/pollux-tier.ts';
 import { prepareGround as prepareRocketmq } from '../rocketmq/prepare.ts';
 import { PROXY_PORT, proxyAt } from '../rocketmq/proxy.ts';
-import { type Kafka, prepareKafka } from './kafka/cluster.ts';
+import { type Kafka, prepareKafka, type ServerSettings } from './kafka/cluster.ts';
 
 /** The broker group or external cluster of each kind. */
 export const PLACES = { streams: 'redis-a', rocketmq: 'rocket', kafka: 'events' } as const;
@@ -84,10 +84,20 @@ const nodeLoginsOf = ({ nodeLogin: { tls, sasl } }: Kafka) => [
   { cluster: 'logins', name: 'wrong-name', tls: { ...tls, serverName: 'other.example' }, sasl },
 ];
 
+/** The IDC of each Kafka broker, and further settings of all servers. */
+type KafkaPlan = { readonly idcs: readonly string[]; readonly settings?: ServerSettings };
+
+const THREE_BROKERS: KafkaPlan = { idcs: ['idc-a', 'idc-a', 'idc-b'] };
+
 /** Starts the nodes and Redis. Kafka is only prepared. */
-async function prepareTier(sites: Sites, directory: string, closers: Closers): Promise<KafkaGround> {
+async function prepareTier(
+  sites: Sites,
+  directory: string,
+  closers: Closers,
+  plan = THREE_BROKERS,
+): Promise<KafkaGround> {
   lookEvery(LOOK_EVERY_MS);
-  const kafka = await prepareKafka(sites, directory, 'kafka', ['idc-a', 'idc-a', 'idc-b']);
+  const kafka = await prepareKafka(sites, directory, 'kafka', plan.idcs, plan.settings);
   closers.push(kafka.close);
   const machineFor = (site: string, name: string) => sites.host(site, name);
   const configuration = {
@@ -122,14 +132,14 @@ async function prepareTier(sites: Sites, directory: string, closers: Closers): P
 }
 
 async function startKafka({ kafka, pollux }: KafkaGround, progress: Progress): Promise<void> {
-  progress(`starting three brokers and a controller of Kafka ${KAFKA.version}`);
+  progress(`starting the brokers and the controller of Kafka ${KAFKA.version}`);
   await kafka.start();
   const addresses = kafka.brokers.map(({ address, idc }) => `--address ${address}@${idc}`);
   await pollux(`external-cluster set ${PLACES.kafka} kafka ${addresses.join(' ')}`);
 }
 
 /** The ground without RocketMQ, which starts in half the time. */
-export async function startKafkaGround(progress: Progress): Promise<KafkaGround> {
+export async function startKafkaGround(progress: Progress, plan = THREE_BROKERS): Promise<KafkaGround> {
   const sites = await createSites();
   const directory = mkdtempSync(join(tmpdir(), 'pollux-kafka-'));
   const closers: Closers = [
@@ -137,7 +147,7 @@ export async function startKafkaGround(progress: Progress): Promise<KafkaGround>
     () => sites.close(),
   ];
   try {
-    const ground = await prepareTier(sites, directory, closers);
+    const ground = await prepareTier(sites, directory, closers, plan);
     closers.push(() => ground.redis.tier.close());
     await startKafka(ground, progress);
     return ground;

@@ -24,6 +24,8 @@ import org.apache.kafka.common.utils.SecurityUtils;
 public class KafkaWitness {
   static final HexFormat HEX = HexFormat.of();
   static final Map<String, CountDownLatch> MEMBERS = new ConcurrentHashMap<>();
+  /** By topic, the last `MILLISECONDS WRITTEN CONSUMED` that `bursts` has noted. */
+  static final Map<String, String> COUNTS = new ConcurrentHashMap<>();
   static Map<String, Object> login;
   static Admin admin;
   static KafkaConsumer<byte[], byte[]> offsets;
@@ -131,6 +133,19 @@ public class KafkaWitness {
             for (int nth = 0; nth < Integer.parseInt(rest[1]); nth++)
               producer.send(new ProducerRecord<>(topic, info.partition(), null, (rest[0] + info.partition() + nth).getBytes())).get();
         }
+      }
+      // With the key, the size of the body, and `random` or `zeros`. It answers with the body's digest.
+      case "send-large" -> {
+        byte[] body = new byte[Integer.parseInt(rest[1])];
+        if (rest[2].equals("random")) new Random(1).nextBytes(body);
+        try (var producer = producer("compression.type", "gzip", "max.request.size", 2 * body.length)) {
+          producer.send(new ProducerRecord<>(topic, 0, rest[0].getBytes(), body)).get();
+        }
+        return digest(body);
+      }
+      case "bursts" -> workInBursts(topic);
+      case "counts" -> {
+        return COUNTS.getOrDefault(topic, "0 0 0");
       }
       case "leave" -> MEMBERS.remove(topic).countDown();
       case "history" -> writeHistory(topic.split(","), new Random(Long.parseLong(rest[0])), Integer.parseInt(rest[1]), rest[2].split(","));
@@ -247,6 +262,34 @@ public class KafkaWitness {
       }
     }
     return joined(bodies.stream());
+  }
+
+  /**
+   * Every ten seconds a member handles 100 records at once, and commits. It stays with one partition for two such bursts, while the
+   * others rest. A producer writes four records a second meanwhile. Both end when the member is told to leave.
+   */
+  static void workInBursts(String topic) throws Exception {
+    var left = MEMBERS.computeIfAbsent(topic, name -> new CountDownLatch(1));
+    var partitions = partitionsOf(topic);
+    var own = settings("group.id", topic, "enable.auto.commit", false, "auto.offset.reset", "earliest", "max.poll.records", 100);
+    try (var producer = producer(); var consumer = new KafkaConsumer<>(own, new ByteArrayDeserializer(), new ByteArrayDeserializer())) {
+      int written = 0;
+      int consumed = 0;
+      while (written < 3_000) producer.send(new ProducerRecord<>(topic, written++ % partitions.size(), null, new byte[10]));
+      producer.flush();
+      consumer.subscribe(List.of(topic));
+      for (int burst = 0; left.getCount() > 0; burst++) {
+        if (burst > 0) {
+          consumer.pause(partitions);
+          consumer.resume(List.of(partitions.get(burst / 2 % partitions.size())));
+        }
+        while (consumed < 100 * (burst + 1) && left.getCount() > 0) consumed += consumer.poll(Duration.ofMillis(200)).count();
+        consumer.commitSync();
+        COUNTS.put(topic, System.currentTimeMillis() + " " + written + " " + consumed);
+        for (int nth = 0; nth < 40 && !left.await(250, TimeUnit.MILLISECONDS); nth++)
+          producer.send(new ProducerRecord<>(topic, written++ % partitions.size(), null, new byte[10]));
+      }
+    }
   }
 
   /** One producer for each codec writes the same records to all topics. The first three interleave transactions, and abort half. */

@@ -23,6 +23,7 @@ const SCRAM = 'SCRAM-SHA-512';
 const PASSWORD = randomUUID();
 const MODULES = 'org.apache.kafka.common.security';
 
+export type ServerSettings = Parameters<typeof propertiesOf>[0];
 export type Kafka = Awaited<ReturnType<typeof prepareKafka>>;
 
 const commonSettings = (controller: Host) => ({
@@ -85,7 +86,7 @@ async function prepareServer(
   host: Host,
   id: number,
   directory: string,
-  settings: Parameters<typeof propertiesOf>[0],
+  settings: ServerSettings,
 ): Promise<JavaProcess> {
   const [file, data] = [join(directory, `${id}.properties`), join(directory, `${id}-data`)];
   writeFileSync(file, propertiesOf({ ...settings, 'node.id': id, 'log.dirs': data }));
@@ -119,14 +120,20 @@ async function prepareServer(
   return new JavaProcess(host, { ...program, main: 'kafka.Kafka', parameters: [file] });
 }
 
-export async function prepareKafka(sites: Sites, parent: string, name: string, idcs: readonly string[]) {
+export async function prepareKafka(
+  sites: Sites,
+  parent: string,
+  name: string,
+  idcs: readonly string[],
+  settings: ServerSettings = {},
+) {
   const directory = join(parent, name);
   mkdirSync(directory);
   const third = await sites.host('witness', `${name}-c`);
   const hosts: Host[] = [];
   for (const [id, idc] of idcs.entries()) hosts.push(await sites.host(idc, `${name}-${id}`));
   const { pemFile, caFile, passwordFile, ca } = writeSecrets(directory, hosts);
-  const common = commonSettings(third);
+  const common = { ...commonSettings(third), ...settings };
   const controller = await prepareServer(third, CONTROLLER_ID, directory, {
     ...common,
     'process.roles': 'controller',

@@ -9,7 +9,7 @@ import { clientOf } from './reader.ts';
 export const keys = (count: number): string[] => Array.from({ length: count }, (_, at) => `key-${at}`);
 
 /** A topic, and the consumer group of the same name. */
-function stageOf(ground: KafkaGround, topic: string) {
+export function stageOf(ground: KafkaGround, topic: string) {
   const { admin } = ground.redis;
   const flows = async () => taken(await admin.call('flowList', { query: { topic } }), 'the flows');
   const alerts = async () => taken(await admin.call('alertList', { query: {} }), 'the alerts').alerts;
@@ -26,6 +26,17 @@ function stageOf(ground: KafkaGround, topic: string) {
     java: (verb: string, ...rest: (string | number)[]) => ground.kafka.java(verb, topic, ...rest),
     reposition: (verb: 'Rewind' | 'Skip', to: 'earliest' | 'now' | { wallMs: number }, plan = false) =>
       admin.call(`consumerGroup${verb}`, { parameters: { consumerGroup: topic }, body: { to, plan } }),
+    /** Applies an application of the class S4, which has no bounds. */
+    async declare(name: string, sections: object): Promise<void> {
+      const application = {
+        name,
+        owner: `team-kafka-${name}`,
+        contact: `${name}@example.com`,
+        class: 'S4' as const,
+        ...sections,
+      };
+      taken(await admin.call('applicationApply', { body: { application } }), `the apply of ${name}`);
+    },
     async ownerHears(name: string, pattern: RegExp): Promise<void> {
       await eventually(`the alert ${name}`, async () => (await alert(name)) !== undefined);
       assert.match(JSON.stringify(await alert(name)), pattern);
