@@ -182,6 +182,8 @@ function setConsumers(
         consumerGroup: group.name,
         members: isProxied && known.sessions === null ? null : members,
         namesakes: namesakesIn(listed),
+        // A push consumer commits every 5 s, but an application that pulls decides that itself.
+        commitsInBatches: part.isPulling && part.members.length > 0,
         isPaused,
         ...(at === 0 ? { deadLetters, retries } : { deadLetters: 0 }),
         allDeadLetters: deadLetters,

@@ -1,6 +1,6 @@
 /**
- * Kafka's stock consumers commit in batches, sometimes minutes apart, and their position does not move in between. So such a
- * group is judged over a window of its last commits, as Burrow does, and not from one sample to the next.
+ * Kafka's stock consumers and RocketMQ's pull consumers commit in batches, sometimes minutes apart, and their position does not
+ * move in between. So such a group is judged over a window of its last commits, as Burrow does, and not from one sample to the next.
  */
 import type { QueuePosition } from '../readings.ts';
 import { FLOW_LIMITS } from './limits.ts';

@@ -234,8 +234,9 @@ function nextConsumer(
       commitsInBatches && readerKeysOf(consumerGroup, position).some((key) => step.committers.has(key));
     const measured = overCommits(earlier, next, {
       growth: queue.growth,
-      intervalMs,
-      commitsInBatches,
+      // A paused group has nothing to commit, so its next commit does not become overdue.
+      intervalMs: isPaused ? 0 : intervalMs,
+      commitsInBatches: commitsInBatches && !isPaused,
       hasReaderCommitted,
     });
     // In a skip pollux has moved the offset, and the group has consumed nothing. Its rate is measured anew.

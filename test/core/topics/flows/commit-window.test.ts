@@ -37,6 +37,16 @@ test('one that stops is stuck after twice its usual time between commits', () =>
   assert.equal(stockConsumer().run(60).set({ reads: 0 }).run(20).flow.cause, 'stuck');
 });
 
+test('a pause makes no commit overdue, neither while it lasts nor after it', () => {
+  const traffic = stockConsumer();
+  commitRarely(traffic, 1_000, 3);
+  traffic.isPaused = true;
+  assert.equal(traffic.set({ reads: 0 }).run(600).flow.consumedPerSecond, 0);
+  assert.deepEqual(traffic.raised, []);
+  traffic.isPaused = false;
+  assert.deepEqual(commitRarely(traffic.run(5), 1_000, 2), ['none', 'catchingUp']);
+});
+
 test('a member that works on one queue at a time is counted once', () => {
   for (const commitEveryS of [1, 5, 20, 60]) {
     const traffic = stockConsumer().set({ writes: 10 });
