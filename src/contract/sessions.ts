@@ -168,7 +168,7 @@ const clientSchema = z.object({
       sizeBytes: histogramOf(BUCKETS.sizeBytes).readonly(),
     })
     .nullable(),
-  /** Messages that the client sent or handled per second, between the client's last reports. */
+  /** Messages that the client sent or handled per second, by its reports of the last 15 s. */
   perSecond: z.number().nullable(),
   problems: problemsSchema,
   /** The client's state as a member of a consumer group; null for a producer. */

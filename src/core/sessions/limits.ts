@@ -35,8 +35,8 @@ export const SESSION_LIMITS = {
    * count as clients' silence.
    */
   stallMs: 1_000,
-  /** The shortest time over which a client's message rate is measured. */
-  rateMs: 1_000,
+  /** A client's message rate covers about `windowMs`, as the rates of flows do, in steps of at least `shortestMs`. */
+  clientRate: { shortestMs: 1_000, windowMs: 15_000 },
   /**
    * Paces rebalances: the queues and subscriptions assigned per millisecond on average, and the burst that small
    * rebalances may use without a pause.

@@ -28,6 +28,7 @@ import {
   type SessionAssignment,
   type SessionReport,
 } from '../streams/session-messages.ts';
+import { perSecondOf, type RateMark, withMark } from './client-rate.ts';
 import { JavaCallers } from './java-callers.ts';
 import { POLL_LIMITS, SESSION_LIMITS } from './limits.ts';
 import { listKey, type PolledList, Pollers } from './pollers.ts';
@@ -45,7 +46,7 @@ type Session = {
   heardMs: number;
   /** The request that has been held since `heardMs`. */
   waiting: Requester | null;
-  rate: { readonly sinceMs: number; readonly succeeded: number; readonly perSecond: number | null };
+  rateMarks: readonly RateMark[];
 };
 
 const OUTCOMES = ['succeeded', 'failed', 'retried', 'deadLetters'] as const;
@@ -267,7 +268,7 @@ export class SessionRegistry {
     const share = known === undefined && consumer === null ? SESSION_LIMITS.shareOpenToProducers : 1;
     const room = this.#reserve(known === undefined ? 1 : 0, bytes - (known?.bytes ?? 0), share);
     if (!room.ok) return room;
-    const rate = { sinceMs: nowMs, succeeded: measures.succeeded, perSecond: null };
+    const rateMarks = [{ atMs: nowMs, succeeded: measures.succeeded }];
     const session: Session = known ?? {
       key: sessionKey(cluster, consumer?.consumerGroup ?? '', report.session),
       cluster,
@@ -276,7 +277,7 @@ export class SessionRegistry {
       bytes,
       heardMs: nowMs,
       waiting: null,
-      rate,
+      rateMarks,
     };
     this.#count(session, report, nowMs);
     session.report = report;
@@ -307,10 +308,7 @@ export class SessionRegistry {
       const growth = measures[outcome] - session.report.measures[outcome];
       if (growth > 0 && growth <= most) totals[outcome] += growth;
     }
-    const passedMs = nowMs - session.rate.sinceMs;
-    if (passedMs < SESSION_LIMITS.rateMs) return;
-    const perSecond = (Math.max(0, measures.succeeded - session.rate.succeeded) * 1_000) / passedMs;
-    session.rate = { sinceMs: nowMs, succeeded: measures.succeeded, perSecond };
+    session.rateMarks = withMark(session.rateMarks, { atMs: nowMs, succeeded: measures.succeeded });
   }
 
   /**
@@ -557,7 +555,7 @@ export class SessionRegistry {
   }
 
   #rowOf(kept: Session, now: Instant): ClientRow {
-    const { cluster, place, heardMs, rate } = kept;
+    const { cluster, place, heardMs, rateMarks } = kept;
     const { session, application, version, idc, topics, measures, ordersSeen, gateway } = kept.report;
     const assignment = this.#assignmentOf(kept, now);
     return {
@@ -570,7 +568,7 @@ export class SessionRegistry {
       ...(gateway && { gateway }),
       heardMsAgo: now.monotonicMs - heardMs,
       measures,
-      perSecond: rate.perSecond,
+      perSecond: perSecondOf(rateMarks),
       problems: assignment.ok ? assignment.value.problems : [assignment.refusal],
       consumer:
         place?.roster.viewOf(place.member, assignment.ok && assignment.value.orders === ordersSeen) ?? null,
