@@ -10,7 +10,10 @@ import { ENVIRONMENT } from '../environment.ts';
 import { fetchedJars, NEEDS_JAVA } from '../java-suite.ts';
 import { progress } from '../progress.ts';
 import { tryAlarms } from './alarms.ts';
+import { type Brokers, KINDS } from './brokers.ts';
 import { CASES } from './cases.ts';
+import { ratesAreTrue } from './figures/rates.ts';
+import { adoptionSparesStockClients, idleGroupIsItsTeams, lostGrantIsTold } from './figures/warnings.ts';
 import { type Ground, type GroundOptions, startGround } from './ground.ts';
 import { findPrograms } from './monitoring.ts';
 import { tryRocketmqLimits } from './protection/rocketmq-limits.ts';
@@ -68,6 +71,39 @@ describe('the commonest cases', NEEDS_JAVA, () => {
   test('services: a service gets its rules from the file', async (t) => {
     await report(t, await tryServices(await ground.get()));
   });
+});
+
+describe('figures: rates and warnings beside what the clients do', {
+  ...NEEDS_JAVA,
+  ...long('governance'),
+  concurrency: true,
+}, () => {
+  const ground = sharedGround({ hasFailover: false });
+  let enforcing: Promise<unknown> | undefined;
+
+  for (const kind of KINDS.filter((one) => one === (ENVIRONMENT.INTEROP_KIND ?? one))) {
+    const onKind = async (work: (on: Ground, brokers: Brokers) => Promise<void>): Promise<void> => {
+      const started = await ground.get();
+      enforcing ??= started.pollux('secure', 'enforce-grants');
+      await enforcing;
+      await work(
+        started,
+        must(
+          started.brokers.find((one) => one.kind === kind),
+          `the ground has ${kind}`,
+        ),
+      );
+    };
+    if (kind === 'rocketmq')
+      test(`rates-${kind}: they equal the counts of consumers that burst or commit rarely`, (t) =>
+        onKind((on, brokers) => ratesAreTrue(on, brokers, (line) => t.diagnostic(line))));
+    test(`grant-${kind}: its loss is told to the reading team, and stops no stock client`, () =>
+      onKind(lostGrantIsTold));
+    test(`adoption-${kind}: its warning says whom it binds`, () => onKind(adoptionSparesStockClients));
+    if (kind === 'streams')
+      test(`idle-${kind}: a team's idle group alerts that team by its class, and no operator`, () =>
+        onKind(idleGroupIsItsTeams));
+  }
 });
 
 describe('every way to break the traffic', { ...NEEDS_JAVA, ...long('governance') }, () => {

@@ -44,12 +44,16 @@ final class Workload {
       while (handlingMs == HANGS) Thread.sleep(100);
       long takesMs = handlingMs;
       if (takesMs > 0) Thread.sleep(takesMs);
-      Say.line("{\"got\":" + Say.text(name) + ",\"of\":\"\",\"n\":" + handled.getAndIncrement()
-          + ",\"key\":\"\",\"atMs\":" + System.currentTimeMillis() + ",\"afterMs\":0}");
+      tellHandled(name, handled.getAndIncrement());
       return takesMs == FAILS ? ConsumeConcurrentlyStatus.RECONSUME_LATER : ConsumeConcurrentlyStatus.CONSUME_SUCCESS;
     } catch (InterruptedException stopped) {
       return ConsumeConcurrentlyStatus.RECONSUME_LATER;
     }
+  }
+
+  static void tellHandled(String name, long nth) {
+    Say.line("{\"got\":" + Say.text(name) + ",\"of\":\"\",\"n\":" + nth
+        + ",\"key\":\"\",\"atMs\":" + System.currentTimeMillis() + ",\"afterMs\":0}");
   }
 
   private static synchronized DefaultMQProducer producer(String nameServers) throws Exception {
@@ -93,6 +97,12 @@ final class Workload {
         return "null";
       case "leave":
         MEMBERS.remove(of[1]).consumer.shutdown();
+        return "null";
+      case "pull":
+        Batching.join(nameServers, of[1], of[2], Long.parseLong(of[3]));
+        return "null";
+      case "end-pull":
+        Batching.leave(of[1]);
         return "null";
       default:
         throw new IllegalArgumentException(of[0]);
