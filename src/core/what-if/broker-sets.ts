@@ -109,6 +109,18 @@ function alone(master: ServerView, otherwise: Outlook): Outlook {
   ]);
 }
 
+/** The outlook for a master that is left with this many brokers in sync, including itself. */
+function withCopies(
+  { fixedCopies = 1 }: BrokerSet,
+  copies: number,
+  master: ServerView,
+  otherwise: Outlook,
+): Outlook {
+  if (copies >= fixedCopies) return copies === 1 ? alone(master, otherwise) : otherwise;
+  const detail = `${master.id} waits for ${fixedCopies} copies of each message (inSyncReplicas), and gets ${copies}. Bring the missing brokers back.`;
+  return outlook('blocked', 'shortage', detail, { nextMaster: master });
+}
+
 /**
  * A simulated answer of this broker to an election's probe. Members of the sync state set have every acknowledged
  * message, so their offsets are treated as equal.
@@ -211,7 +223,7 @@ function replace(scene: Scene, leader: NodeView, death: DeathKind): Outlook {
     loss: isUnclean ? UNKNOWN_LOSS : NO_LOSS,
     degraded: isDegraded({ ...set, master: next.id, syncStateSet: [next, ...joining].map(({ id }) => id) }),
   });
-  return joining.length === 0 ? alone(next.server, elected) : elected;
+  return withCopies(set, 1 + joining.length, next.server, elected);
 }
 
 function keep({ after, set, master, slaves, leader }: Scene): Outlook {
@@ -241,5 +253,5 @@ function keep({ after, set, master, slaves, leader }: Scene): Outlook {
     pauseMs: isStuck ? Math.max(stuckMs, after.leaderlessMs) : ESTIMATES_MS.slaveDropped,
     degraded: isDegraded({ ...set, syncStateSet }),
   });
-  return syncStateSet.length === 1 ? alone(nextMaster, goesOn) : goesOn;
+  return withCopies(set, syncStateSet.length, nextMaster, goesOn);
 }

@@ -116,6 +116,16 @@ test('the pause that is foreseen for a frozen slave covers the one that follows'
   assert.ok(pausedMs <= foreseenMs && foreseenMs < pausedMs + 6_000, `${foreseenMs} and ${pausedMs}`);
 });
 
+test('a set that waits for all three copies is foreseen to block when any broker dies', () => {
+  const brokers = new BrokerTier([IDC_A, IDC_A, IDC_B]).upgraded().begin();
+  commit({ type: 'brokerSet.noteWrites', name: NAME, fixedCopies: 3 })(brokers);
+  brokers.run(6_000);
+  for (const id of [1, 2]) {
+    const [row] = askLoop(brokers.tier.loop(B), brokers.tier.now, killed(id).asked).rows;
+    assert.equal(`${row?.outcome} ${row?.cause}`, 'blocked shortage');
+  }
+});
+
 test('the third silent master within a minute is waited for', () => {
   const brokers = new BrokerTier([IDC_A, IDC_A, IDC_B]).begin();
   const freezeMaster = (): number => {
