@@ -35,6 +35,8 @@ export type Situation = {
   readonly silentMs: number | null;
   /** The records of failovers and other moves of masters, newest first. */
   readonly stories: readonly Story[];
+  /** Whether the viewer's token is a team's. Everybody else gets the operators' headline. */
+  readonly isForTeam?: boolean;
 };
 
 const ALERTS_LINK = { text: 'See what helps', href: linkTo(['alerts']) };
@@ -298,7 +300,11 @@ function well(frame: PulseFrame): Headline {
     const text = master === null ? `${moved.name} gets its first master.` : `${moved.name} moves its master.`;
     return { tone: 'busy', text, detail: 'An operator has asked for that.', link: openLink(moved) };
   }
-  const sizes = `${counted(sums.groups, 'group')}, ${counted(sums.servers, 'server')}, ${counted(sums.topics, 'topic')}.`;
+  const ofTeams =
+    frame.teamAlerts === undefined
+      ? ''
+      : ` Teams have ${counted(frame.teamAlerts.count, 'alert')} of their own.`;
+  const sizes = `${counted(sums.groups, 'group')}, ${counted(sums.servers, 'server')}, ${counted(sums.topics, 'topic')}.${ofTeams}`;
   const closed = idcs.find(({ state }) => state !== 'active');
   if (closed !== undefined) {
     const link = { text: 'Return into it', href: linkTo(['drills']) };
@@ -321,7 +327,18 @@ function well(frame: PulseFrame): Headline {
   return { tone: 'ok', text: isProven ? 'All well. Any one site may be lost.' : 'All well.', detail: sizes };
 }
 
-export function headlineOf({ frame, silentMs, stories }: Situation): Headline {
+function withoutTeamAlerts(frame: PulseFrame): PulseFrame {
+  const { teamAlerts, alerts, health, sums } = frame;
+  if (teamAlerts === undefined) return frame;
+  return {
+    ...frame,
+    health: { ...health, level: teamAlerts.levelWithout },
+    alerts: alerts.filter(({ id = '' }) => !teamAlerts.listedIds.includes(id)),
+    sums: { ...sums, alerts: sums.alerts - teamAlerts.count },
+  };
+}
+
+export function headlineOf({ frame, silentMs, stories, isForTeam = false }: Situation): Headline {
   if (frame === null && silentMs === null) return { tone: 'quiet', text: 'Asking the tier…', detail: '' };
   if (frame === null || silentMs !== null) {
     const age = frame === null ? '' : `What you see is ${spanText(silentMs)} old. `;
@@ -329,7 +346,7 @@ export function headlineOf({ frame, silentMs, stories }: Situation): Headline {
   }
   const urgent = withoutLeader(frame) ?? lostIdc(frame, stories) ?? critical(frame, stories);
   if (urgent !== null) return urgent;
-  const amiss = nodesAway(frame) ?? warning(frame);
+  const amiss = nodesAway(frame) ?? warning(isForTeam ? frame : withoutTeamAlerts(frame));
   const planned = drill(frame);
   const both: Headline | null =
     planned === null || amiss === null

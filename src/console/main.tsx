@@ -7,7 +7,7 @@ import type { PulseFrame } from '../contract/pulse.ts';
 import { linkTo } from '../reports/places.ts';
 import { headlineOf } from './headline.ts';
 import { listenToKeys } from './keyboard.ts';
-import { dialog, followAddress, openDialog, place, SECTIONS, SIDES, side } from './navigation.ts';
+import { dialog, followAddress, openDialog, place, SECTIONS, SIDES, side, sideOfRole } from './navigation.ts';
 import { Alerts } from './pages/alerts.tsx';
 import { Application } from './pages/application.tsx';
 import { ApplicationFile, NewApplication } from './pages/application-form.tsx';
@@ -46,7 +46,12 @@ import { keepNamesWhole } from './whole-names.tsx';
 import { type Tone, timeText } from './words.ts';
 
 const headline = computed(() =>
-  headlineOf({ frame: frame.value, silentMs: silentMs.value, stories: stories.value }),
+  headlineOf({
+    frame: frame.value,
+    silentMs: silentMs.value,
+    stories: stories.value,
+    isForTeam: sideOfRole.value === 'team',
+  }),
 );
 const spoken = computed(() => (lockedOut.value === null ? headline.value.text : 'Sign in'));
 const pathKey = computed(() => linkTo(place.value.path));

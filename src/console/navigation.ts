@@ -29,7 +29,7 @@ export const SECTIONS = [
   { path: 'alerts', name: 'Alerts', key: 'a', side: null },
 ] as const;
 
-const sideOfRole = computed(() =>
+export const sideOfRole = computed(() =>
   caller.value?.role === 'owner' || caller.value?.role === 'client' ? 'team' : 'operations',
 );
 const lastSide = signal<keyof typeof SIDES | null>(null);

@@ -145,6 +145,10 @@ const pulseFrameSchema = z.object({
   appliedIndex: countSchema,
   /** The overall health, as in `/v1/status`. */
   health: z.object({ level: levelSchema, reasons: z.array(z.string()) }),
+  /** The alerts that a team has to act on: their number, those in `alerts`, and the health without them. Absent if there are none. */
+  teamAlerts: z
+    .object({ count: countSchema, listedIds: z.array(z.string()), levelWithout: levelSchema })
+    .optional(),
   nodes: z.array(nodeSchema),
   /** The network link between each pair of nodes. */
   links: z.array(pulseLinkSchema),

@@ -66,6 +66,29 @@ describe('the headline', () => {
     ]);
   });
 
+  it("leaves a team's alerts out of the operators' headline", () => {
+    const idle = { ...ofApplication('consumerGone', 'shop'), id: 'idle' };
+    const onlyOfTeams: PulseFrame = {
+      ...alerting([idle], 30),
+      teamAlerts: { count: 30, listedIds: ['idle'], levelWithout: 'ok' },
+    };
+    assert.match(said(onlyOfTeams), /^ok: All well/);
+    assert.match(shown(onlyOfTeams)[1], /Teams have 30 alerts of their own/);
+    assert.match(
+      headlineOf({ frame: onlyOfTeams, silentMs: null, stories: [], isForTeam: true }).text,
+      /shop/,
+    );
+    const teamAlerts = { count: 1, listedIds: ['idle'], levelWithout: 'warning' as const };
+    assert.equal(
+      said({ ...alerting([ofNode('nodeDiskSlow'), idle]), teamAlerts }),
+      'warning: pollux-b has an alert.',
+    );
+    assert.equal(
+      said({ ...alerting([ofApplication('webhookFails', 'audit'), idle]), teamAlerts }),
+      'warning: Application audit has an alert.',
+    );
+  });
+
   it('shows every alert by its meaning, and never by its name', () => {
     for (const [name, { meaning }] of Object.entries(ALERTS)) {
       assert.deepEqual(shown(alerting([ofNode(name)])), ['pollux-b has an alert.', `${meaning}.`]);

@@ -46,10 +46,13 @@ export class OperatorPages {
   }
 }
 
+/** Only an operator can answer an application's request, or tell a team that its webhook fails. */
+export const isOnlyForTeam = (alert: Alert): boolean =>
+  alert.subject.kind === 'application' && !isNamed(alert, 'approvalRequested', 'webhookFails');
+
 /** How long an alert has to last before the operators hear of it. Infinite if they never do. */
 function waitMsOf(alert: Alert, isIdcInDoubt: boolean): number {
-  if (alert.subject.kind === 'application')
-    return isNamed(alert, 'approvalRequested', 'webhookFails') ? 0 : Infinity;
+  if (alert.subject.kind === 'application') return isOnlyForTeam(alert) ? Infinity : 0;
   if (alert.causedBy !== undefined || !isTrouble(alert) || isNamed(alert, 'webhookFails')) return Infinity;
   // Every restart of a server or a node raises some warnings for a moment.
   if (!isCritical(alert)) return NOTIFICATION_LIMITS.operatorsWarningMs;

@@ -74,9 +74,9 @@ function* troublesOfTier(
   nodeApi: HealthApi,
   servers: Iterable<ServerHealth>,
   nodeAlerts: readonly Alert[],
+  alerts: readonly Alert[],
 ): Generator<Trouble | null> {
   const { self, nodes } = nodeApi.nodeHealth();
-  const alerts = nodeApi.alerts();
   // A lost IDC explains most other reasons, so it is named first.
   yield* [...lostIdcsIn(alerts).values()].map(alertTrouble);
   yield* nodeAlerts.filter(isTrouble).map(alertTrouble);
@@ -103,9 +103,10 @@ export function* judgeHealth(
   nodeApi: HealthApi,
   servers: Iterable<ServerHealth>,
   nodeAlerts: readonly Alert[],
+  alerts: readonly Alert[] = nodeApi.alerts(),
 ): Steps<TierHealth> {
   const [critical, others] = [new Map<string, Set<string>>(), new Map<string, Set<string>>()];
-  for (const trouble of troublesOfTier(nodeApi, servers, nodeAlerts)) {
+  for (const trouble of troublesOfTier(nodeApi, servers, nodeAlerts, alerts)) {
     if (trouble !== null) {
       const names = trouble.isCritical ? critical : others;
       names.set(trouble.what, (names.get(trouble.what) ?? new Set<string>()).add(trouble.who));

@@ -41,6 +41,7 @@ import {
   serversOf,
   troublesOf,
 } from './rows.ts';
+import { withoutTeamAlerts } from './team-alerts.ts';
 
 type Cost = keyof PulseFrame['sums']['byNextFailure'];
 
@@ -263,7 +264,7 @@ export class GroupBoard {
   *search(query: PulseGroupsQuery): Steps<PulseGroupsAnswer> {
     const { nodeApi, clock } = this.#ports;
     if (clock.now().monotonicMs - this.#refreshedMs >= PULSE_LIMITS.frameEveryMs)
-      yield* this.refresh(nodeApi.alerts());
+      yield* this.refresh(yield* withoutTeamAlerts(nodeApi.alerts(), nodeApi.state()));
     const words = query.search.toLowerCase().match(/\S+/g) ?? [];
     const found: Entry[] = [];
     yield* visit(this.#byName, (entry) => {

@@ -21,6 +21,7 @@ import { drillSummaryView } from '../endpoints/site-moves.ts';
 import { nodesOf } from '../endpoints/status.ts';
 import { stopView } from '../endpoints/stops.ts';
 import type { GroupBoard } from './board.ts';
+import { withoutTeamAlerts } from './team-alerts.ts';
 
 export type SharedFrame = Omit<PulseFrame, 'asked'>;
 
@@ -87,8 +88,16 @@ export function* makeFrame(
   const alerts: readonly Alert[] = nodeApi.alerts();
   const nodeAlerts = ports.nodeAlerts();
   yield LARGE_STEP;
-  yield* board.refresh(alerts);
+  const ofOperators = yield* withoutTeamAlerts(alerts, nodeApi.state());
+  yield* board.refresh(ofOperators);
   const health = yield* judgeHealth(nodeApi, board.unwellServers(), nodeAlerts);
+  const ofTeams = alerts.length - ofOperators.length;
+  const withoutTeams =
+    ofTeams === 0 ? health : yield* judgeHealth(nodeApi, board.unwellServers(), nodeAlerts, ofOperators);
+  const forOperators = new Set(ofOperators);
+  const troublesOperators = (alert: Alert): boolean => isTrouble(alert) && forOperators.has(alert);
+  const listed = firstOf(alerts, PULSE_SIZES.alerts, isAboutIdc, isCritical, troublesOperators, isTrouble);
+  const listedIds = listed.flatMap((alert) => (forOperators.has(alert) ? [] : alert.id));
   const groups = yield* board.worst();
   const sums = yield* board.sums();
   const idcs = yield* idcsOf(ports, traffic, lostIdcsIn(alerts));
@@ -102,6 +111,7 @@ export function* makeFrame(
     stale: !nodeApi.isCurrent(),
     appliedIndex: state.appliedIndex,
     health,
+    ...(ofTeams > 0 && { teamAlerts: { count: ofTeams, listedIds, levelWithout: withoutTeams.level } }),
     nodes: nodesOf(ports),
     links: linksOf(ports),
     idcs,
@@ -112,10 +122,7 @@ export function* makeFrame(
       stops: state.stops.length,
     },
     groups,
-    alerts: [
-      ...nodeAlerts.map(alertAnswer),
-      ...firstOf(alerts, PULSE_SIZES.alerts, isAboutIdc, isCritical, isTrouble).map(alertAnswer),
-    ].slice(0, PULSE_SIZES.alerts),
+    alerts: [...nodeAlerts, ...listed].slice(0, PULSE_SIZES.alerts).map(alertAnswer),
     stops: firstOf(state.stops, PULSE_SIZES.stops, isWide).map(stopView),
     drill: drillSummaryView(state.drills.at(-1) ?? null),
     rotation: newestRotationView(state),

@@ -7,7 +7,7 @@ import { ENDPOINTS } from '../../../src/contract/endpoints.ts';
 import { PULSE_SIZES, type PulseFrame } from '../../../src/contract/pulse.ts';
 import { aboutBrokerSet, aboutGroup } from '../../../src/core/alerts/subject.ts';
 import type { TimerPort } from '../../../src/core/node/ports.ts';
-import { siteName } from '../../../src/core/primitives/identifiers.ts';
+import { clusterName, consumerGroupName, siteName } from '../../../src/core/primitives/identifiers.ts';
 import { LIMITS } from '../../../src/core/primitives/limits.ts';
 import type { HttpListenerPorts } from '../../../src/http/endpoint.ts';
 import { PULSE_LIMITS } from '../../../src/http/pulse/limits.ts';
@@ -133,6 +133,59 @@ describe('the stream of live figures', () => {
     const { alerts, groups } = await nextFrame(reader);
     assert.deepEqual([alerts.length, alerts[0]?.name], [PULSE_SIZES.alerts, 'consumerGone']);
     assert.deepEqual(groups[0]?.troubles, ['slave in the wrong role: many-1-2']);
+    await reader.close();
+  });
+
+  it("judges the health without the teams' alerts too, and lets those hide none of the operators'", async () => {
+    const { node, url, nextFrame } = await open(1);
+    const reader = await readPulse(url);
+    await reader.frame('the first frame');
+    const count = PULSE_SIZES.alerts;
+    const ofTeams = Array.from({ length: count }, (_, nth) =>
+      alertOf('consumerGone', { kind: 'application', application: `default/shop-${nth}` }),
+    );
+    node.alertRows = ofTeams;
+    const calm = await nextFrame(reader);
+    assert.deepEqual(
+      [calm.health.level, calm.teamAlerts],
+      ['warning', { count, listedIds: ofTeams.map(({ id }) => id), levelWithout: 'ok' }],
+    );
+    node.alertRows = [
+      ...ofTeams,
+      alertOf('webhookFails', { kind: 'application', application: 'default/audit' }),
+    ];
+    const { alerts, teamAlerts } = await nextFrame(reader);
+    assert.deepEqual([alerts[0]?.name, teamAlerts?.levelWithout], ['webhookFails', 'warning']);
+    await reader.close();
+  });
+
+  it("colours a group's row for an idle consumer group only if no team owns that", async () => {
+    const { node, url, nextFrame } = await open(1);
+    const reader = await readPulse(url);
+    await reader.frame('the first frame');
+    node.alertRows = [
+      alertOf('retentionHeld', {
+        kind: 'consumerGroup',
+        group: keyOf('many-0'),
+        topic: 'paid',
+        consumerGroup: 'ledger',
+      }),
+    ];
+    assert.equal((await nextFrame(reader)).sums.byLevel.warning, 1);
+    node.store.applications.set('default/shop', {
+      cluster: clusterName('default'),
+      name: consumerGroupName('shop'),
+      owner: 'team-shop',
+      contact: '',
+      businessLine: '',
+      class: 'S4',
+      bounds: {},
+      appliedWallMs: 1,
+      topics: [],
+      consumerGroups: [{ name: 'ledger', bounds: {} }],
+    });
+    const { sums, teamAlerts } = await nextFrame(reader);
+    assert.deepEqual([sums.byLevel.warning, teamAlerts?.levelWithout], [0, 'ok']);
     await reader.close();
   });
 
