@@ -176,7 +176,7 @@ const mayImport = {
     node,
   ],
   'src/console': [
-    '^src/reports/(content|forecast|message-life|places)',
+    '^src/reports/(content|details|forecast|message-life|places)',
     '^src/sdk/request-lines',
     ...core('primitives', 'access', 'alerts'),
     '^src/contract/',

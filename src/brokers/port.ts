@@ -3,6 +3,7 @@
 import type { Result } from '../core/primitives/refusal.ts';
 import type { Command } from '../core/state/command.ts';
 import type { ChangeView, Holder, TopicPlace } from '../core/state/topic-view.ts';
+import type { BrokerDetails, ConsumerDetails, TopicDetails } from '../core/topics/details.ts';
 import type { Inventory } from '../core/topics/inventory.ts';
 import type {
   DeadLetter,
@@ -135,6 +136,16 @@ export type TopicBroker = Searcher & {
   settleDeadLetters(of: Subscription, action: SettleAction, ids: readonly string[]): Promise<Result<Counted>>;
   /** Removes an abandoned consumer group from the topic's queues, and returns from how many. */
   forget(of: Subscription): Promise<Result<{ readonly queues: number }>>;
+  /** What the brokers know of the topic beyond its samples. The notes say what the kind cannot know. */
+  topicDetails(place: TopicPlace): Promise<Result<TopicDetails>>;
+  /** The group's offsets, and the members that the brokers can describe. */
+  consumerDetails(
+    place: TopicPlace,
+    consumerGroup: string,
+    earlier: SampleOrder['earlier'],
+  ): Promise<Result<ConsumerDetails>>;
+  /** The settings and figures of the holder's brokers. Only for a kind whose brokers register at the tier. */
+  brokerDetails?(holder: Holder, brokers: BrokerDetails['brokers']): Promise<BrokerDetails>;
   /** Closes the connections that the request has opened. */
   close(): void;
 };

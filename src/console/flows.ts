@@ -32,6 +32,18 @@ export function axisTop(peak: number): number {
   return power * ([1, 2, 5].find((step) => step * power >= peak) ?? 10);
 }
 
+type Point<Value> = { readonly agoMs: number; readonly value: Value };
+
+/** Splits a line at the points without a value. */
+export function runsOf(points: readonly Point<number | null>[]): Point<number>[][] {
+  const runs: Point<number>[][] = [[]];
+  for (const { agoMs, value } of points) {
+    if (value === null) runs.push([]);
+    else runs.at(-1)?.push({ agoMs, value });
+  }
+  return runs.filter((run) => run.length > 0);
+}
+
 type Member = NonNullable<FlowDetailAnswer['members']>[number];
 
 /** The members by IDC and name. It includes readers that have left the list of members since the sample was taken. */

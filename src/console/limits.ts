@@ -35,6 +35,8 @@ export const PAGE_LIMITS = {
   problems: 3,
   /** The topics whose rates the list of topics fetches, the busiest first. */
   ratedTopics: 2_000,
+  /** How often an open page has the brokers read for details. A RocketMQ broker's figures are costly. */
+  detailsEverySeconds: { consumers: 10, topic: 30, brokers: 60 },
   /** How many kinds of alert the headline explains. */
   headlineAlerts: 2,
   /** How long the headline reports a failover, and its row stays expanded. */

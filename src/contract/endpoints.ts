@@ -15,6 +15,7 @@ import { backupEndpoints } from './backup.ts';
 import { brokerSetEndpoints } from './broker-set-endpoints.ts';
 import { checkEndpoints } from './checks.ts';
 import { consumerGroupEndpoints } from './consumer-groups.ts';
+import { detailEndpoints } from './details.ts';
 import { drillEndpoints } from './drills.ts';
 import {
   bare,
@@ -489,6 +490,7 @@ const ENTRIES = {
   ...grantEndpoints,
   ...notificationEndpoints,
   ...flowEndpoints,
+  ...detailEndpoints,
   ...messageEndpoints,
   ...protectionEndpoints,
   ...externalClusterEndpoints,

@@ -2,6 +2,7 @@
 import { z } from 'zod';
 import { CAUSES } from '../core/primitives/backlog-causes.ts';
 import { BROKER_KINDS } from '../core/primitives/broker-kinds.ts';
+import { consumerDetailsSchema } from './details.ts';
 import { type EndpointEntry, none, read } from './endpoint-shapes.ts';
 import {
   brokerNameSchema,
@@ -79,6 +80,7 @@ const flowDetailSchema = flowSchema.extend({
       }),
     )
     .meta({ description: 'the last hour as this node saw it, oldest first' }),
+  details: consumerDetailsSchema.optional().meta({ description: 'only with `details=true`' }),
 });
 
 const topicRateSchema = z.object({
@@ -100,6 +102,10 @@ const topicRateSchema = z.object({
     .object({ group: knownNameSchema, queue: countSchema, key: z.string() })
     .nullable()
     .meta({ description: 'the key of most new messages in the busiest queue, where it can be seen' }),
+  history: z
+    .array(z.object({ agoMs: millisecondsSchema, writtenPerSecond: rateSchema }))
+    .optional()
+    .meta({ description: 'only with `topic`: the last hour as this node saw it, oldest first' }),
 });
 
 const filterSchema = z.strictObject({
@@ -137,7 +143,14 @@ export const flowEndpoints = {
     path: '/v1/flow',
     summary: 'The backlog of one consumer group in one topic: by queue, by IDC, and over the last hour',
     parameters: none,
-    query: clusterQuerySchema.extend({ topic: rocketmqTopicSchema, consumerGroup: brokerNameSchema }),
+    query: clusterQuerySchema.extend({
+      topic: rocketmqTopicSchema,
+      consumerGroup: brokerNameSchema,
+      details: z
+        .enum(['true', 'false'])
+        .optional()
+        .meta({ description: 'also ask the brokers for the offsets and the members' }),
+    }),
     answer: flowDetailSchema,
   },
   topicRateList: {

@@ -11,6 +11,7 @@ import * as backup from './endpoints/backup.ts';
 import * as brokerSets from './endpoints/broker-sets.ts';
 import * as checks from './endpoints/checks.ts';
 import * as consumerGroups from './endpoints/consumer-groups.ts';
+import * as details from './endpoints/details.ts';
 import * as externalClusters from './endpoints/external-clusters.ts';
 import * as flows from './endpoints/flows.ts';
 import * as forcedFailover from './endpoints/forced-failover.ts';
@@ -66,6 +67,7 @@ const HANDLERS: Readonly<Record<StatelessName, ServedEndpoint>> = {
   ...brokerSets,
   ...checks,
   ...consumerGroups,
+  ...details,
   ...externalClusters,
   ...flows,
   ...forcedFailover,

@@ -10,6 +10,7 @@ import type { Result } from '../core/primitives/refusal.ts';
 import type { ChangeView } from '../core/state/topic-view.ts';
 import type { BacklogPage, BacklogQuery } from '../core/topics/backlogs.ts';
 import type { ClientQuery, SampledClients } from '../core/topics/clients.ts';
+import type { DetailViews } from '../core/topics/details.ts';
 import type { FlowViews } from '../core/topics/flows/views.ts';
 import type { InspectionViews } from '../core/topics/inspection/views.ts';
 import type { InventoryViews } from '../core/topics/inventory.ts';
@@ -45,6 +46,7 @@ export type Views = NotificationViews &
   ReportViews &
   InventoryViews &
   MessageViews &
+  DetailViews &
   ServiceViews;
 
 export type ViewQuery<Name extends keyof Views> = Parameters<Views[Name]>[0];

@@ -9,6 +9,7 @@ import { BrokerSets } from './broker-sets.ts';
 import { QueueChangeDriver } from './changes/driver.ts';
 import { moveProcedure } from './changes/move.ts';
 import { StalledChanges } from './changes/stalled-changes.ts';
+import { detailViews } from './details.ts';
 import { ExternalWatch } from './external-watch.ts';
 import type { Applications, Feature, FeaturePorts } from './feature.ts';
 import { Flows } from './flows.ts';
@@ -117,6 +118,7 @@ export class Scheduler {
       ...traffic.views,
       ...external.views,
       ...messageViews(ports),
+      ...detailViews(ports),
     };
   }
 

@@ -69,6 +69,7 @@ describe('the table of endpoints', () => {
         'deadLetterList',
         'deadLetterGet',
         'webhookSecret',
+        'brokerSetDetails',
         'backup',
       ],
     );

@@ -88,6 +88,7 @@ const NOT_SHOWN: readonly RegExp[] = [
   // The name of a topic that has to be known already, and where a page begins.
   /^backlogList\.query\.topic$|\.query\.after$/,
   /^consumerGroup(Rewind|Skip)\.body\.topics\.0$/,
+  /^(topic|brokerSet)Details\./,
   /^flowGet\.query\.topic$|^silenceAdd\.body\.topic$/,
   // Names of applications, which have their own form.
   /^tokenAdd\.body\.scope\./,

@@ -19,6 +19,7 @@ import { groupsWithUnreadCopies, warningsOfLetters } from './dead-letters/leavin
 import { getLetter, listLetters } from './dead-letters/read.ts';
 import { resendMessage } from './dead-letters/resend.ts';
 import { settleLetters } from './dead-letters/settle.ts';
+import { consumerDetails, topicDetails } from './details.ts';
 import { FirstMessages } from './first-messages.ts';
 import { existingAmong, takeInventory } from './inventory.ts';
 import { notesOf } from './notes.ts';
@@ -184,6 +185,8 @@ export function openKafka(
     settleDeadLetters: (of, action, ids) => settleLetters(at, { node, of, action, ids }),
     cancel: async () => refuseOperation('kafka', 'manageDelayed'),
     forget: async () => refuseOperation('kafka', 'forget'),
+    topicDetails: (place) => at(place, (here) => topicDetails(here).then(accepted)),
+    consumerDetails: (place, group) => at(place, (here) => consumerDetails(here, group).then(accepted)),
     close,
   };
 }

@@ -1,13 +1,20 @@
 /** Finds the consumer groups of a cluster, with their offsets and members, in the classic protocol and in that of Kafka 4. */
 import { groupBy } from '../../core/primitives/lists.ts';
 import { EXTERNAL_LIMITS } from '../port.ts';
-import { type Assignment, decodeAssignment } from './client/consumer-protocol.ts';
+import { type Assignment, decodeAssignment, decodeSubscription } from './client/consumer-protocol.ts';
 import { committedOffsets, findCoordinators, type Offsets } from './client/coordinators.ts';
 import { asError, type KafkaClient, type Metadata, orThrow, type Target } from './client/kafka-client.ts';
 import { causeOf, consumerGroupDescribe } from './client/library.ts';
 import { isResentGroup } from './client/records.ts';
 
-type Member = { readonly clientId: string; readonly name: string; readonly held: Assignment };
+type Member = {
+  readonly clientId: string;
+  readonly name: string;
+  readonly host: string;
+  readonly held: Assignment;
+  /** Its topics, and a pattern between slashes. Empty while a classic group rebalances. */
+  readonly subscribed: readonly string[];
+};
 
 export type Group = {
   readonly name: string;
@@ -24,11 +31,23 @@ export const topicsOf = ({ committed, members }: Group): string[] => [
 const memberOf = (
   { clientId, clientHost, memberId }: Record<'clientId' | 'clientHost' | 'memberId', string>,
   held: Assignment,
+  subscribed: readonly string[],
 ): Member => ({
   clientId,
   name: `${clientId}@${clientHost.replace('/', '')}#${memberId.slice(-4)}`,
+  host: clientHost.replace('/', ''),
   held,
+  subscribed,
 });
+
+/** A member writes these bytes itself, and Kafka passes on whatever they are. */
+function subscriptionIn({ library }: KafkaClient, bytes: Buffer): string[] {
+  try {
+    return decodeSubscription(library, bytes);
+  } catch {
+    return [];
+  }
+}
 
 async function listAt(client: KafkaClient, broker: Target) {
   const answer = await client.ask(broker, client.library.listGroupsV4, [], []);
@@ -48,7 +67,9 @@ async function membersAt(
   for (const group of groups) {
     const heldBy = (bytes: Buffer): Assignment =>
       group.protocolType === 'consumer' ? decodeAssignment(library, bytes) : new Map();
-    const members = group.members.map((one) => memberOf(one, heldBy(one.memberAssignment)));
+    const members = group.members.map((one) =>
+      memberOf(one, heldBy(one.memberAssignment), subscriptionIn(client, one.memberMetadata)),
+    );
     found.set(group.groupId, client.errorIn(group, 'Describe', `group ${group.groupId}`) ?? members);
   }
   // That request calls a group of the new protocol dead, like one that does not exist. Older brokers lack the other request.
@@ -59,7 +80,9 @@ async function membersAt(
   );
   if (running.length === 0) return found;
   for (const group of await client.ask(coordinator, consumerGroupDescribe(library), running, false)) {
-    const members = group.members.map((one) => memberOf(one, one.assignment));
+    const members = group.members.map((one) =>
+      memberOf(one, one.assignment, one.topicPattern ? [...one.topics, `/${one.topicPattern}/`] : one.topics),
+    );
     found.set(group.groupId, client.errorIn(group, 'Describe', `group ${group.groupId}`) ?? members);
   }
   return found;

@@ -8,6 +8,9 @@ import type { TopicPlace } from '../../core/state/topic-view.ts';
 import type { BrokerHost } from '../host.ts';
 import type { TopicBroker } from '../port.ts';
 import type { SearchPace } from '../search-pace.ts';
+import { brokerDetails } from './details/brokers.ts';
+import { consumerDetails } from './details/consumers.ts';
+import { topicDetails } from './details/producers.ts';
 import { atSet } from './messages/at-set.ts';
 import { RocketmqLetters } from './messages/dead-letters.ts';
 import { resendAtSet } from './messages/resend.ts';
@@ -76,5 +79,9 @@ export const openRocketmq = (host: BrokerHost, pace: SearchPace): TopicBroker =>
   settleDeadLetters: (of, action, ids) => new RocketmqLetters(host, of).settle(action, ids),
   cancel: async () => refuseOperation('rocketmq', 'manageDelayed'),
   forget: async () => refuseOperation('rocketmq', 'forget'),
+  topicDetails: (place) => atSet(host, place, (at) => topicDetails(at, host.brokers)),
+  consumerDetails: (place, consumerGroup, earlier) =>
+    atSet(host, place, (at) => consumerDetails(host, at, consumerGroup, earlier)),
+  brokerDetails: ({ cluster }, brokers) => brokerDetails(connectorOf(host.brokers, cluster), brokers),
   close: () => undefined,
 });

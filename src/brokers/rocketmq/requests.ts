@@ -9,7 +9,9 @@ import { ADMIN_REQUEST, RESPONSE } from '../../rocketmq/wire/codes.ts';
 import {
   allGroupsSchema,
   allOffsetsSchema,
+  allProducersSchema,
   allTopicsSchema,
+  clientVersionText,
   consumerConnectionsSchema,
   type GroupConfig,
   type TopicConfig,
@@ -58,6 +60,26 @@ export const readMembers = (broker: AdminConnection, consumerGroup: string) =>
     fields: { consumerGroup },
     emptyCode: RESPONSE.consumerNotOnline,
   });
+
+/** The internal producer group that every RocketMQ client registers, even one that only consumes. */
+const INNER_PRODUCER = 'CLIENT_INNER_PRODUCER';
+
+/** Lists the connected producers, each with the address of its connection. Brokers before 4.9.4 refuse the request. */
+export async function readProducers(broker: AdminConnection) {
+  const all = await broker.read(allProducersSchema, { code: ADMIN_REQUEST.getAllProducers });
+  if (!all.ok) return all;
+  const groups = [...all.value.data].filter(([producerGroup]) => producerGroup !== INNER_PRODUCER);
+  return accepted(
+    groups.flatMap(([producerGroup, clients]) =>
+      clients.map((client) => ({
+        producerGroup,
+        clientId: client.clientId,
+        address: client.remoteIP.replace(/^.*\//, ''),
+        version: clientVersionText(client),
+      })),
+    ),
+  );
+}
 
 /**
  * Reads the lowest and highest offset of each queue of a topic, by queue id. Empty where the broker lacks the topic.

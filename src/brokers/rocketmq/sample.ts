@@ -21,7 +21,6 @@ import type { SetTask } from '../../core/topics/tasks.ts';
 import type { AdminConnection } from '../../rocketmq/client/admin-connection.ts';
 import { ADMIN_REQUEST, RESPONSE } from '../../rocketmq/wire/codes.ts';
 import {
-  allProducersSchema,
   clientVersionText,
   consumeStatsSchema,
   runningInfoSchema,
@@ -36,15 +35,13 @@ import {
   readGroups,
   readMembers,
   readOffsets,
+  readProducers,
   runAtSet,
   SYSTEM_GROUP,
 } from './requests.ts';
 import { settledOffsets } from './stored-messages.ts';
 import { readTraffic } from './traffic.ts';
 import { findVanished } from './vanished.ts';
-
-/** The internal producer group that every RocketMQ client registers, even one that only consumes. */
-const INNER_PRODUCER = 'CLIENT_INNER_PRODUCER';
 
 type SamplePorts = {
   readonly clock: ClockPort;
@@ -375,17 +372,11 @@ class SetSampler {
    * request.
    */
   async #producers(): Promise<SetSample['producers']> {
-    const all = await this.#broker.read(allProducersSchema, { code: ADMIN_REQUEST.getAllProducers });
-    return [...(all.ok ? all.value.data : [])]
-      .filter(([producerGroup]) => producerGroup !== INNER_PRODUCER)
-      .flatMap(([producerGroup, clients]) =>
-        clients.map((client) => {
-          const { clientId, remoteIP } = client;
-          const address = remoteIP.replace(/^.*\//, '');
-          const idc = this.#ports.idcOfClient(clientId, address);
-          return { producerGroup, clientId, address, idc, version: clientVersionText(client) };
-        }),
-      );
+    const all = await readProducers(this.#broker);
+    return (all.ok ? all.value : []).map((one) => ({
+      ...one,
+      idc: this.#ports.idcOfClient(one.clientId, one.address),
+    }));
   }
 
   /**

@@ -70,13 +70,17 @@ export async function readQueue(
   queueId: number,
   index: number,
   count: number,
+  largestBytes = Number.POSITIVE_INFINITY,
 ): Promise<Result<StoredMessage[]>> {
   const entries = await broker.read(queueEntriesSchema, {
     code: ADMIN_REQUEST.queryConsumeQueue,
     fields: { topic, queueId, index, count },
   });
   if (!entries.ok) return entries;
-  const bodies = await askForEach(entries.value.queueData.slice(0, count), ({ physicOffset: offset }) =>
+  const wanted = entries.value.queueData
+    .slice(0, count)
+    .filter(({ physicSize }) => physicSize <= largestBytes);
+  const bodies = await askForEach(wanted, ({ physicOffset: offset }) =>
     broker.ask({ code: ADMIN_REQUEST.viewMessage, fields: { topic, offset } }),
   );
   return bodies.ok ? accepted(bodies.value.flatMap(decodeStored)) : bodies;

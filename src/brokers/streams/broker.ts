@@ -11,6 +11,7 @@ import type { Subscription, TopicBroker } from '../port.ts';
 import type { SearchPace } from '../search-pace.ts';
 import { provision, release, remainder, setWritable } from './changes/side.ts';
 import type { StreamSubscription } from './dead-letters.ts';
+import { consumerDetails, TOPIC_DETAILS } from './details.ts';
 import { integerReply } from './master-session.ts';
 import { StreamSearch } from './messages/search.ts';
 import { send } from './messages/send.ts';
@@ -80,6 +81,8 @@ export function openStreams(host: BrokerHost, pace: SearchPace, findInTail: Tail
     setWritable: (side, isWritable) => setWritable(host, side, isWritable),
     remainder: (side) => remainder(host, side),
     release: (side) => release(host, side),
+    topicDetails: async () => accepted(TOPIC_DETAILS),
+    consumerDetails: (place, consumerGroup) => consumerDetails(host, place, consumerGroup),
     oldestLeft: (place) => search.oldestLeft(place),
     look: (place, look) => search.look(place, look),
     send: ([place], batch) => send(host, place, batch),

@@ -31,7 +31,7 @@ type Extent = {
 };
 type Seen = Extent & { readonly key: string; readonly signature: string; readonly isAcknowledged: boolean };
 
-const extentReply = z
+export const extentReply = z
   .tuple([integerReply, integerReply, entryIdReply.nullable(), entryIdReply])
   .transform(([length, added, firstId, lastId]): Extent => ({ length, added, firstId, lastId }))
   .nullable();

@@ -7,8 +7,10 @@ import { BROKER_SET_POLICIES, ON_SHORTAGE } from '../../contract/choices.ts';
 import { commandLine } from '../../core/primitives/command-line.ts';
 import { durationText } from '../../core/primitives/figure-text.ts';
 import { LIMITS } from '../../core/primitives/limits.ts';
+import { brokerTables } from '../../reports/details.ts';
 import { AdminClient } from '../../sdk/admin-client.ts';
 import { orFail } from '../ask.ts';
+import { withDetails } from '../details.ts';
 import { listBrokerSets } from '../lists.ts';
 import { readCount } from '../option-values.ts';
 import { done, failed } from '../outcome.ts';
@@ -274,10 +276,17 @@ const brokerSetShow: Subcommand = (register) =>
       .description(
         "show a broker set's brokers, registrations and elections, and which clients are protected from loss",
       )
-      .argument('<name>'),
-    async ({ ask, paint }, { positionals: [brokerSet] }) => {
+      .argument('<name>')
+      .option(
+        '--details',
+        'also ask the brokers for their settings, and their disk, flush and queue figures',
+      ),
+    async ({ ask, paint }, { positionals: [brokerSet], options }) => {
       const answer = await ask(`asking for ${brokerSet}`, 'brokerSetGet', { parameters: { brokerSet } });
-      return done(answer, pageText(paint, answer));
+      const text = pageText(paint, answer);
+      if (!options.details) return done(answer, text);
+      const details = await ask('asking the brokers', 'brokerSetDetails', { parameters: { brokerSet } });
+      return withDetails(paint, { json: answer, text }, details, brokerTables(details));
     },
   );
 

@@ -13,9 +13,11 @@ import {
 import { commandLine } from '../../core/primitives/command-line.ts';
 import { counted, durationText } from '../../core/primitives/figure-text.ts';
 import { sizeText } from '../../core/primitives/size-text.ts';
+import { memberTable, offsetTable } from '../../reports/details.ts';
 import { orFail } from '../ask.ts';
+import { withDetails } from '../details.ts';
 import { readCount } from '../option-values.ts';
-import { done, EXIT, type Outcome } from '../outcome.ts';
+import { done, EXIT, failed, type Outcome } from '../outcome.ts';
 import type { Complete, Invocation, OptionsOf } from '../register.ts';
 import { facts, lineList, type Paint, section, table } from '../terminal.ts';
 
@@ -25,6 +27,10 @@ const flowsCommand = (command: Command) =>
     .option(
       '--consumer-group <name>',
       'only this consumer group; with a topic, show its queues and its last hour',
+    )
+    .option(
+      '--details',
+      "with a topic and a consumer group: also ask the brokers for the offsets, and the members' subscriptions and versions",
     )
     .option('--application <name>', 'only what this application owns')
     .option('--owner <team>', 'only what this team owns')
@@ -95,20 +101,42 @@ function listText(paint: Paint, rows: readonly FlowAnswer[]): string {
   return `${shown}\n\n${lineList([`${consumerGroup} in ${topic}: ${causeText}`, `see its queues with: ${command}`])}`;
 }
 
-/** One bar for the largest backlog in each slice of the history, coloured by its cause. */
-function historyText(paint: Paint, history: FlowDetailAnswer['history']): string {
-  const perBar = Math.ceil(history.length / SPARK.columns);
-  const most = Math.max(0, ...history.map(({ backlog }) => backlog));
-  const bars: string[] = [];
-  for (let first = 0; first < history.length; first += perBar) {
-    const { backlog, cause } = history
+/** One bar for the largest value in each slice of a history, or a space where none is known. */
+function sparkline<Point>(
+  points: readonly Point[],
+  heightOf: (point: Point) => number | null,
+  colour = (bar: string, _point: Point) => bar,
+): { readonly bars: string; readonly most: number } {
+  const perBar = Math.ceil(points.length / SPARK.columns);
+  const most = Math.max(0, ...points.map((point) => heightOf(point) ?? 0));
+  let bars = '';
+  for (let first = 0; first < points.length; first += perBar) {
+    const largest = points
       .slice(first, first + perBar)
-      .reduce((one, other) => (other.backlog > one.backlog ? other : one));
-    const height = Math.round((backlog / Math.max(1, most)) * (SPARK.bars.length - 1));
-    bars.push(painted(paint, cause, SPARK.bars.charAt(height)));
+      .reduce((one, other) => ((heightOf(other) ?? -1) > (heightOf(one) ?? -1) ? other : one));
+    const height = heightOf(largest);
+    bars +=
+      height === null
+        ? ' '
+        : colour(SPARK.bars.charAt(Math.round((height / (most || 1)) * (SPARK.bars.length - 1))), largest);
   }
+  return { bars, most };
+}
+
+function historyText(paint: Paint, history: FlowDetailAnswer['history']): string {
+  const { bars, most } = sparkline(
+    history,
+    ({ backlog }) => backlog,
+    (bar, { cause }) => painted(paint, cause, bar),
+  );
   const [oldest] = history;
-  return oldest === undefined ? '-' : `${bars.join('')}  last ${durationText(oldest.agoMs)}, at most ${most}`;
+  return oldest === undefined ? '-' : `${bars}  last ${durationText(oldest.agoMs)}, at most ${most}`;
+}
+
+function writesText(history: NonNullable<TopicRateAnswer['history']>): string {
+  const { bars, most } = sparkline(history, ({ writtenPerSecond }) => writtenPerSecond);
+  const [oldest] = history;
+  return oldest === undefined ? '' : `${bars}  last ${durationText(oldest.agoMs)}, at most ${rateText(most)}`;
 }
 
 const readersText = (readers: FlowDetailAnswer['members']): string =>
@@ -179,7 +207,8 @@ function ratesText(paint: Paint, topics: readonly TopicRateAnswer[]): string {
     shareText(share),
   ]);
   const headings = ['BROKERS', 'QUEUE', 'IDC', 'WRITTEN', 'SHARE'];
-  return `${shown}\n${section(paint, 'QUEUES', table(paint, headings, queues))}`.trimEnd();
+  const history = section(paint, 'WRITES', writesText(only.history ?? []));
+  return `${shown}\n${history}${section(paint, 'QUEUES', table(paint, headings, queues))}`.trimEnd();
 }
 
 /** If some masters have no current sample, the rows are printed, but the exit code reports a failure. */
@@ -199,14 +228,27 @@ async function show(invocation: Invocation, topic: string | undefined, options: 
   const query = { cluster, topic, application, owner, businessLine, limit: options.limit?.toString() };
   const nothing = (what: string): string =>
     `no sample of the cluster '${cluster}' shows such a ${what}; a new one appears within half a minute`;
+  if (options.details && (topic === undefined || consumerGroup === undefined))
+    return failed('usage', '--details needs a topic and --consumer-group');
   if (rates) {
     const answer = orFail(await client.call('topicRateList', { query }));
     const { topics } = answer;
     return listOutcome(answer, topics.length === 0 ? nothing('topic') : ratesText(paint, topics));
   }
   if (topic !== undefined && consumerGroup !== undefined) {
-    const answer = orFail(await client.call('flowGet', { query: { cluster, topic, consumerGroup } }));
-    return done(answer, detailText(paint, answer));
+    const answer = orFail(
+      await client.call('flowGet', {
+        query: { cluster, topic, consumerGroup, details: options.details && 'true' },
+      }),
+    );
+    const text = detailText(paint, answer);
+    const { details } = answer;
+    return details === undefined
+      ? done(answer, text)
+      : withDetails(paint, { json: answer, text }, details, [
+          offsetTable(answer, details),
+          memberTable(details),
+        ]);
   }
   const answer = orFail(await client.call('flowList', { query: { ...query, consumerGroup } }));
   const rows = answer.flows;

@@ -7,8 +7,10 @@ import { commandFor, commandLine } from '../../core/primitives/command-line.ts';
 import { LIMITS } from '../../core/primitives/limits.ts';
 import { sum } from '../../core/primitives/lists.ts';
 import { sizeText } from '../../core/primitives/size-text.ts';
+import { kafkaTables, producerTable } from '../../reports/details.ts';
 import type { AdminAnswer } from '../../sdk/admin-client.ts';
 import { isRefusedWith, orFail } from '../ask.ts';
+import { withDetails } from '../details.ts';
 import { listTopics } from '../lists.ts';
 import { collect, readDuration, readPair, readSize, readTopicQueues } from '../option-values.ts';
 import { done, failed, failureOutcome, type Outcome } from '../outcome.ts';
@@ -355,15 +357,30 @@ const topicShow: Subcommand = (register) =>
   register(
     new Command('show')
       .description("show a topic's queues and settings, and any change of queues in progress")
-      .argument('<topic>'),
-    async (invocation, { positionals: [topic] }) => {
-      const { client, cluster, paint, progress } = invocation;
+      .argument('<topic>')
+      .option(
+        '--details',
+        'also ask the brokers for its stock producers, and Kafka for its settings, replicas and open transactions',
+      ),
+    async (invocation, { positionals: [topic], options }) => {
+      const { ask, client, cluster, paint, progress } = invocation;
+      const finish = async (json: object, text: string): Promise<Outcome> => {
+        if (!options.details) return done(json, text);
+        const details = await ask('asking the brokers', 'topicDetails', {
+          parameters: { topic },
+          query: { cluster },
+        });
+        return withDetails(paint, { json, text }, details, [producerTable(details), ...kafkaTables(details)]);
+      };
       const shown = async (json: object, text: string, isChanging: unknown): Promise<Outcome> => {
-        if (!isChanging) return done(json, text);
+        if (!isChanging) return finish(json, text);
         const { change } = orFail(
           await client.call('queueChangeGet', { parameters: { topic }, query: { cluster } }),
         );
-        return done({ ...json, change }, change === null ? text : `${text}\n${changeSection(paint, change)}`);
+        return finish(
+          { ...json, change },
+          change === null ? text : `${text}\n${changeSection(paint, change)}`,
+        );
       };
       const answer = await progress.during(
         `asking for ${topic}`,

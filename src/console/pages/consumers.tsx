@@ -10,6 +10,7 @@ import { openDialog } from '../navigation.ts';
 import { ActionButton } from '../parts/action.tsx';
 import { BacklogPlot } from '../parts/backlog-plot.tsx';
 import { Callout, Card, Figures, GroupLink, Loaded, PageHead, Table } from '../parts/basics.tsx';
+import { ConsumerDetailCards } from '../parts/details.tsx';
 import { chosenFilters, Filters, isFiltered, PagedTable } from '../parts/filters.tsx';
 import { Pause, Pauses, Reposition } from '../parts/flow-actions.tsx';
 import { FIGURE_HEADINGS, FlowTable, figureCells, Owner } from '../parts/flow-table.tsx';
@@ -121,6 +122,7 @@ export function Flow({ name, frame }: { readonly name: FlowName; readonly frame:
               <QueueGrid flow={flow} idcs={idcNamesOf(frame)} />
             </Card>
             <Breakdown flow={flow} />
+            <ConsumerDetailCards name={name} />
           </>
         )}
       </Loaded>

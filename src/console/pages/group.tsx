@@ -38,6 +38,7 @@ import {
   Table,
   Time,
 } from '../parts/basics.tsx';
+import { BrokerDetailCards } from '../parts/details.tsx';
 import { Acknowledge, MoveMaster, ResumeAutomatic, StopAutomatic } from '../parts/group-actions.tsx';
 import { IdcHeadings, Lane, Legend, Mark } from '../parts/group-table.tsx';
 import { storyOfElection, storyOfRecord } from '../story.ts';
@@ -298,6 +299,7 @@ function Known({ group, frame }: OfGroup & { readonly frame: PulseFrame }) {
       <Card title="History">
         {told.length === 0 ? <Empty>No record of this group is kept.</Empty> : <StoryList stories={told} />}
       </Card>
+      {isSet && <BrokerDetailCards brokerSet={name} />}
     </>
   );
 }

@@ -1,14 +1,17 @@
 /** A topic's rate of writes, each queue's share of it, and the consumer groups that read it. */
 import type { TopicRateAnswer } from '../../contract/flows.ts';
 import { KINDS } from '../../core/primitives/broker-kinds.ts';
+import { DEFAULT_CLUSTER } from '../../core/primitives/command-line.ts';
 import { reachText } from '../../reports/message-life.ts';
 import { applicationLink } from '../../reports/places.ts';
 import { LIVE } from '../limits.ts';
 import { useAnswer } from '../tier/hooks.ts';
 import { bytesText, perSecondText, shareText, spanText, UNKNOWN } from '../words.ts';
 import { Bar, Callout, Card, Empty, Figures, GroupLink, Loaded } from './basics.tsx';
+import { TopicDetailCards } from './details.tsx';
 import { PagedTable } from './filters.tsx';
 import { FlowTable } from './flow-table.tsx';
+import { clockText, TimePlot } from './time-plot.tsx';
 import { NewestMessages, Writers } from './topic-work.tsx';
 
 /** The written rate looks healthy while brokers refuse everything beyond it, so the alert stands right beneath that figure. */
@@ -44,9 +47,29 @@ function Reach({ of }: { readonly of: TopicRateAnswer }) {
   );
 }
 
-function Shares({ topic }: { readonly topic: TopicRateAnswer }) {
-  const { cluster, queues, hotKey } = topic;
-  const largest = Math.max(0, ...queues.map(({ share }) => share ?? 0)) || 1;
+function WritesPlot({ history }: { readonly history: NonNullable<TopicRateAnswer['history']> }) {
+  const newest = history.at(-1);
+  if (newest === undefined) return <Empty>The plot begins once two samples are known.</Empty>;
+  const points = [...history, { ...newest, agoMs: 0 }].map(({ agoMs, writtenPerSecond }) => ({
+    agoMs,
+    value: writtenPerSecond,
+  }));
+  const peak = perSecondText(Math.max(...points.map(({ value }) => value ?? 0)));
+  return (
+    <TimePlot
+      label={`Writes over time; the peak is ${peak}`}
+      points={points}
+      caption={(pointed) =>
+        pointed === undefined
+          ? `Messages a second. The peak is ${peak}.`
+          : `${pointed.value === null ? 'Not sampled' : perSecondText(pointed.value)} at ${clockText(pointed.agoMs)}`
+      }
+    />
+  );
+}
+
+function Writes({ topic }: { readonly topic: TopicRateAnswer }) {
+  const { cluster, history } = topic;
   const application =
     topic.application === null ? (
       'none'
@@ -64,40 +87,52 @@ function Shares({ topic }: { readonly topic: TopicRateAnswer }) {
         ]}
       />
       <RefusedSends topic={topic.topic} cluster={cluster} />
+      {history && (
+        <Card title="Writes over the last hour">
+          <WritesPlot history={history} />
+        </Card>
+      )}
       <NewestMessages of={topic} />
       {KINDS[topic.kind].trimsAcknowledged && <Reach of={topic} />}
       <Writers of={topic} />
-      <Card title="Each queue's share of the writes">
-        {hotKey !== null && (
-          <Callout
-            tone="warning"
-            title={`Most new messages in queue ${hotKey.queue} of ${hotKey.group} have one key.`}
-          >
-            <p>
-              The key is <code>{hotKey.key}</code>. A key always goes to the same queue, so choose one that
-              varies.
-            </p>
-          </Callout>
-        )}
-        <PagedTable
-          headings={['Queue', 'Master in', 'Written>', 'Share>', 'Against the busiest']}
-          parameter="queues"
-          items={queues}
-          row={({ group, queue, idc, writtenPerSecond, share }) => ({
-            key: `${group}/${queue}`,
-            cells: [
-              <>
-                <GroupLink cluster={cluster} name={group} /> {queue}
-              </>,
-              idc ?? UNKNOWN,
-              perSecondText(writtenPerSecond),
-              shareText(share),
-              <Bar share={(share ?? 0) / largest} />,
-            ],
-          })}
-        />
-      </Card>
     </>
+  );
+}
+
+function Shares({ topic }: { readonly topic: TopicRateAnswer }) {
+  const { cluster, queues, hotKey } = topic;
+  const largest = Math.max(0, ...queues.map(({ share }) => share ?? 0)) || 1;
+  return (
+    <Card title="Each queue's share of the writes">
+      {hotKey !== null && (
+        <Callout
+          tone="warning"
+          title={`Most new messages in queue ${hotKey.queue} of ${hotKey.group} have one key.`}
+        >
+          <p>
+            The key is <code>{hotKey.key}</code>. A key always goes to the same queue, so choose one that
+            varies.
+          </p>
+        </Callout>
+      )}
+      <PagedTable
+        headings={['Queue', 'Master in', 'Written>', 'Share>', 'Against the busiest']}
+        parameter="queues"
+        items={queues}
+        row={({ group, queue, idc, writtenPerSecond, share }) => ({
+          key: `${group}/${queue}`,
+          cells: [
+            <>
+              <GroupLink cluster={cluster} name={group} /> {queue}
+            </>,
+            idc ?? UNKNOWN,
+            perSecondText(writtenPerSecond),
+            shareText(share),
+            <Bar share={(share ?? 0) / largest} />,
+          ],
+        })}
+      />
+    </Card>
   );
 }
 
@@ -112,15 +147,23 @@ export function TopicTraffic(query: { readonly topic: string; readonly cluster?:
           topics.length === 0 ? (
             <Empty>The topic has no sample yet. Its rates appear once its masters have answered.</Empty>
           ) : (
-            topics.map((topic) => <Shares key={topic.cluster} topic={topic} />)
+            topics.map((topic) => <Writes key={topic.cluster} topic={topic} />)
           )
         }
       </Loaded>
-      <Card title="Consumer groups">
-        <Loaded answer={flows}>
-          {(answer) => <FlowTable answer={answer} empty="No consumer group reads this topic." />}
-        </Loaded>
-      </Card>
+      <TopicDetailCards
+        topic={query.topic}
+        cluster={query.cluster ?? rates.value?.topics[0]?.cluster ?? DEFAULT_CLUSTER}
+      >
+        {rates.value?.topics.map((topic) => (
+          <Shares key={topic.cluster} topic={topic} />
+        ))}
+        <Card title="Consumer groups">
+          <Loaded answer={flows}>
+            {(answer) => <FlowTable answer={answer} empty="No consumer group reads this topic." />}
+          </Loaded>
+        </Card>
+      </TopicDetailCards>
     </>
   );
 }

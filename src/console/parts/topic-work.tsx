@@ -241,8 +241,9 @@ export function Writers({ of }: Props) {
             <>
               {rows.length > 0 && <Table headings={['Application', 'From', 'Producers>']} rows={rows} />}
               <p class="muted">
-                {rows.length === 0 && 'No producer is known. '}Only those that use the SDK or a gateway report
-                their topics.
+                {rows.length === 0
+                  ? 'No producer writes through the SDK or a gateway.'
+                  : 'These write through the SDK or a gateway.'}
                 {(!isComplete || leftOff > 0) && ' The list of sessions is incomplete.'}
               </p>
             </>

@@ -8,20 +8,24 @@ import { seesContents } from '../../core/state/applications/grants.ts';
 import { accessOfName } from '../../core/state/applications/topic-access.ts';
 import { contentsShown } from '../audit.ts';
 import { serve } from '../endpoint.ts';
+import { detailsOfFlow } from './details.ts';
 
 export const flowList = serve(ENDPOINTS.flowList, ({ query, ports }) =>
   ports.governance.view('flowList', query),
 );
 
-export const flowGet = serve(ENDPOINTS.flowGet, async ({ query, ports }) => {
+export const flowGet = serve(ENDPOINTS.flowGet, async ({ query, caller, ports }) => {
   const flow = await ports.governance.view('flowGet', query);
   if (!flow.ok) return flow;
-  if (flow.value !== null) return accepted(flow.value);
   const { cluster, topic, consumerGroup } = query;
-  return refused(
-    'unknownConsumerGroup',
-    `No sample shows the consumer group ${consumerGroup} in the topic ${topic}. List the sampled ones with: ${commandLine('flows', [], { cluster })}`,
-  );
+  if (flow.value === null)
+    return refused(
+      'unknownConsumerGroup',
+      `No sample shows the consumer group ${consumerGroup} in the topic ${topic}. List the sampled ones with: ${commandLine('flows', [], { cluster })}`,
+    );
+  if (query.details !== 'true') return accepted(flow.value);
+  const details = await detailsOfFlow(ports, caller, flow.value);
+  return details.ok ? accepted({ ...flow.value, details: details.value }) : details;
 });
 
 const WITHHELD_KEY = '(shown only to those who may read the topic)';

@@ -4,6 +4,7 @@ import { ENDPOINTS } from '../../contract/endpoints.ts';
 import { principalOf } from '../../core/access/roles.ts';
 import { accepted, type Result, refused } from '../../core/primitives/refusal.ts';
 import { rateLimitsOf } from '../../core/state/applications/ownership.ts';
+import type { DetailViews } from '../../core/topics/details.ts';
 import type { MessageViews } from '../../core/topics/messages/views.ts';
 import type { ViewQuery } from '../../worker/governance-port.ts';
 import { contentsShown } from '../audit.ts';
@@ -17,10 +18,11 @@ function checkInIdc({ nodeApi }: HttpListenerPorts): Result<null> {
     : accepted(null);
 }
 
-type Answer<Name extends keyof MessageViews> = Awaited<ReturnType<MessageViews[Name]>>;
+type BrokerViews = MessageViews & DetailViews;
+type Answer<Name extends keyof BrokerViews> = Awaited<ReturnType<BrokerViews[Name]>>;
 
 /** Asks the worker for something that reads no message's contents, which the witness can do too. */
-export async function askBrokers<Name extends keyof MessageViews>(
+export async function askBrokers<Name extends keyof BrokerViews>(
   ports: HttpListenerPorts,
   name: Name,
   query: ViewQuery<Name>,
@@ -30,7 +32,7 @@ export async function askBrokers<Name extends keyof MessageViews>(
   return (answer.ok ? answer.value : answer) as Answer<Name>;
 }
 
-export async function askForMessages<Name extends keyof MessageViews>(
+export async function askForMessages<Name extends keyof BrokerViews>(
   ports: HttpListenerPorts,
   name: Name,
   query: ViewQuery<Name>,

@@ -114,7 +114,10 @@ export function flowViews(tracker: FlowTracker, ownership: () => Ownership, nowM
       const found = tracker.topics().filter((topic) => matches(filter, { ...topic, ...ofTopic(topic) }));
       const shown = found.sort(busiestFirst).slice(0, filter.limit);
       return {
-        topics: shown.map((one) => topicRate(one, ofTopic(one), nowMs())),
+        topics: shown.map((one) => ({
+          ...topicRate(one, ofTopic(one), nowMs()),
+          ...(filter.topic !== undefined && { history: tracker.writeHistory(one, nowMs()) }),
+        })),
         ...listed(filter, found.length),
       };
     },

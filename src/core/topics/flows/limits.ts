@@ -48,7 +48,7 @@ export const FLOW_LIMITS = {
   surge: { ratio: 2, baselineAfterMs: 28_000, meanMs: 600_000, adoptMs: 1_800_000 },
   /** Below this rate in the busiest queue, chance alone makes queues uneven. */
   imbalancePerSecond: 3,
-  history: { stepMs: 10_000, points: 360, flows: 5_000 },
+  history: { stepMs: 10_000, points: 360, flows: 5_000, topics: 5_000 },
   alerts: { perApplication: 50, all: 1_000 },
   /** The most broker groups or members that one sentence names, and the most characters of a name or key in it. */
   named: { items: 3, characters: 100 },

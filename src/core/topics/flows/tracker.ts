@@ -6,14 +6,22 @@ import type { Ownership } from '../../state/applications/ownership.ts';
 import type { Reading, ReadingSource } from '../readings.ts';
 import { failureText } from '../readings.ts';
 import { type Baseline, NO_BASELINE, nextBaseline, usualRate } from './baseline.ts';
-import { FlowHistory } from './history.ts';
+import { FlowHistory, WriteHistory } from './history.ts';
 import { flowKey, type JoinedTopic, joinMasters, topicKey, type WatchedMaster } from './join.ts';
 import { FLOW_LIMITS } from './limits.ts';
 import { lossAlerts, vanishedAlerts } from './losses.ts';
 import { withLostGrants } from './lost-grants.ts';
 import { type MasterTrack, nextMaster } from './master-track.ts';
 import { rateOf, sumOf } from './meter.ts';
-import type { FlowName, HistoryPoint, Listed, MasterRate, TopicActivity, TopicName } from './views.ts';
+import type {
+  FlowName,
+  HistoryPoint,
+  Listed,
+  MasterRate,
+  TopicActivity,
+  TopicName,
+  WritePoint,
+} from './views.ts';
 
 const masterKey = ({ cluster, group }: Pick<Reading, 'cluster' | 'group'>): string => `${cluster}/${group}`;
 
@@ -23,6 +31,7 @@ export class FlowTracker {
   /** The masters whose sampling has failed since their last reading. */
   readonly #failed = new Set<string>();
   readonly #histories = new Map<string, FlowHistory>();
+  readonly #writeHistories = new Map<string, WriteHistory>();
   #baselines = new Map<string, Baseline>();
   #sources: readonly ReadingSource[] = [];
   #watched: readonly WatchedMaster[] = [];
@@ -57,6 +66,10 @@ export class FlowTracker {
 
   history(name: FlowName, nowMs: number): HistoryPoint[] {
     return this.#histories.get(flowKey(name))?.points(nowMs) ?? [];
+  }
+
+  writeHistory(name: TopicName, nowMs: number): WritePoint[] {
+    return this.#writeHistories.get(topicKey(name))?.points(nowMs) ?? [];
   }
 
   usualRate(name: TopicName): number | null {
@@ -145,8 +158,16 @@ export class FlowTracker {
   }
 
   #record(nowMs: number): void {
-    for (const [key, { newestAtMs }] of this.#histories)
-      if (nowMs - newestAtMs > FLOW_LIMITS.forgetMs) this.#histories.delete(key);
+    for (const histories of [this.#histories, this.#writeHistories])
+      for (const [key, { newestAtMs }] of histories)
+        if (nowMs - newestAtMs > FLOW_LIMITS.forgetMs) histories.delete(key);
+    for (const topic of this.#topics) {
+      const key = topicKey(topic);
+      if (!this.#writeHistories.has(key) && this.#writeHistories.size < FLOW_LIMITS.history.topics)
+        this.#writeHistories.set(key, new WriteHistory());
+      // The sum of only some masters would look like a drop in the traffic.
+      this.#writeHistories.get(key)?.record(topic.isIncomplete ? null : topic.writtenPerSecond, nowMs);
+    }
     for (const flow of this.#topics.flatMap(({ flows }) => flows)) {
       const key = flowKey(flow);
       if (!this.#histories.has(key) && this.#histories.size < FLOW_LIMITS.history.flows)

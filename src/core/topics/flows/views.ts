@@ -20,6 +20,8 @@ export type FlowDetail = Readonly<FlowDetailAnswer>;
 
 export type TopicRate = Readonly<TopicRateAnswer>;
 
+export type WritePoint = NonNullable<TopicRate['history']>[number];
+
 export type FlowFilter = {
   readonly [Field in keyof (FlowName & Owner)]?: string | undefined;
 } & { readonly limit: number };

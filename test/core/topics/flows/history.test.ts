@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { FlowHistory } from '../../../../src/core/topics/flows/history.ts';
 import type { Figures } from '../../../../src/core/topics/flows/views.ts';
+import { Traffic } from './fixture.ts';
 
 const MINUTE_MS = 60_000;
 const UNKNOWN = { oldestAgeMs: null, writtenPerSecond: null, consumedPerSecond: null } as const;
@@ -23,4 +24,16 @@ test('points of an earlier hour do not reappear in a gap', () => {
     history.points(80 * MINUTE_MS).map(({ backlog }) => backlog),
     [2],
   );
+});
+
+test("a topic's writes are kept from the first sample on, with a gap where its master could not be sampled", () => {
+  const traffic = new Traffic();
+  traffic.problem = 'It does not answer.';
+  traffic.run(30);
+  traffic.problem = null;
+  traffic.set({ writes: 10 }).run(60);
+  const historyOf = (topic?: string) => traffic.views.topicRateList({ topic, limit: 1 }).topics[0]?.history;
+  const rates = historyOf(traffic.flow.topic)?.map(({ writtenPerSecond }) => writtenPerSecond) ?? [];
+  assert.deepEqual([rates[0], rates.includes(null), rates.at(-1)], [4, true, 20]);
+  assert.equal(historyOf(), undefined, 'a list of all topics would be too large with it');
 });

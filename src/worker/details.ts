@@ -1,0 +1,81 @@
+/** Serves the requests for details through the port of `brokers`. Callers who ask for the same share one reading. */
+import pLimit from 'p-limit';
+import { placeKey } from '../brokers/host.ts';
+import type { SampleOrder, TopicBroker } from '../brokers/port.ts';
+import { accepted, type Result, refused } from '../core/primitives/refusal.ts';
+import type { Holder } from '../core/state/topic-view.ts';
+import {
+  type BrokerDetails,
+  type ConsumerDetails,
+  DETAIL_LIMITS,
+  type DetailViews,
+  joinConsumerDetails,
+  joinTopicDetails,
+  type TopicDetails,
+} from '../core/topics/details.ts';
+import { sampleJobOf } from '../core/topics/samples.ts';
+import type { FeaturePorts } from './feature.ts';
+import { isDoneWithin } from './shared-results.ts';
+
+type DetailPorts = Pick<FeaturePorts, 'withBrokers'> & {
+  readonly results: Pick<FeaturePorts['results'], 'lastFinding'>;
+};
+
+/** Failures are kept too, so that a broker in trouble is not asked more often than a healthy one. */
+class SharedReadings<Value> {
+  readonly #ports: DetailPorts;
+  readonly #readings = new Map<string, Promise<Result<Value>>>();
+  readonly #limit = pLimit(DETAIL_LIMITS.readingsAtOnce);
+
+  constructor(ports: DetailPorts) {
+    this.#ports = ports;
+  }
+
+  async read(
+    key: string,
+    { kind, group }: Holder,
+    ask: (broker: TopicBroker) => Promise<Result<Value>>,
+  ): Promise<Result<Value>> {
+    let reading = this.#readings.get(key);
+    if (reading === undefined) {
+      if (this.#readings.size >= DETAIL_LIMITS.readings)
+        return refused('overloaded', 'This node has too many requests for details. Try again shortly.');
+      reading = this.#limit(() => this.#ports.withBrokers((brokerOf) => ask(brokerOf(kind)))).finally(() => {
+        setTimeout(() => this.#readings.delete(key), DETAIL_LIMITS.keptMs).unref();
+      });
+      this.#readings.set(key, reading);
+    }
+    return (await isDoneWithin(reading, DETAIL_LIMITS.answerWithinMs))
+      ? reading
+      : refused('brokerUnreachable', `The brokers of ${group} have not answered in time.`);
+  }
+}
+
+export function detailViews(ports: DetailPorts): DetailViews {
+  const ofTopics = new SharedReadings<TopicDetails>(ports);
+  const ofConsumers = new SharedReadings<ConsumerDetails>(ports);
+  const ofBrokers = new SharedReadings<BrokerDetails>(ports);
+  const earlier: SampleOrder['earlier'] = (holder) => ports.results.lastFinding(sampleJobOf(holder));
+  return {
+    async topicDetails({ places }) {
+      const parts = places.map((place) =>
+        ofTopics.read(placeKey(place), place, (broker) => broker.topicDetails(place)),
+      );
+      return accepted(joinTopicDetails(await Promise.all(parts)));
+    },
+    async consumerDetails({ places, consumerGroup }) {
+      const parts = places.map((place) =>
+        ofConsumers.read(`${placeKey(place)} ${consumerGroup}`, place, (broker) =>
+          broker.consumerDetails(place, consumerGroup, earlier),
+        ),
+      );
+      return accepted(joinConsumerDetails(await Promise.all(parts)));
+    },
+    brokerDetails: ({ holder, brokers }) =>
+      ofBrokers.read(JSON.stringify(brokers), holder, async (broker) =>
+        broker.brokerDetails === undefined
+          ? refused('invalidRequest', `pollux does not read the settings of the brokers of ${holder.group}.`)
+          : accepted(await broker.brokerDetails(holder, brokers)),
+      ),
+  };
+}
