@@ -26,9 +26,9 @@ export function bandsOf(history: readonly { readonly agoMs: number; readonly cau
   }));
 }
 
-/** The smallest of 10, 20, 50, 100, 200 and so on that is at least `peak`, as the top of an axis. */
-export function axisTop(peak: number): number {
-  const power = 10 ** Math.floor(Math.log10(Math.max(peak, 10)));
+/** The smallest of 1, 2, 5, 10, 20 and so on that is at least `peak` and `least`, as the top of an axis. */
+export function axisTop(peak: number, least = 10): number {
+  const power = 10 ** Math.floor(Math.log10(Math.max(peak, least)));
   return power * ([1, 2, 5].find((step) => step * power >= peak) ?? 10);
 }
 

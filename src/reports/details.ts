@@ -29,7 +29,7 @@ function withKnownColumns(table: DetailTable): DetailTable {
 export const producerTable = ({ producers }: TopicDetails): DetailTable =>
   withKnownColumns({
     title: 'Stock producers',
-    headings: ['Host', 'Producer', 'Name', 'IDC', 'Client', 'Brokers', 'Last write'],
+    headings: ['Host', 'Producer id', 'Name', 'IDC', 'Client', 'Brokers', 'Last write'],
     rows: (producers ?? []).map((one) => [
       one.host,
       one.id,
@@ -44,7 +44,7 @@ export const producerTable = ({ producers }: TopicDetails): DetailTable =>
 
 const transactionTable = ({ openTransactions }: TopicDetails): DetailTable => ({
   title: 'Open transactions',
-  headings: ['Queue', 'Transactional id', 'Producer', 'Open from offset', 'Last write'],
+  headings: ['Queue', 'Transactional id', 'Producer id', 'Open from offset', 'Last write'],
   rows: (openTransactions ?? []).map((one) => [
     `${one.group} ${one.queue}`,
     one.transactionalId,

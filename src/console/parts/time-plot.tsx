@@ -27,6 +27,8 @@ type Props<Point> = {
   readonly label: string;
   /** The oldest first. The line has a gap where a value is null. */
   readonly points: readonly Point[];
+  /** The axis reaches at least this power of ten. */
+  readonly lowestTop?: number;
   readonly caption: (pointed: Point | undefined) => string;
   /** What is drawn behind the line. `xOf` gives a time's share of the width. */
   readonly background?: (xOf: (agoMs: number) => number) => ComponentChildren;
@@ -39,7 +41,7 @@ export function TimePlot<Point extends { readonly agoMs: number; readonly value:
   const { label, points, caption, background, onPick } = props;
   const pointedShare = useSignal<number | null>(null);
   const spanMs = Math.max(points[0]?.agoMs ?? 0, SHORTEST_AXIS_MS);
-  const top = axisTop(Math.max(...points.map(({ value }) => value ?? 0)));
+  const top = axisTop(Math.max(...points.map(({ value }) => value ?? 0)), props.lowestTop);
   const xOf = (agoMs: number): number => 1 - agoMs / spanMs;
   const runs = runsOf(points).map((run) => ({
     line: `M${run.map(({ agoMs, value }) => `${xOf(agoMs)} ${1 - value / top}`).join('L')}`,

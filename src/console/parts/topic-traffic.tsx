@@ -59,6 +59,7 @@ function WritesPlot({ history }: { readonly history: NonNullable<TopicRateAnswer
     <TimePlot
       label={`Writes over time; the peak is ${peak}`}
       points={points}
+      lowestTop={1}
       caption={(pointed) =>
         pointed === undefined
           ? `Messages a second. The peak is ${peak}.`
