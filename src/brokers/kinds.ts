@@ -5,6 +5,7 @@ import type { BrokerHost } from './host.ts';
 import { type KafkaCaches, openKafka } from './kafka/broker.ts';
 import type { TopicBroker } from './port.ts';
 import { openRocketmq } from './rocketmq/broker.ts';
+import type { SetKeeper } from './rocketmq/side.ts';
 import type { SearchPace } from './search-pace.ts';
 import { openStreams } from './streams/broker.ts';
 import type { TailFinder } from './streams/messages/tails.ts';
@@ -13,11 +14,12 @@ export type RequestHost = BrokerHost & {
   readonly pace: SearchPace;
   readonly findInTail: TailFinder;
   readonly kafkaCaches: KafkaCaches;
+  readonly setKeeper: SetKeeper;
 };
 
 const OPENERS: Readonly<Record<BrokerKind, (host: RequestHost) => TopicBroker>> = {
   streams: (host) => openStreams(host, host.pace, host.findInTail),
-  rocketmq: (host) => openRocketmq(host, host.pace),
+  rocketmq: (host) => openRocketmq(host, host.pace, host.setKeeper),
   kafka: (host) => openKafka(host, host.pace, host.kafkaCaches),
 };
 

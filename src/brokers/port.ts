@@ -27,8 +27,6 @@ export const EXTERNAL_LIMITS = {
   /** A topic that does not move is compared with its cluster this often, and after a failure that often. */
   provisionEveryMs: 60_000,
   retryEveryMs: 3_000,
-  /** The period is at least this much for each topic of the cluster. */
-  provisionMsPerTopic: { streams: 0, kafka: 0, rocketmq: 2_000 },
   /** The pause between two rounds of a move, and after its old side could not be closed. */
   moveRoundMs: 1_000,
   closeAgainMs: 15_000,
@@ -113,6 +111,8 @@ export type TopicBroker = Searcher & {
   existing?(holder: Holder, topics: readonly string[]): Promise<Result<string[]>>;
   /** Creates what is missing of the topic and its consumer groups, which begin at its first message. */
   provision(side: Side): Promise<Result<unknown>>;
+  /** Only for a kind whose holders are reconciled as a whole: whether that last left the side as declared. It asks no broker. */
+  isKept?(side: Side): Promise<boolean>;
   /** Changes nothing. Only for a kind on which closing a topic can harm its producers. */
   planClosing?(side: Side, purpose: ClosingPurpose): Promise<Result<ClosingPlan>>;
   /** Closes the topic to producers, or reopens it. The result survives a failover. `KINDS` says how far closing reaches. */

@@ -6,6 +6,7 @@ import type { WithBrokers } from '../brokers/kinds.ts';
 import type { TimerPort } from '../core/node/ports.ts';
 import type { Result } from '../core/primitives/refusal.ts';
 import type { FindingOf } from '../core/topics/samples.ts';
+import type { SdkReader } from '../core/topics/sdk-topics.ts';
 import type { AddressFilter } from '../net/inbound/address-ranges.ts';
 import type { ProbeSettings } from './inspection/settings.ts';
 import type { WebhookSettings } from './notifications/settings.ts';
@@ -31,6 +32,7 @@ export type JobPorts = {
   readonly brokers: BrokerPorts;
   readonly withBrokers: WithBrokers;
   readonly results: () => SharedResults;
+  readonly sdkReaders: () => readonly SdkReader[];
   /** What a change of queues waits for, if this node drives it. */
   readonly obstacles: (key: string) => Promise<Result<FindingOf<'queueChange'>>>;
 };

@@ -1,8 +1,9 @@
 /** Runs one job on this node. */
 
 import { reconcileSet } from '../brokers/rocketmq/reconcile.ts';
-import { runAtSet } from '../brokers/rocketmq/requests.ts';
+import { connectorOf, runAtSet } from '../brokers/rocketmq/requests.ts';
 import { unreachable } from '../core/primitives/assert.ts';
+import type { GroupName } from '../core/primitives/identifiers.ts';
 import { accepted } from '../core/primitives/refusal.ts';
 import { GOVERNANCE_LIMITS } from '../core/topics/limits.ts';
 import type { Job, SampleJob } from '../core/topics/samples.ts';
@@ -25,15 +26,35 @@ async function sample(
   );
 }
 
+function reconcile(ports: JobPorts, set: GroupName): Promise<JobOutcome> {
+  const { node, brokers, results, sdkReaders } = ports;
+  return runAtSet(ports, set, { writes: true }, async (master, task, connect) =>
+    reconcileSet(master, task, {
+      connect,
+      before: results().lastFinding({ kind: 'reconcile', set })?.value ?? null,
+      propose: (command) => node.propose(command),
+      wallMs: brokers.clock.now().wallMs,
+      sdk: {
+        topics: await node.sdkTopics(set, sdkReaders()),
+        async atMasterOf(other, work) {
+          const found = await node.setBrokers(other);
+          return found.ok
+            ? connectorOf(brokers, found.value.cluster)(found.value.masterAddress, work)
+            : found;
+        },
+      },
+    }),
+  );
+}
+
 export async function runJob(ports: JobPorts, job: Job): Promise<JobOutcome> {
-  const { node, brokers, results } = ports;
   switch (job.kind) {
     case 'queues':
     case 'topics':
     case 'rocketmq':
       return sample(ports, job);
     case 'members': {
-      const listed = await node.sessionMembers(job.cluster);
+      const listed = await ports.node.sessionMembers(job.cluster);
       return listed.ok
         ? {
             finding: accepted({ kind: 'members', members: listed.value.members }),
@@ -42,14 +63,7 @@ export async function runJob(ports: JobPorts, job: Job): Promise<JobOutcome> {
         : { finding: listed, restMs: 0 };
     }
     case 'reconcile':
-      return runAtSet(ports, job.set, { writes: true }, (master, task, connect) =>
-        reconcileSet(master, task, {
-          connect,
-          before: results().lastFinding(job)?.value ?? null,
-          propose: (command) => node.propose(command),
-          wallMs: brokers.clock.now().wallMs,
-        }),
-      );
+      return reconcile(ports, job.set);
     case 'queueChange':
       return { finding: await ports.obstacles(job.topic), restMs: 0 };
     case 'probes':

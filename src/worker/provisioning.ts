@@ -47,6 +47,11 @@ export async function provisionSides(
   return accepted(null);
 }
 
+async function needsNothing(brokerOf: BrokerOf, { sides, whenReady }: ProvisionTask): Promise<boolean> {
+  const kept = await Promise.all(sides.map((side) => brokerOf(side.kind).isKept?.(side) ?? false));
+  return whenReady.length === 0 && kept.every(Boolean);
+}
+
 type Run = { planned: ProvisionedTopic; dueMs: number; isBusy: boolean; problem: string | null };
 
 export class Provisioning implements Feature {
@@ -71,10 +76,11 @@ export class Provisioning implements Feature {
     for (const planned of topics) {
       const run = before.get(planned.key) ?? { planned, dueMs: 0, isBusy: false, problem: null };
       this.#runs.set(planned.key, run);
-      if (run.isBusy || (run.planned.fingerprint === planned.fingerprint && this.#nowMs() < run.dueMs))
-        continue;
+      const isUnchanged = run.planned.fingerprint === planned.fingerprint;
+      if (run.isBusy || (isUnchanged && this.#nowMs() < run.dueMs)) continue;
+      const isRoutine = isUnchanged && before.has(planned.key) && run.problem === null;
       Object.assign(run, { planned, isBusy: true });
-      void this.#inTurn(() => this.#work(run)).finally(() => {
+      void this.#inTurn(() => this.#work(run, isRoutine)).finally(() => {
         run.isBusy = false;
       });
     }
@@ -89,29 +95,27 @@ export class Provisioning implements Feature {
     );
   }
 
-  async #work(run: Run): Promise<void> {
-    const done = await containBug(this.#provision(run.planned), this.#ports.onBug);
+  /** `isRoutine`: the topic was as declared after its last run, and only its period has passed. */
+  async #work(run: Run, isRoutine: boolean): Promise<void> {
+    const done = await containBug(this.#provision(run.planned, isRoutine), this.#ports.onBug);
     if (done.ok && done.value === 'leftToQueueChange') return;
     run.problem = done.ok ? null : done.refusal.message;
-    run.dueMs = this.#nowMs() + (done.ok ? this.#periodMsOf(run.planned) : EXTERNAL_LIMITS.retryEveryMs);
+    run.dueMs = this.#nowMs() + (done.ok ? EXTERNAL_LIMITS.provisionEveryMs : EXTERNAL_LIMITS.retryEveryMs);
   }
 
-  /**
-   * For one topic on RocketMQ, the brokers serialize all their topics, groups and offsets several times. With a fixed period, that
-   * load would grow with the square of the number of topics.
-   */
-  #periodMsOf({ external, kind }: ProvisionedTopic): number {
-    const { provisionEveryMs, provisionMsPerTopic } = EXTERNAL_LIMITS;
-    const beside = [...this.#runs.values()].filter(({ planned }) => planned.external === external);
-    return Math.max(provisionEveryMs, provisionMsPerTopic[kind] * beside.length);
-  }
-
-  async #provision({ key, joining }: ProvisionedTopic): Promise<Result<'provisioned' | 'leftToQueueChange'>> {
+  async #provision(
+    { key, joining }: ProvisionedTopic,
+    isRoutine: boolean,
+  ): Promise<Result<'provisioned' | 'leftToQueueChange'>> {
     const { node, withBrokers } = this.#ports;
     const task = await node.provisionTask(key, joining);
     if (!task.ok) return task;
     if (task.value.sides.some(({ change }) => change !== undefined)) return accepted('leftToQueueChange');
-    const done = await withBrokers((brokerOf) => provisionSides(node, brokerOf, task.value));
+    const done = await withBrokers(async (brokerOf) =>
+      isRoutine && (await needsNothing(brokerOf, task.value))
+        ? accepted(null)
+        : provisionSides(node, brokerOf, task.value),
+    );
     return done.ok ? accepted('provisioned') : done;
   }
 

@@ -22,6 +22,7 @@ import { StateMirror } from './mirror.ts';
 import { PeerWorkers } from './peer-workers.ts';
 import type { JobRunner, NodeCalls, SetPlace, WorkerCalls } from './ports.ts';
 import { Scheduler } from './scheduler.ts';
+import { setKeeperOf } from './set-keeper.ts';
 import { isDoneWithin, SharedResults } from './shared-results.ts';
 
 const sampleOrders = (sets: readonly SetPlace[]) =>
@@ -107,6 +108,7 @@ export function serveNode(port: MessagePort, brokers: BrokerPorts, others: reado
         brokers,
         withBrokers: onBrokers,
         results: () => results,
+        sdkReaders: () => scheduler.readings.sdkReaders(),
         obstacles: (key) => scheduler.changes.obstacles(key),
       },
       job,
@@ -146,6 +148,7 @@ export function serveNode(port: MessagePort, brokers: BrokerPorts, others: reado
     pace: new SearchPace(brokers.clock),
     findInTail,
     kafkaCaches: newKafkaCaches(),
+    setKeeper: setKeeperOf(node, results, brokers.self),
   };
   const onBrokers: WithBrokers = (request) => withBrokers(host, request);
   const scheduler: Scheduler = new Scheduler({

@@ -57,7 +57,6 @@ test("one topic's exception becomes that topic's problem, and is not repeated at
         ['default/broken', 'default/orders'].map((key) => ({
           key,
           external,
-          kind: 'rocketmq',
           fingerprint: '',
           joining: [],
         })),
@@ -81,33 +80,40 @@ test("one topic's exception becomes that topic's problem, and is not repeated at
   assert.equal(bugs.length, 1);
 });
 
-test('many topics on RocketMQ are compared with their brokers less often', async () => {
-  const plan = Array.from({ length: 100 }, (_, nth) => ({
-    key: `default/topic-${nth}`,
-    external: 'default/rocket',
-    kind: 'rocketmq',
-    fingerprint: '',
-    joining: [],
-  }));
-  let comparisons = 0;
+test('a topic that its holders keep is provisioned again only after a change, or when they report a problem', async () => {
+  let fingerprint = 'billing';
+  let isKept = true;
+  let provisionings = 0;
   let monotonicMs = 0;
-  const ports = {
-    node: { provisionPlan: async () => plan, provisionTask: async () => accepted(OPEN) },
-    async withBrokers() {
-      comparisons += 1;
+  const broker: Pick<TopicBroker, 'provision' | 'isKept'> = {
+    async provision() {
+      provisionings += 1;
       return accepted(null);
     },
+    isKept: async () => isKept,
+  };
+  const ports = {
+    node: {
+      provisionPlan: async () => [
+        { key: 'default/orders', external: 'default/rocket', fingerprint, joining: [] },
+      ],
+      provisionTask: async () => accepted({ ...OPEN, isWritable: null }),
+    },
+    withBrokers: (request: (brokerOf: () => typeof broker) => unknown) => request(() => broker),
     brokers: { clock: { now: () => ({ monotonicMs }) } },
     onBug: assert.ifError,
   } as unknown as FeaturePorts;
   const provisioning = new Provisioning(ports, { sdkReaders: () => [] });
-  const comparisonsAt = async (atMs: number): Promise<number> => {
-    monotonicMs = atMs;
+  const afterAMinute = async (): Promise<number> => {
+    monotonicMs += 60_000;
     await provisioning.tick(true);
     await new Promise(setImmediate);
-    return comparisons;
+    return provisionings;
   };
-  assert.equal(await comparisonsAt(0), 100);
-  assert.equal(await comparisonsAt(199_999), 100);
-  assert.equal(await comparisonsAt(200_000), 200);
+  assert.equal(await afterAMinute(), 1);
+  assert.equal(await afterAMinute(), 1);
+  fingerprint = 'audit,billing';
+  assert.equal(await afterAMinute(), 2);
+  isKept = false;
+  assert.equal(await afterAMinute(), 3);
 });

@@ -17,10 +17,10 @@ import { resendAtSet } from './messages/resend.ts';
 import { rocketmqSearch } from './messages/search.ts';
 import { send, tail } from './messages/send-and-tail.ts';
 import { probeBrokerSet, sendProbe } from './probe.ts';
-import { provision, remainder, setWritable } from './proxied-topics.ts';
 import { reposition, type TopicAtSet } from './reposition.ts';
 import { connectorOf } from './requests.ts';
 import { sampleSet } from './sample.ts';
+import { isKept, provision, remainder, type SetKeeper, setWritable } from './side.ts';
 
 async function topicsAtSets(
   { node }: BrokerHost,
@@ -44,7 +44,7 @@ async function topicsAtSets(
   return accepted(found);
 }
 
-export const openRocketmq = (host: BrokerHost, pace: SearchPace): TopicBroker => ({
+export const openRocketmq = (host: BrokerHost, pace: SearchPace, keeper: SetKeeper): TopicBroker => ({
   ...rocketmqSearch(host, pace),
   sample: (holder, order) => sampleSet(host, holder, order),
   async probe({ group }, attempt) {
@@ -64,8 +64,9 @@ export const openRocketmq = (host: BrokerHost, pace: SearchPace): TopicBroker =>
       }),
     );
   },
-  provision: (side) => provision(host, side),
-  setWritable: (side, isWritable) => setWritable(host, side, isWritable),
+  provision: (side) => provision(host, keeper, side),
+  isKept: (side) => isKept(host, keeper, side),
+  setWritable: (side, isWritable) => setWritable(host, keeper, side, isWritable),
   remainder: (side, upTo) => remainder(host, side, upTo),
   send: (places, batch) => send(host, places, batch),
   tail: (place, order) => atSet(host, place, (at) => tail(at, order)),

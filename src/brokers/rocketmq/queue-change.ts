@@ -30,7 +30,6 @@ import {
   type TopicAtMaster,
   unreadObstacles,
 } from './old-queues.ts';
-import { declaredChange } from './reconcile.ts';
 import {
   askEach,
   askForEach,
@@ -44,6 +43,7 @@ import {
   updateGroup,
   updateTopic,
 } from './requests.ts';
+import { declaredChange } from './topic-config.ts';
 
 type QueueChangeRound = {
   /** Identifies the phase of the change and the masters to which `settledMs` and `delayEnds` refer. */

@@ -2,12 +2,14 @@
  * Applies to a RocketMQ master what is declared in pollux: topics, consumer groups and pauses. A newly elected master
  * also gets the topics that are in the routes but that it had not copied yet. It holds their messages, and nobody can
  * read them until it has the topic.
+ *
+ * A write replaces the whole record of a topic or group, so two writers would undo each other's changes. Therefore others
+ * ask for this job instead of writing. Only a move or a change of queues sets its own topic, while it runs.
  */
 
 import { LIMITS } from '../../core/primitives/limits.ts';
 import { accepted, type Result } from '../../core/primitives/refusal.ts';
 import type { Command } from '../../core/state/command.ts';
-import { type DeclaredTopic, PERMISSION_BITS } from '../../core/state/rocketmq/broker-set-state.ts';
 import { RETRY_PREFIX } from '../../core/state/rocketmq/topic-queries.ts';
 import { GOVERNANCE_LIMITS } from '../../core/topics/limits.ts';
 import type { Reconciled, TopicTraits } from '../../core/topics/samples.ts';
@@ -15,9 +17,10 @@ import type { SetTask } from '../../core/topics/tasks.ts';
 import type { AdminConnection, AdminRequest } from '../../rocketmq/client/admin-connection.ts';
 import { ADMIN_REQUEST } from '../../rocketmq/wire/codes.ts';
 import type { GroupConfig, TopicConfig } from '../../rocketmq/wire/messages/admin.ts';
-import { MIXED_TYPE } from './proxied-topics.ts';
+import { reconcileSdkTopics, type SdkPorts } from './reconcile-sdk.ts';
 import { askEach, type Connect, readGroups, readTopics, updateGroup, updateTopic } from './requests.ts';
 import { copyOffsetsForSlaves } from './slave-copy.ts';
+import { declaredChange, PLAIN_TOPIC, withMixedType } from './topic-config.ts';
 
 export type ReconcilePorts = {
   readonly connect: Connect;
@@ -25,38 +28,10 @@ export type ReconcilePorts = {
   /** The previous result, from any node and for any master of the set. */
   readonly before: Reconciled | null;
   readonly wallMs: number;
+  readonly sdk: SdkPorts;
 };
 
 type Topics = ReadonlyMap<string, TopicConfig>;
-
-const PLAIN_TOPIC = { topicSysFlag: 0, topicFilterType: 'SINGLE_TAG', order: false } as const;
-
-/**
- * The configuration to send; null if the master already has the topic as declared. Read queues are never
- * lowered here, because they may hold messages: only a queue change does that.
- */
-export function declaredChange(declared: DeclaredTopic, held: TopicConfig | undefined): TopicConfig | null {
-  const { readQueues = 0, writeQueues = 0 } = declared.queues[0] ?? {};
-  const wanted = Object.entries(declared.attributes).map(
-    ([name, value]) => [name.replace(/^\+/, ''), value] as const,
-  );
-  // RocketMQ 4 has no topic attributes. They are not compared there, or the topic would be updated in every round.
-  const added = wanted.filter(
-    ([name, value]) => held === undefined || (held.attributes && held.attributes[name] !== value),
-  );
-  const config = {
-    ...(held ?? PLAIN_TOPIC),
-    readQueueNums: Math.max(readQueues, held?.readQueueNums ?? 0),
-    writeQueueNums: writeQueues,
-    perm: ((held?.perm ?? 0) & ~PERMISSION_BITS.readWrite) | PERMISSION_BITS[declared.permission],
-    order: declared.order || held?.order === true,
-    attributes: Object.fromEntries(added),
-  };
-  const isSame = (['readQueueNums', 'writeQueueNums', 'perm', 'order'] as const).every(
-    (field) => held?.[field] === config[field],
-  );
-  return isSame && added.length === 0 ? null : config;
-}
 
 /**
  * Of the topics that are in the routes but missing on the master, returns those that it had not yet copied when it was
@@ -75,14 +50,6 @@ function lostByElection(
   return missing.filter((topic) =>
     before.masterEpoch === election.masterEpoch ? restored.has(topic) : !deleted.has(topic),
   );
-}
-
-/** A topic without a type takes only plain messages through a proxy. This type also takes the SDK's ordered and delayed ones. */
-function withMixedType(declared: DeclaredTopic, held: TopicConfig | undefined): DeclaredTopic {
-  const names = Object.keys({ ...held?.attributes, ...declared.attributes });
-  return names.some((name) => /^\+?message\.type$/.test(name))
-    ? declared
-    : { ...declared, attributes: { ...declared.attributes, ...MIXED_TYPE } };
 }
 
 const isOrdered = ({ order, attributes }: TopicTraits): boolean =>
@@ -133,13 +100,19 @@ class Reconciler {
       if (change !== null) await this.#change('Topic', declared.name, updateTopic(declared.name, change));
     }
     await this.#remove(removedTopics.slice(0, LIMITS.topicsPerNote));
+    const adoptedGroups = this.#ports.before?.sdk?.adoptedGroups ?? [];
+    const sdk = await reconcileSdkTopics(this.#master, this.#task, this.#ports.sdk, adoptedGroups);
     const traits = traitsOf(this.#task, held.value, earlier);
     await this.#noteOrdered(traits);
     await this.#noteMinInSync(settings);
     await this.#noteFixedCopies(settings);
     await copyOffsetsForSlaves(this.#ports.connect, this.#master, this.#task.slaveAddresses);
     return accepted({
-      ...{ kind: 'reconcile', masterEpoch: election?.masterEpoch ?? null, restoredTopics, traits },
+      kind: 'reconcile',
+      masterEpoch: election?.masterEpoch ?? null,
+      restoredTopics,
+      traits,
+      sdk,
       deletedTopics: missing.filter((topic) => !restoredTopics.includes(topic)),
       problems: this.#refusals.slice(0, GOVERNANCE_LIMITS.problemsNamed).map(({ message }) => message),
       refusals: this.#refusals,

@@ -300,6 +300,21 @@ const topicTraitsSchema = z.object({
 });
 export type TopicTraits = Replicated<typeof topicTraitsSchema>;
 
+const sdkReconciledSchema = z.object({
+  /** Each topic that was compared, with its consumer groups. `problem` says why it is not as declared. */
+  topics: z.array(
+    z.object({
+      cluster: z.string(),
+      topic: z.string(),
+      readers: z.array(z.string()),
+      problem: z.string().nullable(),
+    }),
+  ),
+  /** Those of these consumer groups that other clients have used before the SDK. */
+  adoptedGroups: z.array(z.string()),
+});
+export type SdkReconciled = Replicated<typeof sdkReconciledSchema>;
+
 const reconciledSchema = z.object({
   kind: z.literal('reconcile'),
   /** The set's master epoch. Null for a set with fixed roles, whose master pollux does not elect. */
@@ -314,6 +329,8 @@ const reconciledSchema = z.object({
   problems: z.array(z.string()),
   /** All of those messages, each with the name of its topic or consumer group. Nodes of 0.2.0 leave this out. */
   refusals: z.array(z.object({ name: z.string(), message: z.string() })).optional(),
+  /** The topics that the SDK reaches through proxies. Nodes of 0.3.0 leave this out. */
+  sdk: sdkReconciledSchema.optional(),
 });
 export type Reconciled = Replicated<typeof reconciledSchema>;
 

@@ -1,6 +1,6 @@
 /** The parts of the state that the worker needs to create, open and close the topics that the SDK reaches. */
 import { isDeepStrictEqual } from 'node:util';
-import type { GroupKey } from '../../core/primitives/identifiers.ts';
+import type { GroupKey, GroupName } from '../../core/primitives/identifiers.ts';
 import { clusterName, groupName, topicName } from '../../core/primitives/identifiers.ts';
 import type { Result } from '../../core/primitives/refusal.ts';
 import { accepted, refused } from '../../core/primitives/refusal.ts';
@@ -12,19 +12,16 @@ import type { MetadataState, Topic } from '../../core/state/state.ts';
 import { GOVERNANCE_LEVEL, TOPICS_LEVEL } from '../../core/state/state-parts.ts';
 import type { TopicPlace } from '../../core/state/topic-view.ts';
 import { changeOfTopic, placeOn, refuseUnknownTopic } from '../../core/state/topic-view.ts';
+import { type SdkReader, type SdkTopic, sdkTopicsAround } from '../../core/topics/sdk-topics.ts';
 import type { Side } from '../../core/topics/sides.ts';
 import { sideOf } from '../../core/topics/sides.ts';
 import type { NodeSide } from './ports.ts';
-
-/** A consumer group that has a member with the SDK, and one topic that this member subscribes to. */
-export type SdkReader = { readonly cluster: string; readonly topic: string; readonly consumerGroup: string };
 
 export type ProvisionedTopic = {
   /** `cluster/name`. */
   readonly key: string;
   /** The external cluster through which the SDK reaches the topic. */
   readonly external: GroupKey;
-  readonly kind: Side['kind'];
   /** Changes whenever the topic has to be compared with its brokers again. */
   readonly fingerprint: string;
   /** On one of RocketMQ's own topics: the groups whose first member with the SDK waits. */
@@ -45,6 +42,8 @@ export type ProvisioningCalls = {
   provisionPlan(sdkReaders: readonly SdkReader[]): readonly ProvisionedTopic[];
   /** Read after a Raft read barrier, so that a former leader opens no side that has been closed. */
   provisionTask(key: string, joining: readonly string[]): Promise<Result<ProvisionTask>>;
+  /** For the reconciliation of a broker set, whose task has already passed a read barrier. */
+  sdkTopics(set: GroupName, sdkReaders: readonly SdkReader[]): Promise<readonly SdkTopic[]>;
 };
 
 /** A new master may lack a topic, a group or an offset. */
@@ -69,10 +68,10 @@ function plannedOnSets(
   const fingerprint = `${declared.map((group) => group.name).sort()} ${mastersOf(state, topic.value.places)}`;
   return declared.length === 0
     ? []
-    : [{ key: `${cluster}/${name}`, external: proxies.key, kind: proxies.kind, fingerprint, joining }];
+    : [{ key: `${cluster}/${name}`, external: proxies.key, fingerprint, joining }];
 }
 
-/** The settings that the SDK needs would change how a stock consumer reads, so only groups that have used the SDK get them. */
+/** The task for one of RocketMQ's own topics. Its readers are the groups that have used the SDK, and those that wait to. */
 function taskOnSets(
   state: MetadataState,
   cluster: string,
@@ -136,7 +135,8 @@ function taskOfTopic(state: MetadataState, topic: Topic, declared: readonly stri
   };
 }
 
-export const provisioningCalls = ({ nodeApi, catalog, current }: NodeSide): ProvisioningCalls => ({
+export const provisioningCalls = ({ nodeApi, catalog, current, inSlices }: NodeSide): ProvisioningCalls => ({
+  sdkTopics: (set, sdkReaders) => inSlices(sdkTopicsAround(nodeApi.state(), set, sdkReaders)),
   provisionPlan(sdkReaders) {
     const state = nodeApi.state();
     const wanted = new Map<string, string[]>();
@@ -148,7 +148,7 @@ export const provisioningCalls = ({ nodeApi, catalog, current }: NodeSide): Prov
         const masters = mastersOf(state, [place]);
         const fingerprint = `${catalog.declaredFor(topic)} ${topic.writeStop?.sinceIndex} ${masters}`;
         return topic.change === undefined
-          ? { key: topicKey(topic.cluster, topic.name), external, kind: place.kind, fingerprint, joining: [] }
+          ? { key: topicKey(topic.cluster, topic.name), external, fingerprint, joining: [] }
           : [];
       }),
     );

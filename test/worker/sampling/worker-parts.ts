@@ -14,6 +14,8 @@ import { samplingCalls } from '../../../src/worker/node-side/sampling.ts';
 import { SharedResults } from '../../../src/worker/shared-results.ts';
 import type { FakeNode } from '../../http/fake-node.ts';
 
+const NOT_RECONCILED = refused('stale', 'These tests reconcile no broker set.');
+
 export function workerParts(
   nodeApi: FakeNode,
   given: Pick<BrokerPorts, 'redis' | 'clock' | 'openConnection'>,
@@ -52,6 +54,7 @@ export function workerParts(
     pace: new SearchPace(clock),
     findInTail: async () => null,
     kafkaCaches: newKafkaCaches(),
+    setKeeper: { reconcile: async () => NOT_RECONCILED, lastResult: () => NOT_RECONCILED },
   };
   const results: SharedResults = new SharedResults({
     self,
@@ -62,6 +65,7 @@ export function workerParts(
           node,
           withBrokers: (request) => withBrokers(host, request),
           results: () => results,
+          sdkReaders: () => [],
           obstacles: async () => refused('stale', 'No change runs.'),
         },
         job,

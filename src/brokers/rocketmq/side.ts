@@ -1,0 +1,208 @@
+/** One side of an SDK's topic on RocketMQ: has it reconciled, closes and reopens it, and reads what is left in it. */
+import { clusterName, type GroupName, groupName, keyParts } from '../../core/primitives/identifiers.ts';
+import { sum } from '../../core/primitives/lists.ts';
+import { accepted, type Result, refused } from '../../core/primitives/refusal.ts';
+import { popRetryTopics } from '../../core/state/rocketmq/topic-queries.ts';
+import { backlogOf } from '../../core/topics/offsets.ts';
+import type { Reconciled } from '../../core/topics/samples.ts';
+import type { EndOffsets, QueueOffsets, Remainder, Side } from '../../core/topics/sides.ts';
+import { remainderOf } from '../../core/topics/sides.ts';
+import type { AdminConnection } from '../../rocketmq/client/admin-connection.ts';
+import type { BrokerHost } from '../host.ts';
+import { EXTERNAL_LIMITS } from '../port.ts';
+import { delayObstacles } from './old-queues.ts';
+import {
+  askForEach,
+  type Connect,
+  connectorOf,
+  readExtents,
+  readOffsets,
+  readTopics,
+  updateTopic,
+} from './requests.ts';
+import type { CopyOrder } from './slave-copy.ts';
+import { awaitCopy } from './slave-copy.ts';
+import { permissionOf, refuseAbsent } from './topic-config.ts';
+
+/** The job of `reconcile.ts`, which runs once at a time for each broker set, on the node nearest to its master. */
+export type SetKeeper = {
+  /** Has the job run, on a state that is at least as new as the caller's. */
+  reconcile(set: GroupName): Promise<Result<Reconciled>>;
+  lastResult(set: GroupName): Result<Reconciled>;
+};
+
+/** The messages that have come back from a consumer count with the first queue. */
+async function offsetsAt(master: AdminConnection, { topic, readers }: Side): Promise<Result<QueueOffsets[]>> {
+  // The offsets are read first, so traffic in between cannot put one beyond the end.
+  const offsets = await readOffsets(master);
+  if (!offsets.ok) return offsets;
+  const names = [topic, ...readers.flatMap((name) => popRetryTopics(name, topic))];
+  const read = await askForEach(names, (name) => readExtents(master, name));
+  if (!read.ok) return read;
+  const positionIn = (name: string, consumerGroup: string, queue: number) => {
+    const { minOffset: oldest = 0, maxOffset: written = 0 } =
+      read.value[names.indexOf(name)]?.get(queue) ?? {};
+    const offset = offsets.value.offsetTable.get(`${name}@${consumerGroup}`)?.get(String(queue)) ?? null;
+    return { consumerGroup, offset, backlog: backlogOf({ oldest, written }, offset) };
+  };
+  const queues = [...(read.value[0] ?? [])].map(([queue, { minOffset: oldest, maxOffset: written }]) => {
+    const positions = readers.map((name) => {
+      const own = positionIn(topic, name, queue);
+      const returned =
+        queue === 0 ? popRetryTopics(name, topic).map((retry) => positionIn(retry, name, 0).backlog) : [];
+      return { ...own, backlog: own.backlog + sum(returned) };
+    });
+    return { queue, oldest, written, positions };
+  });
+  return queues.length === 0 ? refuseAbsent(topic) : accepted(queues);
+}
+
+async function readConfig(broker: AdminConnection, topic: string) {
+  const topics = await readTopics(broker);
+  if (!topics.ok) return topics;
+  const config = topics.value.get(topic);
+  return config === undefined ? refuseAbsent(topic) : accepted(config);
+}
+
+async function setPermission(broker: AdminConnection, topic: string, perm: number): Promise<Result<unknown>> {
+  const config = await readConfig(broker, topic);
+  if (!config.ok || config.value.perm === perm) return config;
+  return broker.ask(updateTopic(topic, { ...config.value, perm, attributes: null }));
+}
+
+type AtSlave = (connect: Connect, order: CopyOrder) => Promise<boolean>;
+
+/** Runs `work` at the master of each of the side's broker sets, and then `atSlave`, so that a failover keeps the result. */
+function atMasters<Value>(
+  { node, brokers }: BrokerHost,
+  { places }: Side,
+  work: (master: AdminConnection, set: string) => Promise<Result<Value>>,
+  atSlave: AtSlave = async () => true,
+): Promise<Result<Value[]>> {
+  return askForEach(places, async ({ group: set }) => {
+    const found = await node.setBrokers(groupName(set));
+    if (!found.ok) return found;
+    const { cluster, masterAddress, slaveAddresses } = found.value;
+    const connect = connectorOf(brokers, cluster);
+    const done = await connect(masterAddress, (master) => work(master, set));
+    if (!done.ok) return done;
+    const copies = await Promise.all(
+      slaveAddresses.map((slaveAddress) => atSlave(connect, { slaveAddress, masterAddress })),
+    );
+    return copies.every(Boolean)
+      ? done
+      : refused('timedOut', `A slave of ${set} has not copied its master's topics yet.`);
+  });
+}
+
+const hasCopied: AtSlave = async (connect, order) =>
+  (await awaitCopy(connect, order)).kind === 'acknowledged';
+
+/** The side's broker sets, and the others from which a proxy may read its groups' settings. It cannot choose one without a master. */
+async function setsConcerned({ node }: BrokerHost, { places, readers }: Side): Promise<GroupName[]> {
+  const own = places.map(({ group }) => groupName(group));
+  const beside = readers.length === 0 ? [] : await node.setsBeside(own);
+  const others = await Promise.all(beside.map((set) => node.setBrokers(set)));
+  return [...own, ...others.flatMap((found) => (found.ok ? found.value.set : []))];
+}
+
+/** Whether a reconciliation has left the side as declared, with all its readers. */
+function outcomeOf(
+  { cluster, topic, readers }: Side,
+  set: GroupName,
+  done: Result<Reconciled>,
+): Result<null> {
+  if (!done.ok) return done;
+  const kept = done.value.sdk?.topics.filter((one) => one.cluster === cluster && one.topic === topic) ?? [];
+  for (const { problem } of kept) if (problem !== null) return refused('brokerRefused', problem);
+  return kept.some((one) => readers.every((name) => one.readers.includes(name)))
+    ? accepted(null)
+    : refused('stale', `The master of ${set} has not been given ${topic} and its consumer groups yet.`);
+}
+
+export async function provision(host: BrokerHost, keeper: SetKeeper, side: Side): Promise<Result<unknown>> {
+  const sets = await setsConcerned(host, side);
+  const made = await askForEach(sets, async (set) => outcomeOf(side, set, await keeper.reconcile(set)));
+  // A master may have been elected since then, and lack the topic.
+  return made.ok ? atMasters(host, side, (master) => readConfig(master, side.topic), hasCopied) : made;
+}
+
+export async function isKept(host: BrokerHost, keeper: SetKeeper, side: Side): Promise<boolean> {
+  const sets = await setsConcerned(host, side);
+  return sets.every((set) => outcomeOf(side, set, keeper.lastResult(set)).ok);
+}
+
+export function setWritable(
+  host: BrokerHost,
+  keeper: SetKeeper,
+  side: Side,
+  isWritable: boolean,
+): Promise<Result<unknown>> {
+  const { topic, change } = side;
+  const perm = permissionOf(isWritable);
+  const setDirectly = (broker: AdminConnection) => setPermission(broker, topic, perm);
+  const setByKeeper = async (master: AdminConnection, set: string): Promise<Result<unknown>> => {
+    const before = await readConfig(master, topic);
+    if (!before.ok || before.value.perm === perm) return before;
+    const done = outcomeOf(side, groupName(set), await keeper.reconcile(groupName(set)));
+    const after = await readConfig(master, topic);
+    if (!after.ok || after.value.perm === perm) return after;
+    const state = isWritable ? 'closed' : 'open';
+    return done.ok ? refused('stale', `Another declaration of ${topic} keeps it ${state} on ${set}.`) : done;
+  };
+  return atMasters(
+    host,
+    side,
+    // Only a move itself knows which of its sides may be open, so the reconciliation leaves their permissions alone.
+    change === undefined ? setByKeeper : setDirectly,
+    // Producers wait meanwhile, and a slave copies its master's settings only every few seconds.
+    async (connect, order) =>
+      (await connect(order.slaveAddress, setDirectly)).ok || hasCopied(connect, order),
+  );
+}
+
+/** The offsets do not show a popped message of an unordered topic, so the sessions are asked who holds one. */
+async function groupsHolding(
+  { node }: BrokerHost,
+  { cluster, topic, queues, isOrdered }: Side,
+): Promise<Result<string[]>> {
+  const sessions = isOrdered ? accepted(null) : await node.sessionMembers(clusterName(cluster));
+  if (!sessions.ok) return sessions;
+  const names: readonly string[] = queues.map(({ group }) => keyParts(group).group);
+  const holding = sessions.value?.members.filter(({ held }) =>
+    held.some((set) => set.topic === topic && names.includes(set.group)),
+  );
+  return accepted(holding?.map(({ consumerGroup }) => consumerGroup) ?? []);
+}
+
+export async function remainder(host: BrokerHost, side: Side, upTo?: EndOffsets): Promise<Result<Remainder>> {
+  const read = await atMasters(host, side, async (master, set) => {
+    // Delayed messages first, or one that becomes due in between would be missed.
+    const delayed = await delayObstacles(
+      { master, set, topic: side.topic, topicNames: new Set(), offsets: new Map() },
+      [],
+    );
+    if (!delayed.ok) return delayed;
+    const queues = await offsetsAt(master, side);
+    return queues.ok ? accepted({ delayed: delayed.value, queues: queues.value }) : queues;
+  });
+  if (!read.ok) return read;
+  const holding = await groupsHolding(host, side);
+  if (!holding.ok) return holding;
+  const left = remainderOf(
+    side,
+    read.value.flatMap(({ queues }) => queues),
+    holding.value,
+    upTo,
+  );
+  return accepted({
+    ...left,
+    obstacles: [
+      ...left.obstacles,
+      ...(upTo === undefined ? read.value.flatMap(({ delayed }) => delayed) : []),
+    ],
+    // In order, the offset moves only with acknowledgements.
+    settleMs: side.isOrdered ? 0 : EXTERNAL_LIMITS.popSettleMs,
+    closeDelayMs: EXTERNAL_LIMITS.rocketmqRouteMs,
+  });
+}
