@@ -186,10 +186,13 @@ export const KAFKA = { artifact: 'kafka_2.13', version: '4.1.2' } as const;
 /** It brings producers that answer a batch that is too large by splitting it without end. */
 export const OLDER_KAFKA_STREAMS = { artifact: 'kafka-streams', version: '3.7.2' } as const;
 
+/** It brings today's Kafka Streams. Class paths are kept by artifact, and the older version has the plain name. */
+export const KAFKA_STREAMS = { artifact: 'kafka-streams-test-utils', version: KAFKA.version } as const;
+
 export async function findKafkaJars({
   artifact,
   version,
-}: typeof KAFKA | typeof OLDER_KAFKA_STREAMS = KAFKA): Promise<Jars> {
+}: typeof KAFKA | typeof KAFKA_STREAMS | typeof OLDER_KAFKA_STREAMS = KAFKA): Promise<Jars> {
   await resolveVersion(version, artifact, 'org.apache.kafka');
   return { classPath, directory: OUTPUT };
 }

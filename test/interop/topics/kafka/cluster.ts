@@ -169,6 +169,11 @@ export async function prepareKafka(
     brokers,
     java: witness.java,
     startOlderClients: () => startWitness('OlderClients', third, join(directory, 'older'), parameters),
+    startNewerGroups: () =>
+      startWitness('NewerGroups', third, join(directory, 'newer'), [
+        brokers.map(({ openAddress }) => openAddress).join(),
+        join(directory, 'streams-state'),
+      ]),
     brokersAreUp,
     /** The SDK's option `kafka`, and the gateway's file with it. */
     login: loginOf('app'),

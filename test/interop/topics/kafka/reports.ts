@@ -75,6 +75,34 @@ async function plansRewind({ ground, topic, java, reposition }: Stage): Promise<
   assert.equal(await java('committed'), '3');
 }
 
+async function newerGroups({ ground, admin, topic, java, flowIs }: Stage): Promise<void> {
+  const groups = await ground.kafka.startNewerGroups();
+  try {
+    await groups.java('start', topic);
+    // A share group begins at the end of its topic.
+    await eventually('both groups read', async () => {
+      await ground.pollux(`topic send ${topic} hello`);
+      assert.equal(await groups.java('have-read', topic), 'true true');
+      return true;
+    });
+    assert.equal(await groups.java('types', topic), '[SHARE, STREAMS]');
+    await java('send', 'last');
+    await flowIs('a later sample is complete', new RegExp(`^${await java('written')} `));
+    const { flows } = taken(await admin.call('flowList', { query: { topic } }), 'the flows');
+    assert.deepEqual(
+      flows.map(({ consumerGroup }) => consumerGroup),
+      [topic],
+    );
+    const unowned = taken(await admin.call('unownedList', { query: {} }), 'the list');
+    assert.doesNotMatch(JSON.stringify(unowned), new RegExp(`${topic}-(share|streams)|__share`));
+  } finally {
+    await groups.kill();
+  }
+  await java('send', 'unread');
+  await java('commit', await java('written'));
+  await ground.pollux(`topic move ${topic} --to ${PLACES.streams}`);
+}
+
 async function cappedInSync({ ground, admin, java }: Stage): Promise<void> {
   await java('configure', 'min.insync.replicas=2');
   await eventually(
@@ -99,6 +127,7 @@ export const REPORT_CASES: Cases = {
   bursts: ['the rates are those of a stock group that works in bursts and commits rarely', 3, ratesOfBursts],
   planned: ['a rewind is planned while a member runs, and refused', 1, plansRewind],
   capped: ['a partition needs no more replicas in sync than it has', 1, cappedInSync],
+  newer: ['share groups and streams groups are not listed, and hold no move up', 1, newerGroups],
 };
 
 export async function plansAdoption({ ground, topic, java }: Stage): Promise<void> {

@@ -3,9 +3,13 @@ import assert from 'node:assert/strict';
 import { hash } from 'node:crypto';
 import { pathToFileURL } from 'node:url';
 import { deadLetterTopic, resentGroup, resentTopic } from '../../../../src/brokers/kafka/client/records.ts';
+import { deadLettersLink } from '../../../../src/reports/places.ts';
 import { Consumer, type Delivery } from '../../../../src/sdk/index.ts';
 import { buildFormer } from '../../../real/former-build.ts';
+import { startBrowser } from '../../../support/browser.ts';
+import { signedInUser } from '../../../support/console-user.ts';
 import { eventually } from '../../../support/eventually.ts';
+import { post, receive, startGateway } from '../../../support/gateway.ts';
 import { taken } from '../../../support/ground.ts';
 import { type Condition, repeatOn } from '../../../support/repeat-on.ts';
 import { PLACES } from '../ground.ts';
@@ -348,6 +352,52 @@ async function movesAway({
   await eventually('the move ends', async () => (await change()) === null);
 }
 
+async function consoleAndGateway({
+  ground,
+  topic,
+  java,
+  lettersAre,
+  readersAre,
+  atEnd,
+}: Tools): Promise<void> {
+  const { tier } = ground.redis;
+  const gateway = await startGateway(tier, '--brokers-file', ground.kafka.brokersFile);
+  atEnd(() => gateway.process.kill());
+  const [{ httpUrl }] = tier.nodes;
+  const browser = await startBrowser(new URL(httpUrl).hostname);
+  atEnd(() => browser.close());
+  const { visit, click, confirm } = await signedInUser(browser, httpUrl, tier.token);
+  const url = `${gateway.url}/v1/topics/${topic}/consumer-groups/${topic}`;
+  const failOnNext = async () => {
+    const message = await eventually(
+      'the gateway delivers',
+      async () => (await receive(url, tier.token, {}))[0] ?? null,
+    );
+    assert.equal((await post(`${url}/give-back`, tier.token, { receipts: [message.receipt] })).status, 200);
+    return message;
+  };
+  const settleInConsole = async (verb: string, result: string): Promise<void> => {
+    await lettersAre(1);
+    await visit('#/consumers', topic);
+    await visit(
+      deadLettersLink({ cluster: 'default', topic, consumerGroup: topic }),
+      /1 dead letter.*after 1 attempt/,
+    );
+    await click('Select these 1');
+    await click(`${verb}…`);
+    await confirm(verb, `dead-letters ${verb.toLowerCase()}`, result);
+  };
+  await java('send', 'order-4711');
+  const first = await failOnNext();
+  const [copy] = await Promise.all([
+    failOnNext(),
+    readersAre(1).then(() => settleInConsole('Resend', 'Resent 1 of 1')),
+  ]);
+  assert.deepEqual([copy.id, copy.body, copy.isResent], [first.id, 'order-4711', true]);
+  await settleInConsole('Drop', 'Dropped 1 of 1');
+  await lettersAre(0);
+}
+
 export const RESEND_CASES: Cases = {
   back: [
     'letters are resent with their ids and bytes, or dropped, and no other group sees them',
@@ -365,4 +415,5 @@ export const RESEND_CASES: Cases = {
     withTools(largeRecords),
   ],
   leaving: ['a move waits for a copy, which outlasts its first reader', 1, withTools(movesAway)],
+  clicked: ["the console resends to the gateway's caller, and drops", 1, withTools(consoleAndGateway)],
 };

@@ -3,13 +3,17 @@ import { createInterface } from 'node:readline';
 import { must } from '../../../../src/core/primitives/assert.ts';
 import { repositoryRoot } from '../../../support/repository.ts';
 import type { Host } from '../../../support/sites.ts';
-import { findKafkaJars, KAFKA, OLDER_KAFKA_STREAMS } from '../../rocketmq/jars.ts';
+import { findKafkaJars, KAFKA, KAFKA_STREAMS, OLDER_KAFKA_STREAMS } from '../../rocketmq/jars.ts';
 import { javaLine } from '../../rocketmq/java-process.ts';
 
 /** A SASL login makes Java look up the names of addresses. No name server answers in a namespace, so each lookup would time out. */
 export const WITHOUT_DNS = { 'jdk.net.hosts.file': '/etc/hosts' };
 
-const PROGRAMS = { KafkaWitness: KAFKA, OlderClients: OLDER_KAFKA_STREAMS } as const;
+const PROGRAMS = {
+  KafkaWitness: KAFKA,
+  NewerGroups: KAFKA_STREAMS,
+  OlderClients: OLDER_KAFKA_STREAMS,
+} as const;
 
 /** The program's Java file has the verbs. */
 export type Java = (verb: string, topic: string, ...rest: readonly (string | number)[]) => Promise<string>;
