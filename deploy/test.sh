@@ -265,7 +265,8 @@ need_tools_of_longer_runs() {
     step 'unpack nginx' unpack_packages "$scratch/nginx" bookworm nginx
     PATH=$PATH:$scratch/nginx/usr/sbin
   fi
-  if has operations "${named[@]}"; then need_tool podman podman && need_tool runc runc; fi
+  if has operations "${named[@]}" || has topics "${named[@]}"; then need_tool podman podman && need_tool runc runc; fi
+  if has operations "${named[@]}"; then need_tool dnsmasq dnsmasq-base; fi
   if has operations "${named[@]}" && ! type helm kube-apiserver etcd >/dev/null 2>&1; then
     command -v micromamba >/dev/null || fail "the chart's tests need helm, kube-apiserver and etcd on the PATH, or micromamba to fetch them"
     step 'fetch Helm and an API server' micromamba create -qy -p "$scratch/kubernetes" -c conda-forge kubernetes-helm kubernetes-server etcd

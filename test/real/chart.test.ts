@@ -1,10 +1,12 @@
 /** The image, run from what the Helm chart renders: a secured tier, gateways and a group of Redis servers, whose pods are replaced under traffic. */
+
 import assert from 'node:assert/strict';
 import { randomUUID } from 'node:crypto';
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { isIP } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { test } from 'node:test';
+import { type TestContext, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Redis } from 'ioredis';
 import { streamKey } from '../../src/core/streams/keys.ts';
@@ -12,18 +14,21 @@ import { polluxVersion } from '../../src/main/version.ts';
 import { fetchThrough } from '../../src/net/outbound/fetch.ts';
 import { resolver } from '../../src/net/outbound/resolver.ts';
 import { AdminClient } from '../../src/sdk/admin-client.ts';
+import { startClusterDns } from '../support/cluster-dns.ts';
 import { BASE_IMAGE, buildImage, run } from '../support/container-image.ts';
 import { eventually } from '../support/eventually.ts';
 import { taken } from '../support/ground.ts';
 import { longFile } from '../support/long.ts';
-import { Kubelet, type Pod, podsOf, renderChart } from '../support/pods.ts';
+import { Kubelet, NAMESPACE, POD_SITE, type Pod, podsOf, renderChart } from '../support/pods.ts';
 import { polluxEntry } from '../support/pollux-process.ts';
 import { createSites } from '../support/sites.ts';
 
 longFile('operations');
 
 const PASSWORD = randomUUID();
-const WRITE_EVERY_MS = 20;
+const WRITE_EVERY_MS = 50;
+/** How much longer the loss of an IDC may take while DNS drops queries. One dropped query would cost 5 s. */
+const DNS_MAY_COST_MS = 2_000;
 
 /** The Secrets of docs/guides/containers.md. */
 async function secretsFor(nodes: readonly Pod[], folder: string) {
@@ -34,14 +39,31 @@ async function secretsFor(nodes: readonly Pod[], folder: string) {
     'tls.crt': read(`${name}/${name}.pem`),
     'tls.key': read(`${name}/${name}.key`),
   });
+  const request =
+    'req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -days 1 -subj /CN=pollux-redis';
+  await run(
+    'openssl',
+    ...request.split(' '),
+    '-addext',
+    `subjectAltName=DNS:*.pollux-redis.${NAMESPACE}.svc`,
+    '-keyout',
+    join(folder, 'redis.key'),
+    '-out',
+    join(folder, 'redis.pem'),
+  );
   return {
+    'pollux-redis-tls': {
+      'ca.crt': read('redis.pem'),
+      'tls.crt': read('redis.pem'),
+      'tls.key': read('redis.key'),
+    },
     pollux: {
       PEER_SECRET: read('pollux-a/peer-secret'),
       STEERING_SECRET: read('pollux-a/steering-secret'),
       OPERATOR_TOKEN: read('operator-token'),
       REDIS_PASSWORD: `${PASSWORD}\n`,
     },
-    brokers: { 'brokers.json': JSON.stringify({ password: PASSWORD }) },
+    brokers: { 'brokers.json': JSON.stringify({ password: PASSWORD, tls: { ca: read('redis.pem') } }) },
     'pollux-a-tls': tlsOf('pollux-a'),
     'pollux-b-tls': tlsOf('pollux-b'),
     'pollux-w-tls': tlsOf('pollux-w'),
@@ -58,21 +80,24 @@ async function install(endings: (() => unknown)[]) {
   );
   const manifests = await renderChart(
     'sites.a.zone=a,sites.b.zone=b,sites.w.zone=w',
-    `redis.enabled=true,redis.image=${BASE_IMAGE}`,
+    `redis.enabled=true,redis.tls=true,redis.image=${BASE_IMAGE}`,
     'gateway.replicas=1,gateway.brokersSecret=brokers',
   );
   const named = (pattern: RegExp): Pod[] => podsOf(manifests).filter(({ name }) => pattern.test(name));
-  const [nodes, servers, gateways] = [named(/^pollux-.-/), named(/-redis-.-/), named(/-gateway-/)];
+  const nodes = named(/^pollux-.-/);
+  const servers = named(/-redis-.-/);
+  const gateways = named(/-gateway-/);
   const secrets = await secretsFor(nodes, join(directory, 'tier'));
   const podman = await buildImage(join(directory, 'image'), `pollux:${polluxVersion()}`);
   endings.push(() => podman('rm', '--all', '--force', '--time', '0'));
-  const kubelet = new Kubelet({ directory, podman, sites, manifests, secrets });
+  const dns = await startClusterDns(sites, directory, NAMESPACE);
+  const kubelet = new Kubelet({ directory, podman, sites, dns, manifests, secrets });
   for (const pod of [...nodes, ...servers, ...gateways]) await kubelet.start(pod);
   for (const pod of nodes) await kubelet.ready(pod);
   const [job = assert.fail()] = named(/-redis-\w{8}-/);
   await eventually('the Job has declared the group', () => kubelet.start(job));
   for (const pod of [...servers, ...gateways]) await kubelet.ready(pod);
-  assert.match(await kubelet.start(job), /^1 group in the file, 0 with differences/);
+  assert.match(await kubelet.start(job), / 1 group in the file, 0 with differences/);
   const token = secrets.pollux.OPERATOR_TOKEN.trim();
   // This process cannot resolve the pods' names. The Job and the gateways verify them.
   const fetch = fetchThrough(resolver, {
@@ -85,7 +110,7 @@ async function install(endings: (() => unknown)[]) {
       fetch,
       timeoutMs: 5_000,
     });
-  return { kubelet, podman, nodes, servers, gateways, token, admin };
+  return { kubelet, podman, dns, named, nodes, servers, gateways, token, admin };
 }
 
 /** Writes until it is stopped, and keeps what was accepted. */
@@ -108,6 +133,7 @@ function connect(endings: (() => unknown)[], host: string): Redis {
   const redis = new Redis({
     host,
     password: PASSWORD,
+    tls: { rejectUnauthorized: false },
     retryStrategy: () => WRITE_EVERY_MS,
     maxRetriesPerRequest: 0,
     enableReadyCheck: false,
@@ -116,71 +142,148 @@ function connect(endings: (() => unknown)[], host: string): Redis {
   return redis;
 }
 
-test('every pod is replaced at a new address, without a lost write, a second master or an operator', async (t) => {
-  const endings: (() => unknown)[] = [];
-  t.after(async () => {
-    for (const end of endings.reverse()) await end();
-  });
-  const { kubelet, podman, nodes, servers, gateways, token, admin } = await install(endings);
-  const group = async () =>
-    taken(await admin().call('groupGet', { parameters: { group: 'main' } }), 'the group');
-  const master = () =>
-    group().then((one) => servers.find(({ name }) => name === one.master?.replica) ?? assert.fail());
-  const atMaster = async () => connect(endings, kubelet.addressOf(await master()));
-  await podman('exec', 'pollux-a-0', 'pollux', 'topic', 'add', 'orders', '--queues', 'main=1');
-  const senders = gateways.map((pod) =>
-    writing(endings, async (body) => {
+/** The installed chart, with a topic to which both gateways send. */
+async function underTraffic(endings: (() => unknown)[]) {
+  const installed = await install(endings);
+  const { kubelet, podman, servers, gateways, token, admin } = installed;
+  const pollux = (line: string) => podman('exec', 'pollux-a-0', 'pollux', ...line.split(' '));
+  await pollux('group set main --on-shortage degrade');
+  await pollux('topic add orders --queues main=1');
+  const senders = gateways.map((pod) => {
+    const send = async (body: string): Promise<boolean> => {
       const sent = await fetch(`http://${kubelet.addressOf(pod)}:7480/v1/topics/orders/messages`, {
         method: 'POST',
         headers: { authorization: `Bearer ${token}` },
         body: JSON.stringify({ body }),
       });
       return (await sent.text()).includes('"acknowledged"') && sent.ok;
-    }),
-  );
-  const isWhole = async (): Promise<void> => {
-    await eventually('the tier is green', async () => {
-      assert.deepEqual(taken(await admin().call('status', {}), 'the status').health?.reasons, []);
-      return (await group()).replicas.every(({ role, caughtUp }) => role === 'master' || caughtUp);
-    });
-    const counts = senders.map(({ accepted }) => accepted.length);
-    await eventually('both gateways send', () =>
-      senders.every(({ accepted }, at) => accepted.length > (counts[at] ?? 0) + 20),
-    );
+    };
+    return { pod, ...writing(endings, send) };
+  });
+  const group = async () =>
+    taken(await admin().call('groupGet', { parameters: { group: 'main' } }), 'the group');
+  const master = async (): Promise<Pod> => {
+    const id = (await group()).master?.replica;
+    return servers.find(({ name }) => name === id) ?? assert.fail('the group has no master');
   };
-  const replace = async (pod: Pod, graceSeconds: number): Promise<void> => {
-    const [startedMs, wasMaster] = [performance.now(), pod === (await master())];
-    const strays: ReturnType<typeof writing>[] = [];
-    await kubelet.remove(pod, graceSeconds);
-    // A plain client tries a new server from its first moment.
-    await kubelet.start(pod, (address) => {
-      const redis = servers.includes(pod) ? connect(endings, address) : null;
-      if (redis !== null) strays.push(writing(endings, async (id) => (await redis.sadd('strays', id)) === 1));
-    });
-    await kubelet.ready(pod);
-    await isWhole();
-    const accepted = (await strays[0]?.stop()) ?? [];
-    assert.deepEqual(pod === (await master()) ? [] : accepted, []);
-    t.diagnostic(
-      `${pod.name}${wasMaster ? ', the master,' : ''} was replaced in ${Math.round(performance.now() - startedMs)} ms`,
-    );
+  const ask = <Answer>(pod: Pod, question: (redis: Redis) => Promise<Answer>): Promise<Answer> => {
+    const redis = connect([], kubelet.addressOf(pod));
+    return question(redis).finally(() => redis.disconnect());
   };
-  await isWhole();
-  for (const pod of [...servers, ...nodes]) await replace(pod, 15);
-  await replace(await master(), 0);
+  return { ...installed, endings, senders, group, master, ask };
+}
 
-  const acknowledged = (await Promise.all(senders.map(({ stop }) => stop()))).flat();
-  const stored = new Set(
-    (await (await atMaster()).xrange(streamKey('default', 'orders', 0), '-', '+')).flat(2),
+type Release = Awaited<ReturnType<typeof underTraffic>>;
+
+async function awaitWhole({ admin, group, senders }: Release): Promise<void> {
+  await eventually('the tier is green', async () => {
+    assert.deepEqual(taken(await admin().call('status', {}), 'the status').health?.reasons, []);
+    return (await group()).replicas.every(({ role, caughtUp }) => role === 'master' || caughtUp);
+  });
+  const counts = senders.map(({ accepted }) => accepted.length);
+  await eventually('both gateways send', () =>
+    senders.every(({ accepted }, at) => accepted.length > (counts[at] ?? 0) + 20),
   );
+}
+
+async function replace(t: TestContext, release: Release, pod: Pod, graceSeconds: number): Promise<void> {
+  const { kubelet, servers, master, endings } = release;
+  const startedMs = performance.now();
+  const role = pod === (await master()) ? ', the master,' : '';
+  const strays: ReturnType<typeof writing>[] = [];
+  await kubelet.remove(pod, graceSeconds);
+  // A plain client tries a new server from its first moment.
+  await kubelet.start(pod, (address) => {
+    const redis = servers.includes(pod) ? connect(endings, address) : null;
+    if (redis !== null) strays.push(writing(endings, async (id) => (await redis.sadd('strays', id)) === 1));
+  });
+  await kubelet.ready(pod);
+  await awaitWhole(release);
+  const accepted = (await strays[0]?.stop()) ?? [];
+  assert.deepEqual(pod === (await master()) ? [] : accepted, []);
+  t.diagnostic(`${pod.name}${role} was replaced in ${Math.round(performance.now() - startedMs)} ms`);
+}
+
+async function replaceTogether(release: Release, pods: readonly Pod[], graceSeconds: number): Promise<void> {
+  const { kubelet } = release;
+  await Promise.all(pods.map((pod) => kubelet.remove(pod, graceSeconds)));
+  for (const pod of pods) await kubelet.start(pod);
+  await awaitWhole(release);
+}
+
+const siteOf = ({ name }: Pod): string | undefined => name.split('-').at(-2);
+
+/** Kills the node and the servers of the master's IDC. Returns the time until the other IDC's gateway sends again. */
+async function loseIdc(release: Release, dnsState: 'healthy' | 'lossy'): Promise<number> {
+  const { kubelet, dns, nodes, servers, senders, master, ask } = release;
+  const lostMaster = await master();
+  for (const slave of servers.filter((pod) => pod !== lostMaster))
+    await eventually(`${slave.name} replicates from an IP address`, async () => {
+      const info = await ask(slave, (redis) => redis.info('replication'));
+      return isIP(/master_host:(\S+)/.exec(info)?.[1] ?? '') !== 0 && info.includes('master_link_status:up');
+    });
+  await awaitWhole(release);
+  const lost = [...nodes, ...servers].filter((pod) => siteOf(pod) === siteOf(lostMaster));
+  const { accepted } = senders.find(({ pod }) => siteOf(pod) !== siteOf(lostMaster)) ?? assert.fail();
+  const loss = dnsState === 'lossy' ? await dns.dropHalfFrom(POD_SITE) : null;
+  await kubelet.kill(lost);
+  const killedMs = performance.now();
+  // The send that is under way may still have been acknowledged by the old master.
+  const wanted = accepted.length + 2;
+  await eventually('the other IDC takes writes', () => accepted.length >= wanted);
+  const gapMs = Math.round(performance.now() - killedMs);
+  await loss?.heal();
+  await replaceTogether(release, lost, 0);
+  return gapMs;
+}
+
+async function assertNothingLost(t: TestContext, { senders, master, ask }: Release): Promise<void> {
+  const acknowledged = senders.flatMap(({ accepted }) => accepted);
+  const entries = await ask(await master(), (redis) =>
+    redis.xrange(streamKey('default', 'orders', 0), '-', '+'),
+  );
+  const stored = new Set(entries.flat(2));
   assert.deepEqual(
     acknowledged.filter((id) => !stored.has(id)),
     [],
   );
-  for (const pod of servers)
-    assert.doesNotMatch(
-      await connect(endings, kubelet.addressOf(pod)).info('commandstats'),
-      /config\|rewrite/,
-    );
   t.diagnostic(`${acknowledged.length} acknowledged writes are stored`);
+}
+
+test('the pods of the chart need no operator, and lose no write', async (t) => {
+  const endings: (() => unknown)[] = [];
+  t.after(async () => {
+    for (const end of endings.reverse()) await end();
+  });
+  const release = await underTraffic(endings);
+  const { kubelet, named, nodes, servers, master, ask } = release;
+  await awaitWhole(release);
+
+  await t.test('the pod of `helm test` passes', async () => {
+    const [pod = assert.fail()] = named(/-test$/);
+    await assert.doesNotReject(kubelet.start(pod));
+  });
+
+  await t.test('the loss of an IDC does not wait for DNS', async (step) => {
+    // This order matters: after a first failover, the gateways would have resolved the servers' names anyway.
+    const lossyMs = await loseIdc(release, 'lossy');
+    const healthyMs = await loseIdc(release, 'healthy');
+    const figures = `writes went on after ${lossyMs} ms with half of the queries dropped, and after ${healthyMs} ms with none`;
+    step.diagnostic(figures);
+    await assertNothingLost(step, release);
+    assert.ok(lossyMs <= healthyMs + DNS_MAY_COST_MS, figures);
+  });
+
+  await t.test('every pod is replaced at a new address, without a second master', async (step) => {
+    for (const pod of [...servers, ...nodes]) await replace(step, release, pod, 15);
+    await replace(step, release, await master(), 0);
+    await assertNothingLost(step, release);
+    for (const pod of servers)
+      assert.doesNotMatch(await ask(pod, (redis) => redis.info('commandstats')), /config\|rewrite/);
+  });
+
+  await t.test('all Redis pods restart at once', async (step) => {
+    await replaceTogether(release, servers, 15);
+    await assertNothingLost(step, release);
+  });
 });

@@ -1,17 +1,21 @@
 /**
  * Runs the pods of a rendered chart with podman, in place of a kubelet. Each start of a pod gets a new network namespace and address,
- * and one hosts file stands in for the cluster's DNS.
+ * and the pod's name is published in DNS.
  */
+
 import assert from 'node:assert/strict';
 import { chownSync, mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { parseAllDocuments } from 'yaml';
+import type { ClusterDns } from './cluster-dns.ts';
 import { type Podman, run, ULIMITS } from './container-image.ts';
 import { eventually } from './eventually.ts';
 import { repositoryRoot } from './repository.ts';
 import type { Sites } from './sites.ts';
 
 export const NAMESPACE = 'pollux';
+/** The site of `sites.ts` that holds all pods. */
+export const POD_SITE = 'zone';
 
 type Files = Readonly<Record<string, string>>;
 type Probe = { httpGet?: { path: string; port: number }; exec?: { command: string[] } };
@@ -80,6 +84,7 @@ type Cluster = {
   readonly directory: string;
   readonly podman: Podman;
   readonly sites: Sites;
+  readonly dns: ClusterDns;
   readonly manifests: readonly Manifest[];
   readonly secrets: Readonly<Record<string, Files>>;
 };
@@ -93,17 +98,16 @@ export class Kubelet {
 
   constructor(cluster: Cluster) {
     this.#cluster = cluster;
-    writeFileSync(join(cluster.directory, 'hosts'), '');
   }
 
   addressOf = ({ host }: Pod): string => this.#addresses.get(host) ?? assert.fail(`${host} does not run`);
 
-  /** A Job's pod is awaited to its end. `onAddress` is called before any container runs. */
+  /** The pod of a Job or of `helm test` is awaited to its end. `onAddress` is called before any container runs. */
   async start(pod: Pod, onAddress?: (address: string) => void): Promise<string> {
-    const { sites, podman, directory } = this.#cluster;
+    const { sites, podman, dns } = this.#cluster;
     this.#starts += 1;
     const id = `pod${this.#starts}`;
-    const { address } = await sites.host('zone', id);
+    const { address } = await sites.host(POD_SITE, id);
     this.#ids.set(pod.name, id);
     this.#publish(pod, address);
     onAddress?.(address);
@@ -123,12 +127,12 @@ export class Kubelet {
         pod.name,
         '--http-proxy=false',
         '--dns',
-        '127.0.0.1',
+        'none',
       ],
       ...[
         '--no-hosts',
         '--volume',
-        `${join(directory, 'hosts')}:/etc/hosts:ro`,
+        `${dns.resolverFile}:/etc/resolv.conf:ro`,
         '--image-volume=ignore',
         '--no-healthcheck',
         '--pull=never',
@@ -153,18 +157,31 @@ export class Kubelet {
     for (const container of pod.spec.initContainers ?? []) await podman('run', '--rm', ...lineOf(container));
     return podman(
       'run',
-      pod.kind === 'Job' ? '--rm' : '--detach',
+      pod.kind === 'Job' || pod.kind === 'Pod' ? '--rm' : '--detach',
       '--name',
       pod.name,
       ...lineOf(pod.spec.containers[0]),
     );
   }
 
+  /** Kills the pods' processes at one moment. Their names still resolve, as they do until Kubernetes notices a loss. */
+  async kill(pods: readonly Pod[]): Promise<void> {
+    const pids = await this.#cluster.podman(
+      'inspect',
+      '--format={{.State.Pid}}',
+      ...pods.map(({ name }) => name),
+    );
+    for (const pid of pids.trim().split('\n').map(Number)) {
+      assert.ok(pid > 0, 'a pod has ended by itself');
+      process.kill(pid, 'SIGKILL');
+    }
+  }
+
   /** Afterwards the pod's address answers nothing, and its name does not resolve. */
   async remove(pod: Pod, graceSeconds: number): Promise<void> {
     const { podman, sites } = this.#cluster;
     await podman('rm', '--force', '--time', String(graceSeconds), pod.name);
-    await sites.cut(this.#ids.get(pod.name) ?? '', 'zone');
+    await sites.cut(this.#ids.get(pod.name) ?? '', POD_SITE);
     this.#publish(pod, null);
   }
 
@@ -184,9 +201,7 @@ export class Kubelet {
   #publish({ host }: Pod, address: string | null): void {
     if (address === null) this.#addresses.delete(host);
     else this.#addresses.set(host, address);
-    // The file is mounted, so it is overwritten in place. The padding spares a truncation, during which no name would resolve.
-    const text = [...this.#addresses].map(([name, one]) => `${one} ${name}\n`).join('');
-    writeFileSync(join(this.#cluster.directory, 'hosts'), text.padEnd(2_048, '\n'), { flag: 'r+' });
+    this.#cluster.dns.publish(this.#addresses);
   }
 
   /** A claim outlives its pod. A projected volume belongs to root, so the containers can only read it. */

@@ -23,7 +23,7 @@ export type Got = {
 };
 
 export type Access = {
-  readonly name: 'sdk' | 'gateway';
+  readonly name: 'sdk' | 'gateway' | 'image';
   /** For each letter `acknowledged`, `unknown`, or the code of its refusal. */
   send(topic: string, letters: readonly Letter[]): Promise<string[]>;
   /** Reads as the consumer group that has the topic's name. Returns what stops that. */

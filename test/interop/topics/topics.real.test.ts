@@ -1,4 +1,5 @@
 /** The SDK, the gateway and the operators' commands on Redis, RocketMQ and Kafka, and topics that move between them. */
+
 import assert from 'node:assert/strict';
 import { describe, type TestContext, test } from 'node:test';
 import { long } from '../../support/long.ts';
@@ -11,6 +12,7 @@ import { type Progress, progress } from '../progress.ts';
 import { abortsReopen } from './aborts.ts';
 import { inTheConsole } from './console.ts';
 import { type Ground, KINDS, type Kind, startGround } from './ground.ts';
+import { sendsFromImage } from './image.ts';
 import { sameHistory } from './kafka/history.ts';
 import { moveWithAbort, moveWithKills, roundTrip } from './moves.ts';
 import {
@@ -87,6 +89,9 @@ describe('one tier with every kind of broker', NEEDS_JAVA, () => {
   test('console: pauses, rewinds and dead letters', long('topics'), checksOf(inTheConsole));
   test('proxies: commands on topics that are read by POP', long('topics'), checksOf(behindProxies));
   test("tags: they pass between our clients and Java's", long('topics'), checksOf(tagsPass));
+  test('image: a gateway from the container image sends and receives', long('topics'), async (t) => {
+    await sendsFromImage(t, await ground.get());
+  });
 
   describe('abort: moves that turn back', { concurrency: true }, () => {
     test('under the SDK', checksOf(moveWithAbort));
