@@ -1,7 +1,6 @@
 /** Each kind's stock clients and its own tools, behind one interface. None of them knows of pollux. */
 import assert from 'node:assert/strict';
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { Redis } from 'ioredis';
 import { must } from '../../../src/core/primitives/assert.ts';
 import { eventually } from '../../support/eventually.ts';
 import { CLUSTER } from '../rocketmq/ground.ts';
@@ -47,7 +46,8 @@ function repeated(step: () => Promise<unknown>, pauseMs: number): () => Promise<
   };
 }
 
-function streams(redis: Redis): Stock {
+function streams(ground: Pick<Ground, 'redis'>): Stock {
+  const redis = must(ground.redis.groups[0]?.servers[0], 'the group has a master').redis.client();
   const keyOf = (topic: string, queue = 0): string => `pollux:default:{${topic}}:${queue}`;
   const add = (key: string, name: string, body: string | Buffer) =>
     redis.xadd(key, '*', 'id', `stock-${name}`, 'born', Date.now(), 'key', name, 'body', body);
@@ -89,7 +89,7 @@ function streams(redis: Redis): Stock {
   };
 }
 
-function rocketmq({ rocketmq: ground }: Ground): Stock {
+function rocketmq({ rocketmq: ground }: Pick<Ground, 'rocketmq'>): Stock {
   const java = ground.agents['idc-b'];
   const far = must(
     ground.brokers.find(({ place }) => place.set === 'set-b'),
@@ -148,7 +148,7 @@ function rocketmq({ rocketmq: ground }: Ground): Stock {
   };
 }
 
-function kafka({ kafka: { java } }: Ground): Stock {
+function kafka({ kafka: { java } }: Pick<Ground, 'kafka'>): Stock {
   return {
     kind: 'kafka',
     cluster: 'default',
@@ -178,7 +178,7 @@ function kafka({ kafka: { java } }: Ground): Stock {
   };
 }
 
-export function stockClientsOf(ground: Ground): Stock[] {
-  const redis = must(ground.redis.groups[0]?.servers[0], 'the group has a master').redis.client();
-  return [streams(redis), rocketmq(ground), kafka(ground)];
-}
+export const STOCK_CLIENTS = { streams, rocketmq, kafka };
+
+export const stockClientsOf = (ground: Ground): Stock[] =>
+  Object.values(STOCK_CLIENTS).map((of) => of(ground));

@@ -29,6 +29,7 @@ public class KafkaWitness {
   static Map<String, Object> login;
   static Admin admin;
   static KafkaConsumer<byte[], byte[]> offsets;
+  static final Map<String, KafkaProducer<byte[], byte[]>> OPEN_TRANSACTIONS = new ConcurrentHashMap<>();
 
   public static void main(String[] arguments) throws Exception {
     login = Map.of(
@@ -101,6 +102,19 @@ public class KafkaWitness {
             if (key.startsWith("aborted")) producer.abortTransaction();
             else producer.commitTransaction();
           }
+        }
+      }
+      // Writes a record in a transaction that stays open until `end`, and answers with its offset.
+      case "begin" -> {
+        var producer = producer("transactional.id", topic + "-writer", "transaction.timeout.ms", 900_000);
+        OPEN_TRANSACTIONS.put(topic, producer);
+        producer.initTransactions();
+        producer.beginTransaction();
+        return producer.send(new ProducerRecord<>(topic, 0, null, new byte[1])).get().offset();
+      }
+      case "end" -> {
+        try (var producer = OPEN_TRANSACTIONS.remove(topic)) {
+          producer.commitTransaction();
         }
       }
       // The first record that the group would get, as `KEY HEADER BODY` in hex.
