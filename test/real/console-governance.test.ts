@@ -146,6 +146,16 @@ describe("the console's pages for owners", () => {
     await checkPage();
   });
 
+  it("leave the alerts of teams out of the operators' headline", async () => {
+    await visit('#/alerts', 'archiver');
+    await goTo(tab.page, '#/');
+    await reads(
+      tab.page.getByRole('region', { name: 'State of the tier' }),
+      /^All well.*Teams have \d+ alerts? of their own/,
+    );
+    await checkPage();
+  });
+
   it('lead from an alert to its application, where it can be silenced', async () => {
     const { page } = tab;
     await visit('#/applications', 'Mine');
