@@ -9,6 +9,8 @@ export class Attempt {
   isDryRun = false;
   /** The duration of the last timed step. Connecting is not timed, because applications keep their connections. */
   tookMs = 0;
+  /** The master has answered this probe's reads, and has not yet answered its write. */
+  isWriteHeld = false;
   /** The round no longer waits for this probe. */
   isOver = false;
   readonly #clock: ClockPort;

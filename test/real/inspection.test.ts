@@ -68,7 +68,7 @@ before(async () => {
       { group: 'cache', sites: ['idc-b', 'idc-a'] },
     ],
     onShortage: 'block',
-    redisConfig: ['appendonly yes'],
+    redisConfig: ['appendonly yes', 'user careless on >careless +client +info'],
     tier: { configuration: { governance: { probes: { intervalSeconds: 1 }, report } } },
   });
   await pollux(`topic remove ${TOPIC}`);
@@ -99,6 +99,20 @@ it('probes from each IDC, leaves no key, and never touches a cache', async (t) =
   t.diagnostic(`\n${text}`);
   const metrics = await (await fetch(`${(await ground.tier.leader()).httpUrl}/metrics`)).text();
   assert.match(metrics, /pollux_inspection_probe_success\{group="default\/orders-a",idc="idc-b"\} 1/);
+});
+
+it('raises a critical alert while somebody has paused the writes of a master', async (t) => {
+  const client = serverOf(0).client({ username: 'careless', password: 'careless' });
+  t.after(() => client.disconnect());
+  const critical = async () =>
+    (await ground.group('orders-a')).alerts.filter(({ severity }) => severity === 'critical');
+  await client.call('CLIENT', 'PAUSE', '600000', 'WRITE');
+  await eventually('an alert names the pause', async () =>
+    (await critical()).some(
+      ({ name, message }) => name === 'masterRefuses' && message.includes('CLIENT UNPAUSE'),
+    ),
+  ).finally(() => client.call('CLIENT', 'UNPAUSE'));
+  await eventually('the alert is cleared', async () => (await critical()).length === 0);
 });
 
 it('adds nothing to the files of a quiet group, which resumes by itself after a power cut', async () => {

@@ -54,9 +54,15 @@ const usageOf = (info: InfoFields): Usage => ({
 });
 
 /** Returns the number of slaves that have confirmed the message. */
-async function writeAndConsume(session: MasterSession, waitCount: number): Promise<Result<number>> {
+async function writeAndConsume(
+  session: MasterSession,
+  attempt: Attempt,
+  waitCount: number,
+): Promise<Result<number>> {
   const { cluster, name } = session.group;
+  attempt.isWriteHeld = true;
   const consumed = await session.ask(script(PROBE_SCRIPT, [`pollux:${cluster}:probe`], []), integerReply);
+  attempt.isWriteHeld = false;
   if (!consumed.ok) return consumed;
   if (consumed.value !== 1)
     return refused('brokerRefused', `The master of ${name} did not deliver the message.`);
@@ -79,7 +85,7 @@ export async function probeStreams(session: MasterSession, attempt: Attempt): Pr
   const waitCount = writeTermsOf(session.group)?.waitCount ?? 0;
   const slaves = attempt.isDryRun
     ? accepted(countIn(info, 'connected_slaves'))
-    : await attempt.timed(() => writeAndConsume(session, waitCount));
+    : await attempt.timed(() => writeAndConsume(session, attempt, waitCount));
   if (!slaves.ok || slaves.value >= waitCount) return slaves;
   const found = attempt.isDryRun ? 'are connected' : 'confirmed the message';
   return refused(

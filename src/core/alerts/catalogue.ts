@@ -110,11 +110,11 @@ export const ALERTS = {
   },
   masterRefuses: {
     severity: 'critical',
-    subjects: ['brokerSet'],
+    subjects: ['group', 'brokerSet'],
     meaning: 'The master answers, but refuses messages',
     remedy:
-      "Fix the error that the alert quotes. Usually the master's disk is full, or somebody has closed it for sends.",
-    page: 'guides/rocketmq-failover.md#a-set-that-takes-no-writes',
+      "Fix the error that the alert quotes. Usually the master's disk is full, or somebody has closed it for sends or paused its writes.",
+    page: 'guides/inspection.md#probes',
     recheckMs: 30_000,
   },
   masterBusy: {

@@ -124,14 +124,12 @@ export class Inspection implements Feature {
     const alerts = [...this.#groups.values()].flatMap(({ group, record }): AlertFinding[] => {
       const subject = aboutHolder(group);
       const refusal = lastingRefusal(record, raisedIds.has(alertId('masterRefuses', subject)), judging);
-      if (refusal !== null && subject.kind === 'brokerSet')
+      if (refusal !== null) {
+        const noun = subject.kind === 'brokerSet' ? 'Broker set' : 'Group';
         return [
-          {
-            name: 'masterRefuses',
-            subject,
-            message: `Broker set ${group.group} takes no writes. ${refusal}`,
-          },
+          { name: 'masterRefuses', subject, message: `${noun} ${group.group} takes no writes. ${refusal}` },
         ];
+      }
       const forMs = raisedIds.has(alertId('probeFails', subject)) ? 0 : INSPECTION_LIMITS.failingMs;
       const failures = this.#idcs.flatMap(({ idc }) => {
         const error = record.lastingError(idc, forMs, judging);

@@ -7,6 +7,7 @@ import { accepted, type Result, refused } from '../../core/primitives/refusal.ts
 import type { Holder } from '../../core/state/topic-view.ts';
 import { INSPECTION_LIMITS } from '../../core/topics/inspection/limits.ts';
 import { type Probe, targetKey } from '../../core/topics/inspection/probes.ts';
+import { HOLDS_WRITES } from '../../core/topics/inspection/refused-writes.ts';
 import type { JobPorts } from '../job-ports.ts';
 import type { JobOutcome } from '../ports.ts';
 
@@ -14,9 +15,10 @@ async function probe({ brokers: { clock, self }, withBrokers }: JobPorts, target
   const { probeTimeoutMs } = INSPECTION_LIMITS;
   const attempt = new Attempt(clock);
   const late = `${self} gets no answer from the master of ${target.group} within ${probeTimeoutMs / 1_000} s.`;
+  const held = `The master of ${target.group} ${HOLDS_WRITES} within ${probeTimeoutMs / 1_000} s.`;
   let timer: NodeJS.Timeout | undefined;
   const timeout = new Promise<Result<never>>((resolve) => {
-    timer = setTimeout(() => resolve(refused('timedOut', late)), probeTimeoutMs);
+    timer = setTimeout(() => resolve(refused('timedOut', attempt.isWriteHeld ? held : late)), probeTimeoutMs);
   });
   const sent = withBrokers((brokerOf) => brokerOf(target.kind).probe(target, attempt));
   const done = await Promise.race([sent, timeout]).finally(() => clearTimeout(timer));

@@ -1,8 +1,13 @@
-/** Tells from probe messages that a RocketMQ master refuses every producer, which its heartbeats do not show. */
+/** Tells from probe messages that a master refuses every producer, which its heartbeats or its `INFO` do not show. */
 import type { GroupRecord, Judging } from './group-record.ts';
 
 /** Three probes in a row at the default period. A planned move closes a master for a shorter time. */
 const REFUSING_MS = 8_000;
+/** Two probes in a row. Each of them takes its whole timeout, so a third would come too late for the promised 20 s. */
+const HOLDING_MS = 4_000;
+
+/** Part of the error of a probe at a Redis master whose writes are paused. */
+export const HOLDS_WRITES = 'answers reads, but no write';
 
 /**
  * The remarks of a broker that concern all sends, each with its remedy. The response code cannot tell, because a closed
@@ -28,6 +33,9 @@ const REFUSALS: readonly { readonly remark: RegExp; readonly remedy: string }[] 
 export function lastingRefusal(record: GroupRecord, isRaised: boolean, judging: Judging): string | null {
   if (record.hasSucceededSince(judging.nowMs - REFUSING_MS)) return null;
   for (const idc of judging.idcs.keys()) {
+    const held = record.lastingError(idc, isRaised ? 0 : HOLDING_MS, judging);
+    if (held?.includes(HOLDS_WRITES) === true)
+      return `${held} If somebody has sent it CLIENT PAUSE, send it CLIENT UNPAUSE.`;
     const error = record.lastingError(idc, isRaised ? 0 : REFUSING_MS, judging);
     const known = REFUSALS.find(({ remark }) => remark.test(error ?? ''));
     if (known !== undefined) return `${error} ${known.remedy}`;
