@@ -4,7 +4,7 @@ import type { Condition } from '../support/repeat-on.ts';
 /** Such an apply continues where it stopped. */
 export const APPLY_TIMED_OUT: Condition = {
   because: 'a broker did not answer an apply in time',
-  pattern: /\b(timedOut|brokerUnreachable|outcomeUnknown)\b/,
+  pattern: /\b(timedOut|brokerUnreachable|outcomeUnknown|outcome unknown)\b/,
 };
 
 /** A JVM that is still loading its classes can exceed the client's 3 s for its first request, and then fails to start. */

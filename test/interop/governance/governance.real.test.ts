@@ -94,15 +94,13 @@ describe('figures: rates and warnings beside what the clients do', {
         ),
       );
     };
-    if (kind === 'rocketmq')
-      test(`rates-${kind}: they equal the counts of consumers that burst or commit rarely`, (t) =>
-        onKind((on, brokers) => ratesAreTrue(on, brokers, (line) => t.diagnostic(line))));
+    test(`rates-${kind}: they equal the counts of consumers that burst or commit rarely`, (t) =>
+      onKind((on, brokers) => ratesAreTrue(on, brokers, (line) => t.diagnostic(line))));
     test(`grant-${kind}: its loss is told to the reading team, and stops no stock client`, () =>
       onKind(lostGrantIsTold));
     test(`adoption-${kind}: its warning says whom it binds`, () => onKind(adoptionSparesStockClients));
-    if (kind === 'streams')
-      test(`idle-${kind}: a team's idle group alerts that team by its class, and no operator`, () =>
-        onKind(idleGroupIsItsTeams));
+    test(`idle-${kind}: a team's idle group alerts that team by its class, and no operator`, () =>
+      onKind(idleGroupIsItsTeams));
   }
 });
 

@@ -15,8 +15,9 @@ const SEND_EVERY_MS = 400;
 const BURST_MS = 7_500;
 /** It is longer than the time that a rate covers. */
 const COMMIT_EVERY_MS = 30_000;
-const MEASURED_MS = 3 * COMMIT_EVERY_MS;
 const LOOK_EVERY_MS = 2_500;
+/** They cover three commits. A slow machine measures for longer, because the mean of a few looks at bursts says nothing. */
+const LOOKS = (3 * COMMIT_EVERY_MS) / LOOK_EVERY_MS;
 /** The tier's figures trail the counts by a sample or two, and a burst may fall on either side of the measured time. */
 const TOLERANCE = 0.25;
 
@@ -58,6 +59,22 @@ async function figuresOfFlow(
   ]);
 }
 
+/** Only the SDK's clients report a rate of their own. */
+async function figuresOfSessions({ ground, brokers: { kind, cluster }, team }: Scene): Promise<Shown[]> {
+  if (kind !== 'streams') return [];
+  const { clients } = taken(await ground.admin.call('clientList', { query: { cluster } }), 'the clients');
+  const rateOf = (consumerGroup: string | undefined): number =>
+    sum(
+      clients.map(({ consumer, perSecond }) =>
+        consumer?.consumerGroup === consumerGroup ? (perSecond ?? 0) : 0,
+      ),
+    );
+  return [
+    { where: 'clients, producers', count: 'written', perSecond: rateOf(undefined) },
+    { where: 'clients, consumer', count: 'bursting', perSecond: rateOf(`${team.name}-bursting`) },
+  ];
+}
+
 async function allFigures(scene: Scene): Promise<Shown[]> {
   const { admin, tier } = scene.ground;
   const { cluster } = scene.brokers;
@@ -71,6 +88,7 @@ async function allFigures(scene: Scene): Promise<Shown[]> {
   ).clusters;
   return [
     ...(await Promise.all(READERS.map((reader) => figuresOfFlow(scene, reader, metrics)))).flat(),
+    ...(await figuresOfSessions(scene)),
     { where: 'topic', count: 'written', perSecond: topic?.writtenPerSecond },
     { where: 'inspection, written', count: 'written', perSecond: health?.written.perSecond },
     { where: 'inspection, consumed', count: 'consumed', perSecond: health?.consumed.perSecond },
@@ -82,14 +100,16 @@ async function compare(
   counts: () => Record<Count, number>,
   tell: (line: string) => void,
 ): Promise<void> {
-  const { team } = scene;
+  const { team, brokers } = scene;
   const series = new Map<string, Shown[]>();
   const wrong: string[] = [];
   const before = counts();
   const beganMs = performance.now();
-  while (performance.now() - beganMs < MEASURED_MS) {
+  for (let look = 0; look < LOOKS; look += 1) {
     const [figures] = await Promise.all([allFigures(scene), sleep(LOOK_EVERY_MS)]);
     for (const one of figures) pushTo(series, one.where, one);
+    // On Streams a rate counts acknowledgements as they come, so only its mean is judged.
+    if (brokers.kind === 'streams') continue;
     const { consumedPerSecond, cause, causeText } = await team.flow(team.name, `${team.name}-batching`);
     if (!consumedPerSecond || cause === 'stuck')
       wrong.push(`between commits: ${consumedPerSecond}/s, ${causeText}`);

@@ -93,6 +93,7 @@ export async function idleGroupIsItsTeams(ground: Ground, brokers: Brokers): Pro
   const strict = teamOf(ground, brokers, 'idle-s1');
   const lax = teamOf(ground, brokers, 'idle-s4');
   const topic = strict.name;
+  const unowned = `${brokers.kind}-idle-unowned`;
   const alertsAbout = async (consumerGroup: string) =>
     taken(await ground.admin.call('alertList', { query: {} }), 'the alerts').alerts.filter(
       ({ subject }) => subject?.consumerGroup === consumerGroup,
@@ -103,6 +104,7 @@ export async function idleGroupIsItsTeams(ground: Ground, brokers: Brokers): Pro
     consumerGroups: { [strict.name]: { topics: [topic] } },
   });
   await lax.apply({ consumerGroups: { [lax.name]: { topics: [topic] } } });
+  await declare(ground, brokers, 'consumer-group', 'add', unowned, '--topic', topic);
   const stock = await stockClientsOf(ground, brokers);
   await eventually('the topic takes a message', () => stock.send(topic));
 
@@ -111,6 +113,10 @@ export async function idleGroupIsItsTeams(ground: Ground, brokers: Brokers): Pro
   await eventually('the S1 team hears that nobody reads', () =>
     strict.heard().some(({ text }) => text.includes('nobody reads')),
   );
+  if (brokers.kind === 'rocketmq')
+    await eventually('the operators hear of the group without a team', async () =>
+      (await alertsAbout(unowned)).some(({ name }) => name === 'queueWithoutReader'),
+    );
   const subjects = new Set((await alertsAbout(strict.name)).map(({ subject }) => subject?.kind));
   assert.deepEqual([...subjects], ['application']);
   assert.deepEqual(await alertsAbout(lax.name), [], 'class S4 has no bounds');
