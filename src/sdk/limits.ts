@@ -108,6 +108,8 @@ export const SDK_LIMITS = {
    * for its route, and the nodes need their time for the failovers.
    */
   routeRefreshes: { perSecond: 100, burst: 200 },
+  /** For this long a cached route that allows no writes refuses sends without asking a node. */
+  readOnlyRouteMs: 250,
   /** Time that a broker has to answer beyond the time that it was asked to block. */
   answerGraceMs: 1_000,
   /** The lowest transfer rate that the timeout for a batch of writes allows for. */

@@ -102,7 +102,7 @@ export class SendAttempts {
     for (let attempt = 1; attempt <= SDK_LIMITS.attemptsPerSend && !isOver(); attempt += 1) {
       const known = this.#routes.known(topic);
       let route: Result<RouteAnswer> | null =
-        known !== null && known !== failed
+        known !== null && known !== failed && !this.#mayHaveReopened(known)
           ? { ok: true, value: known }
           : await unlessAborted(this.freshRoute(topic, known), [closing, signal]);
       if (route?.ok && route.value.writers !== undefined)
@@ -123,6 +123,12 @@ export class SendAttempts {
       if (signal?.aborted === true) refuse(send, ABORTED);
       else if (send.outcome === null) refuse(send, CLOSED);
     }
+  }
+
+  /** The route of an idle topic is not polled, so it can show a stop of the writes that ended long ago. */
+  #mayHaveReopened(route: RouteAnswer): boolean {
+    if (route.permission !== 'read') return false;
+    return Date.now() - (this.#confirmedWallMs.get(route) ?? 0) >= SDK_LIMITS.readOnlyRouteMs;
   }
 
   /** Makes one attempt for each message. Those for one broker group use one connection, so that they share a WAIT. */

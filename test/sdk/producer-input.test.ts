@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { getEventListeners } from 'node:events';
 import { basename } from 'node:path';
 import { after, afterEach, before, beforeEach, test } from 'node:test';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { inspect } from 'node:util';
 import type { Redis } from 'ioredis';
 import { version } from 'uuid';
@@ -200,6 +201,15 @@ test('a topic for reading, a wrong password and missing rights are notPermitted'
     const sender = producer({ sendTimeoutMs: 300, password: 'wrong' });
     await eventually('the server denies in time', async () => (await sent(sender)) === 'notPermitted');
   }
+});
+
+test('a producer that was idle since a stop of the writes sends again once the stop has ended', async () => {
+  serve({}, { permission: 'read' });
+  const sender = producer({ routePollMs: 3_600_000 });
+  assert.equal(await sent(sender), 'notPermitted');
+  serve();
+  await sleep(SDK_LIMITS.readOnlyRouteMs + 50);
+  assert.equal(await sent(sender), 'acknowledged');
 });
 
 test('a schema judges the JSON that consumers will get', async () => {
