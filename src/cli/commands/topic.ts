@@ -402,6 +402,7 @@ const retentionFacts = ({ retention }: TopicAnswer): [name: string, value: strin
     : [
         ['acknowledged messages', keepText(retention.keepAcknowledgedMs)],
         ['unread messages', dropText(retention) ?? 'kept'],
+        ['retention applies to', 'Redis Streams; Kafka and RocketMQ have their own settings'],
       ];
 
 function topicText(paint: Paint, topic: TopicAnswer): string {
