@@ -22,6 +22,8 @@ const MAKE_BASE = `
     cp -L "$(type -P $name)" base/usr/bin/$name
     cp -L --parents $(ldd "$(type -P $name)" | grep -o '/[^ ]*') base
   done
+  # Every real base has this part of glibc, which an addon of RocketMQ's client needs.
+  cp -L --parents /lib/*/librt.so.1 base
   cp -rL "$(dirname "$(readlink -f "$(type -P npm)")")/.." base/usr/lib/npm; ln -s ../lib/npm/bin/npm-cli.js base/usr/bin/npm
   echo root:x:0:0::/root:/bin/sh >base/etc/passwd
   printf '%s\\n' "registry=$(npm config get registry)" cache=/npm-cache prefer-offline=true audit=false update-notifier=false >base/root/.npmrc

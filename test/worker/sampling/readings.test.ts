@@ -246,6 +246,7 @@ describe('a reading of RocketMQ', () => {
         isPaused: false,
         deadLetters: 3,
         allDeadLetters: 3,
+        commitsInBatches: false,
         retries: 2,
         queues: [
           {
