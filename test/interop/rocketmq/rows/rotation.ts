@@ -90,7 +90,12 @@ async function rotate(ground: RocketmqGround, findings: Findings): Promise<void>
       return shown;
     },
     ROTATION_LIMIT_MS,
-  );
+  ).catch(async (error: unknown) => {
+    // The logs are removed with the set-up, so the failure itself has to say what the rotation waited for.
+    const ended = ground.brokers.filter((broker) => !broker.isRunning()).map(({ name }) => name);
+    const alerts = JSON.stringify((await operator('GET', '/v1/alerts')).body);
+    throw new Error(`${String(error)}; brokers that have ended: ${ended.join(', ') || 'none'}; ${alerts}`);
+  });
   findings.expect(report.state === 'completed', report.headline);
   // This command ends with the rotation's exit code.
   findings.progress(await pollux(ground, 'drill', 'show', '--follow'));
