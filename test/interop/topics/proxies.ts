@@ -86,7 +86,11 @@ async function throughSdk(ground: Ground, cluster: string, topic: string, order:
     });
     await eventually('the backlog counts both producers', async () => (await backlog())?.unread === 4);
     assert.equal((await backlog())?.owner, `team-${topic}`);
-    assert.ok((await backlog())?.queues?.every(({ readers }) => readers === null));
+    // A sample from before the group was provisioned does not know yet that it reads through proxies.
+    await eventually(
+      'the readers are shown as unknown',
+      async () => (await backlog())?.queues?.every(({ readers }) => readers === null) === true,
+    );
 
     assert.match(await run(`consumer-group skip ${topic} --to now`), /\b4 messages/);
     consumer.start();
