@@ -59,7 +59,8 @@ async function startLocally(cleanups: Cleanups): Promise<GroundAccess> {
     isDurable: false,
     portOf: portsFrom(await freeDevPort()),
   });
-  const [{ admin, urls }, tier] = [local, { urls: local.urls, token: 'developer', caFile: null }];
+  const { admin, urls } = local;
+  const tier = { urls: local.urls, token: 'developer', caFile: null };
   cleanups.unshift(() => local.stop());
   progress(
     `starting ${urls.length} nodes and two broker groups of three Redis servers, as \`pollux dev\` does`,

@@ -229,7 +229,8 @@ remove. To be warned earlier, alert on:
 
 function section([heading, limits]: readonly [string, Partial<Record<Limit, string>>]): string[] {
   const rows = Object.entries(limits).map(([name, what]) => {
-    const [limit, tried] = [shown(name as Limit), TRIED[name as Limit]];
+    const limit = shown(name as Limit);
+    const tried = TRIED[name as Limit];
     return [what, tried === undefined ? limit : `${numberText(tried)} (accepts ${limit})`];
   });
   return [`## ${heading}\n`, table(['what', 'at most'], rows)];

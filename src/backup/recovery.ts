@@ -90,7 +90,10 @@ export function planRecovery(log: RestoredLog, terms: RecoveryTerms): Result<Rec
   }
   const next: MutableMetadata = {
     ...createMetadata(),
-    ...{ tierId: newTierId, sites: held.sites, tokens: held.tokens, featureLevel: held.featureLevel },
+    tierId: newTierId,
+    sites: held.sites,
+    tokens: held.tokens,
+    featureLevel: held.featureLevel,
     members: new Map([[self, { name: self, site: member.site, ...configured, sinceIndex: 0 }]]),
     appliedIndex: held.appliedIndex,
   };

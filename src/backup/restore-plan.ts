@@ -167,7 +167,16 @@ function* groups(sides: Sides): Generator<Item> {
     const isRelabelled = present?.owner !== owner || !isDeepStrictEqual(present.labels, labels);
     const add: RestoreCommand = {
       type: 'group.add',
-      ...{ key, cluster, name, kind, watchOnly, capabilities, owner, labels, ...settings, ...author },
+      key,
+      cluster,
+      name,
+      kind,
+      watchOnly,
+      capabilities,
+      owner,
+      labels,
+      ...settings,
+      ...author,
       replicas: group.replicas.map(({ id, site, endpoints, priority }) => ({
         id,
         site,

@@ -104,7 +104,8 @@ export async function readSentinelLogins(file: string): Promise<ReadonlyMap<stri
     what: 'a sentinel.conf',
     mostBytes: LONGEST_SENTINEL_FILE_BYTES,
   });
-  const [users, passwords] = [new Map<string, string>(), new Map<string, string>()];
+  const users = new Map<string, string>();
+  const passwords = new Map<string, string>();
   for (const [index, line] of text.split(/\r\n|[\r\n]/).entries()) {
     if (!/^\s*sentinel\s+auth-(pass|user)\s/i.test(line)) continue;
     const [, setting = '', master, value, ...rest] = wordsOf(line) ?? [];

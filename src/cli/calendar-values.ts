@@ -104,7 +104,8 @@ function datesOf(item: string): string {
   // Dates have hyphens of their own, so each one is tried as the middle of a range.
   const text = rangesOf(item);
   for (const { index } of text.matchAll(/-/g)) {
-    const [first, last] = [dateOf(text.slice(0, index)), dateOf(text.slice(index + 1))];
+    const first = dateOf(text.slice(0, index));
+    const last = dateOf(text.slice(index + 1));
     if (first === null || last === null) continue;
     if (last < first) throw new InvalidArgumentError(`The range '${item}' ends before it begins.`);
     return `${first}..${last}`;

@@ -50,7 +50,10 @@ function tierOf(nodes: readonly NodeEntry[]) {
     nodes: nodes
       .filter(({ peer }) => peer !== null)
       .map(({ name, site, peer, httpUrl: http, sentinel, rocketmq }) => ({
-        ...{ name, site, peer, http },
+        name,
+        site,
+        peer,
+        http,
         ...(sentinel !== null && { sentinel }),
         ...(rocketmq !== null && { rocketmq }),
       })),

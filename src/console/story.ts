@@ -227,7 +227,15 @@ export function storyOfRecord(record: HistoryRecordAnswer): Story {
   const times = timesOf(record, activeAt === -1 ? Math.min(steps.length, 3) - 1 : activeAt);
   const isDoubt = ['refuted', 'held', 'undecided'].includes(record.outcome);
   return {
-    ...{ key: `redis/${id}`, id, source: 'redis', cluster, group, from, to, by, cause },
+    key: `redis/${id}`,
+    id,
+    source: 'redis',
+    cluster,
+    group,
+    from,
+    to,
+    by,
+    cause,
     ...times,
     ...end,
     groupKey: groupKeyOf({ cluster, name: group }),
@@ -245,7 +253,14 @@ export function storyOfElection(record: BrokerSetRecordAnswer): Story {
   const takenAt = steps.findIndex((step) => record.to !== null && isRoleStepOf(step, record.to));
   const times = timesOf(record, Math.max(takenAt, 0));
   return {
-    ...{ key: `rocketmq/${id}`, id, source: 'rocketmq', cluster, group, by, cause, title },
+    key: `rocketmq/${id}`,
+    id,
+    source: 'rocketmq',
+    cluster,
+    group,
+    by,
+    cause,
+    title,
     ...times,
     groupKey: groupKeyOf({ cluster, name: group }),
     state: record.to === null ? 'standing' : 'moved',
@@ -253,8 +268,11 @@ export function storyOfElection(record: BrokerSetRecordAnswer): Story {
     to: record.to === null ? null : nameOf(record.to),
     tookMs: record.to === null ? null : (times.steps.at(-1)?.atMs ?? null),
     candidates: record.candidates.map((one) => ({
-      ...{ id: nameOf(one.id), site: one.site, offset: one.maxOffset },
-      ...{ chosen: one.chosen, detail: one.detail },
+      id: nameOf(one.id),
+      site: one.site,
+      offset: one.maxOffset,
+      chosen: one.chosen,
+      detail: one.detail,
     })),
     conclusion:
       record.to === null

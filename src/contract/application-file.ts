@@ -39,7 +39,8 @@ const amountSchema = (unit: Unit, field: z.ZodType, error: string) =>
     });
 
 function settingSchema(name: string, field: z.ZodOptional<z.ZodType>): z.ZodType {
-  const [unit, inner] = [unitOf(name), field.unwrap()];
+  const unit = unitOf(name);
+  const inner = field.unwrap();
   if (!(inner instanceof z.ZodNullable))
     return unit === null ? inner : amountSchema(unit, inner, unit.expected);
   const error = `${unit?.expected ?? 'a number without quotes, unit or separators'}, or ${OFF}`;

@@ -53,13 +53,11 @@ const messageOf = (
   trace: FastifyRequest['headers'],
 ) => ({
   body: body ?? Buffer.from(bodyBase64, 'base64'),
-  ...{
-    ...(key !== undefined && { key }),
-    ...(tag && { tag }),
-    ...(properties && { properties }),
-    ...(id && { id }),
-    ...(delayMs && { delayMs }),
-  },
+  ...(key !== undefined && { key }),
+  ...(tag && { tag }),
+  ...(properties && { properties }),
+  ...(id && { id }),
+  ...(delayMs && { delayMs }),
   ...(trace['traceparent'] !== undefined && { trace }),
 });
 

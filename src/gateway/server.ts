@@ -221,7 +221,8 @@ export class Gateway {
   }
 
   async #serve(operation: Operation, request: FastifyRequest, reply: FastifyReply): Promise<void> {
-    const [{ authorization, origin }, { defaultToken }] = [request.headers, this.#options];
+    const { authorization, origin } = request.headers;
+    const { defaultToken } = this.#options;
     const caller = await this.#callers.of(
       authorization ?? (defaultToken && origin === undefined ? `Bearer ${defaultToken}` : undefined),
     );

@@ -39,7 +39,8 @@ function readFile(path: string): ConsoleFile {
 
 /** Returns null if the console was not built. Throws the system's error if a file cannot be read. */
 export function readConsoleFiles(directory: string): ConsoleFiles | null {
-  const [page, assets] = [join(directory, 'index.html'), join(directory, 'assets')];
+  const page = join(directory, 'index.html');
+  const assets = join(directory, 'assets');
   if (!existsSync(page)) return null;
   return {
     page: readFile(page),

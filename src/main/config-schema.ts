@@ -446,7 +446,8 @@ export const listenersOf = (
   Object.entries(listeners).flatMap(([key, at]) => (at === undefined ? [] : [[key, at] as const]));
 
 function isSamePort(oneAddress: string, otherAddress: string): boolean {
-  const [one, other] = [hostAndPort(oneAddress), hostAndPort(otherAddress)];
+  const one = hostAndPort(oneAddress);
+  const other = hostAndPort(otherAddress);
   const covers = (wide: string, host: string): boolean =>
     wide === host ||
     wide === '::' ||

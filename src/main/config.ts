@@ -45,7 +45,8 @@ export function readConfiguration(path: string): Configuration {
   if (!yaml.ok) throw new ConfigurationError(`${path} is not valid YAML: ${yaml.refusal.message}`);
   const { content, positionOf, warnings: textWarnings } = yaml.value;
   const placeOf = (setting: SettingPath): string => {
-    const [line, name] = [positionOf(setting)?.line, setting.join('.') || '(the file)'];
+    const line = positionOf(setting)?.line;
+    const name = setting.join('.') || '(the file)';
     return line === undefined ? name : `line ${line}, ${name}`;
   };
   if (content === null)

@@ -95,10 +95,8 @@ function clientOptionsOf(
   log: RenewalLog,
 ): ClientOptions {
   return {
-    ...{
-      nodes: node ?? nodesOfEnvironment(process.env['POLLUX_NODES']),
-      cluster: checked('--cluster', nameSchema, cluster),
-    },
+    nodes: node ?? nodesOfEnvironment(process.env['POLLUX_NODES']),
+    cluster: checked('--cluster', nameSchema, cluster),
     ...(idc !== undefined && { idc: checked('--idc', nameSchema, idc) }),
     ...(caFile && { nodeTls: withRenewedCertificates({}, () => ({ ca: textOf(caFile) }), log) }),
   };
@@ -145,7 +143,8 @@ export async function runGateway(options: Options): Promise<number> {
   let gateway: Gateway | undefined;
   try {
     const { host, port } = splitAddress(checked('--listen', addressSchema, options.listen));
-    const [tls, advertised] = [tlsOf(options, log), advertisedOf(options)];
+    const tls = tlsOf(options, log);
+    const advertised = advertisedOf(options);
     gateway = new Gateway({
       clients: clientOptionsOf(options, log),
       ...(options.brokersFile !== undefined && { logins: loginsOf(options.brokersFile, log) }),

@@ -55,7 +55,11 @@ export function openGovernance(
     maxYoungGenerationSizeMb: GOVERNANCE_LIMITS.workerYoungHeapMb,
   };
   const governance = new Governance({
-    ...{ nodeApi, clock, inSlices, tellsOperators, nodeAlerts: alerts.list },
+    nodeApi,
+    clock,
+    inSlices,
+    tellsOperators,
+    nodeAlerts: alerts.list,
     spawn: () =>
       new Worker(new URL('./governance-worker.js', import.meta.url), { workerData, resourceLimits }),
     isConnected: (node) => transport.peers().get(node)?.connected ?? false,

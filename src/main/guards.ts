@@ -70,7 +70,8 @@ export class Guards {
   /** Creates a listener's connection budget, and its log of refused logins. Call it once for each listener. */
   ofListener(listener: ListenerName): ListenerGuard {
     const { title, bytes } = LISTENERS[listener];
-    const [warnOfCut, warnOfLogin] = [this.#warner('connection.cut'), this.#warner('login.refused')];
+    const warnOfCut = this.#warner('connection.cut');
+    const warnOfLogin = this.#warner('login.refused');
     const budget = new ConnectionBudget({
       mostConnections: () => this.#placesOf(listener),
       mostBytes: bytes,
@@ -111,7 +112,9 @@ export class Guards {
     const { perAddress, perToken, unlimitedRanges } = this.#configuration.access.rates;
     const warn = this.#warner('rate.exceeded');
     return new RequestRates({
-      ...{ perAddress, perToken, nowMs: () => performance.now() },
+      perAddress,
+      perToken,
+      nowMs: () => performance.now(),
       isUnlimited: filterOfRanges('access.rates.unlimitedRanges', unlimitedRanges),
       onExceeded: (by, who) =>
         warn(

@@ -158,7 +158,8 @@ function* setWrites(
   for (const name of WRITE_GAUGES) measures.clear(name);
   for (const group of [...nodeApi.state().groups.values()]) {
     yield VALUE_WORK_BYTES;
-    const [labels, own] = [{ group: group.key }, byGroup.get(group.key) ?? []];
+    const labels = { group: group.key };
+    const own = byGroup.get(group.key) ?? [];
     const isActive = group.phase.kind === 'active' && group.master !== null && !isMasterGone(own);
     measures.set('pollux_group_active', labels, Number(isActive));
     measures.set('pollux_group_blocked', labels, Number(refusing.has(group.key) || isBlocked(group, own)));

@@ -220,7 +220,10 @@ function sentinelListenerOf(
   const logBug = bugLog({ logger, clock }, 'a command at the Sentinel listener met a bug');
   return createSentinelListener(
     {
-      ...{ ...settings, isConnected, tls: tls.sentinel, version: VERSION },
+      ...settings,
+      isConnected,
+      tls: tls.sentinel,
+      version: VERSION,
       get nodes() {
         return nodes().filter(({ isLearner }) => !isLearner).length;
       },
@@ -255,7 +258,8 @@ function rocketmqListenerOf(
   const logBug = bugLog({ logger, clock }, 'a request at the RocketMQ listener met a bug');
   return createRocketmqListener(
     {
-      ...{ ...settings, version: VERSION },
+      ...settings,
+      version: VERSION,
       get peers() {
         return nodes().flatMap(({ name, addresses }) =>
           addresses?.rocketmq === undefined ? [] : { node: name, address: addresses.rocketmq },

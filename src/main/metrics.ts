@@ -188,7 +188,9 @@ type MoveMeasures = {
  */
 function phasesOf({ evidence, steps }: HistoryRecord): [phase: string, ms: number][] {
   const at = (name: string) => steps.find(({ step }) => step === name)?.wallMs;
-  const [fencing, promoting, active] = [at('fencing'), at('promoting'), at('active')];
+  const fencing = at('fencing');
+  const promoting = at('promoting');
+  const active = at('active');
   // The first evidence of a record is the leader's own suspicion.
   const suspected = evidence[0]?.wallMs;
   const spans: [string, number | undefined, number | undefined][] = [

@@ -54,10 +54,8 @@ export function clusterAccessOf(
   const byCluster = new Map<string | null, BrokerAccess>(
     clusters.map((cluster, position) => {
       const own = accessOf(cluster, `rocketmq.clusters.${position}`);
-      const [ofAccount, ofTls] = [
-        cluster.account === undefined ? common : own,
-        cluster.tls === undefined ? common : own,
-      ];
+      const ofAccount = cluster.account === undefined ? common : own;
+      const ofTls = cluster.tls === undefined ? common : own;
       const settings = { account: ofAccount.settings.account, tls: ofTls.settings.tls };
       return [cluster.name, { account: ofAccount.account, tls: ofTls.tls, settings }];
     }),

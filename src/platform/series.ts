@@ -83,14 +83,16 @@ export class MetricSeries {
 
   /** Yields the head, and then the text of one series at a time, so that a histogram's lines agree with each other. */
   *texts(): Generator<string> {
-    const [name, { help, kind }] = [this.#name, this.#shape];
+    const name = this.#name;
+    const { help, kind } = this.#shape;
     yield `# HELP ${name} ${help}\n# TYPE ${name} ${kind}\n`;
     for (const [labels, value] of this.#values)
       yield kind === 'histogram' ? this.#histogramText(labels, value) : lineOf(name, labels, value);
   }
 
   #histogramText(labels: string, sum: number): string {
-    const [name, counts] = [this.#name, this.#counts.get(labels) ?? []];
+    const name = this.#name;
+    const counts = this.#counts.get(labels) ?? [];
     const others = labels === '' ? '' : `,${labels}`;
     const buckets = this.#bounds.map((bound, at) =>
       lineOf(`${name}_bucket`, `le="${numberText(bound)}"${others}`, counts[at] ?? 0),

@@ -98,7 +98,8 @@ export function oneAtATime(): <Value>(job: () => Promise<Value>) => Promise<Valu
  * no result is older than its request. The callers resume in separate turns, because each then writes to a socket.
  */
 export function sharedJobs<Value>(): (key: string, job: () => Promise<Value>) => Promise<Value> {
-  const [inTurn, handOut] = [oneAtATime(), oneAtATime()];
+  const inTurn = oneAtATime();
+  const handOut = oneAtATime();
   const waiting = new Map<string, Promise<Value>>();
   return async (key, job) => {
     const result =

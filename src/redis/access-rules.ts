@@ -255,9 +255,20 @@ export const streamsRules = (password: string): readonly string[] =>
   fresh(
     password,
     '~pollux:*',
-    ...['+info', '+time', '+wait', '+eval', '+exists', '+del', '+rename', '+scan', '+memory|usage'],
-    ...['+@stream', '+@hash', '+@sortedset'],
-    ...['+publish', `&${PROBE_CHANNEL}`],
+    '+info',
+    '+time',
+    '+wait',
+    '+eval',
+    '+exists',
+    '+del',
+    '+rename',
+    '+scan',
+    '+memory|usage',
+    '+@stream',
+    '+@hash',
+    '+@sortedset',
+    '+publish',
+    `&${PROBE_CHANNEL}`,
   );
 
 /** Valkey's dual-channel replication fetches its snapshot with `SYNC`. */

@@ -100,7 +100,8 @@ export class AnswerReader {
 
   #readLine(limit: AnswerLimit): Reading | null {
     if (!this.hasUnread()) return UNFINISHED;
-    const [chunk, start] = [this.#chunk, this.#at];
+    const chunk = this.#chunk;
+    const start = this.#at;
     const type = String.fromCharCode(chunk[start] ?? 0);
     if (!'+-:$*'.includes(type)) return NOT_REDIS;
     const last = Math.min(chunk.length, start + REDIS_LIMITS.answerLineBytes + 1);

@@ -30,18 +30,24 @@ export function parseInfo(text: string): InfoFields {
 
 /** Patterns for the names of all fields that a probe reads. */
 const PROBED_FIELDS = [
-  ...['(?:redis|valkey)_version', 'run_id', 'server_time_usec', 'config_file', '(?:async_)?loading'],
+  '(?:redis|valkey)_version',
+  'run_id',
+  'server_time_usec',
+  'config_file',
+  '(?:async_)?loading',
   'rdb_(?:saves|last_save_time|changes_since_last_save|last_bgsave_status)',
   'aof_(?:enabled|current_size|buffer_length|base_size|rewrite_in_progress|rewrite_scheduled|last_write_status)',
-  ...['role', 'master_\\w+', 'slave_(?:repl_offset|priority)', 'replica_announced', 'connected_slaves'],
-  ...[
-    'min_slaves_good_slaves',
-    'second_repl_offset',
-    'repl_backlog_(?:active|histlen)',
-    'errorstat_OOM',
-    'cmdstat_(?:config|acl)\\|\\w+',
-    'db\\d+',
-  ],
+  'role',
+  'master_\\w+',
+  'slave_(?:repl_offset|priority)',
+  'replica_announced',
+  'connected_slaves',
+  'min_slaves_good_slaves',
+  'second_repl_offset',
+  'repl_backlog_(?:active|histlen)',
+  'errorstat_OOM',
+  'cmdstat_(?:config|acl)\\|\\w+',
+  'db\\d+',
 ];
 const PROBED_LINE = new RegExp(`\\n(${PROBED_FIELDS.join('|')}):([^\\r\\n]*)`, 'g');
 

@@ -100,7 +100,8 @@ export class ServerAccess {
     // A bare TCP connection says nothing about certificates.
     if (server === undefined || (settings.tls === null && tlsOf(this.#settings, server.target) !== null))
       return opened;
-    const [before, atMs] = [server.failed, this.#nowMs()];
+    const before = server.failed;
+    const atMs = this.#nowMs();
     const isReset = !opened.ok && opened.kind === 'connectionRefused' && isTurnedAway(opened.detail);
     if (isReset && before?.obstacle?.cause === 'certificate' && atMs - before.atMs < REASON_HOLDS_MS)
       return blockedBy(before.obstacle);

@@ -138,8 +138,16 @@ async function liftTimeFence(
   const [target] = order;
   const { version = OWN_ACCOUNTS } = target.accounts ?? {};
   const session = await openSession(settingsFor(settings, target), {
-    ...{ ...target, version, fileVersion: version, upstreams: [], term: term(0), path: 0 },
-    ...{ isRequested: false, isVisit: true, openConnection, isCurrent: () => true },
+    ...target,
+    version,
+    fileVersion: version,
+    upstreams: [],
+    term: term(0),
+    path: 0,
+    isRequested: false,
+    isVisit: true,
+    openConnection,
+    isCurrent: () => true,
   });
   return session.ok
     ? liftOn(session.value, ...order).finally(session.value.close)

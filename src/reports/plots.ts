@@ -94,7 +94,8 @@ export function stepsPlot({ steps, pauses, startedWallMs }: DrillReport): Markup
   const rowHeight = LABEL + 2 * (BAR + 2) + 4;
   const marks = rows.flatMap(({ step, predictedFromMs }, index) => {
     const top = index * rowHeight;
-    const [above, below] = [top + LABEL, top + LABEL + BAR + 2];
+    const above = top + LABEL;
+    const below = top + LABEL + BAR + 2;
     const row = [
       html`<line class="grid" x2="100%" y1="${top}" y2="${top}"/>`,
       label(`${index + 1} ${stepName(step)}`, top),
@@ -170,7 +171,8 @@ function histogram(title: string, gapsMs: readonly number[]): Markup {
     const bin = Math.max(0, Math.ceil(gapMs / binMs) - 1);
     counts[bin] = (counts[bin] ?? 0) + 1;
   }
-  const [height, most] = [110, Math.max(...counts)];
+  const height = 110;
+  const most = Math.max(...counts);
   const marks = counts.flatMap((count, bin) => {
     if (count === 0) return [];
     const high = Math.max(2, Math.round((count / most) * (height - LABEL)));

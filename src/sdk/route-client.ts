@@ -222,7 +222,8 @@ export class RouteClient {
   async #askInTurn(topic: string): Promise<Result<RouteAnswer>> {
     if (this.#routes.has(topic)) {
       const { perSecond, burst } = SDK_LIMITS.routeRefreshes;
-      const [nowMs, apartMs] = [performance.now(), 1_000 / perSecond];
+      const nowMs = performance.now();
+      const apartMs = 1_000 / perSecond;
       this.#refreshDueMs = Math.max(this.#refreshDueMs, nowMs - burst * apartMs) + apartMs;
       if (this.#refreshDueMs > nowMs) await pause(this.#refreshDueMs - nowMs);
     }

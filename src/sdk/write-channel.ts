@@ -263,7 +263,9 @@ export class WriteChannel {
   /** Takes whole calls from the queue, and refuses those at its head for which the server has no room. */
   #takeBatch(): readonly Pending[] {
     const nowMs = performance.now();
-    let [first, end, bytes] = [0, 0, 0];
+    let first = 0;
+    let end = 0;
+    let bytes = 0;
     while (end < this.#queue.length) {
       const next = this.#callAt(end);
       const isBeyond =

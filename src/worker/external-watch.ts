@@ -78,7 +78,8 @@ export class ExternalWatch implements Feature {
       const tasks = (await this.#ports.node.externalTasks(null)).filter(({ topics }) => topics.length > 0);
       const layouts = await this.#layoutsOf(tasks.map(({ external }) => external.key));
       return tasks.flatMap((task, at) => {
-        const [{ cluster, group: name }, layout] = [keyParts(task.external.key), layouts[at]];
+        const { cluster, group: name } = keyParts(task.external.key);
+        const layout = layouts[at];
         return layout === undefined
           ? []
           : { cluster, name, ...forecastReplicas(withNewTopics(layout, task), idc, limit) };

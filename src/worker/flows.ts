@@ -40,7 +40,8 @@ export class Flows implements Feature {
     const { node, applications } = this.#ports;
     if (!isLeader) this.#alarms = null;
     for (const reading of this.#readings.takeNew()) this.#tracker.add(reading);
-    const [sources, nowMs] = [this.#readings.sources(), this.#nowMs()];
+    const sources = this.#readings.sources();
+    const nowMs = this.#nowMs();
     const { perTopicMs, longestMs } = FLOW_LIMITS.judgingPause;
     const pauseMs = Math.min(longestMs, perTopicMs * this.#tracker.topics().length);
     if (sources === null || nowMs - this.#joinedAtMs < Math.max(FLOW_LIMITS.judgeEveryMs, pauseMs)) return;

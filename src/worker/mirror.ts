@@ -115,7 +115,8 @@ export class StateMirror {
       [this.#maps, this.#head, this.#askedMs] = [maps, head, askedMs];
       this.#state = this.#assemble();
       // The node read its clock between the question and the answer. An offset within these bounds is kept, so the error only shrinks.
-      const [least, most] = [head.wallMs - this.#nowMs(), head.wallMs - askedMs];
+      const least = head.wallMs - this.#nowMs();
+      const most = head.wallMs - askedMs;
       this.#wallOffsetMs = Math.min(most, Math.max(least, this.#wallOffsetMs ?? least));
       return;
     }

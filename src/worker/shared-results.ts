@@ -119,7 +119,8 @@ export class SharedResults {
 
   /** The job's newest result, or the error if its last run failed. */
   read<Of extends Job>(job: Of): Result<Aged<FindingOf<Of['kind']>>> {
-    const [outcome, found] = [this.outcomeOf(job), this.lastFinding(job)];
+    const outcome = this.outcomeOf(job);
+    const found = this.lastFinding(job);
     if (outcome?.finding.ok === false) return outcome.finding;
     return found === null
       ? refused('timedOut', `No node has read ${subjectOf(job)} yet. Try again shortly.`)

@@ -86,7 +86,9 @@ const linksTo = (
   { self, clock }: BrokerPorts,
 ): Pick<FeaturePorts, 'mirror' | 'logger'> => ({
   mirror: new StateMirror({
-    ...{ self, clock, pull: (known) => node.mirror(known) },
+    self,
+    clock,
+    pull: (known) => node.mirror(known),
     submit: (request) =>
       node.report(request).catch(() => refused('timedOut', 'The node does not answer its worker.')),
   }),

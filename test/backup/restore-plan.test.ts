@@ -22,7 +22,8 @@ import { encodeSnapshot } from '../core/state/encoded-state.ts';
 import { addGroup, addTopic, bootstrap, currentMaster, Ledger, MAIN, ORDERS } from '../core/state/ledger.ts';
 import { command, NIGHTLY } from '../core/state/rotations/rotation-fixture.ts';
 
-const [NIGHT, DAY] = ['2026-01-01T00:00:00.000Z', '2026-01-01T12:00:00.000Z'];
+const NIGHT = '2026-01-01T00:00:00.000Z';
+const DAY = '2026-01-01T12:00:00.000Z';
 const SECONDS_AT_DAY = 365.5 * 86_400;
 const author = { by: 'somebody', wallMs: 1 };
 
@@ -70,7 +71,8 @@ test('a new tier gets what operators declared, and no token; a second run finds 
   );
   const tier = newTier();
   restore(backupOf(lost), tier);
-  const [saved, held] = [backupOf(lost).state, backupOf(tier).state];
+  const saved = backupOf(lost).state;
+  const held = backupOf(tier).state;
   for (const field of [
     'topics',
     'keyValues',
@@ -160,8 +162,14 @@ test('a broker set that came early learns of its other brokers, unless it electe
 test('a new tier knows how the servers were found, and names those that a release has left', () => {
   const raise = { type: 'tier.raiseLevel', level: 3 } as const;
   const asFound = addGroup().replicas.map(({ id }) => ({
-    ...{ replica: id, incarnation: null, follows: null, wasFenced: false, mayIncludeUsers: false },
-    ...{ settings: [], users: [], login: 'v1.sealed' },
+    replica: id,
+    incarnation: null,
+    follows: null,
+    wasFenced: false,
+    mayIncludeUsers: false,
+    settings: [],
+    users: [],
+    login: 'v1.sealed',
   }));
   const lost = new Ledger().accept(bootstrap, raise, { ...addGroup(), asFound });
   const tier = founded().accept(raise);

@@ -53,7 +53,8 @@ const driverOf =
     const run = await drive();
     const serversMs = (): number => sum(servers.map(processorTimeMs));
     const clientMs = (): number => (client === undefined ? 0 : processorTimeMs(client));
-    const [serversBeforeMs, clientBeforeMs] = [serversMs(), clientMs()];
+    const serversBeforeMs = serversMs();
+    const clientBeforeMs = clientMs();
     const { elapsedMs, p50Ms, p99Ms } = await run(load);
     return {
       perSecond: (load.puts * 1_000) / elapsedMs,

@@ -77,7 +77,8 @@ function quietResult(counts: Readonly<Record<string, number>>, { seconds }: Plan
 }
 
 function killResult(gapsMs: readonly number[], oneGroupGapsMs: readonly number[]): Result {
-  const [figure, peer] = [median(gapsMs), median(oneGroupGapsMs)];
+  const figure = median(gapsMs);
+  const peer = median(oneGroupGapsMs);
   const ofOne =
     oneGroupGapsMs.length === 0 ? '' : `; with one group ${peer} ms (${oneGroupGapsMs.join(', ')})`;
   return {

@@ -11,7 +11,8 @@ import { forkBeside } from './processes/forked.ts';
 import { processorTimeMs } from './processes/processor-time.ts';
 import { median, rounded } from './samples.ts';
 
-const [CALLERS, GOAL_RATIO] = [64, 2];
+const CALLERS = 64;
+const GOAL_RATIO = 2;
 const SIZES = { full: { rounds: 3, seconds: 4 }, tiny: { rounds: 1, seconds: 1 } } as const;
 const MESSAGE = { body: 'x'.repeat(100) };
 const PATH = `/v1/topics/${TOPIC}/messages`;
@@ -30,11 +31,9 @@ async function sendFor(producer: Producer, seconds: number): Promise<number> {
 const measure: Benchmark['measure'] = async (size, progress) => {
   const { rounds, seconds } = SIZES[size];
   const { tier, close } = await prepareGround({ layout: [{ group: 'orders-a', sites: ['idc-a', 'idc-b'] }] });
-  const [ours, bare, producer] = [
-    await startGateway(tier),
-    forkBeside('bare-server'),
-    new Producer({ nodes: tier.urls }),
-  ];
+  const ours = await startGateway(tier);
+  const bare = forkBeside('bare-server');
+  const producer = new Producer({ nodes: tier.urls });
   writeFileSync(
     join(tier.directory, 'post.lua'),
     `wrk.method = 'POST'; wrk.body = '${JSON.stringify(MESSAGE)}'`,
@@ -55,7 +54,8 @@ const measure: Benchmark['measure'] = async (size, progress) => {
     return Number(/(\d+) requests in/.exec(report)?.[1]);
   };
   const cost = async (pid: number, work: () => Promise<number>) => {
-    const [beforeMs, count] = [processorTimeMs(pid), await work()];
+    const beforeMs = processorTimeMs(pid);
+    const count = await work();
     return {
       perSecond: Math.round(count / seconds),
       us: Math.round((1_000 * (processorTimeMs(pid) - beforeMs)) / count),
@@ -78,10 +78,8 @@ const measure: Benchmark['measure'] = async (size, progress) => {
       progress(JSON.stringify(costs));
       if (round > 0) all.push(costs);
     }
-    const [figure, peer] = [
-      median(all.map(({ gateway }) => gateway.us)),
-      median(all.map(({ fastify, sdk }) => fastify.us + sdk.us)),
-    ];
+    const figure = median(all.map(({ gateway }) => gateway.us));
+    const peer = median(all.map(({ fastify, sdk }) => fastify.us + sdk.us));
     const comparedWith = 'a request to bare Fastify plus one message of the SDK';
     return {
       figure,

@@ -43,7 +43,10 @@ async function declare({ admin, groups: masters }: Ground, groups: number): Prom
   await pLimit(APPLIED_AT_ONCE).map(range(groups / GROUPS_PER_APPLICATION), (number) => {
     const own = range(GROUPS_PER_APPLICATION).map((at) => number * GROUPS_PER_APPLICATION + at);
     const application = {
-      ...{ name: `application-${number}`, owner: `team-${number}`, contact: 'nobody', class: 'S2' as const },
+      name: `application-${number}`,
+      owner: `team-${number}`,
+      contact: 'nobody',
+      class: 'S2' as const,
       topics: own.map((n) => ({ name: `topic-${n}`, queues })),
       consumerGroups: own.map((n) => ({ name: `group-${n}`, topics: [`topic-${n}`] })),
     };
@@ -98,7 +101,10 @@ async function measure(size: Size, progress: Progress): Promise<Outcome> {
   const { groups, warmMs, windowMs } = SIZES[size];
   let emptyBytes: readonly number[] = [];
   const ground = await prepareGround({
-    ...{ layout: TWO_GROUPS, tier: { timing: 'default' }, detectionMs: 30_000, progress },
+    layout: TWO_GROUPS,
+    tier: { timing: 'default' },
+    detectionMs: 30_000,
+    progress,
     onTier: ({ nodes }) => {
       emptyBytes = nodes.map((node) => residentBytes(node.pid()));
     },
@@ -121,7 +127,9 @@ async function measure(size: Size, progress: Progress): Promise<Outcome> {
     const figure = Math.max(...load.map(({ all, main }) => all - main));
     const peer = Math.max(...load.map(({ all }) => all));
     return {
-      ...{ figure: rounded(figure), peer: rounded(peer), ratio: rounded(figure / peer) },
+      figure: rounded(figure),
+      peer: rounded(peer),
+      ratio: rounded(figure / peer),
       unit: '% of a core at the busiest node',
       met:
         figure < GOAL.percent &&
@@ -130,7 +138,9 @@ async function measure(size: Size, progress: Progress): Promise<Outcome> {
       goal: `at each node, the threads beside the main one take less than ${GOAL.percent} % of a core, and memory grows by less than ${GOAL.megabytes} MB, with samples younger than ${GOAL.sampleAgeMs / 1_000} s`,
       comparedWith: 'all threads, with the main one that keeps consensus and trims Streams',
       details: {
-        ...{ groups, queues: groups * QUEUES_PER_MASTER * ground.groups.length, sampleAgeMs },
+        groups,
+        queues: groups * QUEUES_PER_MASTER * ground.groups.length,
+        sampleAgeMs,
         nodes: nodes.map(({ name }) => name),
         leader: (await ground.tier.leader()).name,
         otherThreadsPercent: load.map(({ all, main }) => rounded(all - main)),

@@ -97,7 +97,8 @@ async function startStockServers(
 ): Promise<NameServers['servers']> {
   const servers: { host: string; port: number; pid: number }[] = [];
   for (let number = 0; number < SERVERS; number += 1) {
-    const [home, port] = [join(directory, `server-${number}`), await freePort()];
+    const home = join(directory, `server-${number}`);
+    const port = await freePort();
     const child = await startJava(jars, home, 'org.apache.rocketmq.namesrv.NamesrvStartup', {
       listenPort: port,
     });

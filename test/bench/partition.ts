@@ -269,7 +269,8 @@ export async function measureSilentHost(size: Size, progress: Progress) {
       await sited.close();
     }
   }
-  const [pollux, sentinel] = [describe(rounds.pollux), describe(rounds.sentinel)];
+  const pollux = describe(rounds.pollux);
+  const sentinel = describe(rounds.sentinel);
   return { pollux, sentinel, ratio: rounded(pollux.medianMs / sentinel.medianMs) };
 }
 

@@ -60,7 +60,8 @@ async function searchForNothing(
   fromWallMs: number,
   { searchMs, messages }: Sizes,
 ) {
-  const [beforeMs, startedMs] = [await processorMs(master), performance.now()];
+  const beforeMs = await processorMs(master);
+  const startedMs = performance.now();
   const body = { text: 'no such key', topic: TOPIC, fromWallMs };
   const ask = async (cursor?: string) =>
     taken(await admin.call('messageSearch', { body: { ...body, cursor } }), 'the search');
@@ -102,7 +103,8 @@ async function compareProducers(
   }
   await producer.close();
   // The first round warms up.
-  const [limited, unlimited] = [median(rates.limited.slice(1)), median(rates.unlimited.slice(1))];
+  const limited = median(rates.limited.slice(1));
+  const unlimited = median(rates.unlimited.slice(1));
   return {
     limited: Math.round(limited),
     unlimited: Math.round(unlimited),
@@ -140,12 +142,10 @@ async function measure(size: Size, progress: Progress): Promise<Outcome> {
     const search = await searchForNothing(ground, master, fromWallMs, sizes);
     const lookupMs = median(lookupsMs);
     return {
-      ...{
-        figure: rounded(lookupMs),
-        peer: Number(bareMs.toFixed(3)),
-        ratio: rounded(lookupMs / bareMs),
-        unit: 'ms',
-      },
+      figure: rounded(lookupMs),
+      peer: Number(bareMs.toFixed(3)),
+      ratio: rounded(lookupMs / bareMs),
+      unit: 'ms',
       met:
         lookupMs < GOALS.lookupMs &&
         search.masterShare < GOALS.masterShare &&

@@ -131,7 +131,8 @@ const processorMsOf = (pids: readonly number[]): number => sum(pids.map(processo
 
 /** One question to the load of a cluster, and what the servers took for it. */
 async function registered(system: System, question: object, everyMs: number): Promise<Registered> {
-  const [startedMs, beforeMs] = [performance.now(), processorMsOf(servingOf(system))];
+  const startedMs = performance.now();
+  const beforeMs = processorMsOf(servingOf(system));
   const round = await system.generator.ask({ ...question, everyMs }, roundSchema, everyMs + SLACK_MS);
   return {
     ...round,
@@ -207,7 +208,8 @@ async function registerWide(system: System, step: StepName, everyMs: number): Pr
 }
 
 function isWarm({ warmupsMs }: System): boolean {
-  const [before, last] = [warmupsMs.slice(-2 * WARM.turns, -WARM.turns), warmupsMs.slice(-WARM.turns)];
+  const before = warmupsMs.slice(-2 * WARM.turns, -WARM.turns);
+  const last = warmupsMs.slice(-WARM.turns);
   return before.length === WARM.turns && sum(last) > sum(before) * (1 - WARM.share);
 }
 
@@ -225,7 +227,8 @@ async function warmUp(systems: Systems, size: Size, progress: Progress): Promise
 }
 
 async function measureIdle(system: System, forMs: number): Promise<void> {
-  const [startedMs, beforeMs] = [performance.now(), processorMsOf(servingOf(system))];
+  const startedMs = performance.now();
+  const beforeMs = processorMsOf(servingOf(system));
   await pause(forMs);
   system.idleShares.push((processorMsOf(servingOf(system)) - beforeMs) / (performance.now() - startedMs));
 }

@@ -92,7 +92,8 @@ async function alternate(
     // Whoever comes second finds a warmer machine, so the order changes with every turn.
     const order = turn % 2 === 0 ? (['ours', 'bare'] as const) : (['bare', 'ours'] as const);
     for (const which of order) runs[which].push(await load(generator, which === 'ours' ? ours : bare, size));
-    const [mine, theirs] = [runs.ours.at(-1), runs.bare.at(-1)];
+    const mine = runs.ours.at(-1);
+    const theirs = runs.bare.at(-1);
     progress(
       `turn ${turn}: ${Math.round(mine?.requestsPerSecond ?? 0)}/s, bare ${Math.round(theirs?.requestsPerSecond ?? 0)}/s`,
     );

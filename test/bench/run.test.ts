@@ -17,7 +17,8 @@ type Ended = { readonly code: number | null; readonly stdout: string; readonly s
 async function run(...words: readonly string[]): Promise<Ended> {
   const file = path.join(repositoryRoot, 'test/bench/run.ts');
   const child = spawn(process.execPath, ['--import', 'tsx', file, ...words], { cwd: repositoryRoot });
-  let [stdout, stderr] = ['', ''];
+  let stdout = '';
+  let stderr = '';
   child.stdout.on('data', (chunk) => (stdout += String(chunk)));
   child.stderr.on('data', (chunk) => (stderr += String(chunk)));
   return new Promise((resolve, reject) => {

@@ -35,7 +35,8 @@ async function measureOn(stage: Stage, size: Size): Promise<Outcome> {
     peer: 'ioredis' | 'bullmq',
     goal: number,
   ): number => {
-    const [ours, theirs] = [speeds.sdk[work].perSecond, speeds[peer][work].perSecond];
+    const ours = speeds.sdk[work].perSecond;
+    const theirs = speeds[peer][work].perSecond;
     const ratio = rounded(ours / theirs);
     conclude(
       `${part} against ${peer}`,

@@ -59,7 +59,8 @@ async function alternate(
     for (const which of order) {
       loads[which].push(await load(client, which === 'ours' ? ours : peer, pipelined, size));
     }
-    const [mine, theirs] = [loads.ours.at(-1), loads.peer.at(-1)];
+    const mine = loads.ours.at(-1);
+    const theirs = loads.peer.at(-1);
     progress(
       `${pipelined} at a time, turn ${turn}: ${Math.round(mine?.perProcessorSecond ?? 0)} per processor second, ` +
         `Sentinel ${Math.round(theirs?.perProcessorSecond ?? 0)}`,
@@ -170,7 +171,8 @@ function outcomeOf(
 ): Outcome {
   const middle = (loads: readonly Load[]): number => median(loads.map((one) => one.perProcessorSecond));
   const ratioOf = (loads: Loads): number => middle(loads.ours) / middle(loads.peer);
-  const [figure, peer] = [middle(single.ours), middle(single.peer)];
+  const figure = middle(single.ours);
+  const peer = middle(single.peer);
   const worstMs = Math.max(...spreads.ours);
   const failed = [single, pipelined].flatMap(({ ours, peer: theirs }) => [...ours, ...theirs]);
   const failures = failed.reduce((total, one) => total + one.failed, 0);

@@ -40,7 +40,8 @@ async function inTurns<Tier>(
     for (const which of order) figures[which].push(await measureOne(tiers[which]));
     progress(order.map((which) => `${which} ${Math.round(figures[which].at(-1) ?? 0)}`).join(', '));
   }
-  const [secured, plain] = [median(figures.secured.slice(1)), median(figures.plain.slice(1))];
+  const secured = median(figures.secured.slice(1));
+  const plain = median(figures.plain.slice(1));
   return { secured: rounded(secured), plain: rounded(plain), ratio: rounded(secured / plain) };
 }
 

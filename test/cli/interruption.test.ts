@@ -26,8 +26,13 @@ async function interrupt(line: string, answers: readonly FakeAnswer[], signal = 
 const committed = json({ kind: 'committed', index: 9 });
 const drillStarted = json({ kind: 'drillStarted', drillId: 'drill-1' }, 202);
 const adoption = {
-  ...{ group: 'orders-a', policy: 'any-one', onShortage: 'block', master: '127.0.0.1:7101' },
-  ...{ servers: [], sentinels: [], findings: [] },
+  group: 'orders-a',
+  policy: 'any-one',
+  onShortage: 'block',
+  master: '127.0.0.1:7101',
+  servers: [],
+  sentinels: [],
+  findings: [],
 };
 const adoptionPlan = (group: string) =>
   json({ kind: 'plan', adoption: { ...adoption, group }, fit: true, plan });

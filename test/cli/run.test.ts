@@ -79,7 +79,8 @@ describe('exit codes', () => {
   });
 
   it('3 when no node answers, naming each', async () => {
-    const [one, two] = [await deadAddress(), await deadAddress()];
+    const one = await deadAddress();
+    const two = await deadAddress();
     const said = await runLine(['group', 'list', '--node', one, '--node', two]);
     assert.equal(said.exit, 3);
     assert.match(said.stderr, /no node answered/);

@@ -60,7 +60,8 @@ describe('progress', () => {
 
 describe('text from outside', () => {
   const paint = paintFor(true);
-  const [red, plain] = ['\u001b[31m', '\u001b[39m'];
+  const red = '\u001b[31m';
+  const plain = '\u001b[39m';
 
   it('gets no colour, even one that the command uses', () => {
     assert.equal(forScreen(`${paint.bad(`a${plain}`)}${red}`), `${red}a\\u001b[39m${plain}\\u001b[31m`);

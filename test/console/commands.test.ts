@@ -14,7 +14,11 @@ describe("the commands of an owner's alert", () => {
   const commands = (message: string) =>
     commandsOfAlert(
       {
-        ...{ cluster: '(tier)', group: 'audit', code: 'unprovable', message, sinceWallMs: 0 },
+        cluster: '(tier)',
+        group: 'audit',
+        code: 'unprovable',
+        message,
+        sinceWallMs: 0,
         subject: {
           kind: 'application',
           cluster: 'eu',

@@ -33,8 +33,14 @@ function shown(now: PulseFrame): [text: string, detail: string] {
 }
 
 const alertOf = (name: string, about: string, subject: AlertAnswer['subject']): AlertAnswer => ({
-  ...{ name, severity: 'warning', subject, code: 'deviation' },
-  ...{ cluster: '(tier)', group: about, message: '', sinceWallMs: START_MS },
+  name,
+  severity: 'warning',
+  subject,
+  code: 'deviation',
+  cluster: '(tier)',
+  group: about,
+  message: '',
+  sinceWallMs: START_MS,
 });
 const ofNode = (name: string) => alertOf(name, 'pollux-b', { kind: 'node', node: 'pollux-b' });
 const ofApplication = (name: string, application: string) =>
@@ -49,7 +55,8 @@ function alerting(alerts: AlertAnswer[], total = alerts.length): PulseFrame {
 
 describe('the headline', () => {
   it('calls the brokers well only if the alerts to owners are all that is wrong', () => {
-    const [gone, old] = [ofApplication('consumerGone', 'shop'), ofApplication('backlogTooOld', 'audit')];
+    const gone = ofApplication('consumerGone', 'shop');
+    const old = ofApplication('backlogTooOld', 'audit');
     assert.deepEqual(shown(alerting([old])), [
       'Application audit has an alert.',
       `${ALERTS.backlogTooOld.meaning}. The nodes and brokers are well.`,

@@ -80,22 +80,18 @@ describe('the story of a record', () => {
 
 describe('the story of an election', () => {
   const election: BrokerSetRecordAnswer = {
-    ...{
-      id: 'e-1',
-      cluster: 'C',
-      brokerSet: 'broker-a',
-      reason: 'masterLost',
-      masterEpoch: 2,
-      from: 1,
-      to: 2,
-    },
-    ...{
-      by: 'pollux',
-      unsafe: false,
-      predictedLossBytes: '0',
-      wallMs: START_MS,
-      evidence: record().evidence,
-    },
+    id: 'e-1',
+    cluster: 'C',
+    brokerSet: 'broker-a',
+    reason: 'masterLost',
+    masterEpoch: 2,
+    from: 1,
+    to: 2,
+    by: 'pollux',
+    unsafe: false,
+    predictedLossBytes: '0',
+    wallMs: START_MS,
+    evidence: record().evidence,
     candidates: [{ id: 2, site: 'idc-b', epoch: 1, maxOffset: '7', chosen: true, detail: '' }],
     steps: [
       step('elected', 30),

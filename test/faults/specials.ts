@@ -69,8 +69,12 @@ const clocked =
     if (!existsSync(clockOf(scratch, name)))
       setClock(scratch, name, which === 'wall' ? '+0' : (RATES[name] ?? '+0'));
     return [
-      ...['env', `LD_PRELOAD=${library}`, `FAKETIME_TIMESTAMP_FILE=${clockOf(scratch, name)}`],
-      ...['FAKETIME_NO_CACHE=1', ...(which === 'wall' ? ['FAKETIME_DONT_FAKE_MONOTONIC=1'] : []), ...line],
+      'env',
+      `LD_PRELOAD=${library}`,
+      `FAKETIME_TIMESTAMP_FILE=${clockOf(scratch, name)}`,
+      'FAKETIME_NO_CACHE=1',
+      ...(which === 'wall' ? ['FAKETIME_DONT_FAKE_MONOTONIC=1'] : []),
+      ...line,
     ];
   };
 

@@ -64,7 +64,8 @@ describe('GET /v1/events', () => {
 
   it('keeps its released types, while /v1/alerts/events has alerts that are raised and cleared', async () => {
     const { node, url } = await openListener();
-    const [released, alerts] = [await openStream(url), await openStream(url, '/v1/alerts/events')];
+    const released = await openStream(url);
+    const alerts = await openStream(url, '/v1/alerts/events');
     const alert = alertOf('held', aboutGroup(keyOf('orders-a')), 'Hold.');
     node.publish({ type: 'alertRaised', index: 1, alert });
     node.publish({ type: 'alertCleared', index: 2, alert });

@@ -21,7 +21,8 @@ const listOf = <Item>(length: number, item: (at: number) => Item): Item[] =>
 async function longestTurnOf(work: () => Promise<unknown>): Promise<{ share: number; ms: number }> {
   const usedMs = (): number => (process.cpuUsage().user + process.cpuUsage().system) / 1_000;
   const beganMs = usedMs();
-  let [lastMs, ms] = [beganMs, 0];
+  let lastMs = beganMs;
+  let ms = 0;
   const look = (): void => {
     const nowMs = usedMs();
     [lastMs, ms] = [nowMs, Math.max(ms, nowMs - lastMs)];

@@ -32,8 +32,13 @@ const OPTIONS: NodeOptions = {
     clockDriftRatio: 0.1,
   },
   coordinator: {
-    ...{ self: SELF.node, site: SELF.site, voters: VOTERS, bootstrap },
-    ...{ idPrefix: 'a', probeIntervalMs: 100, clientPollMs: 3_000 },
+    self: SELF.node,
+    site: SELF.site,
+    voters: VOTERS,
+    bootstrap,
+    idPrefix: 'a',
+    probeIntervalMs: 100,
+    clientPollMs: 3_000,
   },
   requestTimeoutMs: 5_000,
   entriesBeforeSnapshot: 1_000,
@@ -65,8 +70,14 @@ const observationsOf = ({ key, name, master, replicas }: BrokerGroup): Observati
   replicas.map(({ id }) => {
     const address = replicas[0]?.endpoints.replication ?? '';
     const report = {
-      ...{ incarnation: incarnation(`run-${id}`), lineage: lineage(`stream-${name}`), loading: false },
-      ...{ secondLineage: null, secondOffset: -1n, offset: 1n, connectedSlaves: 0, epoch: null },
+      incarnation: incarnation(`run-${id}`),
+      lineage: lineage(`stream-${name}`),
+      loading: false,
+      secondLineage: null,
+      secondOffset: -1n,
+      offset: 1n,
+      connectedSlaves: 0,
+      epoch: null,
       role: id === master ? 'master' : 'slave',
       follows: id === master ? null : { address, linkUp: true, syncing: false, lastReceivedSecondsAgo: 0 },
     } as const;

@@ -290,7 +290,11 @@ export class Clients {
   #count(key: Key, action: Action, outcome: Outcome, atMs: number): void {
     const name = `${key.kind} ${action.kind}`;
     const counts = this.counts.get(name) ?? {
-      ...{ changed: 0, value: 0, conditionUnmet: 0, withoutEffect: 0, unknown: 0 },
+      changed: 0,
+      value: 0,
+      conditionUnmet: 0,
+      withoutEffect: 0,
+      unknown: 0,
     };
     counts[outcome.kind] += 1;
     this.counts.set(name, counts);

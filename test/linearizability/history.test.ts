@@ -13,7 +13,9 @@ import {
 const moment = (place: number) => ({ place, atMs: place * 10 });
 
 const one = (action: Action, begun: number, ended: number, outcome: Outcome): Recorded => ({
-  ...{ key: 'k', node: 'pollux-a', client: 'client-1' },
+  key: 'k',
+  node: 'pollux-a',
+  client: 'client-1',
   action,
   begun: moment(begun),
   ended: { moment: moment(ended), outcome },

@@ -14,7 +14,8 @@ describe('operator token', () => {
   after(() => rmSync(directory, { recursive: true, force: true }));
 
   test('a made token is long, another each time, and the tier only learns its hash', () => {
-    const [one, other] = [tokenCandidate(null, 5), tokenCandidate(null, 5)];
+    const one = tokenCandidate(null, 5);
+    const other = tokenCandidate(null, 5);
     assert.notEqual(one.plain, other.plain);
     assert.notEqual(one.record.id, other.record.id);
     assert.ok(Buffer.from(one.plain, 'base64url').length >= 24);

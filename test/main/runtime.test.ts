@@ -267,7 +267,8 @@ test('a stop answers what waits and refuses what comes', async () => {
   const nodeApi = runtime.nodeApi();
   const waiting = nodeApi.submit(READ);
   runtime.stop();
-  const [left, late] = [await waiting, await nodeApi.submit(READ)];
+  const left = await waiting;
+  const late = await nodeApi.submit(READ);
   assert.ok(!left.ok && left.refusal.code === 'timedOut');
   assert.ok(!late.ok && late.refusal.code === 'noLeader');
   runtime.start();

@@ -52,7 +52,11 @@ function nodeWith(nodes: readonly Voter[], held: RestoredLog, peer: PeerSeen) {
   const membership = membershipOf(held, configured);
   assert.ok(membership.ok);
   const taking = takePart(held, membership.value, {
-    ...{ node: W.node, directoryId: 'directory-1', dataDirectory: '/data', logger, configured },
+    node: W.node,
+    directoryId: 'directory-1',
+    dataDirectory: '/data',
+    logger,
+    configured,
     admission: undefined,
     transport: {
       peers: () => new Map(nodes.filter((one) => one !== W).map(({ node }) => [node, peer])),
@@ -80,7 +84,9 @@ function nodeWith(nodes: readonly Voter[], held: RestoredLog, peer: PeerSeen) {
     onRetired: () => happened.push('is retired'),
   });
   return {
-    ...{ taking, happened, fatal },
+    taking,
+    happened,
+    fatal,
     letIn: async () => {
       const reply = accepted({ kind: 'committed', index: 3, term: 2 } as const);
       fromPeer(A.node, { kind: 'forwardReply', forwardId, reply });

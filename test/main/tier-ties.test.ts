@@ -69,7 +69,8 @@ describe('tier ties', () => {
 
   test('the founder raises the level once all members are connected and know it, and nobody else does', async () => {
     const current = { connected: true, release: '1.2.3', featureLevel: FEATURE_LEVEL };
-    const [other, witness] = [nodeName('node-b'), nodeName('node-w')];
+    const other = nodeName('node-b');
+    const witness = nodeName('node-w');
     const nodeApi = fakeNode();
     nodeApi.peers = new Map([[other, current]]);
     tie(nodeApi, undefined, 'tier-1');

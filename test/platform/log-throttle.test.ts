@@ -7,7 +7,8 @@ describe('log throttle', () => {
     const lines: object[] = [];
     const logger = { error: (fields: object) => lines.push(fields) };
     const log = bugLog({ logger, clock: { now: () => ({ monotonicMs: 0, wallMs: 0 }) } }, 'a bug');
-    const [one, other] = [new Error('one'), new Error('other')];
+    const one = new Error('one');
+    const other = new Error('other');
     for (const [at, error] of [one, one, other, one].entries()) log(error, { url: `/${at}` });
     assert.deepEqual(lines, [
       { err: one, url: '/0' },

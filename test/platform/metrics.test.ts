@@ -49,7 +49,8 @@ describe('metrics', () => {
   });
 
   it('are kept apart for each node of a process', async () => {
-    const [one, other] = [createMetrics(), createMetrics()];
+    const one = createMetrics();
+    const other = createMetrics();
     one.set('pollux_node_term', {}, 7);
     assert.match(String(await other.page()), /^pollux_node_term 0$/m);
   });

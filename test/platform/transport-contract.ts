@@ -12,7 +12,9 @@ export type NetworkHarness = {
   dispose(): Promise<void>;
 };
 
-const [a, b, c] = [nodeName('idc-a-1'), nodeName('idc-b-1'), nodeName('witness-1')];
+const a = nodeName('idc-a-1');
+const b = nodeName('idc-b-1');
+const c = nodeName('witness-1');
 export const contractNodes: readonly NodeName[] = [a, b, c];
 
 const RESEND_MS = 10;
@@ -75,8 +77,10 @@ export function describeTransport(name: string, makeNetwork: () => NetworkHarnes
     }
   };
   const startPair = async (network: NetworkHarness) => {
-    const [first, second] = [network.open(a), network.open(b)];
-    const [atFirst, atSecond] = [receiverOf(first), receiverOf(second)];
+    const first = network.open(a);
+    const second = network.open(b);
+    const atFirst = receiverOf(first);
+    const atSecond = receiverOf(second);
     await Promise.all([first.start(), second.start()]);
     await Promise.all([reach(first, b, atSecond, 1), reach(second, a, atFirst, 1)]);
     return { first, second, atFirst, atSecond };
@@ -171,7 +175,8 @@ export function describeTransport(name: string, makeNetwork: () => NetworkHarnes
         await reach(first, c, atThird, 1);
         await second.close();
         await second.close();
-        const [before, beforeFirst] = [atSecond.received.length, atFirst.received.length];
+        const before = atSecond.received.length;
+        const beforeFirst = atFirst.received.length;
         first.send(b, timeoutNow(7));
         second.send(a, timeoutNow(7));
         await reach(first, c, atThird, 10);

@@ -77,7 +77,8 @@ test('an odd name is adopted with its settings, and one that cannot be stops no 
 
 test('clients find it under its old name, in answers and events', async (t) => {
   const sentinels = tier.nodes.map(({ sentinelPort }) => ({ host: '127.0.0.1', port: sentinelPort }));
-  const [client, subscriber] = [new Redis({ name: NAME, sentinels }), new Redis({ ...sentinels[0] })];
+  const client = new Redis({ name: NAME, sentinels });
+  const subscriber = new Redis({ ...sentinels[0] });
   for (const one of [client, subscriber]) t.after(() => one.disconnect());
   client.on('error', () => undefined);
   const events: string[] = [];

@@ -160,10 +160,8 @@ function startWriter(): Writer {
 
 /** Which address lists let an application write that starts now, with the defaults of ioredis. */
 async function listsThatWork(): Promise<string[]> {
-  const [old, nodes] = [
-    sentinels.map(({ port }) => port),
-    tier.nodes.map(({ sentinelPort }) => sentinelPort),
-  ];
+  const old = sentinels.map(({ port }) => port);
+  const nodes = tier.nodes.map(({ sentinelPort }) => sentinelPort);
   const working: string[] = [];
   for (const [name, ports] of Object.entries({ sentinels: old, nodes, both: [...old, ...nodes] })) {
     const client = new Redis({

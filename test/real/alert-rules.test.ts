@@ -118,10 +118,8 @@ const BEFORE_FIRST_HEARTBEATS: Condition = {
 
 /** A set whose master keeps asking to drop its only remote slave, which the policy refuses. */
 async function blockBrokerSet(name: string): Promise<void> {
-  const [master, slave] = [
-    await startBroker(name, 1, 'idc-a', true),
-    await startBroker(name, 2, 'idc-b', true),
-  ];
+  const master = await startBroker(name, 1, 'idc-a', true);
+  const slave = await startBroker(name, 2, 'idc-b', true);
   for (const [at, { caller, beat }] of [master, slave].entries()) {
     await repeatOn([CONTROLLER_ELECTION], () => caller.applyForId());
     await acceptedByController(() => caller.registerToController(at + 1));

@@ -29,19 +29,23 @@ import { type Examples, type HttpRequest, httpFieldsOf, rocketmqFieldNames } fro
 longFile('operations');
 
 const PIECES = [
-  ...['\u001b[31m', '\u001b]0;t\u0007', '\u009b2J', '\u0000', '\u007f', '\b\t', '\r\nFORGED'],
-  ...[
-    '\u202e',
-    '\u2067',
-    '\u200f',
-    '\u061c',
-    '\u2028',
-    '<b>&',
-    `"'\`\\`,
-    '%s$&',
-    '{"$bigint":"1"}',
-    'שלום😀',
-  ],
+  '\u001b[31m',
+  '\u001b]0;t\u0007',
+  '\u009b2J',
+  '\u0000',
+  '\u007f',
+  '\b\t',
+  '\r\nFORGED',
+  '\u202e',
+  '\u2067',
+  '\u200f',
+  '\u061c',
+  '\u2028',
+  '<b>&',
+  `"'\`\\`,
+  '%s$&',
+  '{"$bigint":"1"}',
+  'שלום😀',
 ];
 const ALL_PIECES = `x${PIECES.join('')}x`;
 const INHERITED = ['__proto__', 'constructor', '$bigint'];
@@ -59,7 +63,9 @@ const TEXTS = [
 ];
 
 /** Of Redis, of RocketMQ, and of brokers that send heartbeats. */
-const [GROUP, BROKER_SET, HTTP_GROUP] = ['__proto__', 'toString', 'valueOf'];
+const GROUP = '__proto__';
+const BROKER_SET = 'toString';
+const HTTP_GROUP = 'valueOf';
 const CONSUMER_GROUP = 'isPrototypeOf';
 const APPLICATION = 'toLocaleString';
 
@@ -227,7 +233,8 @@ async function allPages(added: string): Promise<string> {
 /** What a command prints. It is checked with `--json` as well. */
 async function printed(...line: readonly string[]): Promise<string> {
   const env = { POLLUX_NODES: asked.httpUrl, POLLUX_TOKEN: ground.tier.token };
-  const [plain, json] = [await runLine(line, { env }), await runLine([...line, '--json'], { env })];
+  const plain = await runLine(line, { env });
+  const json = await runLine([...line, '--json'], { env });
   for (const { exit, stdout, stderr } of [plain, json]) {
     assertText(stdout + stderr, line.slice(0, 2).join(' '));
     assert.ok(exit <= 1, stdout + stderr);
@@ -274,7 +281,9 @@ test('every field of every RocketMQ request', async () => {
   assert.ok(names.includes('__ZONE_NAME') && names.length > 20);
   const valid = {
     ...Object.fromEntries(names.map((name) => [name, /Addr/.test(name) ? mockAddress : '1'])),
-    ...{ clusterName: 'default', brokerName: 'swept', bodyCrc32: 0 },
+    clusterName: 'default',
+    brokerName: 'swept',
+    bodyCrc32: 0,
   };
   // Each text costs a thousand requests here.
   for (const text of ['__proto__', ...TEXTS.slice(-2)]) {
@@ -354,7 +363,11 @@ test('every text field of the HTTP contract', async (t) => {
 
 test("an application's owner and a silence's reason, wherever they are shown", async () => {
   const application = {
-    ...{ name: APPLICATION, owner: ALL_PIECES, contact: ALL_PIECES, businessLine: ALL_PIECES, class: 'S1' },
+    name: APPLICATION,
+    owner: ALL_PIECES,
+    contact: ALL_PIECES,
+    businessLine: ALL_PIECES,
+    class: 'S1',
     consumerGroups: [{ name: CONSUMER_GROUP, topics: [TOPIC] }],
   };
   const applied = await send(ENDPOINTS.applicationApply, { body: { application } });
@@ -363,8 +376,13 @@ test("an application's owner and a silence's reason, wherever they are shown", a
   const silenced = await send(ENDPOINTS.silenceAdd, { body: silence });
   assert.ok(silenced.ok, silenced.json);
   await using consumer = new Consumer({
-    ...{ nodes: ground.tier.urls, idc: 'idc-a', topic: TOPIC, consumerGroup: CONSUMER_GROUP },
-    ...{ application: ALL_PIECES, handler: () => undefined, onEvent: () => undefined },
+    nodes: ground.tier.urls,
+    idc: 'idc-a',
+    topic: TOPIC,
+    consumerGroup: CONSUMER_GROUP,
+    application: ALL_PIECES,
+    handler: () => undefined,
+    onEvent: () => undefined,
   });
   consumer.start();
   await eventually('the consumer group is sampled', async () =>

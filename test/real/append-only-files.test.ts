@@ -18,7 +18,8 @@ test('files that were rewritten under traffic tell after a restart who lacks whi
   const slave = await startRedis({ config: [...config, `replicaof 127.0.0.1 ${master.port}`] });
   context.after(() => Promise.all([master.stop(), slave.stop()]));
   const patient = { maxRetriesPerRequest: null };
-  const [writer, reader] = [master.client(patient), slave.client(patient)];
+  const writer = master.client(patient);
+  const reader = slave.client(patient);
   const reportOf = async (client: typeof writer) =>
     must(serverReport(parseInfo(await client.info())), 'a report');
   const readBoth = async () =>

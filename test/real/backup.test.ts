@@ -30,7 +30,9 @@ import { readBack } from '../support/read-back.ts';
 import { remotingClient } from '../support/remoting-client.ts';
 import { buildFormer, whyNoFormer } from './former-build.ts';
 
-const [REDIS, HTTP, ROCKETMQ] = ['orders-a', 'queues-a', 'broker-a'];
+const REDIS = 'orders-a';
+const HTTP = 'queues-a';
+const ROCKETMQ = 'broker-a';
 const DETECTION_MS = 3_000;
 const KEPT = 2;
 
@@ -149,7 +151,8 @@ async function switchOver(): Promise<void> {
 
 /** Everything that may only grow. */
 async function counters() {
-  const [redis, http] = [await ground.group(REDIS), await ground.group(HTTP)];
+  const redis = await ground.group(REDIS);
+  const http = await ground.group(HTTP);
   const sentinel = new Redis({
     port: ground.tier.nodes[0].sentinelPort,
     host: '127.0.0.1',
@@ -294,7 +297,8 @@ test("a tier restored from last night's backup takes its brokers back, with the 
   await epochRecordAfter(HTTP, staleHttp.epoch);
   httpBrokers.find((one) => one !== staleHttp && one.role === 'master')?.write(500n);
   const masters = () => Promise.all([REDIS, HTTP].map(async (name) => (await ground.group(name)).master));
-  const [today, earlier] = [await masters(), await counters()];
+  const today = await masters();
+  const earlier = await counters();
 
   await replaceTier();
   await bringBack();

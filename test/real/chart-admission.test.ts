@@ -31,7 +31,9 @@ const EXTRAS = [
 const CUSTOM = /cert-manager|coreos/;
 
 async function startApiServer(t: TestContext) {
-  const [cwd, token, sites] = [mkdtempSync(join(tmpdir(), 'pollux-api-')), randomUUID(), await createSites()];
+  const cwd = mkdtempSync(join(tmpdir(), 'pollux-api-'));
+  const token = randomUUID();
+  const sites = await createSites();
   t.after(() => sites.close().then(() => rmSync(cwd, { recursive: true, force: true, maxRetries: 3 })));
   const host = await sites.host('zone', 'api');
   issue(cwd, 'ca');

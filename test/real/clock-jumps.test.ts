@@ -42,10 +42,8 @@ async function withClock(t: TestContext, aheadHours: number) {
       a.eval(SCHEDULE_SCRIPT, 1, delayedKey('default'), ms, queue(1), 'id', name, 'delay', ms),
     /** The whole hours until each waiting message is due, by the master's clock. */
     hoursLeft: async (): Promise<number[]> => {
-      const [[seconds], flat] = [
-        await a.time(),
-        await a.zrange(delayedKey('default'), 0, '-1', 'WITHSCORES'),
-      ];
+      const [seconds] = await a.time();
+      const flat = await a.zrange(delayedKey('default'), 0, '-1', 'WITHSCORES');
       const scores = flat.filter((_, at) => at % 2 === 1);
       return scores.map((score) => Math.round((Number(score) / 1_000 - Number(seconds) * 1_000) / HOUR_MS));
     },

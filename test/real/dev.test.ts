@@ -23,11 +23,10 @@ topics:
 `;
 
 test("it runs production's file, follows its changes, loses an IDC, and keeps its data", async (t) => {
-  const [folder, port] = [tierDirectory(), await freeDevPort()];
-  const [file, env] = [
-    join(folder, 'shop.yaml'),
-    { POLLUX_NODES: `http://127.0.0.1:${port},http://127.0.0.1:${port + 1}` },
-  ];
+  const folder = tierDirectory();
+  const port = await freeDevPort();
+  const file = join(folder, 'shop.yaml');
+  const env = { POLLUX_NODES: `http://127.0.0.1:${port},http://127.0.0.1:${port + 1}` };
   const start = () =>
     startDev(
       t,

@@ -36,7 +36,10 @@ test('the SDK says that it cannot read from such a broker, and does not connect 
   await operate({ tier }, `consumer-group add readers --topic ${TOPIC}`);
   const events: string[] = [];
   const consumer = new Consumer({
-    ...{ nodes: tier.urls, idc: 'idc-a', topic: TOPIC, consumerGroup: 'readers' },
+    nodes: tier.urls,
+    idc: 'idc-a',
+    topic: TOPIC,
+    consumerGroup: 'readers',
     handler: () => undefined,
     onEvent: (event) => events.push(JSON.stringify(event)),
   });

@@ -148,7 +148,8 @@ test("a new server is prepared with its group's login, or with its own", async (
 });
 
 test('servers with requirepass alone keep an administrator, through a restart and a new password', async () => {
-  const [master, [, slave = assert.fail()]] = [await masterOf('cache'), await serversOf('cache')];
+  const master = await masterOf('cache');
+  const [, slave = assert.fail()] = await serversOf('cache');
   await assert.rejects(
     callAs(master, { username: 'default', password: passwords.cache }, 'BGSAVE'),
     /NOPERM/,
@@ -210,7 +211,8 @@ test('ioredis clients with failoverDetector survive planned moves and killed mas
   await subscribed();
   for (let turn = 0; turn < 12; turn += 1) {
     await isWhole('orders');
-    const [former, reconnected] = [await masterOf('orders'), subscribed()];
+    const former = await masterOf('orders');
+    const reconnected = subscribed();
     if (turn % 4 === 3) await former.kill();
     else await pollux('group switchover orders');
     await reconnected;

@@ -139,7 +139,9 @@ export class FormerClients {
     const numbers = new Map(keys.map((key) => [key, new Set<number>()]));
     this.#start(
       new this.#package.Consumer({
-        ...{ ...this.#access('idc-a'), topic, consumerGroup },
+        ...this.#access('idc-a'),
+        topic,
+        consumerGroup,
         handler: ({ key, body }) => void numbers.get(key ?? '')?.add(Number(Buffer.from(body).toString())),
       }),
     );

@@ -15,7 +15,9 @@ import { addTeam } from './teams.ts';
 
 longFile('operations');
 
-const [KEYS, PER_ROUND, QUEUES] = [40, 600, 8];
+const KEYS = 40;
+const PER_ROUND = 600;
+const QUEUES = 8;
 
 test('twenty Python threads get no refusal and no repeat, and lose nothing with a killed gateway', async (t) => {
   const ground = await prepareGround({ layout: [{ group: 'orders-a', sites: ['idc-a', 'idc-b'] }] });
@@ -61,7 +63,8 @@ test('twenty Python threads get no refusal and no repeat, and lose nothing with 
     () => all('acknowledged').length >= PER_ROUND || all('failed').length > 0,
   );
   assert.deepEqual([all('failed'), all('got').length, new Set(all('got')).size], [[], PER_ROUND, PER_ROUND]);
-  let [held, mostHeld] = [0, 0];
+  let held = 0;
+  let mostHeld = 0;
   for (const line of lines) {
     held += line.startsWith('got') ? 1 : -1;
     mostHeld = Math.max(mostHeld, held);

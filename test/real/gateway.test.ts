@@ -64,7 +64,8 @@ after(async () => {
 
 test('a gateway that is killed under traffic loses nothing, and what its callers held comes again at another', async () => {
   const doomed = await startGateway(ground.tier);
-  const [acknowledged, handled] = [new Set<string>(), new Set<string>()];
+  const acknowledged = new Set<string>();
+  const handled = new Set<string>();
   const state = { at: doomed, isSending: true, isReading: true, sent: 0 };
   const sender = async (): Promise<void> => {
     for (; state.isSending; await sleep(10)) {
@@ -220,7 +221,8 @@ test(
   'oversized, malformed and unauthorised requests get a refusal that names the cause',
   long('operations'),
   async () => {
-    const [send, take] = [sendUrl(gateway, 'refused'), `${groupUrl(gateway, 'refused')}/receive`];
+    const send = sendUrl(gateway, 'refused');
+    const take = `${groupUrl(gateway, 'refused')}/receive`;
     const cases = [
       [send, '', '{"body":"x"}', 401, /needs a token/],
       [send, 'not-a-token-of-this-tier', '{"body":"x"}', 401, /not known/],

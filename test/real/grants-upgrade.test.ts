@@ -20,17 +20,24 @@ test("the plan's lines keep a running consumer going", leftOutIf(whyNoFormer(REL
   const former = buildFormer(RELEASE);
   const upgraded = await UpgradedTier.start(former.entry);
   const { ground } = upgraded;
-  const [pay, shop] = [await addTeam(ground, 'pay'), await addTeam(ground, 'shop')];
+  const pay = await addTeam(ground, 'pay');
+  const shop = await addTeam(ground, 'shop');
   const payments = { queues: { [ground.groups[0]?.name ?? '']: 2 } };
   assert.equal((await pay.apply({ topics: { payments } })).code, 0);
   assert.equal((await shop.apply({ consumerGroups: { mailer: {} } })).code, 0);
   const { Consumer, Producer }: typeof import('../../src/sdk/index.ts') = await import(
     former.packageFile('sdk')
   );
-  const [handled, problems, nodes] = [new Set<string>(), new Set<string>(), ground.tier.urls];
+  const handled = new Set<string>();
+  const problems = new Set<string>();
+  const nodes = ground.tier.urls;
   const producer = new Producer({ nodes, token: pay.token, application: 'pay' });
   const consumer = new Consumer({
-    ...{ nodes, token: shop.token, application: 'shop', topic: 'payments', consumerGroup: 'mailer' },
+    nodes,
+    token: shop.token,
+    application: 'shop',
+    topic: 'payments',
+    consumerGroup: 'mailer',
     handler: ({ id }) => void handled.add(id),
     onEvent: (event) => event.type === 'problem' && problems.add(event.code),
   });

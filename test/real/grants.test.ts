@@ -218,7 +218,8 @@ test('every operation of a node that touches messages has a rule, and keeps it',
     const letters = await lettersOf(team);
     const rules = await rulesOf(team, letters);
     for (const name of Object.keys(ENDPOINTS) as EndpointName[]) {
-      const [{ permission, method }, rule] = [ENDPOINTS[name], rules[name]];
+      const { permission, method } = ENDPOINTS[name];
+      const rule = rules[name];
       if (rule === undefined) {
         assert.ok(
           !/^(search|own|join|use)$/.test(permission) || WITHOUT_MESSAGES.includes(name),
@@ -322,11 +323,10 @@ test(
   'a team asks, the request survives an election and a restore, the owner approves, and later withdraws the grant',
   long('operations'),
   async (t) => {
-    const [owner, asker] = [await addTeam(ground, 'stock'), await addTeam(ground, 'audit')];
-    const [owned, asked] = [
-      { topics: { goods: { queues } } },
-      { consumerGroups: { audit: { topics: ['goods'] } } },
-    ];
+    const owner = await addTeam(ground, 'stock');
+    const asker = await addTeam(ground, 'audit');
+    const owned = { topics: { goods: { queues } } };
+    const asked = { consumerGroups: { audit: { topics: ['goods'] } } };
     assert.equal((await owner.apply(owned)).code, 0);
     assert.match((await asker.apply(asked)).stderr, /--request REASON/);
     const [, id = ''] =
@@ -337,7 +337,8 @@ test(
     const leader = await ground.tier.leader();
     await leader.kill();
     await Promise.all([ground.tier.leader(), leader.start()]);
-    const [backup, tier] = [join(ground.tier.directory, 'backup.json'), await startTier()];
+    const backup = join(ground.tier.directory, 'backup.json');
+    const tier = await startTier();
     t.after(() => tier.close());
     await operate(ground, 'tier backup', backup);
     const listed = (await owner.pollux('application', 'requests')).stdout;
@@ -350,7 +351,10 @@ test(
     const seen = { lastMs: 0, problem: '' };
     const producer = new Producer({ nodes: ground.tier.urls, token: owner.token, application: 'stock' });
     const consumer = new Consumer({
-      ...{ nodes: ground.tier.urls, token: asker.token, topic: 'goods', consumerGroup: 'audit' },
+      nodes: ground.tier.urls,
+      token: asker.token,
+      topic: 'goods',
+      consumerGroup: 'audit',
       handler: () => void Object.assign(seen, { lastMs: performance.now() }),
       onEvent: (event) => event.type === 'problem' && Object.assign(seen, { problem: event.detail }),
     });

@@ -278,7 +278,8 @@ test('a second tier is refused while the first lives, follows it once it is gone
   const sessions = async () => String(await ask(master, 'CLIENT', 'LIST')).match(/^id=\d+(?=.* user=ns-)/gm);
   // Without an administrator's rights the plan has to go through the keeper.
   for (const server of servers) await ask(server, 'ACL', 'SETUSER', 'admin', '-config');
-  const [sessionsBefore, firstFile] = [await sessions(), slave.fileText()];
+  const sessionsBefore = await sessions();
+  const firstFile = slave.fileText();
   assert.match(await pollux(`${line} --plan`, second), /another tier manages this server/);
   assert.match(await pollux(line, second), /another tier manages this server/);
   assert.deepEqual(await sessions(), sessionsBefore);

@@ -80,7 +80,8 @@ after(async () => {
 });
 
 it('probes from each IDC, leaves no key, and never touches a cache', async (t) => {
-  const [master, cache] = [serverOf(0).client(), serverOf(1).client()];
+  const master = serverOf(0).client();
+  const cache = serverOf(1).client();
   await eventually('writes are taken', () => Promise.all([master.set('one', '1'), cache.set('one', '1')]));
   const { groups } = await probesAre('are real', ({ light, isDryRun }) => light === 'ok' && !isDryRun);
   assert.deepEqual(
@@ -118,7 +119,8 @@ it('raises a critical alert while somebody has paused the writes of a master', a
 it('adds nothing to the files of a quiet group, which resumes by itself after a power cut', async () => {
   const servers = serversOf(0);
   const sizes = () => Promise.all(servers.map((server) => figureOf(server, /aof_current_size:(\d+)/)));
-  const [earlier, { epoch }] = [await sizes(), await ground.group('orders-a')];
+  const earlier = await sizes();
+  const { epoch } = await ground.group('orders-a');
   await moreProbesAt(serverOf(0, 3));
   // What is not in a file cannot be cut off its end.
   assert.deepEqual(await sizes(), earlier);

@@ -39,7 +39,8 @@ async function sendAndConsume(
     'add',
   );
   const place = { nodes: ground.tier.urls, idc: 'idc-a' };
-  const [unhandled, queues] = [new Set<string>(), new Set<string>()];
+  const unhandled = new Set<string>();
+  const queues = new Set<string>();
   const producer = new Producer(place);
   t.after(() => producer.close());
   await concurrently(positions(topics.length * count), async (nth) => {

@@ -35,7 +35,8 @@ function threadTimeMs(): number {
 
 async function measure(work: () => Promise<unknown>): Promise<{ longestMs: number; totalMs: number }> {
   const beganMs = threadTimeMs();
-  let [lastMs, longestMs] = [beganMs, 0];
+  let lastMs = beganMs;
+  let longestMs = 0;
   const look = (): void => {
     const nowMs = threadTimeMs();
     [lastMs, longestMs] = [nowMs, Math.max(longestMs, nowMs - lastMs)];

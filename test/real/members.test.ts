@@ -163,7 +163,8 @@ test('a removed node exits, and does not come back', async () => {
 test('every machine is replaced while it runs, and nothing is green until its successor votes', async () => {
   await succeeds('tier', 'token', 'add', 'kept', '--out', join(directory, 'kept'));
   for (const name of ['w', 'b', 'a']) {
-    const [former, host] = [machineOf(name), nextHost()];
+    const former = machineOf(name);
+    const host = nextHost();
     const printed = await succeeds('member', 'replace', name, '--host', host);
     machines.delete(name);
     await isRetired(former);
@@ -184,7 +185,8 @@ test('every machine is replaced while it runs, and nothing is green until its su
 });
 
 test('a node moves to another address with its data directory, and no other node restarts', async () => {
-  const [former, host] = [machineOf('b'), nextHost()];
+  const former = machineOf('b');
+  const host = nextHost();
   await former.process.kill();
   machines.delete('b');
   await eventually('b is missed', async () =>

@@ -185,7 +185,10 @@ test('a node that joins with other names in its file ends up with those of the t
   changeNodes(context, late, (nodes) => [
     ...nodes,
     ...['pollux-x', 'pollux-y'].map((name, position) => ({
-      ...{ name, site: 'idc-a', peer: `127.0.0.1:${position + 1}`, http: 'http://127.0.0.1:1' },
+      name,
+      site: 'idc-a',
+      peer: `127.0.0.1:${position + 1}`,
+      http: 'http://127.0.0.1:1',
     })),
   ]);
   await isReady(first);

@@ -45,10 +45,8 @@ before(async () => {
     );
   const client = { nodes: tier.urls, idc: 'idc-a', onEvent: () => undefined };
   const handler = (): void => assert.fail(`reason ${HOSTILE}`);
-  const [producer, consumer] = [
-    new Producer(client),
-    new Consumer({ ...client, topic: 'paid', consumerGroup: 'billing', handler }),
-  ];
+  const producer = new Producer(client);
+  const consumer = new Consumer({ ...client, topic: 'paid', consumerGroup: 'billing', handler });
   consumer.start();
   ({ id } = await producer.send('paid', { body: `body ${HOSTILE}`, key: `key ${HOSTILE}` }));
   await eventually('it is dead', async () =>

@@ -58,7 +58,8 @@ test('a log file that has room again gets every line whole', async (t) => {
 
 test('a node serves and stops while the reader of its output stands still', async (t) => {
   const node = await loneNode(t);
-  const [slow, stuck] = [join(node.directory, 'slow'), join(node.directory, 'stuck')];
+  const slow = join(node.directory, 'slow');
+  const stuck = join(node.directory, 'stuck');
   const read = fullPipe(t, slow);
   fullPipe(t, stuck);
   const started = node.start([], redirected(`2>'${slow}' >'${stuck}'`));

@@ -30,7 +30,8 @@ test('an owner hears of an alert once, and of its end from the next leader', asy
     repeatOn([ELECTION], async () => {
       const application = {
         ...({ name: 'billing', owner: 'team "billing"', contact: 'ann', class: 'S1' } as const),
-        ...{ webhook: receiver.url, bounds: { ...QUIET, backlog } },
+        webhook: receiver.url,
+        bounds: { ...QUIET, backlog },
         topics: [{ name: 'invoices', queues: { 'orders-a': 1 } }],
         consumerGroups: [{ name: 'mailer', topics: ['invoices'] }],
       };
@@ -107,7 +108,8 @@ test('an owner hears of an alert once, and of its end from the next leader', asy
 });
 
 test("a master that stays down reaches the operators' chat, and then the owner's", async (t) => {
-  const [operators, owners] = [await startChat('slack'), await startChat('dingtalk')];
+  const operators = await startChat('slack');
+  const owners = await startChat('dingtalk');
   t.after(() => [operators.close(), owners.close()]);
   process.env['OPERATORS_WEBHOOK'] = operators.url;
   const webhooks = {

@@ -21,7 +21,8 @@ const NOT_SETTLED: Condition = {
   pattern: /busy|notCaughtUp/,
 };
 
-const [OLD, NEW] = ['the-old-password', 'the "new" pässword'];
+const OLD = 'the-old-password';
+const NEW = 'the "new" pässword';
 const ADMIN = { username: 'admin', password: OLD };
 const CONFIG = [
   'repl-diskless-sync-delay 0',

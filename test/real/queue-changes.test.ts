@@ -69,7 +69,8 @@ function consume(
 
 /** Each key counts upwards, and two producers take turns with it. Resolves to how many messages each key got. */
 function converse(t: TestContext, topic: string, signal: AbortSignal): Promise<number[]> {
-  const [one, other] = [producerFor(t, 'idc-a'), producerFor(t, 'idc-b')];
+  const one = producerFor(t, 'idc-a');
+  const other = producerFor(t, 'idc-b');
   return Promise.all(
     Array.from({ length: KEYS }, async (_, key) => {
       let sent = 0;
@@ -92,7 +93,8 @@ test('an ordered topic grows, moves and shrinks while a master and the leader ar
   for (const idc of ['idc-a', 'idc-b'])
     consume(t, 'ledger', idc, async ({ key, body, group, queue }) => {
       if (group === 'east' && queue === 0) await hold;
-      const [at, number] = [Number(key), Number(body)];
+      const at = Number(key);
+      const number = Number(body);
       const expected = next[at] ?? 0;
       if (number < expected) seen.repeats += 1;
       else next[at] = number + 1;
@@ -189,7 +191,8 @@ test(
   async (t) => {
     await pollux('topic add mail --queues east=2');
     await pollux('consumer-group set billing --max-attempts 1');
-    const [producer, idle] = [producerFor(t, 'idc-a'), producerFor(t, 'idc-a')];
+    const producer = producerFor(t, 'idc-a');
+    const idle = producerFor(t, 'idc-a');
     const bytes = Buffer.from(Array.from({ length: 256 }, (_, byte) => byte));
     const handled = new Map<string, { readonly group: string; readonly body: Buffer }>();
     consume(t, 'mail', 'idc-a', ({ id, group, body }) => {

@@ -63,7 +63,8 @@ const passwordOf = (name: string): string => readFileSync(fileOf(name), 'utf8').
 let serial = 0;
 async function receives(reader: RedisServer, master: RedisServer): Promise<void> {
   serial += 1;
-  const [writing, reading] = [master.client(), reader.client(reader === locked ? LOCK : {})];
+  const writing = master.client();
+  const reading = reader.client(reader === locked ? LOCK : {});
   await eventually('the master takes a write', () => writing.set('serial', serial));
   await eventually(
     `${reader.address} receives`,

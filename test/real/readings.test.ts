@@ -67,7 +67,11 @@ it('shows the right backlog just after a failover', async () => {
 
 it('names a consumer with its IDC as the reader, until it stops', async () => {
   const consumer = new Consumer({
-    ...{ nodes: ground.tier.urls, idc: 'idc-b', consumerGroup: 'audit', member: 'audit-1', topics: [TOPIC] },
+    nodes: ground.tier.urls,
+    idc: 'idc-b',
+    consumerGroup: 'audit',
+    member: 'audit-1',
+    topics: [TOPIC],
     handler: () => undefined,
   });
   assert.ok(consumer.start().ok);
@@ -90,7 +94,9 @@ it("shows the hot key and the dead letters of the SDK's traffic", async () => {
   const tier = { nodes: ground.tier.urls, idc: 'idc-b' };
   const producer = new Producer(tier);
   const consumer = new Consumer({
-    ...{ ...tier, consumerGroup: 'mail', topics: [TOPIC] },
+    ...tier,
+    consumerGroup: 'mail',
+    topics: [TOPIC],
     handler: ({ key }) => assert.notEqual(key, 'poison'),
     onEvent: () => undefined,
   });

@@ -72,14 +72,12 @@ it('does not forget a group whose consumer runs', async () => {
   const report = async (isLeaving: boolean): Promise<void> => {
     sequence += 1;
     const answer = await ground.tier.call('POST', '/v1/sessions', {
-      ...{
-        session: 'session-of-old-1',
-        sequence,
-        application: 'reports',
-        version: '1',
-        idc: null,
-        topics: ['spare'],
-      },
+      session: 'session-of-old-1',
+      sequence,
+      application: 'reports',
+      version: '1',
+      idc: null,
+      topics: ['spare'],
       consumer: {
         consumerGroup: 'old',
         member: 'old-1',
@@ -89,7 +87,9 @@ it('does not forget a group whose consumer runs', async () => {
         runningHandlers: 0,
       },
       measures: { succeeded: 0, failed: 0, retried: 0, deadLetters: 0, ...histograms },
-      ...{ ordersSeen: null, holdMs: 0, isLeaving },
+      ordersSeen: null,
+      holdMs: 0,
+      isLeaving,
     });
     assert.equal(answer.status, 200, JSON.stringify(answer.body));
   };

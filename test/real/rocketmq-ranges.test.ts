@@ -127,7 +127,8 @@ describe('with ranges', () => {
   });
 
   it('no node connects outside brokerRanges, however the address is written', async (t) => {
-    const [outside, inside] = [await otherService('127.0.0.1'), await otherService(BROKER)];
+    const outside = await otherService('127.0.0.1');
+    const inside = await otherService(BROKER);
     const client = await clientOf(t, OPERATOR);
     for (const [nth, host] of ['127.0.0.1', 'localhost', '::ffff:127.0.0.1', '127.1'].entries()) {
       const address = `${host}:${outside.port}`;
@@ -143,7 +144,8 @@ describe('with ranges', () => {
 
   it("operators' requests are refused outside operatorRanges, and brokers and clients go on", async (t) => {
     assert.deepEqual(await accessOf(), { operatorRequests: 'limited', brokerAddresses: 'limited' });
-    const [stranger, operator] = [await clientOf(t), await clientOf(t, OPERATOR)];
+    const stranger = await clientOf(t);
+    const operator = await clientOf(t, OPERATOR);
     const address = `${BROKER}:${(await otherService(BROKER)).port}`;
     const broker = new BrokerCaller(await clientOf(t, BROKER), { cluster: 'C', name: 'kept', address });
     await acceptedByController(() => broker.register({ topics: ['orders', 'bills'] }));

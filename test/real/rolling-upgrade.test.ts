@@ -99,7 +99,13 @@ async function alertsShownBy({ ground }: UpgradedTier, node: TierNode) {
   const alerts = status.alerts
     .filter(({ group }) => group === GROUP)
     .map(({ cluster, group, node, code, cause, message, sinceWallMs }) => ({
-      ...{ cluster, group, node, code, cause, message, sinceWallMs },
+      cluster,
+      group,
+      node,
+      code,
+      cause,
+      message,
+      sinceWallMs,
     }))
     .sort((one, other) => JSON.stringify(one).localeCompare(JSON.stringify(other)));
   return { leader: status.node.leader, alerts };

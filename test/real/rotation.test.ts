@@ -178,7 +178,9 @@ test(
   'with the leading node killed in each of its six steps, a rotation goes on by itself',
   long('operations'),
   async (t) => {
-    const [held, fenced, promoted] = ['\r\nPAUSE\r\n', '\r\nDELUSER\r\n', '\r\nNO\r\n$3\r\nONE\r\n'];
+    const held = '\r\nPAUSE\r\n';
+    const fenced = '\r\nDELUSER\r\n';
+    const promoted = '\r\nNO\r\n$3\r\nONE\r\n';
     const [first, second] = await masters();
     const fatalMoves = [
       [first, held],

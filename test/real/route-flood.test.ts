@@ -13,7 +13,8 @@ import { longFile } from '../support/long.ts';
 longFile('limits');
 
 const PATH = `/v1/routes/${TOPIC}?idc=idc-a`;
-const [PER_SECOND, SECONDS] = [20_000, 15];
+const PER_SECOND = 20_000;
+const SECONDS = 15;
 
 test('20,000 route requests a second cause no election and no suspicion, and other clients are served', async (t) => {
   const ground = await prepareGround({ layout: TWO_GROUPS, tier: { timing: 'default' } });

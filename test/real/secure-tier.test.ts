@@ -88,7 +88,8 @@ async function startInitTier(): Promise<Tier> {
   for (const { name } of hosts) await capture(directory, name);
   const nodes = hosts.map((host) => {
     const { name, site, address } = host;
-    const [configFile, dataDirectory] = [join(out, name, 'site.yaml'), join(out, name, 'data')];
+    const configFile = join(out, name, 'site.yaml');
+    const dataDirectory = join(out, name, 'data');
     const logFile = join(directory, `${name}.log`);
     const document = parseDocument(readFileSync(configFile, 'utf8'));
     for (const [key, value] of Object.entries({
@@ -258,7 +259,8 @@ test('a RocketMQ broker registers, and a client gets its route', async () => {
       port: PORTS.rocketmqPort,
       tls: trustOf(ground.tier).nodeTls ?? {},
     });
-  const [ofBroker, ofClient] = [await dial(await ground.tier.leader()), await dial(ground.tier.nodes[2])];
+  const ofBroker = await dial(await ground.tier.leader());
+  const ofClient = await dial(ground.tier.nodes[2]);
   const broker = new BrokerCaller(ofBroker, {
     cluster: 'C',
     name: 'broker-a',
@@ -319,7 +321,8 @@ test(
     await cut.heal();
     await becomesWhole();
     await allWriteOn();
-    const [acknowledged, written] = [load.acknowledged(), [...writer.acknowledged]];
+    const acknowledged = load.acknowledged();
+    const written = [...writer.acknowledged];
     assert.ok(written.length >= ENOUGH);
     const kept = await readBack(ground);
     const held = new Set(await (await master()).redis.client().smembers('written'));

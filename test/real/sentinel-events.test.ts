@@ -267,7 +267,8 @@ const LATER_HERE: readonly (readonly [there: string, here: string])[] = [
 
 function compare(scenario: Scenario, role: Role, real: readonly string[], ours: readonly string[]): void {
   const shown = `\nthere:\n  ${real.join('\n  ')}\nhere:\n  ${ours.join('\n  ')}\n`;
-  let [left, right] = [real, ours];
+  let left = real;
+  let right = ours;
   for (const { kind, messages, reason } of DIFFERENT.filter(
     (one) => one.in.includes(scenario) && one.at.includes(role),
   )) {
@@ -322,7 +323,8 @@ async function settled(
 function compareAll(scenario: Scenario, group: GroupName, fromMs: number): void {
   for (const [at, sentinel] of there.observerReports.entries()) {
     for (const node of here.observerReports) {
-      const [real, ours] = [sequence(there, sentinel, group, fromMs), sequence(here, node, group, fromMs)];
+      const real = sequence(there, sentinel, group, fromMs);
+      const ours = sequence(here, node, group, fromMs);
       compare(scenario, at === 0 ? 'leader' : 'others', real, ours);
     }
   }

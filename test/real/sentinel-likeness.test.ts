@@ -131,7 +131,8 @@ function comparable(text: string): readonly string[] {
     // Which of many clients one is.
     if (lines[at - 1] === 'id' && /^:\d+$/.test(lines[at] ?? '')) continue;
     const line = lines[at] ?? '';
-    const [name, value] = [lines[at + 1] ?? '', lines[at + 3] ?? ''];
+    const name = lines[at + 1] ?? '';
+    const value = lines[at + 3] ?? '';
     if (/^\$\d+$/.test(line) && OUR_FIELDS.has(name)) {
       at += 3;
       continue;

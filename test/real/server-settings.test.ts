@@ -71,7 +71,11 @@ async function groupOn(
     });
   const whole = () => until('whole', isWhole);
   return {
-    ...{ master, near, far, until, whole },
+    master,
+    near,
+    far,
+    until,
+    whole,
     replicaOptions: replicas.map(({ site, endpoints }) => `--replica ${endpoints.client}@${site}`).join(' '),
     order: (action: string, body: object) =>
       eventually(`${action} is answered`, async () => {

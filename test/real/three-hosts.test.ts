@@ -248,7 +248,8 @@ test('every node gets a new machine at a new address, the leader first', async (
   for (const [name, site] of Object.entries(NODES).sort(
     ([one], [other]) => Number(other === leader) - Number(one === leader),
   )) {
-    const [former, host] = [nodes.get(name) ?? assert.fail(), await newHost(site)];
+    const former = nodes.get(name) ?? assert.fail();
+    const host = await newHost(site);
     const exited = once(former.process, 'exit');
     nodes.delete(name);
     // The witness's machine has died. The others still run, and have to exit by themselves.

@@ -85,7 +85,8 @@ test('a token is added, rotated and revoked at once on every node, open connecti
 });
 
 test('no token revokes itself, and of two that revoke each other one stays', async () => {
-  const [bob, eve] = [await made('add', 'bob'), await made('add', 'eve')];
+  const bob = await made('add', 'bob');
+  const eve = await made('add', 'eve');
   assert.match(
     (await pollux(['token', 'revoke', 'bob'], bob)).stderr,
     /ownToken: .*pollux tier token rotate/,

@@ -141,7 +141,8 @@ test('a slave that lacks a write command of its master is named, and has a gap o
   };
   const client = slave.client();
   await eventually('the slave has its link', async () => (await client.info()).includes('link_status:up'));
-  const [model, before] = [await profileOf(master), await profileOf(slave)];
+  const model = await profileOf(master);
+  const before = await profileOf(slave);
   assert.deepEqual(
     differencesOf(model, before).map(({ what, cost }) => [what, cost]),
     [['XADD', 'data']],

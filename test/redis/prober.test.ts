@@ -189,7 +189,8 @@ test('a probe that began with the account of the operator outlives the fence tha
 });
 
 test('a server that is watched no longer is left alone', async (t) => {
-  const [first, second] = [await serverFor(t), await serverFor(t)];
+  const first = await serverFor(t);
+  const second = await serverFor(t);
   const { driver, stream } = await watched(t, first);
   await stream.next(isKind('answered', false));
   watch(driver, second);
@@ -220,7 +221,8 @@ test('a fresh probe opens a connection of its own and ends within its time', asy
 
 test('a failed snapshot is reported only while the server refuses writes for it', async (t) => {
   const server = await serverFor(t, { config: ['save 3600 1'] });
-  const [driver, client] = [createTestDriver(t), server.client()];
+  const driver = createTestDriver(t);
+  const client = server.client();
   const reported = async () => {
     const { outcome } = await driver.probeFresh(targetOf(server, 'a'), 10_000);
     return outcome.kind === 'answered' ? outcome.report.diskFailure : outcome.kind;

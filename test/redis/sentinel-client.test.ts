@@ -23,7 +23,8 @@ describe('sentinel client', () => {
 
   test('that a Sentinel was told to stop watching is in the log, with what came of it', async (t) => {
     const config = ['sentinel monitor orders 127.0.0.1 1 2'];
-    const [sentinel, data] = [await serverFor(t, { sentinel: true, config }), await serverFor(t)];
+    const sentinel = await serverFor(t, { sentinel: true, config });
+    const data = await serverFor(t);
     const told: unknown[] = [];
     const recording = { info: (fields: unknown) => told.push(fields), warn: () => undefined };
     const client = createSentinelClient({ login: null, owner: null, tls: null }, { logger: recording });

@@ -51,7 +51,8 @@ export function groundOfProcesses(): SentinelGround {
       });
       const online = `port=${portOf(address)},state=online`;
       await eventually('the slave is in step', async () => {
-        const [ofMaster, ofSlave] = [await replicationOf(master), await replicationOf(address)];
+        const ofMaster = await replicationOf(master);
+        const ofSlave = await replicationOf(address);
         return ofMaster.includes(online) && ofSlave.includes('master_link_status:up');
       });
       return address;

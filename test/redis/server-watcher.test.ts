@@ -7,7 +7,8 @@ import { type Connection, failure } from '../../src/redis/connections.ts';
 import { Prober } from '../../src/redis/prober.ts';
 import { VirtualGround } from '../simulation/redis/virtual-ground.ts';
 
-const [MASTER, SLAVE] = [replicaId('m'), replicaId('s')];
+const MASTER = replicaId('m');
+const SLAVE = replicaId('s');
 const keyOf = (nth: number) => parseGroupKey(`main/orders-${nth}`);
 
 class Scene {

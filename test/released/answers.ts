@@ -21,8 +21,13 @@ export const WEBHOOK_HOST = addressOf(41);
 export const SERVICE_HOST = addressOf(42);
 /** Those at which nothing listens while a tier is filled. */
 export const CALLERS = [
-  ...[...HTTP_BROKERS, ...ROCKETMQ_BROKERS, ...KAFKA_BROKERS],
-  ...[REDIS_READER, ROCKETMQ_PROXY, WEBHOOK_HOST, SERVICE_HOST],
+  ...HTTP_BROKERS,
+  ...ROCKETMQ_BROKERS,
+  ...KAFKA_BROKERS,
+  REDIS_READER,
+  ROCKETMQ_PROXY,
+  WEBHOOK_HOST,
+  SERVICE_HOST,
 ];
 /** Those at which a server runs while a tier is filled. */
 export const SERVERS = [...REDIS_SERVERS, ...MOCK_MASTERS];

@@ -74,7 +74,8 @@ const CONTENTS = new Map([
 /** A file is made anew for each line. What a line writes below `FOLDER/` stays for the lines that follow. */
 function wordFor(word: string, directory: string, backup: string): string {
   if (word === 'BACKUP_FILE') return backup;
-  const [file, contents] = [path.join(directory, word), CONTENTS.get(word)];
+  const file = path.join(directory, word);
+  const contents = CONTENTS.get(word);
   if (contents !== undefined) writeFileSync(file, contents(), { mode: 0o600 });
   else if (word === 'NEW_FILE') rmSync(file, { force: true });
   else if (!word.startsWith('FOLDER/')) return word;

@@ -12,9 +12,24 @@ const MORE = '(more)';
 
 /** Served, but another value is no break: places of the log and of the process, results of probes, and words that explain. */
 const FREE = new Set([
-  ...['term', 'commitIndex', 'appliedIndex', 'lastIndex', 'snapshotIndex', 'leaderHeardMsAgo', 'httpUrl'],
-  ...['alerts', 'protection', 'alert', 'message', 'headline', 'problem', 'health', 'formerEndWallMs'],
-  ...['waitsFor', 'problems', 'securityGaps'],
+  'term',
+  'commitIndex',
+  'appliedIndex',
+  'lastIndex',
+  'snapshotIndex',
+  'leaderHeardMsAgo',
+  'httpUrl',
+  'alerts',
+  'protection',
+  'alert',
+  'message',
+  'headline',
+  'problem',
+  'health',
+  'formerEndWallMs',
+  'waitsFor',
+  'problems',
+  'securityGaps',
 ]);
 /** The same for names that hold replicated state elsewhere. Each is free only beside the field that it maps to. */
 const FREE_BESIDE = new Map([
@@ -31,7 +46,8 @@ const isFree = (fields: Fields, name: string): boolean =>
 /** What two answers of the released build have in common: all that another build can be held to. */
 export function common(one: unknown, other: unknown): unknown {
   if (Array.isArray(one) && Array.isArray(other)) {
-    const [left, right] = [one.filter((value) => value !== MORE), other.filter((value) => value !== MORE)];
+    const left = one.filter((value) => value !== MORE);
+    const right = other.filter((value) => value !== MORE);
     const shared = left.slice(0, right.length).map((value, position) => common(value, right[position]));
     return shared.length === one.length && shared.length === other.length ? shared : [...shared, MORE];
   }

@@ -138,7 +138,9 @@ const TOPICS: readonly Step[] = [
 ];
 
 const on = (group: string, count: number) => [{ group, readQueues: count, writeQueues: count }];
-const [STREAMS, KAFKA, PROXY] = ['main/orders', 'main/events', 'main/rocket'];
+const STREAMS = 'main/orders';
+const KAFKA = 'main/events';
+const PROXY = 'main/rocket';
 const addresses = [{ idc: 'idc-a', address: '10.0.0.9:9092' }];
 
 /** Declares a topic on `from`, begins a change to `to`, and takes it through `steps`: phases, or other commands. */
@@ -150,8 +152,16 @@ function changing(
   begin = {},
 ): Step[] {
   const topic = {
-    ...{ cluster: 'main', name, queues: on(from, 2), permission: 'readWrite', order: true, near: 'prefer' },
-    ...{ attributes: {}, source: 'declared', owner: '', labels: {} },
+    cluster: 'main',
+    name,
+    queues: on(from, 2),
+    permission: 'readWrite',
+    order: true,
+    near: 'prefer',
+    attributes: {},
+    source: 'declared',
+    owner: '',
+    labels: {},
   };
   return [
     ['topic.add', { topic }],

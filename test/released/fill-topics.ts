@@ -10,8 +10,18 @@ import { commitStep, type OneNode, taken } from './one-node.ts';
 
 /** Topics by their place, and then by the change that is under way. `make.ts` records the answers about each. */
 export const SDK_TOPICS = [
-  ...['payments', 'streams-growing', 'streams-moving', 'streams-aborted', 'streams-preparing'],
-  ...['on-kafka', 'kafka-with-readers', 'to-kafka', 'from-kafka', 'on-rocket', 'to-rocket', 'from-rocket'],
+  'payments',
+  'streams-growing',
+  'streams-moving',
+  'streams-aborted',
+  'streams-preparing',
+  'on-kafka',
+  'kafka-with-readers',
+  'to-kafka',
+  'from-kafka',
+  'on-rocket',
+  'to-rocket',
+  'from-rocket',
 ];
 export const SET_TOPICS = [
   'Invoices',
@@ -113,7 +123,9 @@ export async function declareKafka(node: OneNode): Promise<void> {
 /** The node keeps RocketMQ's topics through the set's master, and never needs the proxy. */
 async function declareProxy(node: OneNode): Promise<void> {
   await taken(node, 'POST', '/v1/external-clusters', {
-    ...{ name: 'rocket', kind: 'rocketmq', brokerSet: 'broker-c' },
+    name: 'rocket',
+    kind: 'rocketmq',
+    brokerSet: 'broker-c',
     addresses: [{ address: ROCKETMQ_PROXY, idc: 'idc-a' }],
   });
 }
@@ -136,16 +148,17 @@ async function declareTopics(node: OneNode): Promise<void> {
   // Only a restore can say that a consumer group exists at a Kafka cluster that does not answer.
   const readers = [{ name: CONSUMER_GROUP, hasMoved: true }];
   const topic = {
-    ...{ cluster: 'default', name: 'kafka-with-readers', queues: queuesOn('default/events', 3), readers },
-    ...{
-      permission: 'readWrite',
-      order: false,
-      near: 'prefer',
-      attributes: {},
-      source: 'declared',
-      owner: '',
-      labels: {},
-    },
+    cluster: 'default',
+    name: 'kafka-with-readers',
+    queues: queuesOn('default/events', 3),
+    readers,
+    permission: 'readWrite',
+    order: false,
+    near: 'prefer',
+    attributes: {},
+    source: 'declared',
+    owner: '',
+    labels: {},
   };
   await commitStep(node, { type: 'topic.add', topic });
   for (const name of SET_TOPICS.filter((one) => one !== 'Invoices' && one !== 'Stopped')) {
@@ -157,14 +170,14 @@ async function declareTopics(node: OneNode): Promise<void> {
     await taken(node, 'POST', '/v1/rocketmq-topics', { name, queues: queuesOnSet('broker-c'), ...more });
   }
   const stopped = {
-    ...{
-      name: 'Stopped',
-      queues: queuesOnSet('broker-d'),
-      permission: 'readWrite',
-      order: false,
-      attributes: {},
-    },
-    ...{ owner: 'sales', labels: { a: 'b' }, writeStop: { untilWallMs: Date.now() + CENTURY_MS, by: 'ann' } },
+    name: 'Stopped',
+    queues: queuesOnSet('broker-d'),
+    permission: 'readWrite',
+    order: false,
+    attributes: {},
+    owner: 'sales',
+    labels: { a: 'b' },
+    writeStop: { untilWallMs: Date.now() + CENTURY_MS, by: 'ann' },
   };
   await commitStep(node, {
     type: 'rocketmqTopic.add',
@@ -180,7 +193,9 @@ async function applyApplication(node: OneNode): Promise<void> {
   const limits = { perSecond: 5_000, smoothAbovePerSecond: 2_000, warmUpMs: 10_000 };
   const application = {
     ...APPLICATION,
-    ...{ businessLine: 'retail', webhook: `http://${WEBHOOK_HOST}/alerts`, bounds: { imbalance: null } },
+    businessLine: 'retail',
+    webhook: `http://${WEBHOOK_HOST}/alerts`,
+    bounds: { imbalance: null },
     topics: [
       { name: 'payments', queues: { 'orders-a': 2, 'orders-b': 2 }, limits, retention: { maxBytes: 2e9 } },
       { name: 'on-kafka', queues: { events: 2 }, labels: { a: 'b' } },
@@ -188,12 +203,10 @@ async function applyApplication(node: OneNode): Promise<void> {
     ],
     consumerGroups: [
       {
-        ...{
-          name: CONSUMER_GROUP,
-          bounds: { backlog: 1 },
-          limits: { perSecond: 100 },
-          retry: { maxAttempts: 5 },
-        },
+        name: CONSUMER_GROUP,
+        bounds: { backlog: 1 },
+        limits: { perSecond: 100 },
+        retry: { maxAttempts: 5 },
         topics: SDK_TOPICS,
       },
     ],
@@ -205,7 +218,9 @@ async function applyApplication(node: OneNode): Promise<void> {
   };
   await taken(node, 'POST', '/v1/applications', { application });
   const onSets = {
-    ...{ ...APPLICATION, name: 'invoicing', class: 'S4' },
+    ...APPLICATION,
+    name: 'invoicing',
+    class: 'S4',
     topics: [
       {
         name: 'Invoices',

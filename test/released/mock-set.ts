@@ -35,7 +35,8 @@ export async function startMockSet(
   await once(front.listen(HELD_PORT, address.split(':')[0]), 'listening');
 
   const client = await remotingClient({ port: node.rocketmqPort });
-  let [registered, counter] = ['', 0];
+  let registered = '';
+  let counter = 0;
   const register = async (): Promise<void> => {
     const topics = [...broker.topics].map(([topicName, config]) => [
       topicName,
@@ -52,8 +53,13 @@ export async function startMockSet(
     };
     const body = Buffer.from(JSON.stringify(registration));
     const fields = {
-      ...{ clusterName: 'DefaultCluster', brokerName: name, brokerId: 0, __ZONE_NAME: zone },
-      ...{ brokerAddr: address, haServerAddr: haAddressOf(address), bodyCrc32: bodyChecksum({ body }) },
+      clusterName: 'DefaultCluster',
+      brokerName: name,
+      brokerId: 0,
+      __ZONE_NAME: zone,
+      brokerAddr: address,
+      haServerAddr: haAddressOf(address),
+      bodyCrc32: bodyChecksum({ body }),
     };
     const { code, remark } = await client.ask(REQUEST.registerBroker, { fields, body });
     if (code !== 0) throw new Error(`${name} is not registered: ${code} ${remark}`);

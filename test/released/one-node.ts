@@ -51,7 +51,9 @@ const clockAhead = (aheadMs: number): string[] =>
 /** Resolves once the node leads and is ready; rejects with what it printed where it ends before. */
 export async function startOneNode(options: OneNodeOptions): Promise<OneNode> {
   const { entry, directory, entriesBeforeSnapshot = 50_000, sections, aheadMs = 0 } = options;
-  const [http, peer, rocketmq] = [await freePort(), await freePort(), await freePort()];
+  const http = await freePort();
+  const peer = await freePort();
+  const rocketmq = await freePort();
   const httpUrl = `http://127.0.0.1:${http}`;
   // The founding keeps the token in the state; from then on it has to be known from there.
   const founds = !existsSync(join(directory, 'data'));

@@ -27,13 +27,15 @@ const valuesOf = (schema: Schema): readonly unknown[] | null => {
 
 /** A line for each break, beginning with `where`. */
 export function schemaBreaks({ old, now }: Pair, direction: Direction, where: string): string[] {
-  const [former, later] = [schemaOf(old), schemaOf(now)];
+  const former = schemaOf(old);
+  const later = schemaOf(now);
   const problems: string[] = [];
   // A default may come to be applied by the code that reads the setting. The schema then states it as `implied`.
   const fallback = 'default' in former && !('default' in later) ? later['implied'] : later['default'];
   if (direction === 'sent' && !isDeepStrictEqual(former['default'], fallback))
     problems.push(`${where}: the default is ${JSON.stringify(fallback)}`);
-  const [before, after] = [alternatives(former), alternatives(later)];
+  const before = alternatives(former);
+  const after = alternatives(later);
   for (const one of before) {
     const tried = after.map((other) => breaksOfOne(one, other, direction, where));
     if (tried.some((breaks) => breaks.length === 0)) continue;
@@ -53,7 +55,8 @@ function breaksOfOne(old: Schema, now: Schema, direction: Direction, where: stri
   const isWider = direction === 'sent' && old['type'] === 'integer' && now['type'] === 'number';
   if (now['type'] !== old['type'] && !isWider && (now['type'] !== undefined || direction === 'answered'))
     return [`${where}: is ${String(now['type'])}, and was ${String(old['type'])}`];
-  const [former, later] = [valuesOf(old), valuesOf(now)];
+  const former = valuesOf(old);
+  const later = valuesOf(now);
   const gone = later === null ? [] : (former ?? ['any other']).filter((value) => !later.includes(value));
   // A closed list of answers where there was none is no news to those who read them.
   const values = direction === 'answered' && former === null ? [] : gone;
@@ -83,7 +86,8 @@ const takesNames = ({ pattern = '', minLength = 0, maxLength = Number.POSITIVE_I
 function tighterBounds(old: Schema, now: Schema, where: string): string[] {
   if (old['pattern'] === RELEASED_NAME && takesNames(now)) return [];
   const isTighter = (keyword: string, sign: 1 | -1): boolean => {
-    const [former, later] = [old[keyword], now[keyword]];
+    const former = old[keyword];
+    const later = now[keyword];
     if (typeof later !== 'number') return false;
     return typeof former !== 'number' || sign * later > sign * former;
   };
@@ -97,7 +101,8 @@ function tighterBounds(old: Schema, now: Schema, where: string): string[] {
 }
 
 function membersBreak(old: Schema, now: Schema, direction: Direction, where: string): string[] {
-  const [former, later] = [schemaOf(old['properties']), schemaOf(now['properties'])];
+  const former = schemaOf(old['properties']);
+  const later = schemaOf(now['properties']);
   const problems = Object.entries(former).flatMap(([name, member]) =>
     Object.hasOwn(later, name)
       ? schemaBreaks({ old: member, now: later[name] }, direction, `${where}.${name}`)
@@ -147,7 +152,8 @@ function operationBreaks({ old, now }: Pair, where: string): string[] {
   const problems = parameterBreaks({ old, now }, where);
   if (needsToken(now) && !needsToken(old)) problems.push(`${where}: needs a token now`);
   const body = ['requestBody', 'content', 'application/json', 'schema'];
-  const [former, later] = [at(old, ...body), at(now, ...body)];
+  const former = at(old, ...body);
+  const later = at(now, ...body);
   if (former !== undefined)
     problems.push(...schemaBreaks({ old: former, now: later }, 'sent', `${where} body`));
   else if (later !== undefined) problems.push(`${where}: takes a body now`);
@@ -172,7 +178,8 @@ function parameterBreaks({ old, now }: Pair, where: string): string[] {
         schemaOf(one),
       ]),
     );
-  const [former, later] = [byName(old), byName(now)];
+  const former = byName(old);
+  const later = byName(now);
   const problems: string[] = [];
   for (const [name, one] of former) {
     const other = later.get(name);

@@ -81,7 +81,8 @@ describe('a question', () => {
   });
 
   it('names every node that did not answer', async () => {
-    const [one, two] = [await deadNode(), await deadNode()];
+    const one = await deadNode();
+    const two = await deadNode();
     const asked = await clientOf(one, two).call('groupList', {});
     assert.ok(!asked.ok && asked.failure.kind === 'unreachable');
     assert.equal(asked.failure.details.length, 2);

@@ -20,7 +20,8 @@ describe('a pacer', () => {
 
   it('keeps a limit without the tier, but ends smoothing', () => {
     const pacers = new Pacers(ignore);
-    const [limited, smoothed] = [pacers.of('paid'), pacers.of('surging')];
+    const limited = pacers.of('paid');
+    const smoothed = pacers.of('surging');
     pacers.apply([shareOf(5), { ...shareOf(5, false), name: 'surging' }], 0);
     pacers.withoutTier(SDK_LIMITS.rates.smoothingWithoutTierMs);
     assert.deepEqual([limited.share, smoothed.share], [shareOf(5), null]);

@@ -48,7 +48,8 @@ const PIECE = Buffer.alloc(64 * 1024, 'm');
 const MOST_PIECES = 2_000;
 
 it('cuts off a client that does not read its messages, at the limit, and another one hears everything', async (t) => {
-  const [slow, quick] = [await pairOf(t), await pairOf(t)];
+  const slow = await pairOf(t);
+  const quick = await pairOf(t);
   slow.client.pause();
   let heard = 0;
   quick.client.on('data', (piece: Buffer) => {

@@ -128,7 +128,9 @@ describe('Sentinel listener: discovery', () => {
 
   it('sends subscribers elsewhere that listen to a node which is not current, and leaves others be', async (t) => {
     const { client, node, ended } = await openListener(t);
-    const [asking, listening, plain] = [await client(), await client(), await client()];
+    const asking = await client();
+    const listening = await client();
+    const plain = await client();
     await asking.ask('PING');
     await listening.ask('HELLO', '3');
     await listening.ask('PSUBSCRIBE', '*');

@@ -51,7 +51,8 @@ test('a seed is written down and replayed', async () => {
   const file = path.join(directory, 'scenario.json');
   assert.equal((await sim('--seed', '4', '--scenario', file)).code, 0);
   assert.match(await readFile(file, 'utf8'), /leads term/);
-  const [seed, replayed] = [await sim('--seed', '4'), await sim('--replay', file)];
+  const seed = await sim('--seed', '4');
+  const replayed = await sim('--replay', file);
   assert.equal(replayed.code, 0);
   assert.equal(replayed.stdout, seed.stdout);
 });

@@ -43,7 +43,10 @@ async function adopted() {
     return said.join();
   };
   return {
-    ...{ life, master, spare, until },
+    life,
+    master,
+    spare,
+    until,
     now: () => life.committed.of(group.key)?.now ?? assert.fail('the group is gone'),
     isWhole: () => life.isWhole(group),
     alert: (cause: string): string =>

@@ -5,7 +5,8 @@ import { barriersOf, DESKTOP, goTo, openTab, PHONE, reads } from './browser.ts';
 
 export async function signedInUser(browser: Browser, url: string, token: string) {
   const { page, mishaps } = await openTab(browser, url);
-  const [main, dialog] = [page.getByRole('main'), page.getByRole('dialog')];
+  const main = page.getByRole('main');
+  const dialog = page.getByRole('dialog');
   const button = (name: string) => page.getByRole('button', { name, exact: true }).last();
   const click = (name: string) => button(name).click();
   await click('Sign in');
@@ -13,7 +14,11 @@ export async function signedInUser(browser: Browser, url: string, token: string)
   await click('Sign in');
   await dialog.waitFor({ state: 'hidden' });
   return {
-    ...{ page, main, dialog, button, click },
+    page,
+    main,
+    dialog,
+    button,
+    click,
     field: (label: string) => page.getByLabel(label, { exact: true }).last(),
     async visit(hash: string, text: RegExp | string): Promise<void> {
       await goTo(page, hash);

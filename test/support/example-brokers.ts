@@ -35,7 +35,10 @@ async function exampleBroker(tier: Tier, id: string, site: Idc, machine: Machine
   let child: ChildProcess | undefined;
   process.once('exit', () => child?.kill('SIGKILL'));
   return {
-    ...{ id, site, address, logFile: join(directory, 'log') },
+    id,
+    site,
+    address,
+    logFile: join(directory, 'log'),
     isRunning: () => child?.exitCode === null && child.signalCode === null,
     start: (command = OTHER_BROKER ?? ['python3', EXAMPLE_BROKER]) => {
       const [program = '', ...parameters] = machine.command([...command, LOG_GROUP, id, address, directory]);

@@ -30,7 +30,8 @@ export async function loneNode(t: TestContext, settings: object = {}): Promise<L
   });
   for (const name of ['peer-secret', 'steering-secret', 'token'])
     writeFileSync(join(directory, name), randomBytes(32).toString('base64'), { mode: 0o600 });
-  const [http, peer] = [`127.0.0.1:${await freePort()}`, `127.0.0.1:${await freePort()}`];
+  const http = `127.0.0.1:${await freePort()}`;
+  const peer = `127.0.0.1:${await freePort()}`;
   const configuration = {
     node: 'pollux-a',
     dataDirectory: 'data',

@@ -13,7 +13,8 @@ export async function startNginx(
   t: TestContext,
   { http, location }: { readonly http: string; readonly location: string },
 ): Promise<string> {
-  const [directory, address] = [tierDirectory(), `127.0.0.1:${await freePort()}`];
+  const directory = tierDirectory();
+  const address = `127.0.0.1:${await freePort()}`;
   const temporary = ['client_body', 'proxy', 'fastcgi', 'uwsgi', 'scgi'].map(
     (name) => `${name}_temp_path ${directory};`,
   );

@@ -26,7 +26,8 @@ export async function ownHost(host: Host, folder: string): Promise<OwnHost> {
   const home = join(folder, 'home');
   mkdirSync(home, { recursive: true });
   const mounts = OWN_FOLDERS.map((path, nth) => {
-    const [upper, work] = [join(folder, `upper-${nth}`), join(folder, `work-${nth}`)];
+    const upper = join(folder, `upper-${nth}`);
+    const work = join(folder, `work-${nth}`);
     for (const made of [upper, work]) mkdirSync(made);
     return `mount -t overlay overlay -o lowerdir=${path},upperdir=${upper},workdir=${work} ${path}`;
   });

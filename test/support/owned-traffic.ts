@@ -12,30 +12,29 @@ const queues = { 'orders-a': 2, 'orders-b': 2 };
 
 const declarations = (auditor: Pick<Declaration, 'owner' | 'contact'>): Declaration[] => [
   {
-    ...{
-      name: 'checkout',
-      owner: 'team-checkout',
-      contact: '#checkout-oncall',
-      businessLine: 'retail',
-      class: 'S1',
-    },
+    name: 'checkout',
+    owner: 'team-checkout',
+    contact: '#checkout-oncall',
+    businessLine: 'retail',
+    class: 'S1',
     topics: [{ name: 'payments', queues }],
     consumerGroups: [{ name: 'ledger', topics: ['payments'] }],
   },
   {
-    ...{
-      name: 'shipping',
-      owner: 'team-logistics',
-      contact: 'logistics@example.com',
-      businessLine: 'retail',
-      class: 'S2',
-    },
+    name: 'shipping',
+    owner: 'team-logistics',
+    contact: 'logistics@example.com',
+    businessLine: 'retail',
+    class: 'S2',
     bounds: { backlog: 20 },
     topics: [{ name: 'parcels', queues, retention: { maxAgeMs: 86_400_000 } }],
     consumerGroups: [{ name: 'labels', topics: ['parcels'] }],
   },
   {
-    ...{ name: 'audit', ...auditor, businessLine: 'finance', class: 'S3' },
+    name: 'audit',
+    ...auditor,
+    businessLine: 'finance',
+    class: 'S3',
     bounds: { backlog: 20 },
     consumerGroups: [{ name: 'archiver', topics: ['payments'] }],
   },
@@ -53,7 +52,10 @@ export async function startOwnedTraffic(
   const ended = once(ending.signal, 'abort');
   const member = (idc: Idc, topic: string, consumerGroup: string, handler: () => Promise<unknown>) =>
     new Consumer({
-      ...{ ...client(idc), topic, consumerGroup, member: `${consumerGroup}-${idc}` },
+      ...client(idc),
+      topic,
+      consumerGroup,
+      member: `${consumerGroup}-${idc}`,
       handler: async () => {
         await handler();
       },

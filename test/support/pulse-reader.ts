@@ -27,7 +27,8 @@ export async function readPulse(httpUrl: string, query = ''): Promise<PulseReade
   assert.ok(status === 200 && body !== null, `the stream was answered with ${status}`);
   const chunks = body.pipeThrough(new TextDecoderStream()).getReader();
   const events: PulseEvent[] = [];
-  let [bytes, rest] = [0, ''];
+  let bytes = 0;
+  let rest = '';
   let broken: unknown = null;
   const read = async (): Promise<void> => {
     for (;;) {

@@ -19,7 +19,8 @@ export function startSentinelWriter(
   waitCount = 1,
 ): SentinelWriter {
   const client = new Redis({
-    ...{ ...options, name },
+    ...options,
+    name,
     sentinels: nodes.map(({ httpUrl, sentinelPort: port }) => ({ host: new URL(httpUrl).hostname, port })),
     maxRetriesPerRequest: null,
     retryStrategy: () => 50,

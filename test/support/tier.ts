@@ -143,7 +143,9 @@ export async function startTier(options: TierOptions = {}): Promise<Tier> {
   const members = [];
   for (const place of PLACES) {
     const machine = (await options.machineFor?.(place.site, place.name)) ?? LOOPBACK;
-    const [peer, http, sentinel] = [await freePort(), await freePort(), await freePort()];
+    const peer = await freePort();
+    const http = await freePort();
+    const sentinel = await freePort();
     members.push({ ...place, machine, peer, http, sentinel, rocketmq: await freePort() });
   }
   const writeSecret = (name: string, text: string): void =>

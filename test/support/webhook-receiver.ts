@@ -31,7 +31,8 @@ export async function startReceiver(tls?: ServerOptions) {
   const calls: ReceivedCall[] = [];
   const answer: { status: number | null; location?: string } = { status: 204 };
   const listener: RequestListener = async (request, response) => {
-    const [body, { headers }] = [await text(request), request];
+    const body = await text(request);
+    const { headers } = request;
     calls.push({
       ...payloadSchema.parse(JSON.parse(body)),
       id: String(headers['webhook-id']),
@@ -44,7 +45,9 @@ export async function startReceiver(tls?: ServerOptions) {
   await once(server, 'listening');
   const host = `127.0.0.1:${(server.address() as AddressInfo).port}`;
   return {
-    ...{ calls, answer, host },
+    calls,
+    answer,
+    host,
     url: `${tls ? 'https' : 'http'}://${host}/hook/credential?key=credential`,
     heard: (): string[] => calls.map(({ type, data }) => `${type} ${data.name}`),
     close: (): void => void server.close().closeAllConnections(),
@@ -52,12 +55,10 @@ export async function startReceiver(tls?: ServerOptions) {
 }
 
 export const webhookSettings = (given: Partial<WebhookSettings> = {}): WebhookSettings => ({
-  ...{
-    allowedHosts: [],
-    timeoutMs: 15_000,
-    operators: null,
-    consoleUrl: 'https://pollux.test',
-    rootKey: Buffer.from('one'),
-  },
+  allowedHosts: [],
+  timeoutMs: 15_000,
+  operators: null,
+  consoleUrl: 'https://pollux.test',
+  rootKey: Buffer.from('one'),
   ...given,
 });

@@ -44,14 +44,15 @@ export function governanceFor(t: TestContext, node: FakeNode, brokers: Brokers):
     return Object.assign(thread, { postMessage, terminate, unref: () => undefined }) as unknown as Worker;
   };
   const governance = new Governance({
-    ...{ nodeApi: node, clock: brokers.clock, spawn, inSlices },
-    ...{
-      tellsOperators: false,
-      nodeAlerts: () => [],
-      isConnected: () => false,
-      send: () => undefined,
-      log: () => undefined,
-    },
+    nodeApi: node,
+    clock: brokers.clock,
+    spawn,
+    inSlices,
+    tellsOperators: false,
+    nodeAlerts: () => [],
+    isConnected: () => false,
+    send: () => undefined,
+    log: () => undefined,
   });
   t.after(() => governance.close());
   return governance;

@@ -12,7 +12,9 @@ import { SharedResults } from '../../src/worker/shared-results.ts';
 import { BROKER_A } from '../core/state/broker-set-fixture.ts';
 import { samplesOf } from '../core/topics/sample-fixture.ts';
 
-const [A, B, W] = [nodeName('a'), nodeName('b'), nodeName('w')];
+const A = nodeName('a');
+const B = nodeName('b');
+const W = nodeName('w');
 const ORDER = { job: { kind: 'rocketmq', set: BROKER_A }, nodes: [A, B, W] } as const;
 const SAMPLE = must(samplesOf({})[0], 'it has two').value;
 const FOUND: JobOutcome = { finding: accepted(SAMPLE), restMs: 0 };

@@ -49,11 +49,9 @@ async function plan(
   }
   const targets = await log.offsetsAt(to);
   for (const [queue, written] of (await log.offsetsAt('now')).entries()) {
-    const [oldest, target, offset] = [
-      oldests[queue] ?? 0,
-      targets[queue] ?? written,
-      committed.get(queue) ?? null,
-    ];
+    const oldest = oldests[queue] ?? 0;
+    const target = targets[queue] ?? written;
+    const offset = committed.get(queue) ?? null;
     const fault = faultOf({ oldest, written }, offset);
     // From beyond the end, a rewind delivers all that follows the target, and a skip gives up all that precedes it.
     const next = written - backlogOf({ oldest, written }, offset);

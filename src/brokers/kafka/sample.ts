@@ -110,7 +110,9 @@ export async function sampleTopics(
   };
   const sample = async (wanted: Wanted): Promise<SampledTopic> => {
     const { topic, readers } = wanted;
-    const [partitions, extents, groups] = [partitionsOf(topic), extentsOf(topic), groupsOf(wanted)];
+    const partitions = partitionsOf(topic);
+    const extents = extentsOf(topic);
+    const groups = groupsOf(wanted);
     const log = logOf(client, partitions);
     const findFirst: FindFirst | null =
       firstMessages &&
@@ -124,7 +126,10 @@ export async function sampleTopics(
     return {
       topic,
       incarnation: partitions[0]?.topicId,
-      ...{ hotKey: null, overdueMs: null, meanBytes: null, heldQueues: extents.length },
+      hotKey: null,
+      overdueMs: null,
+      meanBytes: null,
+      heldQueues: extents.length,
       storage: { messages: storedIn(extents), bytes: 0 },
       queues: extents.map((extent, at) => ({
         ...extent,

@@ -34,7 +34,9 @@ export function lifeOf(
     host: null,
     broker: null,
     epoch: null,
-    ...{ fate: 'stored', fateText: `Kafka cluster ${place.group} has it.`, deliveries: [] },
+    fate: 'stored',
+    fateText: `Kafka cluster ${place.group} has it.`,
+    deliveries: [],
     content: {
       key: key?.slice(0, shownBytes) ?? null,
       properties: JSON.stringify(properties).slice(0, shownBytes),
@@ -96,7 +98,8 @@ async function withDeliveries(at: AtPlace, lives: readonly MessageLife[]): Promi
 /** `batchAt` gives null for an offset that the queue does not have. */
 async function openExtents({ client, place }: AtPlace) {
   const log = await openLog(client, place.topic);
-  const [oldests, ends] = [await log.offsetsAt('earliest'), await log.offsetsAt('now')];
+  const oldests = await log.offsetsAt('earliest');
+  const ends = await log.offsetsAt('now');
   const batchAt = async (queue: number, offset: number) =>
     offset >= (oldests[queue] ?? 0) && offset < (ends[queue] ?? 0) ? log.read(queue, offset, 1) : null;
   return { oldests, batchAt };

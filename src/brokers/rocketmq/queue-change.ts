@@ -93,7 +93,11 @@ async function readHeld(master: AdminConnection, place: Place, topic: string): P
   });
   if (!readers.ok) return readers;
   return accepted({
-    ...{ place, set: place.set, topic, config: topics.value.get(topic), groups: groups.value },
+    place,
+    set: place.set,
+    topic,
+    config: topics.value.get(topic),
+    groups: groups.value,
     topicNames: new Set(topics.value.keys()),
     offsets: all.value.offsetTable,
     readers: readers.value.flat(),

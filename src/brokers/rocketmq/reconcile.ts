@@ -44,7 +44,8 @@ function lostByElection(
 ): string[] {
   if (election === null) return [];
   if (before === null) return election.isRecent ? [...missing] : [];
-  const [deleted, restored] = [new Set(before.deletedTopics), new Set(before.restoredTopics)];
+  const deleted = new Set(before.deletedTopics);
+  const restored = new Set(before.restoredTopics);
   // A broker that was still a slave may have dropped a restored topic again, when it last copied from the old
   // master.
   return missing.filter((topic) =>

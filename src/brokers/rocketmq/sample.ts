@@ -248,7 +248,9 @@ class SetSampler {
     const deadLetters = await this.#deadLettersOf(name);
     if (!deadLetters.ok) return deadLetters;
     const members = connectionSet.map((client) => ({
-      ...{ clientId: client.clientId, version: clientVersionText(client), report: null },
+      clientId: client.clientId,
+      version: clientVersionText(client),
+      report: null,
       idc: this.#ports.idcOfClient(client.clientId, client.clientAddr),
     }));
     return accepted({
@@ -455,10 +457,8 @@ export const sampleSet = (
       const found = earlier({ ...holder, group });
       return found?.value.kind === 'rocketmq' ? { value: found.value, ageMs: found.ageMs } : null;
     };
-    const [before, others] = [
-      sampleOf(task.set),
-      task.otherSets.flatMap((set) => sampleOf(set)?.value ?? []),
-    ];
+    const before = sampleOf(task.set);
+    const others = task.otherSets.flatMap((set) => sampleOf(set)?.value ?? []);
     const ports = { ...host.brokers, countsOnly, before, others, topicsElsewhere: topicsElsewhere(others) };
     const sample = await new SetSampler(master, task, ports).sample();
     if (!sample.ok || before === null) return sample;

@@ -32,7 +32,8 @@ export const ownerOf = (
 /** What lies between the common beginning and the common end of two lists, in the first and in the second. */
 function differenceOf<Value>(before: readonly Value[], after: readonly Value[]): [Value[], Value[]] {
   const shorter = Math.min(before.length, after.length);
-  let [head, tail] = [0, 0];
+  let head = 0;
+  let tail = 0;
   while (head < shorter && before[head] === after[head]) head += 1;
   while (head + tail < shorter && before[before.length - 1 - tail] === after[after.length - 1 - tail])
     tail += 1;
@@ -58,7 +59,8 @@ function indexOf<Value, Key>(
     const [before, after] = differenceOf(indexed, values);
     indexed = values;
     if (before.length + after.length === 0) return index;
-    const [gone, added] = [new Set(before), new Map<Key, Value[]>()];
+    const gone = new Set(before);
+    const added = new Map<Key, Value[]>();
     for (const value of after)
       if (!gone.delete(value)) for (const key of keysOf(value)) pushTo(added, key, value);
     index = new Map(index);

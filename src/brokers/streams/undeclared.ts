@@ -34,8 +34,16 @@ export const readUndeclared = (session: MasterSession): Promise<Result<Undeclare
 
 /** A stand-in for an undeclared topic, without any queues. */
 export const placeholderTopic = (cluster: ClusterName, name: TopicName): Topic => ({
-  ...{ cluster, name, queues: [], permission: 'readWrite', order: false, near: 'prefer' },
-  ...{ source: 'declared', owner: '', labels: {}, attributes: {} },
+  cluster,
+  name,
+  queues: [],
+  permission: 'readWrite',
+  order: false,
+  near: 'prefer',
+  source: 'declared',
+  owner: '',
+  labels: {},
+  attributes: {},
 });
 
 type Queue = { readonly topic: TopicName; readonly queue: number };

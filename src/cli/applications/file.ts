@@ -134,7 +134,8 @@ function resolve(
     const [part, ...path] = field.split('.');
     return part === 'application' ? placeIn(fileName, yaml, pathInFile(path)) : undefined;
   };
-  const [nodes, cluster] = [overrides.nodes?.map(readNodeUrl), overrides.cluster ?? file.cluster];
+  const nodes = overrides.nodes?.map(readNodeUrl);
+  const cluster = overrides.cluster ?? file.cluster;
   return {
     ok: true,
     value: {

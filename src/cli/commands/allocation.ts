@@ -195,7 +195,12 @@ function askForRocketmqPlan(
   } = options;
   return client.call('allocationPlan', {
     body: {
-      ...{ topic, strategy, near, consumerGroup, consumerIdcs: consumerIdc, rooms: [...brokerIdc, ...room] },
+      topic,
+      strategy,
+      near,
+      consumerGroup,
+      consumerIdcs: consumerIdc,
+      rooms: [...brokerIdc, ...room],
       consumers: consumers.map((one) => ({
         ...one,
         zoneMode: zoneMode || one.zoneMode,

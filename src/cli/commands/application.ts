@@ -39,7 +39,11 @@ const list: Subcommand = (register) =>
       const answer = await ask('asking for the applications', 'applicationList', { query: options });
       const rows = answer.applications.map((one) => [
         `${one.cluster}/${one.name}`,
-        ...[one.class, one.owner, one.businessLine, String(one.topicCount), String(one.consumerGroupCount)],
+        one.class,
+        one.owner,
+        one.businessLine,
+        String(one.topicCount),
+        String(one.consumerGroupCount),
         healthText(paint, one),
       ]);
       const head = ['APPLICATION', 'CLASS', 'OWNER', 'BUSINESS LINE', 'TOPICS', 'CONSUMER GROUPS', 'HEALTH'];

@@ -108,7 +108,8 @@ function clientCells({ application, idc, version, topics }: Client): string[] {
 }
 
 function consumerCells(paint: Paint, one: Consumer): string[] {
-  const [held, assigned] = [queueCount(one.held), queueCount(one.assigned)];
+  const held = queueCount(one.held);
+  const assigned = queueCount(one.assigned);
   const state = stateOf(one);
   return [
     one.consumerGroup,

@@ -37,7 +37,8 @@ type SettingOptions = OptionsOf<typeof withSettings>;
 
 function withSettings(command: Command) {
   const { maxAttempts, firstRetryMs, longestRetryMs } = DEFAULT_RETRY_POLICY;
-  const [count, duration] = [orUnset(readCount(1)), orUnset(readDuration)];
+  const count = orUnset(readCount(1));
+  const duration = orUnset(readDuration);
   return command
     .option(
       '--topic <topic>',

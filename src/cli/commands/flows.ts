@@ -90,7 +90,9 @@ function listText(paint: Paint, rows: readonly FlowAnswer[]): string {
     ['TOPIC', 'CONSUMER GROUP', 'OWNER', ...FIGURE_HEADINGS],
     rows,
     (row) => [
-      ...[row.topic, row.consumerGroup, row.owner ?? ''],
+      row.topic,
+      row.consumerGroup,
+      row.owner ?? '',
       ...figureCells(isOldSample(row) ? { ...paint, good: paint.warning } : paint, row),
     ],
   );

@@ -48,7 +48,10 @@ function entryOf(
   try {
     const host = readHost(text.slice(at + 1));
     return {
-      ...{ ...place, site, peer: `${host}:${PORTS.peer}`, httpUrl: `https://${host}:${PORTS.http}` },
+      ...place,
+      site,
+      peer: `${host}:${PORTS.peer}`,
+      httpUrl: `https://${host}:${PORTS.http}`,
       sentinel: `${host}:${sentinelPort}`,
       rocketmq: rocketmq ? `${host}:${PORTS.rocketmq}` : null,
     };
@@ -80,7 +83,8 @@ async function writeFolders(
   { out, plainClients, rocketmq }: Options,
   nodes: readonly NodeEntry[],
 ): Promise<void> {
-  const [token, mqadminSecret] = [newSecret(), newSecret()];
+  const token = newSecret();
+  const mqadminSecret = newSecret();
   const terms = { tokenSha256: hash('sha256', token.trim()), plainClients: plainClients === true };
   const shared = {
     'peer-secret': newSecret(),

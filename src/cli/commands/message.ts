@@ -44,7 +44,8 @@ async function searchAll(
 ): Promise<Found> {
   const query = cluster === DEFAULT_CLUSTER ? {} : { cluster };
   const pages: AnswerOf<'messageSearch'>[] = [];
-  let [count, toldMs] = [0, performance.now()];
+  let count = 0;
+  let toldMs = performance.now();
   interruption.say('the search has stopped; a narrower range or --limit gives its results sooner');
   do {
     const more = {
@@ -66,7 +67,8 @@ async function searchAll(
       pages.flatMap(({ messages }) => messages),
       (one) => timeOf(one) ?? 0,
     ),
-    ...{ notes: [...new Set(pages.flatMap(({ notes }) => notes))], problems: [...problems.values()] },
+    notes: [...new Set(pages.flatMap(({ notes }) => notes))],
+    problems: [...problems.values()],
     isComplete: pages.at(-1)?.next === null,
   };
 }

@@ -67,7 +67,11 @@ export const rocketmqTopicRow = ({
 }: RocketmqTopicAnswer): string[] => [
   `${queues[0]?.cluster ?? '?'}/${name}`,
   queues.map(({ set, readQueues }) => `${set}=${readQueues}`).join(' '),
-  ...[permission, yesNo(order), near, source, owner],
+  permission,
+  yesNo(order),
+  near,
+  source,
+  owner,
 ];
 
 export function rocketmqTopicOutcome(paint: Paint, topic: RocketmqTopicAnswer): Outcome {
@@ -101,9 +105,13 @@ export function rocketmqRouteOutcome(paint: Paint, topic: string, route: AnswerO
   ]);
   const rows = route.sets.map(
     ({ set, idc, near, writable, withheld, readQueues, writeQueues, masterAddress }) => [
-      ...[set, idc ?? '', yesNo(near)],
+      set,
+      idc ?? '',
+      yesNo(near),
       writable ? paint.good('yes') : withheld ? 'withheld' : paint.bad('no'),
-      ...[String(readQueues), String(writeQueues), masterAddress ?? paint.bad('none')],
+      String(readQueues),
+      String(writeQueues),
+      masterAddress ?? paint.bad('none'),
     ],
   );
   const headings = ['BROKER SET', 'IDC', 'NEAR', 'WRITABLE', 'READ', 'WRITE', 'MASTER'];

@@ -45,7 +45,8 @@ const authority: Subcommand = (register) =>
         mkdirSync(out, { recursive: true, mode: 0o700 });
         return createAuthority(out);
       });
-      const [caFile, keyFile] = [join(out, AUTHORITY_FILES.certificate), join(out, AUTHORITY_FILES.key)];
+      const caFile = join(out, AUTHORITY_FILES.certificate);
+      const keyFile = join(out, AUTHORITY_FILES.key);
       const lines = [`Clients need ${caFile}. Keep ${keyFile} in a safe place, and not on a node.`];
       return done({ caFile, keyFile }, lineList(lines));
     },

@@ -140,7 +140,8 @@ async function addTopic(invocation: Invocation, name: string, options: AddOption
   const { client, cluster, paint } = invocation;
   const { label = [], attribute = [], order = false, owner = '', queues, permission, near } = options;
   const retention = retentionFrom(options, inDeclaration);
-  const [labels, attributes] = [Object.fromEntries(label), Object.fromEntries(attribute)];
+  const labels = Object.fromEntries(label);
+  const attributes = Object.fromEntries(attribute);
   const topic = { name, permission, order, owner, labels, attributes };
   const answer = await client.call('topicAdd', {
     query: { cluster },
@@ -210,7 +211,8 @@ async function changeTopic(invocation: Invocation, topic: string, options: SetOp
 
 async function changeSettings(invocation: Invocation, topic: string, options: SetOptions): Promise<Outcome> {
   const { client, cluster, paint } = invocation;
-  const [owned, retention] = [ownerChangeOf(options), retentionFrom(options, inChange)];
+  const owned = ownerChangeOf(options);
+  const retention = retentionFrom(options, inChange);
   const ofBrokers = ifAnySet({ permission: options.permission });
   if (ifAnySet({ ...owned, retention, ofBrokers }) === undefined)
     return failed('usage', 'say what is to change; --help lists the settings');
@@ -331,7 +333,8 @@ const topicRemove: Subcommand = (register) =>
       .option('--force', 'RocketMQ: remove the topic even if it has unread messages'),
     async (invocation, { positionals: [topic], options: { force = false } }) => {
       const { ask, cluster, client, progress } = invocation;
-      const [doing, parameters] = [`removing ${topic}`, { topic }];
+      const doing = `removing ${topic}`;
+      const parameters = { topic };
       const answer = await progress.during(
         doing,
         client.call('topicRemove', { parameters, query: { cluster } }),

@@ -63,14 +63,14 @@ function fileSchema(directory: string) {
     .transform((path) => resolve(directory, path))
     .exactOptional();
   const access = z.strictObject({
-    ...{ passwordFile: file, adminUser: z.string().exactOptional(), adminPasswordFile: file },
-    ...{
-      tls: z.boolean().exactOptional(),
-      tlsCaFile: file,
-      tlsCertificateFile: file,
-      tlsKeyFile: file,
-      tlsServerName: z.string().exactOptional(),
-    },
+    passwordFile: file,
+    adminUser: z.string().exactOptional(),
+    adminPasswordFile: file,
+    tls: z.boolean().exactOptional(),
+    tlsCaFile: file,
+    tlsCertificateFile: file,
+    tlsKeyFile: file,
+    tlsServerName: z.string().exactOptional(),
   });
   const group = z
     .strictObject({

@@ -36,7 +36,9 @@ export async function createAuthority(folder: string): Promise<KeyPair> {
   const certificate = await x509.X509CertificateGenerator.createSelfSigned({
     // Two authorities must differ in their names, because a node trusts both while one replaces the other.
     name: [{ CN: [`pollux authority ${randomUUID().slice(0, 8)}`] }],
-    ...{ ...validity(AUTHORITY_DAYS), keys, signingAlgorithm: ALGORITHM },
+    ...validity(AUTHORITY_DAYS),
+    keys,
+    signingAlgorithm: ALGORITHM,
     extensions: [
       new x509.BasicConstraintsExtension(true, 0, true),
       new x509.KeyUsagesExtension(x509.KeyUsageFlags.keyCertSign | x509.KeyUsageFlags.cRLSign, true),
@@ -77,12 +79,10 @@ export async function issueCertificate(
   const keys = await newKeys();
   const names = [...new Set(hosts.map((host) => host.replace(/^\[|\]$/g, '')))];
   const certificate = await x509.X509CertificateGenerator.create({
-    ...{
-      ...validity(days),
-      subject: [{ CN: [node] }],
-      issuer: issuer.subjectName,
-      publicKey: keys.publicKey,
-    },
+    ...validity(days),
+    subject: [{ CN: [node] }],
+    issuer: issuer.subjectName,
+    publicKey: keys.publicKey,
     signingKey: await webcrypto.subtle.importKey('pkcs8', secret, ALGORITHM, false, ['sign']),
     signingAlgorithm: ALGORITHM,
     extensions: [

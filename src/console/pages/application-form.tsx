@@ -40,7 +40,8 @@ function FileAndPlan(declared: Declared) {
 }
 
 function useBrokers(cluster: string): string[] {
-  const [call, refresh] = [{ query: { cluster } }, { everySeconds: 60 }];
+  const call = { query: { cluster } };
+  const refresh = { everySeconds: 60 };
   const groups = useAnswer('groupList', call, refresh).value?.groups ?? [];
   const sets = useAnswer('brokerSetList', {}, refresh).value?.brokerSets ?? [];
   const external = useAnswer('externalClusterList', call, refresh).value?.externalClusters ?? [];

@@ -107,7 +107,8 @@ export function StoryList({ stories: shown }: { readonly stories: readonly Story
 
 export function Failovers() {
   const [isAllRead, setAllRead] = useState(false);
-  const [cause, search] = [queryValue('cause'), queryValue('search')];
+  const cause = queryValue('cause');
+  const search = queryValue('search');
   const offset = Math.max(Number.parseInt(queryValue('offset'), 10) || 0, 0);
   const found = stories.value.filter(
     (story) =>

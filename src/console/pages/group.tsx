@@ -98,7 +98,8 @@ function Servers({ group, floor }: OfGroup & { readonly floor: string | null }) 
   const known = [floor, ...group.servers.map(({ offset }) => offset)].flatMap((one) =>
     one === null ? [] : [Number(one)],
   );
-  const [lowest, highest] = [Math.min(...known), Math.max(...known)];
+  const lowest = Math.min(...known);
+  const highest = Math.max(...known);
   const shareOf = (offset: string): string =>
     percent(highest === lowest ? 1 : 0.15 + (0.85 * (Number(offset) - lowest)) / (highest - lowest));
   return (

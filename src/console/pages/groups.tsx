@@ -41,8 +41,12 @@ export function Groups({ frame }: { readonly frame: PulseFrame }) {
   const offset = Math.max(Number.parseInt(queryValue('offset'), 10) || 0, 0);
   const places = [['', 'Any IDC'] as const, ...idcs.map((idc) => [idc, idc] as const)];
   const query = {
-    ...{ search: queryValue('search'), offset: String(offset), limit: String(PAGE_LIMITS.listRows) },
-    ...{ kind: chosen('kind', KINDS), level: chosen('level', LEVELS), idc: chosen('idc', places) },
+    search: queryValue('search'),
+    offset: String(offset),
+    limit: String(PAGE_LIMITS.listRows),
+    kind: chosen('kind', KINDS),
+    level: chosen('level', LEVELS),
+    idc: chosen('idc', places),
     order: chosen('order', ORDERS),
   };
   const answer = useAnswer('pulseGroups', { query }, { everySeconds: 1, keepsLast: true });

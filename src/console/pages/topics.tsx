@@ -61,12 +61,18 @@ function useTopics(frame: PulseFrame, wanted: string) {
   const needsRate = filters.owner !== undefined || filters.businessLine !== undefined;
   const topics = [
     ...(declared.value?.topics ?? []).map((topic) => ({
-      ...{ name: topic.name, href: topicLink(topic), cluster: topic.cluster, owner: topic.owner },
+      name: topic.name,
+      href: topicLink(topic),
+      cluster: topic.cluster,
+      owner: topic.owner,
       note: [topic.cluster !== DEFAULT_CLUSTER && `cluster ${topic.cluster}`, `near: ${topic.near}`],
       shares: topic.queues.map(({ group, writeQueues }) => ({ group, queues: writeQueues })),
     })),
     ...(registered?.topics ?? []).map(({ name, queues }) => ({
-      ...{ name, href: rocketmqTopicLink(name), cluster: null, owner: '' },
+      name,
+      href: rocketmqTopicLink(name),
+      cluster: null,
+      owner: '',
       note: ['RocketMQ'],
       shares: queues.map(({ set, writeQueues }) => ({ group: set, queues: writeQueues })),
     })),

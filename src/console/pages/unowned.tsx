@@ -125,7 +125,8 @@ function Give({
 }
 
 export function Unowned() {
-  const [pattern, to] = [queryValue('pattern'), queryValue('to')];
+  const pattern = queryValue('pattern');
+  const to = queryValue('to');
   const [cluster = '', name = ''] = to.split('/');
   const answer = useAnswer(
     'unownedList',
@@ -160,7 +161,8 @@ export function Unowned() {
       <Loaded answer={answer}>
         {(all) => {
           const found = matching(all, pattern);
-          const [topics, groups] = [found.topics.length, found.consumerGroups.length];
+          const topics = found.topics.length;
+          const groups = found.consumerGroups.length;
           const give = (
             <ActionButton
               isMain

@@ -204,8 +204,11 @@ export function WhatIf({ frame }: { readonly frame: PulseFrame }) {
   const peers = sites.filter((site) => site !== target);
   const peer = peers.find((site) => site === queryValue('peer')) ?? peers.at(-1);
   const query = {
-    ...{ failure, limit: String(PAGE_LIMITS.listRows), cluster: queryValue('cluster') || undefined },
-    ...{ target: failure === 'dnsGone' ? undefined : target, peer: failure === 'linkCut' ? peer : undefined },
+    failure,
+    limit: String(PAGE_LIMITS.listRows),
+    cluster: queryValue('cluster') || undefined,
+    target: failure === 'dnsGone' ? undefined : target,
+    peer: failure === 'linkCut' ? peer : undefined,
   };
   const answer = useAnswer('whatIf', query.target === '' ? null : { query }, {
     everySeconds: 5,

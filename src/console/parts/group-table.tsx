@@ -26,7 +26,8 @@ export const Mark = ({ shape }: { readonly shape: Shape }) => (
 
 /** The SVG path of a replication link, in a 100 by 40 box. It arcs over any servers between its two ends. */
 function linkPath(from: Spot, to: Spot): string {
-  const [start, end] = [100 * from.x, 100 * to.x];
+  const start = 100 * from.x;
+  const end = 100 * to.x;
   const rise = Math.abs(from.slot - to.slot) > 1 ? 2 : 26;
   return `M${start} 26C${start + (end - start) * 0.12} ${rise} ${end - (end - start) * 0.12} ${rise} ${end} 26`;
 }

@@ -106,7 +106,8 @@ function Section({ field: { fields }, draft, onDraft }: Props<{ readonly fields:
 }
 
 function List({ field, draft, onDraft }: Props<Field & { readonly item: Field }>) {
-  const [items, noun] = [itemsOf(draft), labelOf(field.item)];
+  const items = itemsOf(draft);
+  const noun = labelOf(field.item);
   return (
     <div>
       <div class="card-head">

@@ -86,7 +86,8 @@ function Stage(moment: Moment) {
   );
   const travel = next === undefined ? 0 : clamped((progress - chosenAt) / (STEPS_SHARE - chosenAt));
   const swing = next === undefined ? 0 : clamped((progress - STEPS_SHARE) / (1 - STEPS_SHARE));
-  const [fromX, toX] = [old?.x ?? next?.x, next?.x ?? old?.x];
+  const fromX = old?.x ?? next?.x;
+  const toX = next?.x ?? old?.x;
   const isAlive = story.cause !== 'failure' || story.state === 'over';
   const why = choiceText(story);
   return (

@@ -36,7 +36,9 @@ const callFor = ({ topic, cluster }: TopicRateAnswer) => ({ parameters: { topic 
 
 function Send({ of }: Props) {
   const { topic, cluster, consumerGroups } = of;
-  const [[body, setBody], [key, setKey], [tag, setTag]] = [useState(''), useState(''), useState('')];
+  const [body, setBody] = useState('');
+  const [key, setKey] = useState('');
+  const [tag, setTag] = useState('');
   const call = { ...callFor(of), body: { bodies: [body], key: key || undefined, tag: tag || undefined } };
   return (
     <Action

@@ -60,8 +60,14 @@ function optionsFor(box: HTMLElement, onCursor: (text: string | null) => void): 
     },
     axes: [
       {
-        ...{ stroke: borderTopColor, font: `11px ${fontFamily}`, size: 18, gap: 4, space: 90 },
-        ...{ incrs: [15, 30, 60, 120, 300, 600], grid: { show: false }, ticks: { show: false } },
+        stroke: borderTopColor,
+        font: `11px ${fontFamily}`,
+        size: 18,
+        gap: 4,
+        space: 90,
+        incrs: [15, 30, 60, 120, 300, 600],
+        grid: { show: false },
+        ticks: { show: false },
         values: (plot, seconds) =>
           seconds.map((second) => {
             const x = plot.valToPos(second, 'x');

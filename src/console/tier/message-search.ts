@@ -46,7 +46,10 @@ export function useMessageSearch(
         const { next, progress, notes, problems } = page.value;
         const messages = [...before.messages, ...page.value.messages];
         state.value = {
-          ...{ messages, progress, failure: null, isPartial: before.isPartial || problems.length > 0 },
+          messages,
+          progress,
+          failure: null,
+          isPartial: before.isPartial || problems.length > 0,
           notes: [...new Set([...before.notes, ...notes, ...problems.map(({ message }) => message)])],
           phase:
             next === null ? 'done' : messages.length >= PAGE_LIMITS.messagesFound ? 'stopped' : 'running',

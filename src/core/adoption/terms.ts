@@ -166,7 +166,8 @@ function carriedDownAfter({ order, survey, watched, featureLevel }: Sources) {
     change: { [setting]: valueMs },
     becomes: `${title} ${valueMs} ms${why}`,
   });
-  const [givenMs, ownMs] = [order.terms[setting], watched?.[setting]];
+  const givenMs = order.terms[setting];
+  const ownMs = watched?.[setting];
   if (givenMs !== undefined) return carried(givenMs, ', as the option says');
   // A watch-only group takes the Sentinels' current value, unless an operator has set its timeout to something else.
   const unchosen = [DEFAULTS[setting], longestDownAfterMs(watched?.fromSentinels?.sentinels ?? [])];

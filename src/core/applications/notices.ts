@@ -83,13 +83,15 @@ export class NoticeWatch {
   /** `crowded` has the applications with alerts for which the state has no room. */
   compare(state: State, alerts: readonly Alert[], now: Instant): NoticeChanges & { crowded: Set<string> } {
     const { notices, noticesPerApplication, noticesPerCommand } = NOTIFICATION_LIMITS;
-    const [open, counts] = [new Map<string, Notice>(), new Map<string, number>()];
+    const open = new Map<string, Notice>();
+    const counts = new Map<string, number>();
     for (const notice of state.notices.values()) {
       counts.set(notice.application, (counts.get(notice.application) ?? 0) + 1);
       if (notice.cleared === null) open.set(keyOf(notice.application, notice.alertId), notice);
     }
     const ownerOf = ownerOfAlerts(state, now.wallMs);
-    const [seen, crowded] = [new Set<string>(), new Set<string>()];
+    const seen = new Set<string>();
+    const crowded = new Set<string>();
     const raised: NoticedAlert[] = [];
     const hasWebhook = (receiver: string): boolean =>
       receiver === OPERATORS ? this.#tellsOperators : state.applications.get(receiver)?.webhook !== undefined;

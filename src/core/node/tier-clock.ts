@@ -105,7 +105,8 @@ export class TierClock {
   #agree(machine: Instant): void {
     const readings = this.#current(machine).map(([, reading]) => reading);
     const clocks = readings.map(({ wallOriginMs }) => wallOriginMs).sort((one, other) => one - other);
-    const [earliestMs, latestMs] = [clocks.at(-this.#majority), clocks.at(this.#majority - 1)];
+    const earliestMs = clocks.at(-this.#majority);
+    const latestMs = clocks.at(this.#majority - 1);
     if (earliestMs === undefined || latestMs === undefined) return;
     // If no majority of the clocks is ahead or behind, keep the time that was confirmed before. Without a confirmed
     // one, take the earliest, so that nothing expires too soon.

@@ -105,7 +105,8 @@ export function* judgeHealth(
   nodeAlerts: readonly Alert[],
   alerts: readonly Alert[] = nodeApi.alerts(),
 ): Steps<TierHealth> {
-  const [critical, others] = [new Map<string, Set<string>>(), new Map<string, Set<string>>()];
+  const critical = new Map<string, Set<string>>();
+  const others = new Map<string, Set<string>>();
   for (const trouble of troublesOfTier(nodeApi, servers, nodeAlerts, alerts)) {
     if (trouble !== null) {
       const names = trouble.isCritical ? critical : others;

@@ -43,7 +43,8 @@ export function commandLine(
   names: readonly string[] = [],
   options: CommandOptions = {},
 ): string {
-  const [flags, words] = [optionsText(options), names.map(shellWord)];
+  const flags = optionsText(options);
+  const words = names.map(shellWord);
   // A name may begin with a hyphen, and would be taken for an option.
   const rest = names.some((name) => name.startsWith('-')) ? [flags, '--', ...words] : [...words, flags];
   return ['pollux', verb, ...rest].filter((part) => part !== '').join(' ');

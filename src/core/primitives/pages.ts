@@ -22,7 +22,8 @@ export function* pageOf<Item>(
   isWanted: (item: Item) => boolean = () => true,
 ): Steps<Page<Item>> {
   // The map may change between two steps.
-  const [keys, values] = [[...all.keys()], [...all.values()]];
+  const keys = [...all.keys()];
+  const values = [...all.values()];
   const isWhole = query.limit === undefined && query.after === undefined;
   const { limit = isWhole ? keys.length : PAGE_ITEMS.usual, after = '' } = query;
   const keyAt = (at: number): string => keys[at] ?? '';

@@ -70,7 +70,8 @@ const isComplete = ({ read }: Fit): boolean =>
   read.report.follows?.syncing !== true && read.wasSyncing !== true;
 
 const furtherFirst = (one: Fit, other: Fit): number => {
-  const [mine, theirs] = [one.read.report.offset, other.read.report.offset];
+  const mine = one.read.report.offset;
+  const theirs = other.read.report.offset;
   if (mine !== theirs) return mine > theirs ? -1 : 1;
   if (one.replica.priority !== other.replica.priority) return one.replica.priority - other.replica.priority;
   return one.replica.id < other.replica.id ? -1 : 1;

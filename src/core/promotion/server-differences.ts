@@ -42,7 +42,8 @@ function settingDifference(
   master: ServerProfile,
   other: ServerProfile,
 ): Difference | null {
-  const [wanted, found] = [master.settings[name], other.settings[name]];
+  const wanted = master.settings[name];
+  const found = other.settings[name];
   if (wanted === undefined || found === undefined || essence(wanted) === essence(found)) return null;
   const stated = (cost: Difference['cost'], consequence: string, remedy: string | null): Difference => ({
     code: 'settingDiffers',

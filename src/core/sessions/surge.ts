@@ -23,7 +23,8 @@ export class SurgeGuard {
   /** Called once a second with the producers' total rate. */
   advance(terms: SurgeTerms, perSecond: number, isHeldBack: boolean): void {
     const { fade, saturation } = RATE_LIMITS.surge;
-    const [curve, ceiling] = [this.#curve, this.ceiling(terms)];
+    const curve = this.#curve;
+    const ceiling = this.ceiling(terms);
     // A rate counts as usual only in its second second, because the first one may be the beginning of a surge.
     const settled = Math.min(perSecond, this.#before);
     this.#before = perSecond;

@@ -94,8 +94,13 @@ export function changeOfTopic(state: TopicState, topic: Topic): ChangeView | nul
   return {
     key: topicKey(cluster, name),
     procedure: externalsOf(state, queues).length > 0 ? 'move' : 'streams',
-    ...{ from: withNames(from), to: withNames(to), written: withNames(declaredQueuesOf(topic)) },
-    ...{ phase, sinceIndex, isAborted: abort !== undefined, isUnsafe },
+    from: withNames(from),
+    to: withNames(to),
+    written: withNames(declaredQueuesOf(topic)),
+    phase,
+    sinceIndex,
+    isAborted: abort !== undefined,
+    isUnsafe,
   };
 }
 
@@ -109,8 +114,13 @@ export const changeOfRocketmqTopic = ({
 }: RocketmqQueueChange): ChangeView => ({
   key: name,
   procedure: 'rocketmq',
-  ...{ from, to, written: phase === 'preparing' ? from : to },
-  ...{ phase, sinceIndex, isAborted: isReturning, isUnsafe: false },
+  from,
+  to,
+  written: phase === 'preparing' ? from : to,
+  phase,
+  sinceIndex,
+  isAborted: isReturning,
+  isUnsafe: false,
 });
 
 export function viewOfTopic(state: TopicState, topic: Topic): TopicView {

@@ -68,7 +68,9 @@ function consumerRow(
   const unreadOf = ({ backlog, pending = 0 }: QueuePosition): number => backlog - pending;
   const oldestAgeMs = mostOf(queues, (one) => one.oldestAgeMs);
   const ofQueue = (one: QueuePosition) => ({
-    ...{ queue: one.queue, unread: unreadOf(one), oldestAgeMs: one.oldestAgeMs },
+    queue: one.queue,
+    unread: unreadOf(one),
+    oldestAgeMs: one.oldestAgeMs,
     readers: one.readers?.map(({ member }) => member) ?? null,
   });
   return {
@@ -76,7 +78,9 @@ function consumerRow(
     owner,
     unread: sum(queues.map(unreadOf)),
     isEstimate: queues.some(({ isEstimate }) => isEstimate),
-    ...{ pending: sum(queues.map(({ pending = 0 }) => pending)), oldestAgeMs, deadLetters: allDeadLetters },
+    pending: sum(queues.map(({ pending = 0 }) => pending)),
+    oldestAgeMs,
+    deadLetters: allDeadLetters,
     holdsRetention: oldestAgeMs !== null && oldestAgeMs >= keepMs,
     readers: [...(leases ?? [])],
     // One sample cannot tell whether the holder of a lease lives, so the caller gets the leases instead of each queue's reader.

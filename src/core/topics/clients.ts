@@ -61,18 +61,19 @@ function consumerRows(group: JoinedGroup): ClientRow[] {
     const isPaused = isStoppedByBrokers || (isNamed && usesLibrary);
     const assigned = assignment === null ? held : (assignment.get(clientId) ?? []);
     return {
-      ...{
-        ...UNMEASURED,
-        cluster: group.cluster,
-        session: clientId,
-        application: null,
-        version,
-        idc,
-        heardMsAgo: ageMs,
-      },
+      ...UNMEASURED,
+      cluster: group.cluster,
+      session: clientId,
+      application: null,
+      version,
+      idc,
+      heardMsAgo: ageMs,
       topics: (report?.subscriptions.map(({ topic }) => topic) ?? subscribed).filter(isOwnTopic),
       consumer: {
-        ...{ consumerGroup: group.name, member: clientId, isDeclared: group.declaration !== null, held },
+        consumerGroup: group.name,
+        member: clientId,
+        isDeclared: group.declaration !== null,
+        held,
         allocationRule: usesLibrary ? ALLOCATION_RULE : 0,
         isPaused,
         isActive: !isPaused,
@@ -94,8 +95,15 @@ function producerRows(samples: readonly Aged<SetSample>[]): ClientRow[] {
   } of samples)
     for (const { clientId, producerGroup, version, idc } of producers)
       rows.set(`${cluster}/${producerGroup}/${clientId}`, {
-        ...{ ...UNMEASURED, cluster, session: clientId, application: producerGroup, version, idc },
-        ...{ topics: [], heardMsAgo: ageMs, consumer: null },
+        ...UNMEASURED,
+        cluster,
+        session: clientId,
+        application: producerGroup,
+        version,
+        idc,
+        topics: [],
+        heardMsAgo: ageMs,
+        consumer: null,
       });
   return [...rows.values()];
 }

@@ -188,7 +188,8 @@ export class ConsumerAlerts {
         return { idc, members, each: rate / Math.max(1, members) };
       })
       .sort((one, other) => other.each - one.each);
-    const [most, least] = [loads[0], loads.at(-1)];
+    const most = loads[0];
+    const least = loads.at(-1);
     const { ratio, perSecond: leastRate } = GOVERNANCE_LIMITS.uneven;
     if (most === undefined || least === undefined || !group.areHoldersKnown) return null;
     if (most.each < leastRate || most.each < ratio * least.each) return null;

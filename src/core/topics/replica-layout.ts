@@ -71,7 +71,8 @@ function topicForecast(layout: TopicLayout, lost: string): TopicForecast {
   const having = (...some: typeof outcomes): number[] =>
     outcomes.flatMap((one, at) => (some.includes(one) ? at : []));
   const outcome = WORST_FIRST.find((one) => outcomes.includes(one)) ?? 'unaffected';
-  const [unwritable, unreadable] = [having('blocked', 'staysDown'), having('staysDown')];
+  const unwritable = having('blocked', 'staysDown');
+  const unreadable = having('staysDown');
   const ofGroups =
     topic === OFFSETS_TOPIC && unwritable.length > 0
       ? 'Consumer groups can neither commit nor rebalance. '

@@ -137,7 +137,11 @@ function setPositions(
     const readers = group.holdersOf(topic, part.set, queue).map(readerOfMember);
     const areKnown = readers.length > 0 || (group.areHoldersKnown && part.sdkCluster === undefined);
     return {
-      ...{ queue, offset, fault, done: written - own, pending: sampled.inFlight ?? 0 },
+      queue,
+      offset,
+      fault,
+      done: written - own,
+      pending: sampled.inFlight ?? 0,
       backlog: own + sum(returned.map((one) => one.behind)),
       oldestAgeMs: mostOf([sampled, ...returned], (one) => one.oldestAgeMs),
       readers: areKnown ? readers : null,

@@ -80,7 +80,8 @@ function isReportedElsewhere(
   retryTopic: string,
   places: readonly SetQueues[],
 ): boolean {
-  const [idc, cluster] = [idcOfSet(state, name), state.namedSets.get(name)?.cluster];
+  const idc = idcOfSet(state, name);
+  const cluster = state.namedSets.get(name)?.cluster;
   const start = nameHash(retryTopic);
   for (let turn = 0; turn < places.length; turn += 1) {
     const set = state.namedSets.get(places[(start + turn) % places.length]?.name ?? name);
@@ -170,7 +171,9 @@ export function* setTaskOf(state: MetadataState, name: GroupName, wallMs: number
   const set = brokers.value;
   const groups = [...state.consumerGroups.values()].filter(({ cluster }) => cluster === set.cluster);
   return accepted({
-    ...{ ...set, idc: idcOfSet(state, name), ...routed },
+    ...set,
+    idc: idcOfSet(state, name),
+    ...routed,
     otherSets: setsOfCluster(state, set.cluster).flatMap((other) => (other.name === name ? [] : other.name)),
     setCount: state.namedSets.size,
     election: electionOf(state, name, wallMs),
@@ -211,7 +214,8 @@ export type QueueChangeTask = {
 };
 
 export function queueChangeTaskOf(state: MetadataState, name: string): Result<QueueChangeTask> {
-  const [change, topic] = [state.rocketmqQueueChanges.get(name), state.declaredTopics.get(name)];
+  const change = state.rocketmqQueueChanges.get(name);
+  const topic = state.declaredTopics.get(name);
   if (change === undefined || topic === undefined)
     return refused('stale', `The change of the queues of ${name} has ended.`);
   const sets: QueueChangeTask['sets'][number][] = [];
@@ -221,7 +225,8 @@ export function queueChangeTaskOf(state: MetadataState, name: string): Result<Qu
     const declared = declarationAt(state, topic, set);
     const routed = placeOf(state.topicQueues.get(name), set);
     sets.push({
-      ...{ ...brokers.value, declared },
+      ...brokers.value,
+      declared,
       master: `${brokers.value.masterAddress} ${state.brokerSets.get(set)?.masterEpoch}`,
       isRouted: declared.queues.every(
         (one) => one.readQueues === routed?.readQueues && one.writeQueues === routed.writeQueues,

@@ -146,7 +146,8 @@ function withoutSuccessor({ set, master }: Scene, left: readonly Broker[]): Outl
     const detail = `No slave is left. The set stays down until ${master.server.id} returns, with the data on its disk.`;
     return outlook('staysDown', 'noSlave', detail, { loss: UNKNOWN_LOSS });
   }
-  const [held, own] = [master.server.heartbeat?.maxOffset, outsider.server.heartbeat?.maxOffset];
+  const held = master.server.heartbeat?.maxOffset;
+  const own = outsider.server.heartbeat?.maxOffset;
   const bytes = held === undefined || own === undefined ? null : Math.max(0, Number(held - own));
   return outlook('staysDown', 'unprovable', 'No member of its sync state set is left.', {
     loss: { kind: 'ifForced', bytes },

@@ -61,7 +61,8 @@ export function placementNotes(
   cluster: string,
   head: Head,
 ): (topic: PlacedTopic) => string[] {
-  const [lane, tenants] = [laneOf(head.class), tenantsOf(state, cluster)];
+  const lane = laneOf(head.class);
+  const tenants = tenantsOf(state, cluster);
   const notesAt = (topic: string, group: string): (string | false)[] => {
     const record = state.lanes.get(keyOf({ cluster }, group));
     const others = (tenants.get(group) ?? []).filter(

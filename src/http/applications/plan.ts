@@ -59,7 +59,11 @@ function applicationStep(
     ),
   ];
   const application: Application = {
-    ...{ cluster, name: consumerGroupName(name), ...head, bounds, appliedWallMs: author.wallMs },
+    cluster,
+    name: consumerGroupName(name),
+    ...head,
+    bounds,
+    appliedWallMs: author.wallMs,
     topics: owned('topics', 'topic'),
     consumerGroups: owned('consumerGroups', 'consumerGroup'),
   };

@@ -42,7 +42,8 @@ const textsOf = (values: object, prefix = ''): (readonly [string, string])[] =>
   });
 
 export function differences(before: object, after: object): ApplicationChange['fields'] {
-  const [from, to] = [new Map(textsOf(before)), new Map(textsOf(after))];
+  const from = new Map(textsOf(before));
+  const to = new Map(textsOf(after));
   return [...new Set([...to.keys(), ...from.keys()])]
     .filter((field) => from.get(field) !== to.get(field))
     .map((field) => ({ field, from: from.get(field) ?? null, to: to.get(field) ?? null }));

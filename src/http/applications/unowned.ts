@@ -93,7 +93,8 @@ export function withUsers(
   inventories: ReadonlyMap<string, Inventory>,
   sessions: readonly ClientRow[],
 ): Unowned {
-  const [writers, readers] = [new Map<string, string[]>(), new Map<string, string[]>()];
+  const writers = new Map<string, string[]>();
+  const readers = new Map<string, string[]>();
   for (const [cluster, inventory] of inventories) {
     for (const [topic, names] of inventory.writers ?? []) writers.set(`${cluster}/${topic}`, [...names]);
     for (const { name, topics } of inventory.consumerGroups)

@@ -341,7 +341,8 @@ export const brokerSetElect = serveBody(
     const name = groupName(parameters.brokerSet);
     const set = requireControlled(nodeApi.state(), name);
     if (!set.ok) return set;
-    const [from, to] = [masterBrokerOf(set.value), set.value.brokers.get(body.to)];
+    const from = masterBrokerOf(set.value);
+    const to = set.value.brokers.get(body.to);
     if (
       !body.unsafe &&
       from !== null &&

@@ -60,7 +60,8 @@ export const checks = serve(
   ENDPOINTS.checks,
   async ({ ports: { nodeApi, machine, nodeAlerts, securityGaps } }) => {
     const { groups, brokerSets, registrations } = nodeApi.state();
-    const [ofGroups, ofSets] = [[...groups.values()], [...brokerSets.values()]];
+    const ofGroups = [...groups.values()];
+    const ofSets = [...brokerSets.values()];
     const all = [
       ...(await inSlices(mapInSteps(ofGroups, (group) => serversOf(nodeApi, group)))),
       ...(await inSlices(mapInSteps(ofSets, (set) => brokersOf(nodeApi, set)))),

@@ -197,7 +197,8 @@ export const consumerGroupPause = serveBody(ENDPOINTS.consumerGroupPause, async 
     query: { cluster },
     parameters: { consumerGroup },
   } = call;
-  const [scope, reason] = [scopeOf(call.body.scope), call.body.reason];
+  const scope = scopeOf(call.body.scope);
+  const reason = call.body.reason;
   const reachable = checkCluster(ports.nodeApi.state(), cluster, consumerGroup);
   const checked = reachable.ok ? await checkScope(ports, cluster, consumerGroup, scope) : reachable;
   if (!checked.ok) return checked;

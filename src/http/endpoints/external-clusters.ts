@@ -24,7 +24,10 @@ export const externalClusterList = serve(ENDPOINTS.externalClusterList, async ({
       : await ports.governance.view('externalProblems', { keys: declared.map(({ key }) => key) });
   if (!health.ok) return health;
   const externalClusters = declared.map(({ key, kind, brokerSet = null, addresses }, at) => ({
-    ...{ name: keyParts(key).group, kind, brokerSet, addresses: [...addresses] },
+    name: keyParts(key).group,
+    kind,
+    brokerSet,
+    addresses: [...addresses],
     topics: [...state.topics.values()].filter(({ queues }) => groupsOf(queues).includes(key)).length,
     problems: health.value?.[at] ?? [],
   }));
@@ -123,7 +126,8 @@ export function planOfMove(state: MetadataState, topic: Topic, to: Topic['queues
 export async function checkRecount(ports: HttpListenerPorts, command: Command): Promise<Result<null>> {
   if (command.type !== 'queueChange.begin') return accepted(null);
   const state = ports.nodeApi.state();
-  const [topic, [wanted]] = [findTopic(state, command.cluster, command.name), command.to];
+  const topic = findTopic(state, command.cluster, command.name);
+  const [wanted] = command.to;
   if (topic === null || wanted === undefined || !isRecount(state, topic, command.to)) return accepted(null);
   const page = await ports.governance.backlogs({ cluster: topic.cluster, topic: topic.name });
   if (!page.ok) return page;

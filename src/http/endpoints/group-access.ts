@@ -206,7 +206,10 @@ export const groupAccessSet = serveBody(
     const moved = movesServers || Object.keys(body.announcedPorts).length > 0 ? replicas : [];
     const command: SetAccess = {
       type: 'group.setAccess',
-      ...{ key, by, detail, wallMs: ports.clock.now().wallMs },
+      key,
+      by,
+      detail,
+      wallMs: ports.clock.now().wallMs,
       access: { ...given, ...(movesServers && { replicatesByTls: given.tls !== false }) },
       servers: moved.map((one) => ({
         id: one.id,

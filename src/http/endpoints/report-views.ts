@@ -127,7 +127,8 @@ function mastersText(report: Report, { away, groups }: Totals, rows: readonly Re
 
 function headlineOf(report: Report, totals: Totals, rows: readonly ReportRow[]): string {
   const { outcome, abort, steps, terms } = report;
-  const [step, pause] = [steps[currentStep(report)], lastingPause(report)];
+  const step = steps[currentStep(report)];
+  const pause = lastingPause(report);
   if (outcome === 'running') {
     if (pause !== null) return pauseText(pause, terms);
     const doing = step === undefined ? 'All steps have ended.' : stepText(step);
@@ -165,7 +166,13 @@ export function reportSummaryView(state: MetadataState, report: Report): ReportS
   }));
   const index = currentStep(report);
   return {
-    ...{ id, kind, by, startedWallMs, endedWallMs, steps, pause },
+    id,
+    kind,
+    by,
+    startedWallMs,
+    endedWallMs,
+    steps,
+    pause,
     schedule: window?.schedule ?? null,
     state: stateOf(report),
     headline: headlineOf(report, totals, rows),

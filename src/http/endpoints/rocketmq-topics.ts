@@ -67,8 +67,12 @@ export const rocketmqRoute = serve(ENDPOINTS.rocketmqRoute, ({ parameters, query
   const sets = route.value.sets.map((set, at) => {
     const queues = must(route.value.queues[at], 'a route has the queues of each of its sets');
     return {
-      ...{ set: set.name, cluster: set.cluster, idc: set.site, near: set.near },
-      ...{ readQueues: queues.readQueues, writeQueues: queues.writeQueues },
+      set: set.name,
+      cluster: set.cluster,
+      idc: set.site,
+      near: set.near,
+      readQueues: queues.readQueues,
+      writeQueues: queues.writeQueues,
       writable: isWritable({ set, queues }),
       withheld: set.isWithheld === true,
       masterAddress: set.addresses.get(0) ?? null,

@@ -96,7 +96,9 @@ function planView(state: MetadataState, terms: RotationTerms, plan: Plan): Rotat
     const { gapMs, basis } = predict(standing);
     return {
       ...keyParts(row.group),
-      ...{ kind: standing.kind, from: row.from, to: row.move?.to ?? null },
+      kind: standing.kind,
+      from: row.from,
+      to: row.move?.to ?? null,
       predictedGapMs: row.move === null || basis === 'default' ? null : gapMs,
       basis: BASES[basis],
       problem: row.problem?.message ?? null,

@@ -60,8 +60,13 @@ function ruleOf(state: MetadataState, request: Request): Result<ScheduleRule> {
   const checked = checkTerms(state, terms);
   if (!checked.ok) return checked;
   return accepted({
-    ...{ name: groupName(name), timeZone, everyDays, terms, quietDays: quietDays.value },
-    ...{ fromMinute: parseTime(window.from), untilMinute: parseTime(window.until) },
+    name: groupName(name),
+    timeZone,
+    everyDays,
+    terms,
+    quietDays: quietDays.value,
+    fromMinute: parseTime(window.from),
+    untilMinute: parseTime(window.until),
     weekdays: WEEKDAYS.filter((day) => request.weekdays.includes(day)),
     quietWeekdays: WEEKDAYS.filter((day) => request.quietWeekdays.includes(day)),
   });
@@ -92,7 +97,10 @@ function scheduleView(schedule: Schedule, wallMs: number): ScheduleAnswer {
   } = schedule;
   const { name, timeZone, everyDays } = rule;
   return {
-    ...{ name, timeZone, everyDays, by },
+    name,
+    timeZone,
+    everyDays,
+    by,
     window: { from: timeText(rule.fromMinute), until: timeText(rule.untilMinute) },
     weekdays: [...rule.weekdays],
     quietWeekdays: [...rule.quietWeekdays],

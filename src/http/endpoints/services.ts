@@ -46,12 +46,12 @@ export const serviceRulesSet = serveBody(
     const checked = checkRulesAct(body);
     if (!checked.ok) return checked;
     return propose(ports, {
-      ...{
-        type: 'application.setRules',
-        cluster: clusterName(query.cluster),
-        name: consumerGroupName(parameters.application),
-      },
-      ...{ ...body, by, wallMs: ports.clock.now().wallMs },
+      type: 'application.setRules',
+      cluster: clusterName(query.cluster),
+      name: consumerGroupName(parameters.application),
+      ...body,
+      by,
+      wallMs: ports.clock.now().wallMs,
     });
   },
 );

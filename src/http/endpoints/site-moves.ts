@@ -144,7 +144,14 @@ export const drillBegin = serveBody(ENDPOINTS.drillBegin, async ({ query, body, 
   const { wallMs } = ports.clock.now();
   const command = {
     type: 'drill.begin',
-    ...{ drillId, kind, idc, groups, parallel, resyncs, by, wallMs },
+    drillId,
+    kind,
+    idc,
+    groups,
+    parallel,
+    resyncs,
+    by,
+    wallMs,
     healthyMs: kind === 'return' ? healthyMs : 0,
   } as const;
   const begun = await propose(ports, command);

@@ -29,8 +29,17 @@ function rowView(row: Row): GroupForecastAnswer {
   const { cluster, name: group } = namesOf(view);
   const master = masterIn(view);
   return {
-    ...{ cluster, group, kind: view.kind === 'group' ? view.group.kind : 'rocketmq' },
-    ...{ outcome, cause, detail, order, pauseMs, degraded, loss, command },
+    cluster,
+    group,
+    kind: view.kind === 'group' ? view.group.kind : 'rocketmq',
+    outcome,
+    cause,
+    detail,
+    order,
+    pauseMs,
+    degraded,
+    loss,
+    command,
     master: master === null ? null : placed(master),
     nextMaster: nextMaster === null ? null : placed(nextMaster),
     otherCandidates: row.otherCandidates.map(placed),
@@ -77,7 +86,9 @@ function* answer(
     ...sums,
     groups: listed.slice(0, query.limit).map(rowView),
     leftOut: Math.max(0, listed.length - query.limit),
-    ...{ node, stale, wallMs },
+    node,
+    stale,
+    wallMs,
   });
 }
 

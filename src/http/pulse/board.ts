@@ -112,7 +112,8 @@ function* visit(entries: readonly Entry[], look: (entry: Entry) => void): Steps<
 }
 
 function setNamed({ brokerSets, namedSets }: MetadataState, name: GroupName): Subject | null {
-  const [controlled, named] = [brokerSets.get(name), namedSets.get(name)];
+  const controlled = brokerSets.get(name);
+  const named = namedSets.get(name);
   if (controlled !== undefined) return { kind: 'brokerSet', value: controlled };
   return named === undefined ? null : { kind: 'routesOnly', value: named };
 }

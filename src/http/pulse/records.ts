@@ -19,7 +19,8 @@ export class RecordChanges {
   next({ history, brokerSetHistory, appliedIndex }: MetadataState): PulseEvent[] {
     if (appliedIndex === this.#appliedIndex) return [];
     this.#appliedIndex = appliedIndex;
-    const [ofGroups, ofSets] = [this.#takeNew(history), this.#takeNew(brokerSetHistory)];
+    const ofGroups = this.#takeNew(history);
+    const ofSets = this.#takeNew(brokerSetHistory);
     const { recordsAtOnce } = PULSE_LIMITS;
     const events = [
       ...ofGroups

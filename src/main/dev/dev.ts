@@ -121,7 +121,8 @@ async function narrate(tier: LocalTier): Promise<void> {
 
 async function openGateway({ urls, settings: { cluster, portOf } }: LocalTier): Promise<void> {
   const { Gateway } = await import('../../gateway/server.ts');
-  const [port, ignore] = [portOf('gateway', 0), () => undefined];
+  const port = portOf('gateway', 0);
+  const ignore = () => undefined;
   const clients = { nodes: urls, cluster, idc: 'idc-a' };
   const hooks = {
     onEvent: ignore,

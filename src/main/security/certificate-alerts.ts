@@ -26,7 +26,8 @@ export const CERTIFICATE_ALERTS = ['certificateExpires', 'certificateUnusable'] 
 type Texts = Record<(typeof CERTIFICATE_ALERTS)[number], readonly string[]>;
 
 function expiryText({ certificate: { validFrom, validTo } }: Relied, wallMs: number): string | null {
-  const [beginsMs, endsMs] = [Date.parse(validFrom), Date.parse(validTo)];
+  const beginsMs = Date.parse(validFrom);
+  const endsMs = Date.parse(validTo);
   if (wallMs < beginsMs) return `is not valid before ${new Date(beginsMs).toISOString()}`;
   if (endsMs - wallMs > Math.min(WARNING_MS, WARNING_SHARE * (endsMs - beginsMs))) return null;
   return `${wallMs < endsMs ? 'expires' : 'has expired'} at ${new Date(endsMs).toISOString()}`;
@@ -51,7 +52,8 @@ function watchSection(
     | null = null;
   let fittedMs = performance.now();
   return (wallMs) => {
-    const [{ files, problem }, url] = [current(), ownUrl()];
+    const { files, problem } = current();
+    const url = ownUrl();
     if (judged?.files !== files || judged.url !== url)
       judged = {
         files,

@@ -57,7 +57,9 @@ export class Entrance {
     if (tls === null && admitsPlain === undefined) onOpen(socket);
     else
       this.#handshaker.receive(socket, {
-        ...{ onOpen, plainRefusal, answerHealthCheck },
+        onOpen,
+        plainRefusal,
+        answerHealthCheck,
         admits: (firstByte) =>
           tls !== null && firstByte === TLS_FIRST_BYTE
             ? guard.rates.takeForAddress(host, 'client', CONNECTION_LIMITS.requestsPerHandshake) === null

@@ -59,7 +59,8 @@ function parsed(set: CertificateSet): CertificateFault | Record<Relied['file'], 
     kind: 'unreadable',
     text,
   });
-  const [ca, cert] = [certificatesIn(set.ca), certificatesIn(set.cert)];
+  const ca = certificatesIn(set.ca);
+  const cert = certificatesIn(set.cert);
   if (typeof ca === 'string') return unreadable('ca', ca);
   if (typeof cert === 'string') return unreadable('cert', cert);
   if (cert[0] !== undefined) {

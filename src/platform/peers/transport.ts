@@ -148,7 +148,11 @@ class Transport implements TcpTransport {
     this.#roster = new Roster(node, options.peers, this.#membership.known);
     this.#members = new Map();
     this.#acceptor = new PeerAcceptor({
-      ...{ secret, tls, logger, guard, timing: this.#timing },
+      secret,
+      tls,
+      logger,
+      guard,
+      timing: this.#timing,
       hello: () => this.#helloTo(''),
       isPeer: (name) => this.#links.has(name),
       objection: (theirs) => this.#roster.objectionTo(theirs),
@@ -218,7 +222,8 @@ class Transport implements TcpTransport {
     if (members === before) return;
     this.#members = members;
     for (const [name, link] of this.#links) {
-      const [former, present] = [before.get(name), members.get(name)];
+      const former = before.get(name);
+      const present = members.get(name);
       // The process at the other end may be the one that was replaced.
       if ((former?.sinceIndex ?? 0) !== (present?.sinceIndex ?? 0))
         this.#reconnect(name, 'the members have changed');
@@ -259,7 +264,12 @@ class Transport implements TcpTransport {
     for (const peer of peers) {
       if (this.#links.has(peer)) continue;
       const link = new PeerLink({
-        ...{ peer, secret, tls, logger, timing: this.#timing, random: Math.random },
+        peer,
+        secret,
+        tls,
+        logger,
+        timing: this.#timing,
+        random: Math.random,
         addresses: () => this.#roster.addressesOf(peer),
         hello: () => this.#helloTo(peer),
         objection: (theirs) => this.#roster.retirementOf(theirs),
@@ -273,7 +283,11 @@ class Transport implements TcpTransport {
   #helloTo(to: string): Hello {
     const { node, release, tierId, tierLevel } = this.#options;
     return {
-      ...{ protocolVersion: PROTOCOL_VERSION, node, to, release, featureLevel: FEATURE_LEVEL },
+      protocolVersion: PROTOCOL_VERSION,
+      node,
+      to,
+      release,
+      featureLevel: FEATURE_LEVEL,
       tierId: tierId(),
       tierLevel: tierLevel(),
       ...this.#membership.own(),

@@ -232,7 +232,8 @@ function mayLeaveVersion(
 
 /** Whether another node has committed a later registration of this broker since this one arrived. */
 function isOvertaken(state: MetadataState, { reading: { head }, atArrival }: Taking): boolean {
-  const [own, now] = [head.dataVersion, versionInState(state, head)];
+  const own = head.dataVersion;
+  const now = versionInState(state, head);
   return (
     now !== null &&
     (atArrival === null || !isSameVersion(atArrival, now)) &&
@@ -339,7 +340,9 @@ async function commitWhatFits(taking: Taking): Promise<Result<'noRoom' | null>> 
   if (!bare.ok) return bare;
   const news = newsIn(listener.nodeApi.state(), head.name, reported);
   const names = cheapestFirst(listener.nodeApi.state(), head, news);
-  let [from, portion, wasRefused] = [0, 1, false];
+  let from = 0;
+  let portion = 1;
+  let wasRefused = false;
   while (from < names.length && portion > 0) {
     const chosen = new Set(names.slice(from, from + portion));
     const isChosen = ({ topic }: { readonly topic: string }): boolean => chosen.has(topic);

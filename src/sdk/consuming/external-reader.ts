@@ -253,7 +253,8 @@ export class ExternalReader implements PooledQueue {
   async #afterFailure(job: Job, { error, isFinal }: Failure): Promise<void> {
     const { settings, retry, meter, pool, time } = this.#context;
     const { fetched, attempt } = job;
-    const [{ topic, cluster, isOrdered }, policy] = [this.#place, retry()];
+    const { topic, cluster, isOrdered } = this.#place;
+    const policy = retry();
     const about = { id: fetched.message.id, group: cluster.name, queue: fetched.queue };
     settings.onEvent({ type: 'handlerFailed', ...about, error, attempt });
     const isDead =

@@ -54,7 +54,8 @@ export class Postponed {
 
   /** Inserts an entry by its due time. Only for unordered queues. */
   add(one: Waiting): void {
-    let [low, high] = [0, this.#others.length];
+    let low = 0;
+    let high = this.#others.length;
     while (low < high) {
       const middle = (low + high) >> 1;
       if ((this.#others[middle]?.dueMs ?? 0) <= one.dueMs) low = middle + 1;

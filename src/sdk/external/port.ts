@@ -38,7 +38,10 @@ export function outgoingOf(id: string, { key, delayMs, encoded: { fields } }: Ch
   const fieldOf = (name: string) => fields.find((_, at) => at % 2 === 1 && fields[at - 1] === name);
   const [body = '', properties] = [fieldOf('body'), fieldOf('properties')];
   return {
-    ...{ id, key: key ?? null, delayMs, body: typeof body === 'string' ? Buffer.from(body) : body },
+    id,
+    key: key ?? null,
+    delayMs,
+    body: typeof body === 'string' ? Buffer.from(body) : body,
     properties: (properties !== undefined && decodeProperties(Buffer.from(properties))) || {},
   };
 }

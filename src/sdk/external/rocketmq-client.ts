@@ -30,11 +30,9 @@ export async function loadRocketmq(): Promise<Result<RocketmqLibrary>> {
 
 /** Without a logger, the client writes files into the home directory. */
 export const clientOptionsOf = (endpoints: string, { rocketmq }: ExternalOptions) => ({
-  ...{
-    namespace: '',
-    requestTimeout: EXTERNAL_LIMITS.requestTimeoutMs,
-    logger: { info: ignore, warn: ignore, error: ignore },
-  },
+  namespace: '',
+  requestTimeout: EXTERNAL_LIMITS.requestTimeoutMs,
+  logger: { info: ignore, warn: ignore, error: ignore },
   ...rocketmq,
   endpoints,
 });

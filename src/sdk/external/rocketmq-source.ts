@@ -147,7 +147,10 @@ class RocketmqSource implements Source {
     this.#held.add(held);
     const message = messageOf(view);
     return {
-      ...{ message, queue: 0, entryId: String(view.offset ?? ''), lane: view.messageGroup || message.id },
+      message,
+      queue: 0,
+      entryId: String(view.offset ?? ''),
+      lane: view.messageGroup || message.id,
       earlierAttempts: Math.max(0, (view.deliveryAttempt ?? 1) - 1),
       isLost: () => !this.#held.has(held),
       acknowledge: () => {

@@ -65,7 +65,8 @@ function wishesOf(words: readonly string[]): Wishes | Reply {
   let wishes: Wishes = { user: null, name: null };
   for (let at = 0; at < words.length; ) {
     const option = words[at] ?? '';
-    const [first, second] = [words[at + 1], words[at + 2]];
+    const first = words[at + 1];
+    const second = words[at + 2];
     if (option.toLowerCase() === 'auth' && first !== undefined && second !== undefined) {
       wishes = { ...wishes, user: [first, second] };
       at += 3;

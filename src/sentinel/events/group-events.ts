@@ -26,7 +26,8 @@ export function slaveText(name: string, slave: Replica, master: Replica): string
 export const SWITCH_CHANNEL = '+switch-master';
 
 export function switchText(name: string, old: Replica, master: Replica): string {
-  const [from, to] = [addressOf(old), addressOf(master)];
+  const from = addressOf(old);
+  const to = addressOf(master);
   return `${name} ${from.host} ${from.port} ${to.host} ${to.port}`;
 }
 

@@ -163,7 +163,8 @@ export class Inspection implements Feature {
       return finding?.ok === false ? finding.refusal.message : null;
     };
     return {
-      ...{ nowMs: this.#nowMs(), slowMs },
+      nowMs: this.#nowMs(),
+      slowMs,
       freshMs: INSPECTION_LIMITS.freshPeriods * (this.#everyMs() ?? 0) + INSPECTION_LIMITS.lateMs,
       idcs: new Map(this.#idcs.map(({ idc }) => [idc, problemOf(idc)])),
     };

@@ -24,7 +24,8 @@ export function senderOf({
     const first = must(places.value[0], 'a named topic has a place');
     const perSecond = limitPerSecond ?? Number.POSITIVE_INFINITY;
     const messages = bodies.slice(0, Math.ceil(perSecond)).map((body) => ({ id: v7(), body }));
-    const [name, nowMs] = [`${first.cluster}/${topic}`, brokers.clock.now().monotonicMs];
+    const name = `${first.cluster}/${topic}`;
+    const nowMs = brokers.clock.now().monotonicMs;
     for (const [other, atMs] of freeMs) if (atMs <= nowMs) freeMs.delete(other);
     const waitMs = (freeMs.get(name) ?? nowMs) - nowMs;
     if (waitMs > SEARCH_LIMITS.sendWaitMs)

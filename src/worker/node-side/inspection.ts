@@ -108,7 +108,11 @@ function* planOf(side: NodeSide, probesAllSets: boolean): Steps<InspectionPlan> 
     yield VALUE_WORK_BYTES * group.replicas.length;
     const { brokers, hasMaster } = presenceOf(nodeApi.figures().ofGroup(group));
     groups.push({
-      ...{ kind: 'streams', cluster: group.cluster, group: group.name, idc: standsIn(group), brokers },
+      kind: 'streams',
+      cluster: group.cluster,
+      group: group.name,
+      idc: standsIn(group),
+      brokers,
       isProbed: mayProbe(group),
       isKnownDown: !hasMaster || masterOfCurrentEpoch(group) === null || explained.has(group.key),
     });
@@ -118,7 +122,11 @@ function* planOf(side: NodeSide, probesAllSets: boolean): Steps<InspectionPlan> 
     yield VALUE_WORK_BYTES * addresses.size;
     const { brokers, hasMaster } = presenceOf(nodeApi.figures().ofBrokerSet(name));
     groups.push({
-      ...{ kind: 'rocketmq', cluster, group: name, idc: idcOfSet(nodeApi.state(), name), brokers },
+      kind: 'rocketmq',
+      cluster,
+      group: name,
+      idc: idcOfSet(nodeApi.state(), name),
+      brokers,
       isProbed: probed.has(name),
       isKnownDown: !hasMaster || !addresses.has(0) || explained.has(groupKey(cluster, name)),
     });

@@ -47,7 +47,8 @@ export function notificationCalls(
       if (!hasWebhooks()) return { tierId: null, calls: new Map(), crowded: new Set() };
       // After the barrier, the state has every delivery that the previous leader recorded.
       if (!(await current(GOVERNANCE_LEVEL)).ok || !leads()) return null;
-      const [{ term }, now] = [nodeApi.status(), clock.now()];
+      const { term } = nodeApi.status();
+      const now = clock.now();
       if (watched?.term !== term) watched = { term, watch: new NoticeWatch(now, tellsOperators) };
       const { crowded, ...changes } = watched.watch.compare(nodeApi.state(), alerts(), now);
       if (Object.values(changes).some(({ length }) => length > 0)) {

@@ -162,7 +162,8 @@ export const provisioningCalls = ({ nodeApi, catalog, current, inSlices }: NodeS
     const passed = await current(GOVERNANCE_LEVEL);
     if (!passed.ok) return passed;
     const state = nodeApi.state();
-    const [topic, [cluster = '', name = '']] = [state.topics.get(key), key.split('/')];
+    const topic = state.topics.get(key);
+    const [cluster = '', name = ''] = key.split('/');
     return topic === undefined
       ? taskOnSets(state, cluster, name, joining)
       : accepted(taskOfTopic(state, topic, catalog.declaredFor(topic).toSorted()));

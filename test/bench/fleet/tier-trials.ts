@@ -41,7 +41,8 @@ export async function countDisturbances(
   const disturbances = watchDisturbances(tier);
   for (let passed = 0; passed < seconds; ) {
     const step = Math.min(SECONDS_PER_PROGRESS_LINE, seconds - passed);
-    const [nodes, servers] = [watchUsage(tier.nodes.map((node) => node.pid())), watchUsage(farm.pids)];
+    const nodes = watchUsage(tier.nodes.map((node) => node.pid()));
+    const servers = watchUsage(farm.pids);
     await pause(step * 1_000);
     passed += step;
     progress(

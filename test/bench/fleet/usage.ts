@@ -87,7 +87,8 @@ export async function measureUsage(
     progress(`measuring ${rounds} x ${seconds} s`);
     const windows: { watchers: Usage[]; servers: Usage; writesPerSecond: number }[] = [];
     while (windows.length < rounds) {
-      const [ofServers, ofWatchers] = [watchUsage(servers.pids), watchUsage(pids)];
+      const ofServers = watchUsage(servers.pids);
+      const ofWatchers = watchUsage(pids);
       const before = writes.acknowledged();
       await pause(seconds * 1_000);
       const window = { watchers: ofWatchers(), servers: totalOf(ofServers()) };

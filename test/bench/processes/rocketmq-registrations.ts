@@ -182,7 +182,8 @@ export class Registrants {
   #change(change: Step['change']): void {
     if (change === 'none') return;
     this.#changes += 1;
-    const [{ cluster }, topics] = [this.#plan, this.#topics];
+    const { cluster } = this.#plan;
+    const topics = this.#topics;
     if (change === 'queues') {
       // In the middle of the table, so that neither side finds it at once.
       const name = topicName(cluster, Math.floor(this.#plan.topics / 2));

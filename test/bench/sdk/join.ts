@@ -123,11 +123,9 @@ class StandIns {
 /** Returns when the stand-ins have all queues in even shares, and none has moved for a while. */
 async function evenlyShared(standIns: StandIns, size: JoinSize): Promise<void> {
   await eventually('the stand-ins share all queues evenly', () => {
-    const [least, most, all] = [
-      Math.min(...standIns.shares),
-      Math.max(...standIns.shares),
-      sum(standIns.shares),
-    ];
+    const least = Math.min(...standIns.shares);
+    const most = Math.max(...standIns.shares);
+    const all = sum(standIns.shares);
     if (most - least > 1 || all !== size.topics * size.queuesPerTopic)
       throw new Error(`they have ${all}, ${least} to ${most} each; last failure: ${standIns.lastFailure}`);
     return performance.now() - standIns.changedMs > size.quietMs;

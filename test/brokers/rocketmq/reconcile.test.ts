@@ -124,7 +124,8 @@ test("the wait for a slave's copy ends once it has the master's topics, groups a
     (broker: typeof master) => broker.offsets.set('orders@billing', broker === master ? 7 : 8),
   ]) {
     change(master);
-    const [before, copied] = [looks(), awaitCopy()];
+    const before = looks();
+    const copied = awaitCopy();
     await eventually('the slave is asked again', () => looks() > before + 1);
     change(slave);
     assert.deepEqual(await copied, { kind: 'acknowledged' });

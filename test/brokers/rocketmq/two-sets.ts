@@ -61,7 +61,8 @@ export async function twoSets(t: TestContext, timers: TimerPort = systemTimers) 
   commit(
     { type: 'tier.raiseLevel', level: GOVERNANCE_LEVEL },
     ...[master, slave].map(({ server: { address } }, at) => applyId(at + 1, { address })),
-    ...[elect(1, 0), alterSyncStateSet([1, 2])],
+    elect(1, 0),
+    alterSyncStateSet([1, 2]),
   );
   register(master);
   register(slave, 2);

@@ -105,9 +105,15 @@ export async function streamsFixture(t: TestContext, config: readonly string[] =
   const topic = (): Topic => node.store.topics.get('default/orders') ?? assert.fail('no topic');
   const roundsSoFar = (): number => sent.filter(([name]) => name === 'INFO').length;
   return {
-    ...{ node, a: a.client, b: b.client, serverB: b.server, time, topic },
+    node,
+    a: a.client,
+    b: b.client,
+    serverB: b.server,
+    time,
+    topic,
     /** Commands and alerts are those of orders-a. */
-    ...{ sent, alerts: () => alerts },
+    sent,
+    alerts: () => alerts,
     alert: (cause: string, text: RegExp) =>
       eventually(cause, () => assert.match(alerts[cause] ?? JSON.stringify(Object.keys(alerts)), text)),
     port: streamRequests(settings, ports),
@@ -117,7 +123,11 @@ export async function streamsFixture(t: TestContext, config: readonly string[] =
       const timing = { roundMs: 10, sweepMs: 0, delayedMs: 10 };
       const logger = { warn: () => undefined };
       const maintenance = streamMaintenance({
-        ...{ ...ports, settings, timers: systemTimers, logger, catalog: catalogOf(() => node.state()) },
+        ...ports,
+        settings,
+        timers: systemTimers,
+        logger,
+        catalog: catalogOf(() => node.state()),
         timing: { ...MAINTENANCE_TIMING, ...timing },
         onBug,
         nodeApi: Object.assign(node, { refresh: async () => undefined }),

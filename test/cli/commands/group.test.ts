@@ -28,8 +28,12 @@ test('pollux group release --plan says what changes on each server, and how Sent
 
 test('what no Sentinel could watch is not told to one, and a fenced server is not called an ordinary one', async () => {
   const fencing = {
-    ...{ kind: 'fencing', epoch: 4, reason: 'operatorFailover', recordId: 'r4' },
-    ...{ preferred: null, unsafe: false },
+    kind: 'fencing',
+    epoch: 4,
+    reason: 'operatorFailover',
+    recordId: 'r4',
+    preferred: null,
+    unsafe: false,
   };
   const foreign = { ...detail, kind: 'http', phase: fencing };
   const answer = ({ method }: { readonly method: string }) =>

@@ -97,7 +97,8 @@ for (const options of [['--rocketmq'], ['--rocketmq', '--plain-clients']])
     );
     const { client, node } = await openListener(t, { signatures });
     node.answer = () => assert.fail('a refused request reached the leader');
-    const [broker, caller] = [await client(), await client()];
+    const broker = await client();
+    const caller = await client();
     const place = { cluster: 'C', name: 'set-a', address: '10.1.0.9:10911' };
     assert.equal(
       (await new BrokerCaller(broker, place).register({ topics: ['orders', 'bills'] })).code,
@@ -132,7 +133,10 @@ for (const options of [['--rocketmq'], []])
     const config = join(directory, folder, 'pollux-b/site.yaml');
     const self = {
       ...({ name: 'pollux-b', site: 'idc-b', siteKind: 'idc' } as const),
-      ...{ peer: 'd:7401', httpUrl: 'https://d:7400', sentinel: null, rocketmq: 'd:9876' },
+      peer: 'd:7401',
+      httpUrl: 'https://d:7400',
+      sentinel: null,
+      rocketmq: 'd:9876',
     };
     const file = openNodeFile(config);
     changeForJoining(file, self, [self]);

@@ -11,7 +11,8 @@ import { repositoryRoot } from '../../support/repository.ts';
 
 const directory = mkdtempSync(join(tmpdir(), 'pollux-secure-'));
 after(() => rmSync(directory, { recursive: true }));
-const [config, authority] = [join(directory, 'site.yaml'), join(directory, 'authority')];
+const config = join(directory, 'site.yaml');
+const authority = join(directory, 'authority');
 copyFileSync(join(repositoryRoot, 'deploy/site.example.yaml'), config);
 
 async function secure(...line: string[]): Promise<{ readonly code: number; readonly text: string }> {

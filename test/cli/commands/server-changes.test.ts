@@ -9,7 +9,11 @@ import { inTurn, runAgainst } from '../run-against.ts';
 const SERVER = 'orders-a-2';
 
 const alert = (message: string, server?: string): AlertAnswer => ({
-  ...{ cluster: 'default', group: 'orders-a', code: 'deviation', message, sinceWallMs: 1 },
+  cluster: 'default',
+  group: 'orders-a',
+  code: 'deviation',
+  message,
+  sinceWallMs: 1,
   ...(server !== undefined && { subject: { kind: 'server', cluster: 'default', group: 'orders-a', server } }),
 });
 

@@ -47,8 +47,12 @@ describe('pollux group tail show', () => {
 
   it('names the node to ask where another one has it, and says so where none is kept', async () => {
     const elsewhere = {
-      ...{ epoch: 4, here: false, gone: false, keeperUrl: 'http://b' },
-      ...{ commands: [], commandsLeft: 0 },
+      epoch: 4,
+      here: false,
+      gone: false,
+      keeperUrl: 'http://b',
+      commands: [],
+      commandsLeft: 0,
     };
     const asked = await runAgainst(answerWith(elsewhere), ['tail', 'show', 'orders-a']);
     assert.match(

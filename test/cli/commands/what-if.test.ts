@@ -25,7 +25,11 @@ function wellNode(): FakeNode {
   const unmeasured = { detail: '', heardMsAgo: 0, lagBytes: null, version: null, restartedMsAgo: null };
   node.serverRows = [...node.store.groups.values()].flatMap(({ cluster, name, replicas }) =>
     replicas.map(({ id, site, endpoints }) => ({
-      ...{ cluster, group: name, id, site, address: endpoints.client },
+      cluster,
+      group: name,
+      id,
+      site,
+      address: endpoints.client,
       ...({ role: 'slave', state: 'up', ...unmeasured } as const),
     })),
   );
@@ -35,7 +39,8 @@ function wellNode(): FakeNode {
     ...figures(),
     reportOf: (_, id) =>
       report(id, 2n ** 54n, {
-        ...{ incarnation: incarnation(`run-${id}`), lineage: lineage('lineage-1') },
+        incarnation: incarnation(`run-${id}`),
+        lineage: lineage('lineage-1'),
         ...(id.endsWith('-1') ? { role: 'master', follows: null } : { follows }),
       }),
   });

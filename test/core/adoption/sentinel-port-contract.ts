@@ -93,7 +93,8 @@ export function describeSentinelPort(name: string, makeGround: () => SentinelGro
       'says of a master where it is, how it is set, and which slaves it has',
       on(async (ground) => {
         const master = await ground.master();
-        const [preferred, never] = [await ground.slave(master, 7), await ground.slave(master, 0)];
+        const preferred = await ground.slave(master, 7);
+        const never = await ground.slave(master, 0);
         const sentinel = await ground.sentinel({ masters: { orders: master }, downAfterMs: 4_321 });
         const port = ground.port();
         const { sentinel: itself, slaves, ...said } = await settled(port, sentinel, 2, 0);
@@ -125,7 +126,8 @@ export function describeSentinelPort(name: string, makeGround: () => SentinelGro
     it(
       'knows those that watch the same master, from each other and from the servers, and no others',
       on(async (ground) => {
-        const [master, apart] = [await ground.master(), await ground.master()];
+        const master = await ground.master();
+        const apart = await ground.master();
         const slave = await ground.slave(master, 100);
         const port = ground.port();
         const first = await ground.sentinel({ masters: { orders: master } });
@@ -161,7 +163,8 @@ export function describeSentinelPort(name: string, makeGround: () => SentinelGro
     it(
       'stops watching the master that it is told, and no other; what is gone is gone',
       on(async (ground) => {
-        const [orders, stock] = [await ground.master(), await ground.master()];
+        const orders = await ground.master();
+        const stock = await ground.master();
         const sentinel = await ground.sentinel({ masters: { stock, orders } });
         const port = ground.port();
         const names = async () => known(await port.masters(sentinel));
@@ -195,11 +198,10 @@ export function describeSentinelPort(name: string, makeGround: () => SentinelGro
     it(
       'refuses what does not answer: never there, killed, or stalled',
       on(async (ground) => {
-        const [master, stalledMaster] = [await ground.master(), await ground.master()];
-        const [killed, stalled] = [
-          await ground.sentinel({ masters: { orders: master } }),
-          await ground.sentinel({ masters: { orders: master } }),
-        ];
+        const master = await ground.master();
+        const stalledMaster = await ground.master();
+        const killed = await ground.sentinel({ masters: { orders: master } });
+        const stalled = await ground.sentinel({ masters: { orders: master } });
         await Promise.all([ground.kill(killed), ground.kill(master)]);
         await Promise.all([ground.stall(stalled), ground.stall(stalledMaster)]);
         const port = ground.port();
@@ -260,7 +262,8 @@ export function describeSentinelPort(name: string, makeGround: () => SentinelGro
     it(
       'lets two that know each other differ on where the master is',
       on(async (ground) => {
-        const [master, pretender] = [await ground.master(), await ground.master()];
+        const master = await ground.master();
+        const pretender = await ground.master();
         const port = ground.port();
         const first = await ground.sentinel({ masters: { orders: master } });
         const knownSentinels = [known(await port.look(first, 'orders')).sentinel];
@@ -319,7 +322,8 @@ export function describeSentinelPort(name: string, makeGround: () => SentinelGro
           refusalOf(await port.look(overfull, 'stock'), 'brokerRefused', overfull);
         }
 
-        const [most, tooMany] = [await ground.master(), await ground.master()];
+        const most = await ground.master();
+        const tooMany = await ground.master();
         await ground.announce(most, slaves.slice(1));
         assert.deepEqual([...known(await port.slavesOf(most))].sort(), slaves.slice(1).sort());
         await ground.announce(tooMany, slaves);

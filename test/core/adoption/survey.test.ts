@@ -108,7 +108,7 @@ describe('survey', () => {
     assert.equal(await codeOf(new FakeSentinels(), FIRST, 'stock'), 'unknownMaster');
     assert.equal(await codeOf(new FakeSentinels(), '10.9.9.9:26379'), 'brokerUnreachable');
     const crowd = new FakeSentinels(1);
-    const [first] = [await crowd.look(FIRST, 'orders')];
+    const first = await crowd.look(FIRST, 'orders');
     assert.ok(first.ok);
     const many = Array.from({ length: LIMITS.sentinelsPerMaster }, (_, number) => ({
       address: `10.7.0.${number}:26379`,

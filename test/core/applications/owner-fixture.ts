@@ -12,8 +12,15 @@ export function ledgerWith(webhooks: Readonly<Record<string, string | null>>): L
   ledger.store.featureLevel = GOVERNANCE_LEVEL;
   for (const [name, webhook] of Object.entries(webhooks)) {
     const application: Application = {
-      ...{ cluster: clusterName('main'), name: consumerGroupName(name), owner: `team-${name}`, class: 'S2' },
-      ...{ contact: '', businessLine: '', bounds: {}, appliedWallMs: 1, ...(webhook && { webhook }) },
+      cluster: clusterName('main'),
+      name: consumerGroupName(name),
+      owner: `team-${name}`,
+      class: 'S2',
+      contact: '',
+      businessLine: '',
+      bounds: {},
+      appliedWallMs: 1,
+      ...(webhook && { webhook }),
       topics: [{ name: `${name}-events`, bounds: {} }],
       consumerGroups: [{ name: `${name}-readers`, bounds: {} }],
     };
@@ -30,6 +37,11 @@ export const alertFor = (application: string, name: 'backlogTooLarge' | 'consume
   );
 
 export const silenceOf = (changes: Partial<Silence> = {}): Silence => ({
-  ...{ id: 's1', application: 'main/billing', reason: 'migration', by: 'ann' },
-  ...{ sinceWallMs: 0, untilWallMs: 60_000, ...changes },
+  id: 's1',
+  application: 'main/billing',
+  reason: 'migration',
+  by: 'ann',
+  sinceWallMs: 0,
+  untilWallMs: 60_000,
+  ...changes,
 });

@@ -15,8 +15,12 @@ import { type NodeName, nodeName, siteName, term } from '../../../src/core/primi
 import { LIMITS } from '../../../src/core/primitives/limits.ts';
 import { at } from './evidence-fixture.ts';
 
-const [A, B, W] = [nodeName('pollux-a'), nodeName('pollux-b'), nodeName('pollux-w')];
-const [IDC_A, IDC_B, WITNESS] = [siteName('idc-a'), siteName('idc-b'), siteName('witness')];
+const A = nodeName('pollux-a');
+const B = nodeName('pollux-b');
+const W = nodeName('pollux-w');
+const IDC_A = siteName('idc-a');
+const IDC_B = siteName('idc-b');
+const WITNESS = siteName('witness');
 
 const say = (verdict: ProbeResult['verdict'], ground?: ProbeResultGround, detail = 'seen'): ProbeResult => ({
   site: IDC_A,

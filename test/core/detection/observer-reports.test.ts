@@ -5,7 +5,9 @@ import { nodeName, term } from '../../../src/core/primitives/identifiers.ts';
 import { LIMITS } from '../../../src/core/primitives/limits.ts';
 import { at } from './evidence-fixture.ts';
 
-const [A, B, W] = [nodeName('pollux-a'), nodeName('pollux-b'), nodeName('pollux-w')];
+const A = nodeName('pollux-a');
+const B = nodeName('pollux-b');
+const W = nodeName('pollux-w');
 
 const newObserverReports = (serversKept = 10) =>
   new ObserverReports<string, 'up' | 'down'>({

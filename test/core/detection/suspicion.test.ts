@@ -236,7 +236,7 @@ describe('receipt', () => {
       [5_150, answered(slaveReport(2n, { linkUp: false }))],
     );
     assert.equal(ask(lost, 4_900, 5_200), null);
-    const [only] = [stillReceiving([{ replica: A2, evidence: receiving }], 'other:1', 4_900, 5_200, PACE)];
+    const only = stillReceiving([{ replica: A2, evidence: receiving }], 'other:1', 4_900, 5_200, PACE);
     assert.equal(only, null);
   });
 

@@ -6,7 +6,8 @@ import { LIMITS } from '../../../src/core/primitives/limits.ts';
 import { adoptedGroup } from '../failover/redis/adopted-group.ts';
 
 const NOW = { monotonicMs: 0, wallMs: 0 };
-const [SMALL, LARGE] = [LIMITS.groupsOfSmallTier, LIMITS.groupsOfSmallTier + 1];
+const SMALL = LIMITS.groupsOfSmallTier;
+const LARGE = LIMITS.groupsOfSmallTier + 1;
 
 function steadyGroups(count: number): CloseWatch {
   const { tier, leader, group } = adoptedGroup();
@@ -19,7 +20,8 @@ function steadyGroups(count: number): CloseWatch {
 }
 
 test('a new leader watches all groups of a small tier closely, and only begins light probes in a large one', () => {
-  const [small, large] = [steadyGroups(SMALL), steadyGroups(LARGE)];
+  const small = steadyGroups(SMALL);
+  const large = steadyGroups(LARGE);
   assert.deepEqual([small.leadershipChanged(true, NOW), small.groups().size], [[], SMALL]);
   const lightlyProbed = large.leadershipChanged(true, NOW).filter(({ steady }) => steady?.master === 'm');
   assert.deepEqual([lightlyProbed.length, large.groups().size], [LARGE, 0]);

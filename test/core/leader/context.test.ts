@@ -38,7 +38,8 @@ describe('context', () => {
 
 describe('preflight claims', () => {
   const OTHER = 'main/other' as GroupKey;
-  const [ONE, TWO] = [incarnation('one'), incarnation('two')];
+  const ONE = incarnation('one');
+  const TWO = incarnation('two');
 
   test('a process is claimed for one group at a time, and a claim that fails leaves nothing behind', () => {
     const claims = createPreflightClaims();

@@ -26,7 +26,8 @@ function pacedGroup(level = FEATURE_LEVEL) {
     }
   };
   tier.paceOf = (node) => {
-    const [schedule, nowMs] = [steady.get(node), tier.now.monotonicMs];
+    const schedule = steady.get(node);
+    const nowMs = tier.now.monotonicMs;
     if (schedule === undefined) return { intervalMs: 100, isClose: true };
     if (nowMs >= schedule.dueMs) Object.assign(schedule, { dueMs: nowMs + STEADY_MS, probedMs: nowMs });
     return schedule.probedMs === nowMs ? { intervalMs: STEADY_MS, isClose: false } : 'skipped';

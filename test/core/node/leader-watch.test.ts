@@ -4,7 +4,8 @@ import { Currency, LeaderWatch } from '../../../src/core/node/leader-watch.ts';
 import { nodeName } from '../../../src/core/primitives/identifiers.ts';
 import type { RaftMessage, RaftStatus } from '../../../src/core/raft/types.ts';
 
-const [A, B] = [nodeName('pollux-a'), nodeName('pollux-b')];
+const A = nodeName('pollux-a');
+const B = nodeName('pollux-b');
 
 const status: RaftStatus = {
   role: 'follower',

@@ -185,14 +185,13 @@ describe('node loop', () => {
     assert.equal(first.ok && first.value.kind, 'committed');
     const { appliedIndex } = tier.loop(leader).state();
     const more: Command = {
-      ...{
-        type: 'registration.putTopics',
-        name: whole.name,
-        address: whole.address,
-        topics: [],
-        staticTopics: [],
-      },
-      ...{ dataVersion: whole.dataVersion, complete: true },
+      type: 'registration.putTopics',
+      name: whole.name,
+      address: whole.address,
+      topics: [],
+      staticTopics: [],
+      dataVersion: whole.dataVersion,
+      complete: true,
     };
     for (const [node, command] of [
       [leader, whole],
@@ -407,7 +406,8 @@ describe('node loop', () => {
 
   test('whoever changes a broker set is answered once the change is applied on the node that was asked', () => {
     const { tier, leader } = foundedTier();
-    const [cluster, name] = [clusterName('C'), groupName('broker-a')];
+    const cluster = clusterName('C');
+    const name = groupName('broker-a');
     for (const brokerId of [1, 2]) {
       const address = `10.1.0.${brokerId}:10911`;
       const registerCheckCode = `${address};1`;

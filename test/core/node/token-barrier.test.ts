@@ -43,7 +43,8 @@ test('HTTP refuses the former token and takes the new one', async () => {
 });
 
 test('the Sentinel listener does the same', async (t) => {
-  const [one, other] = [await openListener(t), await openListener(t)];
+  const one = await openListener(t);
+  const other = await openListener(t);
   const former = await one.client();
   await former.ask('AUTH', TOKEN);
   for (const { node } of [one, other]) behindARotation(node);
@@ -78,7 +79,8 @@ test('wrong tokens cause only a few questions to the leader at once', async () =
 
 test('a subscriber whose token has ended is cut off before the next event', async (t) => {
   const { node, client } = await openListener(t);
-  const [operator, application] = [await client(), await client()];
+  const operator = await client();
+  const application = await client();
   await operator.ask('AUTH', TOKEN);
   for (const one of [operator, application]) await one.ask('PSUBSCRIBE', '*');
   node.store.tokens.clear();

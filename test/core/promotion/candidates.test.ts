@@ -436,7 +436,8 @@ describe('left behind', () => {
   };
 
   test('a better place on a branch is no proof against a member of a later promotion that went on elsewhere', () => {
-    const [branch, member] = [on(B1, 'X', 700n, 200n), on(B2, 'Y', 400n, 100n)];
+    const branch = on(B1, 'X', 700n, 200n);
+    const member = on(B2, 'Y', 400n, 100n);
     const leaves = judged({}, branch, member);
     assert.equal(leaves(B1), false, 'B2 may have acknowledged 201 to 400 to M');
     assert.equal(leaves(B2), true, 'M was proven to hold all that B1 could have had acknowledged');

@@ -5,7 +5,8 @@ import { incarnation, lineage, parseGroupKey } from '../../../src/core/primitive
 import { judgeIdentity, type ServerIdentity } from '../../../src/core/promotion/identity.ts';
 import { epochRecord, group, M } from './group-fixture.ts';
 
-const [OURS, THEIRS] = [lineage('ours'), lineage('theirs')];
+const OURS = lineage('ours');
+const THEIRS = lineage('theirs');
 const orders = group({ reigns: [{ ...epochRecord(1, M, 0n), lineage: OURS }] });
 const billing = group({
   key: parseGroupKey('main/billing'),

@@ -14,20 +14,16 @@ const EPOCHS = [0n, 100n, 80n, 200n].map((cut, index) => ({
 }));
 
 const reportOn = (own: string, second: string | null = null): ServerReport => ({
-  ...{
-    incarnation: incarnation('run'),
-    role: 'slave',
-    loading: false,
-    follows: null,
-    connectedSlaves: 0,
-    epoch: 4,
-  },
-  ...{
-    lineage: lineage(own),
-    offset: 300n,
-    secondLineage: second === null ? null : lineage(second),
-    secondOffset: 0n,
-  },
+  incarnation: incarnation('run'),
+  role: 'slave',
+  loading: false,
+  follows: null,
+  connectedSlaves: 0,
+  epoch: 4,
+  lineage: lineage(own),
+  offset: 300n,
+  secondLineage: second === null ? null : lineage(second),
+  secondOffset: 0n,
 });
 
 const keepable = (...given: Parameters<typeof keepableOf>): string[] =>

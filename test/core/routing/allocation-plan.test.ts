@@ -218,7 +218,8 @@ describe('allocation plan', () => {
         const route = routeOfTopic(state, topic, { site: idc, zone: idc, zoneMode });
         return route.ok ? route.value : null;
       });
-    const [routes, retryRoutes] = [routesOf(TOPIC), routesOf(RETRY_TOPIC)];
+    const routes = routesOf(TOPIC);
+    const retryRoutes = routesOf(RETRY_TOPIC);
     const listed = (set: GroupName): string[] =>
       consumers
         .filter((_, position) =>

@@ -31,7 +31,9 @@ const TOPICS = { topics: [alike(['TopicA', ...SYSTEM_TOPICS])], topicCount: 5, d
 const BOTH = [BROKER_A, BROKER_B];
 
 const rule = (near: TopicNear): Command => ({
-  ...{ type: 'naming.setTopicNear', topic: EVERY_TOPIC, near },
+  type: 'naming.setTopicNear',
+  topic: EVERY_TOPIC,
+  near,
   ...AUTHOR,
 });
 
@@ -40,7 +42,10 @@ const twoSets = (near: TopicNear = 'prefer', level = GOVERNANCE_LEVEL): Ledger =
   new Ledger().accept(
     bootstrap,
     { type: 'tier.raiseLevel', level },
-    ...[applyId(1), applyId(2), elect(1, 0), alterSyncStateSet([1, 2])],
+    applyId(1),
+    applyId(2),
+    elect(1, 0),
+    alterSyncStateSet([1, 2]),
     registration(1, TOPICS),
     registration(2, { ...TOPICS, brokerId: 2, site: IDC_B }),
     registration(3, { ...TOPICS, name: BROKER_B, site: IDC_B }),
@@ -137,7 +142,9 @@ const NEVER_REDIRECTED: Readonly<Record<string, Command>> = {
   'ordered at a broker': everyBrokerSetCommand['rocketmqTopic.noteOrdered'],
   'ordered by a key-value': everyBrokerSetCommand['naming.putKeyValue'],
   'declared as ordered': {
-    ...{ type: 'rocketmqTopic.add', topic: declaredTopic('TopicA', { order: true }), near: null },
+    type: 'rocketmqTopic.add',
+    topic: declaredTopic('TopicA', { order: true }),
+    near: null,
     ...AUTHOR,
   },
   static: registration(1, { ...TOPICS, dataVersion: version(2, 1), staticTopics: [STATIC_PART] }),

@@ -39,7 +39,8 @@ test('a reader may keep what it read: values are replaced, never changed', () =>
   const ledger = currentMaster();
   const group = ledger.group();
   const { history } = ledger.store;
-  const [groupText, historyText] = [textOf(group.phase), textOf(history)];
+  const groupText = textOf(group.phase);
+  const historyText = textOf(history);
   ledger.accept(fence(2));
   ledger.refuse(activate(2), 'staleEpoch');
   assert.notEqual(ledger.group(), group);

@@ -144,7 +144,12 @@ export const loseMaster = (
 export const AUTHOR = { by: 'ada', wallMs: 70 } as const;
 
 export const declaredTopic = (name: string, changes: Partial<DeclaredTopic> = {}): DeclaredTopic => ({
-  ...{ name, permission: 'readWrite', order: false, attributes: {}, owner: '', labels: {} },
+  name,
+  permission: 'readWrite',
+  order: false,
+  attributes: {},
+  owner: '',
+  labels: {},
   queues: [{ set: BROKER_A, readQueues: 8, writeQueues: 8 }],
   ...changes,
 });

@@ -398,8 +398,14 @@ const everyCommand: { readonly [Type in Command['type']]: Extract<Command, { typ
   'application.set': {
     type: 'application.set',
     application: {
-      ...{ cluster: MAIN, name: consumerGroupName('shop'), owner: 'ann', contact: '#shop', businessLine: '' },
-      ...{ class: 'S1', bounds: { backlog: null }, appliedWallMs: 1 },
+      cluster: MAIN,
+      name: consumerGroupName('shop'),
+      owner: 'ann',
+      contact: '#shop',
+      businessLine: '',
+      class: 'S1',
+      bounds: { backlog: null },
+      appliedWallMs: 1,
       topics: [{ name: 'paid', bounds: { ageMs: 5 } }],
       consumerGroups: [],
     },

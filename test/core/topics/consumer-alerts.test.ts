@@ -10,7 +10,8 @@ import { BROKER_A, BROKER_B, CLUSTER, IDC_A, IDC_B } from '../state/broker-set-f
 import { member, type Scene, samplesOf } from './sample-fixture.ts';
 
 const { confirmMs, samplePeriodMs, alertsPerName } = GOVERNANCE_LIMITS;
-const [ONE, TWO] = [member('one', IDC_A, [BROKER_A]), member('two', IDC_B, [BROKER_B])];
+const ONE = member('one', IDC_A, [BROKER_A]);
+const TWO = member('two', IDC_B, [BROKER_B]);
 const WELL: Scene = { members: [ONE, TWO] };
 const HOLE: Scene = { members: [ONE, member('two', IDC_B, [])] };
 const TWICE: Scene = { members: [ONE, member('two', IDC_B, [BROKER_A, BROKER_B])] };

@@ -17,7 +17,9 @@ export const member = (
   sets: readonly GroupName[],
   expression = '*',
 ): SampledMember => ({
-  ...{ clientId, idc, version: 'Java 5.3.1' },
+  clientId,
+  idc,
+  version: 'Java 5.3.1',
   report: {
     subscriptions: [{ topic: 'orders', expression }],
     held: sets.map((group) => ({ topic: 'orders', group, queues: [0] })),
@@ -43,9 +45,16 @@ export function samplesOf({ queueOn, ageMs = 0, ...group }: Scene): Aged<SetSamp
       ...queueOn?.(set),
     };
     const billing = {
-      ...{ name: 'billing', mayConsume: true, isBroadcasting: false, subscribed: ['orders'], deadLetters: 0 },
-      ...{ isPulling: false, stableMs: 0, members: [] },
-      ...{ topics: [{ topic: 'orders', queues: [queue], withoutOffset: 0 }], ...group },
+      name: 'billing',
+      mayConsume: true,
+      isBroadcasting: false,
+      subscribed: ['orders'],
+      deadLetters: 0,
+      isPulling: false,
+      stableMs: 0,
+      members: [],
+      topics: [{ topic: 'orders', queues: [queue], withoutOffset: 0 }],
+      ...group,
     };
     const place = { kind: 'rocketmq', cluster: CLUSTER, set, idc: set === BROKER_A ? IDC_A : IDC_B } as const;
     const topics = [{ topic: 'orders', messages: queue.end }];

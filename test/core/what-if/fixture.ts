@@ -75,7 +75,13 @@ export function view(
     group: { ...declared, syncSets: change.syncSets ?? [syncSet(slaves, rule.k, { degraded })] },
     bytesPerSecond: 1_024,
     servers: declared.replicas.map(({ id, site, endpoints }) => ({
-      ...{ id, site, address: endpoints.client, isUp: true, reachedBy: NODES, heartbeat: null, ...seen[id] },
+      id,
+      site,
+      address: endpoints.client,
+      isUp: true,
+      reachedBy: NODES,
+      heartbeat: null,
+      ...seen[id],
       report: report(id, 100_000_000n, {
         ...(id === M ? { role: 'master', follows: null } : { follows }),
         ...seen[id]?.report,

@@ -68,7 +68,9 @@ const slavesFull: Fault = {
   name: 'master-and-leader-killed-slaves-full',
   what: 'the slaves take no new connection: one is promoted, the other follows it, and the restarted node gets in',
   run: async (scene) => {
-    const [{ epoch }, master, leader] = [await scene.group(), await scene.master(), await scene.leader()];
+    const { epoch } = await scene.group();
+    const master = await scene.master();
+    const leader = await scene.leader();
     const slaves = await scene.slaves();
     for (const { redis } of slaves) await redis.client(ADMINISTRATOR).config('SET', 'maxclients', '1');
     await Promise.all([leader.kill(), master.redis.kill()]);
@@ -98,7 +100,8 @@ const certificateRenewed: Fault = {
   what: "a restarted slave rejects the nodes' certificate: an alert says so, and a renewal on disk ends it",
   run: async (scene) => {
     const { scratch } = scene.ground;
-    const [{ epoch }, { redis }] = [await scene.group(), await scene.slaveAt('idc-a')];
+    const { epoch } = await scene.group();
+    const { redis } = await scene.slaveAt('idc-a');
     copyFileSync(join(scratch, 'ca.pem'), join(scratch, 'trusted.pem'));
     await redis.kill();
     await redis.start();

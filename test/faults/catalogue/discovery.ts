@@ -32,8 +32,11 @@ export const DISCOVERY: readonly Fault[] = [
     name: 'one-node-left',
     what: 'IDC B dies, and later the witness: the last node names the master to new clients, also after its own restart',
     run: async (scene) => {
-      const [master, far] = [await scene.master(), await scene.slaveAt('idc-b')];
-      const [last, other, witness] = [scene.nodeAt('idc-a'), scene.nodeAt('idc-b'), scene.nodeAt('witness')];
+      const master = await scene.master();
+      const far = await scene.slaveAt('idc-b');
+      const last = scene.nodeAt('idc-a');
+      const other = scene.nodeAt('idc-b');
+      const witness = scene.nodeAt('witness');
       await Promise.all([other.kill(), far.redis.kill()]);
       await eventually('the group goes on without IDC B', async () =>
         (await scene.group()).syncSets.every(({ degraded }) => degraded),

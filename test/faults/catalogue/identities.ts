@@ -29,7 +29,8 @@ export const IDENTITIES: readonly Fault[] = [
     run: async (scene) => {
       const { epoch } = await scene.group();
       const { redis } = await scene.master();
-      const [own, directory] = [redis.fileText(), await unknownServersData(redis.directory)];
+      const own = redis.fileText();
+      const directory = await unknownServersData(redis.directory);
       writeFileSync(redis.configFile, `${templateOf(redis)}\nappendonly no\ndir ${directory}\n`);
       await redis.kill();
       await redis.start();

@@ -32,7 +32,8 @@ async function shutDown(servers: readonly GroundServer[]): Promise<void> {
 
 async function forcesPastAnEmptyMaster(scene: Scene): Promise<void> {
   const { epoch } = await scene.group();
-  const [master, slaves] = [await scene.master(), await scene.slaves()];
+  const master = await scene.master();
+  const slaves = await scene.slaves();
   const request = { parameters: { group: GROUP }, body: { unsafe: true } };
   for (const { redis } of slaves) redis.signal('SIGSTOP');
   await master.redis.kill();

@@ -55,7 +55,8 @@ async function wrongSteeringSecret(scene: Scene): Promise<void> {
 
 async function stopUnderWrongClocks(scene: Scene): Promise<void> {
   const { tier, scratch } = scene.ground;
-  const [leader, asked] = [await scene.leader(), await scene.follower()];
+  const leader = await scene.leader();
+  const asked = await scene.follower();
   const scope = { kind: 'all' };
   setClock(scratch, leader.name, '+600');
   setClock(scratch, asked.name, '-600');

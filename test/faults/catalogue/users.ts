@@ -42,7 +42,8 @@ export const USERS: readonly Fault[] = [
     usesUp: true,
     run: async (scene) => {
       const { username: user, password: former } = ADMINISTRATOR;
-      const [master, away] = [await scene.master(), await scene.slaveAt('idc-a')];
+      const master = await scene.master();
+      const away = await scene.slaveAt('idc-a');
       await away.redis.kill();
       await order(scene, 'passwords', { user, password: 'changed', keepOldMs: 2_000 });
       const leader = await scene.leader();

@@ -102,7 +102,8 @@ async function liveThrough(
       { idc, members: membersOf(idc), sendsPerSecond: SENDS_PER_SECOND },
       await sites.host(idc, `applications-${idc}`),
     );
-  const [inA, inB] = [await startIn('idc-a'), await startIn('idc-b')];
+  const inA = await startIn('idc-a');
+  const inB = await startIn('idc-b');
   await allAtHome(applications);
   progress('a producer and two consumers work in each IDC');
   const before = monotonicMs();
@@ -155,7 +156,8 @@ function judge(log: readonly LogLine[], times: Times): Outage {
   const ofA = new Set(early.filter(({ idc }) => idc === 'idc-a').map(({ id }) => id));
   const takenOver = done.filter(({ id, idc, atMs }) => ofA.has(id) && idc === 'idc-b' && atMs > times.during);
   const waitedForA = neverHandled([...early, ...done.filter(({ atMs }) => atMs < times.returning)]);
-  const [missing, overlaps] = [neverHandled(log), readUnderTwoGenerations(log)];
+  const missing = neverHandled(log);
+  const overlaps = readUnderTwoGenerations(log);
   const isLateInOutage = ({ atMs }: LogLine): boolean =>
     atMs > times.during + OUTAGE_MS / 2 && atMs < times.returning;
 

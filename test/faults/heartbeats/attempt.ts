@@ -32,7 +32,8 @@ async function lostLines(scene: LogScene): Promise<readonly string[]> {
 export async function attempt({ layout, policy, strike }: LogFault, scene: LogScene): Promise<Row> {
   await scene.whole();
   await scene.acknowledges();
-  const [fromMs, { epoch }] = [monotonicMs(), await scene.group()];
+  const fromMs = monotonicMs();
+  const { epoch } = await scene.group();
   const wrong: string[] = [];
   const step = <Value>(acting: Promise<Value>): Promise<Value | null> =>
     acting.catch((error: unknown) => {

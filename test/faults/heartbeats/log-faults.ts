@@ -29,7 +29,8 @@ const switchTo = (scene: LogScene, { id }: ExampleBroker): Promise<string> =>
 
 /** Starts a broker from a copy of the example in which one passage is replaced. */
 function startChanged({ tier }: LogScene, broker: ExampleBroker, passage: RegExp, replacement: string): void {
-  const [example, program] = [readFileSync(EXAMPLE_BROKER, 'utf8'), join(tier.directory, 'changed.py')];
+  const example = readFileSync(EXAMPLE_BROKER, 'utf8');
+  const program = join(tier.directory, 'changed.py');
   assert.match(example, passage);
   writeFileSync(program, example.replace(passage, replacement));
   broker.start(['python3', program]);
@@ -68,7 +69,8 @@ const FAULTS: readonly Omit<LogFault, 'layout' | 'policy'>[] = [
       const inside = scene.clients.each.find(({ idc }) => idc === site) ?? assert.fail('no writer is inside');
       await scene.sites.cut(site, [...others, 'witness']);
       await scene.masterAfter(epoch);
-      const [acknowledged, tried] = [inside.acknowledged.length, inside.unknown];
+      const acknowledged = inside.acknowledged.length;
+      const tried = inside.unknown;
       await scene.acknowledges(others);
       await eventually('the writer inside has tried again', () => inside.unknown > tried + 1);
       assert.equal(inside.acknowledged.length, acknowledged, 'the old master acknowledged a write');

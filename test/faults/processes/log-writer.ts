@@ -28,7 +28,8 @@ async function follow(node: string): Promise<void> {
 async function write(body: string): Promise<void> {
   const address = route?.master?.address;
   if (route === undefined || address === undefined) return;
-  const [{ group, epoch }, sentMs] = [route, monotonicMs()];
+  const { group, epoch } = route;
+  const sentMs = monotonicMs();
   const signal = AbortSignal.timeout(WRITE_TIMEOUT_MS);
   const answer = await fetch(`http://${address}/append`, { method: 'POST', body, signal }).catch(() => null);
   await answer?.body?.cancel();

@@ -171,7 +171,8 @@ describe('POST /v1/applications', () => {
 
   it('shows the path of a webhook only to an operator, and refuses a URL that was read without it', async () => {
     const { node, ask, refusal, apply } = await open();
-    const [webhook, shown] = ['https://chat.example.com/hooks/s3cret', 'https://chat.example.com/…'];
+    const webhook = 'https://chat.example.com/hooks/s3cret';
+    const shown = 'https://chat.example.com/…';
     await apply({ ...SHOP, webhook: `${webhook}-before` });
     const body = { application: { ...SHOP, webhook } };
     const plan = await ask(ENDPOINTS.applicationPlan, '/v1/application-plans', { body, token: false });

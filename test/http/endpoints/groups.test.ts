@@ -374,7 +374,8 @@ describe('failover', () => {
   describe('GET /v1/groups/:group/move-plan', () => {
     it('needs no token, and only ever asks for a plan', async () => {
       const { ask, node } = await openListener();
-      const [from, to] = [replicaId('orders-a-1'), replicaId('orders-a-3')];
+      const from = replicaId('orders-a-1');
+      const to = replicaId('orders-a-3');
       node.answer = () => accepted({ kind: 'movePlan', from, to, lagBytes: 7n, steps: [] });
       const plan = await ask(ENDPOINTS.movePlan, `/v1/groups/orders-a/move-plan?to=${to}`, { token: false });
       assert.equal(plan.lagBytes, '7');

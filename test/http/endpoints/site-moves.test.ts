@@ -19,7 +19,13 @@ describe('/v1/drills', () => {
     const { drills } = await ask(ENDPOINTS.drillList, path, { token: false });
     assert.deepEqual(
       drills.map(({ id, kind, idc, by, parallel, outcome, counts }) => [
-        ...[id, kind, idc, by, parallel, outcome, counts.waiting],
+        id,
+        kind,
+        idc,
+        by,
+        parallel,
+        outcome,
+        counts.waiting,
       ]),
       [[begun.drillId, 'evacuation', 'idc-a', 'token-1', 2, 'running', 1]],
     );
@@ -46,8 +52,10 @@ describe('/v1/drills', () => {
     const { ask, node } = await openListener();
     const begun = await ask(ENDPOINTS.drillBegin, path, { body: evacuation }, 202);
     assert.ok(begun.kind === 'drillStarted');
-    const [group, { drillMoves, history }] = [keyOf('orders-a'), node.store];
-    const [row, record] = [drillMoves.get(group), history.find((one) => one.group === group)];
+    const group = keyOf('orders-a');
+    const { drillMoves, history } = node.store;
+    const row = drillMoves.get(group);
+    const record = history.find((one) => one.group === group);
     assert.ok(row !== undefined && record !== undefined);
     const steps = [
       { step: 'active', wallMs: 1, detail: 'left out' },

@@ -8,7 +8,8 @@ import { closeListeners, openListener } from '../listener-fixture.ts';
 
 afterEach(closeListeners);
 
-const [other, witness] = [nodeName('node-b'), nodeName('node-w')];
+const other = nodeName('node-b');
+const witness = nodeName('node-w');
 const current = { connected: true, release: '1.2.3', featureLevel: FEATURE_LEVEL };
 const post = { method: 'POST' } as const;
 

@@ -24,7 +24,8 @@ it('shares a forecast only among groups whose own would be the same', () => {
   const generation = costs.generation;
   const costWith = (changes: Partial<BrokerGroup>): string => {
     costs.renew(present, 0);
-    const [figures, [group]] = [loop.figures(tier.now), loop.state().groups.values()];
+    const figures = loop.figures(tier.now);
+    const [group] = loop.state().groups.values();
     const value = { ...(group ?? assert.fail()), ...changes };
     const asked = [
       { kind: 'group', value },

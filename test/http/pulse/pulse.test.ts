@@ -80,10 +80,8 @@ describe('the stream of live figures', () => {
 
   it('has the worst groups first, the sums of all, and for each reader those that it asks for', async () => {
     const { node, url, nextFrame } = await open(200);
-    const [one, other] = [
-      await readPulse(url, '?groups=default/many-199,default/none'),
-      await readPulse(url),
-    ];
+    const one = await readPulse(url, '?groups=default/many-199,default/none');
+    const other = await readPulse(url);
     await Promise.all([one.frame('the first frame'), other.frame('the first frame')]);
     node.serverRows = [
       serverRow('many-150', 3, { state: 'down' }),
@@ -248,7 +246,9 @@ describe('the stream of live figures', () => {
   it('gives the loop turns while it works through a large tier', async () => {
     const { node, search } = await open(1_000);
     const { figures } = node;
-    let [inTurn, most, isDone] = [0, 0, false];
+    let inTurn = 0;
+    let most = 0;
+    let isDone = false;
     node.figures = () => {
       inTurn += 1;
       const untilMs = performance.now() + 0.1;
@@ -304,7 +304,8 @@ describe('the search of groups', () => {
 
 describe('the traffic of IDCs', () => {
   it('keeps 15 minutes with their gaps, and the best minute that was measured whole', () => {
-    const [log, idc] = [new TrafficLog(), siteName('idc-a')];
+    const log = new TrafficLog();
+    const idc = siteName('idc-a');
     const note = (second: number, bytesPerSecond: number): void =>
       log.note(new Map([[idc, { masters: 1, unmeasuredMasters: 0, bytesPerSecond }]]), {
         monotonicMs: second * 1_000 + 500,

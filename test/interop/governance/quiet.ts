@@ -55,11 +55,9 @@ async function failOver({ admin }: Ground, parked: Application): Promise<Check> 
 export async function tryQuiet(ground: Ground, minutes: number, progress: Progress): Promise<Check[]> {
   const applicationsOf = (title: string): readonly Application[] =>
     ground.brokers.map((brokers) => new Application(ground, brokers, title, { class: 'S1' }));
-  const [deployed, paused, parked] = [
-    applicationsOf('deployed'),
-    applicationsOf('paused'),
-    applicationsOf('parked'),
-  ];
+  const deployed = applicationsOf('deployed');
+  const paused = applicationsOf('paused');
+  const parked = applicationsOf('parked');
   const busy = [...applicationsOf('steady'), ...deployed, ...paused];
   const checks: Check[] = [];
   const rollOut = () => Promise.all(deployed.map((one) => one.rollOut(ROLLOUT_DOWN_MS)));

@@ -9,7 +9,8 @@ import { JavaProcess } from './java-process.ts';
 export const PROXY_PORT = 8_081;
 
 export function proxyAt({ directory, nameServers }: RocketmqGround, host: Host, jars: Jars): JavaProcess {
-  const [home, file] = [join(directory, `${host.name}-home`), join(directory, `${host.name}.json`)];
+  const home = join(directory, `${host.name}-home`);
+  const file = join(directory, `${host.name}.json`);
   writeFileSync(
     file,
     JSON.stringify({
@@ -19,7 +20,10 @@ export function proxyAt({ directory, nameServers }: RocketmqGround, host: Host, 
     }),
   );
   return new JavaProcess(host, {
-    ...{ jars, home, version: GRPC.proxy.artifact, main: 'org.apache.rocketmq.proxy.ProxyStartup' },
+    jars,
+    home,
+    version: GRPC.proxy.artifact,
+    main: 'org.apache.rocketmq.proxy.ProxyStartup',
     properties: { 'rocketmq.zone': host.site },
     parameters: ['-pc', file, '-n', nameServers],
     says: 'startup successfully',

@@ -113,7 +113,8 @@ export class Traffic {
   /** Ends all of it; every message that was acknowledged is there, and the push consumer got those of its topic. */
   async count(findings: Findings): Promise<void> {
     await Promise.all(this.#flows.map(({ agent, name }) => agent.ask('halt', name)));
-    let [taken, gone] = [0, 0];
+    let taken = 0;
+    let gone = 0;
     for (const flow of this.#flows) {
       const held = (await this.#agent.read(flow.topic)).get(flow.name) ?? new Set();
       const missing = acknowledged(flow).filter(({ n }) => !held.has(n));
@@ -131,7 +132,8 @@ export class Traffic {
   #tellGone(flow: Flow, { row, fromMs }: Span, missing: readonly Sent[], findings: Findings): void {
     const next = this.#spans.find((span) => span.fromMs > fromMs)?.fromMs ?? Number.POSITIVE_INFINITY;
     const ofRow = missing.filter(({ atMs }) => atMs >= fromMs && atMs < next);
-    const [first, last] = [ofRow.at(0), ofRow.at(-1)];
+    const first = ofRow.at(0);
+    const last = ofRow.at(-1);
     if (first === undefined || last === undefined) return;
     const shown = ofRow.slice(0, SHOWN).map(({ n }) => n);
     findings.wrong.push(

@@ -67,7 +67,8 @@ async function waitsForLateWrites(ground: Ground): Promise<void> {
 
 export async function abortsReopen(ground: Ground): Promise<Check[]> {
   const options = ground.kafka.stock;
-  const [admin, producer] = [new Admin(options), new Producer(options)];
+  const admin = new Admin(options);
+  const producer = new Producer(options);
   const onKafka = (topic: string): Plain => {
     let last = 0n;
     return {

@@ -31,7 +31,8 @@ export class Stage {
 
   async declare(limits: { readonly topic?: object; readonly group?: object } = {}): Promise<void> {
     const { plain, ordered } = this;
-    const [queues, retry] = [{ [PLACES[this.kind]]: 2 }, { maxAttempts: 3, firstRetry: '100ms' }];
+    const queues = { [PLACES[this.kind]]: 2 };
+    const retry = { maxAttempts: 3, firstRetry: '100ms' };
     await this.ground.apply(plain, {
       bounds: { backlog: 5 },
       topics: { [plain]: { queues, limits: limits.topic }, [ordered]: { queues, order: true } },
@@ -158,7 +159,8 @@ async function makesDeadLetters(stage: Stage): Promise<void> {
 const delays =
   (isOrdered: boolean, given: readonly Kind[]) =>
   async (stage: Stage): Promise<void> => {
-    const [id, sentMs] = [`delayed-${isOrdered}`, performance.now()];
+    const id = `delayed-${isOrdered}`;
+    const sentMs = performance.now();
     const outcomes = await stage.access.send(isOrdered ? stage.ordered : stage.plain, [
       { id, key: 'k', body: Buffer.from('x'), delayMs: DELAY_MS },
     ]);
@@ -218,7 +220,11 @@ async function startsLate({ ground, kind, plain, access }: Stage): Promise<void>
   const [consumerGroup, events]: [string, string[]] = [`${plain}-late`, []];
   await ground.pollux(`consumer-group add ${consumerGroup} --topic ${plain}`);
   const consumer = new Consumer({
-    ...{ nodes: ground.redis.tier.urls, idc: 'idc-a', topic: plain, consumerGroup, startFrom: 'latest' },
+    nodes: ground.redis.tier.urls,
+    idc: 'idc-a',
+    topic: plain,
+    consumerGroup,
+    startFrom: 'latest',
     handler: () => void events.push('handled'),
     onEvent: (event) => void events.push(event.type === 'problem' ? event.code : event.type),
   });

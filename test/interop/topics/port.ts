@@ -307,10 +307,8 @@ async function claimsNoPause(subject: Subject): Promise<void> {
   const leave = await stock.join(topic);
   try {
     await eventually('the stock consumer is a member', async () => (await flow(topic)).members?.length === 1);
-    const [ofStock, ofNobody] = [
-      run(`consumer-group pause ${topic} --wait`),
-      run(`consumer-group pause ${group} --wait`),
-    ];
+    const ofStock = run(`consumer-group pause ${topic} --wait`);
+    const ofNobody = run(`consumer-group pause ${group} --wait`);
     ofStock.catch(() => undefined);
     assert.match(await ofNobody, /it has stopped no handler/);
     if (stock.kind === 'rocketmq') {

@@ -82,7 +82,8 @@ export class Program {
       account.repeats += 1;
       return;
     }
-    const [number, newest] = [Number(body), this.#newest.get(key) ?? 0];
+    const number = Number(body);
+    const newest = this.#newest.get(key) ?? 0;
     if (number !== newest + 1) this.disorders.push(`${id} came after ${key}-${newest}, from ${group}`);
     this.#newest.set(key, Math.max(number, newest));
     this.#seen.add(id);

@@ -12,7 +12,8 @@ import { checked, type Ground, PLACES } from './ground.ts';
 
 /** One topic with a consumer group of the same name, and the commands about both. */
 function subjectOf({ redis: { admin }, rocketmq, pollux }: Ground, cluster: string, topic: string) {
-  const [java, query] = [rocketmq.agents['idc-a'], { cluster }];
+  const java = rocketmq.agents['idc-a'];
+  const query = { cluster };
   const run = (line: string) => pollux(`${line} --cluster ${cluster}`);
   return {
     java,
@@ -57,7 +58,9 @@ async function throughSdk(ground: Ground, cluster: string, topic: string, order:
   const got: string[] = [];
   const timesOf = (id: string) => got.filter((one) => one === id).length;
   const consumer = new Consumer({
-    ...{ ...client, topic, consumerGroup: topic },
+    ...client,
+    topic,
+    consumerGroup: topic,
     handler: ({ id }) => {
       got.push(id);
       if (id.startsWith('bad') && timesOf(id) === 1) throw new Error('fails once');
@@ -103,7 +106,8 @@ async function throughSdk(ground: Ground, cluster: string, topic: string, order:
         (await letters()).find(({ messageId }) => messageId === id),
         id,
       ).id;
-    const [first, second] = [await idOf('bad-1'), await idOf('bad-2')];
+    const first = await idOf('bad-1');
+    const second = await idOf('bad-2');
     assert.match(await run(`topic dead-letters show ${topic} ${topic} ${first}`), /key: +k\n.*sdk 0/s);
     const stateOf = async (id: string) =>
       (await find(id))[0]?.deliveries.find(({ consumerGroup }) => consumerGroup === topic)?.state;

@@ -7,7 +7,9 @@ import type { Check } from '../governance/results.ts';
 import type { Progress } from '../progress.ts';
 import { type Ground, KINDS, PLACES } from './ground.ts';
 
-const [CALLERS, ROUNDS, ROUND_MS] = [64, 4, 2_500];
+const CALLERS = 64;
+const ROUNDS = 4;
+const ROUND_MS = 2_500;
 const BODY = 'x'.repeat(100);
 const ignore = (): void => undefined;
 

@@ -51,7 +51,9 @@ async function besideJava(
   [sdk, gateway]: readonly [Access, Access],
   url: string,
 ): Promise<void> {
-  const [topic, java, { admin, tier }] = ['tags-java', ground.rocketmq.agents['idc-b'], ground.redis];
+  const topic = 'tags-java';
+  const java = ground.rocketmq.agents['idc-b'];
+  const { admin, tier } = ground.redis;
   const got: Got[] = [];
   const stop = gateway.consume(topic, (one) => void got.push(one), ['paid']);
   try {

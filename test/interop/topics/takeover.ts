@@ -49,7 +49,8 @@ async function alertsOf({ redis }: Ground, application: string): Promise<string>
 }
 
 async function findsTransactions(ground: Ground, progress: Progress): Promise<void> {
-  const [topic, java] = ['transfers', javaOf(ground)];
+  const topic = 'transfers';
+  const java = javaOf(ground);
   await declare(ground, topic);
   const statesOf = async (text: string): Promise<string> => {
     const { messages } = taken(
@@ -79,7 +80,9 @@ async function findsTransactions(ground: Ground, progress: Progress): Promise<vo
 }
 
 async function ignoresBroadcasting(ground: Ground): Promise<void> {
-  const [name, java, { admin }] = ['prices', javaOf(ground), ground.redis];
+  const name = 'prices';
+  const java = javaOf(ground);
+  const { admin } = ground.redis;
   await declare(ground, name, fileOf(name, { age: '5s' }));
   const members = async (): Promise<string> =>
     String(
@@ -106,7 +109,8 @@ async function ignoresBroadcasting(ground: Ground): Promise<void> {
 
 /** The two members of the SDK have the same name, as two processes on one host do. On RocketMQ the third is a stock one. */
 async function missesMember(ground: Ground, kind: Kind): Promise<void> {
-  const [name, java] = [`crew-${kind}`, javaOf(ground)];
+  const name = `crew-${kind}`;
+  const java = javaOf(ground);
   const minMembers = kind === 'rocketmq' ? 3 : 2;
   const { consumerGroups } = fileOf(name, { minMembers });
   await declare(ground, name, { topics: { [name]: { queues: { [PLACES[kind]]: 2 } } }, consumerGroups });
@@ -136,7 +140,8 @@ async function missesMember(ground: Ground, kind: Kind): Promise<void> {
 }
 
 async function reportsOldClients(ground: Ground): Promise<void> {
-  const [name, { sites, jars, nameServers, directory }] = ['legacy', ground.rocketmq];
+  const name = 'legacy';
+  const { sites, jars, nameServers, directory } = ground.rocketmq;
   await declare(ground, name);
   const old = await Agent.start(await sites.host('idc-b', name), {
     jars,
@@ -180,7 +185,8 @@ async function readByStock(ground: Ground, name: string, count: number): Promise
 }
 
 async function keepsRetries(ground: Ground): Promise<void> {
-  const [name, java] = ['adopted', javaOf(ground)];
+  const name = 'adopted';
+  const java = javaOf(ground);
   await declare(ground, name);
   await java.join(name, { group: name, topic: name, style: 'together', allocation: 'stock' });
   await java.send(name, name, { count: 1 });

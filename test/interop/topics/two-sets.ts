@@ -12,7 +12,8 @@ const COUNT = 200;
 const DELAY_MS = 3_000;
 
 export async function throughGateway(ground: Ground): Promise<void> {
-  const [{ tier }, java] = [ground.redis, ground.rocketmq.agents['idc-b']];
+  const { tier } = ground.redis;
+  const java = ground.rocketmq.agents['idc-b'];
   const queues = { 'set-a': 2, 'set-b': 2 };
   const sections = {
     cluster: CLUSTER,

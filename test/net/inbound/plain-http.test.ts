@@ -89,7 +89,8 @@ describe('plain HTTP where TLS is enforced', () => {
 
   it('gets no answer to a second request on the connection of a health check', async () => {
     const { url } = await enforcingNode('none');
-    const [check, second] = [request('GET /healthz'), request('GET /v1/status')];
+    const check = request('GET /healthz');
+    const second = request('GET /v1/status');
     assert.equal(await answerTo(url, check + second), PASSES);
     assert.equal(await answerTo(url, check, second), PASSES);
   });
@@ -99,7 +100,10 @@ describe('plain HTTP where TLS is enforced', () => {
       clients: { nodes: [(await openListener()).url], cluster: 'default' },
       audit: () => undefined,
       advertised: '127.0.0.1:1',
-      ...{ tls: () => certificates, version: '0.0.0', onEvent: () => undefined, onBug: assert.ifError },
+      tls: () => certificates,
+      version: '0.0.0',
+      onEvent: () => undefined,
+      onBug: assert.ifError,
     });
     t.after(() => gateway.stop());
     const url = await gateway.listen('127.0.0.1', 0);

@@ -308,7 +308,8 @@ describe('write queue', () => {
   test('a write begins within the call where nothing is before it, and else when that has ended', async () => {
     const begun: string[] = [];
     const queue = new WriteQueue();
-    const [one, two] = [held(begun, 'one'), held(begun, 'two')];
+    const one = held(begun, 'one');
+    const two = held(begun, 'two');
     const first = queue.add(one.write);
     assert.deepEqual(begun, ['one']);
     const second = queue.add(two.write);

@@ -12,7 +12,9 @@ import { temporaryDirectory } from '../temporary-directory.ts';
 
 const CHUNKS = 4;
 const large = (index: number): RaftSnapshot => snapshotAt(index, 1, CHUNKS * LIMITS.snapshotRecordBytes - 1);
-const [present, own, leaders] = [large(2), large(5), large(50)];
+const present = large(2);
+const own = large(5);
+const leaders = large(50);
 
 /** After `work` and a restart, the log has `expected` and no chunk of another snapshot. */
 async function assertLeaves(expected: RaftSnapshot, work: (log: DiskLog) => Promise<unknown>): Promise<void> {

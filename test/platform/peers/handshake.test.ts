@@ -43,7 +43,8 @@ describe('peer handshake', () => {
   });
 
   it('cannot be given the same bytes with another boundary between the hellos', () => {
-    const [one, other] = [Buffer.from('ab'), Buffer.from('c')];
+    const one = Buffer.from('ab');
+    const other = Buffer.from('c');
     const moved = { dialler: Buffer.from('a'), acceptor: Buffer.from('bc') };
     const proof = proofOf('secret', 'dialler', { dialler: one, acceptor: other });
     assert.notDeepEqual(proof, proofOf('secret', 'dialler', moved));

@@ -28,7 +28,8 @@ const tlsOf = (mode: PeerTls['mode'] | null, name = 'node'): PeerTls | null =>
 async function pair(t: TestContext, ofA: PeerTls | null, ofB: PeerTls | null) {
   const network = tcpNetwork();
   t.after(network.dispose);
-  const [a, b] = [network.open(A, { tls: ofA }), network.open(B, { tls: ofB })];
+  const a = network.open(A, { tls: ofA });
+  const b = network.open(B, { tls: ofB });
   await b.start();
   return { a, b, network, link: () => a.peers().get(B) };
 }

@@ -14,7 +14,9 @@ import { appendOf, entries, timeoutNow } from '../peer-message-samples.ts';
 import { acceptOnce, ended, join, LOOPBACK, rawPeer, tcpNetwork } from '../tcp-peers.ts';
 import { describeTransport, reach, receiverOf } from '../transport-contract.ts';
 
-const [a, b, c] = [nodeName('idc-a-1'), nodeName('idc-b-1'), nodeName('witness-1')];
+const a = nodeName('idc-a-1');
+const b = nodeName('idc-b-1');
+const c = nodeName('witness-1');
 
 describeTransport('TCP transport', tcpNetwork);
 
@@ -32,7 +34,8 @@ describe('TCP transport: who is let in', () => {
   const startPair = async (first: Partial<TcpTransportOptions>, second: Partial<TcpTransportOptions>) => {
     const one = network.open(a, first);
     const other = network.open(b, second);
-    const [atOne, atOther] = [receiverOf(one), receiverOf(other)];
+    const atOne = receiverOf(one);
+    const atOther = receiverOf(other);
     await Promise.all([one.start(), other.start()]);
     return { one, other, atOne, atOther };
   };
@@ -361,7 +364,8 @@ describe('TCP transport: news gives way', () => {
   it('writes an append that only announces a commit after the answers of its turn, and with entries that follow it', async () => {
     const network = tcpNetwork();
     try {
-      const [one, other] = [network.open(a), network.open(b)];
+      const one = network.open(a);
+      const other = network.open(b);
       const atOther = receiverOf(other);
       await Promise.all([one.start(), other.start()]);
       await reach(one, b, atOther, 1);

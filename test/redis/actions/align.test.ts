@@ -77,10 +77,8 @@ test('every compared setting is found to differ, and is carried over unless it n
   });
   const { settings } = await pictureOf(slave);
   const config = UNUSUAL.filter((line) => nameIn(line) in settings);
-  const [model, before] = [
-    await profileOf(await serverFor(t, { config: [OBSERVER, ...config] })),
-    await profileOf(slave),
-  ];
+  const model = await profileOf(await serverFor(t, { config: [OBSERVER, ...config] }));
+  const before = await profileOf(slave);
   const differences = differencesOf(model, before).filter(({ code }) => code === 'settingDiffers');
   assert.deepEqual(
     differences.map(({ what }) => what),

@@ -85,9 +85,11 @@ test('settings that were changed by hand are named with what they should be, and
 
 test('a slave that evicts keys in the middle of a check is reported, although the check repairs it', async (t) => {
   const group = await managedGroup(t, { slaves: 1, config });
-  const [slave, target] = [group.slaves[0], group.slaveTargets[0]];
+  const slave = group.slaves[0];
+  const target = group.slaveTargets[0];
   assert.ok(slave && target);
-  const [atMaster, atSlave] = [group.master.client(OPERATOR), slave.client(OPERATOR)];
+  const atMaster = group.master.client(OPERATOR);
+  const atSlave = slave.client(OPERATOR);
   await atMaster.set('key', 'value');
   await atMaster.wait(1, 0);
   const evicting: OpenConnection = async (settings) => {

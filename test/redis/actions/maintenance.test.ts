@@ -35,7 +35,8 @@ const BACKUP: Reader = {
 
 test('a reader stays at a slave through a grant, and has no user on any master', async (t) => {
   const { driver, master, masterTarget, slaves, slaveTargets } = await managedGroup(t, { slaves: 1 });
-  const [slave, target] = [must(slaves[0], 'a slave'), must(slaveTargets[0], 'a slave')];
+  const slave = must(slaves[0], 'a slave');
+  const target = must(slaveTargets[0], 'a slave');
   const admit = maintenance({ kind: 'admitReaders', readers: [BACKUP] });
   for (const server of [masterTarget, target])
     assert.equal((await control(driver, server, admit)).kind, 'done');
@@ -62,8 +63,11 @@ test('a reader stays at a slave through a grant, and has no user on any master',
 });
 
 test("an unknown server at a reader's address is left alone", async (t) => {
-  const [driver, stranger] = [createTestDriver(t), await serverFor(t)];
-  const [other, target, client] = [await serverFor(t), targetOf(stranger, 'reader'), stranger.client()];
+  const driver = createTestDriver(t);
+  const stranger = await serverFor(t);
+  const other = await serverFor(t);
+  const target = targetOf(stranger, 'reader');
+  const client = stranger.client();
   const reader: Reader = {
     ...BACKUP,
     role: 'replica',

@@ -25,7 +25,8 @@ test('a server proves by itself where an address leads, and is as before afterwa
     const { problems, warnings = [] } = outcome.inspection;
     return [...problems, ...warnings].map(({ code }) => code).filter((code) => /reach/i.test(code));
   };
-  const [right, wrong] = [`127.0.0.2:${other.port}`, empty.address];
+  const right = `127.0.0.2:${other.port}`;
+  const wrong = empty.address;
   await linked();
   assert.deepEqual(await findings(slave, wrong, false), [], 'a plan tries nothing');
   assert.deepEqual(await findings(slave, right), []);

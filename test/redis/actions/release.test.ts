@@ -76,7 +76,11 @@ async function adopted(t: TestContext, config: readonly string[]) {
   await controlDone(driver, target, { kind: 'revoke', killClients: false, prepare: true });
   const order: ReleaseOrder = { asFound, login: null, includedUsers: [], role: { kind: 'unchanged' } };
   return {
-    ...{ server, driver, target, asFound, ask },
+    server,
+    driver,
+    target,
+    asFound,
+    ask,
     release: (change: Partial<ReleaseOrder> = {}) =>
       controlDone(driver, target, { kind: 'release', order: { ...order, ...change } }),
     may: async (user: string, line: string) =>

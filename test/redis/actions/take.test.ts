@@ -38,7 +38,8 @@ const takeOf = ({ report }: ServerIdentity) =>
   }) as const;
 
 test('an open server gives no evidence until it is taken', async (t) => {
-  const [server, driver] = [await serverFor(t), createTestDriver(t)];
+  const server = await serverFor(t);
+  const driver = createTestDriver(t);
   const probed = async () => (await driver.probeFresh(declared(server), WAIT_LIMIT_MS)).outcome.kind;
   assert.equal(await probed(), 'refused');
   await controlDone(driver, declared(server), takeOf(await identityOf(driver, server)));
@@ -46,7 +47,8 @@ test('an open server gives no evidence until it is taken', async (t) => {
 });
 
 test('another process than the identified one is not touched', async (t) => {
-  const [server, driver] = [await serverFor(t), createTestDriver(t)];
+  const server = await serverFor(t);
+  const driver = createTestDriver(t);
   const take = takeOf(await identityOf(driver, server));
   await server.kill();
   await server.start();
@@ -55,7 +57,8 @@ test('another process than the identified one is not touched', async (t) => {
 });
 
 test('a server that cannot write its file is fenced all the same', async (t) => {
-  const [server, driver] = [await serverFor(t, { withFile: false }), createTestDriver(t)];
+  const server = await serverFor(t, { withFile: false });
+  const driver = createTestDriver(t);
   const take = takeOf(await identityOf(driver, server));
   assert.match(inspect(await control(driver, declared(server), take)), /noConfigFile/);
   await assert.rejects(server.client().set('k', '1'), /READONLY/);

@@ -223,7 +223,8 @@ test('one broker is asked so many things at once, and no more; the others are no
 });
 
 test('addresses that never answered leave room for brokers that did', async (t) => {
-  const [{ broker: known }, { broker: silent }] = [await brokerFor(t), await brokerFor(t)];
+  const { broker: known } = await brokerFor(t);
+  const { broker: silent } = await brokerFor(t);
   const port = driver({ mostRequests: 2 });
   t.after(() => port.close());
   await port.ask(known.address, PROBE, LONG_MS);

@@ -9,7 +9,8 @@ import { BrokerCaller } from '../../support/broker-caller.ts';
 import { eventually } from '../../support/eventually.ts';
 import { openListener } from './open-listener.ts';
 
-const [HOLDER, CLAIMANT] = ['10.1.0.7:10911', '10.2.0.7:10911'];
+const HOLDER = '10.1.0.7:10911';
+const CLAIMANT = '10.2.0.7:10911';
 const LIVES: BrokerAnswer = { kind: 'answeredError', code: 1, remark: 'not in controller mode' };
 
 async function withMaster(t: TestContext, stateVersion = 0) {
@@ -22,7 +23,8 @@ async function withMaster(t: TestContext, stateVersion = 0) {
   const { node, client } = await openListener(t, {}, undefined, { brokers: { ask }, clock });
   const at = async (address: string) =>
     new BrokerCaller(await client(), { cluster: 'C', name: 'broker-a', address });
-  const [holder, claimant] = [await at(HOLDER), await at(CLAIMANT)];
+  const holder = await at(HOLDER);
+  const claimant = await at(CLAIMANT);
   await holder.register({ stateVersion });
   const isProbed = () => eventually('the holder is probed', () => world.probes > 0);
   return {

@@ -12,7 +12,8 @@ describe('ReadyAnswers', () => {
       made += 1;
       return answerOf(made);
     };
-    const [about, changed] = [{}, {}];
+    const about = {};
+    const changed = {};
     const first = ready.answer({ brokersRevision: 1 }, 'orders', about, make);
     assert.equal(ready.answer({ brokersRevision: 1 }, 'orders', about, make), first);
     assert.equal(ready.answer({ brokersRevision: 1 }, 'orders', changed, make).body?.length, 2);

@@ -93,7 +93,8 @@ for (const level of [0, FEATURE_LEVEL]) {
 
     it('cost one commit where one part has changed; a version without a change is committed the second time', async (t) => {
       const { node, register, isRouted } = await opened(t, { level });
-      const [first, second] = [numbered(100, 'a'), numbered(100, 'b')];
+      const first = numbered(100, 'a');
+      const second = numbered(100, 'b');
       const counterInState = () => node.store.registrations.get(A.address)?.dataVersion.counter;
       for (const topics of [first, second]) await register({ topics, counter: 1 });
       for (const topics of [first, [...second, 'new']]) await register({ topics, counter: 2 });
@@ -120,7 +121,8 @@ for (const level of [0, FEATURE_LEVEL]) {
 }
 
 describe('a long body that comes again with another data version', () => {
-  const [first, second] = [numbered(1_000, 'a'), numbered(1_000, 'b')];
+  const first = numbered(1_000, 'a');
+  const second = numbered(1_000, 'b');
 
   it('costs no commit if it is a part, and the part behind it brings the change', async (t) => {
     const { node, register, isRouted } = await opened(t);
@@ -200,7 +202,8 @@ describe('an odd topic', () => {
   it('of a broker that splits its table is forgotten once no part has had it for a while', async (t) => {
     const { node, register, set } = await opened(t);
     await register({ topics: ['A', 'B', TOO_LONG] });
-    const [noted, restarted] = [set(), new LeftOutTopics()];
+    const noted = set();
+    const restarted = new LeftOutTopics();
     assert.ok(noted?.leftOut !== undefined);
     const notes = [0, 149_000, 150_000].map((nowMs) =>
       restarted.noteAfter(node.store, noted, { leftOut: [], isWhole: false }, nowMs),

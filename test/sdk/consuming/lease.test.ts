@@ -13,7 +13,8 @@ test('another thread renews the lease while a handler blocks the event loop', as
   const standby = systemStandbys({})();
   let hasRenewed = false;
   const handler = (): void => {
-    const [before, untilMs] = [renewals(), performance.now() + WAIT_LIMIT_MS];
+    const before = renewals();
+    const untilMs = performance.now() + WAIT_LIMIT_MS;
     while (!hasRenewed && performance.now() < untilMs) {
       Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 100);
       hasRenewed = renewals() >= before + 4 && Number.isFinite(standby.renewedMsAgo());
@@ -32,7 +33,8 @@ test('another thread renews the lease while a handler blocks the event loop', as
 
 test('signals are aborted only once the standby has stopped renewing too', async (t) => {
   const { join, write } = await startStage(t);
-  let [looks, agoMs] = [0, 300];
+  let looks = 0;
+  let agoMs = 300;
   const renewedMsAgo = (): number => {
     looks += 1;
     return agoMs;

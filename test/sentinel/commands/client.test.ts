@@ -9,7 +9,9 @@ const NO_PERMISSION = /^-NOPERM /;
 describe('CLIENT LIST and CLIENT KILL by filters', () => {
   it('shows and ends those that all filters fit, for an operator', async (t) => {
     const { client } = await openListener(t);
-    const [operator, listening, idle] = [await client(), await client(), await client()];
+    const operator = await client();
+    const listening = await client();
+    const idle = await client();
     await operator.ask('AUTH', TOKEN);
     await listening.ask('SUBSCRIBE', 'x');
     await idle.ask('CLIENT', 'SETNAME', 'idle');
@@ -32,7 +34,8 @@ describe('CLIENT LIST and CLIENT KILL by filters', () => {
 
   it('lets who may only look see and end nobody but himself', async (t) => {
     const { client } = await openListener(t);
-    const [one, other] = [await client(), await client()];
+    const one = await client();
+    const other = await client();
     await other.ask('SUBSCRIBE', 'x');
     assert.equal(await one.ask('CLIENT', 'LIST', 'TYPE', 'pubsub'), '$0\r\n\r\n');
     assert.match(await one.ask('CLIENT', 'KILL', 'TYPE', 'pubsub'), NO_PERMISSION);
@@ -44,7 +47,8 @@ describe('CLIENT LIST and CLIENT KILL by filters', () => {
 
 it('CLIENT PAUSE holds the commands of others until an operator ends it', async (t) => {
   const { client } = await openListener(t);
-  const [operator, other] = [await client(), await client()];
+  const operator = await client();
+  const other = await client();
   assert.match(await other.ask('CLIENT', 'PAUSE', '60000'), NO_PERMISSION);
   await operator.ask('AUTH', TOKEN);
   await operator.ask('CLIENT', 'PAUSE', '60000');

@@ -29,7 +29,8 @@ test('a node that is cut off keeps only the subscribers who see a master that it
   await (await client()).ask('SUBSCRIBE', '+switch-master');
   await eventually('the earlier subscriber is disconnected', () => ended.length === 1);
 
-  const [served, unserved] = [await client(), await client()];
+  const served = await client();
+  const unserved = await client();
   await served.ask('SUBSCRIBE', '+switch-master');
   await unserved.ask('AUTH', 'shop', 'x');
   assert.match(await unserved.ask('PSUBSCRIBE', '*'), /^\*3\r\n\$10\r\npsubscribe/);

@@ -78,11 +78,9 @@ test('the successor of a dead master is announced once its clients have reconnec
 
 test('moves that closely follow another one are announced once all clients have reconnected', (t) => {
   const { step, planned, promote, activate, told, notices, group } = noticed(t, true);
-  const [key, before, fencing] = [
-    groupKey(clusterName('main'), groupName('other')),
-    group(),
-    planned(second),
-  ];
+  const key = groupKey(clusterName('main'), groupName('other'));
+  const before = group();
+  const fencing = planned(second);
   const beginOtherMove = (): void => notices.follow('other', { ...before, key }, { ...fencing, key });
   beginOtherMove();
   assert.equal(told.splice(0).length, 1);

@@ -160,13 +160,15 @@ export class Strikes {
         forgetConnections(this.#tier);
         return true;
       case 'attachByHand': {
-        const [server, master] = [serverOf(fault.victim), serverOf(fault.to)];
+        const server = serverOf(fault.victim);
+        const master = serverOf(fault.to);
         if (server === null || master === null || server === master) return false;
         orderByHand(this.#tier, server, ['REPLICAOF', '127.0.0.1', String(master.port)]);
         return true;
       }
       case 'failoverByHand': {
-        const [server, target] = [serverOf(fault.victim), serverOf(fault.to)];
+        const server = serverOf(fault.victim);
+        const target = serverOf(fault.to);
         if (server === null || target === null || server === target) return false;
         const force = fault.force ? ['FORCE'] : [];
         const order = ['FAILOVER', 'TO', '127.0.0.1', String(target.port), ...force];

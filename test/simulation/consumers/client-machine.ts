@@ -223,7 +223,8 @@ function passReport(
 
 function routeAt(node: SimulatedNode, topic: string, idc: SiteName): Result<RouteAnswer> {
   if (!node.isRunning || node.isPaused) return noAnswer(node);
-  const [loop, now] = [node.loop(), node.clock.now()];
+  const loop = node.loop();
+  const now = node.clock.now();
   const query = { cluster: CLUSTER, topic: topicName(topic), idc };
   const route = routeOf(loop.state(), query, { index: loop.routesRevision(), stale: !loop.isCurrent(now) });
   if (!route.ok) return route;

@@ -245,7 +245,11 @@ export class ConsumerLife {
         });
       const mirror = new StateMirror({ self: name, clock, pull, submit });
       const ports = {
-        ...{ nodeApi: mirror, clock: mirror.clock, catalog: mirror.catalog, timers, logger: { warn: note } },
+        nodeApi: mirror,
+        clock: mirror.clock,
+        catalog: mirror.catalog,
+        timers,
+        logger: { warn: note },
         settings: { steeringSecret: STEERING_SECRET, tls: null },
         timing: { ...MAINTENANCE_TIMING, ...MAINTENANCE_TIMES },
         openConnection: modelConnections(timers, tier.servers, name),
@@ -382,7 +386,8 @@ export class ConsumerLife {
     const { key } = event;
     this.#unfinished.add(event);
     for (const [at, { producer: number, pauseMs, delayMs, ...handling }] of event.messages.entries()) {
-      const [id, producer] = [`${key}${at + 1}`, this.#producer(number)];
+      const id = `${key}${at + 1}`;
+      const producer = this.#producer(number);
       await producer.pause(pauseMs);
       this.#handlings.set(id, handling);
       if (at > 0) this.#predecessors.set(id, `${key}${at}`);

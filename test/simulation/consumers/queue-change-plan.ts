@@ -61,15 +61,23 @@ export function drawQueueChangePlan(seed: number): ConsumerPlan {
     .slice(0, dice.chance(0.3) ? 2 : 1)
     .map((name) => ({ name, isTopicDeclared: true, maxAttempts: 3, whenOrdered: 'wait', maxInFlight: 64 }));
   const join = (consumerGroup: string, atMs: number, idc: string): ConsumerEvent => ({
-    ...{ atMs, kind: 'join', consumerGroup, name: `pod-${within(dice, 1, 4)}`, clockRate: 1 },
+    atMs,
+    kind: 'join',
+    consumerGroup,
+    name: `pod-${within(dice, 1, 4)}`,
+    clockRate: 1,
     idc: isFull ? idc : 'idc-a',
   });
   const changeMs = within(dice, 1_500, 3_000);
   // Slow handlers leave a backlog in the old queues, and the last message of a key comes after they have retired.
   const conversation = (key: string): ConsumerEvent => ({
-    ...{ atMs: within(dice, 0, 1_000), kind: 'converse', key },
+    atMs: within(dice, 0, 1_000),
+    kind: 'converse',
+    key,
     messages: [300, 300, 600, 600, 900, 2_500, 14_000].map((longestMs) => ({
-      ...{ producer: within(dice, 0, 1), pauseMs: within(dice, longestMs / 2, longestMs * 1.5), failures: 0 },
+      producer: within(dice, 0, 1),
+      pauseMs: within(dice, longestMs / 2, longestMs * 1.5),
+      failures: 0,
       takesMs: dice.pick([0, 300, 2_000]),
       delayMs: !isOrdered && dice.chance(0.15) ? within(dice, 1, 25_000) : 0,
     })),
@@ -88,7 +96,11 @@ export function drawQueueChangePlan(seed: number): ConsumerPlan {
   if (dice.chance(0.2))
     events.push({ atMs: changeMs + within(dice, 0, 3_000), kind: 'crashMember', member: 0 });
   return consumerPlanSchema.parse({
-    ...{ seed, ...tier, brokers: { ...tier.brokers, groups }, upgrade: 'first', faultsMs: FAULTS_MS },
+    seed,
+    ...tier,
+    brokers: { ...tier.brokers, groups },
+    upgrade: 'first',
+    faultsMs: FAULTS_MS,
     faults: drawFaults(dice, isFull),
     topic: { queuesPerGroup: within(dice, 1, 2), isOrdered, keepMs: 0 },
     consumerGroups,

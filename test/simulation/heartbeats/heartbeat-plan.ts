@@ -66,7 +66,11 @@ function drawShortFaults(seed: number): HeartbeatPlan {
     .filter(({ strike }) => 'world' in strike)
     .map(({ atMs, strike }) => ({ atMs, strike }));
   return heartbeatPlanSchema.parse({
-    ...{ seed, timing, tickIntervalMs, weather, sites },
+    seed,
+    timing,
+    tickIntervalMs,
+    weather,
+    sites,
     policy: dice.pick(['any-one', 'any-one', 'majority', 'cross-idc', 'all']),
     onShortage: dice.pick(['block', 'degrade']),
     hasCarelessAdapter: dice.chance(0.3),

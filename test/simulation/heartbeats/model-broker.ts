@@ -199,7 +199,8 @@ export class ModelBroker {
 
   /** One turn of the heartbeat loop for this node. Without an answer the role stays as it is (rule 8). */
   #report(process: Process, node: SimulatedNode): void {
-    const [heartbeat, sentMs] = [this.#heartbeat(), this.#nowMs];
+    const heartbeat = this.#heartbeat();
+    const sentMs = this.#nowMs;
     let isOver = false;
     const end = (orders: HeartbeatOrders | null): void => {
       if (isOver) return;
@@ -289,7 +290,8 @@ export class ModelBroker {
     const { orders } = this.#memory;
     if (orders?.follow == null) return;
     const upstream = this.#setting.broker(orders.follow.replica);
-    const [offset, ownLineage] = [this.log.length, this.#lineage];
+    const offset = this.log.length;
+    const ownLineage = this.#lineage;
     this.#send(upstream, () => {
       if (upstream.#memory.orders?.accept.includes(this.id) !== true || upstream.#lineage !== ownLineage)
         return;

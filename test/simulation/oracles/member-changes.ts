@@ -103,7 +103,8 @@ export function memberChanges(): Oracle {
     stepped(node, input) {
       const { appliedIndex, members } = node.loop().state();
       if (input.kind !== 'persisted' || members.size === 0) return;
-      const [held, decided] = [votersIn([...members.values()]), votersIn(overview.members.at(appliedIndex))];
+      const held = votersIn([...members.values()]);
+      const decided = votersIn(overview.members.at(appliedIndex));
       demand(
         differing(held, decided).length === 0,
         'one configuration for each index',

@@ -403,7 +403,8 @@ export class Life {
     this.world.at(RELEASE_EVERY_MS, () => {
       this.#releaseRetained(group);
       const { key, byReplica } = group;
-      const [leader, committed] = [this.world.leader(), this.committed.of(key)];
+      const leader = this.world.leader();
+      const committed = this.committed.of(key);
       const replica = leader
         ?.loop()
         .alerts()

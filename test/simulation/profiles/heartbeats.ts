@@ -35,7 +35,8 @@ import { demand } from '../world/violation.ts';
 import { World } from '../world/world.ts';
 import type { LifeReport, OnNote, Profile } from './profile.ts';
 
-const [CLUSTER, NAME] = [clusterName('main'), groupName('logs')];
+const CLUSTER = clusterName('main');
+const NAME = groupName('logs');
 const KEY = groupKey(CLUSTER, NAME);
 const WRITE_EVERY_MS = 90;
 /** A broker that has not truncated may stay in the sync set, so the operator looks at the alerts before the last check. */
@@ -79,7 +80,12 @@ class Run {
     const turns = new Turns();
     this.#plan = plan;
     this.#world = new World({
-      ...{ seed, size: 3, timing, tickIntervalMs, weather, drivers },
+      seed,
+      size: 3,
+      timing,
+      tickIntervalMs,
+      weather,
+      drivers,
       oracles: [
         { decided: (node) => this.#decided(node.loop().state().groups.get(KEY)) },
         ...consensusOracles(timing.electionTimeoutMs),
@@ -186,8 +192,16 @@ class Run {
   #declare(): void {
     const { policy, onShortage } = this.#plan;
     const declaration: GroupDeclaration = {
-      ...{ cluster: CLUSTER, name: NAME, kind: 'http', watchOnly: false, preferredMaster: null },
-      ...{ policy, onShortage, timeFenceSeconds: 2, detectionMs: 1_000, cooldownMs: 0 },
+      cluster: CLUSTER,
+      name: NAME,
+      kind: 'http',
+      watchOnly: false,
+      preferredMaster: null,
+      policy,
+      onShortage,
+      timeFenceSeconds: 2,
+      detectionMs: 1_000,
+      cooldownMs: 0,
       replicas: this.#brokers.map(({ id, site }, position) => {
         const endpoints = { client: `${id}:9000`, replication: `${id}:9000`, announced: null };
         return { id, site, endpoints, priority: position + 1 };
@@ -275,7 +289,8 @@ class Run {
 
   /** An operator does what the alerts ask after an adapter has lied, or has not truncated. */
   #correctAdapters(): void {
-    const [leader, group] = [this.#world.leader(), this.#group];
+    const leader = this.#world.leader();
+    const group = this.#group;
     if (leader === null || group === undefined) return;
     for (const { name, message, subject } of leader.loop().alerts()) {
       const broker = this.#brokers.find(({ id }) => id === subject.server);
@@ -306,7 +321,8 @@ class Run {
 
   /** Waits until the group is whole and every broker has a new acknowledged write, and then compares the logs. */
   async #becomeWhole(promise: string): Promise<void> {
-    const [world, before] = [this.#world, this.#acknowledged.length];
+    const world = this.#world;
+    const before = this.#acknowledged.length;
     const isDone = (): boolean => {
       const newest = this.#acknowledged.at(-1);
       if (newest === undefined || this.#acknowledged.length === before || !this.#isWhole()) return false;

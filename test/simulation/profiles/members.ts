@@ -131,7 +131,14 @@ async function live(plan: MembersPlan, onNote?: OnNote): Promise<LifeReport> {
   const { seed, size, founders, timing, tickIntervalMs, weather } = plan;
   const oracles = [memberChanges(), ...consensusOracles(timing.electionTimeoutMs)];
   const world = new World({
-    ...{ seed, size, founders, timing, tickIntervalMs, weather, oracles, areNodesMarked: true },
+    seed,
+    size,
+    founders,
+    timing,
+    tickIntervalMs,
+    weather,
+    oracles,
+    areNodesMarked: true,
     ...(onNote === undefined ? {} : { onNote }),
   });
   const clients = new KeyValueClients(world, plan.clients);

@@ -51,7 +51,9 @@ const staysCalm = (choose: (leader: SimulatedNode, followers: SimulatedNode[]) =
     const { life, preVotes } = stage;
     const { world } = life;
     const leader = must(world.leader(), 'a leader');
-    const [before, { term }, { count }] = [standingOf(life), leader.status(), preVotes];
+    const before = standingOf(life);
+    const { term } = leader.status();
+    const { count } = preVotes;
     load(
       stage,
       choose(

@@ -108,7 +108,9 @@ export function drawRotationPlan(seed: number): RotationPlan {
     ...(isCalm && { timing: { ...base.timing, ...SHIPPED_TIMING } }),
     brokers: {
       ...base.brokers,
-      ...{ groups: drawGroups(dice, seed), producers: 1, naiveWriters: 0 },
+      groups: drawGroups(dice, seed),
+      producers: 1,
+      naiveWriters: 0,
       ...(isCalm && { ...calm, thinkMs: 160 }),
     },
     upgrade: 'first',

@@ -49,8 +49,14 @@ function beginningOf(plan: RotationPlan, wallMs: number): Command {
   const { timeZone, day, minute } = must(ZONES[plan.schedule.zone], 'a zone of the list');
   const fromMinute = minute + plan.schedule.minute;
   const rule = {
-    ...{ name: groupName('nightly'), timeZone, fromMinute, untilMinute: fromMinute + 1, everyDays: 1 },
-    ...{ weekdays: ['tue', 'wed'] as const, quietWeekdays: [], terms: termsOf(plan) },
+    name: groupName('nightly'),
+    timeZone,
+    fromMinute,
+    untilMinute: fromMinute + 1,
+    everyDays: 1,
+    weekdays: ['tue', 'wed'] as const,
+    quietWeekdays: [],
+    terms: termsOf(plan),
     quietDays: plan.schedule.isQuiet ? [{ first: day, last: day }] : [],
   };
   return { type: 'schedule.set', rule, ...said };

@@ -123,7 +123,10 @@ class Operator {
     const endpoints = { client: address, replication: address, announced: null };
     return {
       type: 'addReplica',
-      ...{ group: this.#group.key, planOnly: false, by: 'operator', alignSettings: true },
+      group: this.#group.key,
+      planOnly: false,
+      by: 'operator',
+      alignSettings: true,
       server: { id: replicaId(SPARE), site: siteName(place), endpoints, priority: 1 },
       replaces: replaces === null ? null : replicaId(replaces),
     };

@@ -111,7 +111,8 @@ function endsOf(
     places.flatMap((place) =>
       place === 'leader' ? (leader === null ? [] : [leader]) : place === 'others' ? [] : [place],
     );
-  const [sources, targets] = [named(from), named(to)];
+  const sources = named(from);
+  const targets = named(to);
   const everything = world.network.places;
   if (from.includes('others')) sources.push(...everything.filter((place) => !targets.includes(place)));
   else if (to.includes('others')) targets.push(...everything.filter((place) => !sources.includes(place)));

@@ -16,7 +16,8 @@ const forward = { kind: 'forward', forwardId: 1, request: { type: 'readBarrier' 
 
 test('a cut is one-way, and overlapping cuts end one by one', () => {
   const links = network();
-  const [first, second] = [links.cut([a1], [b1]), links.cut([a1], [b1, a2])];
+  const first = links.cut([a1], [b1]);
+  const second = links.cut([a1], [b1, a2]);
   assert.deepEqual([links.carries(a1, b1), links.carries(b1, a1), links.joins(a1, b1)], [false, true, false]);
   first();
   assert.equal(links.carries(a1, b1), false);

@@ -132,7 +132,9 @@ export class Process {
 
   resume(): void {
     if (this.isPaused || this.#isOver) return;
-    const [held, arrived, due] = [this.#held, this.#byConnection(this.#arrived), this.#due];
+    const held = this.#held;
+    const arrived = this.#byConnection(this.#arrived);
+    const due = this.#due;
     this.#held = [];
     this.#arrived = [];
     this.#due = [];

@@ -158,7 +158,8 @@ export class World {
     const receiver = this.node(to);
     if (this.#shutsOut(from, to, receiver.admittedIndex)) return;
     const { admittedIndex } = from;
-    const [ofSender, ofReceiver] = [from.writer.disksBefore, receiver.writer.disksBefore];
+    const ofSender = from.writer.disksBefore;
+    const ofReceiver = receiver.writer.disksBefore;
     for (const delayMs of this.network.delaysOf(from.name, to, message)) {
       const changes = Number(message.kind === 'forward' && message.request.type === 'changeMembers');
       this.changesUnderWay += changes;

@@ -49,7 +49,8 @@ test('a worker that throws fails the call under way, and starts again after long
 test('a change that the worker did not answer has an unknown outcome, so no client repeats it', async (t) => {
   const { thread } = supervised(t);
   const change = () => thread.call((worker) => worker.clients({}, [], []), { changes: true });
-  const [begun, notBegun] = [await change(), await change()];
+  const begun = await change();
+  const notBegun = await change();
   assert.deepEqual(
     [begun, notBegun].map((answer) => answer.ok || answer.refusal.code),
     ['timedOut', 'overloaded'],

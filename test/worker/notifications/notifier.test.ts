@@ -18,10 +18,12 @@ import { type ChatName, startChat } from '../../support/chat-services.ts';
 import { eventually } from '../../support/eventually.ts';
 import { isSigned, startReceiver, webhookSettings } from '../../support/webhook-receiver.ts';
 
-const [large, gone] = [alertFor('billing', 'backlogTooLarge'), alertFor('billing', 'consumerGone')];
+const large = alertFor('billing', 'backlogTooLarge');
+const gone = alertFor('billing', 'consumerGone');
 
 async function rig(t: TestContext, allowedHosts = ['127.0.0.1'], operators: string | null = null) {
-  const [billing, shop] = [await startReceiver(), await startReceiver()];
+  const billing = await startReceiver();
+  const shop = await startReceiver();
   t.after(() => [billing.close(), shop.close()]);
   const ledger = ledgerWith({ billing: billing.url, shop: shop.url });
   const world = {
@@ -86,22 +88,19 @@ test('tells only the owner of a raised and a cleared alert, signed with its own 
   assert.ok(billing.calls.every((call) => isSigned(call, secret)));
   assert.notEqual(billing.calls[0]?.id, billing.calls[1]?.id);
   assert.deepEqual(billing.calls[0]?.data, {
-    ...{
-      id: large.id,
-      name: 'backlogTooLarge',
-      severity: large.severity,
-      cluster: 'main',
-      application: 'billing',
-    },
-    ...{
-      owner: 'team-billing',
-      contact: '',
-      businessLine: '',
-      class: 'S2',
-      topic: 'orders',
-      consumerGroup: 'readers',
-    },
-    ...{ message: 'Why.', sinceWallMs: 7 },
+    id: large.id,
+    name: 'backlogTooLarge',
+    severity: large.severity,
+    cluster: 'main',
+    application: 'billing',
+    owner: 'team-billing',
+    contact: '',
+    businessLine: '',
+    class: 'S2',
+    topic: 'orders',
+    consumerGroup: 'readers',
+    message: 'Why.',
+    sinceWallMs: 7,
   });
   assert.deepEqual(notices(), []);
 });

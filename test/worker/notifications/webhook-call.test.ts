@@ -77,7 +77,8 @@ test('matches whole host names, and ports if they are given', () => {
 });
 
 test('calls no host that is not allowed, not even after a redirect', async (t) => {
-  const [allowed, other] = [await receiverOf(t), await receiverOf(t)];
+  const allowed = await receiverOf(t);
+  const other = await receiverOf(t);
   const section = { allowedHosts: [allowed.host] };
   for (const one of [{}, section])
     assert.equal(await call(other.url, one), `${other.host} is not in governance.webhooks.allowedHosts`);

@@ -22,7 +22,8 @@ describe('the files of the weekly report', () => {
     const directory = await mkdtemp(join(tmpdir(), 'pollux-report-'));
     test.after(() => rm(directory, { recursive: true }));
     const open = (): ReportFiles => new ReportFiles({ directory, intervalSeconds: 3_600, keep: 2 }, 'a');
-    const [files, now] = [open(), Date.now()];
+    const files = open();
+    const now = Date.now();
     assert.equal(await files.isDue(now, HOUR_MS - 1), false, 'the node has not watched long enough');
     assert.equal(await files.isDue(now, HOUR_MS), true);
     const page = await readFile(await files.write(reportAt(now)), 'utf8');

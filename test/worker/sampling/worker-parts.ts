@@ -43,7 +43,11 @@ export function workerParts(
     },
   } as unknown as RemoteNode;
   const brokers = {
-    ...{ ...given, self, idcOfClient: () => null, mayDial: () => true, mayReadMessages: () => true },
+    ...given,
+    self,
+    idcOfClient: () => null,
+    mayDial: () => true,
+    mayReadMessages: () => true,
     kafkaLogins: new Map(),
     idcOfHost: () => null,
     accessOfCluster: () => ({ account: null, tls: null, settings: { account: 'account', tls: 'tls' } }),

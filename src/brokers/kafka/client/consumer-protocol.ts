@@ -7,7 +7,8 @@ import type { KafkaLibrary } from './library.ts';
 /** A member's partitions by topic. */
 export type Assignment = ReadonlyMap<string, readonly number[]>;
 
-const [VERSION, USER_DATA_BYTES] = [0, 0];
+const VERSION = 0;
+const USER_DATA_BYTES = 0;
 /** These structures have neither compact lengths nor tagged fields. */
 const PLAIN = [false, false] as const;
 

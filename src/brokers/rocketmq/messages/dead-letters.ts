@@ -49,22 +49,17 @@ const offsetOf = (id: string): number => Number(id.slice(id.lastIndexOf('-') + 1
 
 function letterOf(set: string, message: StoredMessage, isWhole = false): DeadLetter {
   return {
-    ...{
-      id: `${set}:${message.storedWallMs}-${message.queueOffset}`,
-      deadWallMs: message.storedWallMs,
-      queue: message.queue,
-    },
-    ...{
-      attempts: message.reconsumeTimes,
-      reason: 'RocketMQ records no reason',
-      member: 'an unknown member',
-    },
-    ...{
-      messageId: idOf(message),
-      key: keyOf(message),
-      properties: propertiesText(message),
-    },
-    ...{ bodyBytes: bodyOf(message, true).length, bodyBase64: bodyOf(message, isWhole).toString('base64') },
+    id: `${set}:${message.storedWallMs}-${message.queueOffset}`,
+    deadWallMs: message.storedWallMs,
+    queue: message.queue,
+    attempts: message.reconsumeTimes,
+    reason: 'RocketMQ records no reason',
+    member: 'an unknown member',
+    messageId: idOf(message),
+    key: keyOf(message),
+    properties: propertiesText(message),
+    bodyBytes: bodyOf(message, true).length,
+    bodyBase64: bodyOf(message, isWhole).toString('base64'),
   };
 }
 

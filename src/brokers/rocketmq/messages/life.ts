@@ -108,7 +108,8 @@ async function deliveryOf(
   if (!reading.ok) return reading;
   const popNotes = POP_NOTES[reading.value];
   const popTopics = popNotes === undefined ? [] : popRetryTopics(consumerGroup, place.topic);
-  const [retryTopic, deadTopic] = [RETRY_PREFIX + consumerGroup, DEAD_LETTER_PREFIX + consumerGroup];
+  const retryTopic = RETRY_PREFIX + consumerGroup;
+  const deadTopic = DEAD_LETTER_PREFIX + consumerGroup;
   const copies = await askForEach([retryTopic, deadTopic, ...popTopics], (topic) =>
     copiesOf(broker, topic, message),
   );
@@ -119,10 +120,8 @@ async function deliveryOf(
   );
   const newest = all.at(-1) ?? message;
   const own = calls.filter((call) => call.consumerGroup === consumerGroup);
-  const [lastCall, failed] = [
-    own.at(-1),
-    own.map(({ outcome }) => outcome).filter((one) => one !== null && one !== 'succeeded'),
-  ];
+  const lastCall = own.at(-1);
+  const failed = own.map(({ outcome }) => outcome).filter((one) => one !== null && one !== 'succeeded');
   const failures = Math.max(failed.length, ...all.map(({ reconsumeTimes }) => reconsumeTimes));
   const known = {
     member: lastCall?.host ?? null,
@@ -207,11 +206,17 @@ export async function lifeAtSet(at: AtSet, message: StoredMessage): Promise<Resu
   const deliveries = isDelayed ? accepted([]) : await deliveriesOf(at, message, traces);
   if (!deliveries.ok) return deliveries;
   return accepted({
-    ...{ ...place, id: idOf(message), epoch, broker: message.storeAddress, deliveries: deliveries.value },
+    ...place,
+    id: idOf(message),
+    epoch,
+    broker: message.storeAddress,
+    deliveries: deliveries.value,
     queue: isDelayed ? Number(message.properties.get('REAL_QID')) || 0 : message.queue,
     position: isDelayed ? null : String(message.queueOffset),
-    ...{ sentWallMs: Math.max(0, message.bornWallMs), storedWallMs: message.storedWallMs },
-    ...{ application: traces.producerGroup, host: message.bornHost },
+    sentWallMs: Math.max(0, message.bornWallMs),
+    storedWallMs: message.storedWallMs,
+    application: traces.producerGroup,
+    host: message.bornHost,
     ...(isDelayed ? DELAYED : fateAtMaster(epoch, current, facts.masterAddress)),
     content: contentOf(message),
   });

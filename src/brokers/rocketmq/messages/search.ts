@@ -113,7 +113,8 @@ async function lookInQueues(
   const extents = await readExtents(broker, topic);
   if (!extents.ok) return extents;
   const [first = '0', next = ''] = cursor?.split(' ') ?? [];
-  const [queueId, queues] = [Number(first), extents.value.size];
+  const queueId = Number(first);
+  const queues = extents.value.size;
   const { minOffset = 0, maxOffset = 0 } = extents.value.get(queueId) ?? {};
   const askedMs = pace.nowMs();
   const start = await broker.readNumber('offset', {

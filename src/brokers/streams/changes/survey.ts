@@ -93,7 +93,12 @@ async function surveyQueue(
   const [length = 0, , , rows = []] = positions.value ?? [];
   const open = rows.flatMap(([name, , , oldest]) => (oldest === null ? [] : { name, oldest }));
   return accepted({
-    ...{ session, group, queue, key, length, isRetiring },
+    session,
+    group,
+    queue,
+    key,
+    length,
+    isRetiring,
     unfinished: open.map(({ name }) => name),
     cut:
       cutId === undefined

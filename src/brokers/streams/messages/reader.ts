@@ -199,7 +199,8 @@ export class StreamReader {
   }
 
   async deliveries(entry: Entry): Promise<Result<Delivery[]>> {
-    const [all, streams] = [await this.consumerGroups(), await this.#foundStreams()];
+    const all = await this.consumerGroups();
+    const streams = await this.#foundStreams();
     if (!all.ok) return all;
     if (!streams.ok) return streams;
     const onlyFor = textOf(entry, ONLY_FOR_FIELD);
@@ -231,7 +232,8 @@ export class StreamReader {
     const { session, time } = this.#master;
     const { cluster, name } = this.#of.topic;
     const { entryId, queue } = entry;
-    const [stream, id] = [streamKey(cluster, name, queue), textOf(entry, 'id') ?? ''];
+    const stream = streamKey(cluster, name, queue);
+    const id = textOf(entry, 'id') ?? '';
     const pending = await session.ask(
       ['XPENDING', stream, consumerGroup, entryId, entryId, '1'],
       pendingReply,
@@ -265,7 +267,12 @@ export class StreamReader {
     );
     const [held] = pending.value;
     return accepted({
-      ...{ consumerGroup, entryId, lastDeliveredId, owner, startId, lastFailure },
+      consumerGroup,
+      entryId,
+      lastDeliveredId,
+      owner,
+      startId,
+      lastFailure,
       pending:
         held === undefined
           ? null

@@ -57,7 +57,9 @@ function lifeOf(
     position: fate === null ? entry.entryId : null,
     sentWallMs: countOf(entry, 'born'),
     storedWallMs: entry.entryId === '' ? null : Math.max(0, wallMsOf(entry.entryId) - time.offsetMs),
-    ...{ application: origin?.application ?? null, host: origin?.host ?? null, epoch },
+    application: origin?.application ?? null,
+    host: origin?.host ?? null,
+    epoch,
     broker: group.reigns.find((record) => record.epoch === epoch)?.master ?? null,
     ...(fate ??
       (onlyFor === null
@@ -153,7 +155,8 @@ const notesIfCut = ({ length }: readonly Entry[], what: string): string[] =>
 /** Delayed messages that are not due, and dead letters whose entry has been trimmed from its queue. */
 async function outsideQueues(opened: Opened, wanted: NonNullable<Wanted>): Promise<Result<Looked>> {
   const { reader, place } = opened;
-  const [delayed, groups] = [await reader.delayed(wanted), await reader.consumerGroups()];
+  const delayed = await reader.delayed(wanted);
+  const groups = await reader.consumerGroups();
   if (!delayed.ok) return delayed;
   if (!groups.ok) return groups;
   const where = `${place.topic} on ${place.group}`;
@@ -168,10 +171,8 @@ async function outsideQueues(opened: Opened, wanted: NonNullable<Wanted>): Promi
     if (!letters.ok) return letters;
     notes.push(...notesIfCut(letters.value, `the dead letters of ${name} in ${where}`));
     for (const letter of letters.value) {
-      const [queue, entryId] = [
-        countOf(letter, DEAD_LETTER_FIELDS.queue) ?? 0,
-        textOf(letter, DEAD_LETTER_FIELDS.entryId) ?? '',
-      ];
+      const queue = countOf(letter, DEAD_LETTER_FIELDS.queue) ?? 0;
+      const entryId = textOf(letter, DEAD_LETTER_FIELDS.entryId) ?? '';
       const original = /^\d{1,15}-\d{1,15}$/.test(entryId) ? await reader.entryAt(queue, entryId) : null;
       if (original?.ok && original.value === null)
         lives.push(
@@ -267,7 +268,8 @@ export class StreamSearch implements Searcher {
       `Queue ${queue} of ${place.topic} on ${place.group} no longer has message ${id} at ${position}. Nothing was sent.`,
     );
     if (!session.hasKeys || queue >= queues) return gone;
-    const [entry, groups] = [await reader.entryAt(queue, position), await reader.consumerGroups()];
+    const entry = await reader.entryAt(queue, position);
+    const groups = await reader.consumerGroups();
     if (!entry.ok) return entry;
     if (!groups.ok) return groups;
     if (entry.value === null || textOf(entry.value, 'id') !== id) return gone;

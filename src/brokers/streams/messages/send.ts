@@ -20,7 +20,8 @@ export async function send(
   if (!route.ok) return route;
   const choice = chooseQueue({ ...batch, route: route.value, avoided: new Set() });
   if (!choice.ok) return choice;
-  const [{ group }, queue] = [choice.value.group, choice.value.queue];
+  const { group } = choice.value.group;
+  const queue = choice.value.queue;
   const key = holderKey({ ...place, group });
   const task = await node.streamsTask(key, []);
   if (!task.ok) return task;

@@ -192,7 +192,8 @@ async function storageOf(session: MasterSession, { topic, streams }: FoundTopic)
     messages: sum(present.map(({ row }) => row.length)),
     bytes: sum(sizes.value),
     dropped: sum(dropped.value),
-    ...{ vanished: vanished.value, keepMs: limitsOf(topic).keepMs },
+    vanished: vanished.value,
+    keepMs: limitsOf(topic).keepMs,
     undeclaredQueues: present.flatMap(({ queue }) =>
       queue < queueCountOn(topic, session.group.key) ? [] : queue,
     ),

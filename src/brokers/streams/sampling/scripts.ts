@@ -69,7 +69,8 @@ return cjson.encode(rows)`;
 /** Lua has `false` for a missing value, and JSON made by Lua cannot hold an empty list. */
 const orNone = <Value>(schema: z.ZodType<Value>) =>
   z.preprocess((value) => (value === false ? null : value), schema.nullable());
-const [count, text] = [z.number(), z.string()];
+const count = z.number();
+const text = z.string();
 
 const groupRow = z
   .tuple([

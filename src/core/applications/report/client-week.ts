@@ -46,7 +46,8 @@ const VERSIONS_KEPT = 8;
 const numbersOf = (version: string): number[] => (version.match(/\d+/g) ?? []).slice(0, 3).map(Number);
 
 function compareVersions(one: string, other: string): number {
-  const [left, right] = [numbersOf(one), numbersOf(other)];
+  const left = numbersOf(one);
+  const right = numbersOf(other);
   return [0, 1, 2].map((at) => (left[at] ?? 0) - (right[at] ?? 0)).find((gap) => gap !== 0) ?? 0;
 }
 

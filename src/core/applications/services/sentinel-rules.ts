@@ -14,7 +14,10 @@ const flowRuleOf = ({
   warmUpMs = 10_000,
   maxQueueingMs = 500,
 }: FlowRule) => ({
-  ...{ grade: FLOW_GRADE_QPS, strategy: 0, clusterMode: false, count: perSecond },
+  grade: FLOW_GRADE_QPS,
+  strategy: 0,
+  clusterMode: false,
+  count: perSecond,
   controlBehavior: FLOW_BEHAVIOURS.indexOf(behaviour),
   warmUpPeriodSec: warmUpMs / 1_000,
   maxQueueingTimeMs: maxQueueingMs,
@@ -24,12 +27,12 @@ function degradeRuleOf({ slowCallMs, slowShare = 0.5, errorShare, errors, ...tim
   const { minCalls = 5, windowMs = 1_000, openForMs = 10_000 } = timing;
   const trigger = slowCallMs !== undefined ? 'slowShare' : errorShare !== undefined ? 'errorShare' : 'errors';
   return {
-    ...{
-      grade: BREAKER_GRADES[trigger],
-      count: slowCallMs ?? errorShare ?? errors,
-      slowRatioThreshold: slowShare,
-    },
-    ...{ minRequestAmount: minCalls, statIntervalMs: windowMs, timeWindow: openForMs / 1_000 },
+    grade: BREAKER_GRADES[trigger],
+    count: slowCallMs ?? errorShare ?? errors,
+    slowRatioThreshold: slowShare,
+    minRequestAmount: minCalls,
+    statIntervalMs: windowMs,
+    timeWindow: openForMs / 1_000,
   };
 }
 

@@ -407,7 +407,8 @@ const PREFERENCES = [
  * returns the first difference. A negative `order` prefers `one`.
  */
 function preference({ eligibility }: MoveQuestion, one: Candidate, other: Candidate) {
-  const [mine, theirs] = [eligibility?.get(one.to.id), eligibility?.get(other.to.id)];
+  const mine = eligibility?.get(one.to.id);
+  const theirs = eligibility?.get(other.to.id);
   return PREFERENCES.map(([name, why]) => ({
     order: (mine?.[name] ?? 0) - (theirs?.[name] ?? 0),
     why: `${why} ${other.to.id}`,

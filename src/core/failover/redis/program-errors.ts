@@ -145,7 +145,8 @@ function watchOf(group: BrokerGroup, run: GroupRun): ErrorWatch | null {
 export function beginErrorWatch(context: Context, group: BrokerGroup, run: GroupRun, now: Instant): void {
   if (errorsRunOf(run).decidedEpoch === group.epoch || !readsPrograms(context, group)) return;
   errorsRunOf(run).decidedEpoch = group.epoch;
-  const [own, record] = [watchOf(group, run), recordOfFailover(context, group)];
+  const own = watchOf(group, run);
+  const record = recordOfFailover(context, group);
   errorsRunOf(run).watch = own ?? inheritedWatch(record, run, now);
   if (errorsRunOf(run).watch?.isInherited !== true) showErrors(context, group, run, now);
   if (own === null || own.errorsBefore.length === 0) return;

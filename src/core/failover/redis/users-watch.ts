@@ -180,7 +180,8 @@ function agreedChanges(
   const [master = []] = servers;
   const names = new Set([...record.users, ...master].map(({ name }) => name));
   return [...names].flatMap((name) => {
-    const [known, found] = [userNamed(record.users, name), userNamed(master, name)];
+    const known = userNamed(record.users, name);
+    const found = userNamed(master, name);
     const all = servers.map((users) => userNamed(users, name));
     const agreeOnRights = all.every(({ rights }) => rights === found.rights);
     const agreeOnPasswords = all.every(({ passwords }) => areSamePasswords(passwords, found.passwords));

@@ -155,7 +155,8 @@ export function knownHeartbeat({ heartbeat, polls }: BrokerEvidence): KnownHeart
   if (heartbeat === null) return null;
   const { epoch, maxOffset, confirmOffset, priority, timeoutMs, grows, atMs, gapsMs } = heartbeat;
   const serves = polls !== null || (gapsMs.at(-1) ?? STEADY_MS) < STEADY_MS;
-  const [heartbeatMs, rolePollMs] = [periodOf(heartbeat), periodOf(polls)];
+  const heartbeatMs = periodOf(heartbeat);
+  const rolePollMs = periodOf(polls);
   return {
     epoch,
     maxOffset,

@@ -88,7 +88,8 @@ function begin(
   now: Instant,
 ): void {
   const { sets } = parts;
-  const [run, copyWait] = [sets.run(set, now), {}];
+  const run = sets.run(set, now);
+  const copyWait = {};
   run.abortedMove = null;
   const ask = { kind: 'awaitCopy', masterAddress: masterBrokerOf(set)?.address ?? '' } as const;
   const question = { address: set.brokers.get(to)?.address ?? '', ask, timeoutMs: LIMITS.slaveCopyMs };

@@ -18,7 +18,8 @@ export type Ownership = {
 
 /** Builds an index, so a caller keeps the result for all look-ups of one pass. */
 export function ownershipOf(applications: Iterable<Application>): Ownership {
-  const [topics, groups] = [new Map<string, Owned>(), new Map<string, Owned>()];
+  const topics = new Map<string, Owned>();
+  const groups = new Map<string, Owned>();
   for (const application of applications) {
     const { cluster } = application;
     for (const topic of application.topics) {

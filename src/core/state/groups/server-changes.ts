@@ -268,7 +268,8 @@ function withoutReplica(group: BrokerGroup, id: ReplicaId): BrokerGroup {
 
 function afterNote(state: MetadataState, group: BrokerGroup, note: ReplicaNote): Result<BrokerGroup> {
   const { replica: id, stage } = note;
-  const [replica, pending] = [findReplica(group, id), findPending(group, id)];
+  const replica = findReplica(group, id);
+  const pending = findPending(group, id);
   const stale = refuseStale(group, `${id} ${stage}`, 'another stage');
   if ((pending?.requestedWallMs ?? null) !== note.requestedWallMs) return stale;
   switch (stage) {

@@ -129,7 +129,8 @@ function set(store: MutableMetadata, command: Replicated<typeof setSchema>): Res
   const changed = patched(topic, {
     queues: [...topic.queues.filter((kept) => queues.every((named) => named.set !== kept.set)), ...queues],
     labels: patched(topic.labels, command.labels),
-    ...{ permission, owner },
+    permission,
+    owner,
   });
   if (!declaredTopicSchema.safeParse(changed).success) {
     const why = `A declared topic has 1 to ${LIMITS.queuesPerTopic} queues on each of its sets; change them with --queues first.`;

@@ -27,7 +27,8 @@ type Layout = readonly QueueCounts<GroupName>[];
 /** The queues of each set in the current phase. A set that the topic leaves keeps its read queues to the end. */
 function layoutInPhase({ from, to, phase }: RocketmqQueueChange): Layout {
   return groupsOf(from, to).map((group) => {
-    const [before, after] = [countsOn(from, group), countsOn(to, group)];
+    const before = countsOn(from, group);
+    const after = countsOn(to, group);
     const isLowered = phase === 'closing' && after.readQueues > 0;
     return {
       group,
@@ -187,7 +188,8 @@ export type NextPhase = Replicated<typeof advanceSchema>['to'];
 
 function advance(store: MutableMetadata, command: Replicated<typeof advanceSchema>): Result<null> {
   const { name, to: phase, wallMs } = command;
-  const [change, topic] = [store.rocketmqQueueChanges.get(name), store.declaredTopics.get(name)];
+  const change = store.rocketmqQueueChanges.get(name);
+  const topic = store.declaredTopics.get(name);
   if (change?.sinceIndex !== command.sinceIndex || topic === undefined)
     return refused('stale', `The change of the queues of ${name} is no longer in that phase.`);
   if (phase !== 'finished') {

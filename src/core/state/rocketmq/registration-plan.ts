@@ -174,7 +174,8 @@ export function planOvertaken(
   { name, address }: RegistrationHead,
   { topics, staticTopics }: Reported,
 ): readonly BrokerSetCommand[] {
-  const [set, kept] = [state.namedSets.get(name), state.registrations.get(address)];
+  const set = state.namedSets.get(name);
+  const kept = state.registrations.get(address);
   if (set === undefined || kept === undefined || topicAuthorOf(set) !== address) return [];
   const isLacking = ({ topic }: { readonly topic: string }): boolean =>
     placeOf(state.topicQueues.get(topic), name) === null;

@@ -115,7 +115,12 @@ export function reportMove(
   const { state, from, to, detail, changedWallMs } = move;
   const beginsTry = state === 'moving' && before?.state !== 'moving';
   const reported: ReportedMove = {
-    ...{ step, state, from, to, detail, changedWallMs },
+    step,
+    state,
+    from,
+    to,
+    detail,
+    changedWallMs,
     heldMs: heldMs === null || before?.heldMs === null ? null : Math.max(heldMs, before?.heldMs ?? 0),
     ...(gaps.length > 0 && { gaps }),
     recordId: before?.recordId ?? null,

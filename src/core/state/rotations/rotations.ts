@@ -148,7 +148,13 @@ function rotationStep(store: MutableMetadata, command: Replicated<typeof rotatio
   startDrill(
     store,
     {
-      ...{ id: `${rotationId}-${index + 1}`, rotationId, kind, idc, parallel, resyncs, by: rotation.by },
+      id: `${rotationId}-${index + 1}`,
+      rotationId,
+      kind,
+      idc,
+      parallel,
+      resyncs,
+      by: rotation.by,
       healthyMs: kind === 'return' ? healthyMs : 0,
       startedWallMs: wallMs,
     },

@@ -39,7 +39,8 @@ const fieldTexts = (values: object, prefix = ''): (readonly [path: string, text:
 
 /** Describes the changed fields for the history, such as `maxInFlight 8 -> 16`. Empty if nothing differs. */
 export function differencesText(before: object, after: object): string {
-  const [from, to] = [new Map(fieldTexts(before)), new Map(fieldTexts(after))];
+  const from = new Map(fieldTexts(before));
+  const to = new Map(fieldTexts(after));
   // Sorted, because a node that has read a snapshot holds fields in another order than its peers.
   return [...new Set([...from.keys(), ...to.keys()])]
     .sort()

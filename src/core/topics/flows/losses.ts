@@ -18,10 +18,8 @@ function messageOf(name: Loss['name'], flow: Flow, queues: Flow['queues']): stri
     queues.reduce((sum, { loss }) => sum + (loss?.messages ?? 0), 0),
     'message',
   );
-  const [group, toOldest] = [
-    { cluster, name: consumerGroup },
-    { to: 'earliest', topic },
-  ];
+  const group = { cluster, name: consumerGroup };
+  const toOldest = { to: 'earliest', topic };
   const rewind = commandFor(group, 'consumer-group rewind', toOldest);
   const skip = commandFor(group, 'consumer-group skip', toOldest);
   switch (name) {

@@ -123,7 +123,8 @@ function nextPosition(
 ): PositionTrack {
   const { intervalMs } = step;
   const { queue, backlog, oldestAgeMs, readers, offset, fault } = position;
-  let [done, meter] = [position.done ?? written - backlog, before?.meter ?? NO_METER];
+  let done = position.done ?? written - backlog;
+  let meter = before?.meter ?? NO_METER;
   let stalledMs = backlog === 0 || isPaused ? 0 : (before?.stalledMs ?? 0);
   if (before !== undefined && growth !== null && intervalMs > 0) {
     const isRewound = done < before.done - jitterOf(growth);

@@ -7,14 +7,16 @@ export type Meter = readonly number[];
 export const NO_METER: Meter = [];
 
 export function metered(meter: Meter, intervalMs: number, growth: number): Meter {
-  let [end, spanMs] = [0, intervalMs];
+  let end = 0;
+  let spanMs = intervalMs;
   for (; end < meter.length && spanMs < FLOW_LIMITS.rateWindowMs; end += 2) spanMs += meter[end] ?? 0;
   return [intervalMs, growth].concat(meter.slice(0, end));
 }
 
 /** The growth per second over the newest `intervals`. Null if no interval is known. */
 export function rateOf(meter: Meter, intervals = meter.length): number | null {
-  let [spanMs, growth] = [0, 0];
+  let spanMs = 0;
+  let growth = 0;
   for (let at = 0; at < meter.length && at < 2 * intervals; at += 2) {
     spanMs += meter[at] ?? 0;
     growth += meter[at + 1] ?? 0;

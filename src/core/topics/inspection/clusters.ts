@@ -32,7 +32,9 @@ function clusterOf(cluster: string, groups: readonly GroupHealth[]): ClusterHeal
   const limitBytes = isUnlimited ? null : sum(groups, ({ memory }) => memory?.limitBytes);
   const disks = groups.flatMap(({ disk }) => disk ?? []);
   return {
-    ...{ cluster, groups: groups.length, light: worstLight(groups) },
+    cluster,
+    groups: groups.length,
+    light: worstLight(groups),
     brokers: {
       present: sum(groups, ({ brokers }) => brokers.present) ?? 0,
       expected: sum(groups, ({ brokers }) => brokers.expected) ?? 0,

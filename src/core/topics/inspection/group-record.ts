@@ -27,7 +27,8 @@ class RateRecord {
   }
 
   rate(): Rate {
-    const [first, last] = [this.#points[0], this.#points.at(-1)];
+    const first = this.#points[0];
+    const last = this.#points.at(-1);
     return {
       perSecond: last?.perSecond ?? null,
       provenPerSecond: this.#proven,
@@ -102,11 +103,18 @@ export class GroupRecord {
     const times = this.#times
       .flatMap(({ atMs, tookMs }) => (nowMs - atMs <= windowMs ? tookMs : []))
       .sort((one, other) => one - other);
-    const [median, worst] = [times[times.length >> 1], times.at(-1)];
+    const median = times[times.length >> 1];
+    const worst = times.at(-1);
     const usage = this.#usage !== null && nowMs - this.#usage.atMs <= freshMs ? this.#usage.usage : sampled;
     const slowProbes = times.filter((tookMs) => tookMs > slowMs).length;
     return {
-      ...{ kind, cluster, group, idc, brokers, probes, light: worstLight(probes) },
+      kind,
+      cluster,
+      group,
+      idc,
+      brokers,
+      probes,
+      light: worstLight(probes),
       written: this.#written.rate(),
       consumed: this.#consumed.rate(),
       answerMs: median === undefined || worst === undefined ? null : { median, worst },

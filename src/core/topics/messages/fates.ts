@@ -40,7 +40,12 @@ export const delivery = (
   state: Delivery['state'],
   more: Partial<Delivery> = {},
 ): Delivery => ({
-  ...{ consumerGroup, state, member: null, failures: null, reason: null, note: null },
+  consumerGroup,
+  state,
+  member: null,
+  failures: null,
+  reason: null,
+  note: null,
   ...more,
 });
 

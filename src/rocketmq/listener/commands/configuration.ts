@@ -43,7 +43,8 @@ export const deleteKeyValue: ListenerCommand = {
   operatorAction: () => 'delete a key-value',
   run: (call) => {
     const { fields } = call.request;
-    const [namespace, key] = [fields.get('namespace'), fields.get('key')];
+    const namespace = fields.get('namespace');
+    const key = fields.get('key');
     if (namespace === undefined || key === undefined) return NO_KEY;
     return change(call, { type: 'naming.deleteKeyValue', namespace, key });
   },

@@ -123,7 +123,8 @@ export const alterSyncStateSet: ListenerCommand = {
     const name = groupName(textIn(fields, 'brokerName'));
     const wanted = decodeSyncStateSet(body);
     if (wanted.kind === 'damaged') return unreadable(wanted.damage);
-    const [masterBrokerId, masterEpoch] = [wholeIn(fields, 'masterBrokerId'), wholeIn(fields, 'masterEpoch')];
+    const masterBrokerId = wholeIn(fields, 'masterBrokerId');
+    const masterEpoch = wholeIn(fields, 'masterEpoch');
     if (masterBrokerId === null || masterEpoch === null)
       return failure(RESPONSE.controllerInvalidRequest, 'masterBrokerId and masterEpoch are needed');
     const cluster = listener.nodeApi.state().brokerSets.get(name)?.cluster;

@@ -87,7 +87,8 @@ function clientOf({ listener, request }: Call, isProducer: boolean, { names }: U
 
 async function sharesOfClient(call: Call, uses: Uses): Shares {
   const { fields } = call.request;
-  const [client, kind] = [textIn(fields, 'client'), textIn(fields, 'kind')];
+  const client = textIn(fields, 'client');
+  const kind = textIn(fields, 'kind');
   if (
     (kind !== 'topic' && kind !== 'consumerGroup') ||
     client === '' ||
@@ -134,7 +135,8 @@ async function sharesOfBroker(call: Call, address: string, { names, rates }: Use
 async function share(call: Call): Promise<Answer> {
   const { listener, request } = call;
   if (listener.nodeApi.state().featureLevel < GOVERNANCE_LEVEL) return notSupported(request.code);
-  const [broker, uses] = [textIn(request.fields, 'broker'), usesIn(request.body)];
+  const broker = textIn(request.fields, 'broker');
+  const uses = usesIn(request.body);
   const shares = await (broker === '' ? sharesOfClient(call, uses) : sharesOfBroker(call, broker, uses));
   if (!shares.ok) return failure(RESPONSE.systemError, shares.refusal.message);
   return successBody(

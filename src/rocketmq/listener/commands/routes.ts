@@ -161,10 +161,8 @@ function clusterInfo(state: MetadataState, numberKeys: NumberKeys): Answer {
 export const getMemberGroup: ListenerCommand = {
   code: REQUEST.getBrokerMemberGroup,
   run: whileCurrent(({ listener, request }) => {
-    const [cluster, brokerName] = [
-      textIn(request.fields, 'clusterName'),
-      textIn(request.fields, 'brokerName'),
-    ];
+    const cluster = textIn(request.fields, 'clusterName');
+    const brokerName = textIn(request.fields, 'brokerName');
     const members = memberGroupOf(listener.nodeApi.state(), clusterName(cluster), groupName(brokerName));
     const brokerMemberGroup = { brokerAddrs: byId(members), brokerName, cluster };
     return successBody(encodeFastjson({ brokerMemberGroup }, numberKeysOf(request)));

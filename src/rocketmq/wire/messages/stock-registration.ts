@@ -165,7 +165,8 @@ function piecesOf(body: Buffer, run: readonly Span[]): ParsedPiece[] {
   const edge = (piece: number): number => Math.floor((piece * run.length) / count);
   return Array.from({ length: count }, (_, piece) => {
     const spans = run.slice(edge(piece), edge(piece + 1));
-    const [from, to] = [spans[0]?.from ?? 0, spans.at(-1)?.to ?? 0];
+    const from = spans[0]?.from ?? 0;
+    const to = spans.at(-1)?.to ?? 0;
     const names = spans.map(({ name }) => name);
     return { key: keyAt(body, from), bytes: to - from, checksum: checksumOf(body, from, to), names };
   });

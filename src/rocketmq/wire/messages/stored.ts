@@ -44,10 +44,16 @@ function decodeOne(stored: Buffer): StoredMessage {
   const long = (): number => Number(bytes(8).readBigInt64BE());
   const sized = (lengthBytes: number): Buffer => bytes(bytes(lengthBytes).readUIntBE(0, lengthBytes));
   const [, magic, , queue, flag] = [int(), int(), int(), int(), int()];
-  const [queueOffset, commitLogOffset, sysFlag] = [long(), long(), int()];
+  const queueOffset = long();
+  const commitLogOffset = long();
+  const sysFlag = int();
   const host = (v6Flag: number): string => hostText(bytes(sysFlag & v6Flag ? 16 : 4));
-  const [bornWallMs, bornHost, bornPort] = [long(), host(SYS_FLAGS.bornHostV6), int()];
-  const [storedWallMs, storeHost, storePort] = [long(), host(SYS_FLAGS.storeHostV6), int()];
+  const bornWallMs = long();
+  const bornHost = host(SYS_FLAGS.bornHostV6);
+  const bornPort = int();
+  const storedWallMs = long();
+  const storeHost = host(SYS_FLAGS.storeHostV6);
+  const storePort = int();
   const [reconsumeTimes, , body] = [int(), long(), sized(4)];
   const topic = sized(magic === LONG_TOPIC_MAGIC ? 2 : 1).toString();
   const pairs = sized(2)
@@ -56,20 +62,18 @@ function decodeOne(stored: Buffer): StoredMessage {
     .filter(Boolean)
     .map((pair) => pair.split('\u0001'));
   return {
-    ...{
-      topic,
-      queue,
-      queueOffset,
-      commitLogOffset,
-      flag,
-      sysFlag,
-      bornWallMs,
-      bornHost,
-      bornPort,
-      storedWallMs,
-      reconsumeTimes,
-      body,
-    },
+    topic,
+    queue,
+    queueOffset,
+    commitLogOffset,
+    flag,
+    sysFlag,
+    bornWallMs,
+    bornHost,
+    bornPort,
+    storedWallMs,
+    reconsumeTimes,
+    body,
     storeAddress: `${storeHost}:${storePort}`,
     properties: new Map(pairs.map(([name = '', value = '']) => [name, value])),
   };

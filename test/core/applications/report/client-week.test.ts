@@ -20,8 +20,17 @@ function producer(
   for (const [durationMs, count] of Object.entries(calls))
     for (let call = 0; call < count; call += 1) meter.record('succeeded', Number(durationMs), 10);
   return {
-    ...{ cluster: 'default', session: 's', application: 'web', version, idc: null, topics: ['orders'] },
-    ...{ heardMsAgo: 0, measures: meter.read(withSlow), perSecond: null, problems: [], consumer: null },
+    cluster: 'default',
+    session: 's',
+    application: 'web',
+    version,
+    idc: null,
+    topics: ['orders'],
+    heardMsAgo: 0,
+    measures: meter.read(withSlow),
+    perSecond: null,
+    problems: [],
+    consumer: null,
   };
 }
 

@@ -4,8 +4,14 @@ import { ownershipOf } from '../../../../src/core/state/applications/ownership.t
 
 const application = (name: string, owner: string, serviceClass: string, topic: string, group: string) =>
   applicationSchema.parse({
-    ...{ cluster: 'default', name, owner, contact: `${owner}@example.com`, businessLine: 'retail' },
-    ...{ class: serviceClass, bounds: {}, appliedWallMs: 0 },
+    cluster: 'default',
+    name,
+    owner,
+    contact: `${owner}@example.com`,
+    businessLine: 'retail',
+    class: serviceClass,
+    bounds: {},
+    appliedWallMs: 0,
     topics: [{ name: topic, bounds: {} }],
     consumerGroups: [{ name: group, bounds: {} }],
   });

@@ -37,7 +37,8 @@ test('no write is held for a slave that makes no progress, and the plan says wha
 
 test('a slave on a slow line is waited for, and writes are held for its last bytes only', () => {
   const { tier } = recordedGroup();
-  const [master, slave] = [tier.servers.of(M), tier.servers.of(B1)];
+  const master = tier.servers.of(M);
+  const slave = tier.servers.of(B1);
   slave.lags = true;
   tier.servers.write(3_000n);
   const answer = begin(tier);
@@ -52,7 +53,8 @@ test('a slave on a slow line is waited for, and writes are held for its last byt
 
 test('a slave that always trails by 300 ms takes over all the same', () => {
   const { tier } = recordedGroup();
-  const [master, slave] = [tier.servers.of(M), tier.servers.of(B1)];
+  const master = tier.servers.of(M);
+  const slave = tier.servers.of(B1);
   slave.lags = true;
   tier.servers.write(300n);
   const answer = begin(tier);

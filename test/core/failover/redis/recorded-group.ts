@@ -13,8 +13,14 @@ export function recordedGroup(): { readonly tier: GroupTier; readonly requests: 
     if (outcome.kind !== 'inspected') return outcome;
     const { replica } = request.target;
     const asFound = {
-      ...{ replica, incarnation: null, follows: null, wasFenced: false, mayIncludeUsers: true },
-      ...{ settings: [], users: [], login: `login of ${replica}` },
+      replica,
+      incarnation: null,
+      follows: null,
+      wasFenced: false,
+      mayIncludeUsers: true,
+      settings: [],
+      users: [],
+      login: `login of ${replica}`,
     };
     return { ...outcome, inspection: { ...outcome.inspection, asFound } };
   };

@@ -23,7 +23,12 @@ describe('a broker that was given one address of the tier', () => {
     const heardAt = (node: NodeName) =>
       tier.input(node, { kind: 'broker', heard: { ...ref, what: 'registered', brokerId: 0 } });
     return {
-      ...{ tier, leader, follower, other, broker, heardAt },
+      tier,
+      leader,
+      follower,
+      other,
+      broker,
+      heardAt,
       registersAt: (node: NodeName) => {
         heardAt(node);
         tier.run(600);

@@ -73,7 +73,8 @@ test('a topic never has two owners, and a node that loads a snapshot ends in the
     let follower = restoreSnapshot(encodeSnapshot(store));
     for (const [position, one] of steps.entries()) {
       const command = commandOf(store, one, position);
-      const [encoded, before] = [encodeCommand(command), contentOf(store)];
+      const encoded = encodeCommand(command);
+      const before = contentOf(store);
       log.push(encoded);
       if (apply(store, encoded)) accepted.add(command.type);
       else assert.equal(contentOf(store), before, `${command.type} was refused, yet changed the state`);

@@ -21,8 +21,10 @@ import { bootstrap, type CommandOf, Ledger } from '../ledger.ts';
 /** TopicA has four queues on each of two sets, which are in different clusters. */
 const registered = (): Ledger =>
   new Ledger().accept(
-    ...[bootstrap, { type: 'tier.raiseLevel', level: GOVERNANCE_LEVEL } as const],
-    ...[registration(1), registration(2, { name: BROKER_B, cluster: clusterName('Other') })],
+    bootstrap,
+    { type: 'tier.raiseLevel', level: GOVERNANCE_LEVEL } as const,
+    registration(1),
+    registration(2, { name: BROKER_B, cluster: clusterName('Other') }),
   );
 
 const on = (set = BROKER_A, readQueues = 4, writeQueues = readQueues) => ({ set, readQueues, writeQueues });

@@ -55,8 +55,10 @@ test('no order of changes, aborts and late proposals strands a queue, and a snap
   const accepted = new Set<string>();
   const walk = fc.property(steps, (walked) => {
     const ledger = new Ledger().accept(
-      ...[bootstrap, { type: 'tier.raiseLevel', level: GOVERNANCE_LEVEL } as const],
-      ...[registration(1), registration(2, { name: BROKER_B })],
+      bootstrap,
+      { type: 'tier.raiseLevel', level: GOVERNANCE_LEVEL } as const,
+      registration(1),
+      registration(2, { name: BROKER_B }),
     );
     for (const { act, a, b } of walked) {
       const command = commandOf(ledger.store, act, a, b);

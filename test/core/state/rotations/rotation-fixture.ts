@@ -13,14 +13,27 @@ type TermsChange = Partial<Omit<RotationTerms, 'guards'>> & {
 };
 
 export const terms = ({ guards, ...change }: TermsChange = {}): RotationTerms => ({
-  ...{ idcs: [IDC_A, IDC_B], holdMs: 1_000, parallel: 1, resyncs: 1, healthyMs: 500, ...change },
+  idcs: [IDC_A, IDC_B],
+  holdMs: 1_000,
+  parallel: 1,
+  resyncs: 1,
+  healthyMs: 500,
+  ...change,
   guards: { stallMs: 5_000, lagBytes: 1_000_000, resumeAfterMs: 2_000, giveUpAfterMs: null, ...guards },
 });
 
 /** Every day from 02:00 to 04:00. */
 export const scheduleRule = (change: Partial<ScheduleRule> = {}): ScheduleRule => ({
-  ...{ name: NIGHTLY, timeZone: 'UTC', fromMinute: 120, untilMinute: 240, weekdays: WEEKDAYS, everyDays: 1 },
-  ...{ quietWeekdays: [], quietDays: [], terms: terms(), ...change },
+  name: NIGHTLY,
+  timeZone: 'UTC',
+  fromMinute: 120,
+  untilMinute: 240,
+  weekdays: WEEKDAYS,
+  everyDays: 1,
+  quietWeekdays: [],
+  quietDays: [],
+  terms: terms(),
+  ...change,
 });
 
 const named = { rotationId: ROTATION, wallMs: 1 };

@@ -142,7 +142,9 @@ test('a planned election is called lossless only where the old master is of a re
 });
 
 const scheduleOf = (change: Partial<ScheduleRule>): Schedule => ({
-  ...{ rule: scheduleRule({ timeZone: 'Europe/Berlin', ...change }), by: 'eve', setWallMs: 0 },
+  rule: scheduleRule({ timeZone: 'Europe/Berlin', ...change }),
+  by: 'eve',
+  setWallMs: 0,
   progress: { last: null, lastRunDay: null },
 });
 const utc = (wallMs: number): string => new Date(wallMs).toISOString().slice(5, 16);

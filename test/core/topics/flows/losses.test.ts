@@ -24,7 +24,10 @@ function watched() {
       renewals: 0,
     };
     const topic = {
-      ...{ topic: 'jobs', hotKey: null, overdueMs: null, meanBytes: null },
+      topic: 'jobs',
+      hotKey: null,
+      overdueMs: null,
+      meanBytes: null,
       queues: [{ queue: 0, oldest, written, positions: [position] }],
       consumerGroups: [{ name: 'billing', deadLetters: 0 }],
     };

@@ -5,12 +5,19 @@ import type { InspectedGroup } from '../../../../src/core/topics/inspection/prob
 
 const FRESH_MS = 25_000;
 const GROUP: InspectedGroup = {
-  ...{ kind: 'streams', cluster: 'default', group: 'orders-a', idc: 'idc-a' },
-  ...{ brokers: { present: 2, expected: 2 }, isProbed: true, isKnownDown: false },
+  kind: 'streams',
+  cluster: 'default',
+  group: 'orders-a',
+  idc: 'idc-a',
+  brokers: { present: 2, expected: 2 },
+  isProbed: true,
+  isKnownDown: false,
 };
 
 const at = (second: number): Judging => ({
-  ...{ nowMs: second * 1_000, slowMs: 800, freshMs: FRESH_MS },
+  nowMs: second * 1_000,
+  slowMs: 800,
+  freshMs: FRESH_MS,
   idcs: new Map([['idc-a', null]]),
 });
 

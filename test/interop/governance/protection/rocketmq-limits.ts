@@ -20,7 +20,8 @@ const declare = (ground: Ground, name: string, limits: Readonly<Record<string, u
   });
 
 async function withLibrary(ground: Ground, rocketmq: RocketmqGround): Promise<Check[]> {
-  const [topic, agents] = ['library-limited', Object.values(rocketmq.agents)];
+  const topic = 'library-limited';
+  const agents = Object.values(rocketmq.agents);
   await declare(ground, topic, { perSecond: 120 });
   for (const agent of agents) await agent.ask('flood', 'start', topic, topic, 'library');
   const watcher = await joinOnRocketmq(rocketmq, topic, topic, 'limited');
@@ -42,7 +43,8 @@ async function withLibrary(ground: Ground, rocketmq: RocketmqGround): Promise<Ch
 }
 
 async function withStockProducer(ground: Ground, { agents }: RocketmqGround): Promise<Check[]> {
-  const [topic, agent] = ['stock-limited', agents['idc-b']];
+  const topic = 'stock-limited';
+  const agent = agents['idc-b'];
   await declare(ground, topic, { perSecond: 20 });
   await agent.ask('flood', 'start', topic, topic, 'stock');
   const counts = async () => countsSchema.parse(await agent.ask('flood', 'counts', topic));

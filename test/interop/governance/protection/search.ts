@@ -183,7 +183,8 @@ export async function trySearch(ground: Ground, tracker: Tracker, isShort: boole
     const story = new Story(ground, tracker, group);
     try {
       await story.begin(group);
-      const [first, delayed] = [await story.send('order-1'), await story.send('order-2', true)];
+      const first = await story.send('order-1');
+      const delayed = await story.send('order-2', true);
       const isDelayed = async (): Promise<string[]> =>
         unless(
           'by id and by key',

@@ -22,7 +22,11 @@ type Service = { readonly printed: Map<string, readonly number[]>; kill(): void 
 
 function startService({ tier, directory }: Ground, host: Host, jars: Jars): Service {
   const line = javaLine({
-    ...{ jars, version: SENTINEL.artifact, classes: SENTINEL_CLASSES, main: 'Service', says: '' },
+    jars,
+    version: SENTINEL.artifact,
+    classes: SENTINEL_CLASSES,
+    main: 'Service',
+    says: '',
     parameters: Object.values(CURVE).map(String),
     home: join(directory, NAME),
     properties: {
@@ -99,7 +103,8 @@ export async function tryServices(ground: Ground): Promise<Check[]> {
   const { tier, sites } = ground;
   const rules = { flowRules: { pay: { perSecond: 50 } }, breakers: { recommend: { errorShare: 0.5 } } };
   await apply(ground, NAME, { service: rules });
-  const [jars, host] = [await findSentinelJars(), await sites.host('idc-a', NAME)];
+  const jars = await findSentinelJars();
+  const host = await sites.host('idc-a', NAME);
   let service = startService(ground, host, jars);
   const browser = await startBrowser('198.18.*');
   try {

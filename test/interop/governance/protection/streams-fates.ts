@@ -13,7 +13,8 @@ import { apply } from './files.ts';
 import { find, unless } from './finding.ts';
 import type { Tracker } from './tracking.ts';
 
-const [TOPIC, GROUP] = ['fates', 'orders-b'];
+const TOPIC = 'fates';
+const GROUP = 'orders-b';
 const STREAM = streamKey(DEFAULT_CLUSTER, TOPIC, 0);
 const AWAY_MS = 4_000;
 const onEvent = (): void => undefined;

@@ -120,7 +120,8 @@ async function fiveProducers(
     const means = rates
       .slice(LOW_WINDOW_S - 1)
       .map((_, at) => rates.slice(at, at + LOW_WINDOW_S).reduce((sum, rate) => sum + rate) / LOW_WINDOW_S);
-    const [lowest, highest] = [Math.round(Math.min(...means)), Math.max(...rates)];
+    const lowest = Math.round(Math.min(...means));
+    const highest = Math.max(...rates);
     return {
       what: `streams: five producers keep to ${limit} a second while one joins, one dies and the leader changes`,
       wrong: [
@@ -136,7 +137,9 @@ async function fiveProducers(
 }
 
 async function smoothedSurge(ground: Ground, redis: RedisGround): Promise<Check> {
-  const [topic, bound, limit] = ['surging', 1_000, 6_000];
+  const topic = 'surging';
+  const bound = 1_000;
+  const limit = 6_000;
   await declare(ground, topic, { perSecond: limit, smoothAbovePerSecond: bound, warmUp: '10s' });
   const calm = new Producer({ nodes: ground.tier.urls, idc: 'idc-a', onEvent });
   const timer = setInterval(() => void calm.send(topic, { body: 'an order' }), 5);
@@ -171,7 +174,8 @@ export const settlesAt = (
   count: () => number | Promise<number>,
 ): Promise<Check> =>
   settles(what, async () => {
-    const [before, fromMs] = [await count(), performance.now()];
+    const before = await count();
+    const fromMs = performance.now();
     await sleep(3_000);
     const rate = Math.round((1_000 * ((await count()) - before)) / (performance.now() - fromMs));
     return Math.abs(rate - perSecond) <= TOLERANCE * perSecond ? [] : [`${rate} a second`];

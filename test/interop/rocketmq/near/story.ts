@@ -141,7 +141,9 @@ async function takeStep(ground: RocketmqGround, fleet: Fleet, step: Step): Promi
     readers.filter(({ group }) => usesLibrary(fleet, group)).map(({ idc }) => idc === masterIdcs.get(set)),
   );
   return {
-    ...{ step: step.name, beganMs, settledMs: Math.max(...messages.map(({ readMs }) => readMs)) - changedMs },
+    step: step.name,
+    beganMs,
+    settledMs: Math.max(...messages.map(({ readMs }) => readMs)) - changedMs,
     writtenNearPercent: percent(messages.map(({ from, set }) => from === masterIdcs.get(set))),
     readNearPercent: percent(reads),
   };

@@ -38,7 +38,8 @@ const statusText = async (ground: RocketmqGround): Promise<string> =>
   JSON.stringify((await polluxOf(ground).call('GET', '/v1/status')).body);
 
 async function alerts(ground: RocketmqGround, findings: Findings): Promise<void> {
-  const [here, there] = [ground.agents['idc-a'], ground.agents['idc-b']];
+  const here = ground.agents['idc-a'];
+  const there = ground.agents['idc-b'];
   await addTopic(ground, 'shared');
   await addTopic(ground, 'another');
   const stock = { style: 'together', allocation: 'stock' } as const;

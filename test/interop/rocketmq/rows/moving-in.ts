@@ -29,7 +29,8 @@ const STOCK_AT: readonly Site[] = ['witness'];
 const COUNT = 100;
 const QUEUES = 4;
 /** Files of a broker's id and of its epochs, in its directory. */
-const [IDENTITY, EPOCHS] = ['brokerIdentity', 'epochFileCheckpoint'];
+const IDENTITY = 'brokerIdentity';
+const EPOCHS = 'epochFileCheckpoint';
 /** One line, with its checksum: epoch 0 began at offset 0. */
 const ONE_EPOCH = '1\n1583951331\n0-0\n';
 

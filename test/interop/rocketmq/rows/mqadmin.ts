@@ -8,7 +8,8 @@ import { EVERYWHERE } from '../topics.ts';
 
 const BROKERS_PER_SET = 3;
 const NAMESPACE = 'interop';
-const [KEY, VALUE] = ['answer', 'forty-two'];
+const KEY = 'answer';
+const VALUE = 'forty-two';
 const READ_ONLY = 4;
 const READ_AND_WRITE = 6;
 

@@ -37,7 +37,8 @@ async function byNameOnly(ground: RocketmqGround, findings: Findings): Promise<v
     }
   };
   const hostOf = (name: string) => (known(name) ? sites.known(name) : sites.host(CLIENT_IDC, name));
-  const [host, clientHost] = [await hostOf(NAME), await hostOf('client-by-name-only')];
+  const host = await hostOf(NAME);
+  const clientHost = await hostOf('client-by-name-only');
   const configFile = join(directory, `${NAME}.properties`);
   const settings = {
     brokerClusterName: NAME,
@@ -62,8 +63,12 @@ async function byNameOnly(ground: RocketmqGround, findings: Findings): Promise<v
   writeFileSync(configFile, propertiesOf(settings));
   const version = VERSIONS.naming;
   const broker = new JavaProcess(host, {
-    ...{ jars, version, main: 'org.apache.rocketmq.broker.BrokerStartup', parameters: ['-c', configFile] },
-    ...{ home: join(directory, `${NAME}-home`), says: 'boot success' },
+    jars,
+    version,
+    main: 'org.apache.rocketmq.broker.BrokerStartup',
+    parameters: ['-c', configFile],
+    home: join(directory, `${NAME}-home`),
+    says: 'boot success',
   });
   const agent = await Agent.start(clientHost, { jars, version, nameServers, directory, zone: '' });
   try {

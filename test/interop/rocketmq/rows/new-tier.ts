@@ -17,14 +17,16 @@ const RELEASES = [VERSIONS.newest, VERSIONS.naming] as const;
 
 /** The nodes take their section `rocketmq` and their certificate from `init`. No node runs at the hosts that it names. */
 function newTierGround(directory: string): GroundPlan {
-  const [out, hosts] = [join(directory, 'tier'), ['127.0.0.1', '127.0.0.2', '127.0.0.3']];
+  const out = join(directory, 'tier');
+  const hosts = ['127.0.0.1', '127.0.0.2', '127.0.0.3'];
   execFileSync(process.execPath, [polluxEntry, 'init', ...hosts, '--rocketmq', '--out', out]);
   const inFolder = (file: string): string => join(out, 'pollux-a', file);
   const text = readFileSync(inFolder('site.yaml'), 'utf8');
   const { rocketmq, tls } = parse(text.replaceAll(/(?<=[fF]ile: )[\w.-]+/g, inFolder));
   const listenerTls = { mode: tls.mode, certificateFile: tls.certificateFile, keyFile: tls.keyFile };
   const settings = {
-    ...{ totalReplicas: 2, minInSyncReplicas: 1 },
+    totalReplicas: 2,
+    minInSyncReplicas: 1,
     // The broker then sends request 217, which is an operator's request when anybody else sends it.
     enableSingleTopicRegister: true,
     // Without its timer wheel, a broker of 5.5.0 throws a NullPointerException at deleteTopic.

@@ -96,7 +96,8 @@ async function unquotedKeys({ tier, state }: RocketmqGround, findings: Findings)
 }
 
 async function orderedTopic(ground: RocketmqGround, findings: Findings): Promise<void> {
-  const [agent, topic] = [ground.agents[CLIENT_IDC], 'in-one-queue'];
+  const agent = ground.agents[CLIENT_IDC];
+  const topic = 'in-one-queue';
   const about = ['-n', ground.nameServers, '-t', topic];
   await makeTopic(ground, topic);
   await agent.mqadmin('updateOrderConf', ...about, '-m', 'put', '-v', 'set-a:1');
@@ -130,14 +131,16 @@ async function updateProperties({ agents, nameServers }: RocketmqGround, finding
       '-v',
       value,
     );
-  const [same, other] = [await update('true'), await update('false')];
+  const same = await update('true');
+  const other = await update('false');
   findings.expect(same.includes('config success'), same);
   findings.expect(other.includes('set rocketmq.orderMessageEnable in the configuration file'), other);
 }
 
 /** An orderly consumer locks its queues at id 0. It starts only after the master has died. */
 async function actingMaster(ground: RocketmqGround, findings: Findings): Promise<void> {
-  const [agent, topic] = [ground.agents[CLIENT_IDC], 'read-at-the-slave'];
+  const agent = ground.agents[CLIENT_IDC];
+  const topic = 'read-at-the-slave';
   const [master, slave] = ground.brokers;
   if (master === undefined || slave === undefined) throw new Error('the set has a master and a slave');
   const endOfLog = async ({ address }: Broker): Promise<string | undefined> =>

@@ -75,7 +75,9 @@ async function sendRound(ground: RocketmqGround, shops: readonly Shop[], round: 
 const keepsLimit = (shops: readonly Shop[]): Promise<number> =>
   eventually('all templates together keep their limit', async () => {
     const count = (prefix: string): number => shops.flatMap(({ lines }) => lines(prefix)).length;
-    const [sent, second, refused] = [count('sent'), count('sent second-till'), count('refused')];
+    const sent = count('sent');
+    const second = count('sent second-till');
+    const refused = count('refused');
     await sleep(RATE_WINDOW_S * 1_000);
     const perSecond = (count('sent') - sent) / RATE_WINDOW_S;
     assert.ok(Math.abs(perSecond / RECEIPTS_PER_SECOND - 1) <= 0.1, `${perSecond} a second`);

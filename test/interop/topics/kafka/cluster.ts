@@ -17,7 +17,8 @@ import { JavaProcess, javaLine } from '../../rocketmq/java-process.ts';
 import { startWitness, WITHOUT_DNS } from './witness.ts';
 
 const PORTS = { open: 9_091, secured: 9_092, controller: 9_093 } as const;
-const [CLUSTER_ID, CONTROLLER_ID] = ['cG9sbHV4LWludGVyb3AtMQ', 100];
+const CLUSTER_ID = 'cG9sbHV4LWludGVyb3AtMQ';
+const CONTROLLER_ID = 100;
 const START_MS = 240_000;
 const SCRAM = 'SCRAM-SHA-512';
 const PASSWORD = randomUUID();
@@ -55,11 +56,9 @@ const brokerSettings = ({ site, address }: Host, count: number, pemFile: string)
 
 /** One self-signed certificate for all brokers, and the password of all users. */
 function writeSecrets(directory: string, hosts: readonly Host[]) {
-  const [pemFile, caFile, passwordFile] = [
-    join(directory, 'brokers.pem'),
-    join(directory, 'ca.pem'),
-    join(directory, 'password'),
-  ];
+  const pemFile = join(directory, 'brokers.pem');
+  const caFile = join(directory, 'ca.pem');
+  const passwordFile = join(directory, 'password');
   const names = hosts.map(({ address }) => `IP:${address}`);
   const words = `req -x509 -newkey rsa:2048 -nodes -days 1 -subj /CN=kafka -addext subjectAltName=${names} -keyout - -out`;
   const key = execFileSync('openssl', [...words.split(' '), caFile], { encoding: 'utf8', stdio: 'pipe' });
@@ -88,7 +87,8 @@ async function prepareServer(
   directory: string,
   settings: ServerSettings,
 ): Promise<JavaProcess> {
-  const [file, data] = [join(directory, `${id}.properties`), join(directory, `${id}-data`)];
+  const file = join(directory, `${id}.properties`);
+  const data = join(directory, `${id}-data`);
   writeFileSync(file, propertiesOf({ ...settings, 'node.id': id, 'log.dirs': data }));
   const program = {
     jars: await findKafkaJars(),

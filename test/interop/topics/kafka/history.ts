@@ -10,7 +10,8 @@ import { type Reader, withReader } from './reader.ts';
 
 const SEED = Number(process.env['HISTORY_SEED'] ?? 65);
 const CODECS = ['none', 'gzip', 'snappy', 'lz4', ...('zstdDecompressSync' in zlib ? ['zstd'] : [])].join();
-const [LIVE, COMPACTED] = ['ledger', 'balances'];
+const LIVE = 'ledger';
+const COMPACTED = 'balances';
 
 const digest = (bytes: Buffer | null | undefined): string =>
   bytes === null
@@ -84,10 +85,8 @@ async function tryHistory(ground: KafkaGround, progress: Progress): Promise<void
     await eventually('the SDK reads', async () => reader.got.length > 0);
     for (const topic of topics) await java('grow', topic, 5);
     await write(1, 5);
-    const [before, coordinator] = [
-      Number(await java('written', LIVE)),
-      brokers[Number(await java('coordinator', LIVE))],
-    ];
+    const before = Number(await java('written', LIVE));
+    const coordinator = brokers[Number(await java('coordinator', LIVE))];
     const kill = async (): Promise<void> => {
       await eventually('Java writes', async () => Number(await java('written', LIVE)) > before);
       await coordinator?.process.kill();

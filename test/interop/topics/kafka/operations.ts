@@ -151,7 +151,8 @@ async function deadLetters({ ground, admin, topic, java, where, find }: Stage): 
   const parameters = { topic, consumerGroup: topic };
   const list = async (after?: string) =>
     taken(await admin.call('deadLetterList', { parameters, query: { limit: '2', after } }), 'the letters');
-  const [first, second] = [await list(), await list((await list()).next ?? '')];
+  const first = await list();
+  const second = await list((await list()).next ?? '');
   assert.deepEqual(
     [first, second].map(({ deadLetters: page, total }) => [total, ...page.map(({ key }) => key)]),
     [

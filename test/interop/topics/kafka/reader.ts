@@ -26,7 +26,8 @@ export async function withReader(
   { topic, others = [] }: { readonly topic: string; readonly others?: readonly string[] },
   work: (reader: Reader) => Promise<unknown>,
 ): Promise<void> {
-  const [got, heard] = [[] as Delivery[], new Set<string>()];
+  const got = [] as Delivery[];
+  const heard = new Set<string>();
   const consumer = new Consumer({
     ...clientOf(ground),
     topics: [topic, ...others],

@@ -22,7 +22,12 @@ export function stageOf(ground: KafkaGround, topic: string) {
       return true;
     });
   return {
-    ...{ ground, admin, topic, alert, flowIs, where: clientOf(ground) },
+    ground,
+    admin,
+    topic,
+    alert,
+    flowIs,
+    where: clientOf(ground),
     java: (verb: string, ...rest: (string | number)[]) => ground.kafka.java(verb, topic, ...rest),
     reposition: (verb: 'Rewind' | 'Skip', to: 'earliest' | 'now' | { wallMs: number }, plan = false) =>
       admin.call(`consumerGroup${verb}`, { parameters: { consumerGroup: topic }, body: { to, plan } }),

@@ -19,7 +19,8 @@ import { openListener } from '../open-listener.ts';
 
 const QUEUES = ['q 0 broker-a', 'q 1 broker-a', 'q 0 broker-b', 'q 1 broker-b'];
 /** The first is placed by its address. The second names its IDC, which goes before its address. */
-const [IN_A, IN_B] = ['10.1.0.9@one~pollux1~', '10.1.0.8@two~pollux1~IDC-B@unit'];
+const IN_A = '10.1.0.9@one~pollux1~';
+const IN_B = '10.1.0.8@two~pollux1~IDC-B@unit';
 const GROUP = { cluster: CLUSTER, name: consumerGroupName('billing') };
 
 async function opened(t: TestContext, level = GOVERNANCE_LEVEL) {
@@ -79,12 +80,15 @@ describe('29001, the queues of each member', () => {
     const members = many(LIMITS.consumersPerAllocationPlan, (nth) => `m 10.1.0.9@${nth}~pollux1~`);
     assert.equal((await ask([...queues, ...members])).code, RESPONSE.success);
     const bodies = [
-      ...[[], ['{}'], ['q -1 broker-a'], ['q 0'], ['m '], [`m ${'x'.repeat(LIMITS.opaqueCharacters + 1)}`]],
-      ...[
-        [...queues, 'q 0 broker-b'],
-        [...members, `m ${IN_A}`],
-        [...queues, ...members, `m ${IN_A}`],
-      ],
+      [],
+      ['{}'],
+      ['q -1 broker-a'],
+      ['q 0'],
+      ['m '],
+      [`m ${'x'.repeat(LIMITS.opaqueCharacters + 1)}`],
+      [...queues, 'q 0 broker-b'],
+      [...members, `m ${IN_A}`],
+      [...queues, ...members, `m ${IN_A}`],
     ];
     for (const body of bodies)
       assert.equal((await ask(body)).code, RESPONSE.requestCodeNotSupported, body.at(-1));

@@ -22,7 +22,8 @@ describe('register controlled broker', () => {
   describe('a broker that starts', () => {
     it('gets an id of its own, and the same one when it asks again', async (t) => {
       const listener = await opened(t);
-      const [a, b] = [await listener.broker(A), await listener.broker(B)];
+      const a = await listener.broker(A);
+      const b = await listener.broker(B);
       assert.equal(await a.applyForId(), 1);
       assert.equal(await b.applyForId(), 2);
       const set = listener.node.state().brokerSets.get(NAME);
@@ -47,8 +48,10 @@ describe('register controlled broker', () => {
 
     it('learns the master of its set, with a body whether or not there is one', async (t) => {
       const listener = await opened(t);
-      const [a, b] = [await listener.broker(A), await listener.broker(B)];
-      const [idA, idB] = [await a.applyForId(), await b.applyForId()];
+      const a = await listener.broker(A);
+      const b = await listener.broker(B);
+      const idA = await a.applyForId();
+      const idB = await b.applyForId();
       const first = await b.registerToController(idB);
       assert.deepEqual(Object.fromEntries(first.fields), { clusterName: 'C', brokerName: 'broker-a' });
       assert.deepEqual(bodyOf(first), { syncStateSet: [], syncStateSetEpoch: 0 });
@@ -163,8 +166,10 @@ describe('register controlled broker', () => {
 
     it('is for an old master alone at first, while that may not know of its successor', async (t) => {
       const listener = await opened(t);
-      const [a, b] = [await listener.broker(A), await listener.broker(B)];
-      const [idA, idB] = [await a.applyForId(), await b.applyForId()];
+      const a = await listener.broker(A);
+      const b = await listener.broker(B);
+      const idA = await a.applyForId();
+      const idB = await b.applyForId();
       elect(listener.node, 'broker-a', idA, 1);
       await a.register();
       await b.register({ brokerId: idB });
@@ -187,7 +192,8 @@ describe('register controlled broker', () => {
 
     it('reaches a new master whose heartbeats go over another connection, while the old one is gone', async (t) => {
       const listener = await opened(t);
-      const [a, b] = [await listener.broker(A), await listener.broker(B)];
+      const a = await listener.broker(A);
+      const b = await listener.broker(B);
       elect(listener.node, 'broker-a', await a.applyForId(), 1);
       elect(listener.node, 'broker-a', await b.applyForId(), 2);
       await b.replicaInfo();

@@ -16,10 +16,8 @@ describe('elect master', () => {
   /** Two brokers with ids 1 and 2, and what the leader was asked. */
   async function opened(t: TestContext) {
     const listener = await openListener(t);
-    const [a, b] = [
-      new BrokerCaller(await listener.client(), A),
-      new BrokerCaller(await listener.client(), B),
-    ];
+    const a = new BrokerCaller(await listener.client(), A);
+    const b = new BrokerCaller(await listener.client(), B);
     await a.applyForId();
     await b.applyForId();
     const asked: BrokerSetRequest[] = [];

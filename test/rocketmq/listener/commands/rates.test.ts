@@ -38,7 +38,9 @@ async function tierWithLimits(t: TestContext) {
   const limited = (name: string) => ({ name, bounds: {}, limits: { perSecond: 1_000 } });
   node.store.applications.set(`${cluster}/shop`, {
     ...applicationOf('shop', 'S4', []),
-    ...{ cluster, topics: TOPICS.map(limited), consumerGroups: Object.keys(GROUPS).map(limited) },
+    cluster,
+    topics: TOPICS.map(limited),
+    consumerGroups: Object.keys(GROUPS).map(limited),
   });
   const client = await (await openListener(t, {}, undefined, { nodeApi: node })).client();
   // Any caller may register, also the names of what is on Streams.

@@ -130,7 +130,8 @@ describe('register broker', () => {
     });
 
     it('waits at a node that does not lead until its own commit is applied, and not for a timer', async (t) => {
-      const [leader, follower] = [await opened(t), await opened(t)];
+      const leader = await opened(t);
+      const follower = await opened(t);
       await (await leader.broker({ ...A, name: 'broker-b', address: '10.1.0.8:10911' })).register();
       await (await leader.broker(A)).register();
       const { node } = follower;
@@ -252,7 +253,8 @@ describe('register broker', () => {
 
     it('tells a slave whom to follow, and nobody to follow himself', async (t) => {
       const listener = await opened(t);
-      const [master, slave] = [await listener.broker(A), await listener.broker(A_SLAVE)];
+      const master = await listener.broker(A);
+      const slave = await listener.broker(A_SLAVE);
       const alone = await slave.register({ brokerId: 2 });
       assert.equal(alone.fields.get('masterAddr'), undefined);
       const { fields } = await master.register();
@@ -266,7 +268,8 @@ describe('register broker', () => {
 
     it('tells a slave of the elected master before that has registered as one, and takes nothing of the old one', async (t) => {
       const listener = await opened(t);
-      const [old, elected] = [await listener.broker(A), await listener.broker(A_SLAVE)];
+      const old = await listener.broker(A);
+      const elected = await listener.broker(A_SLAVE);
       for (const broker of [old, elected]) await broker.registerToController(await broker.applyForId());
       elect(listener.node, A.name, 1, 1);
       await old.register({ stateVersion: 1 });
@@ -372,7 +375,8 @@ describe('register broker', () => {
 
     it('ends with 104, of that broker only', async (t) => {
       const listener = await opened(t);
-      const [master, slave] = [await listener.broker(A), await listener.broker(A_SLAVE)];
+      const master = await listener.broker(A);
+      const slave = await listener.broker(A_SLAVE);
       await master.register();
       await slave.register({ brokerId: 2 });
       assert.equal((await slave.unregister(2)).code, RESPONSE.success);

@@ -32,7 +32,8 @@ describe('stock registration', () => {
 
   /** Whatever a body says, both ways of reading it say the same; only places in what is damaged are told for the whole. */
   function assertReadAlike(body: Buffer): void {
-    const [stock, any] = [decode(body), asAnyJson(body)];
+    const stock = decode(body);
+    const any = asAnyJson(body);
     assert.equal(stock.kind, any.kind, body.toString());
     if (stock.kind === 'read') assert.deepEqual(stock, any, body.toString());
   }

@@ -53,7 +53,8 @@ class RotationJudge {
   decided(state: MetadataState): void {
     const rotations = state.reports.filter(({ kind }) => kind === 'rotation');
     demand(rotations.length <= 1, 'a window has one rotation', () => rotations.map(({ id }) => id).join());
-    const [before, [report]] = [this.#before, rotations];
+    const before = this.#before;
+    const [report] = rotations;
     this.#before = report;
     if (report === undefined) return;
     if (before === undefined) {

@@ -64,7 +64,8 @@ export function generations(count: (what: string) => void): ConsumerOracle {
         delivery: { generation, id },
       } = call;
       const queue = queueOfCall(call);
-      const [claim, last] = [granted.get(queue), handling.get(queue)];
+      const claim = granted.get(queue);
+      const last = handling.get(queue);
       // An owner learns of its own new generation only with the answer to its claim.
       for (const other of [last, claim?.client === client ? undefined : claim])
         demand(

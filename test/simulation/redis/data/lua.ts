@@ -98,7 +98,8 @@ class Interpreter {
   }
 
   run(source: string, keys: readonly string[], args: readonly string[], call: Call): AnyReply {
-    const [lua, state] = [this.#lua, this.#state];
+    const lua = this.#lua;
+    const state = this.#state;
     this.#call = call;
     lua.lua_settop(state, 0);
     lua.lua_rawgeti(state, lua.LUA_REGISTRYINDEX, this.#compiled.get(source) ?? this.#compile(source));
@@ -123,7 +124,8 @@ class Interpreter {
   }
 
   #callServer(raises: boolean): number {
-    const [lua, state] = [this.#lua, this.#state];
+    const lua = this.#lua;
+    const state = this.#state;
     const count = lua.lua_gettop(state);
     const command: string[] = [];
     for (let index = 1; index <= count; index += 1) {
@@ -153,7 +155,8 @@ class Interpreter {
   }
 
   #push(value: AnyReply): void {
-    const [lua, state] = [this.#lua, this.#state];
+    const lua = this.#lua;
+    const state = this.#state;
     if (typeof value === 'string') lua.lua_pushstring(state, this.#fengari.to_luastring(value));
     else if (typeof value === 'number') lua.lua_pushnumber(state, value);
     else if (value === null) lua.lua_pushboolean(state, false);
@@ -176,7 +179,8 @@ class Interpreter {
 
   /** The value on top of the stack as a reply. A list ends at its first nil. */
   #top(): AnyReply {
-    const [lua, state] = [this.#lua, this.#state];
+    const lua = this.#lua;
+    const state = this.#state;
     const type = lua.lua_type(state, -1);
     if (type === lua.LUA_TSTRING) return this.#text(-1);
     if (type === lua.LUA_TNUMBER) return Math.trunc(lua.lua_tonumber(state, -1));

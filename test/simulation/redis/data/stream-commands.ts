@@ -26,8 +26,10 @@ function idOf(word: string, sequence = 0): string {
 
 /** Takes the ids between two bounds; `(` leaves a bound out. */
 function within(from: string, to: string): (item: readonly [string, unknown]) => boolean {
-  const [isFromOpen, isToOpen] = [Number(from.startsWith('(')), Number(to.startsWith('('))];
-  const [first, last] = [idOf(from.slice(isFromOpen)), idOf(to.slice(isToOpen), LARGEST)];
+  const isFromOpen = Number(from.startsWith('('));
+  const isToOpen = Number(to.startsWith('('));
+  const first = idOf(from.slice(isFromOpen));
+  const last = idOf(to.slice(isToOpen), LARGEST);
   return ([id]) => compareIds(id, first) >= isFromOpen && compareIds(last, id) >= isToOpen;
 }
 
@@ -150,7 +152,8 @@ function claim(run: Run, [key = '', name = '', consumer = '', idleMs, ...words]:
   );
   return words.slice(0, firstOption < 0 ? LARGEST : firstOption).flatMap((word) => {
     const id = idOf(word);
-    const [pending, fields] = [group.pending.get(id), streamOf(run, key).entries.get(id)];
+    const pending = group.pending.get(id);
+    const fields = streamOf(run, key).entries.get(id);
     if (pending === undefined) return [];
     if (fields === undefined) run.change(['XACK', key, name, id]);
     if (fields === undefined || Math.max(0, run.nowMs - pending.atMs) < integerOf(idleMs)) return [];

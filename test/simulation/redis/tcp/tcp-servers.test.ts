@@ -7,7 +7,8 @@ import { freePort } from '../../../support/ports.ts';
 import { rawClient } from '../../../support/raw-client.ts';
 import { TcpServers } from './tcp-servers.ts';
 
-const [MASTER, SLAVE] = [await freePort(), await freePort()];
+const MASTER = await freePort();
+const SLAVE = await freePort();
 const servers = new TcpServers('127.0.0.1');
 await servers.add(MASTER, 'idc-a', 'repl-diskless-sync-delay 0');
 await servers.add(SLAVE, 'idc-b', `replicaof 127.0.0.1 ${MASTER}`);

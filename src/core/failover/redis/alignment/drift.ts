@@ -184,7 +184,8 @@ function driftText(
 /** Compares a slave's settings with the master's, and returns its updated notes. Runs only if one was newly read. */
 function compareSettings(scope: Scope, slave: Replica, notes: ServerNotes): ServerNotes {
   const { profiles } = comparisonOf(scope.run);
-  const [model, own] = [profiles.get(scope.master), profiles.get(slave.id)];
+  const model = profiles.get(scope.master);
+  const own = profiles.get(slave.id);
   if (model === undefined || own === undefined || own.isCompared) return notes;
   own.isCompared = true;
   const differences = differencesOf(model.profile, own.profile).filter(({ cost }) => cost !== 'none');
@@ -208,7 +209,8 @@ function clockOf({ context, group, now }: Scope, replica: ReplicaId) {
 
 function compareClock(scope: Scope, { id }: Replica, noted: ServerNotes['clock']): ServerNotes['clock'] {
   const { clockReadings } = comparisonOf(scope.run);
-  const [model, own] = [clockOf(scope, scope.master), clockOf(scope, id)];
+  const model = clockOf(scope, scope.master);
+  const own = clockOf(scope, id);
   if (model === null || own === null) return noted;
   const earlier = clockReadings.get(id) ?? [];
   const atMs = Math.min(model.readAtMs, own.readAtMs);
@@ -262,7 +264,8 @@ function masterClockText({ group, run }: Scope): string | null {
  * id, as a partial resync may be enough for it.
  */
 function snapshotText({ context, group, master, now }: Scope, { id }: Replica): string | null {
-  const [model, own] = [context.freshReport(group, master, now), context.freshReport(group, id, now)];
+  const model = context.freshReport(group, master, now);
+  const own = context.freshReport(group, id, now);
   if (model?.traits === undefined || own?.traits === undefined || own.follows?.linkUp === true) return null;
   const isMember = activeSyncSet(group)?.members.some(({ replica }) => replica === id) === true;
   const isOfStream = own.lineage === model.lineage || own.lineage === model.secondLineage;

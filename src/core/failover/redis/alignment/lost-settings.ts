@@ -53,7 +53,8 @@ function record({ context, group, run, now }: Scope, differences: readonly strin
 
 /** Takes what each check of the master has read. */
 export function recordLostSettings(scope: Scope, profile: ServerProfile): void {
-  const [last, { epoch }] = [lastMasterOf(scope.run), scope.group];
+  const last = lastMasterOf(scope.run);
+  const { epoch } = scope.group;
   if (last.read !== null && last.read.epoch !== epoch)
     record(
       scope,

@@ -152,7 +152,8 @@ function* findingsOf(look: Look): Generator<Finding> {
     yield finding('stopped', '', `automatic action is stopped by ${authorOf(stop)}`);
   yield* ofProbes(look);
   for (const alert of look.context.alerts.list()) {
-    const [group, { message }] = [releasedGroup(alert.subject), alert];
+    const group = releasedGroup(alert.subject);
+    const { message } = alert;
     if (isNamed(alert, 'errorsAfterMove')) yield finding('programErrors', group, `${group}: ${message}`);
     if (
       isNamed(alert, 'shortage', 'takesNoWrites', 'masterBusy', 'scriptRuns', 'cannotPersist', 'masterFull')

@@ -97,7 +97,8 @@ export class RotationDriver {
 
   #next(rotation: Rotation, now: Instant): Command | null {
     const index = currentStep(rotation);
-    const [step, pause] = [rotation.steps[index], lastingPause(rotation)];
+    const step = rotation.steps[index];
+    const pause = lastingPause(rotation);
     this.#notice(`${rotation.id} ${index} ${step?.state} ${pause?.sinceWallMs}`, now);
     const named = { rotationId: rotation.id, wallMs: now.wallMs };
     if (step === undefined) return { type: 'rotation.end', ...named };

@@ -82,7 +82,8 @@ function planLayout(
   const placed = after.replicas.map(({ id, site }) => ({ replica: id, site }));
   const slaves = placed.filter(({ replica }) => replica !== master.id);
   const why = removed === null ? null : whyNeeded(after, removed, slaves);
-  const [before, waitCount] = [waitCountForAnyMaster(group), waitCountForAnyMaster(after)];
+  const before = waitCountForAnyMaster(group);
+  const waitCount = waitCountForAnyMaster(after);
   const warnings: PlanFinding[] = [];
   if (ruleOfMembers(after, master.site, slaves).degraded) warnings.push(degradedWarning(group, slaves));
   if (waitCount !== before)

@@ -87,10 +87,17 @@ export class DrillRows {
     if (progress === undefined) {
       const never = Number.NEGATIVE_INFINITY;
       progress = {
-        ...{ notedMs: never, notBeforeMs: never, proposedAttempt: 0, begunAttempt: 0 },
+        notedMs: never,
+        notBeforeMs: never,
+        proposedAttempt: 0,
+        begunAttempt: 0,
         probedSinceMs: null,
-        ...{ arrivedMs: null, waitsSinceMs: null, toldMs: null },
-        ...{ planned: null, heldSinceMs: null, heldMs: 0 },
+        arrivedMs: null,
+        waitsSinceMs: null,
+        toldMs: null,
+        planned: null,
+        heldSinceMs: null,
+        heldMs: 0,
       };
       this.#progress.set(movableKey(movable), progress);
     }
@@ -180,7 +187,12 @@ export class DrillRows {
       command: {
         type: 'drill.note',
         drillId: drill.id,
-        ...{ group, expected: { state, attempts }, from, to, attempts, epoch },
+        group,
+        expected: { state, attempts },
+        from,
+        to,
+        attempts,
+        epoch,
         ...change,
         ...(isBrokerSet && { isBrokerSet }),
         ...(isReported && { heldMs: heldSoFarMs(progress, now) }),

@@ -109,7 +109,8 @@ export class SetMoves {
     const plan = back !== null && (back.ok || isAtHome) ? back : this.#plan(drill, set, now);
     const attempts = move.attempts + 1;
     if (plan.ok) {
-      const [from, to] = [replicaId(String(set.master)), replicaId(String(plan.value.to.id))];
+      const from = replicaId(String(set.master));
+      const to = replicaId(String(plan.value.to.id));
       const next = { from, to, attempts, epoch: epoch(set.masterEpoch), detail: plan.value.why };
       this.#rows.note(drill, move, { ...next, state: 'moving' }, now);
     } else if (plan.refusal.code === 'notPlaced') {

@@ -116,7 +116,8 @@ export class DrillDriver {
       const waitsFor = kind === 'return' ? this.#watch.whyNotYet(group, idc, 0, now) : null;
       return planRow(group, planMove(context, group, wish, now, inRun), waitsFor);
     };
-    const [groups, sets] = [groupsOfDrill(context.state(), request), setsOfDrill(context.state(), request)];
+    const groups = groupsOfDrill(context.state(), request);
+    const sets = setsOfDrill(context.state(), request);
     const rows = groups.slice(0, LIMITS.drillPlanRows).map(groupRow);
     for (const set of sets.slice(0, LIMITS.drillPlanRows - rows.length))
       rows.push(this.#sets.planRow(request, set, now));
@@ -131,7 +132,8 @@ export class DrillDriver {
     const context = this.#context;
     if (!context.leads(now)) return;
     this.#lastLookMs = now.monotonicMs;
-    const [drill, rotation] = [runningDrill(context.state()), runningRotation(context.state())];
+    const drill = runningDrill(context.state());
+    const rotation = runningRotation(context.state());
     if (drill === null) {
       if (rotation === null) this.#watch.proposeReturns(now);
       return;
@@ -185,7 +187,8 @@ export class DrillDriver {
    */
   #measureHold(key: GroupKey, now: Instant): void {
     const move = this.#context.state().drillMoves.get(key);
-    const [group, run] = [findGroup(this.#context.state(), key), this.#context.runs.get(key)];
+    const group = findGroup(this.#context.state(), key);
+    const run = this.#context.runs.get(key);
     if (move?.state !== 'moving' || group === null || run === undefined) return;
     const progress = this.#rows.of(move);
     const { planned } = progress;
@@ -206,7 +209,8 @@ export class DrillDriver {
     const paused = moves.find((move) => move.state === 'notBegun');
     if (paused !== undefined) return paused.detail;
     for (const move of moves) {
-      const [group, run] = [this.#groupOf(move), this.#context.runs.get(move.group)];
+      const group = this.#groupOf(move);
+      const run = this.#context.runs.get(move.group);
       if (group === null || run === undefined || group.epoch <= move.epoch) continue;
       const errors = errorsSinceMove(group, run);
       if (errors !== null) return `paused, because programs of ${group.key} get errors: ${errors}`;
@@ -215,7 +219,8 @@ export class DrillDriver {
   }
 
   #whyNotYet({ idc, healthyMs }: Drill, move: DrillMove, now: Instant): string | null {
-    const [group, set] = [this.#groupOf(move), this.#setOf(move)];
+    const group = this.#groupOf(move);
+    const set = this.#setOf(move);
     if (set !== null) return this.#sets.whyNotYet(set, idc, healthyMs, now);
     return group && this.#watch.whyNotYet(group, idc, healthyMs, now);
   }
@@ -256,7 +261,8 @@ export class DrillDriver {
       isHeldUp: (move) => this.#isHeldUp(drill, move, now),
     });
     for (const move of chosen) {
-      const [group, set] = [this.#groupOf(move), this.#setOf(move)];
+      const group = this.#groupOf(move);
+      const set = this.#setOf(move);
       if (group !== null) this.#begin(drill, move, group, now);
       if (set !== null) this.#sets.begin(drill, move, set, now);
     }

@@ -14,10 +14,19 @@ const declaration = { ...group(), replicas: group().replicas.slice(0, 2) };
 function planned(followers: readonly string[], featureLevel = 3) {
   const follows = { address: addressOf(M), linkUp: true, syncing: false, lastReceivedSecondsAgo: 0 };
   const servers = declaration.replicas.map(({ id, site }): GroupPlan['servers'][number] => ({
-    ...{ replica: id, site, address: addressOf(id), error: null },
+    replica: id,
+    site,
+    address: addressOf(id),
+    error: null,
     inspection: {
-      ...{ version: '7.0.0', configFile: null, prepared: false, keys: 0n, watchedBySentinel: false },
-      ...{ persistence: 'none', problems: [], changes: [] },
+      version: '7.0.0',
+      configFile: null,
+      prepared: false,
+      keys: 0n,
+      watchedBySentinel: false,
+      persistence: 'none',
+      problems: [],
+      changes: [],
       report: report(id, 0n, { follows: id === A2 ? follows : null }),
       audience: {
         announcedAs: id === A2 ? '10.0.0.2:6379' : null,

@@ -229,7 +229,8 @@ test(`in ${LIVES} rotations under dying leaders and brokers nothing is lost, and
     propose(world, command('rotation.begin', { terms: terms({ idcs: [IDC_B, IDC_A] }) }));
     for (let faults = 0; faults < 3; faults += 1) {
       world.run(random.integer(0, 2_500));
-      const [leader, broker] = [world.tier.leader(), world.broker(random.integer(1, 4))];
+      const leader = world.tier.leader();
+      const broker = world.broker(random.integer(1, 4));
       const killsBroker = seed % 2 === 0 && faults === 1;
       if (killsBroker) world.kill(broker.id);
       else if (leader !== null) world.tier.crash(leader);
