@@ -65,7 +65,7 @@ redis:
   # admin: { username: admin, password: { file: /etc/pollux/redis-admin } }
   # The password of the Redis user `default`. Leave it out if there is none.
   # applicationPassword: { file: /etc/pollux/redis-application }
-  # Sends these logins, even without TLS, to a server that has lost pollux's users (docs/guides/server-identity.md).
+  # Sends these logins, even without TLS, to a server that has lost pollux's users (docs/guides/reaching-servers.md#server-identity).
   # trustAddresses: true
   # The login of real Sentinels, where they ask for one: only for `pollux group adopt`.
   # sentinels: { password: { file: /etc/pollux/sentinels } }
@@ -81,7 +81,7 @@ sentinel:
     # - { name: shop, password: { file: /etc/pollux/shop }, groups: ["orders-*"], idc: idc-a }
     - { name: default, groups: ["*"] }
 
-# Without these the RocketMQ listener is as open as a stock name server; see docs/guides/listeners.md. The same on all nodes.
+# Without these the RocketMQ listener is as open as a stock name server; see docs/guides/configuration.md#listeners. The same on all nodes.
 rocketmq:
   # Hosts whose mqadmin may delete topics, move masters and the like.
   operatorRanges: [10.1.0.0/24, 10.2.0.0/24]
@@ -108,7 +108,7 @@ rocketmq:
   # before it moves the master (docs/guides/rocketmq-near.md).
   clientPollMs: 30000
 
-# Where people open the console, beside the nodes' own URLs: a proxy, a load balancer, another name (docs/guides/listeners.md).
+# Where people open the console, beside the nodes' own URLs: a proxy, a load balancer, another name (docs/guides/configuration.md#listeners).
 console:
   origins: [] # such as ["https://pollux.example.com"]
 

@@ -202,7 +202,7 @@ function* groups(sides: Sides): Generator<Item> {
   }
   for (const [key, release] of saved.tierId === held.tierId ? [] : saved.releases) {
     const left = notGivenBack(release).map(({ endpoints }) => endpoints.client);
-    const add = `not given back: ${left.join(', ')}; see docs/guides/release-group.md`;
+    const add = `not given back: ${left.join(', ')}; see docs/guides/manage-redis.md#release-a-group`;
     if (left.length > 0) yield { kind: 'release', name: key, saved: left, held: undefined, add };
   }
 }

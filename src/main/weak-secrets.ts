@@ -35,7 +35,7 @@ export function weakSecretsOf(configuration: Configuration): readonly WeakSecret
 }
 
 export const weakSecretWarning = ({ setting, weakness, remedy }: WeakSecret): string =>
-  `${setting} ${weakness}. An existing tier keeps running with it; docs/guides/secrets.md says how to replace it. ` +
+  `${setting} ${weakness}. An existing tier keeps running with it; docs/guides/configuration.md#secrets says how to replace it. ` +
   `A new tier needs ${DEMAND}: ${remedy}.`;
 
 /**

@@ -61,7 +61,7 @@ test('the guides for developers work as printed', long('governance'), async (t) 
   await t.test('the unit tests and the integration test pass', async () => {
     mkdirSync(join(folder, 'node_modules'));
     symlinkSync(repositoryRoot, join(folder, 'node_modules/pollux'));
-    for (const { lead, code } of blocksOf('testing.md', 'mjs')) {
+    for (const { lead, code } of blocksOf('dev.md', 'mjs')) {
       const name = /`(\S+\.mjs)`:$/.exec(lead)?.[1] ?? assert.fail(lead);
       writeFileSync(join(folder, name), code.replace(':7400', `:${port}`));
     }

@@ -22,7 +22,10 @@ const show: Subcommand = (register) =>
       });
       const { hosts, rows, windowMs } = answer;
       if (hosts.length === 0)
-        return done(answer, `no host of ${application} has sent a heartbeat; see docs/guides/services.md`);
+        return done(
+          answer,
+          `no host of ${application} has sent a heartbeat; see docs/guides/rate-limits.md#services`,
+        );
       const ofHosts = hosts.map(({ address, hostname, state, problem }) => [
         address,
         hostname,

@@ -147,7 +147,7 @@ export const ALERTS = {
     subjects: ['group'],
     meaning: 'The master refuses writes, because it has reached maxmemory',
     remedy: 'Delete keys, or raise the limit with `pollux group align GROUP --set maxmemory=BYTES`.',
-    page: 'guides/server-settings.md',
+    page: 'guides/change-servers.md#settings',
   },
   takesNoWrites: {
     severity: 'critical',
@@ -178,7 +178,7 @@ export const ALERTS = {
     subjects: ['group', 'brokerSet'],
     meaning: 'Writes have fewer copies than the policy asks for',
     remedy: 'Bring back the missing slaves. One more failure may lose acknowledged writes.',
-    page: 'guides/missing-slaves.md',
+    page: 'guides/failures.md#a-slave-is-missing',
     code: 'degraded',
   },
   errorsAfterMove: {
@@ -319,7 +319,7 @@ export const ALERTS = {
     subjects: ['consumerGroup'],
     meaning: 'The consumer group has 100 dead letters, or 16 MiB of them, for one topic on one master',
     remedy: 'Read them with `pollux topic dead-letters list`, then resend or drop them.',
-    page: 'guides/dead-letters.md',
+    page: 'guides/find-messages.md#dead-letters',
     recheckMs: STREAMS_CHECK_MS,
   },
   memoryNearLimit: {
@@ -436,14 +436,14 @@ export const ALERTS = {
     subjects: ['application'],
     meaning: 'Another application asks to read or write a topic of this one',
     remedy: 'Approve or decline the request with `pollux application requests`.',
-    page: 'guides/grants.md',
+    page: 'guides/applications.md#grants',
   },
   approvalRequested: {
     severity: 'notice',
     subjects: ['application'],
     meaning: "An application's request waits for an operator",
     remedy: 'Approve or decline the request with `pollux application requests`.',
-    page: 'guides/grants.md',
+    page: 'guides/applications.md#grants',
   },
   tokenExpires: {
     severity: 'warning',
@@ -477,7 +477,7 @@ export const ALERTS = {
     meaning: 'A queue has unread messages, and no member of the consumer group reads it',
     remedy:
       'Start the consumers. If they run, `pollux topic plan-allocation TOPIC --consumer-group GROUP` shows why they skip the queue.',
-    page: 'guides/rocketmq-consumers.md#alerts',
+    page: 'guides/rocketmq-topics.md#alerts',
     recheckMs: SAMPLING_MS,
   },
   queueWithTwoReaders: {
@@ -485,7 +485,7 @@ export const ALERTS = {
     subjects: ['consumerGroup'],
     meaning: 'Two members of the consumer group read the same queue',
     remedy: 'Give all members the same strategy and the same zone mode.',
-    page: 'guides/rocketmq-consumers.md#alerts',
+    page: 'guides/rocketmq-topics.md#alerts',
     recheckMs: SAMPLING_MS,
   },
   subscriptionsDiffer: {
@@ -494,7 +494,7 @@ export const ALERTS = {
     meaning: 'The members of the consumer group subscribe to different topics or tags',
     remedy:
       'Give all members the same subscriptions, or use separate groups. Until then messages are skipped.',
-    page: 'guides/rocketmq-consumers.md#alerts',
+    page: 'guides/rocketmq-topics.md#alerts',
     recheckMs: SAMPLING_MS,
   },
   consumersUneven: {
@@ -502,7 +502,7 @@ export const ALERTS = {
     subjects: ['consumerGroup'],
     meaning: 'Each consumer in one IDC gets far more messages than those in the other',
     remedy: 'Start more consumers in the IDC that the alert names.',
-    page: 'guides/rocketmq-consumers.md#alerts',
+    page: 'guides/rocketmq-topics.md#alerts',
     recheckMs: SAMPLING_MS,
   },
   declarationsNotApplied: {
@@ -510,7 +510,7 @@ export const ALERTS = {
     subjects: ['brokerSet'],
     meaning: 'The topics, consumer groups or pauses declared in pollux could not be applied to the master',
     remedy: "Fix the cause that the alert names, often a permission that the nodes' account lacks.",
-    page: 'guides/rocketmq-consumers.md#what-the-tier-keeps',
+    page: 'guides/rocketmq-topics.md#what-the-tier-keeps',
     recheckMs: SAMPLING_MS,
   },
   brokerSetNotSampled: {
@@ -592,7 +592,7 @@ export const ALERTS = {
     subjects: ['node'],
     meaning: "The node's steeringSecret differs from that of the other nodes",
     remedy: 'Give it the secret with which the groups were added, and restart it.',
-    page: 'guides/secrets.md',
+    page: 'guides/configuration.md#secrets',
   },
   configurationDiffers: {
     severity: 'warning',

@@ -71,7 +71,7 @@ export const OWNER_ALERTS = {
   },
   grantLost: {
     ...ofApplication,
-    page: 'guides/grants.md',
+    page: 'guides/applications.md#grants',
     meaning: 'A consumer group has lost the grant to read its topic',
     remedy:
       "Ask the topic's owner for the grant, with `pollux apply FILE --request REASON`. Or take the topic out of the group's `topics` in your file.",

@@ -8,7 +8,7 @@ export const SERVER_ALERTS = {
     subjects: ['server'],
     meaning: 'No node gets an answer from the slave',
     remedy: 'Start it, repair its host or network, or replace it.',
-    page: 'guides/missing-slaves.md',
+    page: 'guides/failures.md#a-slave-is-missing',
   },
   answersError: {
     severity: 'warning',
@@ -16,42 +16,42 @@ export const SERVER_ALERTS = {
     meaning: 'The slave answers with an error',
     remedy:
       'Fix the error that the alert quotes. Usually the slave is at `maxclients`, or runs a long script.',
-    page: 'guides/missing-slaves.md',
+    page: 'guides/failures.md#a-slave-is-missing',
   },
   loading: {
     severity: 'warning',
     subjects: ['server'],
     meaning: 'The slave is loading its data',
     remedy: 'Wait. The slave rejoins the sync set by itself.',
-    page: 'guides/missing-slaves.md',
+    page: 'guides/failures.md#a-slave-is-missing',
   },
   resyncing: {
     severity: 'warning',
     subjects: ['server'],
     meaning: 'The slave is in a full resync',
     remedy: 'Wait. The slave rejoins the sync set by itself.',
-    page: 'guides/missing-slaves.md',
+    page: 'guides/failures.md#a-slave-is-missing',
   },
   catchingUp: {
     severity: 'warning',
     subjects: ['server'],
     meaning: 'The slave is catching up',
     remedy: 'Wait. The slave rejoins the sync set by itself.',
-    page: 'guides/missing-slaves.md',
+    page: 'guides/failures.md#a-slave-is-missing',
   },
   resyncQueued: {
     severity: 'warning',
     subjects: ['server'],
     meaning: 'The slave waits for its resync, because the tier already runs the maximum of eight',
     remedy: 'Wait. The slave rejoins the sync set by itself.',
-    page: 'guides/missing-slaves.md',
+    page: 'guides/failures.md#a-slave-is-missing',
   },
   outputBuffer: {
     severity: 'warning',
     subjects: ['server'],
     meaning: "The slave's resyncs fail, because the output buffer of its upstream overflows",
     remedy: 'Raise `client-output-buffer-limit` for the class `replica`.',
-    page: 'guides/missing-slaves.md',
+    page: 'guides/failures.md#a-slave-is-missing',
   },
   backlog: {
     severity: 'warning',
@@ -59,70 +59,70 @@ export const SERVER_ALERTS = {
     meaning:
       'The slave needs a full resync after every disconnection, because the replication backlog is too small',
     remedy: 'Raise `repl-backlog-size`.',
-    page: 'guides/missing-slaves.md',
+    page: 'guides/failures.md#a-slave-is-missing',
   },
   replTimeout: {
     severity: 'warning',
     subjects: ['server'],
     meaning: "The slave's resyncs run into the replication timeout",
     remedy: 'Raise `repl-timeout`.',
-    page: 'guides/missing-slaves.md',
+    page: 'guides/failures.md#a-slave-is-missing',
   },
   snapshotNotMade: {
     severity: 'warning',
     subjects: ['server'],
     meaning: "The slave's upstream cannot fork or save a snapshot",
     remedy: 'Free memory or disk on the upstream.',
-    page: 'guides/missing-slaves.md',
+    page: 'guides/failures.md#a-slave-is-missing',
   },
   snapshotNotLoaded: {
     severity: 'warning',
     subjects: ['server'],
     meaning: "The slave's resyncs fail soon after they start",
     remedy: "Check the slave's disk, version and modules.",
-    page: 'guides/missing-slaves.md',
+    page: 'guides/failures.md#a-slave-is-missing',
   },
   upstreamFull: {
     severity: 'warning',
     subjects: ['server'],
     meaning: "The slave's upstream is at maxclients, and pollux could not free a connection for the slave",
     remedy: 'Move clients away, or raise `maxclients`.',
-    page: 'guides/missing-slaves.md',
+    page: 'guides/failures.md#a-slave-is-missing',
   },
   loginRefused: {
     severity: 'warning',
     subjects: ['server'],
     meaning: 'The slave cannot log in at its upstream',
     remedy: "Find out who or what changes the slave's replication user on the upstream.",
-    page: 'guides/missing-slaves.md',
+    page: 'guides/failures.md#a-slave-is-missing',
   },
   upstreamUnreachable: {
     severity: 'warning',
     subjects: ['server'],
     meaning: 'The slave cannot connect to its upstream',
     remedy: 'Check the network between the two servers, and `tls-replication`.',
-    page: 'guides/missing-slaves.md',
+    page: 'guides/failures.md#a-slave-is-missing',
   },
   silentLink: {
     severity: 'warning',
     subjects: ['server'],
     meaning: 'The slave receives nothing on a link that is reported as up',
     remedy: 'Check the network between the two servers, and `tls-replication`.',
-    page: 'guides/missing-slaves.md',
+    page: 'guides/failures.md#a-slave-is-missing',
   },
   linkDown: {
     severity: 'warning',
     subjects: ['server'],
     meaning: 'The slave has no link to its upstream',
     remedy: "Read the slave's log. Check the network between the two servers, and `tls-replication`.",
-    page: 'guides/missing-slaves.md',
+    page: 'guides/failures.md#a-slave-is-missing',
   },
   notAttached: {
     severity: 'warning',
     subjects: ['server'],
     meaning: 'The slave does not replicate from any server of its group',
     remedy: "Read in the leader's log why the slave cannot be attached. pollux keeps trying.",
-    page: 'guides/missing-slaves.md',
+    page: 'guides/failures.md#a-slave-is-missing',
   },
 
   // Settings, users and files of Redis servers.
@@ -147,7 +147,7 @@ export const SERVER_ALERTS = {
     meaning: "The slave's settings differ from its master's",
     remedy:
       'Run `pollux group align`, with `--plan` first. The alert names the settings that need a restart instead.',
-    page: 'guides/server-settings.md',
+    page: 'guides/change-servers.md#settings',
     recheckMs: SERVER_CHECK_MS,
   },
   clockDiffers: {
@@ -156,28 +156,28 @@ export const SERVER_ALERTS = {
     meaning:
       "The server's clock differs from that of its master or slave, and is the one further from the nodes' time",
     remedy: 'Synchronise the clocks of the hosts.',
-    page: 'guides/server-settings.md',
+    page: 'guides/change-servers.md#settings',
   },
   cannotLoadSnapshot: {
     severity: 'warning',
     subjects: ['server'],
     meaning: "The slave's version cannot load the master's snapshot",
     remedy: "Restart the slave with the master's version.",
-    page: 'guides/server-settings.md',
+    page: 'guides/change-servers.md#settings',
   },
   incompleteCopy: {
     severity: 'warning',
     subjects: ['server'],
     meaning: 'The slave may lack keys, so it is not promoted',
     remedy: 'Fix the cause that the alert names, and restart the slave without its data files.',
-    page: 'guides/server-settings.md',
+    page: 'guides/change-servers.md#settings',
   },
   usersNotKept: {
     severity: 'warning',
     subjects: ['group'],
     meaning: 'The group has more ACL users than pollux can store',
     remedy: 'Delete unused users with `ACL DELUSER`, or release unused groups.',
-    page: 'guides/redis-users.md',
+    page: 'guides/change-servers.md#users-and-passwords',
     recheckMs: SERVER_CHECK_MS,
   },
   usersLost: {
@@ -186,7 +186,7 @@ export const SERVER_ALERTS = {
     meaning: 'The master lacks an ACL user that a former master had',
     remedy:
       'Create the user on the master, and run `pollux group align`. If nobody needs it, run `pollux group acknowledge`.',
-    page: 'guides/redis-users.md#a-user-that-a-failover-has-lost',
+    page: 'guides/change-servers.md#a-user-that-a-failover-has-lost',
   },
   bootsUnfenced: {
     severity: 'warning',
@@ -194,7 +194,7 @@ export const SERVER_ALERTS = {
     meaning: 'The server started without the fence that keeps it from taking writes after a restart',
     remedy:
       "Remove the other `replicaof` from the server's files or command line, and restart the server while it is a slave.",
-    page: 'guides/server-files.md',
+    page: 'guides/manage-redis.md#server-files',
     recheckMs: UNTIL_CLEARED,
   },
   readerCutOff: {
@@ -235,7 +235,7 @@ export const SERVER_ALERTS = {
       'A server of a released group still has the fence in its file, and would refuse writes after a restart',
     remedy:
       'Run `pollux group release` again once the server is ready. Add `--forget` if the server no longer exists.',
-    page: 'guides/release-group.md',
+    page: 'guides/manage-redis.md#release-a-group',
   },
 
   // The server that answers at a declared address is not the one that pollux manages, or cannot be
@@ -245,7 +245,7 @@ export const SERVER_ALERTS = {
     subjects: ['server'],
     meaning: 'The server does not know AUTH or INFO',
     remedy: 'Remove its `rename-command`, and restart it.',
-    page: 'guides/server-identity.md',
+    page: 'guides/reaching-servers.md#server-identity',
     code: 'brokerRefused',
   },
   secondMaster: {
@@ -254,7 +254,7 @@ export const SERVER_ALERTS = {
     meaning: "A server at one of the group's addresses takes writes, although it is not the group's master",
     remedy:
       'Keep clients away from it, and follow the other alert about this server. Its writes are lost when pollux takes it back.',
-    page: 'guides/server-identity.md',
+    page: 'guides/reaching-servers.md#server-identity',
     code: 'brokerRefused',
   },
   lockedOut: {
@@ -262,7 +262,7 @@ export const SERVER_ALERTS = {
     subjects: ['server'],
     meaning: 'The server needs a password that pollux does not have, and may take writes as a second master',
     remedy: 'Run `pollux server take`. It takes control only if the server belongs to the group.',
-    page: 'guides/server-identity.md',
+    page: 'guides/reaching-servers.md#server-identity',
     code: 'brokerRefused',
   },
   probeRefused: {
@@ -271,7 +271,7 @@ export const SERVER_ALERTS = {
     meaning:
       'The server refuses the login of pollux, and an unfinished upgrade keeps pollux from finding out why',
     remedy: 'Run `pollux tier upgrade finish`.',
-    page: 'guides/server-identity.md',
+    page: 'guides/reaching-servers.md#server-identity',
   },
   otherGroup: {
     severity: 'warning',
@@ -279,7 +279,7 @@ export const SERVER_ALERTS = {
     meaning: 'A server with the data of another group answers at this address',
     remedy:
       'Move the server back to its own address. Do not wipe it: it may hold the only copy of that data.',
-    page: 'guides/server-identity.md',
+    page: 'guides/reaching-servers.md#server-identity',
     code: 'brokerRefused',
   },
   otherReplica: {
@@ -287,7 +287,7 @@ export const SERVER_ALERTS = {
     subjects: ['server'],
     meaning: 'Another server of this group answers at this address',
     remedy: 'Swap the addresses back, or run `pollux server take`.',
-    page: 'guides/server-identity.md',
+    page: 'guides/reaching-servers.md#server-identity',
     code: 'brokerRefused',
   },
   otherLogin: {
@@ -295,7 +295,7 @@ export const SERVER_ALERTS = {
     subjects: ['server'],
     meaning: 'An empty server answers at this address, and pollux has no administrator login for it',
     remedy: 'Run `pollux server take`.',
-    page: 'guides/server-identity.md',
+    page: 'guides/reaching-servers.md#server-identity',
     code: 'brokerRefused',
   },
   unknownData: {
@@ -303,7 +303,7 @@ export const SERVER_ALERTS = {
     subjects: ['server'],
     meaning: 'A server with keys of unknown origin answers at this address',
     remedy: 'Find out whose data this is before you change the server.',
-    page: 'guides/server-identity.md',
+    page: 'guides/reaching-servers.md#server-identity',
     code: 'brokerRefused',
   },
   steeredByHand: {
@@ -319,7 +319,7 @@ export const SERVER_ALERTS = {
     subjects: ['server'],
     meaning: 'Another pollux tier has taken control of the server',
     remedy: 'Stop the tier that was replaced.',
-    page: 'guides/server-identity.md#two-tiers',
+    page: 'guides/reaching-servers.md#two-tiers',
     code: 'brokerRefused',
   },
   notPrepared: {
@@ -327,7 +327,7 @@ export const SERVER_ALERTS = {
     subjects: ['server'],
     meaning: 'The server is no longer prepared for pollux, perhaps because another tier released it',
     remedy: 'Before you take the server back, read what that would change: `pollux server take --plan`.',
-    page: 'guides/server-identity.md#two-tiers',
+    page: 'guides/reaching-servers.md#two-tiers',
     code: 'brokerRefused',
   },
   severalServers: {
@@ -335,7 +335,7 @@ export const SERVER_ALERTS = {
     subjects: ['server'],
     meaning: 'Several servers answer at this address, as behind a load balancer',
     remedy: 'Give each server an address of its own.',
-    page: 'guides/server-identity.md',
+    page: 'guides/reaching-servers.md#server-identity',
     code: 'brokerRefused',
   },
   notTaken: {
@@ -343,7 +343,7 @@ export const SERVER_ALERTS = {
     subjects: ['server'],
     meaning: "The server's configuration file cannot be written, so the server is fenced only in memory",
     remedy: 'Add the lines that `pollux server config` prints to the file, and restart the server.',
-    page: 'guides/server-identity.md',
+    page: 'guides/reaching-servers.md#server-identity',
     code: 'brokerRefused',
     recheckMs: UNTIL_CLEARED,
   },
@@ -376,7 +376,7 @@ export const SERVER_ALERTS = {
     subjects: ['server'],
     meaning: 'A node has no file descriptor left to connect to the server',
     remedy: "Raise the node's limit of open files.",
-    page: 'guides/listeners.md',
+    page: 'guides/configuration.md#listeners',
   },
   cannotConnect: {
     severity: 'warning',

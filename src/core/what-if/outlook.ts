@@ -4,7 +4,7 @@
 
 import type { ServerView } from './present.ts';
 
-/** The possible outcomes for a group, best first. `docs/guides/what-if.md` says what each means. */
+/** The possible outcomes for a group, best first. `docs/guides/drills.md#predict-a-failure` says what each means. */
 export const OUTCOMES = ['unaffected', 'goesOn', 'failsOver', 'unknown', 'blocked', 'staysDown'] as const;
 export type Outcome = (typeof OUTCOMES)[number];
 

@@ -37,7 +37,7 @@ function loginHeadersGap({ loginProxy }: Configuration['access']): string | fals
   const reliesOnDefault = userHeader === undefined || (roles.length > 0 && groupsHeader === undefined);
   return (
     reliesOnDefault &&
-    `Users can claim any ${roles.length > 0 ? 'role' : 'name'} unless the login proxy overwrites the default headers: name those that it sets in access.loginProxy.userHeader and groupsHeader (docs/guides/login-proxy.md)`
+    `Users can claim any ${roles.length > 0 ? 'role' : 'name'} unless the login proxy overwrites the default headers: name those that it sets in access.loginProxy.userHeader and groupsHeader (docs/guides/tokens.md#login-proxy)`
   );
 }
 

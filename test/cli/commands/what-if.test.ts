@@ -131,7 +131,7 @@ describe('pollux what-if', () => {
     const { pollux } = await tier();
     await pollux('group set orders-a --on-shortage degrade');
     assert.equal((await pollux('capacity idc-b 3MB/s')).stdout, 'idc-b can carry 3 MiB/s\n');
-    const page = readFileSync(join(repositoryRoot, 'docs/guides/what-if.md'), 'utf8');
+    const page = readFileSync(join(repositoryRoot, 'docs/guides/drills.md'), 'utf8');
     const [, example] = /\$ pollux what-if idc-a\n(.*?)```/s.exec(page) ?? [];
     assert.equal((await pollux('what-if idc-a')).stdout, example);
     assert.match((await pollux('what-if idc-a --capacity 1GB/s')).stdout, /1 GiB\/s +- +yes/);

@@ -52,7 +52,7 @@ type Answers = {
 const IN_ITS_FILE = "change it in each server's file, and restart one server at a time";
 const NOT_SETTABLE: Partial<Record<Treatment, string>> = {
   managed: 'pollux sets it itself',
-  access: 'it belongs to users and passwords, which docs/guides/redis-users.md covers',
+  access: 'it belongs to users and passwords, which docs/guides/change-servers.md#users-and-passwords covers',
   alias: 'it is a second name; use the one that docs/reference/redis-servers.md lists',
   cluster: 'it has no effect outside of cluster mode',
   host: `it belongs to one host; ${IN_ITS_FILE}`,
