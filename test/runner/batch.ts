@@ -10,8 +10,20 @@ import { RUN_VARIABLE } from '../support/run-length.ts';
 /** These end a process that hangs. Each wait within a test has a shorter limit of its own. */
 const PROCESS_TIMEOUT_MS = 50 * 60_000;
 const LONG_PROCESS_TIMEOUT_MS = 4 * 60 * 60_000;
-/** A process is ended this long after its last test, if a failed test or a third-party client has left a socket open. */
-const EXIT_GRACE_MS = 10_000;
+const EXIT_GRACE = { ticks: 100, tickMs: 100 };
+
+/**
+ * Ends the process after its last test, if a failed test or a third-party client has left a socket open. The results
+ * must be written out first, which takes long in a process that gets little processor time. So the grace period counts
+ * only the ticks of a timer at which no output is pending.
+ */
+const EXIT = `
+  let quietTicks = 0;
+  function tick() {
+    quietTicks = process.stdout.writableLength > 0 ? 0 : quietTicks + 1;
+    if (quietTicks >= ${EXIT_GRACE.ticks}) process.exit();
+  }
+  after(() => void setInterval(tick, ${EXIT_GRACE.tickMs}).unref());`;
 
 /** No test begins before all files have loaded, because loading blocks the process for longer than some tests wait. */
 const LOAD = `
@@ -30,12 +42,7 @@ function moduleText(root: string, files: readonly string[], hasPattern: boolean)
     const name = hasPattern ? '…' : file;
     return `describe(${JSON.stringify(name)}, () => load(${JSON.stringify(url)}));`;
   });
-  return [
-    "import { after, describe } from 'node:test';",
-    LOAD,
-    ...suites,
-    `after(() => void setTimeout(() => process.exit(), ${EXIT_GRACE_MS}).unref());`,
-  ].join('\n');
+  return ["import { after, describe } from 'node:test';", LOAD, ...suites, EXIT].join('\n');
 }
 
 /** Node 20 reports the cases that a pattern did not select as skipped. Later versions omit them. */

@@ -137,6 +137,13 @@ describe('test/run.ts', () => {
     assert.match((await runTests('--group real --run short')).output, /nothing was tested/);
   });
 
+  it('gets all results of a process that is starved after its last test', async () => {
+    const manyTests = "for (let nth = 0; nth < 3000; nth += 1) test('case ' + nth, () => {});";
+    const block = 'Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 11000)';
+    await plant('a.test.ts', `${manyTests} after(() => void setImmediate(() => ${block}));`);
+    assert.match((await runTests('test')).output.slice(-200), /3000 passed, 0 failed/);
+  });
+
   it('fails on a tree without test files', async () => {
     const { code, output } = await runTests('--run all');
     assert.equal(code, 1, output);
