@@ -8,7 +8,9 @@ import type { Progress } from '../progress.ts';
 import { type Ground, KINDS, PLACES } from './ground.ts';
 
 const CALLERS = 64;
-const ROUNDS = 4;
+/** The JVMs of brokers and proxy get faster during their first thousands of messages. */
+const WARM_UP_ROUNDS = 8;
+const ROUNDS = 8;
 const ROUND_MS = 2_500;
 const BODY = 'x'.repeat(100);
 const ignore = (): void => undefined;
@@ -17,7 +19,8 @@ type Speed = { readonly perSecond: number; readonly p99Ms: number };
 type Send = () => Promise<unknown>;
 
 async function timed(send: Send): Promise<Speed> {
-  const [durationsMs, fromMs]: [number[], number] = [[], performance.now()];
+  const durationsMs: number[] = [];
+  const fromMs = performance.now();
   const caller = async (): Promise<void> => {
     for (let sentMs = fromMs; sentMs - fromMs < ROUND_MS; sentMs = performance.now()) {
       await send();
@@ -31,19 +34,27 @@ async function timed(send: Send): Promise<Speed> {
   };
 }
 
-/** The first round warms up. Returns the cells of one row. */
+/** Returns the cells of one row. The second client of a round finds warmer brokers, so the order alternates. */
 async function compare(ours: Send, peer: Send): Promise<string[]> {
-  const rounds: (readonly [Speed, Speed])[] = [];
-  for (let round = 0; round <= ROUNDS; round += 1)
-    rounds.push([await timed(ours), await timed(peer)] as const);
-  const [own = 0, other = 0] = [0, 1].map((at) =>
-    median(rounds.slice(1).map((pair) => pair[at]?.perSecond ?? 0)),
-  );
+  const ownSpeeds: Speed[] = [];
+  const peerSpeeds: Speed[] = [];
+  const clients = [
+    { send: ours, speeds: ownSpeeds },
+    { send: peer, speeds: peerSpeeds },
+  ];
+  for (let round = -WARM_UP_ROUNDS; round < ROUNDS; round += 1) {
+    for (const { send, speeds } of round % 2 === 0 ? clients : clients.toReversed()) {
+      const speed = await timed(send);
+      if (round >= 0) speeds.push(speed);
+    }
+  }
+  const ownRate = median(ownSpeeds.map(({ perSecond }) => perSecond));
+  const peerRate = median(peerSpeeds.map(({ perSecond }) => perSecond));
   return [
-    own.toFixed(0),
-    median(rounds.slice(1).map(([{ p99Ms }]) => p99Ms)).toFixed(0),
-    other.toFixed(0),
-    (own / other).toFixed(2),
+    ownRate.toFixed(0),
+    median(ownSpeeds.map(({ p99Ms }) => p99Ms)).toFixed(0),
+    peerRate.toFixed(0),
+    (ownRate / peerRate).toFixed(2),
   ];
 }
 
