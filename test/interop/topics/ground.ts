@@ -15,6 +15,7 @@ import { rocketmqTierOf } from '../rocketmq/pollux-tier.ts';
 import { prepareGround as prepareRocketmq } from '../rocketmq/prepare.ts';
 import { PROXY_PORT, proxyAt } from '../rocketmq/proxy.ts';
 import { type Kafka, prepareKafka, type ServerSettings } from './kafka/cluster.ts';
+import { MONITOR_USER_LINE } from './maintenance-watch.ts';
 
 /** The broker group or external cluster of each kind. */
 export const PLACES = { streams: 'redis-a', rocketmq: 'rocket', kafka: 'events' } as const;
@@ -107,6 +108,7 @@ async function prepareTier(
   const redis = await prepareRedis({
     layout: [{ group: PLACES.streams, sites: ['idc-a', 'idc-b'] }],
     machineFor,
+    redisConfig: [MONITOR_USER_LINE],
     tier: { machineFor, configuration },
   });
   closers.push(() =>

@@ -5,6 +5,7 @@ import { must } from '../../../src/core/primitives/assert.ts';
 import { eventually } from '../../support/eventually.ts';
 import { CLUSTER } from '../rocketmq/ground.ts';
 import { type Ground, type Kind, PLACES } from './ground.ts';
+import { awaitMaintenance } from './maintenance-watch.ts';
 
 /** A stock consumer group has the name of its topic. */
 export type Stock = {
@@ -47,7 +48,8 @@ function repeated(step: () => Promise<unknown>, pauseMs: number): () => Promise<
 }
 
 function streams(ground: Pick<Ground, 'redis'>): Stock {
-  const redis = must(ground.redis.groups[0]?.servers[0], 'the group has a master').redis.client();
+  const master = must(ground.redis.groups[0]?.servers[0], 'the group has a master').redis;
+  const redis = master.client();
   const keyOf = (topic: string, queue = 0): string => `pollux:default:{${topic}}:${queue}`;
   const add = (key: string, name: string, body: string | Buffer) =>
     redis.xadd(key, '*', 'id', `stock-${name}`, 'born', Date.now(), 'key', name, 'body', body);
@@ -78,7 +80,12 @@ function streams(ground: Pick<Ground, 'redis'>): Stock {
     // Redis counts a consumer only while it gets messages.
     join: async (topic) =>
       repeated(() => add(keyOf(topic), '0', 'stock 0').then(() => readSome(topic)), 1_000),
-    wipe: (topic) => redis.del(keyOf(topic)),
+    async wipe(topic) {
+      // The leader notices the deletion only of messages that it has seen. The backlog comes from another loop, which
+      // can see them up to five seconds sooner.
+      await awaitMaintenance(master.address, keyOf(topic));
+      await redis.del(keyOf(topic));
+    },
     overshoot: null,
     addQueues: (topic) => add(keyOf(topic, 2), '0', 'stock 0'),
     create: (topic) => add(keyOf(topic, 2), '0', 'stock 0'),
