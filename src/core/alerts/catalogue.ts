@@ -43,7 +43,7 @@ export const ALERTS = {
     subjects: ['idc'],
     meaning: 'No node and no server of the IDC answers',
     remedy:
-      'Check the power and the network of the IDC. Meanwhile follow the critical alerts beneath this one, which name the groups that take no writes.',
+      'Check the power and the network of the IDC. Meanwhile act on the critical alerts that are listed beneath this one, which name the groups that take no writes.',
     page: 'guides/failures.md#an-idc-is-lost-idclost',
   },
 
@@ -53,7 +53,7 @@ export const ALERTS = {
     subjects: ['group', 'brokerSet'],
     meaning: 'A failover is blocked, because no slave is proven to have every acknowledged write',
     remedy:
-      'If the alert waits for a server, bring it back or let it load; otherwise choose the master with the command in the alert. That command accepts a loss, so it is the last resort.',
+      'If the failover is waiting for a server, bring that server back or let it load its data; otherwise choose the master with the command in the alert. That command can lose acknowledged writes, so it is the last resort.',
     page: 'guides/failures.md',
     code: 'unprovable',
   },
@@ -61,7 +61,8 @@ export const ALERTS = {
     severity: 'critical',
     subjects: ['brokerSet'],
     meaning: 'The broker set has no master',
-    remedy: 'Start a broker of its sync state set, or choose a master with `pollux broker-set elect`.',
+    remedy:
+      'Start a broker that is in the sync state set, or choose a master with `pollux broker-set elect`.',
     page: 'guides/rocketmq-failover.md',
     code: 'masterless',
   },
@@ -87,7 +88,8 @@ export const ALERTS = {
     severity: 'critical',
     subjects: ['group'],
     meaning: 'The master of a watch-only group is dead',
-    remedy: 'Check that its Sentinels replace it. The alert says what pollux would have done.',
+    remedy:
+      "Check that the group's Sentinels replace the master. The alert says what pollux would have done if it managed the group.",
     page: 'guides/from-sentinel.md',
     code: 'wouldHave',
   },
@@ -105,7 +107,8 @@ export const ALERTS = {
     severity: 'critical',
     subjects: ['brokerSet'],
     meaning: 'The master refuses writes, because fewer brokers are in sync than its minInSyncReplicas',
-    remedy: 'Start its slaves. After an election they join within seconds.',
+    remedy:
+      'Start the slaves of the broker set. After an election, running slaves join the sync state set by themselves within seconds.',
     page: 'guides/rocketmq-near.md#producers',
   },
   masterRefuses: {
@@ -113,7 +116,7 @@ export const ALERTS = {
     subjects: ['group', 'brokerSet'],
     meaning: 'The master answers, but refuses messages',
     remedy:
-      "Fix the error that the alert quotes. Usually the master's disk is full, or somebody has closed it for sends or paused its writes.",
+      "Fix the error that the alert quotes. Usually the master's disk is full, or somebody has closed the master to producers or paused its writes.",
     page: 'guides/inspection.md#probes',
     recheckMs: 30_000,
   },
@@ -122,7 +125,7 @@ export const ALERTS = {
     subjects: ['group'],
     meaning: 'The master has not answered for 2 s, although its host is up',
     remedy:
-      'Wait for the busy timeout, after which pollux replaces the master. A slow command is the usual cause. If it recovers first, read its `SLOWLOG`.',
+      'Wait for the busy timeout, after which pollux replaces the master. A slow command is the usual cause. If the master recovers before the timeout, look for that command in its `SLOWLOG`.',
     page: 'guides/failures.md#busy-gone-or-unable-to-serve',
     code: 'held',
   },
@@ -130,7 +133,7 @@ export const ALERTS = {
     severity: 'critical',
     subjects: ['group'],
     meaning: 'The master runs a script and answers BUSY',
-    remedy: 'Wait for the script to end, or send `SCRIPT KILL` or `FUNCTION KILL`.',
+    remedy: 'Wait for the script to end, or send `SCRIPT KILL` or `FUNCTION KILL` to the master.',
     page: 'guides/failures.md#busy-gone-or-unable-to-serve',
     code: 'held',
   },
@@ -138,7 +141,7 @@ export const ALERTS = {
     severity: 'critical',
     subjects: ['group'],
     meaning: 'The master refuses writes, because it cannot write to its disk',
-    remedy: 'Free space on its disk, or repair the disk.',
+    remedy: "Free space on the master's disk, or repair the disk.",
     page: 'guides/failures.md#busy-gone-or-unable-to-serve',
     code: 'held',
   },
@@ -160,7 +163,7 @@ export const ALERTS = {
     severity: 'warning',
     subjects: ['group', 'brokerSet', 'topic', 'node'],
     meaning: 'An evacuation, a drill or a change of queues makes no progress',
-    remedy: 'Repair what the procedure waits for, or end it with the command in the alert.',
+    remedy: 'Remove the obstacle that the alert names, or end the procedure with the command in the alert.',
     page: 'concepts/watching.md#the-promise',
     recheckMs: SAMPLING_MS,
   },
@@ -186,15 +189,16 @@ export const ALERTS = {
     subjects: ['group'],
     meaning: 'Clients have been getting NOSCRIPT, OOM or NOPERM errors since a switchover',
     remedy:
-      'On the new master, load the scripts, raise `maxmemory` or grant the missing permission. Or switch back. The alert clears 10 s after the last error.',
+      'On the new master, load the scripts, raise `maxmemory` or grant the missing permission. Alternatively, switch back to the old master. The alert clears 10 s after the last error.',
     page: 'guides/planned-work.md#what-programs-notice-of-a-move',
   },
   impossibleReport: {
     severity: 'warning',
     subjects: ['server'],
-    meaning: "A broker's heartbeats cannot be true, so it is not promoted and proves no promotion",
+    meaning:
+      "A broker's heartbeats cannot be true, so pollux neither promotes the broker nor relies on its offset in a failover",
     remedy:
-      'Correct the adapter, and restart its broker. Until then planned moves are refused, and a failover may need an operator.',
+      'Correct the adapter that sends the heartbeats, and restart the broker. Until then, planned moves of the master are refused, and a failover may need an operator.',
     page: 'reference/heartbeat.md#reports-that-are-not-believed',
   },
   retained: {
@@ -202,7 +206,7 @@ export const ALERTS = {
     subjects: ['server'],
     meaning: 'The server may hold writes that the master lacks, so pollux keeps it out of replication',
     remedy:
-      "Copy the data that you need from the server. Then overwrite it with the master's data: `pollux server resync`.",
+      "Copy the data that you need from the server. Then run `pollux server resync`, which overwrites the server's data with the master's.",
     page: 'guides/failures.md',
   },
 
@@ -213,7 +217,7 @@ export const ALERTS = {
     severity: 'warning',
     subjects: ['brokerSet'],
     meaning: 'Brokers of a second cluster claim the name of the broker set, and are refused',
-    remedy: 'Give them another `brokerName`.',
+    remedy: 'Give the brokers of the second cluster another `brokerName`.',
     code: 'duplicateName',
     recheckMs: 90_000,
   },
@@ -228,8 +232,8 @@ export const ALERTS = {
   brokerUnreachable: {
     severity: 'warning',
     subjects: ['brokerSet'],
-    meaning: 'No node reaches a broker, so failovers take longer',
-    remedy: 'Open `brokerIP1:listenPort` to the nodes.',
+    meaning: 'None of the nodes can reach one of the brokers, so failovers take longer',
+    remedy: "Allow connections from the nodes to the broker's address, `brokerIP1:listenPort`.",
     page: 'guides/rocketmq-failover.md#brokers-that-the-nodes-cannot-ask',
     recheckMs: 60_000,
   },
@@ -237,7 +241,7 @@ export const ALERTS = {
     severity: 'warning',
     subjects: ['brokerSet'],
     meaning: 'Some topics of the broker set are missing from the routes',
-    remedy: 'Correct or delete the topics that the alert names, with `mqadmin`.',
+    remedy: 'Use `mqadmin` to correct or delete the topics that the alert names.',
     page: 'guides/rocketmq-topics.md',
   },
   writePermissionWiped: {
@@ -260,7 +264,8 @@ export const ALERTS = {
     severity: 'critical',
     subjects: ['topic', 'consumerGroup'],
     meaning: 'A retention limit has dropped unacknowledged messages in the last 10 minutes',
-    remedy: 'Tell the owners of the consumer groups. On Streams, `pollux topic backlog` has the total.',
+    remedy:
+      'Tell the owners of the consumer groups that they have lost messages. On Redis Streams, `pollux topic backlog` shows the total number of dropped messages.',
     page: 'guides/retention.md',
     recheckMs: 600_000,
   },
@@ -270,7 +275,7 @@ export const ALERTS = {
     meaning:
       'Something other than pollux has deleted a queue with unacknowledged messages in the last 10 minutes',
     remedy:
-      'Find out who deleted the topic at its brokers or ran `FLUSHALL` or `DEL`, or whether the master evicts keys. Tell the owners of the consumer groups.',
+      'Find out who deleted the topic at its brokers or ran `FLUSHALL` or `DEL`, or whether the master evicts keys. Tell the owners of the consumer groups that they have lost messages.',
     page: 'guides/retention.md',
     recheckMs: 600_000,
   },
@@ -278,7 +283,7 @@ export const ALERTS = {
     severity: 'warning',
     subjects: ['topic'],
     meaning: 'Streams that no topic declares hold unread messages',
-    remedy: 'Declare their queues with the command in the alert, or delete the Streams.',
+    remedy: 'Declare the Streams as queues of a topic with the command in the alert, or delete the Streams.',
     page: 'guides/retention.md',
     recheckMs: STREAMS_CHECK_MS,
   },
@@ -286,22 +291,24 @@ export const ALERTS = {
     severity: 'warning',
     subjects: ['topic'],
     meaning: 'The topic has more write queues than read queues, so messages stay unread',
-    remedy: 'Run `pollux topic set TOPIC --queues GROUP=COUNT`.',
+    remedy:
+      'Give the topic as many read queues as write queues, with `pollux topic set TOPIC --queues GROUP=COUNT`.',
     page: 'guides/retention.md',
     recheckMs: STREAMS_CHECK_MS,
   },
   retentionNearLimit: {
     severity: 'warning',
     subjects: ['topic'],
-    meaning: "Unacknowledged messages have reached 80% of the topic's limit",
-    remedy: 'Start or add consumers, or raise the limit.',
+    meaning: "Unacknowledged messages have reached 80% of the topic's retention limit",
+    remedy: "Start or add consumers, or raise the topic's retention limit.",
     page: 'guides/retention.md',
     recheckMs: STREAMS_CHECK_MS,
   },
   queueStalled: {
     severity: 'warning',
     subjects: ['consumerGroup'],
-    meaning: 'A queue has an owner and waiting messages, and has not advanced for 2 minutes',
+    meaning:
+      'A consumer holds a queue in which messages wait, but has not advanced in that queue for 2 minutes',
     remedy: 'Look for a handler that hangs or keeps failing in the member that the alert names.',
     page: 'guides/consumer-groups.md#a-queue-that-does-not-advance',
     recheckMs: STREAMS_CHECK_MS,
@@ -310,7 +317,8 @@ export const ALERTS = {
     severity: 'warning',
     subjects: ['consumerGroup'],
     meaning: 'Messages that the consumer group has not acknowledged have prevented trimming for an hour',
-    remedy: 'Start its consumers. If it is abandoned, run `pollux topic backlog forget`.',
+    remedy:
+      "Start the group's consumers. If nobody uses the consumer group any more, run `pollux topic backlog forget`.",
     page: 'guides/retention.md',
     recheckMs: STREAMS_CHECK_MS,
   },
@@ -318,7 +326,7 @@ export const ALERTS = {
     severity: 'warning',
     subjects: ['consumerGroup'],
     meaning: 'The consumer group has 100 dead letters, or 16 MiB of them, for one topic on one master',
-    remedy: 'Read them with `pollux topic dead-letters list`, then resend or drop them.',
+    remedy: 'Read the dead letters with `pollux topic dead-letters list`, and then resend or drop them.',
     page: 'guides/find-messages.md#dead-letters',
     recheckMs: STREAMS_CHECK_MS,
   },
@@ -326,15 +334,15 @@ export const ALERTS = {
     severity: 'warning',
     subjects: ['group'],
     meaning: "The master uses 80% of maxmemory, or of its host's memory",
-    remedy: 'Give the master more memory, or delete data. The alert says what uses the most.',
+    remedy: 'Give the master more memory, or delete data. The alert says what uses the most memory.',
     page: 'guides/retention.md',
     recheckMs: STREAMS_CHECK_MS,
   },
   evictsQueues: {
     severity: 'warning',
     subjects: ['group'],
-    meaning: 'The master is near maxmemory, and its policy would evict whole queues',
-    remedy: 'Run `pollux group align GROUP --set maxmemory-policy=noeviction`.',
+    meaning: 'The master is near maxmemory, and its maxmemory-policy would evict whole queues',
+    remedy: 'Turn eviction off with `pollux group align GROUP --set maxmemory-policy=noeviction`.',
     page: 'guides/retention.md',
     recheckMs: STREAMS_CHECK_MS,
   },
@@ -342,7 +350,7 @@ export const ALERTS = {
     severity: 'warning',
     subjects: ['group'],
     meaning: 'Trimming, delayed delivery or the scan for undeclared Streams has failed for 30 s',
-    remedy: 'Fix the cause that the alert names, such as a renamed `EVAL`.',
+    remedy: 'Fix the cause that the alert names, such as an `EVAL` command that is renamed on the master.',
     page: 'guides/retention.md',
     recheckMs: STREAMS_CHECK_MS,
   },
@@ -353,7 +361,7 @@ export const ALERTS = {
     severity: 'notice',
     subjects: ['brokerSet'],
     meaning:
-      'A master answers SEND_OK before its whole sync state set has a message, so a failover can lose it',
+      'A master answers SEND_OK before its whole sync state set has a message, so a failover can lose that message',
     remedy:
       'Set `allAckInSyncStateSet=true` in the configuration file of each broker, and restart the brokers. Alternatively set `inSyncReplicas` to the number of brokers in the set.',
     page: 'guides/from-rocketmq.md',
@@ -363,9 +371,9 @@ export const ALERTS = {
     severity: 'notice',
     subjects: ['brokerSet'],
     meaning:
-      'A master of this RocketMQ release can lose messages that got SEND_OK if it is cut off and replaced',
+      'In this RocketMQ release, a master that is cut off and replaced can lose messages that got SEND_OK',
     remedy:
-      'Let the master wait for every broker of its set, or run RocketMQ 5.3.4. The alert names the settings, and what they cost.',
+      'Configure the master to acknowledge a message only when every broker of its set has it, or run RocketMQ 5.3.4. The alert names the settings and their drawback.',
     page: 'guides/rocketmq-failover.md#a-replaced-master-that-acknowledges',
     recheckMs: SAMPLING_MS,
   },
@@ -391,25 +399,25 @@ export const ALERTS = {
     meaning:
       "A broker refuses a gateway's login. The gateway is unhealthy, and its callers fail once its open connections end",
     remedy:
-      "Write the present password into the gateway's `--brokers-file`. The gateway reads it within seconds, without a restart.",
+      "Write the broker's current password into the gateway's `--brokers-file`. The gateway reads the file again within seconds, without a restart.",
     page: 'guides/gateway.md',
   },
   externalClusterDegraded: {
     severity: 'warning',
     subjects: ['group'],
     meaning:
-      "An address of an external cluster does not answer, Kafka's partitions lack replicas, or a topic could not be made or sampled there",
+      'An external cluster has an address that does not answer, Kafka partitions that lack replicas, or a topic that pollux could not create or sample',
     remedy:
-      'Start the broker or the proxy that the alert names, or add replicas to the topic that it names. `pollux external-cluster list` checks again. The tier repairs none of this.',
+      'Start the broker or the proxy that the alert names, or add replicas to the topic that it names. Run `pollux external-cluster list` to check the cluster again. pollux does not repair an external cluster.',
     page: 'guides/kafka-and-rocketmq.md',
     recheckMs: SAMPLING_MS,
   },
   topicNotAsDeclared: {
     severity: 'warning',
     subjects: ['topic'],
-    meaning: 'The brokers hold another number of queues than the topic declares',
+    meaning: "The topic's number of queues on the brokers differs from the declared number",
     remedy:
-      "Declare the number that the brokers hold, with the command in the alert or in the application's file.",
+      "Declare the number of queues that the brokers hold, either in the application's file or with the command in the alert.",
     page: 'guides/backlogs.md#declarations-and-what-the-brokers-hold',
     recheckMs: SAMPLING_MS,
   },
@@ -417,31 +425,31 @@ export const ALERTS = {
     severity: 'warning',
     subjects: ['group'],
     meaning: 'No node can read the backlogs of the broker group, or those of one of its topics',
-    remedy: 'Fix the cause that the alert names. Until then unread queues go unnoticed.',
+    remedy:
+      'Fix the cause that the alert names. Until then, pollux cannot notice a queue that no consumer reads.',
     page: 'guides/backlogs.md#the-sampler',
     recheckMs: SAMPLING_MS,
   },
   offsetBeyondEnd: {
     severity: 'critical',
     subjects: ['consumerGroup'],
-    meaning:
-      "A consumer group's offset is beyond the end of a queue, so its consumers pass over new messages",
+    meaning: "A consumer group's offset is beyond the end of a queue, so its consumers skip new messages",
     remedy:
-      'Stop the consumers, and run `pollux consumer-group rewind` with a time from before the messages that they lack.',
+      'Stop the consumers, and run `pollux consumer-group rewind` with a time before the first message that they have missed.',
     page: 'guides/backlogs.md#lost-messages',
     recheckMs: SAMPLING_MS,
   },
   grantRequested: {
     severity: 'notice',
     subjects: ['application'],
-    meaning: 'Another application asks to read or write a topic of this one',
+    meaning: 'Another application asks to read or write a topic that this application owns',
     remedy: 'Approve or decline the request with `pollux application requests`.',
     page: 'guides/applications.md#grants',
   },
   approvalRequested: {
     severity: 'notice',
     subjects: ['application'],
-    meaning: "An application's request waits for an operator",
+    meaning: "An application's request waits for an operator's approval",
     remedy: 'Approve or decline the request with `pollux application requests`.',
     page: 'guides/applications.md#grants',
   },
@@ -449,23 +457,25 @@ export const ALERTS = {
     severity: 'warning',
     subjects: ['node', 'application'],
     meaning: 'A token has 14 days or a fifth of its lifetime left, whichever is less',
-    remedy: 'Add a new token with `pollux tier token add`, switch its users over, and revoke the old one.',
+    remedy:
+      'Add a new token with `pollux tier token add`, give it to everybody who uses the old token, and revoke the old token.',
     page: 'guides/tokens.md',
   },
   topicMasterDown: {
     severity: 'warning',
     subjects: ['application'],
     meaning: "Queues of an application's topics have had no master for over a minute",
-    remedy: 'Ask the operators, who have a critical alert about the broker group.',
+    remedy:
+      'Ask the operators when the master will be back. They have an alert of their own about the broker group.',
     page: 'guides/owner-alerts.md',
   },
   webhookFails: {
     severity: 'warning',
     subjects: ['application', 'node'],
     meaning:
-      'The webhook of an application or of the operators cannot be called, so they do not hear of alerts',
+      'The webhook of an application or of the operators cannot be called, so alerts are not delivered to it',
     remedy:
-      'Repair the receiver, or allow its host in `governance.webhooks` of every node. The calls are retried.',
+      "Repair the service that receives the webhook's calls, or allow its host in `governance.webhooks` of every node. pollux retries the failed calls.",
     page: 'guides/owner-alerts.md',
     recheckMs: SERVER_CHECK_MS,
   },
@@ -476,7 +486,7 @@ export const ALERTS = {
     subjects: ['consumerGroup'],
     meaning: 'A queue has unread messages, and no member of the consumer group reads it',
     remedy:
-      'Start the consumers. If they run, `pollux topic plan-allocation TOPIC --consumer-group GROUP` shows why they skip the queue.',
+      'Start the consumers. If they are already running, `pollux topic plan-allocation TOPIC --consumer-group GROUP` shows why they skip the queue.',
     page: 'guides/rocketmq-topics.md#alerts',
     recheckMs: SAMPLING_MS,
   },
@@ -484,7 +494,7 @@ export const ALERTS = {
     severity: 'warning',
     subjects: ['consumerGroup'],
     meaning: 'Two members of the consumer group read the same queue',
-    remedy: 'Give all members the same strategy and the same zone mode.',
+    remedy: 'Give all members of the consumer group the same allocation strategy and the same zone mode.',
     page: 'guides/rocketmq-topics.md#alerts',
     recheckMs: SAMPLING_MS,
   },
@@ -493,7 +503,7 @@ export const ALERTS = {
     subjects: ['consumerGroup'],
     meaning: 'The members of the consumer group subscribe to different topics or tags',
     remedy:
-      'Give all members the same subscriptions, or use separate groups. Until then messages are skipped.',
+      'Give all members the same subscriptions, or put them into separate consumer groups. Until then, the group skips messages.',
     page: 'guides/rocketmq-topics.md#alerts',
     recheckMs: SAMPLING_MS,
   },
@@ -518,7 +528,7 @@ export const ALERTS = {
     subjects: ['brokerSet'],
     meaning: 'No node can read the consumers and backlogs of the broker set',
     remedy:
-      "Fix the cause that the alert names, often a permission that the nodes' account lacks. Until then unread queues go unnoticed.",
+      "Fix the cause that the alert names, often a permission that the nodes' account lacks. Until then, pollux cannot notice a queue that no consumer reads.",
     page: 'guides/backlogs.md#the-sampler',
     recheckMs: SAMPLING_MS,
   },
@@ -529,7 +539,7 @@ export const ALERTS = {
     subjects: ['node'],
     meaning: 'The node cannot reach a majority of the nodes',
     remedy:
-      'Start the nodes that are down, or repair the network. To see the other side, run `pollux status` against each node.',
+      'Start the nodes that are down, or repair the network. If the network is partitioned, run `pollux status` against each node to see both sides of the partition.',
     page: 'guides/failures.md',
   },
   noLeader: {
@@ -543,14 +553,14 @@ export const ALERTS = {
     severity: 'critical',
     subjects: ['node'],
     meaning: 'The node has been stalled for 3 s',
-    remedy: 'Check its disk and its host.',
+    remedy: "Check the node's disk and its host.",
     page: 'guides/failures.md',
   },
   nodeSilent: {
     severity: 'warning',
     subjects: ['node'],
     meaning: 'The node does not answer any other node',
-    remedy: 'Start it, or repair its network. Stop no other node meanwhile.',
+    remedy: 'Start the node, or repair its network. Do not stop another node until this one is back.',
     page: 'guides/failures.md',
   },
   workerStopped: {
@@ -558,14 +568,15 @@ export const ALERTS = {
     subjects: ['node'],
     meaning: "The node's governance worker has not run for 30 s",
     remedy:
-      'Read the events `governance.ended` and `governance.bug` in its log. If the node leads, stop it so that another takes over: backlogs go unwatched, Streams untrimmed and delayed messages undelivered.',
+      "Read the events `governance.ended` and `governance.bug` in the node's log. If the node is the leader, stop it so that another node takes over. While the leader has no worker, backlogs are not watched, Streams are not trimmed, and delayed messages are not delivered.",
     page: 'guides/backlogs.md#the-sampler',
   },
   nodeJoining: {
     severity: 'warning',
     subjects: ['node'],
     meaning: 'The node was added or replaced, and does not vote yet',
-    remedy: 'Start it, and let it catch up. Stop no other node meanwhile.',
+    remedy:
+      "Start the node, and let it catch up with the leader's log. Do not stop another node until this one votes.",
     page: 'guides/members.md',
   },
   nodeDiskSlow: {
@@ -579,19 +590,21 @@ export const ALERTS = {
     subjects: ['node'],
     meaning: "The disk of the node's data directory is running out of space",
     remedy:
-      'Free space or enlarge the disk, because the node exits when it is full. The alert begins when 5% are left, but at no less than 1 GiB and no more than 5 GiB. A disk under 2 GiB has it when half full.',
+      'Free space or enlarge the disk, because the node exits when the disk is full. The alert is raised when less than 5% of the disk is free, but that threshold is at least 1 GiB and at most 5 GiB. On a disk under 2 GiB, the threshold is half of the disk.',
   },
   nodeLinkCut: {
     severity: 'warning',
     subjects: ['node'],
     meaning: 'The node cannot reach another node, although both are running',
-    remedy: 'Repair the network to its peer port. Restart nothing.',
+    remedy:
+      'Repair the network between the peer ports of the nodes that the alert names. Do not restart any of these nodes.',
   },
   steeringSecretDiffers: {
     severity: 'warning',
     subjects: ['node'],
     meaning: "The node's steeringSecret differs from that of the other nodes",
-    remedy: 'Give it the secret with which the groups were added, and restart it.',
+    remedy:
+      'Give the node the `steeringSecret` that the tier had when its groups were added, and restart the node.',
     page: 'guides/configuration.md#secrets',
   },
   configurationDiffers: {
@@ -618,22 +631,24 @@ export const ALERTS = {
   certificateUnusable: {
     severity: 'warning',
     subjects: ['node'],
-    meaning: "A node's TLS files fail the check of their key, chain, uses or hosts",
-    remedy: 'Repair the file that the alert names before the node restarts. `pollux serve --check` tests it.',
+    meaning:
+      "A node's TLS files have a fault in the private key, the certificate chain, the key usages or the host names",
+    remedy:
+      'Repair the file that the alert names before the node restarts. Test the repaired file with `pollux serve --check`.',
     page: 'guides/tls.md#the-check',
   },
   oneSiteOnly: {
     severity: 'critical',
     subjects: ['node'],
-    meaning: 'Nothing fails over automatically, because all voters are at one site',
+    meaning: 'Nothing fails over automatically, because all voting nodes are at one site',
     remedy: 'Add nodes at the other sites with `pollux member add`.',
     page: 'guides/members.md',
   },
   nodeClockDiffers: {
     severity: 'warning',
     subjects: ['node'],
-    meaning: "The node's clock is 2 s or more off",
-    remedy: 'Synchronise the clock. No restart is needed.',
+    meaning: "The node's clock differs from those of the other nodes by 2 s or more",
+    remedy: "Synchronise the clock of the node's host. No restart is needed.",
   },
 } as const satisfies Record<string, AlertEntry>;
 

@@ -7,7 +7,7 @@ export const SERVER_ALERTS = {
     severity: 'warning',
     subjects: ['server'],
     meaning: 'No node gets an answer from the slave',
-    remedy: 'Start it, repair its host or network, or replace it.',
+    remedy: 'Start the slave, repair its host or network, or replace the slave.',
     page: 'guides/failures.md#a-slave-is-missing',
   },
   answersError: {
@@ -22,28 +22,28 @@ export const SERVER_ALERTS = {
     severity: 'warning',
     subjects: ['server'],
     meaning: 'The slave is loading its data',
-    remedy: 'Wait. The slave rejoins the sync set by itself.',
+    remedy: 'Wait until the slave has loaded its data. It rejoins the sync set by itself.',
     page: 'guides/failures.md#a-slave-is-missing',
   },
   resyncing: {
     severity: 'warning',
     subjects: ['server'],
     meaning: 'The slave is in a full resync',
-    remedy: 'Wait. The slave rejoins the sync set by itself.',
+    remedy: 'Wait for the resync to end. The slave rejoins the sync set by itself.',
     page: 'guides/failures.md#a-slave-is-missing',
   },
   catchingUp: {
     severity: 'warning',
     subjects: ['server'],
     meaning: 'The slave is catching up',
-    remedy: 'Wait. The slave rejoins the sync set by itself.',
+    remedy: 'Wait until the slave has caught up with its master. It rejoins the sync set by itself.',
     page: 'guides/failures.md#a-slave-is-missing',
   },
   resyncQueued: {
     severity: 'warning',
     subjects: ['server'],
-    meaning: 'The slave waits for its resync, because the tier already runs the maximum of eight',
-    remedy: 'Wait. The slave rejoins the sync set by itself.',
+    meaning: 'The slave waits for its resync, because the tier already runs the maximum of eight resyncs',
+    remedy: 'Wait for the other resyncs to end. The slave then resyncs, and rejoins the sync set by itself.',
     page: 'guides/failures.md#a-slave-is-missing',
   },
   outputBuffer: {
@@ -72,7 +72,7 @@ export const SERVER_ALERTS = {
     severity: 'warning',
     subjects: ['server'],
     meaning: "The slave's upstream cannot fork or save a snapshot",
-    remedy: 'Free memory or disk on the upstream.',
+    remedy: 'Free memory or disk space on the upstream, which is the server that the slave replicates from.',
     page: 'guides/failures.md#a-slave-is-missing',
   },
   snapshotNotLoaded: {
@@ -86,7 +86,7 @@ export const SERVER_ALERTS = {
     severity: 'warning',
     subjects: ['server'],
     meaning: "The slave's upstream is at maxclients, and pollux could not free a connection for the slave",
-    remedy: 'Move clients away, or raise `maxclients`.',
+    remedy: 'Move clients away from the server that the slave replicates from, or raise `maxclients` there.',
     page: 'guides/failures.md#a-slave-is-missing',
   },
   loginRefused: {
@@ -100,28 +100,30 @@ export const SERVER_ALERTS = {
     severity: 'warning',
     subjects: ['server'],
     meaning: 'The slave cannot connect to its upstream',
-    remedy: 'Check the network between the two servers, and `tls-replication`.',
+    remedy: 'Check the network between the slave and its upstream, and the setting `tls-replication`.',
     page: 'guides/failures.md#a-slave-is-missing',
   },
   silentLink: {
     severity: 'warning',
     subjects: ['server'],
-    meaning: 'The slave receives nothing on a link that is reported as up',
-    remedy: 'Check the network between the two servers, and `tls-replication`.',
+    meaning: 'The slave receives nothing on a replication link that is reported as up',
+    remedy: 'Check the network between the slave and its upstream, and the setting `tls-replication`.',
     page: 'guides/failures.md#a-slave-is-missing',
   },
   linkDown: {
     severity: 'warning',
     subjects: ['server'],
-    meaning: 'The slave has no link to its upstream',
-    remedy: "Read the slave's log. Check the network between the two servers, and `tls-replication`.",
+    meaning: 'The slave has no replication link to its upstream',
+    remedy:
+      "Read the slave's log. Check the network between the slave and its upstream, and the setting `tls-replication`.",
     page: 'guides/failures.md#a-slave-is-missing',
   },
   notAttached: {
     severity: 'warning',
     subjects: ['server'],
     meaning: 'The slave does not replicate from any server of its group',
-    remedy: "Read in the leader's log why the slave cannot be attached. pollux keeps trying.",
+    remedy:
+      "Read in the leader's log why the slave cannot be attached to an upstream. pollux keeps trying to attach it.",
     page: 'guides/failures.md#a-slave-is-missing',
   },
 
@@ -130,14 +132,15 @@ export const SERVER_ALERTS = {
     severity: 'warning',
     subjects: ['server'],
     meaning: 'The server has refused a command of pollux',
-    remedy: 'Fix the error that the alert quotes, on the server. pollux keeps trying.',
+    remedy: 'On the server, fix the error that the alert quotes. pollux keeps retrying the command.',
     code: 'brokerRefused',
   },
   serverAltered: {
     severity: 'warning',
     subjects: ['group'],
     meaning: 'Somebody has changed a setting, user or file that a failover depends on',
-    remedy: 'Follow the advice in the alert. pollux has restored what it could.',
+    remedy:
+      'Follow the advice in the alert. pollux has already undone the changes that it can undo by itself.',
     page: 'guides/manage-redis.md',
     recheckMs: SERVER_CHECK_MS,
   },
@@ -146,7 +149,7 @@ export const SERVER_ALERTS = {
     subjects: ['server'],
     meaning: "The slave's settings differ from its master's",
     remedy:
-      'Run `pollux group align`, with `--plan` first. The alert names the settings that need a restart instead.',
+      'Run `pollux group align`, with `--plan` first to see what it would change. If a setting can only be changed by restarting the server, the alert says so.',
     page: 'guides/change-servers.md#settings',
     recheckMs: SERVER_CHECK_MS,
   },
@@ -154,15 +157,15 @@ export const SERVER_ALERTS = {
     severity: 'warning',
     subjects: ['server'],
     meaning:
-      "The server's clock differs from that of its master or slave, and is the one further from the nodes' time",
+      "The clocks of a master and its slave differ, and this server's clock is further from the nodes' time",
     remedy: 'Synchronise the clocks of the hosts.',
     page: 'guides/change-servers.md#settings',
   },
   cannotLoadSnapshot: {
     severity: 'warning',
     subjects: ['server'],
-    meaning: "The slave's version cannot load the master's snapshot",
-    remedy: "Restart the slave with the master's version.",
+    meaning: "The slave's Redis version cannot load the master's snapshot",
+    remedy: 'Restart the slave with the Redis version that the master runs.',
     page: 'guides/change-servers.md#settings',
   },
   incompleteCopy: {
@@ -185,7 +188,7 @@ export const SERVER_ALERTS = {
     subjects: ['group'],
     meaning: 'The master lacks an ACL user that a former master had',
     remedy:
-      'Create the user on the master, and run `pollux group align`. If nobody needs it, run `pollux group acknowledge`.',
+      'Create the user on the master, and run `pollux group align`. If nobody needs the user, clear the alert with `pollux group acknowledge`.',
     page: 'guides/change-servers.md#a-user-that-a-failover-has-lost',
   },
   bootsUnfenced: {
@@ -193,7 +196,7 @@ export const SERVER_ALERTS = {
     subjects: ['server'],
     meaning: 'The server started without the fence that keeps it from taking writes after a restart',
     remedy:
-      "Remove the other `replicaof` from the server's files or command line, and restart the server while it is a slave.",
+      "Remove the `replicaof` that overrides the fence from the server's configuration files or command line, and restart the server while it is a slave.",
     page: 'guides/manage-redis.md#server-files',
     recheckMs: UNTIL_CLEARED,
   },
@@ -217,7 +220,7 @@ export const SERVER_ALERTS = {
     severity: 'warning',
     subjects: ['server'],
     meaning: 'Adding the server failed: it restarted, refused a command, or was unreachable for two minutes',
-    remedy: 'Fix the cause and add the server again, or remove it.',
+    remedy: 'Fix the cause and add the server again, or remove the server from the group.',
     page: 'guides/change-servers.md',
   },
   notGivenBack: {
@@ -232,7 +235,7 @@ export const SERVER_ALERTS = {
     severity: 'warning',
     subjects: ['server'],
     meaning:
-      'A server of a released group still has the fence in its file, and would refuse writes after a restart',
+      'A server of a released group still has the fence in its configuration file, and would refuse writes after a restart',
     remedy:
       'Run `pollux group release` again once the server is ready. Add `--forget` if the server no longer exists.',
     page: 'guides/manage-redis.md#release-a-group',
@@ -243,8 +246,9 @@ export const SERVER_ALERTS = {
   commandMissing: {
     severity: 'warning',
     subjects: ['server'],
-    meaning: 'The server does not know AUTH or INFO',
-    remedy: 'Remove its `rename-command`, and restart it.',
+    meaning: 'The server does not know the command AUTH or INFO',
+    remedy:
+      "Remove the `rename-command` line for that command from the server's configuration, and restart the server.",
     page: 'guides/reaching-servers.md#server-identity',
     code: 'brokerRefused',
   },
@@ -253,7 +257,7 @@ export const SERVER_ALERTS = {
     subjects: ['server'],
     meaning: "A server at one of the group's addresses takes writes, although it is not the group's master",
     remedy:
-      'Keep clients away from it, and follow the other alert about this server. Its writes are lost when pollux takes it back.',
+      'Keep clients away from the server, and act on any other alert about it. The writes that the server takes are lost when pollux takes control of it again.',
     page: 'guides/reaching-servers.md#server-identity',
     code: 'brokerRefused',
   },
@@ -261,7 +265,8 @@ export const SERVER_ALERTS = {
     severity: 'critical',
     subjects: ['server'],
     meaning: 'The server needs a password that pollux does not have, and may take writes as a second master',
-    remedy: 'Run `pollux server take`. It takes control only if the server belongs to the group.',
+    remedy:
+      'Run `pollux server take`. That command takes control of the server only if the server belongs to the group.',
     page: 'guides/reaching-servers.md#server-identity',
     code: 'brokerRefused',
   },
@@ -278,7 +283,7 @@ export const SERVER_ALERTS = {
     subjects: ['server'],
     meaning: 'A server with the data of another group answers at this address',
     remedy:
-      'Move the server back to its own address. Do not wipe it: it may hold the only copy of that data.',
+      "Move the server back to its own address. Do not wipe the server, because it may hold the only copy of the other group's data.",
     page: 'guides/reaching-servers.md#server-identity',
     code: 'brokerRefused',
   },
@@ -286,7 +291,7 @@ export const SERVER_ALERTS = {
     severity: 'warning',
     subjects: ['server'],
     meaning: 'Another server of this group answers at this address',
-    remedy: 'Swap the addresses back, or run `pollux server take`.',
+    remedy: 'Give each server its former address again, or run `pollux server take`.',
     page: 'guides/reaching-servers.md#server-identity',
     code: 'brokerRefused',
   },
@@ -294,7 +299,7 @@ export const SERVER_ALERTS = {
     severity: 'warning',
     subjects: ['server'],
     meaning: 'An empty server answers at this address, and pollux has no administrator login for it',
-    remedy: 'Run `pollux server take`.',
+    remedy: 'Give pollux control of the server with `pollux server take`.',
     page: 'guides/reaching-servers.md#server-identity',
     code: 'brokerRefused',
   },
@@ -310,7 +315,7 @@ export const SERVER_ALERTS = {
     severity: 'warning',
     subjects: ['server'],
     meaning: 'Somebody has sent REPLICAOF to the server',
-    remedy: 'Give the group back to pollux by the steps of the break-glass page.',
+    remedy: "Give the group back to pollux, by following the steps in the manual's break-glass guide.",
     page: 'guides/break-glass.md#back-to-pollux',
     code: 'brokerRefused',
   },
@@ -318,7 +323,8 @@ export const SERVER_ALERTS = {
     severity: 'warning',
     subjects: ['server'],
     meaning: 'Another pollux tier has taken control of the server',
-    remedy: 'Stop the tier that was replaced.',
+    remedy:
+      'Find out which of the two tiers has replaced the other, and stop the nodes of the replaced tier.',
     page: 'guides/reaching-servers.md#two-tiers',
     code: 'brokerRefused',
   },
@@ -326,7 +332,8 @@ export const SERVER_ALERTS = {
     severity: 'warning',
     subjects: ['server'],
     meaning: 'The server is no longer prepared for pollux, perhaps because another tier released it',
-    remedy: 'Before you take the server back, read what that would change: `pollux server take --plan`.',
+    remedy:
+      'Before you take the server back, run `pollux server take --plan` to see what pollux would change on it.',
     page: 'guides/reaching-servers.md#two-tiers',
     code: 'brokerRefused',
   },
@@ -342,7 +349,8 @@ export const SERVER_ALERTS = {
     severity: 'warning',
     subjects: ['server'],
     meaning: "The server's configuration file cannot be written, so the server is fenced only in memory",
-    remedy: 'Add the lines that `pollux server config` prints to the file, and restart the server.',
+    remedy:
+      "Add the lines that `pollux server config` prints to the server's configuration file, and restart the server.",
     page: 'guides/reaching-servers.md#server-identity',
     code: 'brokerRefused',
     recheckMs: UNTIL_CLEARED,
@@ -352,9 +360,9 @@ export const SERVER_ALERTS = {
   nameNotResolved: {
     severity: 'warning',
     subjects: ['server'],
-    meaning: "A node cannot resolve the server's name",
+    meaning: "A node cannot resolve the server's host name",
     remedy:
-      "Correct the name, DNS or the node's hosts file. A witness node causes this alert only while it is the leader.",
+      "Correct the host name, its DNS record or the node's hosts file. A witness node causes this alert only while it is the leader.",
     page: 'guides/reaching-servers.md',
   },
   certificate: {
@@ -368,7 +376,7 @@ export const SERVER_ALERTS = {
     severity: 'warning',
     subjects: ['server'],
     meaning: 'The server rejects new connections from a node, because it has too many clients',
-    remedy: "Move clients away, or raise `maxclients` and the server's limit of open files.",
+    remedy: "Move clients away from the server, or raise `maxclients` and the server's limit of open files.",
     page: 'guides/reaching-servers.md',
   },
   noDescriptor: {
@@ -381,7 +389,7 @@ export const SERVER_ALERTS = {
   cannotConnect: {
     severity: 'warning',
     subjects: ['server'],
-    meaning: 'A node cannot connect to the server for another reason',
+    meaning: 'A node cannot connect to the server, for a reason that has no alert of its own',
     remedy: 'Fix the cause that the alert names.',
     page: 'guides/reaching-servers.md',
   },

@@ -70,7 +70,7 @@ export const FLOW_RULES: readonly Rule<Flow>[] = [
       confirmMs: flow.figures.cause === 'stuck' || flow.figures.cause === 'noReader' ? brief : unsettled,
       cause: flow.figures.cause,
       message: (bound) =>
-        `Consumer group ${flow.consumerGroup} has acknowledged nothing of topic ${flow.topic} for ${durationText(flow.idleMs)}, with a backlog of ${counted(flow.figures.backlog, 'message')}; the bound is ${durationText(bound)}. ${explained(flow)}`,
+        `Consumer group ${flow.consumerGroup} has acknowledged nothing of topic ${flow.topic} for ${durationText(flow.idleMs)}, with a backlog of ${counted(flow.figures.backlog, 'message')}; the alert's bound is ${durationText(bound)}. ${explained(flow)}`,
     }),
   },
   {
@@ -83,7 +83,7 @@ export const FLOW_RULES: readonly Rule<Flow>[] = [
         ...backlogTiming(flow, nowMs),
         cause: flow.figures.cause,
         message: (bound) =>
-          `The oldest message of topic ${flow.topic} that consumer group ${flow.consumerGroup} has not handled is ${durationText(oldestAgeMs ?? 0)} old; the bound is ${durationText(bound)}. ${explained(flow)}`,
+          `The oldest message of topic ${flow.topic} that consumer group ${flow.consumerGroup} has not handled is ${durationText(oldestAgeMs ?? 0)} old; the alert's bound is ${durationText(bound)}. ${explained(flow)}`,
       };
     },
   },
@@ -95,7 +95,7 @@ export const FLOW_RULES: readonly Rule<Flow>[] = [
       ...backlogTiming(flow, nowMs),
       cause: flow.figures.cause,
       message: (bound) =>
-        `Consumer group ${flow.consumerGroup} has a backlog of ${counted(flow.figures.backlog, 'message')} in topic ${flow.topic}; the bound is ${bound}. ${explained(flow)}`,
+        `Consumer group ${flow.consumerGroup} has a backlog of ${counted(flow.figures.backlog, 'message')} in topic ${flow.topic}; the alert's bound is ${bound}. ${explained(flow)}`,
     }),
   },
   // It comes last because it must hide no other alert: stock clients read on without a grant, and may fall behind.
@@ -106,7 +106,7 @@ export const FLOW_RULES: readonly Rule<Flow>[] = [
       figure: lacksGrant ? 1 : 0,
       confirmMs: 0,
       message: () =>
-        `The application of consumer group ${consumerGroup} has no grant to read topic ${topic}. The SDK and gateways deliver nothing of that topic to it. Stock clients are not stopped.`,
+        `The application of consumer group ${consumerGroup} has no grant to read topic ${topic}. The SDK and gateways deliver no message of that topic to the group. Stock clients are not stopped.`,
     }),
   },
 ];
@@ -126,7 +126,7 @@ function consumerGone(flows: GroupFlows): Measured {
     confirmMs: brief,
     cause: deserted.figures.cause,
     message: (bound) =>
-      `Consumer group ${consumerGroup} has had no member for ${durationText(goneMs)}, and has a backlog of ${backlog}; the bound is ${durationText(bound)}. Cause: ${causeText(deserted)}. Start its consumers, and then check: ${commandLine('flows', [], { 'consumer-group': consumerGroup, cluster })}`,
+      `Consumer group ${consumerGroup} has had no member for ${durationText(goneMs)}; the alert's bound is ${durationText(bound)}. The group has a backlog of ${backlog}. Cause: ${causeText(deserted)}. Start its consumers, and then check: ${commandLine('flows', [], { 'consumer-group': consumerGroup, cluster })}`,
   };
 }
 
@@ -158,7 +158,7 @@ function deadLettersFound(flows: GroupFlows): Measured {
     figure: count,
     confirmMs: 0,
     message: (bound) =>
-      `Consumer group ${consumerGroup} has ${counted(count, 'dead letter')}; the bound is ${bound}. Its handler failed at every attempt. List them with: ${commandLine('topic dead-letters list', [topic, consumerGroup], { cluster })}`,
+      `Consumer group ${consumerGroup} has ${counted(count, 'dead letter')}; the alert's bound is ${bound}. The group's handler failed at every attempt to process these messages. List them with: ${commandLine('topic dead-letters list', [topic, consumerGroup], { cluster })}`,
   };
 }
 
@@ -181,7 +181,7 @@ function productionSurge(topic: WatchedTopic): Measured {
     figure: now === null || before === null ? null : now >= FLOW_LIMITS.surge.ratio * before ? now : 0,
     confirmMs: brief,
     message: (bound) =>
-      `Production in topic ${topic.topic} has surged from ${rateText(before)} to ${rateText(now)}; the bound is ${rateText(bound)}. List its producers with: ${clientsCommand(topic)}`,
+      `Production in topic ${topic.topic} has surged from ${rateText(before)} to ${rateText(now)}; the alert's bound is ${rateText(bound)}. List its producers with: ${clientsCommand(topic)}`,
   };
 }
 
@@ -195,7 +195,7 @@ function productionOverLimit(topic: WatchedTopic, _nowMs: number, limit: number)
     figure: now === null || isOverLimit(now, limit) ? now : 0,
     confirmMs: brief,
     message: () =>
-      `Topic ${topic.topic} gets ${rateText(now)}; its limit is ${rateText(limit)}. List its producers with: ${clientsCommand(topic)}`,
+      `Topic ${topic.topic} gets ${rateText(now)}; its rate limit is ${rateText(limit)}. List its producers with: ${clientsCommand(topic)}`,
   };
 }
 
@@ -214,20 +214,20 @@ function queuesUnbalanced(topic: WatchedTopic): Measured {
   const why = (): string =>
     hotKey === null
       ? 'Producers probably use one key for most messages, or always choose this queue.'
-      : 'Most of its new messages have one key, which this command shows.';
+      : "Most of that queue's new messages have one key, which the following command shows.";
   return {
     figure: busiest === undefined ? null : ratio,
     confirmMs: usual,
     place,
     message: (bound) =>
-      `In topic ${topic.topic}, queue ${place} receives ${rateText(most)}, and the other queues ${rateText(mean)} on average; the bound is ${bound} times their mean. ${why()} See: ${topicCommand(topic)}`,
+      `In topic ${topic.topic}, queue ${place} receives ${rateText(most)}, and the other queues ${rateText(mean)} on average; the alert's bound is ${bound} times that average. ${why()} See: ${topicCommand(topic)}`,
   };
 }
 
 const WHY_OVERDUE: Readonly<Record<BrokerKind, string>> = {
-  streams: "The tier's leader has not moved it to its queue",
-  rocketmq: "The broker's timer is behind",
-  kafka: "The broker's timer is behind",
+  streams: "The tier's leader has not moved the message to its queue",
+  rocketmq: "The broker's timer for delayed messages is behind",
+  kafka: "The broker's timer for delayed messages is behind",
 };
 
 export const TOPIC_RULES: readonly Rule<WatchedTopic>[] = [
@@ -239,7 +239,7 @@ export const TOPIC_RULES: readonly Rule<WatchedTopic>[] = [
       figure: topic.writtenAtMs === null || topic.isIncomplete ? null : topic.idleMs,
       confirmMs: brief,
       message: (bound) =>
-        `Nothing has been written to topic ${topic.topic} for ${durationText(topic.idleMs)}; the bound is ${durationText(bound)}. Its masters answer, so check its producers: ${clientsCommand(topic)}`,
+        `Nothing has been written to topic ${topic.topic} for ${durationText(topic.idleMs)}; the alert's bound is ${durationText(bound)}. Its masters answer, so check its producers: ${clientsCommand(topic)}`,
     }),
   },
   { name: 'productionSurge', bound: 'surgePerSecond', measure: productionSurge },
@@ -252,7 +252,7 @@ export const TOPIC_RULES: readonly Rule<WatchedTopic>[] = [
       figure: topic.overdueMs,
       confirmMs: brief,
       message: (bound) =>
-        `A delayed message of topic ${topic.topic} is ${durationText(topic.overdueMs ?? 0)} overdue; the bound is ${durationText(bound)}. ${WHY_OVERDUE[topic.kind]}. Check the masters with: ${commandLine('status', [], { cluster: topic.cluster })}`,
+        `A delayed message of topic ${topic.topic} is ${durationText(topic.overdueMs ?? 0)} overdue; the alert's bound is ${durationText(bound)}. ${WHY_OVERDUE[topic.kind]}. Check the masters with: ${commandLine('status', [], { cluster: topic.cluster })}`,
     }),
   },
 ];

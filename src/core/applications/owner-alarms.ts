@@ -86,7 +86,7 @@ function inheritedAlarm(id: string, nowMs: number): Alarm | null {
   return {
     name,
     subject: { kind: 'application', application: `${cluster}/${application}`, ...names },
-    message: `${OWNER_ALERTS[name].meaning}: ${Object.values(names).join(', ')}. This node has no current figures for it yet. See: ${command}`,
+    message: `${OWNER_ALERTS[name].meaning}: ${Object.values(names).join(', ')}. This node has no current figures for this alert yet. See: ${command}`,
     cause: undefined,
     place: undefined,
     sinceMs: nowMs,

@@ -27,7 +27,7 @@ function messageOf(topic: string, perSecond: number, reports: readonly RefusedSe
   const consequence =
     lost === 0
       ? 'Each of these attempts got the error SYSTEM_BUSY.'
-      : `That has lost ${counted(lost, 'one-way message')}, without any error at the producer.`;
+      : `The producers have lost ${counted(lost, 'one-way message')}, without getting any error.`;
   return [
     `Brokers have refused ${refused} of topic ${topic} at its limit of ${perSecond}/s, most recently ${durationText(lastMsAgo)} ago.`,
     consequence,

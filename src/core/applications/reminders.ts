@@ -51,7 +51,7 @@ function requestAlerts({ requests }: MetadataState, wallMs: number): AlertFindin
         }),
     );
   return [...groupBy(waiting, ({ alert }) => JSON.stringify(alert)).values()].flatMap((alike) => {
-    const message = `Approve or decline what \`pollux application requests\` shows: ${firstNames(
+    const message = `Approve or decline these requests, which \`pollux application requests\` shows in full: ${firstNames(
       alike.map(({ text }) => text),
       NAMED,
     )}.`;

@@ -45,7 +45,7 @@ export const SETTING_ALERTS: readonly SettingAlert[] = [
     faultOf: ({ acknowledgesEarly, inSyncReplicas = 1 }, { brokerCount }) => {
       if (!acknowledgesEarly || inSyncReplicas >= Math.max(2, brokerCount)) return null;
       const alternative = brokerCount > 1 ? `, or set inSyncReplicas=${brokerCount} there` : '';
-      return `allAckInSyncStateSet=false, so a failover can lose messages that got SEND_OK. Set it to true on all brokers of the set${alternative}`;
+      return `allAckInSyncStateSet=false, so a failover can lose messages that got SEND_OK. Set that option to true on all brokers of the set${alternative}`;
     },
   },
   {
@@ -55,9 +55,9 @@ export const SETTING_ALERTS: readonly SettingAlert[] = [
       if (acknowledgesEarly !== false || !masterDropsSlaves || brokerCount < 2) return null;
       return (
         'allAckInSyncStateSet=true, which is not enough in RocketMQ 5.4.0 and newer: a master that was cut off and replaced ' +
-        'can answer SEND_OK to messages that are then lost. To prevent that, run 5.3.4, or set allAckInSyncStateSet=false, ' +
+        'can answer SEND_OK to messages that are then lost. To prevent that, run RocketMQ 5.3.4, or set allAckInSyncStateSet=false, ' +
         `inSyncReplicas=${brokerCount} and minInSyncReplicas=${brokerCount} on all brokers of the set. ` +
-        'With those settings it takes no writes while a broker is missing'
+        'With those settings the set takes no writes while a broker is missing'
       );
     },
   },

@@ -50,8 +50,8 @@ function noReaderText(place: Place, queues: readonly SampledQueue[]): string {
   const messages = counted(sum(queues.map(({ behind }) => behind)), 'message');
   const head = `Consumer group ${group.name} has ${messages} of topic ${topic} on ${part.set} in queues that nobody reads: ${runsText(queues.map(({ queue }) => queue))}.`;
   return group.members.length === 0
-    ? `${head} It has no member. Start its consumers, or delete an abandoned group with mqadmin deleteSubGroup.`
-    : `${head} It has ${counted(group.members.length, 'member')}; see ${planCommand(place)}`;
+    ? `${head} The group has no member. Start its consumers, or delete an abandoned group with mqadmin deleteSubGroup.`
+    : `${head} The group has ${counted(group.members.length, 'member')}. To see how they share the queues, run: ${planCommand(place)}`;
 }
 
 const subscriptionsText = ({ report }: Member): string =>
@@ -162,7 +162,7 @@ export class ConsumerAlerts {
     if (found.length === 0) return [];
     const message =
       `Consumer group ${group.name} reads queues of topic ${topic} on ${part.set} twice: ${runsText(found.map(({ queue }) => queue))}. ` +
-      `Their readers are ${firstNames([...new Set(found.flatMap(holdersOf))], ITEMS_NAMED)}; see ${planCommand(place)}`;
+      `Their readers are ${firstNames([...new Set(found.flatMap(holdersOf))], ITEMS_NAMED)}. To see how the members share the queues, run: ${planCommand(place)}`;
     return [{ name, subject: subjectOf(place), message }];
   }
 
@@ -196,7 +196,7 @@ export class ConsumerAlerts {
     const [high, low] = [most, least].map(
       ({ idc, members, each }) => `${each.toFixed(1)} in ${idc} (${counted(members, 'member')})`,
     );
-    return `Each member of consumer group ${group.name} gets this many messages a second: ${high}, and ${low}. Start more consumers in ${most.idc}.`;
+    return `The load on consumer group ${group.name} is uneven. Each member gets this many messages a second: ${high}, and ${low}. Start more consumers in ${most.idc}.`;
   }
 
   #rateOf({ part, topic }: Place, { queue, end }: SampledQueue): number {
@@ -234,7 +234,10 @@ export function limited<Found extends AlertFinding>(alerts: readonly Found[]): F
   const more = alerts.length - shown.length;
   return shown.map((alert) =>
     more > 0 && alert === shown.at(-1)
-      ? { ...alert, message: `${alert.message} ; ${more} more have no alert of their own.` }
+      ? {
+          ...alert,
+          message: `${alert.message} ; the same problem was found in ${counted(more, 'more place')}, for which no separate alert is raised.`,
+        }
       : alert,
   );
 }

@@ -34,7 +34,7 @@ const CASES: readonly Case[] = [
       one.queues[1].writes = 30;
       one.hotKey = { queue: 1, key: 'customer-0' };
     },
-    /queue 1 on orders-a .* have one key, which this command shows\. See: pollux flows/,
+    /queue 1 on orders-a .* have one key, which the following command shows\. See: pollux flows/,
   ],
 ];
 

@@ -53,7 +53,7 @@ const assertQuiet = (...watched: Parameters<typeof watch>): void =>
 
 test('a queue with messages and no reader is an alert once it has lasted', () => {
   assertAlert(() => HOLE, 'queueWithoutReader', /5 messages of topic orders on broker-b .* 2 members/);
-  assert.match(watch(() => ({})).at(-1)?.[0]?.message ?? '', /It has no member/);
+  assert.match(watch(() => ({})).at(-1)?.[0]?.message ?? '', /The group has no member/);
 });
 
 test("a team's group that does not run is no matter for the operators, but a hole in its allocation is", () => {
@@ -124,5 +124,8 @@ test('the last alert of a name says how many more there are', () => {
   finder.find(groups, new Set(), 0);
   const alerts = finder.find(groups, new Set(), confirmMs);
   assert.equal(alerts.length, alertsPerName);
-  assert.match(alerts.at(-1)?.message ?? '', new RegExp(`${alertsPerName} more have no alert`));
+  assert.match(
+    alerts.at(-1)?.message ?? '',
+    new RegExp(`${alertsPerName} more places, for which no separate alert`),
+  );
 });

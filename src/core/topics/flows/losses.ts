@@ -24,7 +24,7 @@ function messageOf(name: Loss['name'], flow: Flow, queues: Flow['queues']): stri
   const skip = commandFor(group, 'consumer-group skip', toOldest);
   switch (name) {
     case 'offsetBeyondEnd':
-      return `Consumer group ${consumerGroup} had an offset beyond the end of ${place}, so its consumers pass over new messages. The broker has lost the end of its log, or the offset comes from elsewhere. Stop the consumers, and run this, or name a later time: ${rewind}`;
+      return `Consumer group ${consumerGroup} had an offset beyond the end of ${place}, so its consumers skip new messages. The broker has lost the end of its log, or the offset comes from elsewhere. Stop the consumers, and rewind the group (--to also takes a time): ${rewind}`;
     case 'messagesDropped':
       return `The broker has removed up to ${count} from ${place} before consumer group ${consumerGroup} acknowledged them. ${queues.some(({ fault }) => fault !== undefined) ? `To go on with the oldest message that is left, stop the consumers and run: ${skip}` : `See: ${commandLine('flows', [topic], { cluster })}`}`;
     case 'messagesVanished':

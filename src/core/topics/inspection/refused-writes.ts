@@ -16,17 +16,18 @@ export const HOLDS_WRITES = 'answers reads, but no write';
 const REFUSALS: readonly { readonly remark: RegExp; readonly remedy: string }[] = [
   {
     remark: /broker unable to service/,
-    remedy: 'It is closed. Set its startAcceptSendRequestTimeStamp to 0 with mqadmin updateBrokerConfig.',
+    remedy:
+      'The master is closed to producers. Set its startAcceptSendRequestTimeStamp to 0 with mqadmin updateBrokerConfig.',
   },
   {
     remark: /service not available now|create mapped file failed/,
-    remedy: 'Free space on its disk. If the disk is not full, read its store.log.',
+    remedy: "Free space on the master's disk. If the disk is not full, read the master's store.log.",
   },
   {
     remark: /\[REJECTREQUEST\]|\[PC_SYNCHRONIZED\]/,
-    remedy: 'Check its disk and its load, and read in its log whether it has taken the role of master.',
+    remedy: "Check the broker's disk and load, and read in its log whether it has taken the role of master.",
   },
-  { remark: /in-sync replicas not enough/, remedy: 'Start its slaves.' },
+  { remark: /in-sync replicas not enough/, remedy: 'Start the slaves of the broker set.' },
 ];
 
 /** The master's error and its remedy, if it keeps refusing the probes of an IDC and has taken none from another. */
@@ -35,7 +36,7 @@ export function lastingRefusal(record: GroupRecord, isRaised: boolean, judging: 
   for (const idc of judging.idcs.keys()) {
     const held = record.lastingError(idc, isRaised ? 0 : HOLDING_MS, judging);
     if (held?.includes(HOLDS_WRITES) === true)
-      return `${held} If somebody has sent it CLIENT PAUSE, send it CLIENT UNPAUSE.`;
+      return `${held} If somebody has paused the master with CLIENT PAUSE, send it CLIENT UNPAUSE.`;
     const error = record.lastingError(idc, isRaised ? 0 : REFUSING_MS, judging);
     const known = REFUSALS.find(({ remark }) => remark.test(error ?? ''));
     if (known !== undefined) return `${error} ${known.remedy}`;

@@ -24,8 +24,8 @@ function refusalAfter(nowMs: number, errors: Record<string, string | null>): str
 
 test('a master that refuses three probes in a row takes no writes, also if only one IDC probes it', () => {
   assert.equal(refusalAfter(5_000, { 'idc-a': CLOSED, 'idc-b': CLOSED }), null);
-  assert.match(refusalAfter(10_000, { 'idc-a': CLOSED, 'idc-b': CLOSED }) ?? '', /It is closed/);
-  assert.match(refusalAfter(10_000, { 'idc-a': CLOSED }) ?? '', /It is closed/);
+  assert.match(refusalAfter(10_000, { 'idc-a': CLOSED, 'idc-b': CLOSED }) ?? '', /The master is closed/);
+  assert.match(refusalAfter(10_000, { 'idc-a': CLOSED }) ?? '', /The master is closed/);
 });
 
 test("a master that takes the other IDC's probes, or refuses only the nodes' account, is no outage", () => {
