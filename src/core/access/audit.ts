@@ -1,35 +1,50 @@
 import type { Role } from './roles.ts';
 
-/** `who` is a token's name, a proxy's user or a RocketMQ account, and null for a caller without a valid login. */
+/**
+ * The caller of an audited action. `who` is the name of a token, the user of a login proxy or a RocketMQ account. It is
+ * null for a caller without a valid login.
+ */
 export type Actor = { readonly who: string | null; readonly role: Role | null; readonly address: string };
 
 export type AuditedAction = {
   readonly operation: string;
-  /** The names that the request gives. It never holds a secret, or a message's key or body. */
+  /** What the request acts on, by the names that it gives. This text never holds a secret, or a message's key or body. */
   readonly target?: string;
-  /** `denied`: the caller lacks the login or the right. `failed`: it has both, and not all was done. `unknown`: the change may still take effect. */
+  /**
+   * `denied` means that the caller lacks a login or the permission. `failed` means that the caller has both, but the
+   * action was not carried out in full. `unknown` means that the change may still take effect.
+   */
   readonly outcome: 'done' | 'failed' | 'unknown' | 'denied';
   readonly reason?: string;
 };
 
 export type AuditEntry = Actor & AuditedAction;
 
-/** Each name of a target is cut by itself, so that a long one cannot push another out of the line. */
+/**
+ * The length limits of an audit line's target. Each name is truncated separately, so that a long name cannot push
+ * another name out of the line.
+ */
 const TARGET_CHARACTERS = { perName: 256, inAll: 8_192 } as const;
 
-/** A name as the caller gave it. One that could be mistaken for several words of the line is quoted. */
+/** Formats a name from a request for the audit log. A name that could be mistaken for several words is quoted. */
 export function auditedName(name: string): string {
   const cut = name.slice(0, TARGET_CHARACTERS.perName);
   return /^[\w%|+.:@/*-]+$/.test(cut) ? cut : JSON.stringify(cut);
 }
 
-/** The path of an HTTP request, from its route's pattern and its decoded parameters. The URL itself may be padded or encoded. */
+/**
+ * Builds the path of an HTTP request for the audit log, from the route's pattern and the decoded parameters. The raw
+ * URL is not logged, because a caller could pad or encode it.
+ */
 export const auditedPath = (pattern: string, parameters: unknown): string =>
   pattern.replaceAll(/:(\w+)/g, (_, key: string) =>
     auditedName(String(Reflect.get(Object(parameters), key))),
   );
 
-/** In each interval, this many callers get this many lines about denials. Further denials are only counted. */
+/**
+ * The rate limit of audit lines about denied requests. In each interval, at most `callers` callers get at most
+ * `linesPerCaller` lines each. Further denials are only counted, and logged as a summary.
+ */
 const DENIALS = { intervalMs: 60_000, callers: 50, linesPerCaller: 10 } as const;
 const OTHER_CALLERS: Actor = { who: null, role: null, address: 'others' };
 
@@ -38,7 +53,10 @@ type Ports = {
   after(delayMs: number, action: () => void): unknown;
 };
 
-/** Returns the function that logs an entry. A flood of denials costs neither the disk nor the line of any change. */
+/**
+ * Returns the function that writes an entry to the audit log. Only denials are rate-limited, so a flood of denied
+ * requests can neither fill the disk nor suppress the line about a change.
+ */
 export function auditLogOf({ write, after }: Ports): (entry: AuditEntry) => void {
   const denied = new Map<string, { readonly actor: Actor; linesLeft: number }>();
   const summarise = (): void => {

@@ -1,6 +1,7 @@
 /**
- * Decides which alerts follow from a lost IDC, so that one failure is one page. A consequence stays raised under its own
- * name. It only gets `causedBy`, by which it is shown beneath its cause and kept from the operators' pager.
+ * Decides which alerts are consequences of a lost IDC, so that one failure pages the operators only once. Such an alert
+ * stays raised under its own name, and gets the field `causedBy`. An alert with that field is shown beneath its cause,
+ * and is not sent to the operators' pager.
  */
 import type { SiteName } from '../primitives/identifiers.ts';
 import { type Alert, isCritical, isNamed } from './board.ts';
@@ -31,11 +32,12 @@ const OF_GROUPS: readonly AlertName[] = [
 /** The alerts about a server or a node that is gone. */
 const OF_HOSTS: readonly AlertName[] = ['noAnswer', 'cannotConnect', 'nameNotResolved', 'nodeSilent'];
 
-/** An alert that is this much older than `idcLost` had a cause of its own. */
+/** An alert that began more than this long before `idcLost` is not a consequence of the lost IDC. */
 const EARLIEST_MS = 30_000;
 /**
- * A critical alert that begins this long after `idcLost` is a further failure. An IDC can be away for days, and its
- * alert must not hide a new outage meanwhile. A broker's registration, which expires last, does so after two minutes.
+ * A critical alert that begins more than this long after `idcLost` counts as a separate failure. An IDC can be down for
+ * days, and `idcLost` must not hide a new outage meanwhile. The slowest consequence of a lost IDC is the expiry of its
+ * brokers' registrations, which takes two minutes.
  */
 const LATEST_CRITICAL_MS = 180_000;
 
@@ -50,8 +52,8 @@ export function lostIdcsIn(alerts: readonly Alert[]): ReadonlyMap<SiteName, Aler
 }
 
 /**
- * The `causedBy` of an alert whose subject is affected by a lost IDC: the id of `idcLost`, if the name and the time of
- * the alert fit that cause.
+ * Returns the `causedBy` of an alert whose subject is affected by a lost IDC. That is the id of `idcLost` if a lost IDC
+ * can cause this kind of alert and the alert began within the two time limits above. Otherwise it is undefined.
  */
 export function causeOf(alert: Alert, idcLost: Alert | null): string | undefined {
   if (idcLost === null || !mayFollowLostIdc(alert)) return undefined;

@@ -1,4 +1,4 @@
-/** The entries of the catalogue that hold an application to its bounds. */
+/** The entries of the catalogue that tell an application's owner about its topics and consumer groups. */
 const ofApplication = {
   severity: 'warning',
   subjects: ['application'],

@@ -7,7 +7,7 @@ export const STREAMS_CHECK_MS = 60_000;
 /** A new leader's governance worker has sampled every broker set within this time. */
 export const SAMPLING_MS = 120_000;
 /**
- * A recheck time that never ends, for a condition that shows only at one moment, such as a server's start, so a new
- * leader cannot find it again.
+ * A recheck time that never ends, so a new leader keeps the alert until a rule clears it. It is for a condition that is
+ * visible only at one moment, such as a server's start, because a new leader cannot detect such a condition again.
  */
 export const UNTIL_CLEARED = Number.POSITIVE_INFINITY;

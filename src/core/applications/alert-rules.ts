@@ -40,7 +40,7 @@ const flowCommand = ({ cluster, topic, consumerGroup }: Flow): string =>
 
 const explained = (flow: Flow): string => `Cause: ${causeText(flow)}. See: ${flowCommand(flow)}`;
 
-/** The backlog of a group that commits rarely rises and falls with each commit, which must not raise and clear an alert. */
+/** Judges the backlog as of the consumer group's last commit, so that rare commits do not make an alert flap. */
 const judgedLag = ({ queues }: Flow): Lag => ({
   backlog: sumOf(queues, (one) => (one.atCommit ?? one).backlog) ?? 0,
   oldestAgeMs: mostOf(queues, (one) => (one.atCommit ?? one).oldestAgeMs),
@@ -60,7 +60,10 @@ function backlogTiming(flow: Flow, nowMs: number): Pick<Measured, 'confirmMs' | 
   };
 }
 
-/** The most telling first: see `isRedundant` in `owner-alarms.ts`. */
+/**
+ * The rules about one flow, with the most informative alert first. A raised alert can suppress those of later rules:
+ * see `isRedundant` in `owner-alarms.ts`.
+ */
 export const FLOW_RULES: readonly Rule<Flow>[] = [
   {
     name: 'consumptionStopped',
@@ -98,7 +101,8 @@ export const FLOW_RULES: readonly Rule<Flow>[] = [
         `Consumer group ${flow.consumerGroup} has a backlog of ${counted(flow.figures.backlog, 'message')} in topic ${flow.topic}; the alert's bound is ${bound}. ${explained(flow)}`,
     }),
   },
-  // It comes last because it must hide no other alert: stock clients read on without a grant, and may fall behind.
+  // This rule comes last so that its alert suppresses no other. Stock clients keep reading without a grant, and may
+  // still fall behind.
   {
     name: 'grantLost',
     bound: 'zero',
@@ -132,7 +136,10 @@ function consumerGone(flows: GroupFlows): Measured {
 
 const MEMBERS_NAMED = 5;
 
-/** This bound is a lower one, so the figure only says whether it is broken. The long confirmation outlasts a member's restart. */
+/**
+ * `minMembers` is a lower bound, while alerts are raised above a bound. So the figure is Infinity if the group has too
+ * few members, and 0 if it has enough. The confirmation time is long enough for a member to restart.
+ */
 function tooFewMembers(flows: GroupFlows, _nowMs: number, least: number): Measured {
   const [{ cluster, consumerGroup }] = flows;
   const names = [
@@ -188,7 +195,7 @@ function productionSurge(topic: WatchedTopic): Measured {
 export const isOverLimit = (perSecond: number, limit: number): boolean =>
   perSecond > FLOW_LIMITS.overLimitRatio * limit;
 
-/** Producers that keep to the limit run right at it, which must clear the alert. */
+/** Producers that obey the rate limit send almost exactly at that rate, so such a rate counts as 0 and clears the alert. */
 function productionOverLimit(topic: WatchedTopic, _nowMs: number, limit: number): Measured {
   const { writtenPerSecond: now } = topic;
   return {

@@ -13,18 +13,18 @@ import { consequenceLines, OperatorPages } from './operator-pages.ts';
 
 type State = Pick<MetadataState, 'applications' | 'silences' | 'notices'>;
 
-/** Stands for the operators' webhook where the others have their application's `cluster/name`. */
+/** The key of the operators' webhook. The key of every other webhook is its application's `cluster/name`. */
 export const OPERATORS = 'operators';
 
-/** `failure` is null if the receiver has accepted the message. */
+/** The result of sending a test message to a webhook. `failure` is null if the receiver has accepted the message. */
 export type WebhookTest = { readonly host: string; readonly format: string; readonly failure: string | null };
 
 export type NotificationViews = {
-  /** The secret with which the calls of the webhook of the application `cluster/name` are signed. */
+  /** Returns the secret that signs the calls to an application's webhook. `application` is its `cluster/name`. */
   webhookSecret(query: { readonly application: string }): string;
-  /** Why this node would not call the URL, or null. */
+  /** Returns the reason why this node would refuse to call the webhook's URL, or null if it would call it. */
   webhookObjection(query: { readonly application: string; readonly webhook: string }): string | null;
-  /** Sends a test message to the application's webhook, or with null to the operators'. */
+  /** Sends a test message to the application's webhook, or to the operators' webhook if `application` is null. */
   webhookTest(query: {
     readonly application: Application | null;
     readonly by: string;
@@ -35,7 +35,10 @@ export type NotificationViews = {
 export type WebhookCall = {
   readonly event: 'raised' | 'cleared';
   readonly notice: Notice;
-  /** For a chat: the alerts that follow from this one at the time of the call. They get no calls of their own. */
+  /**
+   * Lines for a chat message that list the alerts which this alert has caused, as of the time of the call. Those alerts
+   * get no webhook calls of their own.
+   */
   readonly consequences?: readonly string[];
 };
 
@@ -54,7 +57,11 @@ const noticed = (application: string, alert: Alert): NoticedAlert => {
   };
 };
 
-/** The notices of receivers without a webhook, and the oldest alerts that came and went while a webhook failed. */
+/**
+ * Returns the ids of the notices that can be dropped. These are all notices whose receiver has no webhook. Of the
+ * alerts that were raised and cleared again while a webhook was failing, each receiver keeps only the newest
+ * `missedPerApplication`.
+ */
 function dispensable({ notices }: State, hasWebhook: (receiver: string) => boolean): string[] {
   const missed = new Map<string, number>();
   return [...notices.values()]
@@ -67,7 +74,10 @@ function dispensable({ notices }: State, hasWebhook: (receiver: string) => boole
     });
 }
 
-/** The comparison of one leader, for one term. */
+/**
+ * Compares the raised alerts with the notices that are stored for the webhooks. A leader uses one instance for one
+ * term.
+ */
 export class NoticeWatch {
   readonly #startedMs: number;
   /** The open notices whose alert this leader has seen. */
@@ -80,7 +90,10 @@ export class NoticeWatch {
     this.#startedMs = now.monotonicMs;
   }
 
-  /** `crowded` has the applications with alerts for which the state has no room. */
+  /**
+   * Finds the notices to add, to clear and to drop. `crowded` lists the receivers that have an alert whose notice
+   * cannot be stored, because a limit on the number of notices is reached.
+   */
   compare(state: State, alerts: readonly Alert[], now: Instant): NoticeChanges & { crowded: Set<string> } {
     const { notices, noticesPerApplication, noticesPerCommand } = NOTIFICATION_LIMITS;
     const open = new Map<string, Notice>();
@@ -112,8 +125,9 @@ export class NoticeWatch {
       if (owner !== null) tell(owner.key, alert, owner.silence === null);
       tell(OPERATORS, alert, dueForOperators.has(alert));
     }
-    // An alert that this leader has never seen may have been lost with the last leader, or in a restart of all nodes.
-    // Its rule gets the time to raise it again, so that the webhook hears of no false clearing.
+    // An alert that this leader has never seen may have been lost with the previous leader, or in a restart of all
+    // nodes. So its notice stays open for the alert's recheck time, in which the alert can be raised again. Otherwise
+    // the webhook would be told wrongly that the alert has cleared.
     const isOver = (key: string, { name }: Notice): boolean =>
       this.#seen.has(key) || now.monotonicMs - this.#startedMs >= (entryOf(name)?.recheckMs ?? RECHECK_MS);
     const cleared = [...open].filter(([key, notice]) => !seen.has(key) && isOver(key, notice));
@@ -132,7 +146,10 @@ function withConsequences(call: WebhookCall, alerts: () => readonly Alert[]): We
   return { ...call, consequences: consequenceLines(call.notice.alertId, alerts()) };
 }
 
-/** The oldest waiting calls of each receiver, in order. An alert that was silenced before its first delivery keeps waiting. */
+/**
+ * Returns the oldest undelivered calls of each receiver, in order. If an alert was silenced before its first delivery,
+ * its calls are held back while the silence lasts.
+ */
 export function nextCalls(
   { notices, silences }: State,
   wallMs: number,

@@ -1,25 +1,31 @@
-/** Decides when the operators' webhook hears of an alert, so that one failure is one page. */
+/** Decides when an alert is sent to the operators' webhook, so that one failure pages the operators only once. */
 import { type Alert, isCritical, isNamed, isTrouble, mostSevere } from '../alerts/board.ts';
 import { entryOf } from '../alerts/catalogue.ts';
 import { mayFollowLostIdc } from '../alerts/consequences.ts';
 import { firstNames, groupBy } from '../primitives/lists.ts';
 import { NOTIFICATION_LIMITS } from '../state/applications/notifications.ts';
 
-/** A notice keeps its first text, so that of `idcLost` waits until the failovers have ended or are known to be blocked. */
+/**
+ * How long the notification about `idcLost` is delayed. A notice keeps the text that it was first stored with, so it
+ * waits until the failovers have ended or are known to be blocked.
+ */
 const FAILOVERS_MS = 10_000;
-/** A node counts as silent this soon after its IDC was lost. */
+/** The time from the loss of an IDC until its node counts as silent. */
 const NODE_SILENT_MS = 2_000;
 /** If the IDC of a silent node is lost, `idcLost` is raised within this time. */
 const IDC_JUDGED_MS = 10_000;
-/** Every election, also a planned one, leaves the new master alone in sync until a slave follows it. */
+/**
+ * The time that a slave gets to join a new master before `tooFewInSync` pages the operators. After every election, even
+ * a planned one, the new master is at first the only broker in sync.
+ */
 const SLAVE_FOLLOWS_MS = 12_000;
 const SUBJECTS_NAMED = 3;
 
 export class OperatorPages {
-  /** The cause that each raised alert last had, and when it last had it. */
+  /** By alert id: the last `causedBy` that the alert had, and the last time at which it had that cause. */
   #caused = new Map<string, { readonly causedBy: string; readonly wallMs: number }>();
 
-  /** The alerts that the operators should have heard of by now. */
+  /** Returns the alerts that have lasted long enough to be sent to the operators' webhook. */
   due(alerts: readonly Alert[], wallMs: number): ReadonlySet<Alert> {
     const before = this.#caused;
     this.#caused = new Map();
@@ -31,7 +37,8 @@ export class OperatorPages {
     const isIdcInDoubt = alerts.some(
       (alert) => isNamed(alert, 'nodeSilent') && wallMs - alert.sinceWallMs < IDC_JUDGED_MS,
     );
-    // When an IDC is back, its servers need a while to catch up. Their alerts are no news meanwhile.
+    // When a lost IDC is back, its servers need a while to catch up. Meanwhile the alerts that the loss had caused are
+    // still not sent to the operators.
     const isRecovering = ({ id }: Alert): boolean => {
       const caused = this.#caused.get(id);
       if (caused === undefined || ids.has(caused.causedBy)) return false;
@@ -46,11 +53,14 @@ export class OperatorPages {
   }
 }
 
-/** Only an operator can answer an application's request, or tell a team that its webhook fails. */
+/**
+ * Whether an alert concerns only an application's team, and not the operators. Two alerts about applications are
+ * exceptions, because only an operator can answer `approvalRequested`, or tell a team that its webhook fails.
+ */
 export const isOnlyForTeam = (alert: Alert): boolean =>
   alert.subject.kind === 'application' && !isNamed(alert, 'approvalRequested', 'webhookFails');
 
-/** How long an alert has to last before the operators hear of it. Infinite if they never do. */
+/** How long an alert has to last before it is sent to the operators' webhook. It is Infinity if the alert is never sent. */
 function waitMsOf(alert: Alert, isIdcInDoubt: boolean): number {
   if (alert.subject.kind === 'application') return isOnlyForTeam(alert) ? Infinity : 0;
   if (alert.causedBy !== undefined || !isTrouble(alert) || isNamed(alert, 'webhookFails')) return Infinity;

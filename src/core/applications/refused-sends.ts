@@ -1,4 +1,7 @@
-/** Turns the reports of the brokers' hooks into one alert for each topic whose sends they refuse. */
+/**
+ * pollux's hook in each RocketMQ broker reports the sends that it has refused at a rate limit. This module turns those
+ * reports into one `sendsRefused` alert for each topic.
+ */
 import type { AlertFinding } from '../alerts/board.ts';
 import type { HeardCaller, RefusedSends } from '../leader/session-requests.ts';
 import { counted, durationText } from '../primitives/figure-text.ts';
@@ -10,7 +13,7 @@ import { FLOW_LIMITS } from '../topics/flows/limits.ts';
 
 const HOSTS_NAMED = 5;
 
-/** The hosts with their counts over all brokers, the highest first. */
+/** Lists the producers' hosts, each with its number of refused messages on all brokers, the highest number first. */
 function producersText(reports: readonly RefusedSends[]): string {
   const byHost = new Map<string | null, number>();
   for (const { host, messages } of reports) byHost.set(host, (byHost.get(host) ?? 0) + messages);
@@ -44,7 +47,7 @@ export function refusedSendAlerts(brokers: readonly HeardCaller[], ownership: Ow
       pushTo(byTopic, `${report.cluster}/${report.topic}`, { ...report, lastMsAgo });
     }
   }
-  // The order is fixed, so that the same alerts stay raised if there are too many.
+  // The topics are sorted, so that the same alerts stay raised if there are more than the limit on alerts allows.
   const ordered = [...byTopic].sort(([one], [other]) => compareText(one, other));
   return ordered.slice(0, FLOW_LIMITS.alerts.all).flatMap(([, reports]): AlertFinding[] => {
     const [first] = reports;

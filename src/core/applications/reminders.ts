@@ -1,4 +1,7 @@
-/** The alerts that follow from the state and the passing of time: requests that wait, tokens that expire, and masters that stay down. */
+/**
+ * Finds the alerts that follow from the replicated state and the passing of time: about requests that wait for
+ * approval, tokens that expire, and masters that stay down.
+ */
 import { applicationsIn } from '../access/roles.ts';
 import { type Alert, type AlertFinding, isNamed } from '../alerts/board.ts';
 import { consentText } from '../primitives/applications.ts';
@@ -12,10 +15,16 @@ import { findTopicView } from '../state/topic-view.ts';
 
 export const REMINDERS = ['grantRequested', 'approvalRequested', 'tokenExpires', 'topicMasterDown'] as const;
 
-/** The alert begins this long before a token's end, or this share of its lifetime if that is less. It stays as long afterwards. */
+/**
+ * `tokenExpires` is raised `longestMs` before a token expires, or `share` of the token's lifetime before if that is
+ * shorter. The alert stays for the same time after the expiry.
+ */
 const TOKEN_WARNING = { longestMs: 14 * 86_400_000, share: 1 / 5 } as const;
 const NAMED = 5;
-/** A failover takes seconds, so an owner hears only of one that does not happen. */
+/**
+ * How long a master has to be down before the owners of its topics are alerted. A failover takes seconds, so owners are
+ * alerted only if no failover happens.
+ */
 const MASTER_DOWN_MS = 60_000;
 const WITHOUT_MASTER = [
   'unprovable',
@@ -59,7 +68,10 @@ function requestAlerts({ requests }: MetadataState, wallMs: number): AlertFindin
   });
 }
 
-/** The operators' alert is about the leading node, because released clients know no subject for the whole tier. */
+/**
+ * Finds the alerts about expiring tokens: one for each application concerned, and one for the operators. The subject of
+ * the operators' alert is the leading node, because released clients know no subject for the whole tier.
+ */
 function tokenAlerts(
   { tokens, applications }: MetadataState,
   leader: NodeName,

@@ -1,6 +1,7 @@
 /**
- * While a drill moves a master, every node in an IDC writes probe messages to that group or broker set. This is what the
- * nodes report to the leader. They measure on their own clocks and repeat their results, so an election loses none.
+ * While a drill moves a master, every node in an IDC writes probe messages to that group or broker set. This module
+ * defines the results that the nodes report to the leader. Each node measures on its own clock and keeps repeating its
+ * results, so a change of leader loses no result.
  */
 import { z } from 'zod';
 import type { Message } from '../detection/message-parts.ts';
@@ -23,14 +24,14 @@ const measurementSchema = z.object({
 export type Measurement = Message<typeof measurementSchema>;
 
 const probeResultSchema = z.object({
-  /** The `movableKey` of the drill's row. */
+  /** Identifies the group or broker set that was probed: the `movableKey` of its row in the drill. */
   row: z.string(),
-  /** Null if the node may not write to the group, or could not before the move. */
+  /** The measurement is null if the node is not allowed to write to the group, or could not write to it before the move. */
   measurement: measurementSchema.nullable(),
 });
 export type MoveProbeResult = Message<typeof probeResultSchema>;
 
-/** A row is missing from `results` while its first probe is under way. */
+/** One node's report to the leader. `results` omits a group or broker set whose first probe is still under way. */
 export const moveProbesSchema = z.object({
   type: z.literal('moveProbes'),
   node: nodeNameSchema,
@@ -39,6 +40,9 @@ export const moveProbesSchema = z.object({
 });
 export type MoveProbesReport = Message<typeof moveProbesSchema>;
 
-/** A tier with only caches has nothing that may be written to, so its nodes do not even start their workers. */
+/**
+ * Whether the nodes write probe messages during a drill. A tier without topics and broker sets manages only Redis
+ * caches, to which pollux must not write, so its nodes do not even start their governance workers.
+ */
 export const areMovesProbed = ({ featureLevel, topics, namedSets }: MetadataState): boolean =>
   featureLevel >= MOVE_PROBES_LEVEL && topics.size + namedSets.size > 0;

@@ -1,6 +1,7 @@
 /**
- * Exponential backoff for commands that the leader proposes by itself and the state refuses. A rule derives its next
- * step from the state, which a refusal leaves unchanged. Without a backoff, the rule would fill the log with one command.
+ * Exponential backoff for commands that the leader proposes by itself and that the state machine refuses. A rule of the
+ * leader derives its next command from the state, which a refusal leaves unchanged. Without a backoff, the rule would
+ * therefore fill the Raft log with copies of the same command.
  */
 
 import type { GroupKey } from '../primitives/identifiers.ts';
@@ -11,15 +12,21 @@ import { type Command, type CommandType, groupOf } from '../state/command.ts';
 import { AUTOMATIC_BY } from '../state/rotations/report-queries.ts';
 
 const PAUSE_MS = { first: 100, longest: 6_400 } as const;
-/** A backoff is reset if its command was not refused again for this long after the pause. */
+/** A command's backoff is reset if the command was not refused again for this long after the backoff ended. */
 const RESET_AFTER_MS = 5_000;
-/** The most commands in backoff. Beyond that, the one whose refusal is oldest is forgotten. */
+/** The maximum number of commands in backoff. Beyond that number, the command with the oldest refusal is forgotten. */
 const COMMANDS_KEPT = 2 * LIMITS.groups;
-/** Commands count as the same if their JSON agrees in so many characters. */
+/** Two commands count as the same if this many characters at the start of their JSON are equal. */
 const COMPARED_CHARACTERS = 1_024;
-/** Times and explanations differ between two proposals of the same step. */
+/**
+ * The fields that are ignored when commands are compared. They hold times and explanations, which differ between two
+ * proposals of the same step.
+ */
 const VOLATILE_FIELD = /Ms$|^(detail|note|evidence|candidates)$/;
-/** The field in which a command carries an id that is new in each proposal, unless that is `recordId`. */
+/**
+ * Some commands carry an id that is new in each proposal, and that is ignored when commands are compared. The id's
+ * field is `recordId`, except for the command types in this table. Null means that no id is ignored.
+ */
 const NEW_ID: Partial<Record<CommandType, string | null>> = {
   'drill.begin': 'drillId',
   'schedule.run': 'rotationId',
@@ -32,13 +39,14 @@ function identityOf(command: Command): string {
     if (field === newId || VOLATILE_FIELD.test(field)) return undefined;
     if (typeof value === 'bigint') return String(value);
     if (typeof value !== 'object' || value === null || Array.isArray(value)) return value;
-    // A command that comes back from the log has its fields in the order of its schema.
+    // The fields are sorted, because a command that is read from the log has them in the order of its schema, which may
+    // differ from their order in the proposal.
     return Object.fromEntries(Object.entries(value).sort(([one], [other]) => (one < other ? -1 : 1)));
   });
   return `${command.type} ${groupOf(command)} ${text.slice(0, COMPARED_CHARACTERS)}`;
 }
 
-/** An operator waits for the result of such a command, so it is always proposed. */
+/** Whether an operator has issued the command. The operator waits for the result, so such a command gets no backoff. */
 const isOperators = (command: Command): boolean => 'by' in command && command.by !== AUTOMATIC_BY;
 
 type Backoff = {
@@ -50,9 +58,9 @@ type Backoff = {
 };
 
 export class RefusedCommands {
-  /** By the command's identity, the oldest refusal first. */
+  /** The backoffs, keyed by `identityOf` their command. The map is ordered by the last refusal, the oldest first. */
   readonly #backoffs = new Map<string, Backoff>();
-  /** The types that the leader's rules have proposed. Clients' commands of other types need no backoff. */
+  /** The command types that the leader's rules have proposed. Other types come only from clients, and need no backoff. */
   readonly #ownTypes = new Set<CommandType>();
   #nowMs = Number.NEGATIVE_INFINITY;
 

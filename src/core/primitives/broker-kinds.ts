@@ -1,6 +1,6 @@
 /**
- * The kinds of broker that can hold a topic, and what each of them cannot do. Refusals and the manual's table of kinds are
- * both made from this declaration, so neither can deny what exists.
+ * The kinds of broker that can hold a topic, and the operations that each kind lacks. Both the refusals of such
+ * operations and the manual's table of broker kinds are generated from this declaration, so they always agree.
  */
 import { LIMITS } from './limits.ts';
 import { type Result, refused } from './refusal.ts';
@@ -8,7 +8,7 @@ import { type Result, refused } from './refusal.ts';
 export const BROKER_KINDS = ['streams', 'rocketmq', 'kafka'] as const;
 export type BrokerKind = (typeof BROKER_KINDS)[number];
 
-/** The operations on a topic that a kind may lack. Each text continues the words "pollux cannot". */
+/** The operations on a topic that a kind of broker may lack. Each text completes the sentence "pollux cannot …". */
 export const TOPIC_OPERATIONS = {
   send: 'carry id, key, properties and body, and keep the order of keys',
   delay: 'delay a message',
@@ -31,17 +31,20 @@ export type TopicOperation = keyof typeof TOPIC_OPERATIONS;
 
 export type KindDeclaration = {
   readonly title: string;
-  /** Whether closing a topic can harm its producers, so that the brokers have to be asked first. */
+  /** Whether closing a topic to writes can harm its producers. If so, pollux checks at the brokers before it closes one. */
   readonly closingCanHarm: boolean;
-  /** Whether others create topics there that the tier's state does not show, so that a plan has to ask the brokers for them. */
+  /**
+   * Whether these brokers can hold topics that others have created and that the tier's state does not list. If so, a
+   * plan has to ask the brokers which topics exist.
+   */
   readonly hasUnregisteredTopics: boolean;
   /** Whether the tier removes the messages that all consumer groups have acknowledged, to free the brokers' memory. */
   readonly trimsAcknowledged: boolean;
-  /** Names the setting that decides how far back a topic reaches. */
+  /** A sentence for users that names the setting which decides how long a topic keeps its messages. */
   readonly retentionText: string;
-  /** For each operation that the kind lacks: why, or what to do instead. */
+  /** For each operation that this kind of broker lacks, a text that says why, or what to do instead. */
   readonly cannot: Readonly<Partial<Record<TopicOperation, string>>>;
-  /** The limits of an operation that the kind has. */
+  /** For an operation that this kind of broker supports, a text that describes its restrictions. */
   readonly reach: Readonly<Partial<Record<TopicOperation, string>>> & { readonly stopWrites: string };
 };
 
@@ -111,7 +114,7 @@ export const KINDS = {
   },
 } as const satisfies Record<BrokerKind, KindDeclaration>;
 
-/** Why the kind lacks the operation, or null if it has it. */
+/** Returns the reason why this kind of broker lacks the operation, or null if it supports the operation. */
 export function whyNot(kind: BrokerKind, operation: TopicOperation): string | null {
   const { cannot }: KindDeclaration = KINDS[kind];
   return cannot[operation] ?? null;
@@ -123,7 +126,7 @@ export const cannotText = (kind: BrokerKind, operation: TopicOperation): string 
 export const refuseOperation = (kind: BrokerKind, operation: TopicOperation): Result<never> =>
   refused('invalidRequest', cannotText(kind, operation), { field: 'topic' });
 
-/** On Kafka, a consumer group's dead letters are in the topic of its name with this suffix. */
+/** On Kafka, a consumer group's dead letters are in a topic whose name is the group's name plus this suffix. */
 export const KAFKA_DEAD_LETTER_SUFFIX = '.dead-letters';
-/** The messages that are resent to it are in the topic with this suffix. */
+/** On Kafka, messages that are resent to a consumer group go to a topic whose name is the group's name plus this suffix. */
 export const KAFKA_RESENT_SUFFIX = '.pollux-resent';

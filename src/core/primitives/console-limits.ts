@@ -1,4 +1,7 @@
-/** The entries of `LIMITS` that the console needs. They stand apart so that its bundle does not carry the whole table. */
+/**
+ * The entries of `LIMITS` that the console needs. They have a module of their own, so that the console's bundle does
+ * not include all of `LIMITS`.
+ */
 
 export const GROUPS_OF_SMALL_TIER = 100;
 export const LAG_OF_TROUBLE_MS = 2_000;

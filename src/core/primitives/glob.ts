@@ -32,7 +32,7 @@ export function matchesGlob(pattern: string, text: string): boolean {
   return inPattern >= pattern.length;
 }
 
-/** Where the pattern continues after one matching character; null for no match. */
+/** Matches one character against the pattern at index `at`. Returns the next index in the pattern, or null for no match. */
 function matchOne(pattern: string, at: number, character: string): number | null {
   switch (pattern.charAt(at)) {
     case '?':
@@ -65,7 +65,7 @@ function matchClass(pattern: string, start: number, character: string): number |
       at += 1;
     }
   }
-  // A class without an end reaches to the end of the pattern.
+  // A character class without its closing `]` extends to the end of the pattern.
   const end = at < pattern.length ? at + 1 : at;
   return isIn !== isNegated ? end : null;
 }

@@ -2,17 +2,20 @@
 
 export const sum = (values: readonly number[]): number => values.reduce((total, value) => total + value, 0);
 
-/** A copy in ascending order of `keyOf`. Items with equal keys keep their order. */
+/** Returns a copy of `items` in ascending order of `keyOf`. Items with equal keys keep their order. */
 export const sortedBy = <Item>(items: readonly Item[], keyOf: (item: Item) => number): Item[] =>
   items.toSorted((one, other) => keyOf(one) - keyOf(other));
 
-/** The first `most` names, and a count of the rest: `a, b and 3 more`. Give `total` if `names` is already cut short. */
+/**
+ * Lists the first `most` names and counts the rest, as in `a, b and 3 more`. Pass `total` if `names` is only the
+ * beginning of a longer list.
+ */
 export function firstNames(names: readonly string[], most: number, total = names.length): string {
   const shown = names.slice(0, most);
   return shown.join(', ') + (total > shown.length ? ` and ${total - shown.length} more` : '');
 }
 
-/** Orders by code units, which every node does alike. `localeCompare` would depend on the machine. */
+/** Compares by UTF-16 code units, which gives the same order on every node. `localeCompare` would depend on the machine. */
 export const compareText = (one: string, other: string): number => (one < other ? -1 : one > other ? 1 : 0);
 
 /** A comparator for the ascending order of `keyOf`. */

@@ -1,7 +1,8 @@
 /**
- * The facts that history records hold only inside their `detail` text, because the stored form has no field for them.
- * Each is written and read here, and nowhere else. The marked parts never change: records of earlier releases have
- * them, and nodes of those releases read ours during an upgrade. The rest of each text is free.
+ * Some facts of a history record are stored only inside its `detail` text, because the stored form has no field for
+ * them. Only this module writes and parses those texts. The parts that the comments below prescribe must never change:
+ * records of earlier releases contain them, and during an upgrade nodes of those releases parse our records. The rest
+ * of each text may be reworded.
  */
 
 /**

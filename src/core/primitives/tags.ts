@@ -1,4 +1,7 @@
-/** A message's tag. On RocketMQ it is the broker's own tag, and on the other kinds a property with RocketMQ's name for it. */
+/**
+ * A message's tag. On RocketMQ it is the native tag. On Redis Streams and Kafka it is stored in the message property
+ * `TAGS`, which is the name that RocketMQ uses.
+ */
 
 type Tagged = { readonly properties: Readonly<Record<string, string>> };
 
@@ -6,7 +9,10 @@ export const TAG_PROPERTY = 'TAGS';
 export const TAG_LIMITS = { characters: 128, perConsumer: 64 } as const;
 export const TAG_EXPECTED = `a text of at most ${TAG_LIMITS.characters} characters, without \`|\`, control characters or surrounding spaces, and other than \`*\``;
 
-/** RocketMQ's subscriptions could name no other tag. The rule holds on every kind, because a topic can move there. */
+/**
+ * Whether the value is a valid tag, which is one that a RocketMQ subscription can name. The same rule holds on every
+ * kind of broker, because a topic can be moved to RocketMQ.
+ */
 export const isTag = (value: unknown): value is string =>
   typeof value === 'string' &&
   value.length <= TAG_LIMITS.characters &&
@@ -16,10 +22,10 @@ export const isTag = (value: unknown): value is string =>
 
 export const tagOf = ({ properties }: Tagged): string | null => properties[TAG_PROPERTY] ?? null;
 
-/** A consumer without tags gets every message. */
+/** Whether a consumer that subscribes to `tags` gets the message. A consumer without tags gets every message. */
 export const isSubscribed = (tags: readonly string[] | undefined, message: Tagged): boolean =>
   tags === undefined || tags.includes(tagOf(message) ?? '');
 
-/** The subscription in RocketMQ's syntax. The same tags give the same text in any order. */
+/** Formats the tags as a RocketMQ subscription expression. The result does not depend on the order of the tags. */
 export const tagExpression = (tags: readonly string[] | undefined): string =>
   tags === undefined ? '*' : [...new Set(tags)].sort().join(' || ');

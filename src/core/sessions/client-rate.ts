@@ -1,10 +1,13 @@
-/** The messages a second of one client, from the totals in its reports. */
+/** Computes a client's rate in messages per second, from the running totals in its session reports. */
 import { SESSION_LIMITS } from './limits.ts';
 
-/** The client's total at one of its reports. */
+/** The total number of messages that the client had sent or handled successfully at the time of one report. */
 export type RateMark = { readonly atMs: number; readonly succeeded: number };
 
-/** Keeps the fewest marks that span the window, oldest first. Over a single report, a burst would pass for the client's speed. */
+/**
+ * Adds a mark, and keeps only as many earlier marks as are needed to span the rate's window, the oldest first. A rate
+ * over a single report would show a short burst as the client's usual speed.
+ */
 export function withMark(marks: readonly RateMark[], mark: RateMark): readonly RateMark[] {
   const { shortestMs, windowMs } = SESSION_LIMITS.clientRate;
   const last = marks.at(-1);
@@ -13,7 +16,7 @@ export function withMark(marks: readonly RateMark[], mark: RateMark): readonly R
   return [...marks.slice(Math.max(0, oldest)), mark];
 }
 
-/** Null until there are two marks. */
+/** Returns the messages per second between the first and the last mark, or null if there are fewer than two marks. */
 export function perSecondOf(marks: readonly RateMark[]): number | null {
   const first = marks[0];
   const last = marks.at(-1);

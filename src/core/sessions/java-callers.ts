@@ -1,9 +1,12 @@
-/** The clients and brokers that have lately asked for shares through pollux's Java jars, for the weekly report, `doctor` and `sendsRefused`. */
+/**
+ * Remembers the clients and brokers that have recently asked for their share of a rate limit through pollux's Java
+ * library or broker hook. The weekly report, `pollux doctor` and the alert `sendsRefused` use this list.
+ */
 import type { HeardCaller, JavaCaller } from '../leader/session-requests.ts';
 import { JAVA_CALLER_LIMITS, SESSION_LIMITS } from './limits.ts';
 
 export class JavaCallers {
-  /** By client id, the least recently heard first. */
+  /** The callers, keyed by client id. The map is ordered by each caller's last request, the oldest first. */
   readonly #heard = new Map<string, { readonly caller: JavaCaller; readonly atMs: number }>();
 
   note(client: string, caller: JavaCaller, nowMs: number): void {

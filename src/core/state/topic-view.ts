@@ -1,7 +1,8 @@
 /**
- * One view of a topic, whichever kind of broker holds it. The state has two records of topics, which released data
- * directories contain: `topics`, whose queues are on broker groups or on an external cluster, and RocketMQ's topics, which
- * are declared or only registered by brokers. Code that reads a topic asks here, and does not look into either.
+ * One view of a topic, whichever kind of broker holds it. The state stores topics in two forms, which both stay because
+ * released data directories contain them. `topics` has the topics whose queues are on broker groups or on an external
+ * cluster. Native RocketMQ topics are stored separately, and are either declared or only registered by brokers. Code
+ * that reads a topic should use this module instead of either stored form.
  */
 import type { BrokerKind, TopicOperation } from '../primitives/broker-kinds.ts';
 import { refuseOperation, whyNot } from '../primitives/broker-kinds.ts';
@@ -17,10 +18,13 @@ import { externalsOf } from './tier/external-clusters.ts';
 import { declaredQueuesOf } from './tier/topic-changes.ts';
 import type { WriteStopOrder } from './tier/write-stops.ts';
 
-/** The broker group, broker set or Kafka cluster that `group` names. */
+/** Something that holds queues: a broker group, a broker set or a Kafka cluster. `group` is its name. */
 export type Holder = { readonly kind: BrokerKind; readonly cluster: string; readonly group: string };
 
-/** One topic on one holder. `cluster` is the one in which the topic's application and consumer groups are declared. */
+/**
+ * The part of a topic that is on one broker group, broker set or Kafka cluster. `cluster` is the cluster in which the
+ * topic's application and consumer groups are declared.
+ */
 export type TopicPlace = Holder & { readonly topic: string };
 
 /** The part of the state that is about topics. The leader's worker has a copy of it. */
@@ -37,7 +41,10 @@ export type TopicState = Pick<
   | 'rocketmqQueueChanges'
 >;
 
-/** Whose phases a change of queues goes through. A `move` has an external cluster on at least one side. */
+/**
+ * The procedure that carries out a change of a topic's queues, each with its own phases. It is `move` if the old or the
+ * new queues are on an external cluster.
+ */
 export type ChangeProcedure = 'streams' | 'rocketmq' | 'move';
 
 export type ChangeView = {
@@ -57,13 +64,16 @@ export type ChangeView = {
 
 export type TopicView = {
   readonly name: string;
-  /** Names the topic among those of both records. */
+  /** A key that is unique among all topics: `cluster/name`, or only the name for a native RocketMQ topic. */
   readonly key: string;
-  /** While the topic moves between kinds, this is the kind that it moves to. */
+  /** The kind of broker that holds the topic. While the topic moves between kinds, this is the kind that it moves to. */
   readonly kind: BrokerKind;
-  /** Which record holds the topic, and therefore which commands change it. */
+  /** Which of the two stored forms the topic has, and therefore which commands change it. */
   readonly record: 'topic' | 'rocketmqTopic';
-  /** While the queues are being changed, this is the layout that the change leads to. */
+  /**
+   * The topic's numbers of queues on each holder. During a change of queues, this is the layout that the change leads
+   * to.
+   */
   readonly layout: readonly QueueCounts[];
   /** Where messages of the topic are now. While the queues are being changed, these are the old and the new places. */
   readonly places: readonly TopicPlace[];
@@ -78,7 +88,10 @@ export type TopicView = {
 export const kindOfGroup = ({ externalClusters }: TopicState, key: GroupKey): BrokerKind =>
   externalClusters.get(key)?.kind ?? 'streams';
 
-/** RocketMQ's proxies hold no messages, so the place of a topic behind them is their broker set. */
+/**
+ * Returns the topic's place on the broker group or external cluster `key`. RocketMQ's proxies hold no messages, so for
+ * them the place is the broker set behind them.
+ */
 export function placeOn(state: TopicState, { cluster, name }: Topic, key: GroupKey): TopicPlace {
   const group = state.externalClusters.get(key)?.brokerSet ?? keyParts(key).group;
   return { kind: kindOfGroup(state, key), cluster, topic: name, group };
@@ -142,7 +155,10 @@ export function viewOfTopic(state: TopicState, topic: Topic): TopicView {
   };
 }
 
-/** A RocketMQ topic has the same name in all clusters, so this finds it in any of them. */
+/**
+ * Returns the view of a native RocketMQ topic, or null. It needs no cluster, because such a name is global across
+ * clusters.
+ */
 export function viewOfRocketmqTopic(state: MetadataState, name: string): TopicView | null {
   const topic = requireRocketmqTopic(state, name);
   if (!topic.ok) return null;
@@ -183,15 +199,18 @@ export function requireTopicView(state: MetadataState, cluster: string, name: st
   return topic === null ? refuseUnknownTopic(cluster, name) : accepted(topic);
 }
 
-/** Refuses an operation that the topic's kind lacks. A moving topic has the operations of both its kinds. */
+/**
+ * Refuses an operation that the topic's kind of broker lacks. While a topic moves between two kinds, an operation is
+ * allowed if either kind supports it.
+ */
 export const checkOperation = ({ kind, places }: TopicView, operation: TopicOperation): Result<null> =>
   [kind, ...places.map((place) => place.kind)].some((one) => whyNot(one, operation) === null)
     ? accepted(null)
     : refuseOperation(kind, operation);
 
 /**
- * The number of queues that is declared for this place, and the name that the declaration gives the place. Null if nobody has
- * declared the topic, or its queues are changing.
+ * Returns the number of queues that the topic declares for this place, and the name by which the declaration refers to
+ * the place's holder. Returns null if the topic is not declared, or if its queues are being changed.
  */
 export function declaredQueuesAt(
   state: TopicState,
@@ -210,7 +229,7 @@ export function declaredQueuesAt(
   return { group, queues: countOf(declared.queues.find(({ set }) => set === group)) };
 }
 
-/** The command that stops the topic's writes, or lets them go on. */
+/** Builds the command that stops or resumes the topic's writes. */
 export function writeStopCommand(
   { record, name }: Pick<TopicView, 'record' | 'name'>,
   cluster: string,

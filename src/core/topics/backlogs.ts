@@ -19,8 +19,8 @@ import { ABSENT_GROUP } from './samples.ts';
 export type Backlog = BacklogAnswer & { readonly sampledMsAgo: number };
 
 /**
- * One page of backlogs. `problems`: why broker groups or sets are missing from it. `next`: the `after` of the next
- * page.
+ * One page of backlogs. `problems` says why broker groups or sets are missing from the page. To get the next page, pass
+ * `next` as the query's `after`.
  */
 export type BacklogPage = {
   readonly backlogs: Backlog[];
@@ -40,8 +40,8 @@ export const isOnPage = ({ topic, after = '' }: BacklogQuery, last: string | nul
   (topic ?? name) === name && name > after && name <= (last ?? name);
 
 /**
- * The groups with an `undeclaredStreams` alert. Every node has the leader's alerts, so only these masters
- * need to be asked.
+ * Returns the broker groups that have an `undeclaredStreams` alert. Every node has a copy of the leader's alerts, so
+ * only the masters of these groups need to be asked for undeclared Streams.
  */
 export function groupsWithUndeclaredStreams(
   { groups }: MetadataState,
@@ -56,7 +56,7 @@ export function groupsWithUndeclaredStreams(
     .slice(0, GOVERNANCE_LIMITS.backlogPage.masters);
 }
 
-/** Released clients refuse a third kind. */
+/** The field `kind` of a backlog row. Rows of Kafka omit it, because released clients accept only the other two values. */
 const RELEASED_KINDS = { streams: { kind: 'streams' }, rocketmq: { kind: 'rocketmq' }, kafka: {} } as const;
 
 function consumerRow(
@@ -83,12 +83,13 @@ function consumerRow(
     deadLetters: allDeadLetters,
     holdsRetention: oldestAgeMs !== null && oldestAgeMs >= keepMs,
     readers: [...(leases ?? [])],
-    // One sample cannot tell whether the holder of a lease lives, so the caller gets the leases instead of each queue's reader.
+    // One sample cannot tell whether the consumer that holds a queue's lease is still alive. So where queues have
+    // leases, the row lists those leases, and does not name a reader for each queue.
     ...(leases === undefined && { queues: queues.map(ofQueue) }),
   };
 }
 
-/** The messages that retention has removed before the slowest group of each queue had acknowledged them. */
+/** Counts the messages that retention has removed before the slowest consumer group of each queue had acknowledged them. */
 function droppedOf(consumers: readonly ConsumerReading[]): number {
   const byQueue = new Map<number, number>();
   for (const { queue, fault } of consumers.flatMap(({ queues }) => queues))
@@ -98,9 +99,9 @@ function droppedOf(consumers: readonly ConsumerReading[]): number {
 }
 
 /**
- * One row for each topic of each reading. If two readings have the same topic and holder, the later one counts. A consumer group
- * that exists on only some of a topic's Redis masters is listed for all of them: on the others it has read nothing. Retry topics
- * are listed only while they have a backlog, or if they are asked for by name.
+ * Builds one row for each topic of each reading. If two readings have the same topic and holder, the later reading is
+ * used. A consumer group that exists on only some of a topic's Redis masters is listed for all of them, as having read
+ * nothing on the others. A retry topic is listed only while it has a backlog, or if the query names it.
  */
 export function backlogRows(
   readings: readonly Reading[],
@@ -163,7 +164,10 @@ export function backlogRows(
   );
 }
 
-/** The topics that could not be read. A question about one consumer group must not fail for a topic that the group does not read. */
+/**
+ * Returns a problem for each topic that could not be sampled. A query about one consumer group must not fail because of
+ * a topic that the group does not read, so such topics are left out.
+ */
 export function topicProblems(
   readings: readonly Reading[],
   declarations: readonly Declaration[],
@@ -176,7 +180,10 @@ export function topicProblems(
     .map((failure) => ({ code: 'brokerUnreachable', message: failureText(failure) }));
 }
 
-/** Sorts the rows into one page. The page ends after the topic with which the queues on it reach the limit. */
+/**
+ * Sorts the rows, and returns the first page of them. The page ends once it has reached the limit on the number of
+ * queues, but the rows of one topic are never split between pages.
+ */
 export function pageOf(
   rows: readonly Backlog[],
   last: string | null,

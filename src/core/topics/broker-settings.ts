@@ -1,14 +1,20 @@
-/** Judges the settings of a RocketMQ master, as its sample reports them. */
+/** Finds the unsafe settings in the sample of a RocketMQ master, and gives the text of the alert for each. */
 import type { GroupName } from '../primitives/identifiers.ts';
 import { dropsSlavesUnasked, masterBrokerOf } from '../state/rocketmq/broker-set-queries.ts';
 import type { MetadataState } from '../state/state.ts';
 import type { SetSample } from './samples.ts';
 
-/** What the state knows about a broker set that decides which settings are safe. */
+/** The facts about a broker set, from the replicated state, that decide which settings of its master are safe. */
 export type SetTraits = {
-  /** Running or not. Of a set under another controller, only the registered brokers are known. */
+  /**
+   * The number of brokers in the set, whether they are running or not. If pollux is not the set's controller, only the
+   * registered brokers are counted.
+   */
   readonly brokerCount: number;
-  /** The tier elects the set's master, and that broker's release drops slaves without the tier's consent. */
+  /**
+   * True if the tier elects the set's master, and that master runs a RocketMQ release which drops slaves from the sync
+   * state set without the tier's consent.
+   */
   readonly masterDropsSlaves: boolean;
 };
 
@@ -30,7 +36,10 @@ export type MasterSettings = Pick<SetSample, 'createsTopics' | 'acknowledgesEarl
 
 export type SettingAlert = {
   readonly name: 'brokerCreatesTopics' | 'brokerAcknowledgesEarly' | 'brokerDropsSlaves';
-  /** Completes the sentence "The master has …". It is null if the settings are in order, or unknown. */
+  /**
+   * Describes the unsafe setting, in words that complete the sentence "The master has …". Returns null if the settings
+   * are safe or unknown.
+   */
   faultOf(settings: MasterSettings, set: SetTraits): string | null;
 };
 

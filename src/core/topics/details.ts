@@ -1,4 +1,7 @@
-/** Joins the details that each place of a topic gives. `contract/details.ts` describes the fields. */
+/**
+ * Merges the details of a topic or consumer group that were read from each broker group, broker set or Kafka cluster.
+ * `contract/details.ts` describes the fields.
+ */
 import type { BrokerDetails, ConsumerDetails, TopicDetails } from '../../contract/details.ts';
 import { byText, sortedBy } from '../primitives/lists.ts';
 import type { Result } from '../primitives/refusal.ts';
@@ -9,20 +12,32 @@ export type StockProducer = NonNullable<TopicDetails['producers']>[number];
 export type MemberDetails = ConsumerDetails['members'][number];
 
 export const DETAIL_LIMITS = {
-  /** A node reuses a reading for this long, so that many open pages cost a broker no more than one. */
+  /**
+   * A node caches the details that it has read for this long, so that many open console pages load a broker no more
+   * than one.
+   */
   keptMs: 5_000,
-  /** The readings of each sort that one node keeps or has yet to make. With `keptMs`, this bounds their rate. */
+  /**
+   * The maximum number of cached or pending readings that a node has for each sort of details. Together with `keptMs`,
+   * it limits the rate at which the node asks the brokers.
+   */
   readings: 256,
   readingsAtOnce: 8,
-  /** After this time a request is answered without the places that are still being read. The console waits 10 s. */
+  /**
+   * After this time, a request is answered without the details of the brokers that have not replied. It is shorter than
+   * the console's timeout of 10 s.
+   */
   answerWithinMs: 7_000,
   producers: 100,
   transactions: 200,
-  /** The newest messages at one RocketMQ master that are read for their senders, and the most queues that they come from. */
+  /**
+   * To find a topic's producers, a node reads this many of the newest messages on each RocketMQ master, from at most
+   * this many queues.
+   */
   senders: { messages: 32, queues: 8 },
 } as const;
 
-/** Stands for a value that the caller may not see. */
+/** The placeholder for a value that the caller is not allowed to see. */
 export const WITHHELD = '(withheld)';
 
 type OfTopic = { readonly places: readonly TopicPlace[] };
@@ -76,7 +91,7 @@ export function joinTopicDetails(parts: readonly Result<TopicDetails>[]): TopicD
 
 export function joinConsumerDetails(parts: readonly Result<ConsumerDetails>[]): ConsumerDetails {
   const known = valuesOf(parts);
-  // A member of a RocketMQ group is connected to every broker set.
+  // A member of a RocketMQ consumer group is connected to every broker set, so duplicates have to be removed.
   const members = new Map(known.flatMap((one) => one.members).map((one) => [one.member, one]));
   return {
     offsets: known.flatMap(({ offsets }) => offsets),
@@ -85,7 +100,7 @@ export function joinConsumerDetails(parts: readonly Result<ConsumerDetails>[]): 
   };
 }
 
-/** For a caller who may not read the topic. RocketMQ's producers are read from its messages. */
+/** Hides the producers from a caller who may not read the topic, because on RocketMQ they are taken from its messages. */
 export function withoutProducers(details: TopicDetails): TopicDetails {
   if (details.producers === null) return details;
   return {
@@ -96,7 +111,10 @@ export function withoutProducers(details: TopicDetails): TopicDetails {
   };
 }
 
-/** For a caller who may not read the topic. A filter quotes the tags and properties of its messages. */
+/**
+ * Hides the consumers' filters from a caller who may not read the topic, because a filter reveals tags and properties
+ * of the topic's messages.
+ */
 export function withoutFilters(details: ConsumerDetails): ConsumerDetails {
   if (details.members.every(({ filter }) => filter === null)) return details;
   return {

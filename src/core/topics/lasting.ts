@@ -1,4 +1,7 @@
-/** Holds an alert back until its condition has lasted, so that a restart, a failover or a late sample raises none. */
+/**
+ * Delays each alert until its condition has lasted for `confirmMs`, so that a restart, a failover or a late sample
+ * raises no alert.
+ */
 
 import type { AlertFinding } from '../alerts/board.ts';
 import { alertId } from '../alerts/board.ts';
@@ -7,7 +10,10 @@ import { GOVERNANCE_LIMITS } from './limits.ts';
 export class LastingAlerts {
   #sinceMs = new Map<string, number>();
 
-  /** `raisedIds` count as confirmed, so that a new leader or worker does not clear them. */
+  /**
+   * Returns the findings that have lasted long enough. The alerts in `raisedIds` are already raised and count as
+   * confirmed, so that a new leader or a restarted worker does not clear them.
+   */
   confirmed<Found extends AlertFinding>(
     findings: readonly Found[],
     raisedIds: ReadonlySet<string>,

@@ -1,20 +1,29 @@
 /**
- * Judges a consumer group's offset in a queue of a broker that numbers its messages. An offset outside the queue is never
- * clamped, because lost messages would then look like a recovery.
+ * Checks whether a consumer group's offset lies within a queue on RocketMQ or Kafka. An offset that is out of range is
+ * reported and never clamped, because a loss of messages would otherwise look like a shrinking backlog.
  */
 import { counted } from '../primitives/figure-text.ts';
 
-/** `oldest` is the offset of the oldest stored message, and `written` the one that the next message will get. */
+/**
+ * The range of a queue. `oldest` is the offset of its oldest stored message, and `written` is the offset that the next
+ * message will get.
+ */
 type Extent = { readonly oldest: number; readonly written: number };
 
-/** `bound` is the end of the queue that the offset has passed. */
+/**
+ * An offset that is out of range. `bound` is the limit that it has crossed: the queue's end offset or its oldest
+ * offset.
+ */
 export type OffsetFault = {
   readonly kind: 'beyondEnd' | 'beforeOldest';
   readonly offset: number;
   readonly bound: number;
 };
 
-/** A group without an offset begins at the oldest message. */
+/**
+ * Returns the fault if the offset is out of range. A group without an offset has no fault, because it begins at the
+ * oldest message.
+ */
 export function faultOf(
   { oldest = 0, written }: { readonly oldest?: number | undefined; readonly written: number },
   offset: number | null = null,
@@ -24,7 +33,10 @@ export function faultOf(
   return offset < oldest ? { kind: 'beforeOldest', offset, bound: oldest } : undefined;
 }
 
-/** Removed messages count. An offset beyond the end does not say what the group has handled, so all stored messages do. */
+/**
+ * Counts a group's backlog in one queue, including unread messages that the broker has already removed. If the offset
+ * is missing or beyond the queue's end, it does not show what the group has handled, so all stored messages count.
+ */
 export const backlogOf = ({ oldest, written }: Extent, offset: number | null): number =>
   written - (offset === null || offset > written ? oldest : offset);
 

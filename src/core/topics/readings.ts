@@ -1,6 +1,6 @@
 /**
- * What one master says about its topics at one moment, in the same form for every kind of broker. Backlogs, flows and
- * alerts are all views of it.
+ * A reading is what one master reports about its topics at one moment, in the same form for every kind of broker.
+ * Backlogs, flows and alerts are all derived from readings.
  */
 
 import { aboutBrokerSet, aboutGroup } from '../alerts/subject.ts';
@@ -19,14 +19,18 @@ export type QueuePosition = {
   /** The messages that the group has not acknowledged, including those that a member has fetched. */
   readonly backlog: number;
   /**
-   * The messages that the group is done with. If it is absent, it is the queue's `written` minus `backlog`. That holds
-   * only if both come from one request: otherwise a message written in between would count as acknowledged.
+   * The number of messages that the group has acknowledged. If the field is absent, the number is the queue's `written`
+   * minus `backlog`. That subtraction is right only if both figures come from one request to the broker: otherwise a
+   * message that was written between two requests would count as acknowledged.
    */
   readonly done?: number;
   /** The part of `backlog` that a member has fetched. Absent if the broker does not say. */
   readonly pending?: number | undefined;
   readonly isEstimate?: boolean | undefined;
-  /** The age of the oldest of them. Null if there is none, or the broker does not say. */
+  /**
+   * The age of the oldest unacknowledged message. It is null if there is no such message, or if the broker does not
+   * report it.
+   */
   readonly oldestAgeMs: number | null;
   /** The members that hold the queue. Null if that is unknown, as for POP consumers. */
   readonly readers: readonly Reader[] | null;
@@ -37,34 +41,49 @@ export type QueuePosition = {
 
 export type ConsumerReading = {
   readonly consumerGroup: string;
-  /** All living members of the group, also those without a queue here. Null if that is unknown. */
+  /**
+   * All live members of the group, including those that hold no queue on this master. It is null if the members are
+   * unknown.
+   */
   readonly members: readonly Reader[] | null;
   /** How many further members share a name with one of `members`. The SDK names a member after its host by default. */
   readonly namesakes?: number | undefined;
-  /** The group has members that may commit only now and then. */
+  /** Whether the group has members that may commit their offsets only at long intervals. */
   readonly commitsInBatches?: boolean | undefined;
-  /** The brokers deliver nothing to the group, or it has members and a pause binds each of them. */
+  /**
+   * True if the brokers are set to deliver nothing to the group, or if the group has members and all of them are
+   * paused.
+   */
   readonly isPaused: boolean;
-  /** The group's dead letters at this master. A RocketMQ group's count stands with its first topic only. */
+  /**
+   * The number of the group's dead letters on this master. RocketMQ counts them for the whole group, so that count
+   * appears only in the reading of the group's first topic.
+   */
   readonly deadLetters: number;
-  /** RocketMQ only: that count, with each of the group's topics. */
+  /**
+   * On RocketMQ, the number of all the group's dead letters on this master. Unlike `deadLetters`, it appears with every
+   * topic.
+   */
   readonly allDeadLetters?: number;
-  /** Streams only. */
+  /** The leases by which the group's members hold their queues. Only Redis Streams have leases. */
   readonly leases?: readonly Lease[] | undefined;
-  /** RocketMQ only: the backlog of the group's retry topic at this master. It also stands with the first topic only. */
+  /**
+   * On RocketMQ, the backlog of the group's retry topic on this master. It appears only in the reading of the group's
+   * first topic.
+   */
   readonly retries?: number;
   readonly queues: readonly QueuePosition[];
 };
 
 export type TopicReading = {
   readonly topic: string;
-  /** Changes when the topic is deleted and created again. Absent if the broker does not say. */
+  /** An id that changes when the topic is deleted and created again. It is absent if the broker reports no such id. */
   readonly incarnation?: string | undefined;
   readonly heldQueues?: number | undefined;
   readonly storage?: Storage | undefined;
   /** `written` counts all messages ever written to the queue, so only its growth has a meaning. */
   readonly queues: readonly { readonly queue: number; readonly written: number }[];
-  /** The key that most of the newest messages of the busiest queue have, where it can be seen. */
+  /** The key that most of the newest messages in the busiest queue share. It is null if no such key was seen. */
   readonly hotKey: { readonly queue: number; readonly key: string } | null;
   /** How late the most overdue delayed message is. 0 if none is overdue, and null if that is unknown. */
   readonly overdueMs: number | null;
@@ -75,21 +94,27 @@ export type TopicReading = {
 
 export type Reading = {
   readonly kind: BrokerKind;
-  /** The consumer groups whose offsets a skip has moved since the last reading. */
+  /** The consumer groups whose offsets `pollux consumer-group skip` has moved since the last reading. */
   readonly skippedGroups?: readonly string[];
   readonly cluster: string;
   /** The name of the broker group or broker set. */
   readonly group: string;
   /** The IDC of the master. */
   readonly idc: string | null;
-  /** Identifies the master. After it changes, counters may have jumped in either direction. */
+  /**
+   * Identifies the server that is the master. After a change of master, the queues' counters may have jumped in either
+   * direction.
+   */
   readonly master: string;
   /** When the master was read, by this node's monotonic clock. */
   readonly atMs: number;
   readonly topics: readonly TopicReading[];
   /** The topics that the master has, or should have, and that could not be read. */
   readonly failed?: Sample['failed'];
-  /** The unread messages of topics that were deleted here recently, from a broker that gives its topics no incarnation. */
+  /**
+   * The unread messages that were lost because their topic was recently deleted on this master. It is set only for
+   * brokers whose topics have no `incarnation`.
+   */
   readonly vanished?: readonly Vanished[] | undefined;
 };
 
@@ -100,15 +125,18 @@ export type ReadingSource = {
   readonly problem: string | null;
 };
 
-/** A holder to read, the job that samples it, and the nodes that may run that job. */
+/**
+ * A broker group, broker set or Kafka cluster to sample, with the job that samples it and the nodes that may run that
+ * job.
+ */
 export type SampledHolder = Holder & {
   readonly job: SampleJob;
   readonly nodes: readonly NodeName[];
-  /** Set where the holder belongs to another cluster, and holds only these topics for this one. */
+  /** If the holder belongs to another cluster than `cluster`, these are the only topics that it holds for `cluster`. */
   readonly onlyTopics?: readonly string[];
 };
 
-/** The subject of an alert about a holder. */
+/** Returns the subject of an alert about a broker group, a broker set or a Kafka cluster. */
 export function aboutHolder({ kind, cluster, group }: Holder) {
   const about = { streams: aboutGroup, kafka: aboutGroup, rocketmq: aboutBrokerSet }[kind];
   return about(groupKey(clusterName(cluster), groupName(group)));

@@ -1,11 +1,14 @@
-/** What the loss of an IDC would cost on Kafka, which replicates its partitions and elects their leaders by itself. */
+/**
+ * Predicts how the loss of an IDC would affect a Kafka cluster, which replicates its partitions and elects their
+ * leaders without pollux.
+ */
 import type { KafkaForecast } from '../../contract/what-if.ts';
 import { counted } from '../primitives/figure-text.ts';
 
 /** Kafka stores the offsets and the members of all consumer groups in this topic. */
 export const OFFSETS_TOPIC = '__consumer_offsets';
 
-/** The IDC of each of some servers, or null where it is unknown. */
+/** One entry for each server in a set of Kafka brokers or controllers: the server's IDC, or null if the IDC is unknown. */
 type Idcs = readonly (string | null)[];
 type Unread = { readonly problem: string };
 type PartitionLayout = { readonly minInSync: number; readonly inSync: Idcs };
@@ -17,7 +20,7 @@ type TopicLayout = { readonly topic: string } & (
 export type ReplicaLayout = {
   readonly topics: readonly TopicLayout[];
   readonly controllers: Idcs | Unread;
-  /** Why a new topic may not get replicas in both IDCs, or null if it will. */
+  /** The reason why a new topic might not get replicas in both IDCs. It is null if a new topic will get them. */
   readonly whyNotSpread: string | null;
 };
 
@@ -31,7 +34,10 @@ const WORST_FIRST: readonly TopicForecast['outcome'][] = [
   'unaffected',
 ];
 
-/** The fewest and the most servers that are left. They differ by those whose IDC is unknown. */
+/**
+ * Returns the minimum and the maximum number of servers that survive the loss of the IDC. The difference between the
+ * two is the number of servers whose IDC is unknown.
+ */
 function survivorsOf(idcs: Idcs, lost: string): readonly [fewest: number, most: number] {
   const elsewhere = idcs.filter((idc) => idc !== lost);
   return [elsewhere.filter((idc) => idc !== null).length, elsewhere.length];
@@ -109,7 +115,10 @@ function quorumForecast(controllers: ReplicaLayout['controllers'], lost: string)
   };
 }
 
-/** Lists at most `limit` topics, the worst first. The counts cover all of them. */
+/**
+ * Predicts the effect of the lost IDC on the controllers and the topics. The result lists at most `limit` affected
+ * topics, the worst affected first, but its counts cover all topics.
+ */
 export function forecastReplicas(
   { topics, controllers }: ReplicaLayout,
   lost: string,

@@ -1,4 +1,7 @@
-/** Turns samples into readings. It adds what only the tier knows: the SDK's members, and the pauses. */
+/**
+ * Turns the samples of each kind of broker into readings, which have one form for all kinds. It adds what only the tier
+ * knows: the consumers that use the SDK, and the pauses of consumer groups.
+ */
 
 import { clusterName } from '../primitives/identifiers.ts';
 import { byText, sum } from '../primitives/lists.ts';
@@ -20,16 +23,20 @@ import type {
 } from './readings.ts';
 import type { Aged, Sample, SampledTopic, SessionMember, SetSample } from './samples.ts';
 
-/** What the leader knows of the consumers of one cluster. `sessions` is by consumer group, and null if unknown. */
+/**
+ * What the leader knows about the consumers of one cluster. `sessions` maps each consumer group to its members that
+ * have a session, and is null while the sessions are unknown.
+ */
 export type KnownConsumers = {
   readonly sessions: ReadonlyMap<string, readonly SessionMember[]> | null;
-  /** At least the consumer groups that have a pause. */
+  /** The declarations of consumer groups. The list has at least every group that has a pause. */
   readonly declarations: readonly Declaration[];
 };
 
 /**
- * Only the SDK and pollux's Java library obey a pause. So a pause that leaves a member out, or that covers none, has stopped
- * nothing, and must not silence the group's alerts. While the sessions are unknown, the declaration stands for them.
+ * Whether all members of a consumer group are paused. Only the SDK and pollux's Java library obey a pause. A pause that
+ * misses a member, or that covers no member at all, has not stopped the group, and must not suppress its alerts. If no
+ * member is known because the sessions are unknown, the group's declared pause decides.
  */
 function bindsAllMembers(
   name: string,
@@ -90,7 +97,8 @@ function queuesConsumer(
       fault: faultOf(stream, offset),
     };
   });
-  // Redis has no list of a group's members, so there an idle plain consumer cannot be told from one that has gone.
+  // Redis has no list of a group's live members. So on Redis Streams, an idle consumer that does not use the SDK cannot
+  // be told from one that has stopped.
   const isKnown =
     heldQueues !== undefined || members.size > 0 || queues.every(({ readers }) => readers !== null);
   return {
@@ -121,7 +129,10 @@ const queuesTopics = (
 
 const readerOfMember = ({ clientId, idc }: Member): Reader => ({ member: clientId, idc });
 
-/** The messages that have come back from the group's POP consumers count with the first queue. */
+/**
+ * Returns a consumer group's position in each queue of a topic on one broker set. Messages that wait in the retry
+ * topics of the group's POP consumers are added to the backlog of the first queue.
+ */
 function setPositions(
   group: JoinedGroup,
   part: GroupPart,
@@ -149,10 +160,13 @@ function setPositions(
   });
 }
 
-/** Without a cluster, it gives the consumers of the holder's own. */
+/** Looks up what is known about a cluster's consumers. If `cluster` is undefined, the sampled holder's cluster is used. */
 type KnownOf = (cluster: string | undefined) => KnownConsumers;
 
-/** By topic. `groups` are joined from all masters of the cluster, because only one of them has a member's report. */
+/**
+ * Returns the readings of the consumer groups on one broker set, keyed by topic. `groups` must be joined from the
+ * samples of all masters in the cluster, because each member's report is in only one of those samples.
+ */
 function setConsumers(
   set: string,
   groups: readonly JoinedGroup[],
@@ -186,7 +200,8 @@ function setConsumers(
         consumerGroup: group.name,
         members: isProxied && known.sessions === null ? null : members,
         namesakes: namesakesIn(listed),
-        // A push consumer commits every 5 s, but an application that pulls decides that itself.
+        // A push consumer commits its offsets every 5 s, but with a pull consumer the application decides when to
+        // commit.
         commitsInBatches: part.isPulling && part.members.length > 0,
         isPaused,
         ...(at === 0 ? { deadLetters, retries } : { deadLetters: 0 }),
@@ -227,7 +242,7 @@ type ReadingTerms = {
   readonly isWanted: (topic: string) => boolean;
 };
 
-/** Calls `make` once for each cluster. */
+/** Memoizes `make`, so that it is called only once for each cluster. */
 function perCluster<Value>(make: (cluster: string) => Value): (cluster: string) => Value {
   const made = new Map<string, Value>();
   return (cluster) => {
@@ -237,7 +252,10 @@ function perCluster<Value>(make: (cluster: string) => Value): (cluster: string) 
   };
 }
 
-/** Returns the function that makes the reading of one of these samples. They have to be all current ones of their clusters. */
+/**
+ * Returns a function that turns one sample of `all` into a reading. `all` must hold every current sample of the
+ * clusters concerned, because RocketMQ's consumer groups are joined across all masters of a cluster.
+ */
 export function readerOfSamples(
   all: readonly HolderSample[],
   terms: ReadingTerms,

@@ -1,4 +1,7 @@
-/** Which topics the SDK reaches through RocketMQ's gRPC proxies, as the reconciliation of a broker set has to keep them. */
+/**
+ * Lists the topics that the SDK reaches through RocketMQ's gRPC proxies. The reconciliation of a broker set uses this
+ * list to configure those topics and their consumer groups on the master.
+ */
 import { type GroupName, groupName } from '../primitives/identifiers.ts';
 import { type Steps, VALUE_WORK_BYTES } from '../primitives/steps.ts';
 import { pushTo } from '../routing/allocate.ts';
@@ -7,25 +10,34 @@ import { requireProxiedTopic } from '../state/rocketmq/proxies.ts';
 import type { ConsumerGroup, MetadataState, Topic } from '../state/state.ts';
 import { TOPICS_LEVEL } from '../state/state-parts.ts';
 
-/** A consumer group that has a member with the SDK, and one topic that this member subscribes to. */
+/** A consumer group with a member that uses the SDK, and one topic to which that member subscribes. */
 export type SdkReader = { readonly cluster: string; readonly topic: string; readonly consumerGroup: string };
 
-/** A topic that is declared on an external cluster. `isWritable` is null during a move, which opens and closes its sides itself. */
+/**
+ * The settings of a topic that is declared on an external cluster. `isWritable` is null while the topic moves, because
+ * the move itself then opens and closes the old and the new queues.
+ */
 export type HostedTopic = { readonly queues: number; readonly isWritable: boolean | null };
 
 export type SdkTopic = {
-  /** The cluster of the topic's declaration, which may not be that of its broker sets. */
+  /** The cluster in which the topic is declared. The topic's broker sets may belong to another cluster. */
   readonly cluster: string;
   readonly topic: string;
   readonly sets: readonly GroupName[];
   readonly isOrdered: boolean;
-  /** The consumer groups that the SDK reads for. */
+  /** The consumer groups that read this topic through the SDK. */
   readonly readers: readonly string[];
-  /** Null for one of RocketMQ's own topics, whose configuration follows from its own declaration. */
+  /**
+   * The settings to give the topic. They are null for a native RocketMQ topic, which is configured from its declaration
+   * as a RocketMQ topic instead.
+   */
   readonly hosted: HostedTopic | null;
 };
 
-/** The old side of a move is kept only until it is closed. An unsafe move expects nothing of it. */
+/**
+ * Returns the queues that the reconciliation has to maintain. During a move, it maintains the old queues only until
+ * they are closed to writes. An unsafe move does not rely on the old queues at all.
+ */
 function keptQueues({ queues, change }: Topic): Topic['queues'] {
   if (change === undefined) return queues;
   return change.phase === 'preparing' && !change.isUnsafe ? [...change.from, ...change.to] : change.to;
@@ -47,7 +59,10 @@ function hostedSides(state: MetadataState, topic: Topic, declared: readonly Cons
   });
 }
 
-/** The settings that the SDK needs would change how a stock consumer reads, so only groups that have used the SDK get them. */
+/**
+ * Describes a native RocketMQ topic that the SDK reads. Only consumer groups that have used the SDK are listed as its
+ * readers, because the group settings that the SDK needs would change how a stock consumer reads.
+ */
 function ownTopic(
   state: MetadataState,
   members: readonly SdkReader[],
@@ -67,8 +82,9 @@ function ownTopic(
 }
 
 /**
- * The SDK's topics on all broker sets of this set's cluster. A proxy reads a consumer group's settings from a random master of
- * the cluster, so a set without the topic needs them too. Otherwise the proxy would at times ignore the order of keys.
+ * Returns the SDK's topics on all broker sets in the cluster of `set`. A proxy reads a consumer group's settings from a
+ * random master of the cluster, so even a set without the topic needs those settings. Otherwise the proxy would at
+ * times deliver the messages of one key out of order.
  */
 export function* sdkTopicsAround(
   state: MetadataState,

@@ -1,4 +1,7 @@
-/** A topic on one kind of broker, as the leader creates, closes and leaves it. A topic that moves has two such sides. */
+/**
+ * A side is the part of a topic that is on one kind of broker. The leader creates a side, closes it to writes, and
+ * finally takes it out of the route. A topic that is being moved has two sides, the old one and the new one.
+ */
 
 import { must } from '../primitives/assert.ts';
 import type { BrokerKind } from '../primitives/broker-kinds.ts';
@@ -13,13 +16,19 @@ export type Side = {
   readonly cluster: string;
   readonly topic: string;
   readonly places: readonly TopicPlace[];
-  /** Empty for one of RocketMQ's own topics, whose queues the reconciliation of each broker set creates. */
+  /**
+   * The side's queues. The list is empty for a native RocketMQ topic, because the reconciliation of each broker set
+   * creates those queues.
+   */
   readonly queues: Topic['queues'];
   readonly isOrdered: boolean;
-  /** The consumer groups that the SDK reads for. */
+  /** The consumer groups that read this topic through the SDK. */
   readonly readers: readonly string[];
   readonly change: QueueChange | undefined;
-  /** The log index since which routes close this side. A broker that can compare routes refuses older ones. */
+  /**
+   * The Raft log index from which routes show this side as closed to writes. A broker that can check a producer's
+   * route, as Redis can, refuses writes that use an older route.
+   */
   readonly closedAtIndex: number;
 };
 
@@ -36,23 +45,32 @@ export function sideOf(
   return { kind, cluster, topic: name, places, queues, isOrdered: order, readers, change, closedAtIndex };
 }
 
-/** A person orders a `stop` or a `move`, and the rule `stopWritesFor` an `automaticStop`. */
+/**
+ * Why a side is closed to writes. A person orders a `stop` or a `move`, and the rule `stopWritesFor` causes an
+ * `automaticStop`.
+ */
 export type ClosingPurpose = 'stop' | 'automaticStop' | 'move';
 
-/** What closing a side would mean for its producers. `obstacle` says why it must not be closed now. */
+/**
+ * What closing a side to writes would mean for its producers. `obstacle` says why the side must not be closed now, and
+ * is null if it may be closed.
+ */
 export type ClosingPlan = { readonly obstacle: string | null; readonly warnings: readonly string[] };
 
 /** The end offset of each queue. */
 export type EndOffsets = ReadonlyMap<number, number>;
 
-/** What a closed side still holds. */
+/** What the consumer groups still have to read on a side that is closed to writes. */
 export type Remainder = {
-  /** The consumer groups with messages left. */
+  /** The consumer groups that have not yet acknowledged all messages on this side. */
   readonly unfinished: readonly string[];
-  /** Why the topic cannot leave the side, for operators. */
+  /** The reasons why this side cannot be taken out of the topic's route yet, as texts for operators. */
   readonly obstacles: readonly string[];
   readonly ends?: EndOffsets;
-  /** How long a group has to look finished before nothing can come to it again. */
+  /**
+   * How long a consumer group's backlog has to stay empty before it is certain that no further message will reach the
+   * group here.
+   */
   readonly settleMs: number;
   /** How long after the side was closed the brokers may still store a write. */
   readonly closeDelayMs: number;
@@ -70,8 +88,9 @@ export type QueueOffsets = {
 };
 
 /**
- * The remainder at a broker that numbers its messages. `holding` are the groups whose members hold messages that the offsets do
- * not show. With `upTo`, only the messages before these offsets count.
+ * Computes what is left to read on a side on RocketMQ or Kafka, from the offsets. `holding` lists the consumer groups
+ * whose members hold unacknowledged messages that the offsets do not show. If `upTo` is given, only the messages before
+ * those offsets count.
  */
 export function remainderOf(
   side: Side,

@@ -1,11 +1,15 @@
 /**
- * Finds who writes a RocketMQ topic. A broker lists its producers without their topics, but it stores with each message the address
- * of the connection that brought it. Producer groups that share a connection cannot be told apart.
+ * Finds the producers that write to a RocketMQ topic. A broker lists its producers' connections without their topics,
+ * but each stored message has the address of the connection that sent it, so the two are matched by address. Producer
+ * groups that share a connection cannot be told apart.
  */
 import { pushTo } from '../routing/allocate.ts';
 import type { SetSample } from './samples.ts';
 
-/** `producerGroup` is null if no producer has that connection now. */
+/**
+ * A host that has written to the topic. `producerGroup` is null if the connection that sent the message no longer
+ * belongs to a producer.
+ */
 export type Writer = { readonly topic: string; readonly host: string; readonly producerGroup: string | null };
 
 export function writersIn({ producers, traffic = [] }: SetSample): Writer[] {

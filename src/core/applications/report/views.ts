@@ -1,4 +1,7 @@
-/** What a listener may ask the worker about the weekly report. `contract/weekly-report.ts` describes the fields. */
+/**
+ * The queries about the weekly report that a node's listeners can send to the governance worker.
+ * `contract/weekly-report.ts` describes the fields.
+ */
 import type { WeeklyReportAnswer } from '../../../contract/weekly-report.ts';
 
 export type ReportFinding = OwnerFindings['findings'][number];

@@ -1,13 +1,13 @@
 /**
- * The grants that approvals have added to a topic. They are stored beside the grants of the owner's file, because that
- * file knows nothing of them, and its next apply must not withdraw them.
+ * The grants that approved requests have added to a topic. They are stored separately from the grants in the owner's
+ * application file. That file does not list them, and applying it again must not withdraw them.
  */
 import { TOPIC_USES, type TopicUse } from '../../primitives/applications.ts';
 import type { Application, NamedGrant, TopicGrants } from './application.ts';
 
 type OwnedTopic = Application['topics'][number];
 
-/** All grants that are in force for a topic: those of the file, and the approved ones. */
+/** Returns all grants that are in force for a topic: those in the owner's file, and those from approved requests. */
 export function effectiveGrants({ grants, approvedGrants }: OwnedTopic): TopicGrants | undefined {
   if (approvedGrants === undefined) return grants;
   const effective = { ...grants };
@@ -29,13 +29,19 @@ export const approvedGrantsOf = (owner: Application | undefined): NamedGrant[] =
 export const isSameGrant = (one: NamedGrant, other: NamedGrant): boolean =>
   one.topic === other.topic && one.use === other.use && one.application === other.application;
 
-/** Whether the grants of a file name the application. `all` names nobody, so an approved grant outlasts it. */
+/**
+ * Whether the grants in an owner's file list the application by name. The value `all` does not count, so an approved
+ * grant is still in force after the owner has removed `all` from the file.
+ */
 export function isNamedIn(grants: TopicGrants | undefined, { use, application }: NamedGrant): boolean {
   const listed = grants?.[use] ?? [];
   return listed !== 'all' && listed.includes(application);
 }
 
-/** Replaces the application's approved grants. A grant that its file names becomes the file's, and ends with that line. */
+/**
+ * Replaces the approved grants of the owner's topics. A grant that the owner's file also lists is no longer stored as
+ * approved, so it ends when the owner removes it from the file.
+ */
 export function withApprovedGrants(owner: Application, approved: readonly NamedGrant[]): Application {
   const topics = owner.topics.map(({ approvedGrants: _former, ...topic }): OwnedTopic => {
     const own = approved.filter((grant) => grant.topic === topic.name && !isNamedIn(topic.grants, grant));
@@ -50,7 +56,10 @@ export function withApprovedGrants(owner: Application, approved: readonly NamedG
   return { ...owner, topics };
 }
 
-/** The application of a file, with the approved grants of the stored one that are not withdrawn. */
+/**
+ * Returns the application as its file declares it, plus the approved grants of the stored application, except for the
+ * `withdrawn` ones.
+ */
 export function inheritApprovedGrants(
   declared: Application,
   stored: Application | undefined,

@@ -1,4 +1,7 @@
-/** The one rule for who may read or write a topic. Each kind of `TopicAccess` states whom it admits, and all others are refused. */
+/**
+ * The only place that decides who may read or write a topic. For each kind of `TopicAccess` it lists the callers that
+ * are allowed, and refuses all others.
+ */
 import type { Principal } from '../../access/roles.ts';
 import { noGrantText, type TopicUse } from '../../primitives/applications.ts';
 import { unreachable } from '../../primitives/assert.ts';
@@ -16,13 +19,19 @@ import {
 
 type Use = { readonly cluster: string; readonly topic: string; readonly use: TopicUse };
 
-/** Null does not mean that the topic is open. Only `checkGrant` says that. */
+/**
+ * Returns the topic's owner, or null if it has none. A topic without an owner may still be restricted, so use
+ * `checkGrant` to decide about access.
+ */
 export function ownerOfTopic(state: MetadataState, cluster: string, topic: string): TopicOwner | null {
   const access = accessOfName(state, cluster, topic);
   return access?.kind === 'owned' ? access : null;
 }
 
-/** The `cluster/name` of the applications that may use the topic so, its owner first. */
+/**
+ * Returns the `cluster/name` of each application that may read or write the topic, as `use` says. The owner comes
+ * first.
+ */
 export function granteesOf(access: TopicAccess, use: TopicUse): string[] | 'all' {
   switch (access.kind) {
     case 'neverOwned':
@@ -50,7 +59,10 @@ export function isGranted(access: TopicAccess, use: TopicUse, principal: Princip
   return principal.some((key) => grantees === 'all' || grantees.includes(key));
 }
 
-/** Whether a search or a hot key shows contents. A team sees none of a topic that never had an owner, although it may consume it. */
+/**
+ * Whether the caller may see the topic's message keys and bodies, in search results or as a hot key. A team does not
+ * see them for a topic that never had an owner, although it may consume that topic.
+ */
 export const seesContents = (access: TopicAccess | null, principal: Principal): boolean =>
   access === null || access.kind === 'neverOwned'
     ? typeof principal === 'string'
@@ -82,7 +94,7 @@ function whyClosed(
   }
 }
 
-/** Checks a use whether or not the tier enforces grants. */
+/** Checks that the caller may read or write the topic. Unlike `checkGrant`, it also refuses if grants are not enforced. */
 export function checkAccess(
   { name, access }: Pick<ResolvedTopic, 'name' | 'access'>,
   use: TopicUse,
@@ -94,7 +106,10 @@ export function checkAccess(
   return refused('notPermitted', whyClosed(name, access, use, user));
 }
 
-/** Every topic is open until the tier enforces grants. A name that leads to no topic passes, and is refused as unknown by its user. */
+/**
+ * Checks that the caller may read or write the topic. Every topic is open until the tier enforces grants. An unknown
+ * topic passes this check, and is refused later by the code that looks the topic up.
+ */
 export function checkGrant(
   state: MetadataState,
   { cluster, topic, use }: Use,
@@ -105,8 +120,9 @@ export function checkGrant(
 }
 
 /**
- * A consumer group reads for its application. The rights of the caller count instead if the group has no application, or if the
- * topic has no owner who could give a grant.
+ * Checks that a consumer group may read the topic. Normally the grants of the group's application decide. The caller's
+ * own rights decide instead if the group has no application, or if the caller is an operator and the topic has no owner
+ * who could give a grant.
  */
 export function checkGroupReads(
   state: MetadataState,
@@ -133,10 +149,16 @@ export function lacksGrant(
 
 declare const PERMITTED: unique symbol;
 
-/** The worker takes only such places for work on messages, so a handler cannot reach a broker by a name that nobody has checked. */
+/**
+ * A place of a topic for which the caller's access has been checked. The worker's operations on messages accept only
+ * this type, so the compiler keeps an HTTP handler from reaching a broker without that check.
+ */
 export type PermittedPlace = TopicPlace & { readonly [PERMITTED]: true };
 export type PermittedTopic = Omit<ResolvedTopic, 'places'> & { readonly places: readonly PermittedPlace[] };
 
-/** The only source of permitted places. `verdict` is the result of checking the caller against this very topic. */
+/**
+ * Marks the topic's places as permitted, which no other function can do. `verdict` must be the result of checking the
+ * caller's access to this same topic.
+ */
 export const permit = (topic: ResolvedTopic, verdict: Result<null>): Result<PermittedTopic> =>
   verdict.ok ? accepted(topic as PermittedTopic) : verdict;

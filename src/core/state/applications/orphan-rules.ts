@@ -1,4 +1,7 @@
-/** Records the topics that lose their application, so that they do not become open. `topic-access.ts` reads these records. */
+/**
+ * Keeps an orphan record for each topic that loses its application, so that the topic does not become open to
+ * everybody. `topic-access.ts` reads these records.
+ */
 
 import { z } from 'zod';
 import { APPLICATION_LIMITS } from '../../primitives/applications.ts';
@@ -15,14 +18,17 @@ import { disown } from './ownership.ts';
 const isOnRocketmq = (state: MetadataState, name: string): boolean =>
   state.topicQueues.has(name) || state.declaredTopics.has(name);
 
-/** The records that the application's topics would get if they lost it. */
+/** Returns the orphan records that the application's topics would get if they lost their application. */
 export const orphansOf = ({ cluster, name: formerOwner, topics }: Application): Orphan[] =>
   topics.map((topic) => {
     const grants = effectiveGrants(topic);
     return { cluster, name: topic.name, formerOwner, ...(grants && { grants }), isRemoved: false };
   });
 
-/** Called when an application is stored or removed. The topics that it gives up become orphans, and those that it lists are adopted. */
+/**
+ * Updates the orphan records when an application is stored or removed. Each topic that the application no longer lists
+ * becomes an orphan, and each topic that it lists stops being one.
+ */
 export function updateOrphans(
   store: MutableMetadata,
   before: Application | undefined,
@@ -38,7 +44,10 @@ export function updateOrphans(
   for (const key of owned) if (store.orphanedTopics.has(key)) store.orphanedTopics.delete(key);
 }
 
-/** A broker that was down may register a deleted topic again, so its record stays until there are too many such records. */
+/**
+ * Drops the orphan records of deleted topics once their number reaches `deletedTopicsRemembered`. They are kept until
+ * then, because a RocketMQ broker that was down may register a deleted topic again.
+ */
 function forgetDeletedTopics(store: MutableMetadata): void {
   const deleted = [...store.orphanedTopics.values()].filter(
     ({ name, isRemoved }) => isRemoved && !isOnRocketmq(store, name),
@@ -48,8 +57,9 @@ function forgetDeletedTopics(store: MutableMetadata): void {
 }
 
 /**
- * Takes a topic that is about to be removed out of its application. `isHome` selects the clusters in which the name means that
- * topic. On Streams and Kafka no request reaches a removed topic, so only one that RocketMQ's brokers have needs a record.
+ * Takes a topic that is about to be removed out of its application. `isHome` says in which clusters `name` refers to
+ * this topic. Only a topic on RocketMQ gets an orphan record, because on Redis Streams and Kafka no request can reach a
+ * removed topic.
  */
 export function disownTopic(
   store: MutableMetadata,
@@ -73,7 +83,7 @@ export function disownTopic(
   disown(store.applications, 'topics', isMeant);
 }
 
-/** Restores a record from a backup. */
+/** The command that restores an orphan record from a backup. */
 const restoreSchema = z.strictObject({ type: z.literal('restore.orphan'), orphan: orphanSchema });
 
 function restore(store: MutableMetadata, { orphan }: Replicated<typeof restoreSchema>): Result<null> {

@@ -1,9 +1,9 @@
-/** What remains of a topic's ownership when the topic loses its application. */
+/** The orphan record, which keeps a topic's former owner and its grants after the topic has lost its application. */
 import { z } from 'zod';
 import { clusterNameSchema, type Replicated, textSchema } from '../state-parts.ts';
 import { applicationSchema } from './application.ts';
 
-/** From this feature level on, a topic that loses its owner keeps its restrictions. */
+/** From this feature level on, a topic that loses its owner keeps its grants, and does not become open to everybody. */
 export const ORPHANS_LEVEL = 9;
 
 export const orphanSchema = z.strictObject({
@@ -11,9 +11,9 @@ export const orphanSchema = z.strictObject({
   name: textSchema,
   /** The application that owned the topic. */
   formerOwner: textSchema,
-  /** The grants that were in force. */
+  /** The grants that were in force when the topic lost its application. */
   grants: applicationSchema.shape.topics.element.shape.grants,
-  /** The topic itself was removed. RocketMQ's brokers may still register it, with its messages. */
+  /** Whether the topic itself was removed. RocketMQ's brokers may still register such a topic, and hold its messages. */
   isRemoved: z.boolean(),
 });
 export type Orphan = Replicated<typeof orphanSchema>;

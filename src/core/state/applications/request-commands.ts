@@ -1,4 +1,7 @@
-/** The commands that store a request, and that approve or decline it. `transaction.ts` joins the last approval with its apply. */
+/**
+ * The commands that store an application's request, and that approve or decline it. `transaction.ts` commits the last
+ * approval together with the changes that the request asks for.
+ */
 import { z } from 'zod';
 import { ROLES } from '../../access/roles.ts';
 import { APPLICATION_LIMITS, consentText } from '../../primitives/applications.ts';
@@ -28,9 +31,12 @@ export function requireOpenRequest(
   return refused('unknownRecord', `Request ${id} ${why}. \`pollux application requests\` shows all.`);
 }
 
-/** Who sent a command. A plan may wait for brokers, so the token is checked again when the command is applied. */
+/**
+ * The sender of a command. Its token is checked again when the command is applied, because the token may have been
+ * revoked while the plan was waiting for the brokers.
+ */
 const callerSchema = z.strictObject({
-  /** Null for the user of a login proxy. */
+  /** The token is null if the caller is a user who logged in through a login proxy. */
   token: presentedTokenSchema.nullable(),
   role: z.enum(ROLES),
   address: textSchema,
@@ -42,7 +48,10 @@ function isRevoked(state: MetadataState, caller: RequestCaller | undefined): boo
   return token !== null && !isTokenValid(state, token);
 }
 
-/** Replaces the application's earlier request, and deletes the oldest ones that are over. */
+/**
+ * The command that stores a request. It replaces the application's earlier request, and deletes the oldest of the
+ * requests that were decided or have expired.
+ */
 const addSchema = z.strictObject({
   type: z.literal('request.add'),
   request: requestSchema,
@@ -53,7 +62,8 @@ function add(store: MutableMetadata, { request, caller }: Replicated<typeof addS
   if (isRevoked(store, caller)) return TOKEN_REVOKED;
   const { id, by, wallMs, consents, reason } = request;
   const key = applicationKey(request);
-  // Sorted by key first, because a map's order depends on whether the node has loaded a snapshot.
+  // The keys are sorted so that all nodes get the same order. A map's order depends on whether the node has loaded a
+  // snapshot.
   const others = [...store.requests.keys()]
     .sort()
     .flatMap((one) => (one === key ? [] : (store.requests.get(one) ?? [])));
@@ -81,7 +91,7 @@ function add(store: MutableMetadata, { request, caller }: Replicated<typeof addS
   return accepted(null);
 }
 
-/** Below {@link APPLY_LEVEL}, an approved grant is stored as if the owner's file listed it. */
+/** Below the feature level {@link APPLY_LEVEL}, an approved grant is stored as if the owner's file listed it. */
 function addListedGrants({ applications }: MutableMetadata, request: ApplyRequest): void {
   for (const { kind, name, approver } of request.consents) {
     const owner = applications.get(approver ?? '');
@@ -101,7 +111,8 @@ function addGrants(store: MutableMetadata, request: ApplyRequest): Result<null> 
   const owners: Application[] = [];
   for (const [approver, consents] of groupBy(request.consents, (consent) => consent.approver ?? '')) {
     const owner = store.applications.get(approver);
-    // A grant names an application of the owner's cluster. In another cluster, it would go to the requester's namesake.
+    // A grant names an application in the owner's cluster. If the requester is in another cluster, the grant would
+    // wrongly go to an application of the same name in the owner's cluster.
     if (owner?.cluster !== request.cluster) continue;
     const added = consents.flatMap(({ kind: use, name: topic }) =>
       use === 'read' || use === 'write' ? { topic, use, application: request.name } : [],
@@ -118,13 +129,19 @@ function addGrants(store: MutableMetadata, request: ApplyRequest): Result<null> 
   return accepted(null);
 }
 
-/** One refusal ends a request. An approval counts for the consents of `approvers`, and the last one adds the grants. */
+/**
+ * The command that approves or declines a request. A request ends as soon as one approver declines it. An approval
+ * gives the consents that `approvers` are responsible for, and the last approval adds the requested grants.
+ */
 const decideSchema = z.strictObject({
   type: z.literal('request.decide'),
   id: recordIdSchema,
   decision: decisionSchema,
   approvers: z.array(textSchema.nullable()),
-  /** Whether the proposer expects to end the request, and will therefore apply it. */
+  /**
+   * Whether the proposing node expects this decision to end the request. If so, and the decision is an approval, that
+   * node also applies the requested changes.
+   */
   isLast: z.boolean(),
   caller: callerSchema.optional(),
 });

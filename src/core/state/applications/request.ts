@@ -1,4 +1,4 @@
-/** An apply that waits for somebody else's consent. */
+/** The stored form of a request: a `pollux apply` that waits for the consent of a topic's owner or of an operator. */
 import { z } from 'zod';
 import { CONSENT_KINDS } from '../../primitives/applications.ts';
 import { type Replicated, recordIdSchema, textSchema, wallMsSchema } from '../state-parts.ts';
@@ -6,9 +6,9 @@ import { applicationSchema } from './application.ts';
 
 const consentSchema = z.strictObject({
   kind: z.enum(CONSENT_KINDS),
-  /** The topic or consumer group. */
+  /** The name of the topic or consumer group for which the consent is needed. */
   name: textSchema,
-  /** The `cluster/name` of the application whose owner decides, or null if only an operator can. */
+  /** The `cluster/name` of the application whose owner has to consent, or null if only an operator can consent. */
   approver: textSchema.nullable(),
   approvedBy: textSchema.optional(),
 });
@@ -21,7 +21,7 @@ export const decisionSchema = z.strictObject({
   wallMs: wallMsSchema,
 });
 
-/** `cluster` and `name` are those of the application that asks. */
+/** A stored request. `cluster` and `name` identify the application that has made it. */
 export const requestSchema = applicationSchema.pick({ cluster: true, name: true }).extend({
   id: recordIdSchema,
   reason: textSchema,
@@ -29,7 +29,10 @@ export const requestSchema = applicationSchema.pick({ cluster: true, name: true 
   wallMs: wallMsSchema,
   expiresWallMs: wallMsSchema,
   consents: z.array(consentSchema),
-  /** The body of the apply and its plan, as JSON of the HTTP interface. Null once the request is over. */
+  /**
+   * The body of the HTTP request to apply the application's file, together with its plan, as JSON. It is set to null
+   * once the request has ended.
+   */
   apply: z.string().nullable(),
   decision: decisionSchema.nullable(),
 });

@@ -1,20 +1,30 @@
-/** What the revocation or rotation of a token does to requests. The token may have leaked, so nothing that it began goes on. */
+/**
+ * Cancels a token's requests and approvals when the token is revoked or rotated. The token may have leaked, so nothing
+ * that is still pending may rely on it.
+ */
 import type { HistoryChange, MetadataState, MutableMetadata } from '../state.ts';
 import { addChange } from '../tier/history.ts';
 import { APPLY_LEVEL } from './application.ts';
 import { type ApplyRequest, isOpen } from './request.ts';
 
-/** An author is a token's name, or `USER (TOKEN)` if the user of a login proxy presented the token. */
+/**
+ * Whether the author of a request or an approval used this token. An author is stored as the token's name, or as
+ * `USER (TOKEN)` if the user of a login proxy presented the token.
+ */
 const isByToken = (author: string | undefined, token: string): boolean =>
   author === token || author?.endsWith(` (${token})`) === true;
 
-/** Declines the token's open requests, and takes its approvals out of the open requests of others. */
+/**
+ * Declines the open requests that were made with the token, and removes the token's approvals from all other open
+ * requests.
+ */
 export function endRequestsOf(store: MutableMetadata, token: string, by: string, wallMs: number): void {
   if (store.featureLevel < APPLY_LEVEL) return;
   const record = (detail: string): void =>
     addChange(store, { scope: { kind: 'all' }, change: 'requestDecided', by, detail, wallMs });
   const reason = `the token ${token} was revoked or rotated`;
-  // Sorted, because a map's order depends on whether the node has loaded a snapshot.
+  // The keys are sorted so that all nodes get the same order. A map's order depends on whether the node has loaded a
+  // snapshot.
   for (const key of [...store.requests.keys()].sort()) {
     const request = store.requests.get(key);
     if (request === undefined || !isOpen(request, wallMs)) continue;
@@ -36,7 +46,10 @@ export function endRequestsOf(store: MutableMetadata, token: string, by: string,
   }
 }
 
-/** Finds a revocation that has left the request open, because it came before the upgrade or before a restore. */
+/**
+ * Looks in the history for a later revocation or rotation of the token with which the request was made. Such a request
+ * can still be open if the token was revoked before the tier's upgrade, or before a restore from a backup.
+ */
 export const findRevocation = (
   { changes }: MetadataState,
   request: ApplyRequest,

@@ -1,6 +1,7 @@
 /**
- * Resolves a topic's name, and says whose that topic is. The answer follows from the topic that was found and never from the names
- * in a request, so every name of a topic leads to the same owner. `grants.ts` decides what follows for a caller.
+ * Resolves a topic's name, and finds the topic's owner. The owner is derived from the topic that was found, and never
+ * from the names in a request, so every way to name a topic leads to the same owner. `grants.ts` then decides what a
+ * caller may do with the topic.
  */
 
 import { KAFKA_DEAD_LETTER_SUFFIX, KAFKA_RESENT_SUFFIX } from '../../primitives/broker-kinds.ts';
@@ -22,23 +23,26 @@ import type { Orphan } from './orphan.ts';
 export type TopicOwner = { readonly application: Application; readonly grants?: TopicGrants | undefined };
 type FormerOwner = { readonly cluster: string; readonly name: string };
 
-/** What an application has to do with a topic's name in its own cluster. */
+/** An application's present or former ownership of a topic name in the application's own cluster. */
 type Claim =
   | ({ readonly kind: 'owned' } & TopicOwner)
-  /** The application was removed. Its grants stay in force until an operator has another one adopt the topic. */
+  /** The topic has lost its application. Its grants stay in force until an operator lets another application adopt it. */
   | {
       readonly kind: 'orphaned';
       readonly application: FormerOwner;
       readonly grants?: TopicGrants | undefined;
     }
-  /** What RocketMQ's brokers still hold of a topic that was removed, or has moved to another kind of broker. */
+  /** The topic was removed, or has moved to another kind of broker, but RocketMQ's brokers may still hold its messages. */
   | { readonly kind: 'leftover'; readonly application: FormerOwner };
 
 export type TopicAccess =
   | Claim
-  /** The retries or dead letters of a consumer group. Null if the group has no owner, or the name fits groups of several. */
+  /**
+   * The topic holds the retries or dead letters of a consumer group. `application` is null if the group has no owner,
+   * or if the topic's name fits the groups of several owners.
+   */
   | { readonly kind: 'ofConsumerGroup'; readonly application: Application | null }
-  /** A broker's own topic, which may hold the messages of all teams. */
+  /** An internal topic of the brokers, which may hold the messages of all teams. */
   | { readonly kind: 'system' }
   /** An ordinary topic that never had an owner. */
   | { readonly kind: 'neverOwned' };
@@ -52,7 +56,10 @@ const KAFKA_SYSTEM_TOPICS: ReadonlySet<string> = new Set([
   '__remote_log_metadata',
 ]);
 
-/** Every report of a session needs the indexes, so each is built again only when a value of its map has changed. */
+/**
+ * Caches an index over one of the state's maps, and rebuilds it only when a value of that map has changed. The indexes
+ * are needed for every report of a client's session.
+ */
 function cachedIndex<Value, Index>(build: (values: readonly Value[]) => Index) {
   const cache = new WeakMap<object, { values: readonly Value[]; appliedIndex: number; index: Index }>();
   return (map: ReadonlyMap<string, Value>, appliedIndex: number): Index => {
@@ -85,7 +92,10 @@ const ownedByName = cachedIndex((applications: readonly Application[]) => {
 
 const orphansByName = cachedIndex((orphans: readonly Orphan[]) => groupBy(orphans, ({ name }) => name));
 
-/** The claims to this name in all clusters. Those of living applications come first. */
+/**
+ * Returns the claims to this topic name in all clusters. The claims of present owners come before those of former
+ * owners.
+ */
 function claimsTo({ applications, orphanedTopics, appliedIndex }: MetadataState, name: string): Claim[] {
   const owned = ownedByName(applications, appliedIndex).topics.get(name) ?? [];
   const orphans = orphansByName(orphanedTopics, appliedIndex).get(name) ?? [];
@@ -105,7 +115,10 @@ export const ownerOfGroup = (
     .consumerGroups.get(name)
     ?.find(({ application }) => application.cluster === cluster)?.application ?? null;
 
-/** The clusters whose applications use the brokers of a RocketMQ topic: the brokers' own, and those that declare their proxies. */
+/**
+ * Returns the clusters whose applications use the brokers of a RocketMQ topic: the cluster of those brokers, and each
+ * cluster that declares their proxies as an external cluster.
+ */
 function clustersUsing(state: MetadataState, { places }: TopicView): Set<string> {
   const clusterOf = (set = '') => state.namedSets.get(groupName(set))?.cluster;
   const ofBrokers = new Set<string>(places.flatMap(({ group }) => clusterOf(group) ?? []));
@@ -116,8 +129,9 @@ function clustersUsing(state: MetadataState, { places }: TopicView): Set<string>
 }
 
 /**
- * The consumer groups that a retry or dead-letter topic may be named after. A POP consumer retries through `%RETRY%GROUP_TOPIC` or
- * `%RETRY%GROUP+TOPIC`, and both names may contain an underscore themselves.
+ * Returns the consumer groups that a retry or dead-letter topic may be named after. There can be several, because a POP
+ * consumer retries through `%RETRY%GROUP_TOPIC` or `%RETRY%GROUP+TOPIC`, and GROUP and TOPIC may themselves contain an
+ * underscore.
  */
 function groupsInName(state: MetadataState, topic: string): string[] {
   if (topic.startsWith(DEAD_LETTER_PREFIX)) return [topic.slice(DEAD_LETTER_PREFIX.length)];
@@ -143,7 +157,10 @@ function accessOfGroupTopic(state: MetadataState, topic: TopicView): TopicAccess
   return { kind: 'ofConsumerGroup', application: only };
 }
 
-/** A RocketMQ topic has one name in all clusters, so its owner may be in another cluster than the one that asks. */
+/**
+ * Finds the owner of a RocketMQ topic. Such a topic has the same name in all clusters, so its owner may be in another
+ * cluster than the one in which it was looked up.
+ */
 function accessOnRocketmq(state: MetadataState, cluster: string, topic: TopicView): TopicAccess {
   const { name, record } = topic;
   if (name.startsWith(RETRY_PREFIX) || name.startsWith(DEAD_LETTER_PREFIX))
@@ -152,7 +169,8 @@ function accessOnRocketmq(state: MetadataState, cluster: string, topic: TopicVie
   const claims = claimsTo(state, name);
   if (claims.length === 0) return { kind: 'neverOwned' };
 
-  // A claim in a cluster that has a topic of this name on Streams or Kafka is about that topic.
+  // If the claiming application's cluster has a topic of this name on Redis Streams or Kafka, the claim refers to that
+  // topic, and not to the one on RocketMQ.
   const toThisTopic = claims.filter(({ kind, application }) => {
     const key = `${application.cluster}/${name}`;
     return kind !== 'leftover' && (!state.topics.has(key) || isBehindProxies(state, key));
@@ -163,7 +181,7 @@ function accessOnRocketmq(state: MetadataState, cluster: string, topic: TopicVie
   const claim = candidates.find(({ application }) => application.cluster === cluster) ?? candidates[0];
   if (claim !== undefined) return claim;
 
-  // An operator who has declared the topic again, without an application, has decided that it is open.
+  // An operator who has declared the topic again without an application has thereby opened it to everybody.
   if (record === 'topic' || state.declaredTopics.has(name)) return { kind: 'neverOwned' };
   const former = claims.find(({ application }) => users.has(application.cluster));
   return former === undefined
@@ -178,7 +196,8 @@ const claimIn = (state: MetadataState, cluster: string, name: string): Claim | u
 
 function accessOnKafka(state: MetadataState, cluster: string, name: string): TopicAccess {
   if (KAFKA_SYSTEM_TOPICS.has(name)) return { kind: 'system' };
-  // pollux creates a group's own topics with the group, so only an operator can have given one to an application.
+  // An application's claim counts even for a consumer group's topics of dead letters and resent messages. pollux
+  // creates those topics together with the group, so only an operator can have given one of them to an application.
   const claim = claimIn(state, cluster, name);
   if (claim !== undefined) return claim;
   const suffix = [KAFKA_DEAD_LETTER_SUFFIX, KAFKA_RESENT_SUFFIX].find((one) => name.endsWith(one));
@@ -188,7 +207,7 @@ function accessOnKafka(state: MetadataState, cluster: string, name: string): Top
     : { kind: 'neverOwned' };
 }
 
-/** `cluster` is the one in which the topic was looked up. */
+/** Adds the topic's ownership to its view. `cluster` is the cluster in which the topic was looked up. */
 export function withAccess(state: MetadataState, cluster: string, topic: TopicView): ResolvedTopic {
   const kinds = new Set([topic.kind, ...topic.places.map(({ kind }) => kind)]);
   if (kinds.has('rocketmq')) return { ...topic, access: accessOnRocketmq(state, cluster, topic) };
@@ -201,6 +220,9 @@ export function resolveTopic(state: MetadataState, cluster: string, name: string
   return topic && withAccess(state, cluster, topic);
 }
 
-/** For sessions, routes and declarations, which may name a topic before it exists. Null if no topic and no claim has the name. */
+/**
+ * Finds the ownership of a topic that may not exist yet, because sessions, routes and declarations can name such a
+ * topic. Returns null if no topic has the name and no application claims it.
+ */
 export const accessOfName = (state: MetadataState, cluster: string, name: string): TopicAccess | null =>
   resolveTopic(state, cluster, name)?.access ?? claimIn(state, cluster, name) ?? null;

@@ -1,6 +1,7 @@
 /**
- * The commands of an apply as one log entry, which takes effect as a whole or not at all. The last approval of a request
- * is in the same entry as its apply, so no crash and no election can come between the two.
+ * Combines the commands of one `pollux apply` into one log entry, which takes effect as a whole or not at all. The last
+ * approval of a request is in the same entry as the requested changes, so no crash and no election can come between the
+ * two.
  */
 import { z } from 'zod';
 import { must } from '../../primitives/assert.ts';
@@ -17,7 +18,10 @@ import { APPLY_LEVEL } from './application.ts';
 import { APPLICATION_COMMANDS } from './commands.ts';
 import { REQUEST_COMMANDS } from './request-commands.ts';
 
-/** The coordinator sees only the transaction. So a command to which the leader reacts by its type cannot be listed here. */
+/**
+ * The command types that a transaction may contain. The coordinator sees only the transaction, and not the commands
+ * inside it. So do not list a type to which the leader has to react when it is applied.
+ */
 const APPLY_COMMAND_TYPES = [
   'request.decide',
   'application.set',
@@ -49,7 +53,10 @@ export type ApplyCommand = Extract<
   { readonly type: (typeof APPLY_COMMAND_TYPES)[number] }
 >;
 
-/** A row with its command type erased, as in `command.ts`. It is only called with commands of its own type. */
+/**
+ * A command's schema and rule, with the command's type erased as in `command.ts`. The erasure is safe, because `apply`
+ * is only called with commands of the schema's type.
+ */
 type Row = {
   readonly schema: z.ZodObject;
   apply(store: MutableMetadata, command: Replicated<(typeof ROWS)[number]['schema']>): Result<null>;

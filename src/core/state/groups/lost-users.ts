@@ -1,6 +1,6 @@
 /**
- * The names of ACL users that a former master had and the present one lacks. They are stored because no server may have
- * them any more, so a new leader could not find them again.
+ * The names of the ACL users that a former master had and the present master lacks. They are part of the replicated
+ * state, because possibly no server has these users any more, and a new leader could then not detect the loss.
  */
 import { z } from 'zod';
 import { LIMITS } from '../../primitives/limits.ts';
@@ -19,7 +19,10 @@ export function withLostUsers(group: BrokerGroup, names: readonly string[]): Bro
 
 const namesSchema = z.array(textSchema).max(LIMITS.usersPerGroup);
 
-/** Adds the users that are `lost`, and removes those that the master has again. */
+/**
+ * The command that updates a group's list of lost users. It adds `lost`, and removes `restored`, which the master has
+ * again.
+ */
 const noteLostUsersSchema = z.strictObject({
   type: z.literal('group.noteLostUsers'),
   key: groupKeySchema,

@@ -16,7 +16,10 @@ import { refuseUnknownReplica, requireGroup } from './group-changes.ts';
 
 export const RESOLVED_ADDRESSES_LEVEL = 9;
 
-/** The IP address that slaves are given for this server, or null. A new process, such as a new pod, may have another. */
+/**
+ * Returns the IP address from which slaves replicate this server. Returns null unless the address was resolved for the
+ * server's current process, because a new process, such as a new pod, may have another address.
+ */
 export function currentIpOf({ resolved, incarnation }: Replica): string | null {
   return incarnation !== null && resolved?.incarnation === incarnation ? resolved.ip : null;
 }

@@ -1,7 +1,7 @@
 /**
- * Which topics and consumer groups are RocketMQ's. The RocketMQ listener has no login for clients by default, so it must
- * not give away shares of a limit that belongs to Streams or Kafka. Anybody may register a broker with any topic there,
- * so a declaration counts for more than a registration.
+ * Finds out which topics and consumer groups are on RocketMQ. By default the RocketMQ listener does not authenticate
+ * clients, so it must not hand out shares of a rate limit that belongs to Redis Streams or Kafka. Anybody may also
+ * register a broker with any topic at that listener, so a topic's declaration takes precedence over a registration.
  */
 
 import { groupName } from '../../primitives/identifiers.ts';
@@ -17,7 +17,10 @@ export const isTopicOnRocketmq = (state: MetadataState, cluster: string, name: s
   return topic !== null && [topic, ...topic.places].some(({ kind }) => kind === 'rocketmq');
 };
 
-/** The topics with a rate limit that have queues on this broker set. `equalShare` divides the limit among the topic's sets. */
+/**
+ * Returns the rate-limited topics that have queues on this broker set. `equalShare` is a topic's rate limit divided by
+ * the number of broker sets that hold the topic.
+ */
 export function limitedTopicsOn(state: MetadataState, set: string) {
   const limited = new Map<string, { readonly cluster: string; readonly equalShare: number }>();
   for (const application of state.applications.values())
@@ -34,7 +37,11 @@ const hasOtherBrokers = ({ groups, externalClusters }: MetadataState, cluster: s
   [...groups.values()].some((group) => group.cluster === cluster) ||
   [...externalClusters.values()].some(({ key, kind }) => kind === 'kafka' && key.startsWith(`${cluster}/`));
 
-/** A consumer group belongs to no kind of broker, so its topics decide. Brokers make a retry topic for a group that joins. */
+/**
+ * Whether a consumer group reads from RocketMQ. A group is not tied to a kind of broker, so its declared topics decide.
+ * A group without declared topics counts if the cluster has no other kind of broker, or if the group has a retry topic,
+ * which RocketMQ's brokers create when a group joins.
+ */
 export function isGroupOnRocketmq(state: MetadataState, cluster: string, name: string): boolean {
   const topics = state.consumerGroups.get(`${cluster}/${name}`)?.topics ?? [];
   if (topics.length > 0) return topics.some((topic) => isTopicOnRocketmq(state, cluster, topic));
@@ -46,8 +53,9 @@ export function isGroupOnRocketmq(state: MetadataState, cluster: string, name: s
 }
 
 /**
- * The broker sets that a backlog query has to sample. A topic's name is global across clusters, so these are all sets of the
- * clusters that have the topic: any of them may be the one at which its consumers were asked for their queues.
+ * Returns the broker sets that a backlog query has to sample. A RocketMQ topic's name is global, so these are all sets
+ * of every cluster that has the topic. Sets without the topic are included, because a consumer is asked for its queues
+ * through only one set, which can be any set of the cluster.
  */
 export function setsToSample(state: MetadataState, cluster: string, topic: string | undefined): NamedSet[] {
   if (topic === undefined) return setsMeantBy(state, cluster);

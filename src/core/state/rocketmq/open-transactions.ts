@@ -1,8 +1,14 @@
-/** An open transaction can keep a master busy for 60 s while it steps down. `brokers/rocketmq/transaction-checks.ts` says why. */
+/**
+ * An open transaction can keep a RocketMQ master busy for 60 s while it steps down, so pollux suspends the master's
+ * transaction checks during a move. `brokers/rocketmq/transaction-checks.ts` explains the details.
+ */
 import type { MetadataState } from '../state.ts';
 import type { BrokerSet } from './broker-set-state.ts';
 
-/** An older leader would not end a suspension that another node has left behind. */
+/**
+ * The feature level from which transaction checks are suspended. A leader of an older release would not resume the
+ * checks if another node had left them suspended.
+ */
 const SUSPENDED_CHECKS_LEVEL = 9;
 
 export const suspendsTransactionChecks = ({ featureLevel }: MetadataState): boolean =>

@@ -1,6 +1,7 @@
 /**
- * How the SDK reaches RocketMQ's own topics. A proxy serves every topic of its name server on all broker sets, so the proxies
- * of all the cluster's external clusters count, whichever set those name.
+ * Finds the gRPC proxies through which the SDK reaches native RocketMQ topics. A proxy serves every topic that its name
+ * server knows, on all broker sets. So the SDK may use the proxies of every external cluster that is declared in its
+ * cluster, whichever broker set that declaration names.
  */
 
 import { commandLine } from '../../primitives/command-line.ts';
@@ -12,13 +13,19 @@ import type { TopicState, TopicView } from '../topic-view.ts';
 import { viewOfRocketmqTopic } from '../topic-view.ts';
 import { isSystemTopic } from './topic-queries.ts';
 
-/** RocketMQ's external clusters in this cluster. */
+/**
+ * Returns the external clusters of the kind `rocketmq` that are declared in this cluster. Their addresses are the
+ * proxies.
+ */
 export const proxiesOf = ({ externalClusters }: TopicState, cluster: string): ExternalCluster[] =>
   [...externalClusters.values()].filter(
     ({ key, kind }) => kind === 'rocketmq' && key.startsWith(`${cluster}/`),
   );
 
-/** A RocketMQ topic as the SDK's clients of this cluster get it, or why they cannot. */
+/**
+ * Returns a RocketMQ topic for the SDK's clients in this cluster, or a refusal that says why they cannot use it.
+ * Returns null if RocketMQ has no such topic, or if it is a system topic.
+ */
 export function requireProxiedTopic(
   state: MetadataState,
   cluster: string,
@@ -42,7 +49,10 @@ export function requireProxiedTopic(
   );
 }
 
-/** The consumer groups that are declared with the topic, and whether the leader has prepared each for the proxies. */
+/**
+ * Returns the consumer groups that are declared as readers of the topic. `isPrepared` says whether the leader has set
+ * the group up for reading that topic through the proxies.
+ */
 export const readersOfProxiedTopic = ({ consumerGroups }: TopicState, cluster: string, topic: string) =>
   [...consumerGroups.values()]
     .filter((group) => group.cluster === cluster && group.topics?.some((one) => one === topic))

@@ -1,28 +1,43 @@
-/** What the tier has to remember of a topic at a Kafka cluster, because Kafka does not keep it. */
+/** The facts about a Kafka topic that the tier has to store, because Kafka does not keep them. */
 import { z } from 'zod';
 import { LIMITS } from '../../primitives/limits.ts';
 import { countSchema, groupKeySchema, type Replicated, textSchema } from '../state-parts.ts';
 
-/** From this level on, the tier keeps these notes, and closes topics in ways that 0.3.0 could not undo. */
+/**
+ * From this feature level on, the tier stores notes about Kafka topics, and closes such topics to writes in ways that
+ * pollux 0.3.0 could not undo.
+ */
 export const KAFKA_CLOSING_LEVEL = 9;
 
 export const kafkaNoteSchema = z.strictObject({
   external: groupKeySchema,
-  /** Kafka's id of the topic that the tier created there. A topic with another id is adopted. */
+  /**
+   * Kafka's id of the topic that the tier created in this Kafka cluster. A topic with another id was created by
+   * somebody else, and counts as adopted.
+   */
   createdId: textSchema.optional(),
-  /** The topic's own settings before the size limit last replaced them. Null for one that it inherited from the brokers. */
+  /**
+   * The topic's settings from before pollux last closed the topic by lowering its message size limit. A value is null
+   * if the topic inherited that setting from the brokers.
+   */
   formerSettings: z
     .strictObject({ batchBytes: textSchema.nullable(), compression: textSchema.nullable() })
     .optional(),
-  /** True from just before the size limit is set until `formerSettings` are restored. */
+  /**
+   * Whether the topic is closed by a size limit. It is true from just before the limit is set until `formerSettings`
+   * are restored.
+   */
   isLimited: z.boolean().optional(),
 });
 export type KafkaNote = Replicated<typeof kafkaNoteSchema>;
 
-/** From this level on, Kafka's dead letters can be resent and dropped. */
+/** From this feature level on, dead letters on Kafka can be resent and dropped. */
 export const KAFKA_SETTLING_LEVEL = 9;
 
-/** A consumer group's dead letters that were resent or dropped. Kafka cannot delete single records. */
+/**
+ * The dead letters of a consumer group that were resent or dropped. The tier stores their offsets, because Kafka cannot
+ * delete single records.
+ */
 export const settledOnKafkaSchema = z.strictObject({
   consumerGroup: textSchema,
   /** Kafka's id of the dead-letter topic. The ranges do not apply to a topic that was created again. */

@@ -1,12 +1,15 @@
-/** What the commands that stop a topic's writes share, for both records of a topic. */
+/** The fields and logic that the commands `topic.stopWrites` and `rocketmqTopic.stopWrites` share. */
 import { z } from 'zod';
 import { durationText } from '../../primitives/figure-text.ts';
 import { textSchema, wallMsSchema } from '../state-parts.ts';
 
 export const writeStopShape = {
-  /** Null lets the writes go on. */
+  /** The time until which the topic's writes are stopped. Null ends the stop. */
   untilWallMs: wallMsSchema.nullable(),
-  /** Only ends a stop whose time has come, so that a longer one that was set meanwhile stays. */
+  /**
+   * If true, the command ends a stop only if the stop has expired, so a longer stop that was set meanwhile stays in
+   * force.
+   */
   isExpiry: z.boolean(),
   by: textSchema,
   wallMs: wallMsSchema,
@@ -14,7 +17,7 @@ export const writeStopShape = {
 
 export type WriteStopOrder = z.output<z.ZodObject<typeof writeStopShape>>;
 
-/** The text for the history, or null if the command changes nothing. */
+/** Describes the command's effect for the history of changes. Returns null if the command changes nothing. */
 export function writeStopChange(
   present: { readonly untilWallMs: number } | undefined,
   { untilWallMs, isExpiry, wallMs }: WriteStopOrder,

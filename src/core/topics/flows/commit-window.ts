@@ -1,6 +1,7 @@
 /**
- * Kafka's stock consumers and RocketMQ's pull consumers commit in batches, sometimes minutes apart, and their position does not
- * move in between. So such a group is judged over a window of its last commits, as Burrow does, and not from one sample to the next.
+ * Kafka's stock consumers and RocketMQ's pull consumers commit their offsets in batches, sometimes minutes apart, and
+ * seem to make no progress in between. So such a consumer group is judged over a window of its last commits, as the
+ * Kafka monitor Burrow does, and not from one sample to the next.
  */
 import type { QueuePosition } from '../readings.ts';
 import { FLOW_LIMITS } from './limits.ts';
@@ -8,11 +9,14 @@ import { FLOW_LIMITS } from './limits.ts';
 export type Lag = Pick<QueuePosition, 'backlog' | 'oldestAgeMs'>;
 
 export type CommitWindow = {
-  /** How long messages had waited for each of the last commits, newest first. */
+  /** For each of the group's last commits, how long messages had been waiting for that commit. The newest comes first. */
   readonly gapsMs: readonly number[];
   /** How long messages have waited since the last commit. */
   readonly waitedMs: number;
-  /** What the last commit left. Null until one has been seen. */
+  /**
+   * The size and age of the backlog just after the last commit. It is null until a commit or an empty backlog has been
+   * seen.
+   */
   readonly atCommit: Lag | null;
 };
 
@@ -20,7 +24,7 @@ const { commits, assumedGapMs, longestGapMs, overdueRatio } = FLOW_LIMITS.commit
 
 export const NEW_WINDOW: CommitWindow = { gapsMs: [assumedGapMs], waitedMs: 0, atCommit: null };
 
-/** `growth` is the number of messages that were written in the interval. */
+/** Advances the window by one sampling interval. `growth` is the number of messages that were written in that interval. */
 export function nextWindow(
   before: CommitWindow,
   { backlog, oldestAgeMs }: Lag,
@@ -37,7 +41,8 @@ export function nextWindow(
       ? [Math.min(waitedMs, longestGapMs), ...before.gapsMs].slice(0, commits)
       : before.gapsMs,
     waitedMs: 0,
-    // The commit may have been made at the beginning of the interval.
+    // The commit may have been made at the start of the interval, so the interval's new messages and its length are
+    // subtracted.
     atCommit: {
       backlog: Math.max(0, backlog - growth),
       oldestAgeMs: oldestAgeMs === null ? null : Math.max(0, oldestAgeMs - intervalMs),

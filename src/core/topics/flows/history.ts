@@ -1,4 +1,7 @@
-/** The last hour of one flow, in a ring of 7 KB, and of one topic's writes, in a fifth of that. */
+/**
+ * Keeps the figures of the last hour in ring buffers. The history of one flow (a consumer group in a topic) takes 7 KB,
+ * and the history of one topic's write rate takes a fifth of that.
+ */
 import { CAUSES } from '../../primitives/backlog-causes.ts';
 import { FLOW_LIMITS } from './limits.ts';
 import type { Figures, HistoryPoint, WritePoint } from './views.ts';
@@ -7,7 +10,10 @@ const { stepMs, points: POINTS } = FLOW_LIMITS.history;
 
 type Step = { readonly agoMs: number; readonly values: readonly (number | null)[] };
 
-/** Keeps `fields` numbers for each step. NaN stands for null, and fills the steps in which nothing was recorded. */
+/**
+ * A ring buffer with `fields` numbers for each time step. NaN stands for null, and fills the steps in which nothing was
+ * recorded.
+ */
 class Ring {
   readonly #fields: number;
   readonly #values: Float32Array;
@@ -22,7 +28,7 @@ class Ring {
     return (this.#newestStep ?? 0) * stepMs;
   }
 
-  /** A later call within the same step replaces the values. */
+  /** Records the values of the current time step. A later call within the same step replaces them. */
   protected put(values: readonly (number | null)[], nowMs: number): void {
     const step = Math.floor(nowMs / stepMs);
     for (let skipped = Math.max((this.#newestStep ?? step) + 1, step - POINTS); skipped < step; skipped++)
@@ -31,7 +37,7 @@ class Ring {
     this.#at(step).set(values.map((value) => value ?? Number.NaN));
   }
 
-  /** The oldest first. */
+  /** Returns the values of all time steps in the buffer, the oldest first. */
   protected steps(nowMs: number): Step[] {
     const steps: Step[] = [];
     const newest = this.#newestStep ?? -1;
@@ -51,7 +57,10 @@ class Ring {
   }
 }
 
-/** A point of a flow is its backlog, age, two rates and cause. */
+/**
+ * Each point in a flow's history has five numbers: the backlog, the age of the oldest message, the write rate, the
+ * consumption rate and the backlog's cause.
+ */
 const FLOW_FIELDS = 5;
 
 export class FlowHistory extends Ring {
@@ -63,7 +72,7 @@ export class FlowHistory extends Ring {
     this.put([backlog, oldestAgeMs, writtenPerSecond, consumedPerSecond, CAUSES.indexOf(cause)], nowMs);
   }
 
-  /** The points, oldest first. */
+  /** Returns the recorded points of the flow's history, the oldest first. */
   points(nowMs: number): HistoryPoint[] {
     return this.steps(nowMs).flatMap(({ agoMs, values }) => {
       const [backlog, oldestAgeMs = null, writtenPerSecond = null, consumedPerSecond = null, code] = values;
@@ -84,7 +93,7 @@ export class WriteHistory extends Ring {
     this.put([writtenPerSecond], nowMs);
   }
 
-  /** The points from the first known rate on. */
+  /** Returns the points of the history, the oldest first. Points before the first known write rate are left out. */
   points(nowMs: number): WritePoint[] {
     const points = this.steps(nowMs).map(({ agoMs, values }) => ({
       agoMs,

@@ -1,4 +1,4 @@
-/** The alerts about unread messages that a consumer group has lost. No bound of an owner turns them off. */
+/** The alerts about unread messages that a consumer group has lost. An application's file cannot turn these alerts off. */
 import type { AlertFinding } from '../../alerts/board.ts';
 import { commandFor, commandLine } from '../../primitives/command-line.ts';
 import { counted } from '../../primitives/figure-text.ts';
@@ -45,7 +45,10 @@ export function lossAlerts(flow: Flow): AlertFinding[] {
   });
 }
 
-/** Such a topic may have no flow any more. */
+/**
+ * Returns the alerts about topics that were deleted with unread messages. They are made from the master's reading,
+ * because a deleted topic may no longer have a flow.
+ */
 export const vanishedAlerts = ({
   cluster,
   group,

@@ -1,4 +1,7 @@
-/** A consumer group whose application may not read its topic any more. The brokers show only that nothing is consumed. */
+/**
+ * Finds the consumer groups whose application has lost the grant to read their topic. The brokers' figures cannot show
+ * this cause: they only show that nothing is consumed.
+ */
 import { isFault } from '../../primitives/backlog-causes.ts';
 import { applicationKey } from '../../state/applications/application.ts';
 import { isGranted, lacksGrant } from '../../state/applications/grants.ts';
@@ -10,7 +13,10 @@ import { type Flow, flowKey, type JoinedTopic } from './join.ts';
 import { FLOW_LIMITS } from './limits.ts';
 import type { FlowName } from './views.ts';
 
-/** The flows that no application's grants cover. The worker finds them, so that the node has to check only these few. */
+/**
+ * Returns the flows in which a consumer group reads another application's topic without a grant. The governance worker
+ * selects these candidates, so that the node has to check only a few flows with `isDenied`.
+ */
 export function uncoveredFlows(topics: readonly JoinedTopic[], ownership: Ownership): FlowName[] {
   const isUncovered = ({ cluster, topic, consumerGroup }: FlowName): boolean => {
     const owned = ownership.ofTopic(cluster, topic);
@@ -24,7 +30,10 @@ export function uncoveredFlows(topics: readonly JoinedTopic[], ownership: Owners
     .map(({ cluster, topic, consumerGroup }) => ({ cluster, topic, consumerGroup }));
 }
 
-/** A group that is no longer declared with the topic has given it up, although the brokers still have its offsets. */
+/**
+ * Whether the consumer group is declared as a reader of the topic, but lacks the grant to read it. A group whose
+ * declaration no longer lists the topic has stopped reading on purpose, although the brokers still have its offsets.
+ */
 export function isDenied(state: MetadataState, { cluster, topic, consumerGroup }: FlowName): boolean {
   const declared = state.consumerGroups.get(`${cluster}/${consumerGroup}`)?.topics;
   if (!state.enforcesGrants || !declared?.some((name) => name === topic)) return false;
@@ -35,7 +44,10 @@ export function isDenied(state: MetadataState, { cluster, topic, consumerGroup }
 const isIdle = ({ backlog, stalledMs, cause }: FlowQueue): boolean =>
   backlog === 0 || stalledMs > 0 || cause === 'noReader';
 
-/** Grants do not bind stock clients, so a group that goes on reading keeps its cause. */
+/**
+ * Marks a flow as lacking its grant. The backlog's cause becomes `noReader` only if the group has stopped reading,
+ * because stock clients can keep reading without a grant.
+ */
 function withoutGrant(flow: Flow): Flow {
   if (!flow.queues.every(isIdle)) return { ...flow, lacksGrant: true };
   const queues = flow.queues.map(

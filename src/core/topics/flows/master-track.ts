@@ -1,6 +1,6 @@
 /**
- * What the successive readings of one broker group show: rates, and how long a queue has stalled. Such durations
- * are sums of the intervals that were observed, so the time of a failover or an outage is never part of them.
+ * Derives rates, and how long each queue has been stalled, from the successive readings of one master. A duration is
+ * the sum of the sampling intervals that were observed, so it never includes the time of a failover or an outage.
  */
 import type { ConsumerReading, QueuePosition, Reading, TopicReading } from '../readings.ts';
 import { type CommitWindow, isOverdue, type Lag, NEW_WINDOW, nextWindow } from './commit-window.ts';
@@ -15,8 +15,9 @@ type QueueTrack = {
 };
 
 /**
- * Unread messages that a group has lost. The evidence is often gone by the next sample, because a stock consumer resets an
- * offset that is out of range, so a loss is remembered. `atMs` and `offset` are those of the last sample that showed it.
+ * Unread messages that a consumer group has lost. A loss is remembered, because a stock consumer resets an offset that
+ * is out of range, and the next sample then no longer shows the loss. `atMs` and `offset` come from the last sample
+ * that showed it.
  */
 export type Loss = {
   readonly name: 'offsetBeyondEnd' | 'messagesDropped' | 'messagesVanished';
@@ -27,16 +28,28 @@ export type Loss = {
 
 export type PositionTrack = QueuePosition & {
   readonly loss?: Loss | undefined;
-  /** The most messages that the group has been seen to be done with, on the scale of the queue's `written`. */
+  /**
+   * The highest count of acknowledged messages that a sample has shown for the group. It counts from the same origin as
+   * the queue's `written`.
+   */
   readonly done: number;
   readonly meter: Meter;
   /** How long messages have waited while the group acknowledged none. */
   readonly stalledMs: number;
-  /** Only for a group that has had members which commit in batches. */
+  /**
+   * The group's recent commits. They are tracked only if the group has had members that commit their offsets in
+   * batches.
+   */
   readonly window?: CommitWindow | undefined;
-  /** The time since the last interval of such a group's `meter` ended. Undefined until a commit has been seen. */
+  /**
+   * For a group that commits in batches, the time that has passed since the last interval was added to `meter`. It is
+   * undefined until a commit has been seen.
+   */
   readonly unmeteredMs?: number | undefined;
-  /** While such a group's next commit is not overdue, causes and alerts go by what its last commit left. */
+  /**
+   * For a group that commits in batches, the backlog just after its last commit. Causes and alerts use it instead of
+   * the current backlog, until the next commit is overdue.
+   */
   readonly atCommit?: Lag | undefined;
 };
 
@@ -66,14 +79,17 @@ export type MasterTrack = Omit<Reading, 'topics'> & {
   readonly disturbedAtMs: number | null;
 };
 
-/** The time from one reading to the next. `intervalMs` is 0 if their counters cannot be compared. */
+/**
+ * Describes the interval between two readings. `intervalMs` is 0 if the counters of the two readings cannot be
+ * compared.
+ */
 type Step = {
   readonly atMs: number;
   readonly intervalMs: number;
   readonly keepsAbsent: boolean;
   readonly skippedGroups: Reading['skippedGroups'];
   readonly committers: ReadonlySet<string>;
-  /** The topic was deleted and created again in between. */
+  /** Whether the topic was deleted and created again between the two readings. */
   readonly isRecreated?: boolean;
 };
 
@@ -81,11 +97,14 @@ type CommitStep = {
   readonly growth: number | null;
   readonly intervalMs: number;
   readonly commitsInBatches: boolean;
-  /** The queue's reader has committed in this interval, here or in another queue. */
+  /** Whether the member that reads this queue has committed in this interval, in this queue or in any other. */
   readonly hasReaderCommitted: boolean;
 };
 
-/** A long backlog may be an estimate, so a position may seem to fall back by this much. */
+/**
+ * How many messages a group's position may seem to move back without counting as a rewind. The position is derived from
+ * the backlog, and the size of a large backlog may be an estimate.
+ */
 const jitterOf = (growth: number): number => 2 + growth / 20;
 
 function nextLoss(
@@ -104,12 +123,14 @@ function nextLoss(
     return { name: 'messagesVanished', offset, messages: before.backlog, atMs };
   const loss =
     before.loss !== undefined && atMs - before.loss.atMs < FLOW_LIMITS.lossMs ? before.loss : undefined;
-  // Without an offset, the group's position is the oldest message, which only a removal moves.
+  // A group without a committed offset is positioned at the queue's oldest message. If that position has advanced, the
+  // broker has removed messages that the group never read.
   const removed = offset === null && before.offset === null ? done - before.done : 0;
   if (removed > 0)
     return { name: 'messagesDropped', offset, messages: removed + (loss?.messages ?? 0), atMs };
   if (loss?.name !== 'offsetBeyondEnd') return loss;
-  // New messages bring the end up to the offset, and are passed over all the same. Only moving the offset back helps.
+  // New messages eventually move the queue's end past the group's offset, but the consumers have still skipped them. So
+  // the loss lasts while the offset is unchanged, and only a rewind ends it at once.
   if (offset === loss.offset) return { ...loss, atMs };
   return (offset ?? 0) < (loss.offset ?? 0) ? undefined : loss;
 }
@@ -139,8 +160,10 @@ function nextPosition(
 }
 
 /**
- * A member commits all its queues at once. So each of its commits ends an interval in all of them, also in those that it has let
- * rest. Otherwise a resting queue would keep the rate of its last turn, and the sum would count the member several times.
+ * Measures the consumption rate of a queue from one commit of its reader to the next. A member commits all its queues
+ * at once, so each commit ends a measuring interval in all of them, including those that the member has not read
+ * meanwhile. Otherwise such a queue would keep its last rate, and the sum over the queues would count the member's
+ * speed several times.
  */
 function meteredByCommits(
   before: PositionTrack,
@@ -149,7 +172,7 @@ function meteredByCommits(
   { intervalMs, hasReaderCommitted }: CommitStep,
 ): Pick<PositionTrack, 'meter' | 'unmeteredMs'> {
   const endsInterval = window.waitedMs === 0 || hasReaderCommitted;
-  // The first commit that is seen covers an unknown time, so it gives no rate.
+  // The first commit that is seen covers an unknown length of time, so no rate can be computed from it.
   if (before.unmeteredMs === undefined)
     return { meter: metered(before.meter, intervalMs, 0), unmeteredMs: endsInterval ? 0 : undefined };
   const unmeteredMs = before.unmeteredMs + intervalMs;
@@ -162,7 +185,10 @@ function meteredByCommits(
   return { meter: hasStopped ? metered(NO_METER, unmeteredMs, 0) : before.meter, unmeteredMs };
 }
 
-/** Replaces the rate and the stall of `next`, which follow from one interval, by those that follow from the group's commits. */
+/**
+ * For a group that commits in batches, derives the rate and the stall time from the group's commits. They replace the
+ * values in `next`, which were derived from a single sampling interval.
+ */
 function overCommits(
   before: PositionTrack | undefined,
   next: PositionTrack,
@@ -173,7 +199,8 @@ function overCommits(
   const earlier = before.window ?? NEW_WINDOW;
   const isComparable = growth !== null && intervalMs > 0;
   const hasCommitted = isComparable && next.done !== before.done;
-  // The window also runs while the group has no such member, so that one which keeps restarting is found out.
+  // The commit window also advances while the group has no member that commits in batches. Otherwise a consumer that
+  // keeps restarting without a commit would never become overdue.
   const window = isComparable ? nextWindow(earlier, next, { intervalMs, growth, hasCommitted }) : earlier;
   const { meter, unmeteredMs } = isComparable ? meteredByCommits(before, next, window, step) : before;
   if (!commitsInBatches) return { ...next, window, unmeteredMs };
@@ -182,11 +209,11 @@ function overCommits(
     : { ...next, window, meter, unmeteredMs, stalledMs: 0, atCommit: window.atCommit ?? undefined };
 }
 
-/** If a queue's readers are unknown, its consumer group counts as one member. */
+/** Returns a key for each member that reads the queue. If the readers are unknown, the whole group counts as one member. */
 const readerKeysOf = (consumerGroup: string, { readers }: QueuePosition): string[] =>
   readers?.map(({ member }) => `${consumerGroup} ${member}`) ?? [consumerGroup];
 
-/** The members that commit in batches, and have done so in any topic since the last reading. */
+/** Returns the keys of the members that commit in batches and have committed in any topic since the last reading. */
 function committersIn({ topics }: Reading, before: MasterTrack | undefined): Set<string> {
   const committers = new Set<string>();
   for (const { topic, queues, consumers } of topics) {
@@ -225,7 +252,8 @@ function nextConsumer(
   const { atMs, intervalMs } = step;
   const positions = new Map<number, PositionTrack>();
   let rewoundAtMs = before?.rewoundAtMs ?? null;
-  // A group that keeps seeking back must not have its backlog excused for ever.
+  // A rewind suppresses the backlog alerts for a while. At most one rewind is noted in each `recoveryMs`, so that a
+  // group that keeps seeking back is still alerted.
   const mayRewind = intervalMs > 0 && atMs - (rewoundAtMs ?? -Infinity) > FLOW_LIMITS.recoveryMs;
   for (const position of read) {
     const queue = queues.get(position.queue) ?? { written: 0, growth: null };
@@ -240,7 +268,8 @@ function nextConsumer(
       commitsInBatches: commitsInBatches && !isPaused,
       hasReaderCommitted,
     });
-    // In a skip pollux has moved the offset, and the group has consumed nothing. Its rate is measured anew.
+    // After `pollux consumer-group skip`, the offset has advanced although the group has consumed nothing. So the
+    // measurement of its rate starts again.
     const isSkipped = step.skippedGroups?.includes(consumerGroup) === true;
     positions.set(position.queue, isSkipped ? { ...measured, meter: NO_METER } : measured);
     const isComparable = earlier !== undefined && queue.growth !== null && !position.isEstimate;
@@ -264,7 +293,10 @@ function nextConsumer(
   };
 }
 
-/** The step for a topic or consumer group. One that the previous reading lacked has no interval. */
+/**
+ * Adapts the step to one topic or consumer group. If the previous reading lacked that topic or group, there is nothing
+ * to compare with, so `intervalMs` becomes 0.
+ */
 const stepFrom = (before: { readonly atMs: number } | undefined, step: Step): Step =>
   before !== undefined && Math.abs(step.atMs - before.atMs - step.intervalMs) < 1
     ? step
@@ -276,7 +308,8 @@ function nextTopic(before: TopicTrack | undefined, reading: TopicReading, step: 
   let isWritten = false;
   for (const { queue, written } of reading.queues) {
     const earlier = before?.queues.get(queue);
-    // A counter falls when its queue is deleted and created again.
+    // The counter `written` falls when its queue is deleted and created again, and the two samples then cannot be
+    // compared.
     const isComparable = earlier !== undefined && intervalMs > 0 && written >= earlier.written;
     const growth = isComparable ? written - earlier.written : null;
     const meter = earlier?.meter ?? NO_METER;
@@ -313,7 +346,10 @@ function nextTopic(before: TopicTrack | undefined, reading: TopicReading, step: 
   };
 }
 
-/** `hasFailed`: an attempt to sample the master has failed since `before`. */
+/**
+ * Advances a master's track by one reading. `hasFailed` says whether an attempt to sample the master has failed since
+ * `before`.
+ */
 export function nextMaster(
   before: MasterTrack | undefined,
   reading: Reading,
@@ -325,7 +361,8 @@ export function nextMaster(
   const isDisturbed =
     before !== undefined && (before.master !== reading.master || (hasFailed && gapMs > outageMs));
   const disturbedAtMs = isDisturbed ? atMs : (before?.disturbedAtMs ?? null);
-  // A new master of RocketMQ may lack topics and groups until they are restored. They must not look deleted.
+  // A new RocketMQ master may lack topics and consumer groups until they are restored on it. They are kept for a grace
+  // period, so that they do not look deleted.
   const keepsAbsent = disturbedAtMs !== null && atMs - disturbedAtMs < graceMs;
   const step = {
     atMs,
@@ -335,11 +372,13 @@ export function nextMaster(
     committers: committersIn(reading, before),
   };
   const topics = new Map(keepsAbsent ? before?.topics : []);
-  // A topic that could not be read keeps its last figures, which then count as missing.
+  // A topic that could not be sampled keeps its last figures, but counts as having no current sample.
   for (const { topic, overdueMs } of reading.failed ?? []) {
     const earlier = before?.topics.get(topic);
     if (earlier === undefined) continue;
-    // Only a new sample can confirm an overdue message. The rates are dropped, so that they do not pass for current.
+    // If the failed sample still says how overdue the delayed messages are, the topic gets the new sample time, because
+    // only a new sample can confirm that alert. The topic's old rates are then dropped, so that they are not mistaken
+    // for current ones.
     topics.set(topic, overdueMs === undefined ? earlier : { ...earlier, atMs, overdueMs, queues: new Map() });
   }
   for (const topic of reading.topics) {

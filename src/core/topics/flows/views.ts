@@ -1,4 +1,7 @@
-/** What a listener may ask the worker about backlogs and rates. `contract/flows.ts` describes the fields. */
+/**
+ * The queries about backlogs and rates that a node's listeners can send to the governance worker. `contract/flows.ts`
+ * describes the fields.
+ */
 import type { FlowAnswer, FlowDetailAnswer, TopicRateAnswer } from '../../../contract/flows.ts';
 import type { Reading } from '../readings.ts';
 
@@ -9,7 +12,10 @@ export type FlowName = TopicName & { readonly consumerGroup: string };
 
 export type Owner = Pick<FlowRow, 'application' | 'owner' | 'businessLine'>;
 
-/** The owner of a flow is the owner of its consumer group. */
+/**
+ * The figures of one flow, which is one consumer group in one topic. The row's owner is the owner of the consumer
+ * group.
+ */
 export type FlowRow = Readonly<FlowAnswer>;
 
 export type QueuePlace = Pick<FlowDetail['queues'][number], 'group' | 'queue' | 'idc'>;
@@ -33,21 +39,27 @@ export type Listed = {
 
 export type FlowViews = {
   flowList(filter: FlowFilter): Listed & { readonly flows: FlowRow[] };
-  /** Null if no sample has shown this consumer group in this topic. */
+  /** Returns the details of one flow, or null if no sample has shown this consumer group in this topic. */
   flowGet(name: FlowName): FlowDetail | null;
   topicRateList(filter: FlowFilter): Listed & { readonly topics: TopicRate[] };
 };
 
-/** The messages per second at one master. Both are null until two samples are known, and while it cannot be sampled. */
+/**
+ * The rates of written and consumed messages on one master. Both rates are null until the master has been sampled
+ * twice, and while it cannot be sampled.
+ */
 export type MasterRate = {
   readonly cluster: string;
   readonly group: string;
   readonly writtenPerSecond: number | null;
-  /** The sum of all consumer groups. */
+  /** The sum of the consumption rates of all consumer groups on this master. */
   readonly consumedPerSecond: number | null;
 };
 
-/** When this node last saw a topic in use. Null: not since it began to watch the topic. */
+/**
+ * When this node last saw a topic being written and being read. A time is null if the node has seen no such use since
+ * it began to watch the topic.
+ */
 export type TopicActivity = TopicName & {
   readonly kind: Reading['kind'];
   readonly writtenMsAgo: number | null;

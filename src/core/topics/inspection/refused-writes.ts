@@ -1,17 +1,27 @@
-/** Tells from probe messages that a master refuses every producer, which its heartbeats or its `INFO` do not show. */
+/**
+ * Detects from failed probe messages that a master refuses the writes of every producer. Neither a broker's heartbeats
+ * nor a Redis server's `INFO` show this condition.
+ */
 import type { GroupRecord, Judging } from './group-record.ts';
 
-/** Three probes in a row at the default period. A planned move closes a master for a shorter time. */
+/**
+ * How long a master has to refuse probes before `masterRefuses` is raised. This is three probes in a row at the default
+ * period, and longer than a planned move closes a master.
+ */
 const REFUSING_MS = 8_000;
-/** Two probes in a row. Each of them takes its whole timeout, so a third would come too late for the promised 20 s. */
+/**
+ * How long a Redis master has to leave probe writes unanswered before `masterRefuses` is raised. This is only two
+ * probes in a row: each takes its whole timeout, so a third would delay the alert beyond the promised 20 s.
+ */
 const HOLDING_MS = 4_000;
 
-/** Part of the error of a probe at a Redis master whose writes are paused. */
+/** The phrase that a probe's error contains if the writes of a Redis master are paused. */
 export const HOLDS_WRITES = 'answers reads, but no write';
 
 /**
- * The remarks of a broker that concern all sends, each with its remedy. The response code cannot tell, because a closed
- * master and a refused account share one. Other errors may concern only the nodes, and raise `probeFails`.
+ * The error texts (remarks) of a RocketMQ broker which mean that it refuses all sends, each with its remedy. The text
+ * is matched instead of the response code, because a closed master and a refused account give the same code. Any other
+ * error may affect only the nodes' probes, and raises `probeFails`.
  */
 const REFUSALS: readonly { readonly remark: RegExp; readonly remedy: string }[] = [
   {
@@ -30,7 +40,10 @@ const REFUSALS: readonly { readonly remark: RegExp; readonly remedy: string }[] 
   { remark: /in-sync replicas not enough/, remedy: 'Start the slaves of the broker set.' },
 ];
 
-/** The master's error and its remedy, if it keeps refusing the probes of an IDC and has taken none from another. */
+/**
+ * Returns the master's error with its remedy, if the master keeps refusing the probes from one IDC and has recently
+ * accepted no probe from any IDC. Otherwise returns null.
+ */
 export function lastingRefusal(record: GroupRecord, isRaised: boolean, judging: Judging): string | null {
   if (record.hasSucceededSince(judging.nowMs - REFUSING_MS)) return null;
   for (const idc of judging.idcs.keys()) {

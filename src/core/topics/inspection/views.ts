@@ -1,4 +1,7 @@
-/** What a listener may ask the worker about probes and the health of brokers. `contract/inspection.ts` describes the fields. */
+/**
+ * The queries about probe messages and the health of brokers that a node's listeners can send to the governance worker.
+ * `contract/inspection.ts` describes the fields.
+ */
 import type { InspectionAnswer } from '../../../contract/inspection.ts';
 
 export type Light = ProbeRow['light'];

@@ -2,7 +2,10 @@
 import type { Refusal } from '../../primitives/refusal.ts';
 
 export type DeadLetter = {
-  /** `<place>:<position there>`, where the place is a broker group or a broker set. */
+  /**
+   * The id has the form `HOLDER:POSITION`: the name of the broker group or broker set, and the dead letter's position
+   * there.
+   */
   readonly id: string;
   readonly deadWallMs: number;
   readonly queue: number;
@@ -17,7 +20,10 @@ export type DeadLetter = {
   readonly bodyBase64: string;
 };
 
-/** `problems`: why broker groups are missing from the page. `next`: the `after` of the next page. */
+/**
+ * `problems` says why broker groups are missing from the page. To get the next page, pass `next` as the query's
+ * `after`.
+ */
 type Page = { readonly next: string | null; readonly problems: Refusal[] };
 export type DeadLetterPage = Page & { readonly deadLetters: DeadLetter[]; readonly total: number };
 

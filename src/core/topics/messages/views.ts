@@ -1,4 +1,7 @@
-/** What a listener may ask the worker about a topic's messages and consumer groups. `contract/messages.ts` describes the fields. */
+/**
+ * The requests about a topic's messages and consumer groups that a node's listeners can send to the governance worker.
+ * `contract/messages.ts` describes the fields.
+ */
 
 import type { AnswerOf, BodyInputOf } from '../../../contract/endpoints.ts';
 import type { Principal } from '../../access/roles.ts';
@@ -19,7 +22,7 @@ export type SearchQuery = {
   readonly untilWallMs?: number | undefined;
   readonly limit: number;
   readonly cursor?: string | undefined;
-  /** Decides of which topics the answer shows keys and bodies. */
+  /** The caller of the search. Its rights decide for which topics the answer includes the messages' keys and bodies. */
   readonly reader: Principal;
 };
 
@@ -39,7 +42,10 @@ export type SubscriptionNames = {
   readonly consumerGroup: string;
 };
 
-/** A topic with the places against which the caller's rights were checked. The worker does not look the name up again. */
+/**
+ * A topic, with the places for which the caller's access was checked. The worker uses exactly these places, and does
+ * not resolve the topic's name again.
+ */
 type PermittedPlaces = { readonly topic: string; readonly places: readonly PermittedPlace[] };
 export type PermittedSubscription = SubscriptionNames & PermittedPlaces;
 
