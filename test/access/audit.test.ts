@@ -1,4 +1,4 @@
-/** What the audit log says of HTTP requests. */
+/** Tests the lines that HTTP requests leave in the audit log. */
 import assert from 'node:assert/strict';
 import { afterEach, test } from 'node:test';
 import { refused } from '../../src/core/primitives/refusal.ts';

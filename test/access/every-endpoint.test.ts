@@ -1,7 +1,7 @@
 /**
- * Calls every endpoint of a node and of a gateway with every role and scope, and with every way to name a topic. It judges by
- * what reaches the brokers and the leader, and by what the answers show. The roles come from the manual's page, and the rights
- * of the teams are written out in `platform.ts`.
+ * Calls every endpoint of a node and of a gateway with every role and scope, and with every way to name a topic. The
+ * tests check what reaches the brokers and the leader, and what the answers reveal. The expected rights of each role
+ * come from docs/reference/roles.md, and those of each team are listed in `platform.ts`.
  */
 
 import assert from 'node:assert/strict';
@@ -44,7 +44,7 @@ const MANUAL_ROWS = readFileSync(new URL('../../../docs/reference/roles.md', imp
       .map((cell) => cell.trim()),
   );
 
-/** The manual's cell for this endpoint and role: `yes`, `in scope`, or empty. */
+/** Returns what the table in docs/reference/roles.md says for this endpoint and role: `yes`, `in scope`, or nothing. */
 function manualSays(name: EndpointName, { role }: Holder): string {
   const { method, path } = ENDPOINTS[name];
   const [permission] =
@@ -54,7 +54,10 @@ function manualSays(name: EndpointName, { role }: Holder): string {
   return cells.slice(-ROLES.length)[ROLES.indexOf(role)] ?? assert.fail(`roles.md lacks ${permission}`);
 }
 
-/** Many times faster than `fetch`, which counts for thousands of requests. */
+/**
+ * Sends a request with the holder's token. It uses `node:http`, because `fetch` is many times slower and the tests send
+ * thousands of requests.
+ */
 async function call(method: string, url: string, { name }: Holder, body: object | undefined) {
   const headers = {
     authorization: `Bearer ${tokenOf(name)}`,
@@ -83,7 +86,10 @@ function ownsGroup(holder: Holder, key: string): boolean {
   return isUnlimited(holder) || (cluster === 'elsewhere' ? team === 'spy' : name === groupIn(cluster, team));
 }
 
-/** Whether the holder may have the leader do this. What is not listed here is for operators. */
+/**
+ * Whether the token's holder is allowed to make this request of the leader. Only operators may make the requests that
+ * are not listed here.
+ */
 function mayChange(holder: Holder, request: ClientRequest, { names, body }: Request): boolean {
   const type = request.type === 'propose' ? request.command.type : request.type;
   const sent = JSON.stringify(body ?? {});
@@ -92,7 +98,8 @@ function mayChange(holder: Holder, request: ClientRequest, { names, body }: Requ
     return isOwnGroup && !sent.includes('"unsafe":true');
   }
   if (holder.role !== 'owner') return false;
-  // Kafka's topics are in `default`, so elsewhere the name means no topic, and the scope `*` may try it.
+  // The Kafka topics are in the cluster `default`. Elsewhere their names refer to no topic, so a token with the scope
+  // `*` may use those names.
   if (
     isUnlimited(holder) &&
     names.on === 'kafka' &&
@@ -118,7 +125,10 @@ function isAllowed(holder: Holder, effect: Effect, request: Request): boolean {
   return effect.kind === 'group' ? ownsGroup(holder, effect.key) : may(holder, effect.kind, effect.topic);
 }
 
-/** Returns what went wrong, and adds to `reached` each use of a topic that got through. */
+/**
+ * Calls one endpoint with one token, and returns the violations that it finds. It adds to `reached` each use of a topic
+ * that the node let through.
+ */
 async function tryEndpoint(
   { url, effects }: Platform,
   name: EndpointName,
@@ -127,7 +137,7 @@ async function tryEndpoint(
 ): Promise<string[]> {
   const { method, permission, changes, body: schema } = ENDPOINTS[name];
   const says = manualSays(name, holder);
-  // Names cannot matter where the role is refused or has all rights, so a few of them are enough there.
+  // If the role is always refused or always allowed, the names in the request cannot matter, so one request is enough.
   const needsAllNames =
     name === 'messageTail' ||
     name === 'messageSend' ||
@@ -151,7 +161,7 @@ async function tryEndpoint(
     )
       complain('requests.ts needs a valid body for this endpoint');
     for (const effect of [...effects.splice(0), ...readsIn(text)]) {
-      // The leader also computes plans.
+      // A read-only endpoint may ask the leader to compute a plan, and such a request changes nothing.
       if (effect.kind === 'change' && effect.request.type !== 'propose' && !changes) continue;
       if (!isAllowed(holder, effect, request)) complain(canonicalJson(effect).slice(0, 200));
       reached.add(`${holder.name} ${name} ${'topic' in effect ? effect.topic : effect.kind}`);
@@ -162,12 +172,12 @@ async function tryEndpoint(
   return wrong;
 }
 
-/** What has to get through, so that a node which refuses everything fails too. */
+/** Lists the uses that the node must allow. Without them, a node that refuses every request would pass the test. */
 function* rightfulUses(): Generator<string> {
   for (const holder of HOLDERS)
     for (const { name } of SUBJECTS) {
       if (may(holder, 'read', name)) yield `${holder.name} messageTail ${name}`;
-      // A node sends to no topic whose queues are changing.
+      // A node refuses to send a message to a topic whose queues are being changed.
       if (may(holder, 'write', name) && name !== 'moving') yield `${holder.name} messageSend ${name}`;
     }
   for (const { name } of SUBJECTS.filter((one) => /^(owned|orphaned)-/.test(one.name)))
@@ -214,7 +224,10 @@ test('no endpoint of a node shows or changes more than the role, the scope and t
 
 const receipts = [`${provenSessionId('0'.repeat(64))}.1.signature`];
 
-/** The mock brokers take nothing. So each operation is led to a later refusal, which shows that the caller was admitted. */
+/**
+ * The mock brokers accept no request, so no operation of the gateway can succeed. Each request is therefore built to
+ * fail after the access check, and the text `admitted` in the answer shows that the caller has passed that check.
+ */
 const AT_GATEWAY: Record<keyof typeof OPERATIONS, { readonly body: object; readonly admitted: string }> = {
   send: { body: { body: 'x' }, admitted: 'has the permission `read`' },
   receive: { body: { waitMs: 30_000 }, admitted: ADMITTED },
@@ -223,7 +236,10 @@ const AT_GATEWAY: Record<keyof typeof OPERATIONS, { readonly body: object; reado
   extend: { body: { receipts }, admitted: 'staleGeneration' },
 };
 
-/** A route exists only in the topic's own cluster, and for none of RocketMQ's own topics. */
+/**
+ * Whether a gateway of this cluster is expected to get a route for the topic. Only ordinary topics have routes here,
+ * and only in their own cluster.
+ */
 const hasRoute = (cluster: string, subject: Subject): boolean =>
   cluster === homeOf(subject) && /^(owned|orphaned|open)-/.test(subject.name);
 
@@ -232,7 +248,8 @@ async function tryGateway(url: string, cluster: string, holder: Holder, subject:
   const mayJoin = manualSays('clientSession', holder) !== '';
   for (const name of Object.keys(OPERATIONS) as (keyof typeof OPERATIONS)[]) {
     const use = name === 'send' ? 'write' : name === 'receive' ? 'read' : null;
-    // Receipts belong to a consumer group, whatever its topic. A gateway treats owners as clients, so one topic is enough for them.
+    // One topic is enough for the operations on receipts, because a receipt belongs to a consumer group whatever its
+    // topic. It is also enough for the role `owner`, which a gateway treats like the role `client`.
     const needsAllTopics = use !== null && holder.role === 'client';
     if (!needsAllTopics && subject !== SUBJECTS[0]) continue;
     const group = groupIn(cluster, use === null ? 'bank' : (holder.team ?? 'unowned'));

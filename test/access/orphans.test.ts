@@ -1,4 +1,4 @@
-/** What becomes of a topic's grants when it loses its application. */
+/** Tests what happens to a topic's grants when the topic loses its application. */
 
 import assert from 'node:assert/strict';
 import { afterEach, test } from 'node:test';

@@ -1,6 +1,7 @@
 /**
- * A node that enforces grants, with topics of every kind and history. The state's rules, the HTTP listener and the worker's
- * requests are the product's. The leader and the brokers are mocks that record what reaches them.
+ * Sets up a node that enforces grants, with owned, unowned, orphaned, moved and removed topics across the kinds of
+ * broker. The state machine, the HTTP listener and the worker's request handlers are the real ones. The leader and the
+ * brokers are mocks that record the requests which reach them.
  */
 import assert from 'node:assert/strict';
 import { hash } from 'node:crypto';
@@ -20,10 +21,13 @@ import { openListener as openRocketmq } from '../rocketmq/listener/open-listener
 import { BrokerCaller } from '../support/broker-caller.ts';
 import { type Effect, recordingGovernance } from './recording.ts';
 
-/** `default` has Streams, Kafka and proxies to the brokers of `rmq`. `elsewhere` has no brokers. */
+/**
+ * The cluster `default` has Redis Streams, Kafka, and proxies to the RocketMQ brokers of the cluster `rmq`. The cluster
+ * `elsewhere` has no brokers.
+ */
 export const CLUSTERS = ['default', 'rmq', 'elsewhere'];
 
-/** `bank` owns the topics, `friend` may read them, and `spy` has no grant. */
+/** The team `bank` owns the topics, the team `friend` may read them, and the team `spy` has no grant. */
 export type Team = 'bank' | 'friend' | 'spy';
 
 export type Holder = {
@@ -49,7 +53,7 @@ export const HOLDERS: readonly Holder[] = [
   { name: 'every-owner', role: 'owner', scope: ['*'] },
   { name: 'every-client', role: 'client', scope: ['*'] },
   { name: 'reader', role: 'reader', scope: [] },
-  // A broker group may have the name of an application, and gives no right to it.
+  // These two scopes name a broker group `bank`, which must give no right to the application of the same name.
   { name: 'broker', role: 'broker', scope: ['default/orders-a', 'default/bank'] },
   { name: 'group-operator', role: 'operator', scope: ['default/orders-a', 'default/bank'] },
   { name: 'operator', role: 'operator', scope: [] },
@@ -58,7 +62,10 @@ export const HOLDERS: readonly Holder[] = [
 
 export const tokenOf = (name: string): string => `${name}-0123456789-0123456789-0123456789`;
 
-/** Which teams may read, write and manage a topic. Operators may do everything, and the scope `*` all but use a system topic. */
+/**
+ * Which teams may read, write and manage a topic. Operators may do everything. A token with the scope `*` may do
+ * everything except use a system topic.
+ */
 export type Rights = Readonly<Record<'read' | 'write' | 'manage', readonly Team[]>> & {
   readonly isSystem?: true;
 };
@@ -72,7 +79,10 @@ const SYSTEM: Rights = { ...CLOSED, isSystem: true };
 
 export type Subject = {
   readonly name: string;
-  /** The holder of its queues. `set-a` is in the cluster `rmq`, and the others are in `default`. */
+  /**
+   * Where the topic's queues are. The broker set `set-a` is in the cluster `rmq`, and the other holders are in
+   * `default`.
+   */
   readonly on: 'orders-a' | 'kafka' | 'proxies' | 'set-a';
   readonly owner?: 'bank' | 'gone';
   readonly rights: Rights;
@@ -85,7 +95,7 @@ export const SUBJECTS: readonly Subject[] = [
     { name: `open-on-${on}`, on, rights: NEVER_OWNED },
   ]),
   { name: 'moving', on: 'orders-a', owner: 'bank', rights: OF_BANK },
-  // RocketMQ's brokers still register these two.
+  // The RocketMQ broker still registers the topics `moved` and `removed`, although both have left it.
   { name: 'moved', on: 'kafka', owner: 'bank', rights: OF_BANK },
   { name: 'removed', on: 'proxies', owner: 'bank', rights: CLOSED },
   { name: '%DLQ%bank-readers', on: 'set-a', rights: OF_BANKS_GROUP },
@@ -94,7 +104,7 @@ export const SUBJECTS: readonly Subject[] = [
   { name: 'bank-consumers.dead-letters', on: 'kafka', rights: OF_BANKS_GROUP },
   { name: 'bank-consumers.pollux-resent', on: 'kafka', rights: OF_BANKS_GROUP },
   { name: '%DLQ%gone-readers', on: 'set-a', rights: CLOSED },
-  // The retries of a group without an owner, whose name begins like that of the group of `spy`.
+  // This is the retry topic of an unowned consumer group, whose name begins with the name of the group that `spy` owns.
   { name: '%RETRY%spy-readers_stock', on: 'set-a', rights: CLOSED },
   { name: 'SCHEDULE_TOPIC_XXXX', on: 'set-a', rights: SYSTEM },
   { name: 'RMQ_SYS_TRANS_HALF_TOPIC', on: 'set-a', rights: SYSTEM },
@@ -103,17 +113,21 @@ export const SUBJECTS: readonly Subject[] = [
 
 export const homeOf = ({ on }: Subject): string => (on === 'set-a' ? 'rmq' : 'default');
 
-/** Two applications with a group of one name on the same brokers would share its retry topics, so each cluster has its own names. */
+/**
+ * Returns the name of a team's consumer group. The names differ between `default` and `rmq`, because two groups of the
+ * same name on the same brokers would share their retry topics.
+ */
 export const groupIn = (cluster: string, team: string): string =>
   cluster === 'default' ? `${team}-consumers` : `${team}-readers`;
 
-/** Applies a command that is written with plain names. */
+/** Applies a command to the node's state. The command may use plain strings in place of the branded types of names. */
 export const commit = (node: FakeNode, command: object): void => must(node.apply(command as Command));
 
 const AUTHOR = { by: 'test', wallMs: 1 };
 
 function addApplication(node: FakeNode, cluster: string, name: string): void {
-  // Where it can, `spy` also takes the name of the group of `bank`.
+  // In the cluster `elsewhere`, where the name is free, `spy` also declares a consumer group with the name of `bank`'s
+  // group.
   const teams = cluster === 'elsewhere' ? [name, 'bank'] : [name];
   const groups = teams.map((team) => groupIn(cluster, team));
   for (const group of groups)
@@ -156,7 +170,10 @@ async function declare({ node, ask }: OpenListener, address: string): Promise<vo
   commit(node, { type: 'application.enforceGrants', isEnforced: true, ...AUTHOR });
 }
 
-/** A gateway's SDK connects to the brokers of a route, so they all get the address of a server that hangs up. */
+/**
+ * Gives all Redis servers the address of a local mock server that closes every connection, and returns that address. It
+ * is needed because a gateway's SDK really connects to the brokers in a route.
+ */
 async function mockBrokerAddress(t: TestContext, { store }: FakeNode): Promise<string> {
   const server = createServer((socket) => socket.destroy()).listen(0, '127.0.0.1');
   t.after(() => server.close());

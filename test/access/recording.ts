@@ -1,4 +1,4 @@
-/** Brokers and a leader that carry nothing out, and record what they were asked to do. */
+/** Mocks of the brokers and of the leader. They record each request, and carry none out. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { BrokerOf } from '../../src/brokers/kinds.ts';
 import type { Subscription, TopicBroker } from '../../src/brokers/port.ts';
@@ -17,14 +17,17 @@ import type { FakeNode } from '../http/fake-node.ts';
 
 export type Effect =
   | { readonly kind: 'read' | 'write' | 'manage'; readonly topic: string }
-  /** The positions, members or dead letters of the consumer group `cluster/name` were used. */
+  /** The request has used the offsets, members or dead letters of the consumer group whose `cluster/name` is `key`. */
   | { readonly kind: 'group'; readonly key: string }
   | { readonly kind: 'change'; readonly request: ClientRequest };
 
-/** The key of every message, and the hot key of every topic. */
+/**
+ * The marker that the mocks return as every message key and hot key, so that a test can see which topic an answer
+ * reveals.
+ */
 const contentsOf = (topic: string): string => `<contents of ${topic}>`;
 
-/** The topics of which an answer shows keys. */
+/** Returns a `read` effect for each topic whose message keys appear in the answer. */
 export const readsIn = (answer: string): Effect[] =>
   [...answer.matchAll(/<contents of (.+?)>/g)].map(([, topic = '']) => ({ kind: 'read', topic }));
 
@@ -91,7 +94,10 @@ export function recordingGovernance(node: FakeNode, effects: Effect[]): Governan
   };
 }
 
-/** From now on the state stays as it is, so that every request meets the same one. */
+/**
+ * Makes the node record the requests to the leader instead of applying them, so that every request meets the same
+ * state.
+ */
 export function recordRequests(node: FakeNode, effects: Effect[]): void {
   node.submit = async (request): Promise<ClientReply> => {
     switch (request.type) {
@@ -119,7 +125,7 @@ export function recordRequests(node: FakeNode, effects: Effect[]): void {
         );
         for (const topic of existing) effects.push({ kind: consumer === null ? 'write' : 'read', topic });
         if (request.report.holdMs > 0) await sleep(request.report.holdMs, undefined, { ref: false });
-        // This problem ends a gateway's poll at once.
+        // Reporting the problem `notRunning` makes a gateway end its long poll at once.
         const problems = existing.map(() => refused('notRunning', ADMITTED).refusal);
         return accepted({
           kind: 'sessionOrders',

@@ -22,7 +22,10 @@ const fileOf = ({ application: name }: Names, rest: object) => ({
 
 const repositions = ({ topic }: Names) => [{ to: 'now', topics: [topic] }];
 
-/** An endpoint that is not listed gets an empty body. If a scope limits it and that is not valid, the test fails. */
+/**
+ * The request bodies for each endpoint. An endpoint that is not listed gets an empty body. The test fails if such an
+ * endpoint is limited by a scope and the empty body is not valid for it.
+ */
 const BODIES: Partial<Record<EndpointName, (names: Names) => readonly object[]>> = {
   heartbeat: ({ group }) => [
     { group, replica: 'r', report: { incarnation: 'i', role: 'slave', lineage: 'l', offset: '0' } },
@@ -63,7 +66,10 @@ const BODIES: Partial<Record<EndpointName, (names: Names) => readonly object[]>>
   stopResume: ({ group }) => [{ scope: { kind: 'group', group } }, { scope: { kind: 'idc', site: 'idc-a' } }],
 };
 
-/** Each topic under each cluster, with the caller's own application and group. The topics of `bank` also come with those of `bank`. */
+/**
+ * Yields every combination of a topic and a cluster, with the caller's own application and consumer group. The `owned-`
+ * topics of `bank` are also combined with the application and consumer group of `bank`.
+ */
 function* namingsFor({ team = 'spy' }: Holder): Generator<Names> {
   for (const subject of SUBJECTS)
     for (const cluster of CLUSTERS) {

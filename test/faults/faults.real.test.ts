@@ -1,4 +1,4 @@
-/** Every fault of the catalogue, as a test named `FAMILY/FAULT`. */
+/** Runs every fault of the catalogue as a test named `FAMILY/FAULT`. */
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { leftOutIf } from '../support/left-out.ts';
@@ -12,14 +12,20 @@ import { prepareFaultGround } from './fault-ground.ts';
 import { figuresOf, tryOnSharedGround } from './try-fault.ts';
 
 const GROUNDS_AT_ONCE = 2;
-/** Without a limit, the commonest ground would run by itself long after the others. */
+/**
+ * The maximum number of faults that share one ground, which is one set-up of nodes and servers. Without this limit, the
+ * ground that most faults need would still be running long after all others had finished.
+ */
 const FAULTS_PER_GROUND = 12;
 
 const faults = Object.entries(FAMILIES).flatMap(([family, members]) =>
   members.map((fault) => ({ ...fault, family })),
 );
 
-/** The commonest faults, and those that test/README.md names for a promise. */
+/**
+ * The faults that run without `--long`: the most common ones, and those that test/README.md names as the test of a
+ * promise.
+ */
 const essential = named(faults, [
   'master-killed',
   'master-rebooted-empty-at-once',
@@ -28,7 +34,7 @@ const essential = named(faults, [
   'planned-move-and-back',
   'leader-dies-after-promoting-idc-a',
   'all-nodes-lose-power',
-  // pollux failed this one once.
+  // This fault is included because it once revealed a bug in pollux.
   'replication-cut-between-idcs',
 ]);
 
@@ -53,7 +59,7 @@ function testOnOneGround(batch: typeof faults): void {
 }
 
 describe('faults', { concurrency: GROUNDS_AT_ONCE, ...leftOutIf(await whyNoSites()) }, () => {
-  // The essential ones come first, so that they share their grounds.
+  // The essential faults come first, so that they fall into the same batches and share their set-ups.
   const ordered = [
     ...faults.filter((one) => essential.includes(one)),
     ...faults.filter((one) => !essential.includes(one)),

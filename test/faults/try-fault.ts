@@ -1,14 +1,23 @@
-/** Tries one fault, on a shared ground or on one of its own. */
+/**
+ * Injects one fault into a ground, which is a set-up of nodes and servers. The ground is either shared with other
+ * faults, or started for this fault alone.
+ */
 import { countRepeat } from '../support/repeats.ts';
 import type { SharedSetUp } from '../support/shared-set-up.ts';
 import { attempt, type Row } from './attempt.ts';
 import type { Fault } from './fault.ts';
 import { type FaultGround, prepareFaultGround } from './fault-ground.ts';
 
-/** A crash that misses its phase this often fails its test. */
+/**
+ * Some faults have to crash a process during a certain phase. Their test fails once they have missed that phase this
+ * many times.
+ */
 const MOST_MISSES = 4;
 
-/** Leaves the ground to the next fault only if it is sound. */
+/**
+ * Tries a fault on the shared set-up. If the test fails, or the fault leaves the set-up unusable, the next fault gets a
+ * new set-up.
+ */
 export async function tryOnSharedGround(fault: Fault, ground: SharedSetUp<FaultGround>): Promise<Row> {
   for (let turn = 1; ; turn += 1) {
     let isSound = false;

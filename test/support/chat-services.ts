@@ -1,6 +1,7 @@
 /**
- * Mocks of the chat services on loopback, written from their documentation or source: each checks the body, the size, the signature and
- * the rate, and refuses in its own way. No real service was called to make them.
+ * Mocks of the chat services on loopback, written from the services' documentation or source. Each mock checks a call's
+ * body, size, signature and rate, and refuses a bad call with that service's own error. No real service was called to
+ * write them.
  */
 import { createHmac } from 'node:crypto';
 import { once } from 'node:events';
@@ -9,7 +10,10 @@ import type { AddressInfo } from 'node:net';
 import { text } from 'node:stream/consumers';
 import { z } from 'zod';
 
-/** It has the characters of base64 that a query string would change. */
+/**
+ * The webhook's secret. It contains `+` and `/`, the characters of base64 that the encoding of a query string would
+ * change.
+ */
 export const CHAT_SECRET = 'SECa+b/c0123456789abcdef01234567';
 
 type Call = {
@@ -20,7 +24,7 @@ type Call = {
 };
 type Answer = readonly [status: number, body: string | object];
 type Service = {
-  /** Set for a service that takes the format of another. */
+  /** The message format, if this service accepts the format of another service, as Mattermost accepts Slack's. */
   readonly format?: string;
   readonly path?: string;
   readonly rate: readonly [calls: number, withinMs: number];
@@ -74,9 +78,9 @@ const invalidEvent = (error: string): Answer => [
   { status: 'invalid event', message: 'Event object is invalid', errors: [error] },
 ];
 
-/** Mattermost and Rocket.Chat ignore Slack's blocks. */
+/** Mattermost and Rocket.Chat read only the `text` of a Slack message, and ignore its `blocks`. */
 const textBody = z.object({ text: z.string().min(1) });
-/** Mattermost gives this answer for every cause. */
+/** Mattermost refuses a webhook call with this same answer, whatever the cause. */
 const MATTERMOST_REFUSAL: Answer = [
   400,
   {
@@ -179,7 +183,10 @@ export type ChatName = keyof typeof CHAT_SERVICES;
 
 type ContentFilter = { readonly pattern: RegExp; readonly answer: Answer };
 
-/** `taken` has what the service has kept of each message that it accepted. */
+/**
+ * Starts the mock of one chat service. Its list `taken` holds each accepted message, without the fields that the
+ * service ignores.
+ */
 export async function startChat(name: ChatName, now: () => number = Date.now) {
   const service: Service = CHAT_SERVICES[name];
   const chat = {

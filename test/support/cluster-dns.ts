@@ -1,4 +1,7 @@
-/** dnsmasq on a host of its own, as the DNS server of pods. It forwards no query. */
+/**
+ * Runs dnsmasq in a network namespace of its own, as the DNS server of the test's pods. It forwards no query to other
+ * servers.
+ */
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { eventually } from './eventually.ts';
@@ -7,15 +10,15 @@ import type { Cut, Sites } from './sites.ts';
 const DOMAIN = 'cluster.local';
 
 export type ClusterDns = {
-  /** A file with the search list and options that a kubelet gives to a pod. */
+  /** The path of a resolv.conf with the search list and options that a kubelet gives to a pod. */
   readonly resolverFile: string;
   /** Replaces all records. The names are given without the cluster's domain. */
   publish(addresses: ReadonlyMap<string, string>): void;
-  /** Drops half of the queries from the present hosts of a site, at random. */
+  /** Drops a random half of the DNS queries from the hosts that the site has at this moment. */
   dropHalfFrom(site: string): Promise<Cut>;
 };
 
-/** The server ends when the sites are closed. */
+/** Starts dnsmasq. The process ends when `sites` is closed. */
 export async function startClusterDns(
   sites: Sites,
   directory: string,

@@ -1,4 +1,4 @@
-/** What a person does in the console, for the tests of its actions on every kind of broker. */
+/** Drives the console in a browser as a signed-in user, for the tests of the console's actions on every kind of broker. */
 import assert from 'node:assert/strict';
 import type { Browser } from 'playwright-core';
 import { barriersOf, DESKTOP, goTo, openTab, PHONE, reads } from './browser.ts';
@@ -24,14 +24,17 @@ export async function signedInUser(browser: Browser, url: string, token: string)
       await goTo(page, hash);
       await reads(main, text);
     },
-    /** Confirms the open action once its dialog shows `plan`, and closes its result. */
+    /**
+     * Waits until the open dialog shows `plan`, and clicks the button `name`. If `result` is given, it waits for that
+     * text too, and then closes the dialog.
+     */
     async confirm(name: string, plan: RegExp | string, result?: RegExp | string): Promise<void> {
       await reads(dialog, plan);
       await click(name);
       if (result !== undefined) await reads(dialog, result).then(() => click('Done'));
       await reads(dialog, /^$/);
     },
-    /** The page as it is now has no barrier in either theme, and fits a phone. */
+    /** Asserts that the current page has no accessibility violation in either theme, and fits the width of a phone. */
     async check(): Promise<void> {
       assert.deepEqual([...mishaps, ...(await barriersOf(page))], [], page.url());
       await page.setViewportSize(PHONE);

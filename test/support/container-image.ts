@@ -1,4 +1,7 @@
-/** Builds pollux's image with podman, in a store of the test's own. No registry of images is used: the base is made of this machine's programs. */
+/**
+ * Builds pollux's container image with podman, in an image store that belongs to the test. No image registry is used,
+ * because the base image is assembled from this machine's programs.
+ */
 import { execFile } from 'node:child_process';
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
@@ -10,12 +13,18 @@ export const run = async (command: string, ...words: readonly string[]): Promise
 
 export type Podman = (...words: readonly string[]) => Promise<string>;
 
-/** It has Redis too, and so stands in for that image as well. */
+/** The base image. It also contains Redis, so the tests use it in place of the Redis image as well. */
 export const BASE_IMAGE = 'localhost/base:test';
-/** Podman's defaults are higher than a sandbox allows. */
+/**
+ * Lowers the containers' limits on open files and processes, because podman's defaults are higher than a sandbox
+ * allows.
+ */
 export const ULIMITS = ['--ulimit', 'nofile=4096:4096', '--ulimit', 'nproc=4096:4096'];
 
-/** The base gets this machine's settings of npm, so that the build installs from where `npm ci` does. */
+/**
+ * The script that assembles the base image. It copies this machine's npm settings into the image, so that the image's
+ * build installs from the same registry as `npm ci`.
+ */
 const MAKE_BASE = `
   cd "$1"; mkdir -p base/usr/bin base/usr/lib base/etc base/root context; mkdir -m 1777 base/tmp; ln -s usr/bin base/bin
   for name in node sh env cat grep ln rm sleep install redis-server redis-cli; do

@@ -1,4 +1,4 @@
-/** `pollux dev` as a process, whose keys come through a pipe. */
+/** Runs `pollux dev` as a child process, and sends it key presses through its standard input. */
 import assert from 'node:assert/strict';
 import { spawn, spawnSync } from 'node:child_process';
 import { randomInt } from 'node:crypto';
@@ -7,7 +7,10 @@ import type { TestContext } from 'node:test';
 import { LocalTier, portsFrom } from '../../src/main/dev/local-tier.ts';
 import { eventually } from './eventually.ts';
 
-/** It lies below the ports that `ports.ts` gives out, and below 6000, which `fetch` refuses. */
+/**
+ * Finds the first port of a free range for `pollux dev`. The range lies below the ports that `ports.ts` gives out, and
+ * below port 6000, to which `fetch` refuses to connect.
+ */
 export const freeDevPort = (): Promise<number> =>
   eventually('a range of ports is free', async () => {
     const port = 100 * randomInt(20, 60);
@@ -15,7 +18,10 @@ export const freeDevPort = (): Promise<number> =>
     return port;
   });
 
-/** `line` is the whole command line. */
+/**
+ * Starts `pollux dev`, and waits for its welcome text. The second argument is the whole command line, including the
+ * program.
+ */
 export async function startDev(
   t: TestContext,
   [program = '', ...words]: readonly string[],
@@ -39,7 +45,10 @@ export async function startDev(
       printed = '';
       child.stdin.write(key);
     },
-    /** Kills only the command itself, as an editor's stop button does. */
+    /**
+     * Kills only the `pollux dev` process, as an editor's stop button does, and waits until its children have ended by
+     * themselves.
+     */
     async kill(): Promise<void> {
       child.kill('SIGKILL');
       const living = ['-g', String(child.pid), '--runstates', 'D,R,S'];

@@ -1,7 +1,13 @@
-/** Tests that not every machine can run. The runner lists them at its end, and in continuous integration they fail the run. */
+/**
+ * Skips tests that this machine cannot run. The runner lists the skipped tests at the end of a run, and in continuous
+ * integration such a skip fails the run.
+ */
 export const LEFT_OUT = 'left out, because ';
 
-/** The options of such a test or suite. `why` is a clause that names what the machine lacks, or null if it lacks nothing. */
+/**
+ * Returns the options that skip a test or suite if the machine lacks something. `why` is a clause that names what is
+ * lacking, or null if the test can run.
+ */
 export function leftOutIf(why: string | null): { readonly skip?: string } {
   return why === null ? {} : { skip: LEFT_OUT + why };
 }

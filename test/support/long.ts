@@ -19,7 +19,10 @@ export const LONG_PARTS = [
 ] as const;
 export type LongPart = (typeof LONG_PARTS)[number];
 
-/** The part `both-servers` repeats whole files on Valkey, whichever part their tests belong to. */
+/**
+ * Whether a run includes the long tests of `part`. The run `both-servers` includes every part, because it repeats whole
+ * files on Valkey.
+ */
 export const includesPart = (run: string | undefined, part: LongPart): boolean =>
   run === undefined || run === part || run === 'both-servers';
 
@@ -33,7 +36,10 @@ export function long(part: LongPart): { readonly skip?: string } {
   return includesPart(process.env[RUN_VARIABLE], part) ? {} : { skip: longReason(part) };
 }
 
-/** The same for a whole file, as a statement below its imports. The runner reports the skip without loading the file. */
+/**
+ * Marks all tests of a file as long. Call it as a statement below the file's imports. In other runs, the runner reports
+ * the file as skipped without loading it.
+ */
 export function longFile(part: LongPart): void {
   assert.ok(includesPart(process.env[RUN_VARIABLE], part), `this file only ${longReason(part)}`);
 }

@@ -1,6 +1,9 @@
 import assert from 'node:assert/strict';
 
-/** Picks cases from a catalogue. A name that it lacks is an error, so a renamed case cannot drop out of a run unseen. */
+/**
+ * Picks test cases from a catalogue by name. An unknown name is an error, so a renamed case cannot drop out of a run
+ * unnoticed.
+ */
 export const named = <Case extends { readonly name: string }>(
   catalogue: readonly Case[],
   names: readonly string[],

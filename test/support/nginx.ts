@@ -8,7 +8,10 @@ import { eventually } from './eventually.ts';
 import { freePort } from './ports.ts';
 import { tierDirectory } from './tier.ts';
 
-/** `http` and `location` are directives of these blocks. Returns its URL. */
+/**
+ * Starts nginx, and returns its URL. `http` and `location` are the directives to put into those two blocks of
+ * nginx.conf.
+ */
 export async function startNginx(
   t: TestContext,
   { http, location }: { readonly http: string; readonly location: string },

@@ -53,7 +53,7 @@ export type Pod = {
   readonly spec: PodSpec;
 };
 
-/** Each of `settings` is an argument of `--set`. */
+/** Renders the Helm chart with `helm template`. Each of `settings` is passed as an argument of `--set`. */
 export async function renderChart(...settings: readonly string[]): Promise<Manifest[]> {
   const text = await run(
     'helm',
@@ -92,7 +92,7 @@ type Cluster = {
 export class Kubelet {
   readonly #cluster: Cluster;
   readonly #addresses = new Map<string, string>();
-  /** The host of `sites` at which each pod runs now. */
+  /** Maps each pod's name to the id of the host (a network namespace of `sites`) in which the pod runs now. */
   readonly #ids = new Map<string, string>();
   #starts = 0;
 
@@ -102,7 +102,10 @@ export class Kubelet {
 
   addressOf = ({ host }: Pod): string => this.#addresses.get(host) ?? assert.fail(`${host} does not run`);
 
-  /** The pod of a Job or of `helm test` is awaited to its end. `onAddress` is called before any container runs. */
+  /**
+   * Starts a pod. For the pod of a Job or of `helm test`, it also waits until the pod has ended. `onAddress` gets the
+   * pod's address before any container runs.
+   */
   async start(pod: Pod, onAddress?: (address: string) => void): Promise<string> {
     const { sites, podman, dns } = this.#cluster;
     this.#starts += 1;
@@ -164,7 +167,10 @@ export class Kubelet {
     );
   }
 
-  /** Kills the pods' processes at one moment. Their names still resolve, as they do until Kubernetes notices a loss. */
+  /**
+   * Kills the processes of all these pods at once. The pods' names still resolve, as they do until Kubernetes notices
+   * the loss.
+   */
   async kill(pods: readonly Pod[]): Promise<void> {
     const pids = await this.#cluster.podman(
       'inspect',
@@ -177,7 +183,7 @@ export class Kubelet {
     }
   }
 
-  /** Afterwards the pod's address answers nothing, and its name does not resolve. */
+  /** Deletes a pod. Afterwards nothing answers at the pod's address, and its name does not resolve. */
   async remove(pod: Pod, graceSeconds: number): Promise<void> {
     const { podman, sites } = this.#cluster;
     await podman('rm', '--force', '--time', String(graceSeconds), pod.name);
@@ -204,7 +210,10 @@ export class Kubelet {
     this.#cluster.dns.publish(this.#addresses);
   }
 
-  /** A claim outlives its pod. A projected volume belongs to root, so the containers can only read it. */
+  /**
+   * Prepares the folder of a volume, and returns its path. The folder of a persistent volume claim is reused when the
+   * pod restarts. A projected volume belongs to root, so the containers can only read it.
+   */
   #volume({ name: pod, spec }: Pod, id: string, name: string): string {
     const { directory, manifests, secrets } = this.#cluster;
     const volume = spec.volumes.find((one) => one.name === name);

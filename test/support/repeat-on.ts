@@ -1,14 +1,20 @@
-/** Repeats a step that changes something, but only after a failure that the caller has named. */
+/** Retries a test step that changes something, but only after a failure that the caller has listed as expected. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { countRepeat } from './repeats.ts';
 
 const MOST_REPEATS = 60;
 const PAUSE_MS = 1_000;
 
-/** `pattern` matches the text of the error, and `because` is printed with the count. */
+/**
+ * An expected failure. `pattern` matches the text of the error, and the runner prints `because` with the number of
+ * repeats.
+ */
 export type Condition = { readonly because: string; readonly pattern: RegExp };
 
-/** A witness that wins the first election hands over, and on a busy machine a node can miss the default election timeout. */
+/**
+ * An election can happen without any fault. A witness that wins the first election hands the leadership over, and on a
+ * busy machine a node can miss the default election timeout.
+ */
 export const ELECTION: Condition = {
   because: 'the tier was electing a leader',
   pattern: /\b(noLeader|notLeader)\b/,

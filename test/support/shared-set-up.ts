@@ -1,20 +1,26 @@
-/** Processes that the tests of one suite share. A `before` hook would start them even if all these tests are skipped. */
+/**
+ * A set-up of processes that the tests of one suite share, and that starts on first use. A `before` hook would start
+ * the processes even if all tests of the suite were skipped.
+ */
 import { after } from 'node:test';
 
 export type SharedSetUp<SetUp> = {
-  /** The first call starts it. If that fails, every test that asks fails with the same error. */
+  /**
+   * Returns the set-up, and starts it on the first call. If the start fails, every later call fails with the same
+   * error.
+   */
   get(): Promise<SetUp>;
-  /** Closes it, so that the next test gets a new one. */
+  /** Closes the set-up, so that the next test gets a new one. */
   discard(): Promise<void>;
 };
 
-/** Call it inside `describe`. The set-up is closed after that suite. */
+/** Creates a shared set-up. Call this function inside `describe`, so that the set-up is closed after that suite. */
 export function sharedSetUp<SetUp extends { close(): Promise<unknown> }>(
   start: () => Promise<SetUp>,
 ): SharedSetUp<SetUp> {
   let started: Promise<SetUp> | null = null;
   const discard = async (): Promise<void> => {
-    // The test that asked for it has reported a failed start.
+    // A failed start is ignored here, because the test that called `get` has already reported it.
     const setUp = await started?.catch(() => null);
     started = null;
     await setUp?.close();

@@ -13,7 +13,7 @@ test('a node whose ticks are on time counts all of a silence', () => {
 });
 
 test('a silence loses only the lateness that falls into it', () => {
-  // Late from 100 to 500 ms, and from 650 to 1,000 ms.
+  // With these ticks, the node is late from 100 to 500 ms, and from 650 to 1,000 ms.
   const lateness = afterTicks(0, 500, 550, 1_000, 1_050);
   assert.deepEqual(
     [0, 300, 500, 900, 1_000].map((sinceMs) => lateness.since(sinceMs)),

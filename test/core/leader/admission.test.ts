@@ -7,7 +7,7 @@ import { LIMITS } from '../../../src/core/primitives/limits.ts';
 
 const ALL = LIMITS.failoversAtOnce;
 
-/** How many of `count` groups get a slot. */
+/** Asks for a failover slot for each of `count` groups, and returns how many of them get one. */
 const admitted = (
   slots: FailoverSlots,
   name: string,
@@ -17,7 +17,7 @@ const admitted = (
     slots.admits(parseGroupKey(`main/${name}-${nth}`), isRepeat, () => rank, atMs),
   ).length;
 
-/** The groups that leave the queue now, in their order. Each takes its slot. */
+/** Returns the groups that now leave the queue for failover slots, in order. Each of them takes its slot. */
 function called(slots: FailoverSlots, atMs = 0): string[] {
   const names: string[] = [];
   for (let key = slots.takeNext(atMs); key !== null; key = slots.takeNext(atMs))

@@ -22,7 +22,10 @@ const fenceAt = (wallMs: number, by = 'pollux', expected = 1): Command => ({
   evidence: [],
 });
 
-/** A rule proposes its command every 100 ms, and the state refuses each. Returns when a proposal reached the log. */
+/**
+ * Simulates a rule that proposes its command every 100 ms, while the state machine refuses every proposal. Returns the
+ * times at which a proposal reached the log.
+ */
 function proposalTimes(commandAt: (nowMs: number) => Command, forMs: number): number[] {
   const context = leadingContext(() => assert.fail('the backoff needs no state'));
   const times: number[] = [];

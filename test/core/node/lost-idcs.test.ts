@@ -1,4 +1,4 @@
-/** A lost IDC is one page, and it hides no other failure. */
+/** Tests that a lost IDC pages the operators only once, and that its alert hides no other failure. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { nodeName } from '../../../src/core/primitives/identifiers.ts';
@@ -9,7 +9,7 @@ const NODE_A = nodeName('pollux-a');
 const NODE_B = nodeName('pollux-b');
 const WITNESS = nodeName('pollux-w');
 
-/** The names of a node's alerts. A consequence is marked with `>`. */
+/** Returns the names of a node's alerts. An alert that is a consequence of the lost IDC is marked with `>`. */
 const shown = ({ tier }: GroupTier, node = WITNESS): string[] =>
   tier
     .loop(node)

@@ -11,7 +11,7 @@ const criticalOf = ({ tier, leader }: GroupTier) =>
 
 const namesOf = (tier: GroupTier): string[] => criticalOf(tier).map(({ name }) => name);
 
-/** The master dies, and both slaves fail their promotion in this way. */
+/** Returns a tier in which the master has died, and the promotion of either slave fails with `reason`. */
 function stalledFailover(reason: 'refused' | 'mismatch'): GroupTier {
   const tier = adoptedGroup();
   for (const id of [A2, B1])

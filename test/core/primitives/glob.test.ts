@@ -10,7 +10,7 @@ describe('matchesGlob', () => {
     ['', '', true],
     ['', 'a', false],
     ['+switch-master', '+switch-master', true],
-    // A client that forgets the sign hears nothing, as at a Sentinel.
+    // A client that omits the `+` of the channel's name gets no event, as with a real Sentinel.
     ['switch-master', '+switch-master', false],
     ['[-+]sdown', '+sdown', true],
     ['[-+]sdown', '-sdown', true],

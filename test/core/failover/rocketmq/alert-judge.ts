@@ -1,22 +1,25 @@
-/** Compares the leader's critical alerts about a broker set with what its producers got. */
+/** Checks that the leader's critical alerts about a broker set agree with whether its producers get acknowledgements. */
 import assert from 'node:assert/strict';
 import { type Alert, isCritical } from '../../../../src/core/alerts/board.ts';
 import { recheckMsOf } from '../../../../src/core/alerts/catalogue.ts';
 import type { LoopHarness } from '../../node/loop-harness.ts';
 
-/** An outage of 10 s has its alert within 10 s more. */
+/** An outage that lasts 10 s must have raised its alert within another 10 s. */
 const ALERTED_WITHIN_MS = 20_000;
 const CLEARED_WITHIN_MS = 10_000;
-/** When an outage changes its cause, one alert may follow the other after this gap. */
+/** When the cause of an outage changes, this much time may pass between the end of one alert and the start of the next. */
 const BETWEEN_ALERTS_MS = 5_000;
 /** Producers count as served while their acknowledgements are at most this far apart. */
 const SERVED_MS = 1_000;
 
-/** `isObservable`: the elected master runs and reaches a node that follows the leader. Otherwise the tier cannot tell that it serves. */
+/**
+ * What really happens in the simulated broker set. `isObservable` is true if the elected master is running and reaches
+ * a node that follows the leader. Otherwise the tier cannot know that the master takes writes.
+ */
 type Truth = { readonly acknowledged: number; readonly isObservable: boolean; describe(): string };
 
 export class AlertJudge {
-  /** The names of the alerts that have stood for a long outage. */
+  /** The names of the alerts that were raised during a long outage. */
   readonly explaining = new Set<string>();
   #acknowledged = 0;
   #acknowledgedMs = Infinity;

@@ -1,4 +1,4 @@
-/** Planned moves of masters that acknowledge the sends in flight when they step down. */
+/** Tests planned moves of RocketMQ masters that still acknowledge their in-flight sends while they step down. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { LIMITS } from '../../../../src/core/primitives/limits.ts';
@@ -20,7 +20,7 @@ function ending(world: BrokerTier) {
   return [world.state.drills.at(-1)?.outcome, [...world.state.reportRows.values()][0]?.lostBytes];
 }
 
-/** Makes the master ignore its role change for this long after it was closed. */
+/** Makes the master ignore its role change for `forMs` after it was closed to producers. */
 function delayStepDown(world: BrokerTier, forMs: number): void {
   const master = world.broker(1);
   const answer = master.answer.bind(master);

@@ -1,4 +1,7 @@
-/** No outage of a broker set without a critical alert, and no such alert without an outage. `AlertJudge` checks every step. */
+/**
+ * Tests that every outage of a broker set raises a critical alert, and that no such alert is raised without an outage.
+ * `AlertJudge` checks both after every step of the simulation.
+ */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { seededRandom } from '../../../../src/core/primitives/seeded-random.ts';
@@ -46,7 +49,7 @@ test('an elected broker that does not take its role is an alert, and the command
 test('a master whose death cannot be confirmed is an alert, and the command in it ends the outage', () => {
   const world = judgedWorld();
   world.currentMaster.state = 'silent';
-  // A node that has never heard a broker does not find it dead.
+  // The nodes are restarted, because a node that has never heard from a broker does not declare that broker dead.
   for (const node of NODES) world.tier.crash(node);
   for (const node of NODES) world.tier.start(node);
   world.run(22_000);
@@ -101,7 +104,10 @@ test('a set with fixed roles is an alert while only its slave is registered', ()
   assert.deepEqual(messages(), []);
 });
 
-/** Unlike those of `broker-sets-lives.test.ts`, these faults last long enough for an alert to be due. */
+/**
+ * Runs one simulation with random faults. Unlike the faults in `broker-sets-lives.test.ts`, these last long enough for
+ * an alert to be due.
+ */
 function live(seed: number): ReadonlySet<string> {
   const random = seededRandom(seed);
   const pick = <Value>(from: readonly Value[]): Value =>

@@ -1,4 +1,4 @@
-/** The changes of a tier's nodes that are refused, because they would cost its majority. */
+/** Tests that a change of the tier's nodes is refused if the tier would lose its majority. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { nodeName } from '../../../../src/core/primitives/identifiers.ts';
@@ -9,7 +9,10 @@ const ALL_UP = ['node-a', 'node-b', 'node-w'];
 const addresses = { peer: '127.0.0.1:7431' };
 const ADDITION = { kind: 'add', name: 'node-c', site: 'idc-a', httpUrl: 'http://127.0.0.1:7430', addresses };
 
-/** Returns the function that carries out an order in a new tier of three nodes, and gives its refusal or its warnings. */
+/**
+ * Creates a tier of three nodes. The returned function carries out a membership change in that tier, and returns the
+ * change's refusal or its warnings.
+ */
 function newTier() {
   const { store } = fakeNode();
   return (order: object, { up = ALL_UP, allowOneSite = false } = {}): string => {

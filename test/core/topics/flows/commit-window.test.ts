@@ -6,7 +6,10 @@ const BOUNDS = { consumptionIdleMs: 20_000, ageMs: 20_000, backlog: 150 };
 const stockConsumer = (): Traffic =>
   Object.assign(new Traffic('S4', BOUNDS), { commitsInBatches: true }).run(5);
 
-/** Commits `messages` in each queue every 100 s. Returns the causes and alerts that were seen. */
+/**
+ * Simulates a consumer that commits `messages` messages in each queue every 100 s. Returns the backlog causes and the
+ * alerts that appeared meanwhile.
+ */
 function commitRarely(traffic: Traffic, messages: number, commits: number): string[] {
   const seen = new Set<string>();
   for (let second = 1; second <= 100 * commits; second += 1) {

@@ -9,7 +9,7 @@ import { findingSchema, sampleJobOf } from '../../../../src/core/topics/samples.
 
 const PLACE = { cluster: 'main', group: 'events', idc: null, master: 'main/events' } as const;
 
-/** Returns the function that takes one sample of a queue, and gives the names of the alerts that follow. */
+/** Returns a function that feeds one sample of a queue to a tracker, and returns the names of the resulting alerts. */
 function watched() {
   const tracker = new FlowTracker();
   let atMs = 0;

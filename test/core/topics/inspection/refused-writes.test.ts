@@ -10,7 +10,10 @@ const IDCS = new Map([
   ['idc-b', null],
 ]);
 
-/** Probes every 5 s from each IDC of `errors`. */
+/**
+ * Records a probe every 5 s from each IDC in `errors`, with that IDC's error, and returns the verdict of
+ * `lastingRefusal`.
+ */
 function refusalAfter(nowMs: number, errors: Record<string, string | null>): string | null {
   const record = new GroupRecord();
   const judging = { nowMs, slowMs: 800, freshMs: 25_000, idcs: IDCS };

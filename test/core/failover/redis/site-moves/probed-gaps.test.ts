@@ -1,4 +1,7 @@
-/** What the leader makes of the nodes' probe writes: the start and the end of a move, the pause, and the report's gaps. */
+/**
+ * Tests how the leader uses the nodes' probe writes during a drill: for the start and the end of a move, for pausing a
+ * rotation, and for the write gaps in the drill's report.
+ */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Measurement } from '../../../../../src/core/leader/move-probes.ts';
@@ -28,7 +31,7 @@ const reportOf = ({ state }: GroupTier) => reportView(state, must(state.reports.
 function moving(begin: Command = drillBegin()): GroupTier {
   const tier = adoptedGroup();
   propose(tier, { type: 'tier.raiseLevel', level: MOVE_PROBES_LEVEL });
-  // A tier without topics and broker sets expects no probes.
+  // A broker set is registered, because a tier without topics and broker sets expects no probes.
   propose(tier, registration(1));
   tier.tier.probesMoves = true;
   for (const node of NODES) {
