@@ -29,7 +29,8 @@ export function startSentinelWriter(
     commandTimeout: ANSWER_TIMEOUT_MS,
   });
   client.on('error', () => undefined);
-  const [acknowledged, written]: [string[], string[]] = [[], []];
+  const acknowledged: string[] = [];
+  const written: string[] = [];
   let goesOn = true;
   const loop = (async () => {
     for (let number = 0; goesOn; number += 1) {

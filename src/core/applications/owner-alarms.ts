@@ -109,7 +109,9 @@ export class OwnerAlarms {
 
   /** Returns all alerts that are raised now. */
   find(tracker: FlowTracker, ownership: Ownership, nowMs: number): AlertFinding[] {
-    [this.#before, this.#alarms, this.#nowMs] = [this.#alarms, new Map(), nowMs];
+    this.#before = this.#alarms;
+    this.#alarms = new Map();
+    this.#nowMs = nowMs;
     const wasRaised = new Set([...this.#before].flatMap(([id, { message }]) => (message === null ? [] : id)));
     const groups = new Map<Owned, [Flow, ...Flow[]]>();
     for (const topic of tracker.topics()) {

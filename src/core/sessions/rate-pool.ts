@@ -82,7 +82,8 @@ export class RatePool {
     const { total } = this;
     const isTight = isHeldBack || used > RATE_LIMITS.surge.saturation * total;
     const { periodMs, tolerance } = RATE_LIMITS[isTight ? 'tight' : 'roomy'];
-    [this.#sharedMs, this.#dueMs] = [nowMs, nowMs + periodMs];
+    this.#sharedMs = nowMs;
+    this.#dueMs = nowMs + periodMs;
     const shares = isCollecting
       ? inheritedShares(present, this.terms.limit)
       : sharesByApplication(total, present);

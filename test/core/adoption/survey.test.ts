@@ -136,7 +136,8 @@ describe('judge survey', () => {
   }
 
   const nothing = (): void => undefined;
-  const [A, B] = ['10.1.0.2:6379', '10.2.0.3:6379'] as const;
+  const A = '10.1.0.2:6379';
+  const B = '10.2.0.3:6379';
 
   test('Sentinels that agree on servers that are well leave nothing to say', async () => {
     assert.deepEqual(await findings(nothing), []);

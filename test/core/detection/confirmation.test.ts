@@ -153,12 +153,12 @@ test('what a node says at length is cut off before it is kept', () => {
 });
 
 describe('verdict', () => {
-  const [IN_A, IN_B, WITNESS] = ['idc-a', 'idc-b', 'witness'].map(siteName) as [
-    Voter['site'],
-    Voter['site'],
-    Voter['site'],
-  ];
-  const [a, b, w] = ['node-a', 'node-b', 'node-w'].map(nodeName) as [NodeName, NodeName, NodeName];
+  const IN_A = siteName('idc-a');
+  const IN_B = siteName('idc-b');
+  const WITNESS = siteName('witness');
+  const a = nodeName('node-a');
+  const b = nodeName('node-b');
+  const w = nodeName('node-w');
   const voters: Voter[] = [
     { node: a, site: IN_A },
     { node: b, site: IN_B },

@@ -17,7 +17,9 @@ import {
 } from '../../../src/core/primitives/identifiers.ts';
 
 export const GROUP = groupKey(clusterName('main'), groupName('orders'));
-export const [M, A2, B1] = [replicaId('m'), replicaId('a2'), replicaId('b1')] as const;
+export const M = replicaId('m');
+export const A2 = replicaId('a2');
+export const B1 = replicaId('b1');
 export const MASTER_ADDRESS = '10.0.0.1:6379';
 export const LIFE = incarnation('m-1');
 

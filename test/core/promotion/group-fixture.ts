@@ -21,12 +21,10 @@ import type {
   SyncSet,
 } from '../../../src/core/state/state.ts';
 
-export const [M, A2, B1, B2] = ['m', 'a2', 'b1', 'b2'].map(replicaId) as [
-  ReplicaId,
-  ReplicaId,
-  ReplicaId,
-  ReplicaId,
-];
+export const M = replicaId('m');
+export const A2 = replicaId('a2');
+export const B1 = replicaId('b1');
+export const B2 = replicaId('b2');
 export const SITE_A = siteName('idc-a');
 export const SITE_B = siteName('idc-b');
 

@@ -29,7 +29,8 @@ export function topicFindings(
     { kind, cluster, application, subject: `topic ${topic}`, detail, weight, lastSeenWallMs: wallMs },
   ];
   const watchedMs = Math.min(activity.watchedForMs, WEEK_MS);
-  const [isWritten, isRead] = [writtenMsAgo, readMsAgo].map((agoMs) => agoMs !== null && agoMs <= WEEK_MS);
+  const isWritten = writtenMsAgo !== null && writtenMsAgo <= WEEK_MS;
+  const isRead = readMsAgo !== null && readMsAgo <= WEEK_MS;
   const large =
     isWritten && meanBytes !== null && meanBytes > WEEKLY_LIMITS.largeBytes
       ? finding('largeMessages', `Recent messages have ${sizeText(meanBytes)} on average.`, meanBytes)

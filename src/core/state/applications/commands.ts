@@ -99,7 +99,8 @@ const forHistory = ({ appliedWallMs: _at, webhook: _url, topics, consumerGroups,
 
 /** The history is readable without a token, so it never has the whole URL of the webhook. */
 function changeText(former: Application, application: Application): string {
-  const [from, to] = [former, application].map(({ webhook }) => shownWebhook(webhook ?? 'unset'));
+  const from = shownWebhook(former.webhook ?? 'unset');
+  const to = shownWebhook(application.webhook ?? 'unset');
   const webhook = former.webhook === application.webhook ? '' : `webhook ${from} -> ${to}`;
   return [differencesText(forHistory(former), forHistory(application)), webhook].filter(Boolean).join('; ');
 }

@@ -21,7 +21,9 @@ export type ProgramCounters = {
   -readonly [Name in Exclude<keyof ProgramsRead, 'errors'>]: ProgramsRead[Name];
 } & { errors: Record<string, number> };
 
-export const [M, A2, B1] = ['m', 'a2', 'b1'].map(replicaId) as [ReplicaId, ReplicaId, ReplicaId];
+export const M = replicaId('m');
+export const A2 = replicaId('a2');
+export const B1 = replicaId('b1');
 const BLACKHOLE = '127.0.0.1:1';
 export const addressOf = (id: ReplicaId): string => `${id}:6379`;
 

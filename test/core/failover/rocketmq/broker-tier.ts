@@ -23,9 +23,12 @@ import { CLUSTER, heartbeat, NAME, refOf } from './broker-signs.ts';
 import { CommittedElections } from './committed-elections.ts';
 import { FakeBroker } from './fake-brokers.ts';
 
-export const [A, B, W] = [nodeName('pollux-a'), nodeName('pollux-b'), nodeName('pollux-w')] as const;
+export const A = nodeName('pollux-a');
+export const B = nodeName('pollux-b');
+export const W = nodeName('pollux-w');
 export const NODES: readonly NodeName[] = [A, B, W];
-export const [IDC_A, IDC_B] = [siteName('idc-a'), siteName('idc-b')] as const;
+export const IDC_A = siteName('idc-a');
+export const IDC_B = siteName('idc-b');
 
 const STEP_MS = 100;
 const CHECK_MS = 1_000;

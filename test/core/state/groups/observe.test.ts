@@ -24,11 +24,9 @@ import {
 } from '../ledger.ts';
 
 describe('group observe', () => {
-  const [ONE, TWO, THREE] = ['orders-1', 'orders-2', 'orders-3'].map(replicaId) as [
-    ReturnType<typeof replicaId>,
-    ReturnType<typeof replicaId>,
-    ReturnType<typeof replicaId>,
-  ];
+  const ONE = replicaId('orders-1');
+  const TWO = replicaId('orders-2');
+  const THREE = replicaId('orders-3');
 
   const watched = () => new Ledger().accept(bootstrap, addGroup('orders', 7_101, { watchOnly: true }));
 

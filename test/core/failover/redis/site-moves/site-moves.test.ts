@@ -23,7 +23,9 @@ import { A2, addressOf, B1, FakeServers, M } from '../fake-servers.ts';
 import { leadingContext } from '../leading-context.ts';
 
 const IDC_A = siteName('idc-a');
-const [N, N2, O1] = ['n', 'n2', 'o1'].map(replicaId) as [typeof M, typeof M, typeof M];
+const N = replicaId('n');
+const N2 = replicaId('n2');
+const O1 = replicaId('o1');
 const STOCK = groupKey(declaration().cluster, groupName('stock'));
 
 type Begin = Extract<Command, { type: 'drill.begin' }>;
