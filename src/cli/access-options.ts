@@ -22,29 +22,41 @@ export const withLoginOptions = (command: Command) =>
   command
     .option(
       '--password-file <file>',
-      "the file with the password of the Redis user 'default'; - for standard input",
+      "the file with the password of the Redis user 'default'; give - to read standard input",
     )
     .option(
       '--admin-user <name>',
-      "the Redis user with which pollux prepares a server, if that is not 'default'",
+      "the Redis user as which pollux logs in to prepare a server, if that user is not 'default'",
     )
-    .option('--admin-password-file <file>', 'the file with the password of that user');
+    .option('--admin-password-file <file>', 'the file with the password of the user that --admin-user names');
 
 export const withAccessOptions = (command: Command) =>
   withLoginOptions(command)
     .option(
       '--tls',
-      "connect with TLS, by default with the files of the nodes' redis.tls; any --tls-* option implies it",
+      "connect to the servers with TLS, by default with the files under redis.tls in the nodes' configuration; any --tls-* option implies --tls",
     )
-    .option('--no-tls', 'connect without TLS, although the nodes have redis.tls')
-    .option('--tls-ca-file <file>', "the authorities of the servers' certificates, as PEM")
-    .option('--tls-certificate-file <file>', "the nodes' client certificate, as PEM")
-    .option('--tls-key-file <file>', 'the key of that certificate')
+    .option(
+      '--no-tls',
+      "connect to the servers without TLS, even if the nodes' configuration has the section redis.tls",
+    )
+    .option(
+      '--tls-ca-file <file>',
+      "the PEM file with the CA certificates that verify the servers' certificates",
+    )
+    .option(
+      '--tls-certificate-file <file>',
+      'the PEM file with the client certificate that the nodes present to the servers',
+    )
+    .option('--tls-key-file <file>', 'the PEM file with the private key for --tls-certificate-file')
     .option(
       '--tls-server-name <name>',
-      "the name in the servers' certificates (default: the host of each address)",
+      "the host name to expect in the servers' certificates (default: the host of each server's address)",
     )
-    .option('--tls-any-name', 'accept a certificate of those authorities whatever name it has');
+    .option(
+      '--tls-any-name',
+      "do not check the host name in the servers' certificates; they must still be signed by a trusted CA",
+    );
 
 export async function readLogin({
   passwordFile,

@@ -25,19 +25,20 @@ const GROUP: Entry = {
     {
       name: 'switchover',
       formerly: 'switchover',
-      description: 'move the master to another server as planned, without losing writes; try --plan first',
+      description: 'make a slave the new master in a planned handover that loses no writes; try --plan first',
       load: async () => (await import('./commands/master-moves.ts')).switchover,
     },
     {
       name: 'failover',
       formerly: 'failover',
-      description: 'force a failover; refused without --unsafe if acknowledged writes might be lost',
+      description: 'force a failover; if acknowledged writes might be lost, the command needs --unsafe',
       load: async () => (await import('./commands/master-moves.ts')).failover,
     },
     {
       name: 'acknowledge',
       formerly: 'acknowledge',
-      description: 'end the cool-down after an automatic failover, and the alert about users that it lost',
+      description:
+        "acknowledge an automatic failover: end the group's cool-down, and clear the alert about Redis users that the new master lacks",
       load: async () => (await import('./commands/master-moves.ts')).acknowledge,
     },
     {
@@ -64,7 +65,7 @@ const GROUP: Entry = {
 const RESYNC: Entry = {
   name: 'resync',
   description:
-    'OVERWRITE a server that was kept detached to save its writes, and make it a slave of the master again',
+    "OVERWRITE a detached server with the master's data, and make it a slave again; it loses the writes that the master lacks",
   load: async () => (await import('./commands/forced-failover.ts')).serverResync,
 };
 
@@ -77,7 +78,8 @@ const SERVER: Entry = {
 
 const PLAN_ALLOCATION: Entry = {
   name: 'plan-allocation',
-  description: 'predict which queues move, or go unread, when consumers join or leave; changes nothing',
+  description:
+    'predict which queues would be reassigned or left unread if consumers joined or left; this changes nothing',
   load: async () => (await import('./commands/allocation.ts')).planAllocation,
 };
 
@@ -88,12 +90,13 @@ const TOPIC: Entry = {
   children: [
     {
       name: 'send',
-      description: 'send a message, or the lines of standard input',
+      description: 'send a message to a topic, or send each line of standard input as a message',
       load: async () => (await import('./commands/send-and-tail.ts')).send,
     },
     {
       name: 'tail',
-      description: "show the newest messages, and follow; no consumer group's position moves",
+      description:
+        "print a topic's newest messages, and keep printing new ones; this moves no consumer group's position",
       load: async () => (await import('./commands/send-and-tail.ts')).tail,
     },
     {
@@ -105,7 +108,8 @@ const TOPIC: Entry = {
     {
       name: 'allocation',
       formerly: 'allocation',
-      description: 'show how the queues would be assigned to a given list of consumers; changes nothing',
+      description:
+        "show how a topic's queues would be assigned to a given list of consumers; this changes nothing",
       load: async () => (await import('./commands/allocation.ts')).allocation,
     },
     PLAN_ALLOCATION,
@@ -118,7 +122,8 @@ const TOPIC: Entry = {
     {
       name: 'backlog',
       formerly: 'backlog',
-      description: 'show unacknowledged messages by consumer group, and which group prevents trimming',
+      description:
+        "show each consumer group's unacknowledged messages, and which group keeps old messages from being trimmed",
       load: async () => (await import('./commands/backlog.ts')).backlog,
     },
     {
@@ -129,12 +134,12 @@ const TOPIC: Entry = {
     },
     {
       name: 'stop-writes',
-      description: 'make a topic read-only for a time',
+      description: 'make a topic read-only for a limited time',
       load: async () => (await import('./commands/write-stops.ts')).stopWrites,
     },
     {
       name: 'resume-writes',
-      description: 'end such a stop now',
+      description: "make a topic writable again before the time given to 'stop-writes' has passed",
       load: async () => (await import('./commands/write-stops.ts')).resumeWrites,
     },
   ],
@@ -153,7 +158,8 @@ const IDC: Entry = {
     {
       name: 'return',
       formerly: 'return',
-      description: 'reopen an IDC and move its masters back, without losing writes; try --plan first',
+      description:
+        'allow masters in an evacuated IDC again, and move them back without losing writes; try --plan first',
       load: async () => (await import('./commands/site-moves.ts')).returnTo,
     },
     {
@@ -165,7 +171,8 @@ const IDC: Entry = {
     {
       name: 'capacity',
       formerly: 'capacity',
-      description: 'show the write load of each IDC, or declare its capacity for what-if',
+      description:
+        "show the write load of each IDC, or declare the write capacity that 'what-if' assumes for an IDC",
       load: async () => (await import('./commands/what-if.ts')).capacity,
     },
   ],
@@ -196,7 +203,7 @@ const TIER: Entry = {
     {
       name: 'token',
       formerly: 'token',
-      description: 'add, list, rotate or revoke tokens, each with a role',
+      description: 'add, list, rotate or revoke access tokens; each token has a role',
       load: async () => (await import('./commands/token.ts')).token,
     },
   ],
@@ -227,7 +234,7 @@ const SECTIONS: Readonly<Record<string, readonly Entry[]>> = {
     },
     {
       name: 'what-if',
-      description: 'predict what the loss of an IDC, a node, a server or a link would cost now',
+      description: 'predict what would happen if an IDC, a node, a server or a network link failed now',
       load: async () => (await import('./commands/what-if.ts')).whatIf,
     },
   ],
@@ -268,7 +275,8 @@ const SECTIONS: Readonly<Record<string, readonly Entry[]>> = {
     },
     {
       name: 'application',
-      description: 'list, show, export or remove applications; find what has no owner',
+      description:
+        'list, show, export or remove applications; find topics and consumer groups that have no owner',
       load: async () => (await import('./commands/application.ts')).application,
     },
     {
@@ -278,37 +286,43 @@ const SECTIONS: Readonly<Record<string, readonly Entry[]>> = {
     },
     {
       name: 'message',
-      description: 'find a message and tell what became of it; send it again, or cancel a delayed one',
+      description:
+        'find a message and show whether it was consumed; send it again, or cancel a delayed message',
       load: async () => (await import('./commands/message.ts')).message,
     },
     {
       name: 'external-cluster',
-      description: "declare Kafka clusters and RocketMQ's proxies, so that the SDK's topics can live there",
+      description:
+        'declare Kafka clusters and RocketMQ proxies, so that they can hold topics that the SDK uses',
       load: async () => (await import('./commands/external-cluster.ts')).externalCluster,
     },
     {
       name: 'lane',
-      description: 'keep the broker groups of core applications apart from the others',
+      description:
+        'reserve broker groups for core applications (classes S1 and S2), or for all other applications',
       load: async () => (await import('./commands/lane.ts')).lane,
     },
     {
       name: 'service',
-      description: "show a service's hosts, calls and addresses; change its flow rules and breakers",
+      description:
+        "show a service's hosts, calls and addresses; change its rate limits (flow rules) and circuit breakers",
       load: async () => (await import('./commands/service.ts')).service,
     },
     {
       name: 'silence',
-      description: "silence an application's alerts for a time",
+      description: "stop the notifications about an application's alerts for a limited time",
       load: async () => (await import('./commands/silence.ts')).silence,
     },
     {
       name: 'inspect',
-      description: 'write the weekly report by owner; `inspect now` shows the probes and the load of brokers',
+      description:
+        "write the weekly report for the owners of applications, or show the brokers' current latency and load",
       load: async () => (await import('./commands/inspect.ts')).inspect,
       children: [
         {
           name: 'now',
-          description: 'show the probe messages from each IDC, and the load of the brokers',
+          description:
+            'show how long the probe messages from each IDC take, and the current load of the brokers',
           load: async () => (await import('./commands/inspect-now.ts')).inspectNow,
         },
       ],

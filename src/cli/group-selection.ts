@@ -26,14 +26,15 @@ export const SCOPES = {
 } as const satisfies Record<string, Scope>;
 
 export const labelOption = (what: string) =>
-  new Option('--label <name=value>', `${what} with this label; if repeated, with all of them`).argParser(
-    collect(readPair),
-  );
+  new Option(
+    '--label <name=value>',
+    `${what} with this label; if you repeat the option, a group must have all the labels`,
+  ).argParser(collect(readPair));
 
 export const withSelection = (command: Command, scope: Scope) =>
   command
-    .option('--all', `every ${scope.text} of the cluster`)
-    .addOption(labelOption(`every ${scope.text}`).conflicts('all'));
+    .option('--all', `run the command for every ${scope.text} of the cluster`)
+    .addOption(labelOption(`run the command for every ${scope.text}`).conflicts('all'));
 
 export const isSelecting = ({ all, label }: Selection): boolean => all === true || label !== undefined;
 

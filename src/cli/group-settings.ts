@@ -35,7 +35,7 @@ const SETTINGS: { readonly [Name in keyof Values]: Setting<Values[Name]> } = {
     option: () =>
       new Option(
         '--on-shortage <action>',
-        'when too few slaves are left for the policy: block acknowledgements, or degrade to the slaves that remain',
+        'what happens when too few slaves are left for the policy: block stops acknowledging writes, and degrade acknowledges them with the slaves that remain',
       ).choices(ON_SHORTAGE),
     text: (action) => action,
   },
@@ -62,7 +62,7 @@ const SETTINGS: { readonly [Name in keyof Values]: Setting<Values[Name]> } = {
     option: () =>
       new Option(
         '--patience-ms <ms>',
-        `busy timeout: how long a reachable master may be busy or unable to serve before it is suspected; if unset, ${DEFAULT_BUSY_TIMEOUT_MS}, or for a busy master the value of --detection-ms if you changed that`,
+        `the busy timeout: how long a reachable master may be busy or unable to serve before it is suspected to be down; the default is ${DEFAULT_BUSY_TIMEOUT_MS}, but if you have changed --detection-ms, that value is the default for a busy master`,
       ).argParser(readCount(1)),
     text: durationText,
   },
@@ -71,7 +71,7 @@ const SETTINGS: { readonly [Name in keyof Values]: Setting<Values[Name]> } = {
     option: () =>
       new Option(
         '--cooldown-ms <ms>',
-        'for how long after an automatic failover a master that merely stops answering is not replaced; 0 turns the cool-down off',
+        'the time after an automatic failover during which pollux does not replace a master that merely stops answering; 0 turns this cool-down off',
       ).argParser(readCount(0)),
     text: durationText,
   },
@@ -99,7 +99,7 @@ export const USES = {
 const useOption = () =>
   new Option(
     '--use <use>',
-    'queue: stop taking writes rather than lose one; cache: lose the newest writes rather than stop. Sets the policy, shortage and time fence that are not given',
+    'a preset for --policy, --on-shortage and --time-fence, which those options override: a queue stops taking writes rather than lose one, and a cache loses its newest writes rather than stop',
   ).choices(USE_NAMES);
 
 export const USE_QUESTION = [

@@ -95,13 +95,16 @@ const programFor = (io: Pick<CliIo, 'stdout' | 'stderr' | 'version'>, json: bool
     )
     .option(
       '--node <url>',
-      'URL of a pollux node, repeatable (default: POLLUX_NODES, else http://127.0.0.1:7400)',
+      'the URL of a pollux node, repeatable (default: POLLUX_NODES, else http://127.0.0.1:7400)',
       collect(readNodeUrl),
     )
-    .option('--token-file <file>', 'file with the token (default: POLLUX_TOKEN or POLLUX_TOKEN_FILE)')
+    .option(
+      '--token-file <file>',
+      'the file with your access token (default: POLLUX_TOKEN or POLLUX_TOKEN_FILE)',
+    )
     .option(
       '--ca-file <file>',
-      "file with the authority of the nodes' certificates (default: POLLUX_CA_FILE)",
+      "the file with the CA certificate that verifies the nodes' certificates (default: POLLUX_CA_FILE)",
     )
     .option('--cluster <name>', 'the cluster that the named groups and topics belong to', DEFAULT_CLUSTER)
     .option('--timeout <seconds>', "how long to wait for each node's answer", readSeconds, 15)

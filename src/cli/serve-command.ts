@@ -9,33 +9,47 @@ export const serveCommand = () =>
     .description('run one node of the tier')
     .requiredOption(
       '--config <file>',
-      'configuration file of this node (see docs/reference/configuration.md)',
+      'the configuration file of this node (see docs/reference/configuration.md)',
     )
-    .option('--rejoin', 'rejoin the tier with an empty data directory, after the old one was lost; use once')
+    .option(
+      '--rejoin',
+      'rejoin the tier with an empty data directory, after the old directory was lost; give this option for one start only',
+    )
     .option('--check', 'check the configuration on this machine, and exit without starting')
     .option(
       '--keep-steering-secret',
-      'accept a weak steeringSecret when creating a new tier, to keep the secret of a former one; use once',
+      'accept a weak redis.steeringSecret for a new tier, so that it can keep the secret of a former tier; give this option only at the first start',
     )
     .option('--auto-declare', 'allow undeclared consumer groups (for development)')
-    .addOption(new Option('--dev', 'as a child of `pollux dev`, take every caller for an admin').hideHelp());
+    .addOption(
+      new Option(
+        '--dev',
+        'treat every caller as an admin; this works only in a child process of `pollux dev`',
+      ).hideHelp(),
+    );
 
 type GlobalOptions = ConnectionOptions & { readonly cluster: string };
 
 export const gatewayCommand = () =>
   new Command<[], Record<never, never>, GlobalOptions>('gateway')
-    .description('run an HTTP gateway, through which any language sends and consumes messages')
+    .description('run an HTTP gateway, through which programs in any language send and consume messages')
     .option('--listen <host:port>', 'the address to listen on', '127.0.0.1:7480')
     .option(
       '--advertise <host:port>',
-      'where other gateways reach this one (default: the address that it listens on)',
+      'the address at which other gateways reach this gateway (default: the address of --listen)',
     )
-    .option('--idc <name>', "this gateway's IDC (default: POLLUX_IDC, or by its address)")
-    .option('--certificate-file <file>', 'serve TLS with this certificate; a renewed file is read again')
-    .option('--key-file <file>', "the certificate's key")
+    .option(
+      '--idc <name>',
+      "the IDC in which this gateway runs (default: POLLUX_IDC, or else the IDC of the gateway's address)",
+    )
+    .option(
+      '--certificate-file <file>',
+      'serve TLS with the certificate in this file; the gateway reloads the file when it is renewed',
+    )
+    .option('--key-file <file>', 'the file with the private key for --certificate-file')
     .option(
       '--brokers-file <file>',
-      "JSON with the SDK's options for the brokers: password, tls, kafka and rocketmq",
+      "a JSON file with the SDK's options for connecting to the brokers: password, tls, kafka and rocketmq",
     );
 
 export const devCommand = () =>
@@ -43,11 +57,14 @@ export const devCommand = () =>
     .description(
       'run three nodes, Redis in two IDCs, a gateway and the console on this machine, without tokens',
     )
-    .argument('[files...]', "applications' files; they are applied again when they are saved")
+    .argument(
+      '[files...]',
+      'the YAML files of applications to apply; each file is applied again whenever you save it',
+    )
     .option('--data <folder>', 'keep the data in this folder (default: a temporary one)')
     .option(
       '--port <number>',
-      "the first node's port; the other ports lie within the next 80",
+      'the HTTP port of the first node; all other listeners use ports up to 80 above it',
       readCount(1_024),
       7_400,
     );

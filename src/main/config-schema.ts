@@ -39,7 +39,9 @@ const site = z.strictObject({
 
 const member = z.strictObject({
   name: name.describe('The name of the node.'),
-  site: name.describe('One of `sites`. A node cannot move to another site.'),
+  site: name.describe(
+    'The site in which the node runs, which must be one of `sites`. A node cannot move to another site.',
+  ),
   peer: address.describe('The address at which the other nodes reach this node.'),
   http: z
     .url({ protocol: /^https?$/, error: 'has to be a URL, such as http://10.1.0.5:7400' })
@@ -55,14 +57,24 @@ const member = z.strictObject({
 });
 
 const listen = z.strictObject({
-  http: address.default('127.0.0.1:7400').describe('The HTTP interface, the console and `/metrics`.'),
+  http: address
+    .default('127.0.0.1:7400')
+    .describe('The address on which the node serves the HTTP interface, the console and `/metrics`.'),
   peer: address
     .default('127.0.0.1:7401')
-    .describe('Traffic between nodes. It is always authenticated, and encrypted with `tls`.'),
-  sentinel: address.optional().describe('Opens the listener for Redis Sentinel clients.'),
+    .describe(
+      'The address on which the node listens for the other nodes. This traffic is always authenticated, and it is encrypted if the section `tls` is set.',
+    ),
+  sentinel: address
+    .optional()
+    .describe(
+      'The address on which the node listens for Redis Sentinel clients. Without it, that listener is off.',
+    ),
   rocketmq: address
     .optional()
-    .describe("Opens the listener that serves as RocketMQ's NameServer and Controller."),
+    .describe(
+      "The address on which the node serves as RocketMQ's NameServer and Controller. Without it, that listener is off.",
+    ),
 });
 
 const consensus = z.strictObject({
@@ -72,21 +84,23 @@ const consensus = z.strictObject({
     .max(60_000)
     .default(500)
     .describe(
-      'A follower starts an election after one to two such timeouts without a leader. Raise it if a message between sites takes longer than 20 ms.',
+      'The election timeout. A follower starts an election when it has not heard from a leader for one to two times this long. Raise the timeout if a message between sites takes longer than 20 ms.',
     ),
   heartbeatIntervalMs: z
     .int()
     .min(5)
     .max(10_000)
     .default(50)
-    .describe("The interval of the leader's heartbeats; at most a third of `electionTimeoutMs`."),
+    .describe(
+      "The interval between the leader's heartbeats. It may be at most a third of `electionTimeoutMs`.",
+    ),
   clockDriftRatio: z
     .number()
     .min(0)
     .max(0.5)
     .default(0.1)
     .describe(
-      "The fraction of an election timeout by which two nodes' clocks may drift apart during one. The leader's lease is shortened to allow for it.",
+      "How far two nodes' clocks may drift apart during one election timeout, as a fraction of that timeout. The leader's lease is shortened to allow for this drift.",
     ),
   entriesBeforeSnapshot: z
     .int()
@@ -97,8 +111,10 @@ const consensus = z.strictObject({
 });
 
 const sentinelUser = z.strictObject({
-  name: name.describe('The user name. Clients that give none are `default`.'),
-  password: secret.optional().describe('Required for every user except `default`.'),
+  name: name.describe('The name of the user. A client that gives no user name is the user `default`.'),
+  password: secret
+    .optional()
+    .describe("The user's password. It is required for every user except `default`."),
   groups: z
     .array(z.string().min(1).max(LIMITS.nameCharacters))
     .min(1)
@@ -115,24 +131,27 @@ const redis = z.strictObject({
   admin: z
     .strictObject({
       username: z.string().min(1).describe('The name of the Redis user.'),
-      password: secret.describe('Its password.'),
+      password: secret.describe('The password of the user that `username` names.'),
     })
     .optional()
     .describe(
-      'The Redis user with which pollux prepares a new server. By default it is `default`, with `applicationPassword`.',
+      'The Redis user as which pollux logs in to prepare a new server. By default, pollux logs in as `default` with `applicationPassword`.',
     ),
   applicationPassword: secret
     .optional()
     .describe("The password of the Redis user `default`. The producers' users get the same password."),
-  tls: z.strictObject(clientTls).optional().describe('Connects to Redis servers with TLS.'),
+  tls: z
+    .strictObject(clientTls)
+    .optional()
+    .describe('With this section, the node connects to Redis servers with TLS.'),
   trustAddresses: flag(
     false,
-    "Sends the logins above, without asking an operator and even without TLS, to a declared address whose server has lost pollux's users.",
+    "If `true`, and the server at a declared address has lost pollux's users, the node logs in there with `admin` or `applicationPassword`, without asking an operator and even without TLS. Whoever listens at that address learns the password.",
   ),
   sentinels: z
     .strictObject({
       username: z.string().min(1).default('default').describe('The name of the Sentinel user.'),
-      password: secret.describe('Its password.'),
+      password: secret.describe('The password of the user that `username` names.'),
     })
     .optional()
     .describe('The login at your existing Sentinels, if they need one. Only `pollux group adopt` uses it.'),
@@ -141,7 +160,9 @@ const redis = z.strictObject({
     .min(10)
     .max(10_000)
     .default(100)
-    .describe('The interval at which this node probes each server of a group under close watch.'),
+    .describe(
+      'The interval at which this node probes each server of a group that is under close watch, for example because something in the group has just changed.',
+    ),
 });
 
 const brokerTls = z
@@ -150,11 +171,11 @@ const brokerTls = z
     caFile: path
       .optional()
       .describe(
-        "The CA certificates that verify the brokers'. Required unless `verifyCertificate` is `false`.",
+        "The CA certificates that verify the brokers' certificates. The file is required unless `verifyCertificate` is `false`.",
       ),
     verifyCertificate: flag(
       true,
-      '`false` accepts every certificate, such as the one that a broker in TLS test mode generates at each start.',
+      'Whether the node verifies the certificates of brokers. With `false`, it accepts every certificate, such as the one that a broker in TLS test mode generates at each start.',
     ),
   })
   .refine(
@@ -180,10 +201,12 @@ const brokerAccess = z.strictObject({
   account: orFalse(
     z.strictObject({
       accessKey: z.string().trim().min(1).max(LIMITS.nameCharacters).describe('The name of the account.'),
-      secretKey: secret.describe('Its secret key.'),
+      secretKey: secret.describe('The secret key of the account.'),
     }),
-  ).describe('The account that signs requests to brokers, for ACL 1.0 and 2.0.'),
-  tls: orFalse(brokerTls).describe('Connects to brokers with TLS.'),
+  ).describe(
+    "The account with which the node signs its requests to brokers that use RocketMQ's ACL 1.0 or 2.0.",
+  ),
+  tls: orFalse(brokerTls).describe('With this section, the node connects to the brokers with TLS.'),
 });
 
 /** Bounds the number of certificate files that are watched for renewals. */
@@ -194,7 +217,9 @@ const listenerTls = z
     mode: z
       .enum(['disabled', 'permissive', 'enforcing'])
       .default('permissive')
-      .describe("As RocketMQ's `tls.server.mode`: `permissive` also accepts plain text."),
+      .describe(
+        "Whether the listener uses TLS, like RocketMQ's `tls.server.mode`. With `permissive`, it accepts both TLS and plain text.",
+      ),
     certificateFile: path.optional().describe("The listener's certificate. Required unless TLS is disabled."),
     keyFile: path.optional().describe('The private key of `certificateFile`, without a passphrase.'),
     caFile: path.optional().describe("The CA certificates that verify clients' certificates."),
@@ -202,7 +227,7 @@ const listenerTls = z
       .enum(['none', 'optional', 'require'])
       .optional()
       .describe(
-        "As RocketMQ's `tls.server.need.client.auth`. The default is `require` with `caFile`, and `none` without.",
+        "Whether clients must present a certificate, like RocketMQ's `tls.server.need.client.auth`. The default is `require` if `caFile` is set, and otherwise `none`.",
       ),
   })
   .refine(
@@ -219,21 +244,21 @@ const rocketmq = z.strictObject({
   operatorRanges: ranges
     .optional()
     .describe(
-      'The addresses that may send administrative requests, such as `mqadmin deleteTopic`. By default all may. An empty list refuses all.',
+      'The addresses that may send administrative requests, such as `mqadmin deleteTopic`. By default, every address may send them. With an empty list, no address may.',
     ),
   brokerRanges: ranges
     .min(1, 'needs a range, or no broker could be failed over')
     .optional()
     .describe(
-      'The node connects to registered brokers only in these ranges, and cannot fail over a broker outside them. By default it connects to all.',
+      'The node connects to registered brokers only in these ranges, and cannot fail over a broker outside them. By default, it connects to brokers at any address.',
     ),
   orderMessageEnable: flag(
     false,
-    'As at a stock name server: routes carry the `orderTopicConf` of ordered topics.',
+    'If `true`, routes carry the `orderTopicConf` of ordered topics, as with the same setting of a RocketMQ NameServer.',
   ),
   deleteTopicWithBrokerRegistration: flag(
     false,
-    'As at a stock name server: a topic leaves the routes when its master registers without it.',
+    'If `true`, a topic is removed from the routes when its master registers without it, as with the same setting of a RocketMQ NameServer.',
   ),
   clientPollMs: z.int().min(0).max(600_000).optional().meta({
     implied: STOCK_POLL_MS,
@@ -242,27 +267,38 @@ const rocketmq = z.strictObject({
   }),
   listenerTls: listenerTls
     .optional()
-    .describe('TLS on the port of `listen.rocketmq`. It replaces `tls` there.'),
+    .describe(
+      'The TLS settings of the RocketMQ listener (`listen.rocketmq`). For that listener, they replace the top-level section `tls`.',
+    ),
   signatures: signaturesSection
     .optional()
-    .describe('Makes the listener check the signatures of ACL 1.0 and 2.0.'),
+    .describe(
+      'With this section, the RocketMQ listener verifies the ACL 1.0 and 2.0 signatures of requests.',
+    ),
   brokers: brokerAccess.optional().describe('The account and TLS settings for requests to brokers.'),
   clusters: z
     .array(
       brokerAccess.extend({
-        name: z.string().trim().min(1).max(LIMITS.nameCharacters).describe('The `brokerClusterName`.'),
+        name: z
+          .string()
+          .trim()
+          .min(1)
+          .max(LIMITS.nameCharacters)
+          .describe('The name of the cluster, as its brokers have it in `brokerClusterName`.'),
       }),
     )
     .max(MOST_BROKER_CLUSTERS)
     .optional()
     .describe(
-      'Overrides `brokers` for single clusters. An omitted section is inherited, and `false` turns it off.',
+      'Settings that override `rocketmq.brokers` for individual clusters. A cluster inherits `account` or `tls` if it omits that section, and turns it off with `false`.',
     ),
 });
 
 const addressRange = z.strictObject({
-  range: z.string().meta({ title: 'address range', description: 'The addresses.' }),
-  idc: name.describe('The IDC that they belong to.'),
+  range: z
+    .string()
+    .meta({ title: 'address range', description: 'A range of addresses of clients or servers.' }),
+  idc: name.describe('The IDC to which the addresses in `range` belong.'),
 });
 
 const backups = z.strictObject({
@@ -274,11 +310,11 @@ const backups = z.strictObject({
 export const configurationSchema = z
   .strictObject({
     node: name.describe(
-      `Which of \`nodes\` this process is. \`\${HOSTNAME}\` takes the name from that environment variable.`,
+      `The name of this node, which must be listed in \`nodes\`. Write \`\${HOSTNAME}\` to take the name from that environment variable.`,
     ),
     join: flag(
       false,
-      'The node joins a running tier after `pollux member add` or `replace`, and never founds one. `nodes` then needs only this node and one other.',
+      'If `true`, the node joins a running tier after `pollux member add` or `replace`, and never creates a new tier. `nodes` then needs only this node and one other.',
     ),
     dataDirectory: path.describe(
       "The directory for the node's Raft log and votes. A node that has lost it needs `pollux member replace`.",
@@ -289,14 +325,20 @@ export const configurationSchema = z
       .min(1)
       .max(LIMITS.tierMembers)
       .describe(
-        'The nodes that found the tier: 1, 3 or 5. After the first `pollux member` change they only say how to find it.',
+        'The 1, 3 or 5 nodes with which the tier is created. Once `pollux member` has changed the membership, this list only tells the node where to find the tier.',
       ),
-    peerSecret: secret.describe('Authenticates the nodes to each other. It must be the same on all nodes.'),
+    peerSecret: secret.describe(
+      'The secret with which the nodes authenticate each other. It must be the same on all nodes.',
+    ),
     listen: listen.prefault({}).describe('The local addresses on which this node listens.'),
     tls: tlsSection.optional().describe('Mutual TLS between the nodes, and TLS at all listeners.'),
     access: accessSection.prefault({}).describe('Who may call the listeners, and how often.'),
     consensus: consensus.prefault({}).describe('The timing of Raft, and the compaction of its log.'),
-    redis: redis.optional().describe('Without this section the node neither watches nor controls Redis.'),
+    redis: redis
+      .optional()
+      .describe(
+        'How the node logs in at Redis servers and probes them. Without this section, the node neither watches nor controls Redis.',
+      ),
     sentinel: z
       .strictObject({
         users: z
@@ -304,7 +346,7 @@ export const configurationSchema = z
           .max(LIMITS.sentinelUsers)
           .default([])
           .describe(
-            'Unless `default` is listed, a client that does not log in sees every group, or none with `access.readsNeedToken`.',
+            'The users who may log in at the Sentinel listener. Unless the user `default` is listed, a client that does not log in sees every group, or no group if `access.readsNeedToken` is set.',
           ),
       })
       .optional()
@@ -319,7 +361,9 @@ export const configurationSchema = z
         services: servicesSection,
       })
       .prefault({})
-      .describe('Alerts to owners, the inspection, and services. It should be the same on all nodes.'),
+      .describe(
+        'The settings of webhooks, probe messages, the weekly report and services. This section should be the same on all nodes.',
+      ),
     console: z
       .strictObject({
         origins: z
@@ -327,7 +371,7 @@ export const configurationSchema = z
           .max(MOST_CONSOLE_ORIGINS)
           .default([])
           .describe(
-            "The URLs at which people open the console, other than the nodes' own, such as a proxy's. Browsers are refused under any other host name.",
+            "Additional URLs at which people open the console, such as the URL of a reverse proxy. The node refuses a browser that uses any host name other than these and the nodes' own.",
           ),
       })
       .nullish()
@@ -336,18 +380,20 @@ export const configurationSchema = z
       .array(addressRange)
       .max(LIMITS.addressRanges)
       .default([])
-      .describe('Gives the IDC of a client or server that does not state one. The longest prefix wins.'),
+      .describe(
+        'Maps addresses to IDCs, for clients and servers that do not state their IDC. If several ranges match, the one with the longest prefix applies.',
+      ),
     operatorToken: secret
       .optional()
       .describe(
-        'The first operator token; it counts only when the tier is founded. By default the founding node generates one, and keeps it in its data directory.',
+        "The tier's first token. This setting is used only when the tier is created. By default, the node that creates the tier generates a token, and keeps it in its data directory.",
       ),
     operatorTokenSha256: z
       .string()
       .regex(/^[0-9a-f]{64}$/, 'has to be 64 hexadecimal digits in lower case')
       .optional()
       .describe(
-        'The SHA-256 of the first token, instead of `operatorToken`, so that no node holds the token itself.',
+        "The SHA-256 hash of the tier's first token. Set it instead of `operatorToken`, so that no node holds the token itself.",
       ),
     backups: backups.optional().describe('With this section the node writes backups on a schedule.'),
     log: z
@@ -355,7 +401,7 @@ export const configurationSchema = z
         level: z
           .enum(['debug', 'info', 'warn', 'error'])
           .default('info')
-          .describe('The lowest level logged.'),
+          .describe('The lowest severity that the node logs.'),
         file: optionalPath.describe('The log file. By default the node logs to standard error.'),
       })
       .prefault({})

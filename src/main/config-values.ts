@@ -54,5 +54,8 @@ export const clientTls = {
     .min(1)
     .optional()
     .describe("The name to expect in every server's certificate. By default it is the server's host."),
-  verifyName: flag(true, '`false` accepts every certificate of the CA, as Redis and RocketMQ themselves do.'),
+  verifyName: flag(
+    true,
+    'Whether the node checks the host name in the certificate of a server. With `false`, it accepts every certificate that the CA has signed, as Redis and RocketMQ themselves do.',
+  ),
 };

@@ -77,25 +77,28 @@ function explain(paint: Paint, name: string): Outcome {
 }
 
 export const alerts: Complete = (command, register) => {
-  const severity = new Option('--severity <severity>', 'only alerts that are at least this severe').choices(
-    SEVERITIES,
-  );
+  const severity = new Option(
+    '--severity <severity>',
+    'list only the alerts that are at least this severe',
+  ).choices(SEVERITIES);
   addDefaultSubcommand(
     command,
     register(
       new Command('list')
         .description('list the active alerts, the most severe first')
         .addOption(severity)
-        .option('--owner <team>', "only alerts of this owner's applications")
-        .option('--application <name>', 'only alerts of this application'),
+        .option('--owner <team>', "list only the alerts of this team's applications")
+        .option('--application <name>', 'list only the alerts of this application'),
       (invocation, { options }) => list(invocation, options),
     ),
   );
   command.addCommand(
     register(
       new Command('explain')
-        .description('explain an alert and its remedy, or list all kinds of alerts; works without a node')
-        .argument('[name]'),
+        .description(
+          'explain an alert and its remedy, or list all kinds of alerts; this needs no running node',
+        )
+        .argument('[name]', 'the name of the alert; if you omit it, all kinds of alerts are listed'),
       async ({ paint }, { positionals: [name] }) =>
         name === undefined ? explainAll(paint) : explain(paint, name),
     ),

@@ -32,7 +32,11 @@ export const allocation: Complete = (command, register) =>
   register(
     command
       .argument('<topic>')
-      .requiredOption('--member <member@idc>', 'a consumer and its IDC, repeatable', collect(readMember))
+      .requiredOption(
+        '--member <member@idc>',
+        'the name of a consumer and its IDC; repeat the option for each consumer',
+        collect(readMember),
+      )
       .option('--consumer-group <name>', 'the consumer group that the members belong to'),
     async ({ ask, cluster, paint }, { positionals: [topic], options: { member, consumerGroup } }) => {
       const answer = await ask(`allocating the queues of ${topic}`, 'allocate', {
@@ -134,30 +138,30 @@ const planCommand = (command: Command) =>
     .option('--leave-idc <idc>', 'assume that all members in this IDC leave, repeatable', collect(String))
     .option(
       '--library',
-      "RocketMQ: assume that all consumers use pollux's Java library (default: those whose client id shows it)",
+      "RocketMQ: assume that all consumers use pollux's Java library (default: each consumer's client id tells whether it does)",
     )
     .option(
       '--strategy <name>',
-      'RocketMQ: allocation strategy of the consumers that do not use the library',
+      "RocketMQ: the allocation strategy of the consumers that do not use pollux's Java library",
       readStrategy,
       'AVG',
     )
     .addOption(
       new Option(
         '--near <rule>',
-        'RocketMQ: assume this near rule for the topic (default: its current rule)',
+        "RocketMQ: assume that the topic has this rule of 'topic near' (default: its current rule)",
       ).choices(TOPIC_NEAR_RULES),
     )
     .option('--zone-mode', 'RocketMQ: assume that all consumers run with rocketmq.zone.mode=true')
     .option(
       '--broker-idc <set=idc>',
-      `for ${NEARBY}: the IDC that the consumers' resolver gives a broker set, repeatable (default: the IDC of its master)`,
+      `for the strategy ${NEARBY}: the IDC that the consumers' resolver gives a broker set, repeatable (default: the IDC of its master)`,
       collect(readBrokerIdc),
     )
     .addOption(new Option('--room <set=idc>').argParser(collect(readBrokerIdc)).hideHelp())
     .option(
       '--consumer-idc <idc>',
-      'for MACHINE_ROOM: an IDC whose queues the consumers read, repeatable (default: their own)',
+      "for the strategy MACHINE_ROOM: an IDC whose queues the consumers read, repeatable (default: each consumer's own IDC)",
       collect((text: string) => text),
     );
 

@@ -33,8 +33,8 @@ const list: Subcommand = (register) =>
   register(
     new Command('list')
       .description('list the applications of all clusters, the least healthy first')
-      .option('--owner <team>', 'only those of this team')
-      .option('--business-line <name>', 'only those of this business line'),
+      .option('--owner <team>', 'list only the applications that this team owns')
+      .option('--business-line <name>', 'list only the applications of this business line'),
     async ({ ask, paint }, { options }) => {
       const answer = await ask('asking for the applications', 'applicationList', { query: options });
       const rows = answer.applications.map((one) => [
@@ -72,23 +72,31 @@ const show: Subcommand = (register) =>
 const exportCommand: Subcommand = (register) =>
   register(
     new Command('export')
-      .description("print an application's file; it may be a new application that adopts what has no owner")
+      .description(
+        "print an application's YAML file, or draft the file of a new application from unowned topics and consumer groups",
+      )
       .argument('<application>')
       .option(
         '--topic <name>',
-        "add the topics without an application that have this name, or match a pattern such as 'hotel_*'; repeatable",
+        "add the unowned topics that match this name, or a pattern such as 'hotel_*', to the file, repeatable",
         collect(String),
       )
       .option(
         '--consumer-group <name>',
-        'add the consumer groups without an application that have this name, or match this pattern; repeatable',
+        'add the unowned consumer groups that match this name or pattern to the file, repeatable',
         collect(String),
       )
-      .option('--unowned', "add all of the cluster's topics and consumer groups that have no application")
+      .option(
+        '--unowned',
+        "add all of the cluster's topics and consumer groups that no application owns to the file",
+      )
       .option('--owner <team>', 'the owner to write into the file')
-      .option('--contact <text>', 'how to reach the owner')
+      .option('--contact <text>', "the owner's contact to write into the file, such as an e-mail address")
       .addOption(
-        new Option('--class <class>', 'the class; S3 for a new application').choices(SERVICE_CLASSES),
+        new Option(
+          '--class <class>',
+          "the application's importance, where S1 is the highest; a new application gets S3 by default",
+        ).choices(SERVICE_CLASSES),
       ),
     (invocation, { positionals: [name], options }) => exportFile(invocation, name, options),
   );
@@ -100,7 +108,7 @@ const remove: Subcommand = (register) =>
         'remove an application; its topics and consumer groups stay, and the topics keep their grants',
       )
       .argument('<application>')
-      .option('--plan', 'show who could use its topics afterwards, and change nothing'),
+      .option('--plan', "only show who could use the application's topics after the removal"),
     async ({ ask, cluster }, { positionals: [name], options }) => {
       if (options.plan) {
         const plan = await ask('making the plan', 'applicationRemovalPlan', about(name, cluster));
@@ -164,8 +172,14 @@ const requireApplication: Subcommand = (register) =>
   register(
     new Command('require')
       .description('refuse new topics and consumer groups that no application declares, in all clusters')
-      .option('--approval', "an owner's new topic also needs an operator's approval")
-      .option('--force', 'do so even if undeclared consumer groups read from Streams; those stop reading'),
+      .option(
+        '--approval',
+        "also require an operator's approval for each topic that an application's owner creates",
+      )
+      .option(
+        '--force',
+        'proceed even if undeclared consumer groups are reading from Redis Streams; those groups then stop reading',
+      ),
     async (invocation, { options: { force, approval } }) =>
       (force ? null : await objectionToRefusing(invocation)) ??
       setPolicy(invocation, { requiresApplication: true, requiresApproval: approval }),
@@ -173,7 +187,9 @@ const requireApplication: Subcommand = (register) =>
 
 const allow: Subcommand = (register) =>
   register(
-    new Command('allow').description('allow topics and consumer groups without an application again'),
+    new Command('allow').description(
+      "undo 'require': allow new topics and consumer groups that no application declares",
+    ),
     (invocation) => setPolicy(invocation, { requiresApplication: false }),
   );
 
@@ -191,7 +207,9 @@ const webhookSecret: Subcommand = (register) =>
 const webhookTest: Subcommand = (register) =>
   register(
     new Command('webhook-test')
-      .description("send a test message to an application's webhook, or without a name to the operators'")
+      .description(
+        "send a test message to an application's webhook, or to the operators' webhook if you name no application",
+      )
       .argument('[application]'),
     async ({ ask, cluster }, { positionals: [application] }) => {
       const answer = await ask('sending a test message', 'webhookTest', {

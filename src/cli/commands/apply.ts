@@ -15,11 +15,14 @@ import { heldWarnings } from './backlog.ts';
 
 const applyCommand = (command: Command) =>
   command
-    .argument('<file>', "the application's YAML file; - is standard input")
+    .argument('<file>', "the application's YAML file; give - to read standard input")
     .option('--plan', 'show the changes as a diff, and change nothing')
     .addOption(detailedExitCodeOption())
-    .option('--request <reason>', "if the apply needs somebody else's consent, leave it as a request")
-    .option('--environment <name>', "only this one of the file's environments, repeatable", collect(String))
+    .option(
+      '--request <reason>',
+      "if the changes need the consent of a topic's owner or of an operator, store them as a request for approval, with this reason",
+    )
+    .option('--environment <name>', 'apply only this environment of the file, repeatable', collect(String))
     .option(
       '--remove-topic <name>',
       'remove a topic that the file no longer lists, repeatable',
@@ -32,12 +35,12 @@ const applyCommand = (command: Command) =>
     )
     .option(
       '--remove-grant <grant>',
-      'withdraw an approved grant, such as payments:read:billing, repeatable',
+      'withdraw a grant that was given by approving a request, written as TOPIC:USE:APPLICATION, such as payments:read:billing; repeatable',
       collect(readGrant),
     )
     .addHelpText(
       'after',
-      '\nThe operator token of an environment is in POLLUX_TOKEN_OF_<ENVIRONMENT>, such as POLLUX_TOKEN_OF_PRODUCTION.\nAt a terminal, apply asks before it moves a topic away from Kafka or RocketMQ; with </dev/null it does not.',
+      '\nThe token for each environment is read from the variable POLLUX_TOKEN_OF_<ENVIRONMENT>, such as POLLUX_TOKEN_OF_PRODUCTION.\nAt a terminal, apply asks for confirmation before it moves a topic away from Kafka or RocketMQ. Add </dev/null to skip the question.',
     );
 
 type Options = OptionsOf<typeof applyCommand>;

@@ -15,18 +15,18 @@ type Options = OptionsOf<typeof withTerms>;
 
 const withScope = (command: Command) =>
   command
-    .addOption(new Option('--all', 'the whole tier').conflicts(['idc', 'group']))
+    .addOption(new Option('--all', 'the pause covers the whole tier').conflicts(['idc', 'group']))
     .addOption(
       new Option(
         '--idc <idc>',
-        'groups whose master is in this IDC, and promotions of slaves there',
+        'the pause covers the groups whose master is in this IDC, and the promotion of any slave in this IDC',
       ).conflicts('group'),
     )
-    .option('--group <name>', 'one broker group or RocketMQ broker set');
+    .option('--group <name>', 'the pause covers this broker group or RocketMQ broker set');
 
 const withTerms = (command: Command) =>
   withScope(command)
-    .option('--reason <text>', 'why; shown in the status and the console')
+    .option('--reason <text>', 'the reason for the pause, which the status and the console show')
     .option('--for <duration>', 'resume automatically after this time, such as 90s, 30m or 2h', readDuration);
 
 async function inScope(
@@ -45,7 +45,11 @@ const pauseCommand: Subcommand = (register) =>
 
 const resumeCommand: Subcommand = (register) =>
   register(
-    withScope(new Command('resume').description('lift the pause that was set with the same scope')),
+    withScope(
+      new Command('resume').description(
+        'resume automatic failover; give the same --all, --idc or --group as for the pause',
+      ),
+    ),
     (invocation, { options }) => inScope(options, (scope) => resume(invocation, scope)),
   );
 

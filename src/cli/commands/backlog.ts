@@ -158,9 +158,11 @@ function unreadQueuesText(paint: Paint, backlogs: readonly BacklogAnswer[]): str
 const backlogList: Subcommand = (register) =>
   register(
     new Command('list')
-      .description("show each topic's messages and each consumer group's backlog (the default)")
-      .argument('[topic]')
-      .option('--consumer-group <name>', 'only this consumer group'),
+      .description(
+        "show how many messages each topic holds, and each consumer group's backlog (the default subcommand)",
+      )
+      .argument('[topic]', 'show only this topic')
+      .option('--consumer-group <name>', 'show only the backlog of this consumer group'),
     async (invocation, { positionals: [topic], options: { consumerGroup } }) => {
       const answer = orFail(await askForBacklogs(invocation, { topic, consumerGroup }));
       const { backlogs } = answer;

@@ -39,7 +39,7 @@ export const backup: Complete = (command, register) => {
     .argument('<file>', 'the file to write; an earlier backup there is replaced')
     .option(
       '--allow-stale',
-      'accept a backup from a node without a majority, which may lack the latest changes',
+      'accept a backup from a node that cannot reach a majority of the nodes; such a backup may lack the latest changes',
     );
   register(declared, async ({ connection, paint, progress }, { positionals: [file], options }) => {
     const answer = orFail(
@@ -59,12 +59,12 @@ const restoreCommand = (command: Command) =>
   command
     .argument('<file>', 'a backup of this tier, or of a lost tier that this one replaces')
     .addOption(new Option('--plan', 'only show what would be done (default)').conflicts('apply'))
-    .option('--apply', 'apply the plan')
-    .option('--topic <name>', 'only this topic, repeatable', collect(String))
+    .option('--apply', 'carry out the restore, instead of only showing its plan')
+    .option('--topic <name>', 'restore only this topic, repeatable', collect(String))
     .option('--overwrite', 'also overwrite key-values, rules and settings that differ from the backup')
     .option(
       '--epoch <number>',
-      "when replacing a lost tier, continue above this epoch (default: derived from the node's clock)",
+      "when this tier replaces a lost one, number new epochs above this number (default: derived from the node's clock)",
       readCount(1),
     );
 

@@ -26,7 +26,7 @@ const brokerSetElect: Subcommand = (register) =>
       .argument('<name>')
       .requiredOption(
         '--to <id>',
-        'id of the broker, which must be in the sync state set unless --unsafe is given',
+        'the id of the broker to elect, which must be in the sync state set unless --unsafe is given',
         readCount(1),
       )
       .option('--unsafe', 'accept the loss of messages that only members of the sync state set hold'),
@@ -131,8 +131,10 @@ function electionText(paint: Paint, record: BrokerSetRecordAnswer): string {
 const brokerSetElection: Subcommand = (register) =>
   register(
     new Command('election')
-      .description('show one election: what each node observed, the candidates, and the timed steps')
-      .argument('<record>'),
+      .description(
+        'show one election: what each node observed, the candidates for master, and how long each step took',
+      )
+      .argument('<record>', "the id of the election, from the column RECORD of 'broker-set history'"),
     async ({ ask, paint }, { positionals: [id] }) => {
       const answer = await ask(`asking for ${id}`, 'brokerSetHistoryGet', { parameters: { id } });
       return done(answer, electionText(paint, answer));
@@ -144,8 +146,8 @@ const brokerSetHistory: Subcommand = (register) =>
   register(
     new Command('history')
       .description('list the elections of broker sets, newest first')
-      .argument('[name]', 'only the elections of this broker set')
-      .option('--limit <count>', 'maximum number of entries', readCount(1), 20),
+      .argument('[name]', 'list only the elections of this broker set')
+      .option('--limit <count>', 'the maximum number of entries to list', readCount(1), 20),
     async ({ ask, paint }, { positionals: [name], options: { limit } }) => {
       const answer = await ask('asking for the history', 'brokerSetHistory', {
         query: { limit: String(limit), ...(name === undefined ? {} : { brokerSet: name }) },
@@ -224,23 +226,23 @@ function changeText({ policy, onShortage, detectionMs, uncleanElection }: Change
 const brokerSetSet: Subcommand = (register) =>
   register(
     new Command('set')
-      .description("change a broker set's policy, detection time or unclean election")
+      .description("change a broker set's policy or detection time, or allow unclean elections")
       .argument('<name>')
       .addOption(
         new Option(
           '--policy <policy>',
-          "cross-idc keeps a member outside the master's IDC in the sync state set; all accepts whatever set the master reports",
+          "cross-idc keeps a broker from outside the master's IDC in the sync state set; all accepts any sync state set that the master reports",
         ).choices(BROKER_SET_POLICIES),
       )
       .addOption(
         new Option(
           '--on-shortage <action>',
-          "when the last member outside the master's IDC would leave the sync state set: block writes, or degrade to one IDC",
+          "what happens when the last broker outside the master's IDC would leave the sync state set: block stops writes, and degrade continues with one IDC",
         ).choices(ON_SHORTAGE),
       )
       .option(
         '--detection-ms <ms>',
-        'how long a master may be silent before it is suspected; at least three heartbeat periods apply',
+        'how long a master may be silent before it is suspected to be down; pollux always waits at least three heartbeat periods',
         readCount(1),
       )
       .addOption(

@@ -21,7 +21,7 @@ type Options = { readonly consumerGroup?: string; readonly queues?: boolean };
 export const clients: Complete = (command, register) =>
   register(
     command
-      .option('--consumer-group <name>', 'only the members of this consumer group')
+      .option('--consumer-group <name>', 'list only the members of this consumer group')
       .option('--queues', 'also show which queues each member reads'),
     async ({ ask, cluster, paint }, { options }) => {
       const query = { cluster, consumerGroup: options.consumerGroup };

@@ -24,11 +24,14 @@ type Options = OptionsOf<typeof withScope>;
 const withScope = (command: Command, waitsUntil: string) =>
   command
     .argument('<consumer-group>')
-    .addOption(new Option('--idc <idc>', 'only the members in this IDC').conflicts('member'))
-    .option('--member <name>', 'only the members with this name')
+    .addOption(new Option('--idc <idc>', 'the pause covers only the members in this IDC').conflicts('member'))
+    .option('--member <name>', 'the pause covers only the members with this name')
     .option('--wait', `wait until ${waitsUntil}`)
     .addOption(
-      new Option('--wait-seconds <seconds>', 'maximum time to wait; implies --wait')
+      new Option(
+        '--wait-seconds <seconds>',
+        'the maximum time to wait for the members; this option implies --wait',
+      )
         .argParser(readSeconds)
         .default(300)
         .implies({ wait: true }),
@@ -103,8 +106,10 @@ function outcomeOf(paint: Paint, committed: Committed, shown: string, finding: F
 export const pause: Subcommand = (register) =>
   register(
     withScope(new Command('pause'), 'the last handler of the paused members has ended')
-      .description('stop all or some members from reading; the remaining members take over their queues')
-      .option('--reason <text>', 'why; shown with the pause'),
+      .description(
+        'stop all or some members of a consumer group from reading; the remaining members take over their queues',
+      )
+      .option('--reason <text>', 'the reason for the pause, which is shown together with it'),
     async (invocation, { positionals: [consumerGroup], options }) => {
       const { ask, cluster, paint, progress } = invocation;
       const scope = scopeOf(options);
@@ -130,7 +135,7 @@ export const pause: Subcommand = (register) =>
 export const resume: Subcommand = (register) =>
   register(
     withScope(new Command('resume'), 'the members read their queues')
-      .description('lift the pause that was set with the same --idc or --member')
+      .description('let paused members read again; give the same --idc or --member as for the pause')
       .addOption(new Option('--all', 'lift every pause of the group').conflicts(['idc', 'member'])),
     async (invocation, { positionals: [consumerGroup], options }) => {
       const { ask, cluster, paint, progress } = invocation;

@@ -18,7 +18,7 @@ const DIRECTIONS = {
     verb: 'consumer-group rewind',
     endpoint: 'consumerGroupRewind',
     description:
-      'move a consumer group back to a time, so that messages are delivered again; never skips any',
+      "move a consumer group's position back to a time, so that messages are delivered again; a rewind never skips a message",
     column: 'DELIVERED AGAIN',
     planned: 'would be delivered again',
     done: 'to be delivered again',
@@ -27,7 +27,8 @@ const DIRECTIONS = {
   skip: {
     verb: 'consumer-group skip',
     endpoint: 'consumerGroupSkip',
-    description: 'move a consumer group forward to a time, skipping older messages; never repeats any',
+    description:
+      "move a consumer group's position forward to a time, so that older messages are not delivered; a skip never repeats a message",
     column: 'SKIPPED',
     planned: 'would be skipped',
     done: 'skipped',
@@ -65,7 +66,7 @@ const commandOf =
         )
         .option(
           '--topic <topic>',
-          'only this topic, repeatable (default: all topics that the group reads)',
+          'move the position only in this topic, repeatable (default: all topics that the group reads)',
           (text, earlier: string[] = []) => [...earlier, ...text.split(/\s*,\s*/)],
         )
         .option('--plan', 'only count the affected messages of each queue; change nothing')

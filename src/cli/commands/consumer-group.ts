@@ -42,7 +42,7 @@ function withSettings(command: Command) {
   return command
     .option(
       '--topic <topic>',
-      'a topic that the group reads, repeatable; its backlog is counted, and on Streams its messages are kept, even before a member starts',
+      "a topic that the group reads, repeatable; even before a member starts, pollux counts the group's backlog, and on Redis Streams keeps the messages for it",
       // The list is false after `--no-topic`.
       (text, earlier: string[] | false | undefined): string[] | false => [
         ...(earlier || []),
@@ -51,28 +51,28 @@ function withSettings(command: Command) {
     )
     .option(
       '--max-attempts <count>',
-      `attempts before a message becomes a dead letter (default: ${maxAttempts})`,
+      `the number of delivery attempts before a message becomes a dead letter (default: ${maxAttempts})`,
       count,
     )
     .option(
       '--first-retry <duration>',
-      `delay after the first failure; it doubles each time (default: ${exactDurationText(firstRetryMs)})`,
+      `the delay before a failed message is first retried; the delay doubles with each further failure (default: ${exactDurationText(firstRetryMs)})`,
       duration,
     )
     .option(
       '--longest-retry <duration>',
-      `maximum delay between attempts (default: ${exactDurationText(longestRetryMs)})`,
+      `the maximum delay between two attempts (default: ${exactDurationText(longestRetryMs)})`,
       duration,
     )
     .addOption(
       new Option(
         '--when-ordered <choice>',
-        'after the last attempt on an ordered queue: wait (the default) keeps retrying, put-aside makes a dead letter and continues',
+        'what happens when a message of an ordered queue fails its last attempt: wait (the default) keeps retrying it, and put-aside makes it a dead letter and continues',
       ).choices(['wait', 'put-aside']),
     )
     .option(
       '--max-in-flight <count>',
-      "maximum concurrent handlers per member, or 'none' for no limit",
+      "the maximum number of messages that each member handles concurrently, or 'none' for no limit",
       orUnset(readCount(1), ...NO_LIMIT),
     );
 }
@@ -111,10 +111,10 @@ const set: Subcommand = (register) =>
     extend(withOwnerChange(new Command('set')), withSettings)
       .description('change a consumer group; omitted settings keep their values')
       .argument('<consumer-group>')
-      .option('--no-topic', 'remove all declared topics')
+      .option('--no-topic', 'clear the list of topics that the group is declared to read')
       .addHelpText(
         'after',
-        "\n--topic replaces all topics of the group. 'default' in place of a count or duration resets it.",
+        "\n--topic replaces all topics of the group. 'default' in place of a count or duration resets that setting.",
       ),
     async ({ ask, cluster }, { positionals: [consumerGroup], options }) => {
       const body = ifAnySet({ ...ownerChangeOf(options), ...settingsFrom(options, inChange) });
@@ -341,7 +341,11 @@ async function adoptAll(invocation: Invocation, { owner, label = [] }: OwnerOpti
 
 const adopt: Subcommand = (register) =>
   register(
-    withOwner(new Command('adopt').description("declare all groups that 'list' shows as not declared")),
+    withOwner(
+      new Command('adopt').description(
+        "declare all consumer groups that 'consumer-group list' shows as not declared",
+      ),
+    ),
     (invocation, { options }) => adoptAll(invocation, options),
   );
 
@@ -372,7 +376,10 @@ const undeclared: Subcommand = (register) =>
           'allow',
         ]),
       )
-      .option('--force', 'refuse undeclared groups even if some exist; those stop reading'),
+      .option(
+        '--force',
+        'refuse undeclared consumer groups even if some are in use; those groups then stop reading',
+      ),
     async (invocation, { positionals: [policy], options: { force = false } }) => {
       const { ask } = invocation;
       const refusesUndeclared = policy === 'refuse';

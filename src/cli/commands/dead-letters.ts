@@ -63,11 +63,11 @@ const list: Subcommand = (register) =>
       .argument('[consumer-group]')
       .option(
         '--limit <count>',
-        `maximum number of entries, up to ${DEAD_LETTERS_PER_REQUEST}`,
+        `the maximum number of dead letters to list, up to ${DEAD_LETTERS_PER_REQUEST}`,
         readCount(1),
         50,
       )
-      .option('--after <id>', 'continue the list after this dead letter'),
+      .option('--after <id>', 'continue the list after the dead letter with this id'),
     async (invocation, { positionals: [topic, consumerGroup], options: { limit, after } }) => {
       if (topic === undefined || consumerGroup === undefined) return overview(invocation, topic);
       const { ask, cluster, paint } = invocation;
@@ -91,11 +91,17 @@ const list: Subcommand = (register) =>
   );
 
 const ofSubscription = (name: string, description: string) =>
-  new Command(name).description(description).argument('<topic>').argument('<consumer-group>');
+  new Command(name)
+    .description(description)
+    .argument('<topic>', 'the name of the topic')
+    .argument('<consumer-group>', 'the name of the consumer group');
 
 const show: Subcommand = (register) =>
   register(
-    ofSubscription('show', 'show a dead letter with its failure reason and its body').argument('<id>'),
+    ofSubscription('show', 'show a dead letter with its failure reason and its body').argument(
+      '<id>',
+      "the id of the dead letter, as 'dead-letters list' shows it",
+    ),
     async ({ ask, cluster, paint }, { positionals: [topic, consumerGroup, id] }) => {
       const letter = await ask(`reading ${id}`, 'deadLetterGet', {
         parameters: { topic, consumerGroup, id },
@@ -167,8 +173,8 @@ const settling =
   (register) =>
     register(
       ofSubscription(name, description)
-        .argument('[id...]')
-        .option('--all', 'all dead letters of this consumer group on this topic'),
+        .argument('[id...]', "the ids of the dead letters, as 'dead-letters list' shows them")
+        .option('--all', 'select all dead letters of this consumer group on this topic'),
       async (invocation, { positionals: [topic, consumerGroup, ids], options: { all = false } }) => {
         const hasIds = ids.length > 0;
         if (all === hasIds) return failed('usage', 'give either ids of dead letters or --all');

@@ -163,15 +163,15 @@ const exportReport: Subcommand = (register) =>
   register(
     new Command('report')
       .description(
-        "print or export a drill's report: gaps in writes, losses, and predicted against actual times",
+        "print or export a drill's report: how long writes were interrupted, what was lost, and the predicted and actual times",
       )
       .argument('[id]', "the drill's id (default: the newest drill)")
       .option(
         '--format <format>',
-        `${FORMAT_NAMES}; html is one page with plots (default: by the extension of --output, else text)`,
+        `the format of the report: ${FORMAT_NAMES}; html is one page with plots (default: chosen by the extension of --output, else text)`,
         readFormat,
       )
-      .option('-o, --output <file>', 'write the report to this file, replacing it'),
+      .option('-o, --output <file>', 'write the report to this file; an existing file is replaced'),
     async (invocation, { positionals: [named], options: { format, output = '-' } }) => {
       const { ask, paint } = invocation;
       const render =

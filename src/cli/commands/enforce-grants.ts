@@ -9,10 +9,23 @@ import { table } from '../terminal.ts';
 export const enforceGrants: Subcommand = (register) =>
   register(
     new Command('enforce-grants')
-      .description("let applications use another one's topic only with its grant; this asks the running tier")
-      .option('--plan', 'list the uses that would end, and the lines that would allow them')
-      .option('--force', 'enforce the grants although uses end')
-      .addOption(new Option('--off', 'open all topics again').conflicts(['plan', 'force'])),
+      .description(
+        "let an application use another application's topic only with the owner's grant; this changes the running tier, not a configuration file",
+      )
+      .option(
+        '--plan',
+        'only list the applications that would lose access to a topic, and the YAML lines that would grant it',
+      )
+      .option(
+        '--force',
+        'enforce grants even if that locks out applications that use a topic without a grant',
+      )
+      .addOption(
+        new Option(
+          '--off',
+          "stop enforcing grants, so that applications can use each other's topics again",
+        ).conflicts(['plan', 'force']),
+      ),
     async ({ ask, paint }, { options: { plan = false, force = false, off = false } }) => {
       const answer = await ask('comparing uses and grants', 'grantPolicySet', {
         body: { isEnforced: !off, plan, force },

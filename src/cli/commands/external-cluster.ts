@@ -17,7 +17,9 @@ function readPlaced(text: string): Placed {
 
 const list: Subcommand = (register) =>
   register(
-    new Command('list').description('list the external clusters, and check each from the node that answers'),
+    new Command('list').description(
+      'list the external clusters; the node that answers also checks its connection to each of them',
+    ),
     async ({ ask, cluster, paint }) => {
       const answer = await ask('checking the clusters', 'externalClusterList', { query: { cluster } });
       const { externalClusters } = answer;
@@ -44,11 +46,11 @@ const set: Subcommand = (register) =>
   register(
     new Command('set')
       .description('declare an external cluster, or replace its addresses')
-      .argument('<name>')
-      .addArgument(new Argument('<kind>').choices(['kafka', 'rocketmq']))
+      .argument('<name>', 'the name of the external cluster')
+      .addArgument(new Argument('<kind>', 'the kind of its brokers').choices(['kafka', 'rocketmq']))
       .requiredOption(
         '--address <host:port@idc>',
-        "one of Kafka's brokers, or of RocketMQ's gRPC proxies; repeatable",
+        'the address and IDC of a Kafka broker or of a RocketMQ gRPC proxy, repeatable',
         collect(readPlaced),
       )
       .option(
@@ -65,7 +67,9 @@ const set: Subcommand = (register) =>
 
 const remove: Subcommand = (register) =>
   register(
-    new Command('remove').description('forget an external cluster that carries no topic').argument('<name>'),
+    new Command('remove')
+      .description('remove the declaration of an external cluster that no topic uses')
+      .argument('<name>', 'the name of the external cluster'),
     async ({ ask, cluster }, { positionals: [name] }) => {
       const answer = await ask(`removing ${name}`, 'externalClusterRemove', {
         parameters: { name },

@@ -23,23 +23,24 @@ import { facts, lineList, type Paint, section, table } from '../terminal.ts';
 
 const flowsCommand = (command: Command) =>
   command
-    .argument('[topic]')
+    .argument('[topic]', 'show only this topic')
     .option(
       '--consumer-group <name>',
-      'only this consumer group; with a topic, show its queues and its last hour',
+      'show only this consumer group; if you also name a topic, show each queue and the last hour of the backlog',
     )
     .option(
       '--details',
       "with a topic and a consumer group: also ask the brokers for the offsets, and the members' subscriptions and versions",
     )
-    .option('--application <name>', 'only what this application owns')
-    .option('--owner <team>', 'only what this team owns')
-    .option('--business-line <name>', 'only what this business line owns')
-    .option('--limit <count>', 'maximum number of rows', readCount(1))
+    .option('--application <name>', 'show only the rows that belong to this application')
+    .option('--owner <team>', 'show only the rows that belong to this team')
+    .option('--business-line <name>', 'show only the rows that belong to this business line')
+    .option('--limit <count>', 'the maximum number of rows to show', readCount(1))
     .addOption(
-      new Option('--rates', "show the topics' rates of writes instead, and each queue's share").conflicts(
-        'consumerGroup',
-      ),
+      new Option(
+        '--rates',
+        "instead of backlogs, show each topic's write rate, and each queue's share of the writes",
+      ).conflicts('consumerGroup'),
     );
 
 type Options = OptionsOf<typeof flowsCommand>;

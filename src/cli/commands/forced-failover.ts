@@ -49,7 +49,7 @@ export function failoverPlanText(
 export const serverResync: Complete = (command, register) =>
   register(
     command
-      .argument('<group>')
+      .argument('<group>', 'the name of the broker group')
       .argument(
         '<server-id>',
         'a server that pollux keeps detached because it may hold writes that the master lacks',

@@ -20,17 +20,23 @@ export const groupAccess: Subcommand = (register) =>
   forGroups(register, SCOPES.redis)(
     extend(
       new Command('access')
-        .description("change a running group's login or certificates, or move it to TLS; try --plan first")
+        .description(
+          'change the login or the certificates with which pollux connects to a running group, or switch the group to TLS; try --plan first',
+        )
         .argument('<group>'),
       withAccessOptions,
     )
       .option(
         '--port <[id=]port>',
-        'the port at which pollux and the slaves reach the servers, repeatable; clients keep theirs',
+        'the port at which pollux and the slaves reach the servers; with ID=, it applies to one server; the port for clients does not change; repeatable',
         collect(readPort),
       )
-      .option('--announce-port <[id=]port>', 'the port that clients are given, repeatable', collect(readPort))
-      .option('--plan', 'only check the change, and show the addresses after it'),
+      .option(
+        '--announce-port <[id=]port>',
+        'the server port that pollux announces to clients; with ID=, it applies to one server; repeatable',
+        collect(readPort),
+      )
+      .option('--plan', 'only check the change, and show the addresses that the servers would have'),
     async ({ ask, cluster, paint }, { positionals: [group], options }) => {
       const body = {
         access: await readAccess(options),

@@ -197,7 +197,7 @@ export type GroupTerms = AccessOptions & {
 export const alignOption = () =>
   new Option(
     '--align-settings',
-    "copy the master's Redis settings to the other servers, in memory and in their files",
+    "copy the master's Redis settings to the other servers, both at run time and into their configuration files",
   );
 
 /**
@@ -271,7 +271,10 @@ const addCommand = () =>
         collect(readReplica),
       )
       .addOption(
-        new Option('--kind <kind>', 'Redis servers, or brokers that report by HTTP heartbeat')
+        new Option(
+          '--kind <kind>',
+          'the kind of servers: redis for Redis, or http for brokers that send HTTP heartbeats',
+        )
           .choices(['redis', 'http'])
           .default('redis'),
       ),
@@ -284,7 +287,12 @@ const addCommand = () =>
     .option('--watch-only', 'only monitor the group while something else manages it; no server is changed')
     .option('--plan', 'only show what would change on each server, and which failures the layout survives')
     .option('--no-wait', 'do not wait until the group is active')
-    .option('--wait-seconds <seconds>', 'maximum time to wait until the group is active', readCount(1), 60);
+    .option(
+      '--wait-seconds <seconds>',
+      'the maximum time to wait until the group is active',
+      readCount(1),
+      60,
+    );
 
 type Options = OptionsOf<typeof addCommand> & GroupTerms;
 

@@ -149,11 +149,11 @@ const adoptCommand = () =>
       .description('take over masters from Redis Sentinel without restarting any server; try --plan first')
       .requiredOption(
         '--sentinel <host:port>',
-        'address of one Sentinel; the others are discovered through it',
+        'the address of one Sentinel; pollux discovers the other Sentinels through it',
       )
       .option(
         '--master <name>',
-        "a master's name at the Sentinels, repeatable (default: all masters)",
+        'the name under which the Sentinels monitor a master that is to be taken over, repeatable (default: all masters)',
         collect((text) => text),
       )
       .option(
@@ -163,7 +163,7 @@ const adoptCommand = () =>
       )
       .option(
         '--site <address=idc>',
-        "the IDC of a server (HOST:PORT) or host (HOST), repeatable (default: by the address ranges in the nodes' configuration)",
+        "the IDC of a server (HOST:PORT) or of a host (HOST), repeatable (default: looked up in addressRanges of the nodes' configuration)",
         collect(readPlace),
       ),
     (command) => withGroupTerms(command, 'change'),
@@ -172,14 +172,22 @@ const adoptCommand = () =>
       '--logins-from <file>',
       "take each master's login from the auth-pass and auth-user lines of a Sentinel's configuration file",
     )
-    .option('--details', `show the whole plan of each master, even for more than ${DETAILED_PLANS}`)
+    .option(
+      '--details',
+      `show the whole plan of each master, even if there are more than ${DETAILED_PLANS} masters`,
+    )
     .option('--watch-only', 'only monitor the masters; the Sentinels stay in control and are not changed')
     .option(
       '--plan',
       'only show what would change on servers and Sentinels, and which failures the layout survives',
     )
     .option('--no-wait', 'do not wait until each group is active')
-    .option('--wait-seconds <seconds>', 'maximum time to wait for each group', readCount(1), 60)
+    .option(
+      '--wait-seconds <seconds>',
+      'the maximum time to wait until each group is active',
+      readCount(1),
+      60,
+    )
     .addHelpText(
       'after',
       `\n${BOTH_LISTS.join('\n')}\nAn omitted setting comes from the watched group, from the Sentinels, or from the defaults of 'group add'.`,

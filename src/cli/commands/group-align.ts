@@ -31,7 +31,7 @@ const alignCommand = () =>
     .option('--plan', 'only show what would change on each server')
     .option(
       '--wait-seconds <seconds>',
-      'maximum time to wait until the slaves have rewritten their configuration files',
+      'the maximum time to wait until the slaves have rewritten their configuration files',
       readCount(1),
       FILES_WAIT_SECONDS,
     );

@@ -29,7 +29,7 @@ const applyCommand = () =>
     .description(
       'declare the broker groups of a file, and change their settings and servers to match it; try --plan first',
     )
-    .argument('<file>', 'the YAML file; - is standard input')
+    .argument('<file>', 'the YAML file that declares the groups; give - to read standard input')
     .option('--plan', 'show the changes, and change nothing')
     .addOption(detailedExitCodeOption())
     .option(
@@ -39,7 +39,7 @@ const applyCommand = () =>
     )
     .option(
       '--remove-group <name>',
-      'release this group, which the file no longer lists; repeatable',
+      'stop managing this group, which the file no longer lists; repeatable',
       collect(String),
     );
 

@@ -22,9 +22,14 @@ function stateText({ master, minimumSlaves, goodSlaves }: AnswerOf<'groupLiftFen
 export const groupLiftFence: Subcommand = (register) =>
   forGroups(register, SCOPES.managedRedis, { stops: false })(
     new Command('lift-fence')
-      .description('while the nodes have no majority: let the master take writes although slaves are missing')
+      .description(
+        "lift a master's time fence, so that it takes writes although slaves are missing; this is for times when the pollux nodes have no majority",
+      )
       .argument('<group>')
-      .option('--unsafe', 'do it, and accept that these writes can be lost; else only show what is given up'),
+      .option(
+        '--unsafe',
+        "lift the fence, and accept that the master's new writes can be lost; without this option, the command only explains the risks",
+      ),
     async ({ ask, cluster }, { positionals: [group], options: { unsafe = false } }) => {
       const answer = await ask(`asking the master of ${group}`, 'groupLiftFence', {
         parameters: { group },

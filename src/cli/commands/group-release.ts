@@ -244,18 +244,18 @@ export const groupRelease: Subcommand = (register) =>
     new Command('release')
       .alias('remove')
       .description(
-        "stop managing a group, and undo pollux's changes on its servers; keeps their data; refused while topics use the group; try --plan first",
+        "stop managing a group that no topic uses, and undo pollux's changes on its servers; the servers keep their data; try --plan first",
       )
       .argument('<group>')
       .option('--plan', 'only show what would change on each server')
       .option(
         '--to-sentinels',
-        'then make the Sentinels that it came from monitor it again, with their former settings and its password',
+        "hand the group back to the Sentinels from which it was adopted, with their former settings and the group's password",
       )
       .addOption(
         new Option(
           '--forget',
-          'after a release: stop trying to restore servers that are permanently gone',
+          "for a group that is already released: stop trying to undo pollux's changes on servers that are permanently gone",
         ).conflicts(['plan', 'toSentinels']),
       ),
     (invocation, { positionals: [group], options: { plan = false, forget, toSentinels } }) => {

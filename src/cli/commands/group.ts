@@ -25,7 +25,7 @@ const groupList: Subcommand = (register) =>
   register(
     new Command('list')
       .description('list the groups of the cluster')
-      .addOption(labelOption('only the groups')),
+      .addOption(labelOption('list only the groups')),
     async ({ client, cluster, paint, progress }, { options: { label } }) => {
       const answer = orFail(await progress.during('asking for the groups', listGroups(client, cluster)));
       const { stale } = answer;
@@ -81,7 +81,12 @@ const groupTake: Subcommand = (register) =>
       .addOption(alignOption())
       .option('--plan', 'only show what would change on each server, and which failures the layout survives')
       .option('--no-wait', 'do not wait until the group is active')
-      .option('--wait-seconds <seconds>', 'maximum time to wait until the group is active', readCount(1), 60),
+      .option(
+        '--wait-seconds <seconds>',
+        'the maximum time to wait until the group is active',
+        readCount(1),
+        60,
+      ),
     async (invocation, { positionals: [name], options }) => {
       const { ask, client, cluster } = invocation;
       const { preferredMaster = null, plan = false, ...waiting } = options;

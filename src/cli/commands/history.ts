@@ -14,7 +14,7 @@ const historyChanges: Subcommand = (register) =>
       .description(
         "list operators' changes, newest first: pauses of automation, settings, tokens and acknowledgements",
       )
-      .option('--limit <count>', 'maximum number of entries', readCount(1), 20),
+      .option('--limit <count>', 'the maximum number of entries to list', readCount(1), 20),
     async ({ ask, paint }, { options: { limit } }) => {
       const answer = await ask('asking for the changes', 'changeList', { query: { limit: String(limit) } });
       const { changes } = answer;
@@ -115,8 +115,8 @@ const historyList: Subcommand = (register) =>
   register(
     new Command('list')
       .description('list failovers, switchovers and suspected failures, newest first')
-      .option('--group <name>', 'only records of this group')
-      .option('--limit <count>', 'maximum number of entries', readCount(1), 20),
+      .option('--group <name>', 'list only the records of this group')
+      .option('--limit <count>', 'the maximum number of entries to list', readCount(1), 20),
     async ({ ask, cluster, paint }, { options: { group, limit } }) => {
       const answer = await ask('asking for the history', 'historyList', {
         query: { cluster, limit: String(limit), ...(group === undefined ? {} : { group }) },
@@ -141,8 +141,10 @@ const historyList: Subcommand = (register) =>
 const historyShow: Subcommand = (register) =>
   register(
     new Command('show')
-      .description('show one record: what each node observed, the timed steps, and the candidates')
-      .argument('<record>'),
+      .description(
+        'show one record of the history: what each node observed, how long each step took, and the candidates for master',
+      )
+      .argument('<record>', "the id of the record, from the column RECORD of 'history list'"),
     async ({ ask, paint }, { positionals: [id] }) => {
       const answer = await ask(`asking for ${id}`, 'historyGet', { parameters: { id } });
       return done(answer, recordText(paint, answer));

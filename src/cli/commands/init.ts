@@ -156,12 +156,12 @@ export const init: Complete = (command, register) =>
   register(
     command
       .argument('<first-idc>', "the host of the first IDC's node: [SITE=]HOST (default site: idc-a)")
-      .argument('<second-idc>', 'the same for the second IDC (idc-b)')
-      .argument('<witness>', 'the same for the third site (witness)')
+      .argument('<second-idc>', "the host of the second IDC's node: [SITE=]HOST (default site: idc-b)")
+      .argument('<witness>', "the host of the witness's node: [SITE=]HOST (default site: witness)")
       .option('--out <folder>', 'the new folder to write into', DEFAULT_TIER_FOLDER)
       .option(
         '--sentinel-port <port>',
-        'the port for Sentinel clients, if a Sentinel holds the usual one',
+        'the port on which the nodes listen for Sentinel clients; change it if a Redis Sentinel already uses the default port',
         readCount(1),
         PORTS.sentinel,
       )

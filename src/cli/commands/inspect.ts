@@ -24,10 +24,15 @@ const RENDERERS = new Map<string, (content: ReportContent) => string>([
 const report = (command: Command, register: Register): AnyCommand =>
   register(
     command
-      .description('print or save the weekly report: slow, large, outdated and unused things, by owner')
-      .option('--owner <team>', "only this owner's findings")
-      .option('--business-line <name>', 'only the findings of this business line')
-      .option('-o, --output <file>', 'write the report to this .html, .md or .txt file, replacing it'),
+      .description(
+        'print or save the weekly report, which tells each owner of slow or outdated clients, large messages and unused topics',
+      )
+      .option('--owner <team>', 'report only the findings of this team')
+      .option('--business-line <name>', 'report only the findings of this business line')
+      .option(
+        '-o, --output <file>',
+        'write the report to this .html, .md or .txt file; an existing file is replaced',
+      ),
     async ({ ask, cluster, paint }, { options: { owner, businessLine, output } }) => {
       const render = RENDERERS.get(extname(output ?? '').toLowerCase());
       if (output !== undefined && render === undefined)

@@ -8,7 +8,9 @@ import { oneLine, table } from '../terminal.ts';
 
 const list: Subcommand = (register) =>
   register(
-    new Command('list').description('list the broker groups that are in a lane, with their topics by class'),
+    new Command('list').description(
+      'list the broker groups that are in a lane, and their topics by the class of the owning application',
+    ),
     async ({ ask, cluster, paint }) => {
       const answer = await ask('asking for the lanes', 'laneList', {
         query: cluster === DEFAULT_CLUSTER ? {} : { cluster },
@@ -32,14 +34,14 @@ const set: Subcommand = (register) =>
   register(
     new Command('set')
       .description('put a broker group or broker set into a lane; existing topics stay where they are')
-      .argument('<group>')
+      .argument('<group>', 'the name of the broker group or broker set')
       .addArgument(
-        new Argument('<lane>', 'stable is for classes S1 and S2, standalone for the others').choices([
-          ...LANES,
-          'none',
-        ]),
+        new Argument(
+          '<lane>',
+          'stable is for applications of classes S1 and S2, standalone is for the other classes, and none takes the group out of its lane',
+        ).choices([...LANES, 'none']),
       )
-      .option('--business-line <name>', 'only for the applications of this business line'),
+      .option('--business-line <name>', 'reserve the group for the applications of this business line'),
     async ({ ask, cluster }, { positionals: [group, word], options: { businessLine = '' } }) => {
       const lane = word === 'none' ? null : word;
       const answer = await ask('setting the lane', 'laneSet', {

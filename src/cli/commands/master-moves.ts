@@ -135,15 +135,15 @@ export const failover: Complete = (command, register) =>
       .argument('<group>')
       .option(
         '--to <replica>',
-        'the new master; accepted if it holds every acknowledged write, or if no server provably does (default: the server that loses least)',
+        'the server to promote; it must hold every acknowledged write, unless that can be proven of no server (default: the server that loses the fewest writes)',
       )
       .option('--unsafe', 'fail over even if acknowledged writes may be lost')
       .option('--plan', 'only show what each server holds, and what promoting it would lose')
-      .option('--reason <text>', 'why; kept in the history')
+      .option('--reason <text>', 'the reason for the failover, which is kept in the history')
       .option('--no-wait', 'return as soon as the move has started')
       .option(
         '--wait-seconds <seconds>',
-        'maximum time to wait; the work continues afterwards',
+        'the maximum time that this command waits; after that time, the tier continues the work by itself',
         readCount(1),
         60,
       ),
@@ -201,7 +201,7 @@ export const switchover: Complete = (command, register) =>
       .option('--no-wait', 'return as soon as the move has started')
       .option(
         '--wait-seconds <seconds>',
-        'maximum time to wait; the work continues afterwards',
+        'the maximum time that this command waits; after that time, the tier continues the work by itself',
         readCount(1),
         60,
       ),
@@ -252,7 +252,10 @@ export const acknowledge: Complete = (command, register) =>
   forGroups(register, SCOPES.managed)(
     command
       .argument('<group>')
-      .option('--note <text>', 'what you found out about the failover; kept in the history'),
+      .option(
+        '--note <text>',
+        'a note on what you found out about the failover, which is kept in the history',
+      ),
     async ({ ask, cluster }, { positionals: [group], options: { note = '' } }) => {
       const answer = await ask(`acknowledging the last failover of ${group}`, 'groupAcknowledge', {
         parameters: { group },

@@ -53,15 +53,17 @@ function recoveryText(paint: Paint, recovery: Recovery, isApplied: boolean): str
 export const memberRecover: Subcommand = (register) =>
   register(
     new Command('recover')
-      .description('after the majority is lost for good, make a tier of the stopped node on this machine')
-      .requiredOption('--config <file>', 'configuration file of the surviving node')
+      .description(
+        'after the permanent loss of most nodes, turn the surviving node on this machine into a one-node tier; stop that node first',
+      )
+      .requiredOption('--config <file>', 'the configuration file of the surviving node')
       .option(
         '--unsafe',
-        'do it, and accept the loss of changes that this node has missed; else only show the plan',
+        'carry out the recovery, and accept the loss of changes that this node has missed; without this option, the command only shows the plan',
       )
       .option(
         '--epoch <number>',
-        'the epoch to go on from, instead of one derived from the clock',
+        'the number from which new epochs continue (default: derived from the clock)',
         readCount(1),
       ),
     async ({ recoverNode, paint, progress }, { options: { config, unsafe, epoch } }) => {

@@ -182,27 +182,32 @@ async function joinOutcome(
 const withTerms = (command: Command) =>
   command
     .argument('<name>', 'the name of the node')
-    .option('--plan', 'only check the change, and show the members after it');
+    .option('--plan', 'only check the change, and show which nodes the tier would have');
 
 const withAddresses = (command: Command) =>
   withTerms(command)
-    .option('--host <host>', 'set all addresses to this host, with the ports that are in use', readHost)
-    .option('--peer <host:port>', 'where the other nodes reach it')
-    .option('--http <url>', 'where clients and operators reach it', readNodeUrl)
+    .option(
+      '--host <host>',
+      "use this host in all of the node's addresses; an existing node keeps its ports, and a new node gets the ports of the tier's first node",
+      readHost,
+    )
+    .option('--peer <host:port>', 'the address at which the other nodes reach this node')
+    .option('--http <url>', 'the URL at which clients and operators reach this node', readNodeUrl)
     .option('--sentinel <host:port>', 'the address announced to Sentinel clients')
     .option('--rocketmq <host:port>', 'the address announced to RocketMQ brokers and clients');
 
 const oneSiteOption = () =>
-  new Option('--allow-one-site', 'accept that one site holds the majority afterwards');
+  new Option('--allow-one-site', 'proceed even if a single site would then have the majority of the nodes');
 const configOption = () =>
   new Option(
     '--config <file>',
     "a copy of any node's configuration file, which is rewritten for the new machine",
   );
 const waitOption = () =>
-  new Option('--wait <seconds>', 'wait so long until the node has started, caught up and votes').argParser(
-    readSeconds,
-  );
+  new Option(
+    '--wait <seconds>',
+    'wait up to this many seconds until the node has started, caught up and become a voter',
+  ).argParser(readSeconds);
 
 const termsOf = ({ plan, allowOneSite }: Terms) => ({
   plan: plan === true,
@@ -221,13 +226,15 @@ const memberList: Subcommand = (register) =>
 const memberAdd: Subcommand = (register) =>
   register(
     withAddresses(new Command('add'))
-      .description('add a node; it catches up as a learner, and then votes')
-      .requiredOption('--site <site>', 'the site where it stands')
+      .description(
+        'add a node to the tier; it first copies the log as a non-voting learner, and then becomes a voter',
+      )
+      .requiredOption('--site <site>', 'the site in which the new node runs')
       .addOption(
-        new Option('--site-kind <kind>', 'the kind of a site that the tier does not have yet').choices([
-          'idc',
-          'witness',
-        ]),
+        new Option(
+          '--site-kind <kind>',
+          'the kind of the site, if --site names a site that is new to the tier',
+        ).choices(['idc', 'witness']),
       )
       .addOption(oneSiteOption())
       .addOption(configOption())
@@ -248,7 +255,7 @@ const memberReplace: Subcommand = (register) =>
   register(
     withAddresses(new Command('replace'))
       .description(
-        "give a node's name to a new machine, or to an empty data directory; the old one is shut out",
+        'replace a node with one of the same name on a new machine or with an empty data directory; the old node can no longer join',
       )
       .addOption(configOption())
       .addOption(waitOption()),
@@ -280,7 +287,9 @@ const memberUpdate: Subcommand = (register) =>
 
 const memberRemove: Subcommand = (register) =>
   register(
-    withTerms(new Command('remove')).description('remove a node for good').addOption(oneSiteOption()),
+    withTerms(new Command('remove'))
+      .description('remove a node from the tier permanently')
+      .addOption(oneSiteOption()),
     async ({ ask, paint }, { positionals: [name], options }) => {
       const request = { parameters: { name }, body: termsOf(options) };
       const answer = await ask(`removing ${name}`, 'memberRemove', request);

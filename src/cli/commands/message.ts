@@ -147,21 +147,29 @@ const find: Subcommand = (register) =>
   register(
     new Command('find')
       .description(
-        'find messages by id, key, trace id, time or text in the body, and tell what became of them',
+        'find messages by id, key, trace id, time or text in the body, and show whether they were consumed',
       )
-      .argument('[text]', 'an id, a key or a trace id; without it, all messages of the range')
-      .option('--in-bodies', 'also find the text anywhere in a body, which reads every message of the range')
+      .argument(
+        '[text]',
+        'a message id, a key or a trace id; if you omit it, all messages in the time range match',
+      )
+      .option(
+        '--in-bodies',
+        "also look for the text in the messages' bodies; this reads every message in the time range",
+      )
       .option(
         '--delayed',
-        'only the delayed messages that wait on Streams; --from and --until bound their due times',
+        'search only the delayed messages that are waiting on Redis Streams; --from and --until then refer to their due times',
       )
       .option('--topic <name>', 'search only this topic, which is quicker')
       .option(
         '--from <time>',
-        "such as '2h ago', 14:30 or earliest (default: an hour ago, but ids need no range)",
+        "the start of the time range to search, such as '2h ago', 14:30 or earliest (default: an hour before its end; a search by id needs no range)",
         (text) => readMoment(text),
       )
-      .option('--until <time>', 'the end of the range (default: now)', (text) => readMoment(text))
+      .option('--until <time>', 'the end of the time range to search (default: now)', (text) =>
+        readMoment(text),
+      )
       .option('--limit <count>', 'stop after this many messages', readCount(1), 20),
     async (
       invocation,
@@ -199,12 +207,12 @@ const resend: Subcommand = (register) =>
   register(
     new Command('resend')
       .description('send one message again, to one consumer group only')
-      .argument('<id>')
+      .argument('<id>', 'the id of the message')
       .requiredOption('--topic <name>', "the message's topic")
-      .requiredOption('--to <consumer-group>', 'the group that gets it again')
+      .requiredOption('--to <consumer-group>', 'the consumer group that receives the message again')
       .option(
         '--from <time>',
-        'where to begin the search, for an id that the application has chosen',
+        "the time from which to search for the message, if the application chose the message's id itself",
         (text) => readMoment(text),
       ),
     async (invocation, { positionals: [id], options: { topic, to, from } }) => {
@@ -240,7 +248,7 @@ const cancel: Subcommand = (register) =>
   register(
     new Command('cancel')
       .description('remove a delayed message on Streams before it is due')
-      .argument('<id>')
+      .argument('<id>', 'the id of the message')
       .requiredOption('--topic <name>', "the message's topic"),
     async (invocation, { positionals: [id], options: { topic } }) => {
       const found = await searchAll(invocation, { text: id, topic, delayed: true }, Number.POSITIVE_INFINITY);

@@ -47,11 +47,16 @@ const orderCommand = (name: string, description: string) =>
     .argument('[groups...]')
     .option(
       '--user <name>',
-      "the Redis ACL user; 'default' also covers requirepass and the producers' password",
+      "the Redis ACL user whose password changes; for 'default', requirepass and the password of the producers' users change too",
       'default',
     )
     .option('--no-wait', 'do not wait until the servers have applied the change')
-    .option('--wait-seconds <seconds>', 'maximum time to wait for the servers', readSeconds, 60);
+    .option(
+      '--wait-seconds <seconds>',
+      'the maximum time to wait until the servers have applied the change',
+      readSeconds,
+      60,
+    );
 
 async function groupsOf(
   invocation: Invocation,
@@ -173,9 +178,9 @@ const passwordChange: Subcommand = (register) =>
   register(
     orderCommand(
       'change',
-      "set a user's new password on all servers; old passwords stay valid for --keep-old",
+      "set a user's new password on all servers; the old passwords stay valid for the time given by --keep-old",
     )
-      .option('--from <file>', 'the file that holds the new password; - for standard input')
+      .option('--from <file>', 'the file that holds the new password; give - to read standard input')
       .addOption(
         new Option('--from-env <variable>', 'the environment variable that holds the new password').conflicts(
           'from',

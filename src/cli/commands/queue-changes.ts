@@ -28,7 +28,7 @@ const withWaiting = (command: Command) =>
     .option('--no-wait', 'do not wait until the change of queues is complete')
     .option(
       '--wait-seconds <seconds>',
-      'maximum time to wait; the work continues afterwards',
+      'the maximum time that this command waits; after that time, the tier continues the work by itself',
       readCount(1),
       3_600,
     );
@@ -196,10 +196,10 @@ export const topicMove: Subcommand = (register) =>
         'move the queues of a topic to other broker groups, or to an external cluster; no message is left unread',
       )
       .argument('<topic>')
-      .option('--from <group>', 'only the queues on this group')
+      .option('--from <group>', 'move only the queues that are on this group')
       .option(
         '--unsafe',
-        'the old brokers are down: go to the new ones at once, and give up the order of keys',
+        'if the old brokers are down, switch clients to the new brokers at once; messages with the same key may then be consumed out of order',
       ),
     (invocation, { positionals, options }) =>
       changeQueues(

@@ -21,9 +21,11 @@ import { makeTokenFile } from './token.ts';
 
 const addCommand = () =>
   new Command('add')
-    .description('create an account for a reader, replacing any reader of that name')
-    .argument('<group>')
-    .argument('<name>')
+    .description(
+      'create an account for a reader (an external replica, a backup tool or an exporter); it replaces any reader of the same name',
+    )
+    .argument('<group>', 'the name of the broker group')
+    .argument('<name>', 'the name of the reader')
     .option(
       '--replica <host:port>',
       'the reader is this Redis server, which pollux keeps replicating from a slave',
@@ -109,7 +111,7 @@ const readerList: Subcommand = (register) =>
   register(
     new Command('list')
       .description("list a group's readers, and the slaves that they can replicate from")
-      .argument('<group>'),
+      .argument('<group>', 'the name of the broker group'),
     async ({ ask, cluster, paint }, { positionals: [group] }) => {
       const answer = await ask('asking for the readers', 'readerList', {
         parameters: { group },
@@ -133,8 +135,8 @@ const readerRemove: Subcommand = (register) =>
   forGroups(register, SCOPES.redis)(
     new Command('remove')
       .description("delete a reader's account, and close its connections")
-      .argument('<group>')
-      .argument('<name>'),
+      .argument('<group>', 'the name of the broker group')
+      .argument('<name>', 'the name of the reader'),
     async ({ ask, cluster }, { positionals: [group, name] }) => {
       const answer = await ask(`removing ${name}`, 'readerRemove', {
         parameters: { group, name },

@@ -25,7 +25,9 @@ const requestText = (
 
 const list: Subcommand = (register) =>
   register(
-    new Command('list').description('list the open requests with their plans, and the decided ones'),
+    new Command('list').description(
+      'list the open requests with their plans, and the requests that have ended',
+    ),
     async ({ ask, paint }) => {
       const answer = await ask('asking for the requests', 'requestList', {});
       const open = answer.requests.filter(({ state }) => state === 'open');
@@ -85,8 +87,11 @@ const decide =
     register(
       new Command(decision)
         .description(description)
-        .argument('<id>')
-        .requiredOption('--reason <text>', 'why; the requester and the history get it'),
+        .argument('<id>', "the id of the request, as 'requests list' shows it")
+        .requiredOption(
+          '--reason <text>',
+          'the reason for your decision, which the requester sees and the history keeps',
+        ),
       async ({ client, paint, progress }, { positionals: [id], options: { reason } }) => {
         const call = { parameters: { id }, body: { decision, reason } };
         const answer = await progress.during(`deciding ${id}`, client.call('requestDecide', call));
@@ -105,14 +110,20 @@ const decide =
 
 export const requests: Subcommand = (register) => {
   const command = new Command('requests').description(
-    "list, approve or decline the applies that wait for somebody's consent",
+    "list, approve or decline requests, which are changes to applications that wait for the consent of a topic's owner or an operator",
   );
   addDefaultSubcommand(command, list(register));
   return command
     .addCommand(
-      decide('approve', 'give your consent; the last one applies the plan that the request shows')(register),
+      decide(
+        'approve',
+        'approve a request; once it has all the approvals that it needs, the plan that it shows is applied',
+      )(register),
     )
     .addCommand(
-      decide('decline', 'end a request that you are asked to approve, or that you have made')(register),
+      decide(
+        'decline',
+        'decline a request that you are asked to approve, or withdraw a request of your own',
+      )(register),
     );
 };

@@ -67,8 +67,8 @@ const setSchedule: Subcommand = (register) =>
     extend(
       new Command('set')
         .alias('add')
-        .description('add a schedule, or replace the one of that name')
-        .argument('<name>')
+        .description('add a schedule for rotations, or replace the schedule of the same name')
+        .argument('<name>', 'the name of the schedule')
         .requiredOption(
           '--window <from-until>',
           'the time of day in which masters may move, such as 02:00-05:00 or 10pm-2am',
@@ -81,9 +81,13 @@ const setSchedule: Subcommand = (register) =>
         )
         .option(
           '--time-zone <zone>',
-          "the zone of all times and dates, such as Europe/Berlin (default: this machine's)",
+          "the time zone of the schedule's times and dates, such as Europe/Berlin (default: this machine's time zone)",
         )
-        .option('--every <duration>', 'minimum time between two runs, such as 14d or 4w', readEveryDays)
+        .option(
+          '--every <duration>',
+          'the minimum time between two rotations, such as 14d or 4w',
+          readEveryDays,
+        )
         .option(
           '--quiet <days>',
           'dates or weekdays on which no master moves, such as 2027-12-24..2028-01-02,fri; repeatable',
@@ -127,7 +131,7 @@ const removeSchedule: Subcommand = (register) =>
   register(
     new Command('remove')
       .description('remove a schedule; a rotation that it has started continues')
-      .argument('<name>'),
+      .argument('<name>', 'the name of the schedule'),
     async ({ ask }, { positionals: [name] }) => {
       const answer = await ask('removing the schedule', 'scheduleRemove', { parameters: { name } });
       return done(

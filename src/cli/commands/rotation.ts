@@ -37,12 +37,12 @@ export const withTermOptions = (command: Command) =>
     )
     .option(
       '--parallel <groups>',
-      `maximum number of groups that move concurrently (default: ${ROTATION_DEFAULTS.parallel})`,
+      `the maximum number of groups whose masters move concurrently (default: ${ROTATION_DEFAULTS.parallel})`,
       readCount(1),
     )
     .option(
       '--resyncs <servers>',
-      `maximum number of concurrent full resyncs; further groups wait (default: ${ROTATION_DEFAULTS.resyncs})`,
+      `the maximum number of concurrent full resyncs; while it is reached, no further group starts to move (default: ${ROTATION_DEFAULTS.resyncs})`,
       readCount(1),
     )
     .option(
@@ -140,7 +140,7 @@ const withWaitOptions = (command: Command) =>
     .addOption(
       new Option(
         '--wait-seconds <seconds>',
-        'maximum time to wait; the rotation continues afterwards (default: no limit)',
+        'the maximum time that this command waits; after that time, the tier continues the rotation by itself (default: no limit)',
       ).argParser(readSeconds),
     );
 
@@ -158,7 +158,7 @@ export const beginRotation: Subcommand = (register) =>
           )
           .option(
             '--plan',
-            "only show the steps with their predicted times, and each group's predicted gap in writes",
+            "only show the steps with their predicted times, and for how long each group's writes would be interrupted",
           )
           .option('--allow-missing-node', 'begin although a pollux node is down or still joining'),
         withTermOptions,
@@ -207,7 +207,7 @@ const ofRotation = (name: string, description: string) =>
   new Command(name)
     .description(description)
     .argument('[id]', "the rotation's id (default: the running rotation)");
-const REASON = ['--reason <text>', 'why; shown in the status, and kept in the report'] as const;
+const REASON = ['--reason <text>', 'your reason, which the status shows and the report keeps'] as const;
 
 export const pauseRotation: Subcommand = (register) =>
   register(
@@ -241,7 +241,7 @@ export const resumeRotation: Subcommand = (register) =>
 export const abortRotation: Subcommand = (register) =>
   register(
     extend(
-      ofRotation('abort', 'abort a rotation: reopen the evacuated IDC, and move its masters back')
+      ofRotation('abort', 'abort a rotation: allow masters in the evacuated IDC again, and move them back')
         .option(...REASON)
         .option('--stay', 'leave the masters where they are now'),
       withWaitOptions,

@@ -19,7 +19,7 @@ export const route: Complete = (command, register) =>
       .addOption(
         new Option(
           '--consistency <kind>',
-          "local reads the answering node's state; linearizable includes every change committed before the request",
+          "local answers from the asked node's own copy of the state; linearizable includes every change that was committed before the request",
         )
           .choices(CONSISTENCIES)
           .default('local'),

@@ -39,7 +39,11 @@ const authority: Subcommand = (register) =>
   register(
     new Command('authority')
       .description('make a certificate authority, for a tier that `pollux init` did not make')
-      .option('--out <folder>', 'the folder for its key and certificate', DEFAULT_TIER_FOLDER),
+      .option(
+        '--out <folder>',
+        "the folder to which the authority's key and certificate are written",
+        DEFAULT_TIER_FOLDER,
+      ),
     async (_invocation, { options: { out } }) => {
       await about('--out', () => {
         mkdirSync(out, { recursive: true, mode: 0o700 });
@@ -56,16 +60,16 @@ const certificate: Subcommand = (register) =>
   register(
     withConfig(
       'certificate',
-      "make or renew the node's certificate; a node without TLS then accepts it beside plain text",
+      "make or renew the node's certificate; a node that had no TLS is configured to accept both TLS and plain text",
     )
       .option(
         '--authority <folder>',
-        'the folder of `pollux init` or `pollux secure authority`',
+        'the folder with the certificate authority, as written by `pollux init` or `pollux secure authority`',
         DEFAULT_TIER_FOLDER,
       )
       .option(
         '--host <host>',
-        'a further name under which clients reach the node, repeatable',
+        'an additional host name or address to put into the certificate, repeatable',
         collect(readHost),
       )
       .option(
@@ -164,23 +168,34 @@ export const secure = subcommands(
     register(
       withConfig(
         'enforce-tls',
-        'refuse plain text, once every node has its certificate and the clients use TLS',
+        'configure a node to refuse plain text; do this once every node has its certificate and the clients use TLS',
       ).addOption(
-        new Option('--except <listener...>', 'listeners whose clients cannot use TLS yet').choices(LISTENERS),
+        new Option(
+          '--except <listener...>',
+          'keep accepting plain text at these listeners, because their clients cannot use TLS yet',
+        ).choices(LISTENERS),
       ),
       (_invocation, { options }) => editConfig(options.config, (document) => enforceTls(document, options)),
     ),
   (register) =>
     register(
-      withConfig('require-tokens', 'make reads need a token too, once all clients have one').addOption(
-        new Option('--except <listener>', 'let Sentinel clients go on without a login').choices(['sentinel']),
+      withConfig(
+        'require-tokens',
+        'configure a node to require a token for reads too; do this once all clients have a token',
+      ).addOption(
+        new Option('--except <listener>', 'keep accepting Sentinel clients that do not log in').choices([
+          'sentinel',
+        ]),
       ),
       (_invocation, { options }) =>
         editConfig(options.config, (document) => requireTokens(document, options)),
     ),
   (register) =>
     register(
-      withConfig('require-session-secrets', 'refuse SDKs before 0.2.0, whose reports others could forge'),
+      withConfig(
+        'require-session-secrets',
+        'configure a node to refuse SDKs older than 0.2.0, whose sessions have no secret and can be impersonated',
+      ),
       (_invocation, { options }) => editConfig(options.config, requireSessionSecrets),
     ),
   enforceGrants,

@@ -66,10 +66,13 @@ async function sendPatiently(
 export const send: Complete = (command, register) =>
   register(
     command
-      .argument('<topic>')
-      .argument('[words...]', 'the body; without it, each line of standard input is a message')
-      .option('--key <key>', 'messages of one key go to one queue')
-      .option('--tag <tag>', 'the kind of message, by which consumers can subscribe'),
+      .argument('<topic>', 'the name of the topic')
+      .argument(
+        '[words...]',
+        "the message's body; if you omit it, each line of standard input is sent as a message",
+      )
+      .option('--key <key>', "the message's key; messages with the same key go to the same queue")
+      .option('--tag <tag>', "the message's tag, by which consumers can filter their subscription"),
     async (invocation, { positionals: [topic, words], options }) => {
       const { progress, interruption } = invocation;
       const ids: string[] = [];
@@ -119,14 +122,17 @@ function lineOf(
 export const tail: Complete = (command, register) =>
   register(
     command
-      .argument('<topic>')
+      .argument('<topic>', 'the name of the topic')
       .option(
         '--last <count>',
-        `begin with this many messages, at most ${SEARCH_LIMITS.messagesPerAnswer}`,
+        `the number of stored messages to print first, at most ${SEARCH_LIMITS.messagesPerAnswer}`,
         readCount(0),
         10,
       )
-      .option('--no-follow', 'end after these; --json does so too'),
+      .option(
+        '--no-follow',
+        'exit after printing the newest messages, instead of waiting for more; --json implies this option',
+      ),
     async (
       { ask, client, cluster, paint, progress, printLine },
       { positionals: [topic], options: { last, follow: follows } },

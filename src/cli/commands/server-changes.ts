@@ -167,12 +167,12 @@ async function carryOut(
 const changeCommand = (name: string, description: string) =>
   new Command(name)
     .description(description)
-    .argument('<group>')
+    .argument('<group>', 'the name of the broker group')
     .option('--plan', 'only show what would happen')
     .option('--no-wait', 'do not wait until the work is complete')
     .option(
       '--wait-seconds <seconds>',
-      'maximum time to wait; the work continues afterwards',
+      'the maximum time that this command waits; after that time, the tier continues the work by itself',
       readCount(1),
       CHANGE_WAIT_SECONDS,
     );
@@ -186,7 +186,7 @@ const newServerArgument = () =>
 const withNewServer = (command: Command) =>
   withLoginOptions(command).option(
     '--align-settings',
-    "copy the master's Redis settings and users to the new server, in memory and in its file",
+    "copy the master's Redis settings and users to the new server, both at run time and into its configuration file",
   );
 
 function serverIn(text: string): ReplicaDeclaration {
@@ -243,7 +243,7 @@ const replicaReplace: Subcommand = (register) =>
       changeCommand(
         'replace',
         'add a new server, and remove the named slave once the new one has caught up',
-      ).argument('<server-id>'),
+      ).argument('<server-id>', "the id of the server, as 'group show' lists it"),
       withNewServer,
     ).addArgument(newServerArgument()),
     (invocation, { positionals: [group, replica, server], options }) =>
@@ -270,7 +270,10 @@ export function orderServer(
 const replicaOrder =
   (name: 'remove' | 'drain' | 'resume', description: string): Subcommand =>
   (register) => {
-    const command = changeCommand(name, description).argument('<server-id>');
+    const command = changeCommand(name, description).argument(
+      '<server-id>',
+      "the id of the server, as 'group show' lists it",
+    );
     if (name === 'remove')
       command.option(
         '--forget',

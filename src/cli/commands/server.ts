@@ -35,12 +35,15 @@ const replicaTake: Subcommand = (register) =>
   register(
     new Command('take')
       .description(
-        "accept an unknown server at a member's address, and overwrite it with the master's data; try --plan first",
+        "accept an unknown server that answers at the address of one of the group's servers, and overwrite it with the master's data; try --plan first",
       )
-      .argument('<group>')
-      .argument('<server-id>')
+      .argument('<group>', 'the name of the broker group')
+      .argument('<server-id>', "the id of the server, as 'group show' lists it")
       .option('--plan', 'only show what the server holds and would lose')
-      .option('--unsafe', "accept the loss of keys that are not proven to be the group's"),
+      .option(
+        '--unsafe',
+        'overwrite the server even if it holds keys that may not have come from this group',
+      ),
     async ({ ask, cluster }, { positionals: [group, replica], options }) => {
       const body = { plan: options.plan === true, unsafe: options.unsafe === true };
       const answer = await ask(`looking at ${replica}`, 'replicaTake', {
@@ -100,14 +103,20 @@ const replicaConfig: Subcommand = (register) =>
       .description(
         'print the lines that pollux needs in a redis.conf managed by Puppet, Ansible or a ConfigMap',
       )
-      .argument('<group>')
-      .argument('<server-id>')
-      .requiredOption('--secret-file <file>', "file with the nodes' redis.steeringSecret")
+      .argument('<group>', 'the name of the broker group')
+      .argument('<server-id>', "the id of the server, as 'group show' lists it")
+      .requiredOption(
+        '--secret-file <file>',
+        'the file with the secret that the nodes have as redis.steeringSecret',
+      )
       .option(
         '--password-file <file>',
-        "also print the users 'default' and 'pollux-root', with this password",
+        "also print the lines for the users 'default' and 'pollux-root', with the password in this file",
       )
-      .option('--offline', 'ask no node, as in an init container or before the group is declared'),
+      .option(
+        '--offline',
+        'print the lines without contacting a node, for example in an init container or before the group is declared',
+      ),
     async (invocation, { positionals: [group, replica], options }) => {
       const secret = secretInFile(options.secretFile);
       if (secret === '') return failed('usage', '--secret-file: the file is empty');

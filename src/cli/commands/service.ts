@@ -13,8 +13,10 @@ import { lineList, section, table } from '../terminal.ts';
 const show: Subcommand = (register) =>
   register(
     new Command('show')
-      .description("show whether a service's hosts have its rules, and their calls")
-      .argument('<application>'),
+      .description(
+        "show whether each host of a service has received the service's rules, and the statistics of its calls",
+      )
+      .argument('<application>', 'the application that runs the service'),
     async ({ ask, cluster, paint }, { positionals: [application] }) => {
       const answer = await ask('asking the hosts', 'serviceTraffic', {
         parameters: { application },
@@ -52,9 +54,12 @@ const show: Subcommand = (register) =>
 const resolve: Subcommand = (register) =>
   register(
     new Command('resolve')
-      .description('show the addresses that a caller gets, nearest first')
-      .argument('<application>')
-      .option('--caller <application>', 'the calling application; an unknown one counts as not core')
+      .description('show which addresses of a service a calling application gets, nearest first')
+      .argument('<application>', 'the application that runs the service')
+      .option(
+        '--caller <application>',
+        'the calling application; an unknown application is not treated as a core application (class S1 or S2)',
+      )
       .option('--idc <name>', "the caller's IDC"),
     async ({ ask, cluster, paint }, { positionals: [application], options: { caller, idc } }) => {
       const answer = await ask('resolving', 'serviceGet', {
@@ -93,8 +98,8 @@ async function setRules(
 const ofResource = (name: string, description: string) =>
   new Command(name)
     .description(description)
-    .argument('<application>')
-    .argument('<resource>')
+    .argument('<application>', 'the application that runs the service')
+    .argument('<resource>', 'the name of the Alibaba Sentinel resource that the rule guards')
     .option('--remove', 'remove the rule');
 
 const readShare = (text: string): number =>
@@ -102,15 +107,31 @@ const readShare = (text: string): number =>
 
 const flowRule: Subcommand = (register) =>
   register(
-    ofResource('flow-rule', 'replace the flow rule of a resource')
-      .option('--per-second <count>', 'the calls a second that each host lets pass', readCount(0))
-      .addOption(
-        new Option('--behaviour <kind>', 'what happens to further calls (default: refuse)').choices(
-          FLOW_BEHAVIOURS,
-        ),
+    ofResource(
+      'flow-rule',
+      'set or remove the rate limit (flow rule) of one resource of a service; a new rule replaces the old one',
+    )
+      .option(
+        '--per-second <count>',
+        'the maximum number of calls per second that each host accepts',
+        readCount(0),
       )
-      .option('--warm-up <duration>', 'the time from a third of the rate to all of it', readDuration)
-      .option('--max-queueing <duration>', 'the longest wait of a call', readDuration),
+      .addOption(
+        new Option(
+          '--behaviour <kind>',
+          'what happens to the calls that exceed the limit (default: refuse)',
+        ).choices(FLOW_BEHAVIOURS),
+      )
+      .option(
+        '--warm-up <duration>',
+        'the time in which the limit rises from a third of --per-second to its full value',
+        readDuration,
+      )
+      .option(
+        '--max-queueing <duration>',
+        'the maximum time that a call may wait in the queue',
+        readDuration,
+      ),
     (
       invocation,
       {
@@ -130,14 +151,41 @@ const flowRule: Subcommand = (register) =>
 
 const breaker: Subcommand = (register) =>
   register(
-    ofResource('breaker', 'replace the breaker of a resource')
-      .option('--slow-call <duration>', 'open if too many calls take longer', readDuration)
-      .option('--slow-share <fraction>', 'how many slow calls are too many, such as 0.5 or 50%', readShare)
-      .option('--error-share <fraction>', 'open if more than this fraction of the calls fails', readShare)
-      .option('--errors <count>', 'open if more calls than this fail', readCount(1))
-      .option('--min-calls <count>', 'fewer calls in a window open nothing', readCount(1))
-      .option('--window <duration>', 'calls are counted over this time', readDuration)
-      .option('--open-for <duration>', 'after this time, one call is tried', readDuration),
+    ofResource(
+      'breaker',
+      'set or remove the circuit breaker of one resource of a service; a new rule replaces the old one',
+    )
+      .option(
+        '--slow-call <duration>',
+        'count a call as slow if it takes longer than this time, and open the breaker if too many calls are slow',
+        readDuration,
+      )
+      .option(
+        '--slow-share <fraction>',
+        'the fraction of slow calls above which the breaker opens, such as 0.5 or 50%',
+        readShare,
+      )
+      .option(
+        '--error-share <fraction>',
+        'open the breaker if more than this fraction of the calls fail',
+        readShare,
+      )
+      .option(
+        '--errors <count>',
+        'open the breaker if more than this number of calls fail in a window',
+        readCount(1),
+      )
+      .option(
+        '--min-calls <count>',
+        'the minimum number of calls in a window before the breaker can open',
+        readCount(1),
+      )
+      .option('--window <duration>', 'the length of the time window in which calls are counted', readDuration)
+      .option(
+        '--open-for <duration>',
+        'how long the breaker stays open before it lets one trial call pass',
+        readDuration,
+      ),
     (invocation, { positionals: [application, resource], options }) => {
       const {
         slowCall: slowCallMs,

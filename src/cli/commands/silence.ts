@@ -11,13 +11,22 @@ import { timeText } from '../words.ts';
 
 const addCommand = () =>
   new Command('add')
-    .description("keep an application's alerts from its webhook and from Alertmanager; they stay listed")
+    .description(
+      "stop sending an application's alerts to its webhook and to Alertmanager; 'pollux alerts' still lists them",
+    )
     .argument('<application>')
-    .option('--alert <name>', 'only alerts of this name, such as backlogTooLarge')
-    .option('--topic <topic>', 'only alerts about this topic')
-    .option('--consumer-group <group>', 'only alerts about this consumer group')
-    .requiredOption('--for <duration>', 'how long, such as 30m or 2h; at most 30d', readDuration)
-    .requiredOption('--reason <text>', 'why; shown in the list and in the history');
+    .option('--alert <name>', 'silence only the alerts of this name, such as backlogTooLarge')
+    .option('--topic <topic>', 'silence only the alerts about this topic')
+    .option('--consumer-group <group>', 'silence only the alerts about this consumer group')
+    .requiredOption(
+      '--for <duration>',
+      'how long the silence lasts, such as 30m or 2h; the maximum is 30d',
+      readDuration,
+    )
+    .requiredOption(
+      '--reason <text>',
+      "the reason for the silence, which 'silence list' and the history show",
+    );
 
 type AddOptions = OptionsOf<typeof addCommand>;
 
@@ -71,7 +80,9 @@ export const silence: Complete = (command, register) => {
   addDefaultSubcommand(
     command,
     register(
-      new Command('list').description('list the silences that are in force').argument('[application]'),
+      new Command('list')
+        .description('list the silences that are in force')
+        .argument('[application]', 'list only the silences of this application'),
       (invocation, { positionals: [application] }) => list(invocation, application),
     ),
   );
@@ -82,7 +93,9 @@ export const silence: Complete = (command, register) => {
   );
   command.addCommand(
     register(
-      new Command('remove').description('end a silence before its time').argument('<id>'),
+      new Command('remove')
+        .description('end a silence before it expires')
+        .argument('<id>', "the id of the silence, as 'silence list' shows it"),
       (invocation, { positionals: [id] }) => remove(invocation, id),
     ),
   );

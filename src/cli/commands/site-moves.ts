@@ -285,20 +285,25 @@ export const evacuate: Complete = (command, register) =>
       .addOption(
         new Option(
           '--abort',
-          'abort: start no further move, and roll back moves whose new master is not promoted yet',
+          'abort the running evacuation or return: start no further move, and roll back each move whose new master is not promoted yet',
         ).conflicts('plan'),
       )
-      .option('--parallel <groups>', 'maximum number of groups that move concurrently', readCount(1), 1)
+      .option(
+        '--parallel <groups>',
+        'the maximum number of groups whose masters move concurrently',
+        readCount(1),
+        1,
+      )
       .option(
         '--resyncs <servers>',
-        'maximum number of concurrent full resyncs; further groups wait',
+        'the maximum number of concurrent full resyncs; while it is reached, no further group starts to move',
         readCount(1),
         1,
       )
       .option('--no-wait', 'do not wait until the work is complete')
       .option(
         '--wait-seconds <seconds>',
-        'maximum time to wait; the work continues afterwards',
+        'the maximum time that this command waits; after that time, the tier continues the work by itself',
         readCount(1),
         3_600,
       ),
@@ -317,8 +322,11 @@ Groups that you name are moved regardless of their rule.`;
 export const returnTo: Complete = (command, register) =>
   register(
     command
-      .argument('<idc>')
-      .argument('[groups...]', 'only these groups (default: all groups whose master belongs in this IDC)')
+      .argument('<idc>', 'the IDC to which the masters return')
+      .argument(
+        '[groups...]',
+        'move only the masters of these groups (default: all groups whose master belongs in this IDC)',
+      )
       .option(
         '--plan',
         'only show which masters would return, and whether their write policy could be met there',
@@ -326,14 +334,19 @@ export const returnTo: Complete = (command, register) =>
       .addOption(
         new Option(
           '--abort',
-          'abort: start no further move, and roll back moves whose new master is not promoted yet',
+          'abort the running evacuation or return: start no further move, and roll back each move whose new master is not promoted yet',
         ).conflicts('plan'),
       )
-      .option('--no-moves', 'only reopen the IDC; masters stay where they are')
-      .option('--parallel <groups>', 'maximum number of groups that move concurrently', readCount(1), 1)
+      .option('--no-moves', 'only allow masters in the IDC again, and move none of them back')
+      .option(
+        '--parallel <groups>',
+        'the maximum number of groups whose masters move concurrently',
+        readCount(1),
+        1,
+      )
       .option(
         '--resyncs <servers>',
-        'maximum number of concurrent full resyncs; further groups wait',
+        'the maximum number of concurrent full resyncs; while it is reached, no further group starts to move',
         readCount(1),
         1,
       )
@@ -346,7 +359,7 @@ export const returnTo: Complete = (command, register) =>
       .option('--no-wait', 'do not wait until the work is complete')
       .option(
         '--wait-seconds <seconds>',
-        'maximum time to wait; the work continues afterwards',
+        'the maximum time that this command waits; after that time, the tier continues the work by itself',
         readCount(1),
         3_600,
       )

@@ -24,7 +24,7 @@ export const status: Complete = (command, register) =>
   register(
     command.option(
       '--check',
-      'print one line, as a monitoring plugin; exit code 0 ok, 1 warning, 2 critical, 3 unknown',
+      'act as a monitoring plugin: print one line, and exit with 0 (ok), 1 (warning), 2 (critical) or 3 (unknown)',
     ),
     async ({ connection, paint, progress }, { options }) => {
       const answer = await progress.during('asking for the status', askForStatus(connection));

@@ -15,10 +15,10 @@ const tailShow: Subcommand = (register) =>
       .argument('<group>')
       .option(
         '--epoch <epoch>',
-        'the epoch of the master that replaced it (default: the newest with saved writes)',
+        'the epoch of the new master that replaced the old one (default: the newest epoch with saved writes)',
         readCount(1),
       )
-      .option('--limit <count>', 'maximum number of Redis commands to print', readCount(1), 100),
+      .option('--limit <count>', 'the maximum number of Redis commands to print', readCount(1), 100),
     async ({ ask, cluster, paint }, { positionals: [group], options: { epoch, limit } }) => {
       const query = {
         cluster,

@@ -106,10 +106,15 @@ const tokenAdd: Subcommand = (register) =>
     extend(withTokenSource(new Command('add')), withLifetime)
       .description('add a token for a person or a program')
       .argument('<name>', "the token's name, which the history shows as the author of changes")
-      .addOption(new Option('--role <role>', 'what the token may do (default: admin)').choices(ROLES))
+      .addOption(
+        new Option(
+          '--role <role>',
+          "the token's role, which decides what it may do (default: admin)",
+        ).choices(ROLES),
+      )
       .option(
         '--scope <name>',
-        "an application of a client or owner, or a group of a broker or operator: [CLUSTER/]NAME, or '*' for all; for an operator also owner:TEAM or label:NAME=VALUE; repeatable",
+        "limit the token to this application (roles client and owner) or broker group (roles broker and operator), as [CLUSTER/]NAME, or '*' for all; an operator's groups can also be selected by owner:TEAM or label:NAME=VALUE; repeatable",
         collect((text) => text),
       )
       .addHelpText('after', ROLE_HELP),

@@ -46,12 +46,12 @@ const withRetention = (command: Command) =>
     )
     .option(
       '--max-age <duration>',
-      "drop messages older than this even if unread, such as 7d; 'none' for no limit",
+      "drop messages that are older than this age, even unread ones, such as 7d; 'none' sets no limit",
       orUnset(readDuration, 'forever', ...NO_LIMIT),
     )
     .option(
       '--max-bytes <size>',
-      "drop the oldest messages, even if unread, when the topic uses more memory on a group, such as 2GB; 'none' for no limit",
+      "drop the oldest messages, even unread ones, when the topic uses more than this much memory on one broker group, such as 2GB; 'none' sets no limit",
       orUnset(readSize, ...NO_LIMIT),
     );
 
@@ -91,7 +91,7 @@ const addCommand = () =>
         collect(readTopicQueues),
       )
       .addOption(
-        new Option('--permission <permission>', 'what clients may do')
+        new Option('--permission <permission>', 'whether clients may read the topic, write to it, or both')
           .choices(PERMISSIONS)
           .default('readWrite'),
       )
@@ -99,7 +99,7 @@ const addCommand = () =>
       .addOption(
         new Option(
           '--near <rule>',
-          "prefer falls back to brokers in the other IDC; strict uses only the client's IDC (default for a new topic: prefer)",
+          "which IDC's brokers a client uses: prefer (the default for a new topic) falls back to the other IDC, and strict uses only the client's own IDC",
         ).choices(NEAR_RULES),
       )
       .option('--owner <text>', 'the responsible team or person')
@@ -182,7 +182,12 @@ const setCommand = () =>
       'the new number of queues on a group, repeatable: GROUP=QUEUES or GROUP=READ/WRITE; GROUP=0 takes the topic off that group',
       collect(readTopicQueues),
     )
-    .addOption(new Option('--permission <permission>', 'RocketMQ: what clients may do').choices(PERMISSIONS));
+    .addOption(
+      new Option(
+        '--permission <permission>',
+        'RocketMQ: whether clients may read the topic, write to it, or both',
+      ).choices(PERMISSIONS),
+    );
 
 type SetOptions = OptionsOf<typeof setCommand>;
 
@@ -290,7 +295,9 @@ const topicNear: Subcommand = (register) =>
         "set which IDC's brokers the clients of a RocketMQ topic use; without a topic, list the rules",
       )
       .argument('[topic]', "a topic, or '*' for every topic without a rule of its own")
-      .addArgument(new Argument('[rule]').choices([...TOPIC_NEAR_RULES, 'none']))
+      .addArgument(
+        new Argument('[rule]', 'the rule to set, as explained below').choices([...TOPIC_NEAR_RULES, 'none']),
+      )
       .addHelpText('after', RULES),
     async (invocation, { positionals: [topic, rule] }) => {
       if (topic === undefined) return listRules(invocation);
@@ -363,7 +370,7 @@ const topicShow: Subcommand = (register) =>
       .argument('<topic>')
       .option(
         '--details',
-        'also ask the brokers for its stock producers, and Kafka for its settings, replicas and open transactions',
+        "also ask the brokers for the producers that do not use the SDK, and ask Kafka for the topic's settings, replicas and open transactions",
       ),
     async (invocation, { positionals: [topic], options }) => {
       const { ask, client, cluster, paint, progress } = invocation;

@@ -55,11 +55,11 @@ const readRate = (text: string): number => readSize(text.replace(/\s*(\/s(ec(ond
 
 const EXAMPLES = `
 Examples:
-  pollux what-if idc-a                   an IDC is lost; also: witness
-  pollux what-if pollux-a                a node dies; also: leader
-  pollux what-if orders-2                a server dies; also GROUP/ID, its address, or a group for its master
+  pollux what-if idc-a                   an IDC is lost; you can also name the witness
+  pollux what-if pollux-a                a node dies; 'leader' means the current leader
+  pollux what-if orders-2                a server dies; give its ID, GROUP/ID or address, or a group to mean its master
   pollux what-if link idc-a idc-b        the link between two sites is cut
-  pollux what-if disk-full orders-1      also: frozen SERVER, lagging SLAVE
+  pollux what-if disk-full orders-1      a server's disk is full; 'frozen SERVER' and 'lagging SLAVE' work alike
   pollux what-if dns                     DNS stops resolving names`;
 
 export const whatIf: Complete = (command, register) =>
@@ -68,7 +68,7 @@ export const whatIf: Complete = (command, register) =>
       .argument('[failure...]', 'what fails, and how; see the examples')
       .option('--all', 'also list the groups that the failure does not affect')
       .option('--search <text>', 'list the groups whose name contains this text, affected or not')
-      .option('--limit <count>', 'maximum number of groups to list', readCount(0), 40)
+      .option('--limit <count>', 'the maximum number of groups to list', readCount(0), 40)
       .option(
         '--capacity <rate>',
         'assume this write capacity of an IDC, such as 40MB/s, instead of the declared one',
@@ -207,7 +207,7 @@ function answerText(paint: Paint, answer: WhatIfAnswer): string {
 export const capacity: Complete = (command, register) =>
   register(
     command
-      .argument('[idc]', 'only this IDC')
+      .argument('[idc]', 'the IDC to show or change (default: show all IDCs)')
       .argument('[rate]', 'declare this write capacity for the IDC, such as 40MB/s', readRate)
       .option('--remove', "remove the IDC's declared capacity"),
     async (invocation, { positionals: [idc, rate], options: { remove = false } }) => {

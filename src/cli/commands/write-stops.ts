@@ -25,7 +25,13 @@ async function setStop(
 
 export const stopWrites: Complete = (command, register) =>
   register(
-    command.argument('<topic>').requiredOption('--for <duration>', 'such as 5m; at most a day', readDuration),
+    command
+      .argument('<topic>')
+      .requiredOption(
+        '--for <duration>',
+        'how long the topic stays read-only, such as 5m; the maximum is one day',
+        readDuration,
+      ),
     (invocation, { positionals: [topic], options: { for: forMs } }) => {
       if (forMs <= 0) throw usage('--for has to be longer than 0');
       const text = `${topic} is read-only for ${durationText(forMs)}; '${commandLine('topic resume-writes', [topic], { cluster: invocation.cluster })}' ends that`;

@@ -9,7 +9,11 @@ const MECHANISMS = ['PLAIN', 'SCRAM-SHA-256', 'SCRAM-SHA-512'] as const;
 const login = z
   .strictObject({
     name: name.describe('The name that `pollux external-cluster set` gave the Kafka cluster.'),
-    cluster: name.default(DEFAULT_CLUSTER).describe("That command's `--cluster`."),
+    cluster: name
+      .default(DEFAULT_CLUSTER)
+      .describe(
+        'The pollux cluster in which the Kafka cluster is declared: the `--cluster` that was given to `pollux external-cluster set`.',
+      ),
     tls: z
       .strictObject(clientTls)
       .refine(
@@ -17,18 +21,20 @@ const login = z
         'needs both certificateFile and keyFile, or neither',
       )
       .optional()
-      .describe('Connects to the brokers with TLS.'),
+      .describe('With this section, the node connects to the Kafka brokers with TLS.'),
     sasl: z
       .strictObject({
-        mechanism: z.enum(MECHANISMS).describe("As a client's `sasl.mechanism`."),
+        mechanism: z
+          .enum(MECHANISMS)
+          .describe('The SASL mechanism, like `sasl.mechanism` of a Kafka client.'),
         username: z.string().min(1).describe('The name of the Kafka user.'),
-        password: secret.describe('Its password.'),
+        password: secret.describe('The password of the user that `username` names.'),
       })
       .optional()
-      .describe('Logs in with SASL.'),
+      .describe('With this section, the node logs in at the Kafka brokers with SASL.'),
     trustAddresses: flag(
       false,
-      'Allows `sasl` without `tls`. The login then goes to any address that an operator declares for this cluster.',
+      'If `true`, `sasl` is allowed without `tls`. The node then sends its login to any address that an operator declares for this cluster.',
     ),
   })
   .refine(
@@ -43,5 +49,7 @@ export const kafkaSection = z.strictObject({
   clusters: z
     .array(login)
     .max(LIMITS.externalClusters)
-    .describe('The node connects to any other Kafka cluster in plain text, without a login.'),
+    .describe(
+      'The Kafka clusters that need TLS or a login. The node connects to a cluster that is not listed here in plain text, without a login.',
+    ),
 });

@@ -15,14 +15,16 @@ export const probesSection = z
       .min(1)
       .max(INSPECTION_LIMITS.probeTimeoutMs)
       .default(800)
-      .describe('A probe that takes longer is shown as slow.'),
+      .describe('A probe message that takes longer than this time is shown as slow.'),
     brokerSets: z
       .enum(['declared', 'all'])
       .default('declared')
-      .describe("Which of RocketMQ's broker sets are probed: those with a declared or owned topic, or all."),
+      .describe(
+        'Which RocketMQ broker sets get probe messages. With `declared`, only the sets that carry a declared or owned topic get them.',
+      ),
   })
   .prefault({})
-  .describe('The probe messages of the inspection.');
+  .describe('The probe messages that nodes write to the masters and read back, to measure latency.');
 
 export const probeSettingsOf = (section: z.output<typeof probesSection>): ProbeSettings => ({
   everyMs: section.enabled ? section.intervalSeconds * 1_000 : null,

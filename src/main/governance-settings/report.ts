@@ -13,12 +13,16 @@ const version = z
 const versionRule = (clients: string) =>
   z
     .strictObject({
-      oldest: version.optional().describe('The report names clients that are older than this version.'),
+      oldest: version
+        .optional()
+        .describe('The oldest accepted version. The weekly report lists the clients that run an older one.'),
       barred: z
         .array(version)
         .max(100)
         .default([])
-        .describe('The report names clients of these versions first.'),
+        .describe(
+          'The versions that no client should run. The weekly report lists the clients that run them first.',
+        ),
     })
     .prefault({})
     .describe(`The accepted versions of ${clients}.`);
@@ -30,7 +34,9 @@ export const reportSection = z
       .min(1)
       .meta({ title: 'path' })
       .optional()
-      .describe('With a directory, the node writes the report there on a schedule, as text and as HTML.'),
+      .describe(
+        'The directory to which the node regularly writes the report, as text and as HTML. Without it, the node writes no report files.',
+      ),
     intervalSeconds: z
       .int()
       .min(1)

@@ -7,13 +7,13 @@ export const servicesSection = z
     allowedRanges: ranges
       .default([])
       .describe(
-        'The only addresses whose heartbeats this node takes, and to which it sends rules. Give all nodes the same list.',
+        'The node accepts heartbeats of service hosts only from these addresses, and sends rules only to them. Give all nodes the same list.',
       ),
     natRanges: ranges
       .default([])
       .describe(
-        'NAT gateways and load balancers among these, whose heartbeats may move or remove a known host. Otherwise only the host itself may.',
+        'The addresses of NAT gateways and load balancers within `allowedRanges`. A heartbeat from one of them may change or remove the entry of a known host, which otherwise only that host itself may do.',
       ),
   })
   .prefault({})
-  .describe('The Alibaba Sentinel clients of services.');
+  .describe('Which hosts of services may register through their Alibaba Sentinel client.');

@@ -12,26 +12,26 @@ export const webhooksSection = z
       .array(allowedHost)
       .default([])
       .describe(
-        'The only hosts that this node calls, such as `hooks.example.com`, `*.example.com` or `10.1.0.9:8080`. Without a port, every port is allowed. Give all nodes the same list.',
+        'The hosts at which this node may call the webhooks of applications, such as `hooks.example.com`, `*.example.com` or `10.1.0.9:8080`. An entry without a port allows every port. Give all nodes the same list.',
       ),
     operators: secret
       .optional()
       .describe(
-        "The URL of the webhook for the tier's own alerts. Its host need not be in `allowedHosts`. Give all nodes the same one.",
+        "The URL of the operators' webhook, which receives the alerts about the tier itself. Its host need not be in `allowedHosts`. Give all nodes the same URL.",
       ),
     consoleUrl: z
       .url({ protocol: /^https?$/, error: 'has to be a URL, such as https://pollux.example.com' })
       .meta({ title: 'URL' })
       .optional()
       .describe(
-        "Where people open the console, for the links in messages. Default: the leader's `http` in `nodes`.",
+        "The URL of the console, which is used for the links in notifications. The default is the leader's `http` URL in `nodes`.",
       ),
     timeoutMs: z
       .int()
       .min(100)
       .max(60_000)
       .default(15_000)
-      .describe('The time that a receiver has to answer a call.'),
+      .describe("How long the node waits for a webhook's answer."),
   })
   .prefault({})
   .describe('The webhooks that tell owners and operators of their alerts.');

@@ -19,7 +19,9 @@ export const tlsSection = z.strictObject({
   mode: z
     .enum(['permissive', 'enforcing'])
     .default('permissive')
-    .describe('`permissive` also accepts plain text, and talks to nodes that have no TLS yet.'),
+    .describe(
+      'With `permissive`, the node also accepts plain text, and talks to nodes that have no TLS yet. With `enforcing`, it requires TLS.',
+    ),
   http: ownMode('HTTP'),
   sentinel: ownMode('Sentinel'),
   rocketmq: ownMode('RocketMQ'),
@@ -44,10 +46,12 @@ const groupRole = z
       .string()
       .trim()
       .refine((name) => /[^,\s]/.test(name), 'has to be the name of a group')
-      .describe("One group as the proxy names it. It may contain commas, as LDAP's full names do."),
+      .describe(
+        "The name of a user group, as the proxy sends it. The name may contain commas, as LDAP's distinguished names do.",
+      ),
     role: z
       .enum(['reader', 'owner', 'operator'])
-      .describe("Its members' role. An admin always needs a token."),
+      .describe("The role that the group's members get. The role `admin` is available only with a token."),
     scope: z
       .array(
         z
@@ -60,7 +64,9 @@ const groupRole = z
           ),
       )
       .default([])
-      .describe("As a token's `--scope`."),
+      .describe(
+        'The applications or broker groups to which the role is limited, written like `--scope` of `pollux tier token add`.',
+      ),
   })
   .superRefine((entry, context) => {
     const message = whyNoScope(entry);
@@ -72,37 +78,45 @@ export const accessSection = z.strictObject({
     .boolean()
     .default(false)
     .describe(
-      'Reads, routes, sessions and `/metrics` need a token too, and Sentinel clients have to log in.',
+      'If `true`, reads, route lookups, client sessions and `/metrics` also need a token, and Sentinel clients have to log in.',
     ),
   sessionsNeedSecret: z
     .boolean()
     .default(false)
-    .describe('Refuses the producers and consumers of SDKs before 0.2.0, whose reports others could forge.'),
+    .describe(
+      'If `true`, the node refuses the producers and consumers of SDKs older than 0.2.0. Their sessions have no secret, so another client could send reports in their name.',
+    ),
   enforceGrants: flag(
     false,
-    'A new tier enforces the grants of topics from the start. It counts only when the tier is founded; later, run `pollux secure enforce-grants`.',
+    'If `true`, a new tier enforces the grants of topics from the start. This setting is used only when the tier is created. For an existing tier, run `pollux secure enforce-grants`.',
   ),
   loginProxy: z
     .strictObject({
-      ranges: ranges.min(1).describe("The proxy's addresses. Its headers are ignored from all others."),
+      ranges: ranges
+        .min(1)
+        .describe(
+          'The addresses of the proxy. The node ignores the user and groups headers in requests from any other address.',
+        ),
       userHeader: header(
         DEFAULT_LOGIN_HEADERS.user,
-        "The header with the user's name or e-mail address. Name one that the proxy overwrites on every request.",
+        "The header with the user's name or e-mail address. Choose a header that the proxy overwrites on every request.",
       ),
       groupsHeader: header(
         DEFAULT_LOGIN_HEADERS.groups,
-        "The header with the user's groups, separated by commas. Name one that the proxy overwrites on every request.",
+        "The header with the user's groups, separated by commas. Choose a header that the proxy overwrites on every request.",
       ),
       roles: z
         .array(groupRole)
         .max(LIMITS.operatorTokens)
         .default([])
         .describe(
-          'The rights of users who present no token. The first entry with one of their groups decides the role.',
+          "The roles of users who present no token. The first entry that names one of a user's groups decides that user's role.",
         ),
     })
     .optional()
-    .describe('A login proxy that names the user for the history, and whose groups may stand in for tokens.'),
+    .describe(
+      "An authenticating reverse proxy in front of the nodes. The history records the user name that the proxy sends, and the user's groups can give a role without a token.",
+    ),
   rates: z
     .strictObject({
       perAddress: z
@@ -110,23 +124,27 @@ export const accessSection = z.strictObject({
         .min(LOWEST_RATE)
         .default(CONNECTION_LIMITS.requestsPerAddress)
         .describe(
-          `Requests a second from one address. A TLS handshake counts as ${CONNECTION_LIMITS.requestsPerHandshake}.`,
+          `The maximum number of requests per second from one address. A TLS handshake counts as ${CONNECTION_LIMITS.requestsPerHandshake} requests.`,
         ),
       perToken: z
         .int()
         .min(LOWEST_RATE)
         .default(CONNECTION_LIMITS.requestsPerToken)
-        .describe('Requests a second with one token, or one account of `rocketmq.signatures`.'),
+        .describe(
+          'The maximum number of requests per second with one token, or with one account of `rocketmq.signatures`.',
+        ),
       unlimitedRanges: ranges
         .default([])
-        .describe('Proxies and NAT gateways, to which `perAddress` does not apply.'),
+        .describe(
+          'The addresses to which the limit `perAddress` does not apply, such as proxies and NAT gateways.',
+        ),
     })
     .prefault({})
-    .describe('The rates that each listener accepts.'),
+    .describe('The rate limits that each listener applies to requests.'),
   recoveryToken: secret
     .optional()
     .describe(
-      "Becomes an admin's token once a majority of the nodes has this setting. Remove it afterwards.",
+      'A token with which to regain access to the tier. It gets the role `admin` once a majority of the nodes has this setting. Remove the setting afterwards.',
     ),
 });
 
@@ -138,19 +156,19 @@ export const signaturesSection = z.strictObject({
     .min(1)
     .default([...SIGNERS])
     .describe(
-      "Whose requests have to be signed: `mqadmin`'s changes, brokers' registrations, or all lookups.",
+      "Which requests have to be signed: `operators` means changes by `mqadmin`, `brokers` means the brokers' registrations, and `clients` means all lookups.",
     ),
   accounts: z
     .array(
       z.strictObject({
         accessKey: z.string().trim().min(1).max(LIMITS.nameCharacters).describe('The name of the account.'),
-        secretKey: secret.describe('Its secret key.'),
+        secretKey: secret.describe('The secret key of the account.'),
         role: z
           .enum(['client', 'broker', 'operator', 'admin'])
-          .describe('What the account may do, like a token.'),
+          .describe("The account's role, which gives it the same rights as a token of that role."),
       }),
     )
     .min(1)
     .max(LIMITS.operatorTokens)
-    .describe('The accounts that may sign.'),
+    .describe('The accounts whose signatures the listener accepts.'),
 });
