@@ -24,10 +24,10 @@ type Named = Pick<WriteStop, 'cluster' | 'name'>;
 type LeftOpen = Named & { readonly why: string; readonly askedMs: number };
 
 const stoppedText = ({ cluster, name, untilWallMs, by }: WriteStop): string =>
-  `The writes to topic ${name} are stopped by ${by}, until ${new Date(untilWallMs).toISOString()}. End that now with: ${commandLine('topic resume-writes', [name], { cluster })}`;
+  `The writes to topic ${name} are stopped by ${by}, until ${new Date(untilWallMs).toISOString()}. Allow writes again now with: ${commandLine('topic resume-writes', [name], { cluster })}`;
 
 const leftOpenText = ({ name, why }: LeftOpen): string =>
-  `Topic ${name} is over its limit, but the rule stopWritesFor has not stopped it. ${why}`;
+  `Topic ${name} is over its limit, but the rule stopWritesFor has not stopped its writes. ${why}`;
 
 export class WriteStops implements Feature {
   readonly #ports: FeaturePorts;

@@ -44,13 +44,13 @@ export async function replicasOfNewTopic(cluster: Cluster, metadata: Metadata): 
   if (known < replicas)
     return refused(
       'brokerUnreachable',
-      `${waits} Kafka knows only ${counted(known, 'broker')} for the ${declared} declared addresses. Start the others, or declare one address for each broker.`,
+      `${waits} Kafka knows only ${counted(known, 'broker')} for the ${declared} declared addresses. Start the other brokers, or declare one address for each broker.`,
     );
   // Such a topic would refuse every write, and a move would close its old side for it.
   if (brokersUp < inSyncOf(replicas))
     return refused(
       'brokerUnreachable',
-      `${waits} only ${brokersUp} of Kafka's brokers is up. The topic is created as soon as ${inSyncOf(replicas)} are.`,
+      `${waits} only ${brokersUp} of Kafka's brokers is up. The topic is created as soon as ${inSyncOf(replicas)} brokers are up.`,
     );
   return accepted(replicas);
 }

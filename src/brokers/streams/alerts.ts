@@ -74,19 +74,19 @@ function named(state: TopicState, topic: Topic, consumerGroup: string): string {
 
 const holderText = (state: TopicState, topic: Topic, hold: Hold | null): string =>
   hold === null || hold.consumerGroup === null
-    ? 'No consumer group reads it.'
-    : `Consumer group ${named(state, topic, hold.consumerGroup)} has not acknowledged its oldest messages.`;
+    ? 'No consumer group reads the topic.'
+    : `Consumer group ${named(state, topic, hold.consumerGroup)} has not acknowledged the topic's oldest messages.`;
 
 const heldText = (state: TopicState, topic: Topic, hold: Hold): string =>
-  `${holderText(state, topic, hold)} Start, resume or add consumers. Only if the group is abandoned: ${commandFor(topic, 'topic backlog forget', hold.consumerGroup ?? 'CONSUMER-GROUP')}`;
+  `${holderText(state, topic, hold)} Start, resume or add consumers. Only if the group is abandoned, remove it from the topic: ${commandFor(topic, 'topic backlog forget', hold.consumerGroup ?? 'CONSUMER-GROUP')}`;
 
 function whyKept(state: TopicState, { topic, hold, hasReaders }: TopicFindings): string {
   if (!hasReaders)
-    return `No consumer group reads it, so it keeps everything. Start a consumer, or accept losses: ${commandFor(topic, 'topic set', { 'max-bytes': 'SIZE' })}`;
+    return `No consumer group reads it, so it is never trimmed. Start a consumer, or set a size limit, which drops unread messages: ${commandFor(topic, 'topic set', { 'max-bytes': 'SIZE' })}`;
   const { keepMs } = limitsOf(topic);
   if (hold !== null && hold.ageMs >= Math.min(keepMs, STREAM_LIMITS.laggingMs))
     return heldText(state, topic, hold);
-  return `It keeps acknowledged messages for ${Math.round(keepMs / 1_000)} s. Shorten that: ${commandFor(topic, 'topic set', { 'keep-acknowledged': 'TIME' })}`;
+  return `The topic keeps acknowledged messages for ${Math.round(keepMs / 1_000)} s. Shorten that time: ${commandFor(topic, 'topic set', { 'keep-acknowledged': 'TIME' })}`;
 }
 
 /** The alert's sentence about what takes the most memory: a topic, dead letters, delayed messages or other keys. */
@@ -104,7 +104,7 @@ function memoryReason({ state, topics, delayedBytes }: Findings, usedBytes: numb
       ...one.deadLetters.map(({ consumerGroup, bytes }) => ({
         bytes,
         text: () =>
-          `Dead letters of ${named(state, one.topic, consumerGroup)} take ${sizeText(bytes)}: ${commandFor(one.topic, 'topic dead-letters list', consumerGroup)}`,
+          `Dead letters of ${named(state, one.topic, consumerGroup)} take ${sizeText(bytes)}. List them: ${commandFor(one.topic, 'topic dead-letters list', consumerGroup)}`,
       })),
     ]),
   ];
@@ -122,7 +122,7 @@ function memoryText(findings: Findings): string | null {
   const head =
     memory.policy === null
       ? `${used} its host's ${sizeText(memory.limitBytes)}, and has no limit (${setLimit} sets one).`
-      : `${used} its maxmemory of ${sizeText(memory.limitBytes)}, near which sends are refused (${setLimit} gives it more).`;
+      : `${used} its maxmemory of ${sizeText(memory.limitBytes)}. Sends are refused near that limit (${setLimit} raises it).`;
   return `${head} ${memoryReason(findings, memory.usedBytes)}`;
 }
 
@@ -132,7 +132,7 @@ function memoryText(findings: Findings): string | null {
  */
 const evictionText = ({ group, memory }: Findings): string | null =>
   memory?.policy?.startsWith('allkeys') === true
-    ? `${group.master} is near maxmemory, and its policy ${memory.policy} evicts whole queues with their unread messages. Have it refuse writes instead: ${commandFor(group, 'group align', { set: 'maxmemory-policy=noeviction' })}`
+    ? `${group.master} is near maxmemory, and its policy ${memory.policy} evicts whole queues with their unread messages. Make the master refuse writes instead: ${commandFor(group, 'group align', { set: 'maxmemory-policy=noeviction' })}`
     : null;
 
 type StreamAlert = Extract<MaintenanceRequest, { type: 'streamAlerts' }>['alerts'][number];
@@ -145,7 +145,7 @@ function limited<Case>(cases: readonly Case[], alertOf: (one: Case) => StreamAle
     more > 0 && alert === alerts.at(-1)
       ? {
           ...alert,
-          message: `${alert.message} ; ${more} more have no alert of their own: pollux topic backlog`,
+          message: `${alert.message} ; ${more} more cases have no alert of their own. See all backlogs: pollux topic backlog`,
         }
       : alert,
   );
@@ -182,7 +182,7 @@ function mismatchAlerts({ state, group, declared, undeclared, vanished }: Findin
     ...limited(writeOnly, ({ name, readQueues, writeQueues }) => ({
       name: 'writeOnlyQueues',
       subject: about(name),
-      message: `Producers write to ${writeQueues} queues of topic ${name} on ${group.name}, and consumers read only ${readQueues}. Have all queues read: ${declare(name, writeQueues)}`,
+      message: `Producers write to ${writeQueues} queues of topic ${name} on ${group.name}, and consumers read only ${readQueues}. Make consumers read all queues: ${declare(name, writeQueues)}`,
     })),
     ...limited(vanished, ({ topic, messages, isLowerBound }) => ({
       name: 'messagesVanished',
@@ -228,7 +228,7 @@ export function alertsOf(findings: Findings): StreamAlert[] {
     ...limited(findings.dropped, ({ topic, messages: count }) => ({
       name: 'messagesDropped',
       subject: aboutTopic(topic),
-      message: `The retention limit of topic ${topic.name} has dropped ${count} of its unacknowledged messages. See who lags: ${commandFor(topic, 'topic backlog')}`,
+      message: `The retention limit of topic ${topic.name} has dropped ${count} of its unacknowledged messages. See which consumer group lags: ${commandFor(topic, 'topic backlog')}`,
     })),
     ...limited(findings.stalls, ({ topic, consumerGroup, message }) => ({
       name: 'queueStalled',

@@ -26,10 +26,11 @@ function namesOf({ key, from }: ChangeView, sets: readonly WatchedSet[]) {
 
 function findingOf({ change, waitsFor }: WaitingChange, sets: readonly WatchedSet[]): AlertFinding {
   const { cluster, topic, group } = namesOf(change, sets);
-  const obstacles = firstNames(waitsFor, OBSTACLES_NAMED).replace(/\.$/, '') || 'an answer of its brokers';
+  const obstacles =
+    firstNames(waitsFor, OBSTACLES_NAMED).replace(/\.$/, '') || "an answer from the topic's brokers";
   const wayOut = change.isAborted
-    ? `It is aborted already, and ends once that is resolved. Follow it with \`${commandLine('topic show', [topic], { cluster })}\`.`
-    : `Resolve that, or take the change back with \`${commandLine('topic abort', [topic], { cluster })}\`.`;
+    ? `The change is aborted already, and ends once these obstacles are gone. Follow it with \`${commandLine('topic show', [topic], { cluster })}\`.`
+    : `Remove these obstacles, or abort the change with \`${commandLine('topic abort', [topic], { cluster })}\`.`;
   return {
     name: 'procedureStalled',
     subject: { kind: 'topic', group: parseGroupKey(`${cluster}/${group}`), topic },

@@ -193,8 +193,8 @@ export class Governance implements GovernancePort {
   findings(): NodeFinding[] {
     const { node } = this.#ports.nodeApi.status();
     const lost = this.#leads()
-      ? 'It leads, so no backlog is watched, no Stream is trimmed, and no delayed message is delivered. Stop the node, so that another takes over.'
-      : 'Its figures about topics are outdated. Restart the node.';
+      ? 'This node is the leader, so no backlog is watched, no Stream is trimmed, and no delayed message is delivered. Stop the node, so that another node takes over.'
+      : 'The figures that this node shows about topics are outdated. Restart the node.';
     const message = `The governance worker of ${node} has not run for ${durationText(this.#silentMs)}. ${lost}`;
     return this.#silentMs < STOPPED_AFTER_MS ? [] : [{ node, name: 'workerStopped', message }];
   }

@@ -246,12 +246,12 @@ export class Notifier implements Feature {
       return `is not called: ${target.refusal.message}. Change the application's webhook, or the configuration of every node.`;
     const failure = this.#failures.get(key);
     if (failure !== undefined && (isRaised || this.#nowMs() - failure.sinceMs >= WEBHOOK_LIMITS.failingMs))
-      return `fails: ${failure.reason}. Repair the receiver or the way to it; the calls are retried.`;
+      return `fails: ${failure.reason}. Repair the receiver or the network path to it; the calls are retried.`;
     const dropped = this.#histories.get(key)?.dropped;
     if (dropped && this.#nowMs() - dropped.atMs < WEBHOOK_LIMITS.droppedMs)
       return `refused a message for its content: ${dropped.reason}. That message is not sent again; \`pollux alerts\` lists the open alerts.`;
     return isCrowded
-      ? 'is not told of new alerts, because too many are open. `pollux alerts` lists them.'
+      ? 'is not told of new alerts, because too many alerts are open. `pollux alerts` lists them.'
       : null;
   }
 

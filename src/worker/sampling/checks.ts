@@ -59,7 +59,7 @@ function mismatchAlerts(state: TopicState, { holder, problem, reading }: HolderS
     return {
       name: 'topicNotAsDeclared',
       subject: { kind: 'topic', group: holderKey(holder), topic },
-      message: `Topic ${topic} has ${counted(heldQueues ?? 0, 'queue')} on ${group}, and is declared with ${declared.queues}. Keys go to other queues than its owner expects. Declare what the brokers hold: ${command}`,
+      message: `Topic ${topic} has ${counted(heldQueues ?? 0, 'queue')} on ${group}, and is declared with ${declared.queues}. So keys go to other queues than the topic's owner expects. Declare the number of queues that the brokers have: ${command}`,
     };
   });
 }

@@ -135,7 +135,7 @@ describe('a retention limit', () => {
     await fill(a, queue(1), 100, 100);
     retain({ maxBytes: 1_500_000 });
     start();
-    await alert('retentionNearLimit', /size limit.*No consumer group reads it/);
+    await alert('retentionNearLimit', /size limit.*No consumer group reads the topic/);
     time.nowMs += MAINTENANCE_TIMING.noticeMs;
     await alert('messagesDropped', /has dropped/);
     await rounds();

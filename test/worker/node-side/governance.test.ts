@@ -26,7 +26,7 @@ test('a leader whose worker does not start raises an alert after 30 s, and a fol
     return governance.findings().map(({ name, message }) => `${name}: ${message}`);
   };
   assert.deepEqual(alertsAfter(29), []);
-  assert.match(alertsAfter(1).join(), /^workerStopped: .* It leads, so no backlog is watched/);
+  assert.match(alertsAfter(1).join(), /^workerStopped: .* This node is the leader, so no backlog is watched/);
   const following = { ...node.status(), role: 'follower', leader: nodeName('node-b') } as const;
   t.mock.method(node, 'status', () => following);
   assert.deepEqual(alertsAfter(1), []);

@@ -27,8 +27,8 @@ async function transactionObstacle(
   if (ids.length === 0) return null;
   return (
     `Topic ${topic} has transactional producers (producer id ${firstNames(ids, EXTERNAL_LIMITS.producersNamed)}). ` +
-    `Only an ACL closes it without harm to them, but ${why}. ` +
-    `Change that, or stop these producers and wait ${durationText(EXTERNAL_LIMITS.kafkaTransactionalMs)}. \`kafka-transactions.sh list\` names them.`
+    `Only an ACL closes the topic without harm to these producers, but ${why}. ` +
+    `Remove that obstacle, or stop these producers and wait ${durationText(EXTERNAL_LIMITS.kafkaTransactionalMs)}. \`kafka-transactions.sh list\` names them.`
   );
 }
 
@@ -55,7 +55,7 @@ export async function planClosing(at: AtPlace, purpose: ClosingPurpose): Promise
   ];
   if (purpose === 'automaticStop' && (await isAdopted(at)))
     return {
-      obstacle: `The topic counts as adopted, so pollux closes it by itself only with an ACL, but ${why}.`,
+      obstacle: `pollux has no record of creating this topic, so the topic counts as adopted. An automatic stop closes an adopted topic only with an ACL, but ${why}.`,
       warnings,
     };
   const { isSet } = await readLimit(at);
