@@ -3,6 +3,7 @@
  * kinds it has places on two of them, and a request covers both.
  */
 
+import { settleInTurn } from '../../brokers/dead-letters.ts';
 import type { BrokerOf } from '../../brokers/kinds.ts';
 import type { Subscription, TopicBroker } from '../../brokers/port.ts';
 import type { BrokerKind, TopicOperation } from '../../core/primitives/broker-kinds.ts';
@@ -98,25 +99,15 @@ async function listDeadLetters(
   });
 }
 
-async function settleDeadLetters(
+function settleDeadLetters(
   parts: readonly [Part, ...Part[]],
   action: SettleAction,
   ids: readonly string[],
 ): Promise<Result<Counted>> {
-  let count = 0;
-  for (const part of parts) {
+  return settleInTurn(parts, async (part) => {
     const own = ids.filter((id) => partOfLetter(parts, id) === part);
-    const settled = own.length === 0 ? null : await part.broker.settleDeadLetters(part, action, own);
-    if (settled?.ok === false)
-      return count === 0
-        ? settled
-        : refused(
-            'timedOut',
-            `${settled.refusal.message} ${count} letters on other brokers were done before.`,
-          );
-    count += settled?.value.count ?? 0;
-  }
-  return accepted({ count });
+    return own.length === 0 ? accepted({ count: 0 }) : part.broker.settleDeadLetters(part, action, own);
+  });
 }
 
 /** With several kinds, each first plans its part, so that one kind's refusal leaves all positions as they are. */

@@ -2,7 +2,7 @@
 import { type Result, refused } from '../../../core/primitives/refusal.ts';
 import type { ExternalCluster } from '../../../core/state/state.ts';
 import { countFrom, nextOutside, type Ranges } from '../../../core/topics/messages/offset-ranges.ts';
-import { EXTERNAL_LIMITS, type Subscription } from '../../port.ts';
+import { EXTERNAL_LIMITS } from '../../port.ts';
 import type { AtPlace } from '../access.ts';
 import { orThrow } from '../client/kafka-client.ts';
 import { decodeLetter, type Letter } from '../client/letters.ts';
@@ -24,12 +24,6 @@ export const settledOffsets = (external: ExternalCluster, consumerGroup: string,
 
 export const countUnsettled = (settled: Ranges, oldest: number, end: number): number =>
   end - oldest - (countFrom(settled, oldest) - countFrom(settled, end));
-
-export const refuseUnknownLetter = ({ consumerGroup, topic }: Subscription, id: string): Result<never> =>
-  refused(
-    'unknownDeadLetter',
-    `${consumerGroup} has no dead letter ${id} of topic ${topic}. \`pollux topic dead-letters list\` shows what there is.`,
-  );
 
 export const refuseUndeclared = (consumerGroup: string, topic: string): Result<never> =>
   refused('unknownConsumerGroup', `Consumer group ${consumerGroup} is not declared with topic ${topic}.`);

@@ -10,6 +10,7 @@ import {
   partsOfId,
 } from '../../../core/topics/messages/dead-letters.ts';
 import { nextOutside } from '../../../core/topics/messages/offset-ranges.ts';
+import { refuseUnknownLetter } from '../../dead-letters.ts';
 import { EXTERNAL_LIMITS, type Subscription } from '../../port.ts';
 import type { At, AtPlace } from '../access.ts';
 import { partsOf } from '../client/records.ts';
@@ -18,7 +19,6 @@ import {
   offsetOf,
   openLetterLog,
   refuseUndeclared,
-  refuseUnknownLetter,
   type StoredLetter,
 } from './letter-log.ts';
 

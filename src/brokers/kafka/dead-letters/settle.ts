@@ -1,23 +1,17 @@
 /** Resends or drops dead letters. It sends first and records afterwards, so a failure may repeat a message but loses none. */
 import { LIMITS } from '../../../core/primitives/limits.ts';
-import { groupBy } from '../../../core/primitives/lists.ts';
 import { accepted, type Result, refused } from '../../../core/primitives/refusal.ts';
 import { KAFKA_SETTLING_LEVEL } from '../../../core/state/tier/kafka-notes.ts';
-import { partsOfId, type SettleAction } from '../../../core/topics/messages/dead-letters.ts';
+import type { SettleAction } from '../../../core/topics/messages/dead-letters.ts';
 import { withOffsets } from '../../../core/topics/messages/offset-ranges.ts';
 import type { Counted } from '../../../core/topics/messages/views.ts';
+import { refuseUnknownLetter, settleByPlace } from '../../dead-letters.ts';
 import type { HostNode } from '../../host.ts';
 import { EXTERNAL_LIMITS, type Subscription } from '../../port.ts';
 import type { At, AtPlace } from '../access.ts';
 import type { Original } from '../client/letters.ts';
 import { bytesOf } from '../client/records.ts';
-import {
-  type LetterLog,
-  offsetOf,
-  openLetterLog,
-  refuseUndeclared,
-  refuseUnknownLetter,
-} from './letter-log.ts';
+import { type LetterLog, offsetOf, openLetterLog, refuseUndeclared } from './letter-log.ts';
 import { checkResendable, readOriginal, refuseFailedWrite, writeCopies } from './resend.ts';
 
 type Order = {
@@ -124,22 +118,10 @@ async function settleAt(here: AtPlace, order: Order): Promise<Result<unknown>> {
   return order.action === 'resend' ? resend(settling) : noteSettled(settling, ids);
 }
 
-export async function settleLetters(at: At, order: Order): Promise<Result<Counted>> {
-  let count = 0;
-  for (const [cluster, ids] of groupBy(new Set(order.ids), (id) => partsOfId(id).group)) {
+export function settleLetters(at: At, order: Order): Promise<Result<Counted>> {
+  return settleByPlace(order.ids, async (ids, cluster) => {
     const place = order.of.places.find(({ group }) => group === cluster);
-    const settled =
-      place === undefined
-        ? refuseUnknownLetter(order.of, ids[0] ?? '')
-        : await at(place, (here) => settleAt(here, { ...order, ids }));
-    if (!settled.ok)
-      return count === 0
-        ? settled
-        : refused(
-            'timedOut',
-            `${settled.refusal.message} ${count} letters on other brokers were done before.`,
-          );
-    count += ids.length;
-  }
-  return accepted({ count });
+    if (place === undefined) return refuseUnknownLetter(order.of, ids[0] ?? '');
+    return at(place, (here) => settleAt(here, { ...order, ids }));
+  });
 }

@@ -20,6 +20,7 @@ import type {
 import { partsOfId } from '../../../core/topics/messages/dead-letters.ts';
 import { nextOutside, type Ranges, withOffsets } from '../../../core/topics/messages/offset-ranges.ts';
 import type { StoredMessage } from '../../../rocketmq/wire/messages/stored.ts';
+import { refuseUnknownLetter, settleByPlace } from '../../dead-letters.ts';
 import type { BrokerHost } from '../../host.ts';
 import type { Subscription } from '../../port.ts';
 import { readExtents } from '../requests.ts';
@@ -99,21 +100,10 @@ export class RocketmqLetters {
     });
   }
 
-  async settle(action: SettleAction, ids: readonly string[]): Promise<Result<{ count: number }>> {
-    let count = 0;
-    for (const set of new Set(ids.map((id) => partsOfId(id).group))) {
-      const own = [...new Set(ids)].filter((id) => partsOfId(id).group === set);
-      const settled = await this.#atQueueOf(own[0] ?? '', (queue) => this.#settleAt(queue, action, own));
-      if (!settled.ok)
-        return count === 0
-          ? settled
-          : refused(
-              'timedOut',
-              `${settled.refusal.message} ${count} letters of other sets were done before.`,
-            );
-      count += own.length;
-    }
-    return accepted({ count });
+  settle(action: SettleAction, ids: readonly string[]): Promise<Result<{ count: number }>> {
+    return settleByPlace(ids, (idsAtSet) =>
+      this.#atQueueOf(idsAtSet[0] ?? '', (queue) => this.#settleAt(queue, action, idsAtSet)),
+    );
   }
 
   /** Sends first and records afterwards, so that a failure may repeat a message but loses none. */
@@ -205,15 +195,7 @@ export class RocketmqLetters {
     const letter = read.value.find(
       (one) => id === `${place.group}:${one.storedWallMs}-${one.queueOffset}` && this.#isOpen(settled, one),
     );
-    return letter === undefined ? this.#unknown(id) : accepted(letter);
-  }
-
-  #unknown(id: string): Result<never> {
-    const { consumerGroup, topic } = this.#of;
-    return refused(
-      'unknownDeadLetter',
-      `${consumerGroup} has no dead letter ${id} of topic ${topic}. \`pollux topic dead-letters list\` shows what there is.`,
-    );
+    return letter === undefined ? refuseUnknownLetter(this.#of, id) : accepted(letter);
   }
 
   /** A failed message stays on the set from which it was read. */
@@ -222,7 +204,7 @@ export class RocketmqLetters {
     work: (queue: Queue) => Promise<Result<Value>>,
   ): Promise<Result<Value>> {
     const place = this.#of.places.find(({ group }) => group === partsOfId(id).group);
-    return place === undefined ? this.#unknown(id) : this.#atQueue(place, work);
+    return place === undefined ? refuseUnknownLetter(this.#of, id) : this.#atQueue(place, work);
   }
 
   #atQueue<Value>(place: TopicPlace, work: (queue: Queue) => Promise<Result<Value>>): Promise<Result<Value>> {
