@@ -25,8 +25,11 @@ export class Pacer {
     if (this.share !== null) this.#fill(this.share, nowMs);
     else {
       // With a free first token, a series of short-lived producers would have no limit.
-      [this.#tokens, this.#savedTokens, this.#filledMs] = [share?.isLimit ? 0 : 1, 0, nowMs];
-      [this.#window, this.#perSecond] = [{ sinceMs: nowMs, passed: 0 }, null];
+      this.#tokens = share?.isLimit ? 0 : 1;
+      this.#savedTokens = 0;
+      this.#filledMs = nowMs;
+      this.#window = { sinceMs: nowMs, passed: 0 };
+      this.#perSecond = null;
     }
     this.share = share;
     this.onShare();
@@ -51,8 +54,10 @@ export class Pacer {
 
   take(messages: number): void {
     this.#tokens -= messages;
-    if (this.#tokens < 0 && this.share?.isLimit)
-      [this.#tokens, this.#savedTokens] = [Math.min(0, this.#tokens + this.#savedTokens), 0];
+    if (this.#tokens < 0 && this.share?.isLimit) {
+      this.#tokens = Math.min(0, this.#tokens + this.#savedTokens);
+      this.#savedTokens = 0;
+    }
     this.#window.passed += messages;
   }
 

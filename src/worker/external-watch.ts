@@ -143,7 +143,8 @@ export class ExternalWatch implements Feature {
 
   #check(): Promise<void> {
     this.#checking ??= this.#checkAll().finally(() => {
-      [this.#checking, this.#checkedMs] = [null, this.#nowMs()];
+      this.#checking = null;
+      this.#checkedMs = this.#nowMs();
     });
     return this.#checking;
   }

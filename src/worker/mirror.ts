@@ -106,13 +106,18 @@ export class StateMirror {
       const askedMs = this.#nowMs();
       const { serial, changes, head } = await this.#ports.pull(this.#serial);
       this.#serial = serial;
-      if (serial === 1) [maps, pending.length] = [emptyMaps(), 0];
+      if (serial === 1) {
+        maps = emptyMaps();
+        pending.length = 0;
+      }
       pending.push(...changes);
       if (head === null) continue;
       for (const [field, key, value] of pending)
         if (value === null) maps[field].delete(key);
         else maps[field].set(key, value);
-      [this.#maps, this.#head, this.#askedMs] = [maps, head, askedMs];
+      this.#maps = maps;
+      this.#head = head;
+      this.#askedMs = askedMs;
       this.#state = this.#assemble();
       // The node read its clock between the question and the answer. An offset within these bounds is kept, so the error only shrinks.
       const least = head.wallMs - this.#nowMs();

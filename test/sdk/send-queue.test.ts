@@ -46,7 +46,8 @@ describe('the sends that wait', () => {
   });
 
   it('pass in order, and no later send overtakes them', async () => {
-    const [queue, order]: [SendQueue, number[]] = [exhausted(20), []];
+    const queue = exhausted(20);
+    const order: number[] = [];
     const waiting = [1, 2, 3].map((nth) => queue.wait(turn()).then(() => order.push(nth)));
     assert.equal(queue.passes(1, performance.now() + 60_000), false);
     await Promise.all(waiting);

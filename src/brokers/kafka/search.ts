@@ -158,9 +158,11 @@ async function lookInQueues(at: AtPlace, pace: SearchPace, asked: Look): Promise
   const networkMs = pace.nowMs() - askedMs;
   const endMs = pace.nowMs() + SEARCH_LIMITS.requestMs / 2;
   let [queue = 0, offset = 0] = asked.at?.split(' ').map((text) => Number.parseInt(text, 10) || 0) ?? [];
-  const [lives, notes]: [MessageLife[], string[]] = [[], []];
-  for (; queue < starts.length; [queue, offset] = [queue + 1, 0]) {
-    const [start = 0, stop = 0] = [starts[queue], stops[queue]];
+  const lives: MessageLife[] = [];
+  const notes: string[] = [];
+  for (; queue < starts.length; queue += 1, offset = 0) {
+    const start = starts[queue] ?? 0;
+    const stop = stops[queue] ?? 0;
     for (offset = Math.max(offset, start); offset < stop; ) {
       if (lives.length >= limit || pace.nowMs() > endMs)
         return {

@@ -301,7 +301,10 @@ export class MasterReader implements QueueHost {
           this.#coverLease();
           for (const queue of this.#queues.values()) queue.confirm();
           // Reset the backoff only after a full renewal period, because fetches may still fail after the first round.
-          if (sent.monotonicMs - openedMs >= renewMs) [this.#failures, this.#failingSinceMs] = [0, null];
+          if (sent.monotonicMs - openedMs >= renewMs) {
+            this.#failures = 0;
+            this.#failingSinceMs = null;
+          }
         }
       }
       this.#claimRounds += 1;

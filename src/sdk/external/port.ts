@@ -36,7 +36,8 @@ export type Outgoing = Pick<ReceivedMessage, 'id' | 'key' | 'body' | 'properties
 
 export function outgoingOf(id: string, { key, delayMs, encoded: { fields } }: CheckedMessage): Outgoing {
   const fieldOf = (name: string) => fields.find((_, at) => at % 2 === 1 && fields[at - 1] === name);
-  const [body = '', properties] = [fieldOf('body'), fieldOf('properties')];
+  const body = fieldOf('body') ?? '';
+  const properties = fieldOf('properties');
   return {
     id,
     key: key ?? null,

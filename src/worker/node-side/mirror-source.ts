@@ -46,7 +46,8 @@ export class MirrorSource {
   next(known: number): MirrorUpdate {
     if (known !== this.#serial) {
       this.#sent.clear();
-      [this.#serial, this.#completeAtIndex] = [0, -1];
+      this.#serial = 0;
+      this.#completeAtIndex = -1;
     }
     this.#serial += 1;
     const state = this.#nodeApi.state();

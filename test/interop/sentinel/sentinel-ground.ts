@@ -60,7 +60,8 @@ async function startSentinels(
 
 export async function prepareSentinelGround(progress: (line: string) => void): Promise<InteropGround> {
   const sites = await createSites();
-  const [servers, sentinels]: [Server[], RedisServer[]] = [[], []];
+  const servers: Server[] = [];
+  const sentinels: RedisServer[] = [];
   const close = async (): Promise<void> => {
     await Promise.all([...sentinels, ...servers.map(({ redis }) => redis)].map((one) => one.stop()));
     await sites.close();

@@ -24,7 +24,9 @@ export class Stage {
   #stops: (() => Promise<unknown>)[] = [];
 
   constructor(ground: Ground, kind: Kind, access: Access) {
-    [this.ground, this.kind, this.access] = [ground, kind, access];
+    this.ground = ground;
+    this.kind = kind;
+    this.access = access;
     this.plain = `${kind}-${access.name}`;
     this.ordered = `${this.plain}-ordered`;
   }
@@ -217,7 +219,8 @@ async function namesBacklog(stage: Stage): Promise<void> {
 /** The gateway has no such option. */
 async function startsLate({ ground, kind, plain, access }: Stage): Promise<void> {
   if (access.name === 'gateway') return;
-  const [consumerGroup, events]: [string, string[]] = [`${plain}-late`, []];
+  const consumerGroup = `${plain}-late`;
+  const events: string[] = [];
   await ground.pollux(`consumer-group add ${consumerGroup} --topic ${plain}`);
   const consumer = new Consumer({
     nodes: ground.redis.tier.urls,

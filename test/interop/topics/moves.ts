@@ -20,7 +20,9 @@ class Journey {
   readonly #progress: Progress;
 
   constructor(ground: Ground, topic: string, progress: Progress) {
-    [this.#ground, this.#topic, this.#progress] = [ground, topic, progress];
+    this.#ground = ground;
+    this.#topic = topic;
+    this.#progress = progress;
     this.program = new Program(ground.redis.tier.urls, ground.kafka.login, topic);
   }
 

@@ -72,7 +72,8 @@ export class Program {
       account.acknowledged += 1;
       account.longestWaitMs = Math.max(account.longestWaitMs, performance.now() - sinceMs);
       if (!this.#seen.has(id)) this.open.add(id);
-      [number, sinceMs] = [number + 1, performance.now()];
+      number += 1;
+      sinceMs = performance.now();
     }
   }
 

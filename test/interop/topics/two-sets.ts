@@ -29,7 +29,8 @@ export async function throughGateway(ground: Ground): Promise<void> {
   assert.equal((await java.send('java', 'sales', { count: COUNT })).taken, COUNT);
   const gateway = await startGateway(tier, '--cluster', CLUSTER);
   const access = gatewayAccess(gateway.url, tier.token);
-  const [sales, ledger]: [Got[], Got[]] = [[], []];
+  const sales: Got[] = [];
+  const ledger: Got[] = [];
   const stops = [
     access.consume('sales', (got) => void sales.push(got)),
     access.consume('ledger', (got) => void ledger.push(got)),

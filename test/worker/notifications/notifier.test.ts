@@ -141,7 +141,8 @@ test('a new leader repeats no call, and clears an alert that it never saw only a
   const { billing, world, leader, elect, until, settled } = await rig(t);
   world.alerts = [gone, large];
   await settled();
-  [leader.notifier, world.alerts] = [elect(), []];
+  leader.notifier = elect();
+  world.alerts = [];
   await settled();
   world.alerts = [{ ...gone, sinceWallMs: 99 }];
   await settled();
@@ -218,7 +219,8 @@ for (const [name, refusal] of REFUSALS) {
     assert.deepEqual([chat.taken.length, chat.refusals], [1, []]);
     assert.match(chat.taken.join(), /订单订….*https:\/\/pollux.test\/#\/consumers\/main\/t\d+\/readers/);
     if (count > 1) assert.match(chat.taken.join(), /30 new alerts.*And 2\d more/);
-    [chat.isRevoked, world.alerts] = [true, []];
+    chat.isRevoked = true;
+    world.alerts = [];
     await until(() => world.failing.length > 0, 20_000);
     assert.match(world.failing.join(), refusal);
     assert.doesNotMatch([...world.failing, ...world.log].join(), /credential|SECa/);

@@ -313,7 +313,8 @@ describe('a reading of RocketMQ', () => {
     const { hotKey, meanBytes, overdueMs } = await next();
     assert.deepEqual([hotKey, meanBytes, overdueMs], [{ queue: 2, key: 'same' }, 300, 20_000]);
     master.delayed.delivered = 1;
-    [master.timers, master.timerLagSeconds] = [1, 70];
+    master.timers = 1;
+    master.timerLagSeconds = 70;
     assert.equal((await next()).overdueMs, 70_000);
     master.timers = 0;
     master.refusedCodes.add(ADMIN_REQUEST.getAllDelayOffsets);

@@ -77,7 +77,8 @@ export class RocketmqLetters {
 
   /** Set by set, each oldest first. `total` includes the group's letters of other topics. */
   async list({ after, limit }: DeadLetterQuery): Promise<Result<DeadLetterPage>> {
-    const [letters, problems]: [DeadLetter[], Refusal[]] = [[], []];
+    const letters: DeadLetter[] = [];
+    const problems: Refusal[] = [];
     const afterSet = after === undefined ? '' : partsOfId(after).group;
     let total = 0;
     for (const place of this.#of.places.toSorted(byText(({ group }) => group))) {

@@ -321,7 +321,8 @@ export class StreamSearch implements Searcher {
 
   async #inTails(opened: Opened, { step, wanted }: Look): Promise<{ lives: MessageLife[]; notes: string[] }> {
     const { cluster, topic, group } = opened.place;
-    const [lives, notes]: [MessageLife[], string[]] = [[], []];
+    const lives: MessageLife[] = [];
+    const notes: string[] = [];
     for (const tail of opened.facts.tails.filter(({ wallMs }) => wallMs >= step.fromWallMs)) {
       const entries = await this.#findInTail(nodeName(tail.node), {
         ...step,

@@ -1,10 +1,8 @@
 /** The consumer groups that run side by side in one story. */
 import type { GroupPlan } from './fleet.ts';
 
-const [A, B] = [
-  ['idc-a', 'library'],
-  ['idc-b', 'library'],
-] as const;
+const A = ['idc-a', 'library'] as const;
+const B = ['idc-b', 'library'] as const;
 
 /** Names begin with the topic, because a broker remembers the subscriptions of a group. */
 export const fourGroups = (topic: string): readonly GroupPlan[] => [

@@ -9,7 +9,8 @@ import { guardedGround } from './secured.ts';
 
 const COUNT = 30;
 const HEARTBEAT_MS = 5_000;
-const [UNREACHABLE, REFUSING] = ['set-a', 'set-b'] as const;
+const UNREACHABLE = 'set-a';
+const REFUSING = 'set-b';
 const PAIR = { totalReplicas: 2, minInSyncReplicas: 1 };
 const PROVIDERS = 'org.apache.rocketmq.auth.authentication.provider';
 const AUTHENTICATION = {
