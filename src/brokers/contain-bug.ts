@@ -5,7 +5,7 @@ import { type Result, refused } from '../core/primitives/refusal.ts';
 /** Writes an exception to the node's log, with its stack. */
 export type BugReporter = (error: unknown) => void;
 
-/** Turns an exception into a refusal, so that the caller's usual retry and alert apply to it. */
+/** Turns an exception into a refusal, so that the caller's usual retry and alert apply to the exception too. */
 export async function containBug<Value>(
   work: Promise<Result<Value>>,
   onBug: BugReporter,

@@ -1,4 +1,7 @@
-/** What the kinds of broker may use of the worker that runs them: connections, and slices of the replicated state. */
+/**
+ * Declares what the code for each kind of broker may use of the worker that runs it: connections to brokers, and parts
+ * of the replicated state.
+ */
 
 import type { RouteAnswer } from '../contract/routes.ts';
 import type { ClockPort } from '../core/node/ports.ts';
@@ -27,11 +30,11 @@ export type BrokerAccessPorts = {
   /** The settings for connecting to Redis servers; null if this node has none. */
   readonly redis: AccessSettings | null;
   readonly accessOfCluster: (cluster: string | null) => BrokerAccess;
-  /** By the key of the external cluster. */
+  /** The TLS and SASL settings for each Kafka cluster, by the key of the external cluster. */
   readonly kafkaLogins: ReadonlyMap<string, Pick<ClientSettings, 'tls' | 'sasl'>>;
-  /** False for the witness, which neither reads messages nor is told their keys. */
+  /** Whether this node may read messages. The witness may not, and is not told the keys of messages either. */
   readonly mayReadMessages: (node: NodeName) => boolean;
-  /** The IDC that has the name `zone`, or else the one whose address ranges have the host. */
+  /** Returns the IDC whose name is `zone`, or else the IDC whose address ranges contain the host. */
   readonly idcOfHost: (zone: string | null, host: string) => SiteName | null;
   readonly mayDial: AddressFilter;
   readonly idcOfClient: (clientId: string, address: string) => SiteName | null;
@@ -57,7 +60,7 @@ export type SetFacts = PlaceFacts &
   Pick<SetTask, 'cluster' | 'set' | 'masterAddress' | 'slaveAddresses'> & {
     readonly writeQueues: number;
     readonly isStatic: boolean;
-    /** The consumer groups that the SDK reads this topic for, through gRPC proxies. */
+    /** The consumer groups that read this topic with the SDK, through RocketMQ's gRPC proxies. */
     readonly proxiedGroups: readonly string[];
     readonly declaredGroups: readonly string[];
     readonly traceMasters: readonly string[];
@@ -76,27 +79,39 @@ export type ExternalFacts = PlaceFacts & {
 
 export type ExternalTask = { readonly external: ExternalCluster; readonly topics: readonly Topic[] };
 
-/** The functions of the node that the kinds call. The node answers them on its own thread, so each has to be cheap. */
+/**
+ * The functions of the node that the code for brokers calls. The node runs them on its consensus thread, so each has to
+ * be cheap.
+ */
 export type HostCalls = {
-  /** Read after a Raft read barrier. `topics` is null for all topics of the group. */
+  /**
+   * Returns the state of a Redis broker group and its topics, read after a Raft read barrier. If `topics` is null, all
+   * topics of the group are included.
+   */
   streamsTask(group: GroupKey, topics: readonly string[] | null): Promise<Result<StreamsTask>>;
-  /** The same without a barrier and without topics. */
+  /** Returns the same state as `streamsTask`, but without a read barrier and without the topics. */
   groupState(group: GroupKey): StreamsTask['state'];
   setBrokers(set: GroupName): Result<Pick<SetTask, 'cluster' | 'set' | 'masterAddress' | 'slaveAddresses'>>;
-  /** The other broker sets of these sets' clusters. */
+  /** Returns the other broker sets that belong to the same clusters as `sets`. */
   setsBeside(sets: readonly GroupName[]): GroupName[];
   /** The broker set that has a broker at this address, whether that broker runs or not. */
   setOfBroker(address: string): GroupName | null;
   /** Whether a RocketMQ topic of this name is declared on any broker set. */
   isDeclaredOnSets(topic: string): boolean;
   queueChangeTask(topic: string): Promise<Result<QueueChangeTask>>;
-  /** Of one external cluster, or with null of all. */
+  /** Returns the external cluster with this key, and its topics. If `key` is null, it returns all external clusters. */
   externalTasks(key: GroupKey | null): readonly ExternalTask[];
-  /** Refuses unless the leader's list is complete. `sessions` also counts producers. */
+  /**
+   * Lists the consumers that have an SDK session, and refuses if the leader's list of sessions is incomplete.
+   * `sessions` is the number of all sessions, including those of producers.
+   */
   sessionMembers(
     cluster: ClusterName,
   ): Promise<Result<{ readonly members: readonly SessionMember[]; readonly sessions: number }>>;
-  /** The topics of these places, with their broker groups, and the consumer groups that read them or have this name. */
+  /**
+   * Returns the topics of these places and their broker groups. The state also has the consumer groups that read these
+   * topics, and the one named `consumerGroup`.
+   */
   streamsState(
     places: readonly TopicPlace[],
     consumerGroup: string | null,
@@ -111,7 +126,10 @@ export type HostCalls = {
   placeFacts(place: TopicPlace): PlaceFacts;
   setFacts(place: TopicPlace): Result<SetFacts>;
   externalFacts(place: TopicPlace): Result<ExternalFacts>;
-  /** The path of the saved writes of a history record, within this node's data directory. */
+  /**
+   * Returns the path of the file in which a failover saved the old master's unreplicated writes, within this node's
+   * data directory. `recordId` names the failover's record in the history.
+   */
   tailFile(recordId: string): string | null;
   propose(command: Command): Promise<Result<unknown>>;
 };

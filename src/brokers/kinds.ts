@@ -26,7 +26,10 @@ const OPENERS: Readonly<Record<BrokerKind, (host: RequestHost) => TopicBroker>> 
 export type BrokerOf = (kind: BrokerKind) => TopicBroker;
 export type WithBrokers = <Value>(request: (brokerOf: BrokerOf) => Promise<Value>) => Promise<Value>;
 
-/** Runs one request. Each kind is opened when the request first needs it, and closed when the request ends. */
+/**
+ * Runs one request. The `TopicBroker` of each kind is opened when the request first needs it, and closed when the
+ * request ends.
+ */
 export async function withBrokers<Value>(
   host: RequestHost,
   request: (brokerOf: BrokerOf) => Promise<Value>,

@@ -1,4 +1,7 @@
-/** What the tier asks of a kind of broker. */
+/**
+ * Declares `TopicBroker`, the interface through which the tier works on topics. Redis Streams, RocketMQ and Kafka each
+ * implement it.
+ */
 
 import type { Result } from '../core/primitives/refusal.ts';
 import type { Command } from '../core/state/command.ts';
@@ -22,55 +25,84 @@ import type { Batch, BatchStored, QueueTail, TailOrder } from './send-and-tail.t
 
 export const EXTERNAL_LIMITS = {
   requestTimeoutMs: 5_000,
-  /** Topics that the leader works on at once. */
+  /** The maximum number of topics that the leader works on concurrently. */
   topicsAtOnce: 8,
-  /** A topic that does not move is compared with its cluster this often, and after a failure that often. */
+  /**
+   * The interval at which a topic that is not moving is compared with its declaration. After a failure, `retryEveryMs`
+   * applies instead.
+   */
   provisionEveryMs: 60_000,
   retryEveryMs: 3_000,
-  /** The pause between two rounds of a move, and after its old side could not be closed. */
+  /** The pause between two rounds of a move. If the old queues could not be closed, `closeAgainMs` applies instead. */
   moveRoundMs: 1_000,
   closeAgainMs: 15_000,
   checkEveryMs: 10_000,
-  /** A forecast or a plan waits this long for a new check of the clusters, and then uses the last one. */
+  /**
+   * A forecast or a plan waits this long for a new check of the clusters, and then uses the result of the previous
+   * check.
+   */
   checkWaitMs: 3_000,
-  /** A cluster with many topics or consumer groups is sampled less often. */
+  /**
+   * The time that each topic and consumer group adds to the minimum interval between samples, so that a large cluster
+   * is sampled less often.
+   */
   restMs: { perTopic: 100, perGroup: 10 },
-  /** The queues of one topic whose oldest unread message is fetched for its age, in each sample. */
+  /** For how many queues of one topic a sample fetches the oldest unread message, to find the backlog's age. */
   agesPerTopic: 32,
-  /** RocketMQ hides a popped message from the offsets until it returns, which takes the SDK's 20 s and the broker's revival. */
+  /**
+   * How long RocketMQ's offsets must show no backlog before a move trusts them. They do not show a popped,
+   * unacknowledged message until the SDK's invisible time of 20 s has passed and the broker has revived the message.
+   */
   popSettleMs: 45_000,
-  /** RocketMQ's brokers store writes to a read-only topic. Producers and proxies stop with their next route, by default within 30 s. */
+  /**
+   * How long writes may still arrive after a RocketMQ topic is made read-only. Brokers still store them. Producers and
+   * proxies stop only when they refresh their route, by default within 30 s.
+   */
   rocketmqRouteMs: 35_000,
-  /** Room for the SDK's largest message and its batch. */
+  /**
+   * The `max.message.bytes` of the topics that pollux creates. It has room for a batch with the SDK's largest message.
+   */
   kafkaBatchBytes: 2 * 1024 * 1024,
   /** What the headers of a dead letter, and the framing of its batch, add to a record. */
   kafkaLetterOverheadBytes: 64 * 1024,
   kafkaReplicas: 3,
-  /** The most undeclared consumer groups of one cluster that are read. */
+  /** The maximum number of undeclared consumer groups that are read from one Kafka cluster. */
   kafkaGroups: 2_000,
-  /** The most fetches with which a sample looks past markers and aborted records for a queue's first unread message. */
+  /**
+   * The maximum number of fetches that a sample spends on skipping transaction markers and aborted records, to find a
+   * queue's first unread message.
+   */
   kafkaSkipFetches: 16,
   /** The time in which all brokers usually apply a topic's setting. */
   kafkaSettingMs: 700,
-  /** How often a node checks, at that interval, whether they have applied it. */
+  /** How many times a node checks whether the brokers have applied a setting. The checks are `kafkaSettingMs` apart. */
   kafkaSettingChecks: 6,
-  /** A producer counts as transactional for this long after its last transaction. It is Kafka's default for the longest one. */
+  /**
+   * A producer counts as transactional for this long after its last transaction. The value is Kafka's default for
+   * `transaction.max.timeout.ms`.
+   */
   kafkaTransactionalMs: 900_000,
   producersNamed: 5,
-  /** One fetch of a search or of dead letters, and the most fetches for one page of dead letters. */
+  /**
+   * The size of one fetch for a search or for dead letters. One page of dead letters takes at most `kafkaLetterFetches`
+   * fetches.
+   */
   kafkaFetchBytes: 256 * 1024,
   kafkaLetterFetches: 64,
-  /** Producers set the timestamps, so a search reads this far beyond the end of its range. */
+  /**
+   * A search reads this far past the end of its time range, because producers set the timestamps, which may therefore
+   * be out of order.
+   */
   kafkaDisorderMs: 60_000,
   partitionsNamed: 5,
 } as const;
 
 export type SampleOrder = {
-  /** Null for all topics. A kind may sample more than is named. */
+  /** The topics to sample, or null for all. An implementation may sample further topics. */
   readonly topics: readonly string[] | null;
-  /** The witness reads no message, so its sample lacks ages and keys. */
+  /** True on the witness, which may not read messages. Its samples therefore lack the ages and keys of messages. */
   readonly countsOnly: boolean;
-  /** The newest sample of all topics of a holder, whichever node took it. */
+  /** Returns the newest complete sample of a broker group, broker set or Kafka cluster, whichever node took it. */
   earlier(holder: Holder): Aged<Sample> | null;
 };
 
@@ -84,7 +116,7 @@ export type ReplicaHealth = {
   readonly layout: ReplicaLayout;
 };
 
-/** One consumer group on those places of one topic that are of the same kind. */
+/** One consumer group's subscription to one topic. All `places` are on the same kind of broker. */
 export type Subscription = {
   readonly topic: string;
   readonly places: readonly TopicPlace[];
@@ -92,51 +124,92 @@ export type Subscription = {
 };
 
 /**
- * What the tier can ask of any kind. An instance serves one request or job, and no call rejects. `look` is one step of a
- * search; without a text it reads the newest messages. An operation that the kind lacks is declared in
- * `core/primitives/broker-kinds.ts`, and answers with `refuseOperation`.
+ * The operations on topics that every kind of broker implements. An instance serves one request or job, and no call
+ * rejects. `look` is one step of a search; without a text it reads the newest messages. An operation that the kind
+ * lacks is declared in `core/primitives/broker-kinds.ts`, and answers with `refuseOperation`.
  */
 export type TopicBroker = Searcher & {
-  /** Reads the queues, backlogs and members of a holder's topics. A topic that cannot be read is listed, and hides no other. */
+  /**
+   * Reads the queues, backlogs and members of a holder's topics. A topic that cannot be read is listed, and the others
+   * are still sampled.
+   */
   sample(holder: Holder, order: SampleOrder): Promise<Sampled>;
-  /** Writes a message of the tier's own, and reads it back. */
+  /** Writes a probe message, and reads it back. */
   probe(holder: Holder, attempt: Attempt): Promise<Result<unknown>>;
-  /** Runs `work` on one connection to the master. Only for a kind whose masters drills move. */
+  /**
+   * Gives `work` a function that writes probe messages over one connection to the master. Only the kinds of broker
+   * whose masters are moved by drills implement this.
+   */
   withProbeWriter?(holder: Holder, work: ProbeWork): Promise<Result<null>>;
-  /** Only for a kind whose replicas the tier does not watch for a failover. */
+  /**
+   * Checks the replicas of the topics. Only a kind of broker whose replicas the tier does not already watch for
+   * failovers implements this.
+   */
   replicaHealth?(holder: Holder): Promise<Result<ReplicaHealth>>;
-  /** Everybody's topics and consumer groups. Only for a kind whose samples and registrations do not show them. */
+  /**
+   * Lists all topics and consumer groups, declared or not. Only a kind of broker whose samples and registrations do not
+   * show them implements this.
+   */
   inventory?(holder: Holder): Promise<Result<Inventory>>;
-  /** Which of these topics exist at the holder. RocketMQ's brokers register theirs, so they need not be asked. */
+  /**
+   * Returns those of the topics that exist on the brokers. RocketMQ does not implement this, because its brokers
+   * register their topics at the tier.
+   */
   existing?(holder: Holder, topics: readonly string[]): Promise<Result<string[]>>;
-  /** Creates what is missing of the topic and its consumer groups, which begin at its first message. */
+  /**
+   * Creates the topic and its consumer groups where they are missing. A new group starts at the topic's first message.
+   */
   provision(side: Side): Promise<Result<unknown>>;
-  /** Only for a kind whose holders are reconciled as a whole: whether that last left the side as declared. It asks no broker. */
+  /**
+   * Whether the last reconciliation left the topic as declared on this side. No broker is asked. Only a kind of broker
+   * that reconciles all topics of a master together implements this.
+   */
   isKept?(side: Side): Promise<boolean>;
-  /** Changes nothing. Only for a kind on which closing a topic can harm its producers. */
+  /**
+   * Returns the obstacle to closing the topic and any warnings, and changes nothing. Only a kind of broker on which
+   * closing can harm producers implements this.
+   */
   planClosing?(side: Side, purpose: ClosingPurpose): Promise<Result<ClosingPlan>>;
-  /** Closes the topic to producers, or reopens it. The result survives a failover. `KINDS` says how far closing reaches. */
+  /**
+   * Closes the topic to producers, or reopens it. The result survives a failover. `KINDS` says which producers are
+   * stopped on each kind of broker.
+   */
   setWritable(side: Side, isWritable: boolean): Promise<Result<unknown>>;
-  /** With `upTo`, only the messages before these offsets count. */
+  /**
+   * Finds what the consumer groups still have to read on this side of a move. With `upTo`, only the messages before
+   * these offsets count.
+   */
   remainder(side: Side, upTo?: EndOffsets): Promise<Result<Remainder>>;
-  /** Frees the messages of a side that all groups have finished. Only for a kind without a retention of its own. */
+  /**
+   * Deletes the messages on the old side of a move once all consumer groups have finished them. Only a kind of broker
+   * without its own retention implements this.
+   */
   release?(side: Side): Promise<Result<unknown>>;
-  /** Chooses one of the topic's queues, and succeeds once the brokers have acknowledged the batch as they would a producer's. */
+  /**
+   * Writes a batch to one of the topic's queues. It succeeds once the brokers have given the same acknowledgement that
+   * a producer would wait for.
+   */
   send(places: readonly [TopicPlace, ...TopicPlace[]], batch: Batch): Promise<Result<BatchStored>>;
-  /** Reads every queue without a consumer group. */
+  /** Reads the newest messages of every queue, without using a consumer group. */
   tail(place: TopicPlace, order: TailOrder): Promise<Result<QueueTail[]>>;
   /** Delivers a stored message again, to one consumer group only. */
   resend(place: TopicPlace, order: ResendOrder): Promise<Result<Counted>>;
-  /** Removes a delayed message that has not joined its queue. */
+  /** Removes a delayed message that has not yet been delivered to its queue. */
   cancel(place: TopicPlace, order: CancelOrder): Promise<Result<Counted>>;
-  /** Reads all places before it changes any. They may belong to several topics. */
+  /**
+   * Rewinds a consumer group, or makes it skip messages. All places are read before any is changed, and they may belong
+   * to several topics.
+   */
   reposition(places: readonly TopicPlace[], order: Reposition): Promise<Result<Repositioned>>;
   deadLetters(of: Subscription, query: DeadLetterQuery): Promise<Result<DeadLetterPage>>;
   deadLetter(of: Subscription, id: string): Promise<Result<DeadLetter>>;
   settleDeadLetters(of: Subscription, action: SettleAction, ids: readonly string[]): Promise<Result<Counted>>;
-  /** Removes an abandoned consumer group from the topic's queues, and returns from how many. */
+  /** Removes an abandoned consumer group from the topic's queues, and returns the number of those queues. */
   forget(of: Subscription): Promise<Result<{ readonly queues: number }>>;
-  /** What the brokers know of the topic beyond its samples. The notes say what the kind cannot know. */
+  /**
+   * Reads the details of a topic that samples do not include. The result's notes say what this kind of broker cannot
+   * report.
+   */
   topicDetails(place: TopicPlace): Promise<Result<TopicDetails>>;
   /** The group's offsets, and the members that the brokers can describe. */
   consumerDetails(
@@ -144,7 +217,10 @@ export type TopicBroker = Searcher & {
     consumerGroup: string,
     earlier: SampleOrder['earlier'],
   ): Promise<Result<ConsumerDetails>>;
-  /** The settings and figures of the holder's brokers. Only for a kind whose brokers register at the tier. */
+  /**
+   * Reads the settings and runtime figures of these brokers. Only a kind whose brokers register at the tier implements
+   * this.
+   */
   brokerDetails?(holder: Holder, brokers: BrokerDetails['brokers']): Promise<BrokerDetails>;
   /** Closes the connections that the request has opened. */
   close(): void;
@@ -155,14 +231,17 @@ export type Round = {
   /** The command that begins the next phase, or null if this phase goes on. */
   readonly next: Command | null;
   readonly waitsFor: readonly string[];
-  /** The time until the next round. With `next`, 0 lets the new phase begin at once. */
+  /** The pause before the next round. If `next` is set, a pause of 0 starts the new phase at once. */
   readonly pauseMs: number;
 };
 
-/** The work of the phases of one sort of change. Every round is idempotent, so a new leader can repeat it. */
+/** Carries out the phases of one type of queue change. Every round is idempotent, so a new leader can repeat it. */
 export type Procedure = {
-  /** Returns the function that does one round of the change's present phase. It gets the time since this call. */
+  /**
+   * Returns the function that does one round of the change's present phase. That function's argument is the time since
+   * `beginPhase` was called.
+   */
   beginPhase(change: ChangeView): (phaseAgeMs: number) => Promise<Result<Round>>;
-  /** Closes the connections that it keeps between rounds. */
+  /** Closes the connections that the procedure keeps between rounds. */
   close?(): void;
 };

@@ -1,11 +1,14 @@
-/** What a search asks of one kind of broker. */
+/** The interface that each kind of broker implements for message searches. */
 
 import type { MessageLife } from '../core/primitives/message-life.ts';
 import type { Result } from '../core/primitives/refusal.ts';
 import type { TopicPlace } from '../core/state/topic-view.ts';
 import type { Step, Wanted } from '../core/topics/messages/steps.ts';
 
-/** `at` is null at the beginning of a step, and otherwise what the last look has returned. */
+/**
+ * The arguments of one call of `look`. `at` is null at the beginning of a search step, and otherwise the position that
+ * the previous call returned.
+ */
 export type Look = {
   readonly step: Step;
   readonly wanted: Wanted;
@@ -15,7 +18,7 @@ export type Look = {
 
 export type Looked = {
   readonly lives: readonly MessageLife[];
-  /** Null when the step is done at this place. */
+  /** The position from which to continue, or null when the search step is finished at this place. */
   readonly at: string | null;
   /** The part of the step that is done at this place, from 0 to 1. */
   readonly share?: number;
@@ -24,19 +27,28 @@ export type Looked = {
 
 export const NOTHING: Looked = { lives: [], at: null };
 
-/** The topic and id under which a message can be searched for, or a sentence that says that it is not there. */
+/**
+ * Either the topic and id under which a message can be searched for, or a sentence that tells the user why it was not
+ * found.
+ */
 export type Located = { readonly topic: string; readonly id: string } | { readonly absence: string };
 
 export type Searcher = {
-  /** For a kind whose ids can name a message's position. Null if the text is no such id. */
+  /**
+   * Resolves an id that encodes a message's position, such as RocketMQ's offset id. Returns null if the text is no such
+   * id.
+   */
   locate?(text: string): Promise<Result<Located | null>>;
-  /** One look does a bounded amount of work. */
+  /** Continues a search step at one place. Each call does a bounded amount of work. */
   look(place: TopicPlace, look: Look): Promise<Result<Looked>>;
-  /** For each queue from which messages have been removed, the time of the oldest one that is left; null if none is. */
+  /**
+   * For each queue from which messages have been removed, the time of the oldest remaining message, or null if the
+   * queue is empty.
+   */
   oldestLeft(place: TopicPlace): Promise<Result<(number | null)[]>>;
 };
 
-/** The part of a step that is done, if its queues are read one after the other. */
+/** Estimates the progress of a search step from 0 to 1, assuming that the queues are read one after the other. */
 export const shareOf = (
   { fromWallMs, untilWallMs }: Step,
   queue: number,

@@ -3,7 +3,7 @@ import { SEARCH_LIMITS } from '../core/primitives/message-life.ts';
 import { accepted, type Result, refused } from '../core/primitives/refusal.ts';
 import type { Sent, TailPage } from '../core/topics/messages/views.ts';
 
-/** Messages for one queue. `turn` chooses it if they have no key. */
+/** Messages that go to one queue together. Without a key, the round-robin counter `turn` chooses the queue. */
 export type Batch = {
   readonly messages: readonly { readonly id: string; readonly body: string }[];
   readonly key: string | undefined;
@@ -16,7 +16,10 @@ export type BatchStored = Omit<Sent, 'ids'>;
 export const refuseUnconfirmed = (why: string): Result<never> =>
   refused('timedOut', `The messages may or may not be stored. ${why}`);
 
-/** `after` has a position for each queue. Without it, the `last` messages of each queue are read. */
+/**
+ * `after` gives, for each queue, the position from which to continue. Without `after`, the newest `last` messages of
+ * each queue are read.
+ */
 export type TailOrder = { readonly last: number; readonly after: readonly string[] | undefined };
 export type QueueTail = {
   readonly messages: Omit<TailPage['messages'][number], 'group' | 'queue'>[];
@@ -29,7 +32,10 @@ export const countPerQueue = ({ last, after }: TailOrder, queues: number): numbe
     Math.ceil(SEARCH_LIMITS.tailedPerPlace / queues),
   );
 
-/** For the kinds whose positions are offsets. `read` gets the range to read, and may stop before its end. */
+/**
+ * Implements `tail` for the kinds of broker whose positions are numeric offsets. `read` gets a range of offsets, and
+ * may return only the first part of it.
+ */
 export async function tailByOffsets(
   order: TailOrder,
   extents: readonly { readonly oldest: number; readonly end: number }[],

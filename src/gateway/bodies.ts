@@ -1,4 +1,7 @@
-/** Reads the bodies of requests within a budget of memory, and refuses what parsing would change, or validating would take long for. */
+/**
+ * Reads request bodies within a memory budget. It refuses a body that parsing would alter, or whose validation would
+ * take too long.
+ */
 
 import { isUtf8 } from 'node:buffer';
 import type { IncomingMessage, ServerResponse } from 'node:http';
@@ -15,7 +18,10 @@ const invalid = (why: string, field = 'body'): Result<never> => refused('invalid
 
 export type BodyLimits = { readonly budget: UploadBudget; readonly mostBytes: number };
 
-/** The bytes count until the response has ended. `done` is not called if the caller hangs up. */
+/**
+ * Reads a request's body. Its bytes count against the budget until the response has ended. `done` is not called if the
+ * caller hangs up.
+ */
 export function readBody(
   request: IncomingMessage,
   response: ServerResponse,
@@ -31,7 +37,8 @@ export function readBody(
   };
   const upload: Upload = {
     bytes: 0,
-    // A client that is still sending when the connection closes sees a reset instead of the refusal.
+    // Discard the rest of the body before answering. A client that is still sending when the connection closes would
+    // see a reset instead of the refusal.
     refuse(refusal) {
       release();
       void finished(request.resume(), { signal: AbortSignal.timeout(discardMs) })
@@ -61,7 +68,8 @@ export function readBody(
 
 function decode(bytes: Buffer, contentType: string): Result<string> {
   const charset = /;\s*charset="?([\w:.-]{1,40})/i.exec(contentType)?.[1] ?? 'UTF-8';
-  // Decoders take these names for windows-1252, and would accept any byte.
+  // ASCII is decoded as UTF-8, because `TextDecoder` treats the name `ascii` as windows-1252, and would accept any
+  // byte.
   const isUnicode = /^(utf-?8|(us-)?ascii)$/i.test(charset);
   if (isUnicode && isUtf8(bytes)) return accepted(bytes.toString().replace(/^\uFEFF/, ''));
   try {
@@ -89,7 +97,11 @@ function inexactNumberIn(json: string): string | undefined {
   return numbers?.find((number) => digitsOf(number) !== digitsOf(String(Number(number))));
 }
 
-/** Validation reports every wrong entry, so entries are counted first. A message's own JSON is not validated, and only bounded in depth. */
+/**
+ * Says why a parsed body has too many entries or levels, or returns null. This runs before validation, which would
+ * report every wrong entry of a huge list. The JSON of a message's own body (`isOwn`) is not validated, so only its
+ * depth is limited.
+ */
 function excessIn(value: unknown, name: string, depth: number, isOwn: boolean): string | null {
   if (typeof value !== 'object' || value === null) return null;
   if (depth > DEEPEST_BODY) return `The body is nested more than ${DEEPEST_BODY} levels deep.`;
@@ -107,7 +119,10 @@ function excessIn(value: unknown, name: string, depth: number, isOwn: boolean): 
   return null;
 }
 
-/** The media type is ignored, because `curl -d` and Python's urllib call JSON a form. No browser can add the token to such a request. */
+/**
+ * The media type is ignored, because `curl -d` and Python's urllib label JSON as form data. This allows no cross-site
+ * request, because a browser's form cannot carry the token.
+ */
 export function parseJson(bytes: Buffer, contentType = ''): Result<unknown> {
   const text = decode(bytes, contentType);
   if (!text.ok) return text;

@@ -29,7 +29,10 @@ type Ports = {
 type UsedTopic = { caller: Caller; usedMs: number; hasWorked: boolean; route: RouteAnswer | null };
 type Failure = { readonly code: string; readonly message: string };
 
-/** A request that the tier has refused must not make the gateway try brokers that its caller has no right to use. */
+/**
+ * Whether a failure came from a broker. A request that the tier has refused must not make the gateway try logins at
+ * brokers that the caller has no right to use.
+ */
 const isFromBroker = ({ code, message }: Failure): boolean =>
   code === 'brokerRefused' ||
   code === 'brokerUnreachable' ||
@@ -94,7 +97,10 @@ export class BrokerHealth {
     }
   }
 
-  /** An unhealthy gateway gets no callers, so a topic that has worked is not forgotten meanwhile. */
+  /**
+   * Forgets the topics that no caller has used lately. While the gateway is locked out it gets no callers, so topics
+   * that have worked are kept during that time.
+   */
   #forgetUnused(): void {
     const isLockedOut = this.refusal !== null;
     for (const [topic, { usedMs, hasWorked }] of this.#topics)
@@ -135,7 +141,10 @@ export class BrokerHealth {
     if (this.refusal !== null) this.#ports.onLockedOut(this.refusal);
   }
 
-  /** The report has a session of its own, because the nodes of earlier releases refuse it. */
+  /**
+   * Reports a refused login to the tier. The report gets a separate session, because nodes of earlier releases refuse
+   * such a report.
+   */
   #startReport({ name, topic }: LoginTarget, caller: Caller): Session {
     const options = optionsFor(this.#ports.clients, caller);
     const presence = { isBackground: true };

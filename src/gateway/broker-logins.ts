@@ -9,13 +9,16 @@ import { openConnection } from '../sdk/redis-connection.ts';
 export type BrokerLogins = Pick<ProducerOptions, 'password' | 'tls' | 'kafka' | 'rocketmq'>;
 
 export type LoginTarget = {
-  /** The broker group or the external cluster. */
+  /** The name of the broker group or the external cluster. */
   readonly name: string;
-  /** A topic that the gateway's callers use there. */
+  /** A topic that the gateway's callers use on these brokers. */
   readonly topic: string;
-  /** The address and the user. A master that was just deposed refuses every login, so a refusal counts only if these stay. */
+  /**
+   * The address and the user of the login. A master that was just demoted refuses every login, so a refusal counts only
+   * if it is repeated with the same address and user.
+   */
   readonly terms: string;
-  /** Whether the login is tried periodically, and not only when there is a reason. */
+  /** Whether the login is tried periodically, and not only after a failure or a change of the brokers file. */
   readonly isRoutine: boolean;
   tryLogin(logins: BrokerLogins): Promise<LoginOutcome>;
 };
@@ -37,7 +40,10 @@ async function tryRedisLogin(
   return 'accepted';
 }
 
-/** A route that is not current may name a master or a user that is gone, so a refusal would say nothing of the password. */
+/**
+ * Returns the logins to try for a route. A refusal by a Redis master is ignored if the route is stale: the route may
+ * name a master or a user that is gone, so the password may still be right.
+ */
 export function loginTargetsOf(
   { topic, groups, external, stale }: RouteAnswer,
   isCurrent: boolean,

@@ -1,4 +1,7 @@
-/** Tells a broker's lasting error from a passing one. A consumer retries both, and reports them again while they last. */
+/**
+ * Distinguishes a broker's persistent error from a transient one. A consumer retries after both, and reports the error
+ * again for as long as it lasts.
+ */
 import type { Refusal } from '../core/primitives/refusal.ts';
 import { GATEWAY_LIMITS } from './limits.ts';
 
@@ -17,7 +20,7 @@ export class BrokerTrouble {
     if (nowMs - this.#firstMs >= GATEWAY_LIMITS.troubleMs[code]) this.#lasting = { code, message };
   }
 
-  /** What a caller gets in place of an empty list. */
+  /** Returns the persistent error, if there is one. A caller gets it instead of an empty list of messages. */
   lasting(nowMs: number): Refusal | null {
     return this.#isOver(nowMs) ? null : this.#lasting;
   }

@@ -1,6 +1,7 @@
 /**
- * Passes receipts on to the gateway that holds their messages. Its address comes from the tier, which gives it only for a session
- * of the same consumer group, and only to a token of that group. The token itself is never passed on.
+ * Passes receipts on to the gateway that holds their messages. That gateway's address comes from the tier, which gives
+ * it only for a session of the same consumer group, and only to a token of that group. The token itself is never passed
+ * on.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { messageOf } from '../core/primitives/error-message.ts';
@@ -15,13 +16,14 @@ import { FORWARD_PATH, type Settlement } from './operations.ts';
 
 const LIMITS = GATEWAY_LIMITS.forward;
 
-/** Answers how many receipts were valid. */
+/** Sends receipts to the gateway that holds their messages, and returns how many of them were valid. */
 type Holder = (settlement: Settlement) => Promise<Result<number>>;
 
 const GONE: Holder = async () => accepted(0);
 
 function holderAt({ address, certificate }: GatewayAddress): Holder {
-  // The certificate is usually made out to the load balancer's name. The tier has vouched for it, so no name is checked.
+  // The host name is not checked, because the certificate is usually issued for the load balancer's name. Only the
+  // certificate that the tier has supplied is trusted.
   const tls = { ca: certificate ?? [], allowPartialTrustChain: true, checkServerIdentity: () => undefined };
   const fetch = fetchThrough(resolver, { isBackground: true, tls });
   const url = `${certificate === null ? 'http' : 'https'}://${address}${FORWARD_PATH}`;
@@ -80,7 +82,7 @@ export class Forwarding {
     });
     if (!answer.ok && answer.failure.kind === 'refused') {
       const { refusal } = answer.failure;
-      // Nodes before 0.3.0 know no gateways.
+      // Nodes before 0.3.0 do not have the endpoint that lists gateways.
       return refusal.code === 'unknownPath' ? accepted(GONE) : { ok: false, refusal };
     }
     const found = answer.ok && answer.value.gateways.find((one) => one.session === session);
@@ -90,7 +92,8 @@ export class Forwarding {
         'noLeader',
         'The tier cannot say now which gateway holds these messages. Try again shortly.',
       );
-    // A session announces its address with its second report, which its first message can overtake.
+    // Ask once more after a pause. A gateway announces its address only with its session's second report, and may have
+    // delivered a message before that.
     return looksAgain
       ? sleep(LIMITS.lookAgainMs).then(() => this.#find(token, session, consumerGroup, false))
       : accepted(GONE);

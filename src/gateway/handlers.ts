@@ -76,7 +76,8 @@ async function send(
     messages.map((message) => messageOf(message, headers)),
   );
   for (const { kind } of outcomes) count(`send_${kind}`, 1);
-  // A caller that reads only the status must not take a batch for refused while a part may be written.
+  // An unknown outcome decides the HTTP status before a refusal does. A caller that reads only the status must not
+  // believe that nothing was written when a part of the batch may have been.
   const worst =
     outcomes.find(({ kind }) => kind === 'unknown') ?? outcomes.find(({ kind }) => kind === 'refused');
   if (worst === undefined || worst.kind === 'refused') brokers.noteUse(caller, topic, worst ?? null);
@@ -127,7 +128,8 @@ const settle =
         if (session === null) return accepted(0);
         const part = { ...settlement, receipts };
         const holder = session === own?.sessionId ? own : clients.ofSession(session);
-        // Receipts of another consumer group are invalid whatever the tier says, and a new leader could not say it yet.
+        // Receipts of another consumer group are invalid in any case, so do not ask the tier, whose leader may be too
+        // new to answer.
         if (holder !== undefined && !holder.reads(part)) return accepted(0);
         return holder?.token === caller.token
           ? accepted(holder.settle(part))
@@ -158,7 +160,10 @@ export const HANDLERS = {
   extend: settle('extend'),
 } satisfies Record<keyof typeof OPERATIONS, unknown>;
 
-/** Another gateway passes receipts on. They need no token, because only who has received a message knows its receipt. */
+/**
+ * Handles receipts that another gateway has forwarded. The request needs no token, because only the receiver of a
+ * message knows its receipt.
+ */
 export function takeForwarded({ clients }: HandlerPorts, body: unknown): Result<Answer> {
   const parsed = parse('body', settlementSchema, body);
   if (!parsed.ok) return parsed;

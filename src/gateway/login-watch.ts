@@ -1,13 +1,13 @@
 /**
- * Decides which logins the gateway uses, and at which brokers it is locked out. Open connections outlive their password, so
- * without this a wrong one would show only in the next failover.
+ * Decides which logins the gateway uses, and at which brokers it is locked out. Open connections keep working after a
+ * password change, so without these checks a wrong password would show only in the next failover.
  */
 import { isDeepStrictEqual } from 'node:util';
 import type { BrokerLogins, LoginTarget } from './broker-logins.ts';
 import { GATEWAY_LIMITS } from './limits.ts';
 
 type Ports = {
-  /** The logins that the file has now. */
+  /** Returns the logins that `--brokers-file` contains now. */
   offered(): BrokerLogins;
   targets(): Promise<readonly LoginTarget[]>;
   onNewLogins(): void;
@@ -54,7 +54,10 @@ export class LoginWatch {
     this.#refused = (await Promise.all(targets.map((target) => this.#refusalAt(target)))).flat();
   }
 
-  /** The file may get a password before the brokers do. */
+  /**
+   * Whether the new logins fail at a broker that accepts the current ones. The brokers file may get a new password
+   * before the brokers do.
+   */
   async #wouldLockOut(offered: BrokerLogins, targets: readonly LoginTarget[]): Promise<boolean> {
     const isWorseAt = async ({ tryLogin }: LoginTarget): Promise<boolean> =>
       (await tryLogin(offered)) !== 'accepted' && (await tryLogin(this.logins)) === 'accepted';

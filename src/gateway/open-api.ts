@@ -35,15 +35,15 @@ const uriOf = (name: string): string => `#/components/schemas/${name}`;
 /** Rewrites what is valid JSON Schema, but gives a generated client that fails or is awkward to use. */
 function simplify(schema: unknown, json: z.core.JSONSchema.BaseSchema): void {
   const [first, second] = json.anyOf ?? [];
-  // A choice between plain types becomes a wrapper class, or loses its null.
+  // Client generators turn an `anyOf` of primitive types into a wrapper class, or drop its null.
   if (second?.type === 'null' || (first?.type === 'string' && second?.type === 'integer')) {
     delete json.anyOf;
     Object.assign(json, { type: second.type === 'null' ? [first?.type, 'null'] : 'string' });
   }
-  // A constant becomes an enumeration of texts, which `true` does not match.
+  // Client generators turn a `const` into an enumeration of strings, which the boolean `true` does not match.
   if (json.const === true) delete json.const;
   if (json.type === 'integer') json.format = 'int64';
-  // A later release may add a code of refusal, which must not fail a client.
+  // Leave out the list of refusal codes, so that a generated client does not fail on a code that a later release adds.
   if (schema === errorAnswerSchema.shape.error.shape.code) delete json.enum;
   delete json.propertyNames;
 }

@@ -1,6 +1,7 @@
 /**
- * The receipts of one subscription: `SESSION.NUMBER.SIGNATURE`. The session leads other gateways to this one, and the signature
- * stands in for the caller's token there. Acknowledged receipts are not stored: they are those that are neither held nor failed.
+ * Issues and checks the receipts of one subscription. A receipt is `SESSION.NUMBER.SIGNATURE`. Other gateways find this
+ * gateway by the session id, and the signature authenticates a forwarded receipt in place of the caller's token.
+ * Acknowledged receipts are not stored: a receipt counts as acknowledged if its message is neither held nor failed.
  */
 import { hash, randomUUID } from 'node:crypto';
 import { isProvenSessionId } from '../core/streams/session-proof.ts';
@@ -8,7 +9,7 @@ import { GATEWAY_LIMITS } from './limits.ts';
 
 const SIGNATURE_CHARACTERS = 22;
 
-/** Null for a receipt of a gateway before 0.3.0. */
+/** Returns the session id in a receipt, or null for a receipt of a gateway before 0.3.0, which has none. */
 export function sessionOfReceipt(receipt: string): string | null {
   const [session = ''] = receipt.split('.');
   return isProvenSessionId(session) ? session : null;
@@ -39,7 +40,7 @@ export class Receipts {
     this.#forgottenUpTo = Math.max(this.#forgottenUpTo, oldest);
   }
 
-  /** Only for a receipt whose message is not held any more. */
+  /** Whether the receipt's message was acknowledged. Call this only if the gateway no longer holds the message. */
   wasAcknowledged(receipt: string): boolean {
     const number = numberOf(receipt);
     return number > this.#forgottenUpTo && !this.#failed.has(number) && receipt === this.#receiptOf(number);

@@ -1,4 +1,7 @@
-/** Limits the memory that the bodies of unanswered requests take, so that no caller can use up that of the others. */
+/**
+ * Limits the memory that the bodies of unanswered requests take, so that no caller can use up the memory that the
+ * others need.
+ */
 import { type Result, refused } from '../core/primitives/refusal.ts';
 import { GATEWAY_LIMITS } from './limits.ts';
 
@@ -44,8 +47,9 @@ export class TokenBudgets {
 const EVICTED = refused('overloaded', 'The body came too slowly, and newer requests needed its memory.');
 
 /**
- * The budget of forwarded receipts. Another gateway cannot be told from an unauthenticated client, behind NAT not even by its
- * address. But a gateway sends its body at once, so a full budget evicts the oldest uploads and admits the newest.
+ * The memory budget for requests without a token, with which other gateways forward receipts. Another gateway cannot be
+ * told from an unauthenticated client, behind NAT not even by its address. But a gateway sends its body at once, so a
+ * full budget evicts the oldest uploads and admits the newest.
  */
 export class AnonymousBudget implements UploadBudget {
   readonly #oldestFirst = new Set<Upload>();

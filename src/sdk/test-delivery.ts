@@ -34,7 +34,7 @@ export function testDelivery<Value = undefined>(
     properties,
     tag: properties[TAG_PROPERTY] ?? null,
     trace: traceOf(properties),
-    // A test that gives no value has a handler that reads none.
+    // The cast is harmless: a test leaves out `value` only if its handler does not read the value.
     value: value as Value,
   };
 }

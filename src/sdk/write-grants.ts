@@ -1,6 +1,6 @@
 /**
- * Holds a producer to the `writers` of a route. Every node knows these and the scope of the producer's token, so the first send is
- * checked too, and needs no leader.
+ * Checks that a producer's application is among the `writers` in the topic's route. Every node knows the writers and
+ * the scope of the producer's token, so even the first send is checked, and the check needs no leader.
  */
 
 import type { RouteAnswer } from '../contract/routes.ts';
@@ -56,7 +56,10 @@ export class WriteGrants {
     this.#options = options;
   }
 
-  /** Returns the route if this producer may write there. Without a token's scope, its option `application` counts. */
+  /**
+   * Returns the route if this producer may write to the topic. The producer's applications are those in its token's
+   * scope or, if there are none, the one in its option `application`.
+   */
   async check(route: RouteAnswer): Promise<Result<RouteAnswer>> {
     const { cluster, topic, writers = [] } = route;
     this.#scope ??= askForScope(this.#options);

@@ -1,4 +1,7 @@
-/** At the leader: has the declarations applied to each RocketMQ master, and raises the alerts that only broker sets have. */
+/**
+ * Runs at the leader. It starts the jobs that apply the declared topics and consumer groups to each RocketMQ master,
+ * and raises the alerts that only broker sets have.
+ */
 import type { AlertFinding } from '../core/alerts/board.ts';
 import { aboutBrokerSet } from '../core/alerts/subject.ts';
 import { SAMPLED_ALERTS, type SampledAlert } from '../core/leader/session-requests.ts';
@@ -66,7 +69,9 @@ export class BrokerSets implements Feature {
     await this.#noteBroadcasting(groups);
   }
 
-  /** Commits which declared groups broadcast, so that they get no backlog once their members have stopped. */
+  /**
+   * Commits which declared groups broadcast, so that no backlog is reported for them once their members have stopped.
+   */
   async #noteBroadcasting(groups: readonly JoinedGroup[]): Promise<void> {
     for (const { declaration, members, parts } of groups) {
       if (declaration === null || members.length === 0) continue;

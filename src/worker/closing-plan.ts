@@ -16,7 +16,7 @@ export async function closingPlan(
     queues.some(({ group }) => groups?.includes(group) ?? true),
   );
   return withBrokers(async (brokerOf) => {
-    // During a move, a stop closes each side in the way of the move.
+    // During a move, a write stop closes each side by the same means as the move does, so it needs a move's plan.
     const purposeAt = ({ change }: Side): ClosingPurpose =>
       purpose === 'stop' && change !== undefined ? 'move' : purpose;
     const asking = Promise.all(

@@ -1,4 +1,7 @@
-/** Serves the requests for details through the port of `brokers`. Callers who ask for the same share one reading. */
+/**
+ * Answers requests for the details of topics, consumer groups and brokers. Callers that ask for the same details share
+ * one request to the brokers.
+ */
 import pLimit from 'p-limit';
 import { placeKey } from '../brokers/host.ts';
 import type { SampleOrder, TopicBroker } from '../brokers/port.ts';
@@ -21,7 +24,10 @@ type DetailPorts = Pick<FeaturePorts, 'withBrokers'> & {
   readonly results: Pick<FeaturePorts['results'], 'lastFinding'>;
 };
 
-/** Failures are kept too, so that a broker in trouble is not asked more often than a healthy one. */
+/**
+ * Caches each result for a short time. Failures are cached too, so that a broker in trouble is not asked more often
+ * than a healthy one.
+ */
 class SharedReadings<Value> {
   readonly #ports: DetailPorts;
   readonly #readings = new Map<string, Promise<Result<Value>>>();

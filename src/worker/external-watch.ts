@@ -40,7 +40,10 @@ const unreadLayout = ({ topics }: ExternalTask, problem: string): ReplicaLayout 
   whyNotSpread: problem,
 });
 
-/** A forecast must not pass over a topic that was declared after the last check. */
+/**
+ * Adds the topics that were declared after the last check, marked as not read yet, so that a forecast does not silently
+ * omit them.
+ */
 function withNewTopics(layout: ReplicaLayout, task: ExternalTask): ReplicaLayout {
   const checked = new Set(layout.topics.map(({ topic }) => topic));
   const { topics } = unreadLayout(task, 'It has just been declared. Ask again in a few seconds.');
@@ -104,7 +107,8 @@ export class ExternalWatch implements Feature {
     const before = this.#health;
     await this.#check();
     if (!isLeader) return;
-    // One failed check may be a broker's restart.
+    // Raise no alert if the previous check found no problem, because a single failed check may only be a broker's
+    // restart.
     const alerts = [...this.#health].flatMap(([key, { problems }]): AlertFinding[] =>
       problems.length === 0 || before.get(key)?.problems.length === 0
         ? []
@@ -121,7 +125,7 @@ export class ExternalWatch implements Feature {
     this.#mayBeRaised = alerts.length > 0;
   }
 
-  /** The declared addresses that took a connection at the last check. */
+  /** Returns how many of the cluster's declared addresses accepted a connection at the last check. */
   answering(key: GroupKey): number {
     return this.#health.get(key)?.answering ?? 0;
   }
@@ -155,7 +159,8 @@ export class ExternalWatch implements Feature {
         healthOf(brokerOf(task.external.kind), task),
       );
       const ofTopic = this.#provisioning.problemsAt(task.external.key);
-      // Every node sees that a topic waits for brokers. Only the leader knows of other failures to create one.
+      // Every node can see that a topic cannot be created for lack of brokers (`waiting`). Only the leader knows of
+      // other provisioning failures (`ofTopic`).
       const unready = [...waiting, ...ofTopic, ...(problems.length === 0 ? this.#unsampled(task) : [])].slice(
         0,
         1,

@@ -28,7 +28,10 @@ export type ExternalViews = {
 };
 
 export type ProvisioningViews = {
-  /** What closing the topic `cluster/name` would mean: on these `groups`, or else wherever it is. */
+  /**
+   * Says what closing the topic `cluster/name` would mean for its producers. With `groups`, only the topic's queues on
+   * those groups are considered.
+   */
   closingPlan(query: {
     readonly key: string;
     readonly groups?: readonly GroupKey[];

@@ -1,4 +1,7 @@
-/** At the leader: alerts the owners of the topics whose sends the hooks in RocketMQ's brokers refuse. */
+/**
+ * Runs at the leader. It alerts a topic's owner when the rate limit hook in RocketMQ's brokers refuses sends to the
+ * topic.
+ */
 import { refusedSendAlerts } from '../core/applications/refused-sends.ts';
 import type { Feature, FeaturePorts } from './feature.ts';
 

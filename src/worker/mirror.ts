@@ -1,6 +1,7 @@
 /**
- * The leader's worker's copy of the state about topics. Stream maintenance and changes of queues read it many times a second,
- * which would be too often to ask the consensus thread. Between two calls of `refresh` it is the state of one log index.
+ * A copy of the replicated state about topics, kept by the worker of the leader. Stream maintenance and changes of
+ * queues read it many times a second, which would be too often to ask the consensus thread. Between two calls of
+ * `refresh` it is the state of one log index.
  */
 
 import type { Catalog } from '../brokers/streams/catalog.ts';
@@ -37,7 +38,7 @@ const emptyMaps = (): Maps => ({
 
 export class StateMirror {
   readonly catalog: Catalog = catalogOf(() => this.state());
-  /** It gives the wall time that the nodes share, by which delayed messages become due. */
+  /** This clock gives the wall time that all nodes share, which decides when delayed messages are due. */
   readonly clock: ClockPort = {
     now: () => {
       const { monotonicMs, wallMs } = this.#ports.clock.now();
@@ -86,11 +87,15 @@ export class StateMirror {
     return this.#head.isCurrent && this.#nowMs() - this.#askedMs < CURRENT_FOR_MS;
   }
 
-  /** Resolves once the copy has everything that the node had applied at the call. Callers that arrive during a pull share the next. */
+  /**
+   * Resolves once the copy has everything that the node had applied at the call. Callers that arrive during a pull
+   * share the next pull.
+   */
   refresh(): Promise<void> {
     this.#nextPull ??= this.#pulling.then(() => {
       this.#nextPull = null;
-      // After a failure the copy only ages, until `isCurrent` stops all work. The next pull starts it again.
+      // After a failed pull the copy stays as it is, and `isCurrent` stops all work once it is too old. Resetting the
+      // serial makes the next pull fetch the whole state.
       this.#pulling = this.#pull().catch(() => {
         this.#serial = 0;
       });
@@ -119,7 +124,9 @@ export class StateMirror {
       this.#head = head;
       this.#askedMs = askedMs;
       this.#state = this.#assemble();
-      // The node read its clock between the question and the answer. An offset within these bounds is kept, so the error only shrinks.
+      // The node read its clock at some moment between the request and the answer, which gives a lower and an upper
+      // bound for the clock offset. The previous offset is kept if it lies within the bounds, so its error only
+      // shrinks.
       const least = head.wallMs - this.#nowMs();
       const most = head.wallMs - askedMs;
       this.#wallOffsetMs = Math.min(most, Math.max(least, this.#wallOffsetMs ?? least));

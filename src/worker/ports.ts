@@ -73,15 +73,18 @@ export type NodeCalls = HostCalls &
     raisedIds(names: readonly AlertName[]): ReadonlySet<string>;
     /** The broker sets that have a master. */
     watchedSets(): readonly WatchedSet[];
-    /** The brokers whose master the tier elects. None while it may not suspend their transaction checks. */
+    /**
+     * Returns the brokers of the sets whose masters the tier elects. The list is empty while the tier may not suspend
+     * transaction checks.
+     */
     controlledBrokers(): readonly ControlledBroker[];
     /** The changes of the state since the update with this serial. */
     mirror(known: number): MirrorUpdate;
     /** Hands a finding of Stream maintenance to the leader's rules. */
     report(request: MaintenanceRequest): Promise<Result<unknown>>;
-    /** The scheduler calls this at each tick, so that the node notices when it no longer does. */
+    /** The scheduler calls this at each tick, so that the node notices when the worker has stopped. */
     ticked(): void;
-    /** The hosts of one application by its `cluster/name`, or of all. */
+    /** Returns the service hosts of the application `cluster/name`, or of all applications if the argument is null. */
     serviceHosts(application: string | null): readonly ServiceHost[];
     alertContext(): AlertContext;
     /** Replaces all alerts that have one of these names, or only those among them with this kind of subject. */
@@ -121,7 +124,10 @@ export type WorkerCalls = {
     declarations: readonly Declaration[],
   ): Promise<Result<SampledClients>>;
   reconcile(sets: readonly SetPlace[], names?: readonly string[]): Promise<Result<null>>;
-  /** `leaders` has the leader, if this node can reach it. */
+  /**
+   * Asks the leader what a queue change is waiting for. `leaders` contains the leader's name, or is empty if this node
+   * cannot reach it.
+   */
   queueChangeObstacles(
     change: Pick<ChangeView, 'key' | 'sinceIndex'>,
     leaders: readonly NodeName[],
@@ -144,7 +150,10 @@ export type WriteStop = NonNullable<TopicView['writeStop']> &
 
 export type WriteStopCalls = {
   writeStops(): readonly WriteStop[];
-  /** The record that holds a topic, and the broker sets whose masters have to be reconciled after a stop. */
+  /**
+   * Returns which type of record in the state declares the topic, and the broker sets whose masters have to be
+   * reconciled after its writes are stopped.
+   */
   stoppedAt(
     cluster: string,
     topic: string,

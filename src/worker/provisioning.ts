@@ -17,7 +17,10 @@ import type { RemoteNode } from './job-ports.ts';
 import type { ProvisionedTopic, ProvisionTask } from './node-side/provisioning.ts';
 import type { Readings } from './sampling/readings.ts';
 
-/** Provisioning can wait many seconds for a slave. A stop of writes or a move that has begun meanwhile must not be undone. */
+/**
+ * Opens or closes the topic according to the current state, which is read again here. Provisioning can wait many
+ * seconds for a slave, and must not undo a write stop or a move that has begun meanwhile.
+ */
 async function setAsDeclaredNow(node: RemoteNode, brokerOf: BrokerOf, side: Side): Promise<Result<unknown>> {
   const task = await node.provisionTask(`${side.cluster}/${side.topic}`, []);
   if (!task.ok) return task;
@@ -27,7 +30,7 @@ async function setAsDeclaredNow(node: RemoteNode, brokerOf: BrokerOf, side: Side
     : refused('stale', `The queues of ${side.topic} have begun to change.`);
 }
 
-/** Makes the sides as declared, and only then tells the consumer groups that they may read. */
+/** Provisions each side of the topic as declared, and only then tells the consumer groups that they may read. */
 export async function provisionSides(
   node: RemoteNode,
   brokerOf: BrokerOf,
@@ -35,7 +38,8 @@ export async function provisionSides(
 ): Promise<Result<unknown>> {
   for (const side of sides) {
     const made = await brokerOf(side.kind).provision(side);
-    // A closed topic must not stay closed because, for example, a dead-letter topic cannot be created.
+    // Set the permission even if provisioning has failed. A topic must not stay closed only because, for example, a
+    // dead-letter topic cannot be created.
     const set = isWritable === null ? made : await setAsDeclaredNow(node, brokerOf, side);
     if (!made.ok) return made;
     if (!set.ok) return set;
@@ -95,7 +99,10 @@ export class Provisioning implements Feature {
     );
   }
 
-  /** `isRoutine`: the topic was as declared after its last run, and only its period has passed. */
+  /**
+   * Provisions one topic. `isRoutine` means that this is only a periodic check: the last run succeeded, and nothing has
+   * changed since.
+   */
   async #work(run: Run, isRoutine: boolean): Promise<void> {
     const done = await containBug(this.#provision(run.planned, isRoutine), this.#ports.onBug);
     if (done.ok && done.value === 'leftToQueueChange') return;
@@ -119,12 +126,16 @@ export class Provisioning implements Feature {
     return done.ok ? accepted('provisioned') : done;
   }
 
-  /** The leader does the same within seconds. Doing it here lets the request that stopped the topic report what the brokers did. */
+  /**
+   * Closes or reopens the topic at its brokers now. The leader would do that within seconds, but this way the request
+   * that stopped the writes can report the brokers' answer.
+   */
   async #applyWriteStop(key: string): Promise<Result<unknown>> {
     const task = await this.#ports.node.provisionTask(key, []);
     if (!task.ok) return task;
     const { sides, isWritable } = task.value;
-    // Only a move itself knows which of its sides may be open.
+    // The sides of a moving topic may be closed here, but not reopened, because only the move knows which of them may
+    // be open.
     const concerned = sides.filter(({ change }) => change === undefined || !isWritable);
     return this.#ports.withBrokers((brokerOf) =>
       askForEach(concerned, (side) => brokerOf(side.kind).setWritable(side, isWritable === true)),

@@ -136,12 +136,16 @@ export class Scheduler {
     return isLeader;
   }
 
-  /** A feature that is slow or fails does not delay the others. */
+  /**
+   * Starts a tick of every feature that has finished its previous one. A feature that is slow or fails does not delay
+   * the others.
+   */
   async tick(): Promise<void> {
     const { results, mirror } = this.#ports;
     results.expire();
     const isLeader = await this.refreshApplications();
-    // One more refresh after the last of a term tells the leader's features that they have to stop.
+    // Refresh the mirror once more after this node has lost the leadership, so that the features which read the mirror
+    // see that they have to stop.
     if (isLeader || mirror.status().role === 'leader') await mirror.refresh();
     for (const feature of this.#all) {
       if (this.#ticking.has(feature)) continue;

@@ -1,4 +1,4 @@
-/** Lets the port for RocketMQ ask for the job that reconciles a broker set, and read its last result. */
+/** Lets the code in `brokers/rocketmq` start the job that reconciles a broker set, and read the job's last result. */
 import type { SetKeeper } from '../brokers/rocketmq/side.ts';
 import type { GroupName, NodeName } from '../core/primitives/identifiers.ts';
 import { accepted, refused } from '../core/primitives/refusal.ts';
@@ -26,7 +26,8 @@ export function setKeeperOf(
     async reconcile(set) {
       const place = (await node.watchedSets()).find((one) => one.set === set);
       const done = await runAt(set, place?.nodes ?? [self]);
-      // During an upgrade the nearest node may run 0.3.0, whose reconciliation leaves the SDK's topics out.
+      // During an upgrade the nearest node may run 0.3.0, whose reconciliation leaves the SDK's topics out. This node
+      // then runs the job itself.
       return done.ok && done.value.sdk === undefined ? runAt(set, [self]) : done;
     },
   };

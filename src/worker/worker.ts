@@ -80,7 +80,10 @@ const callsOf = (results: SharedResults, peers: PeerWorkers, scheduler: () => Sc
   ping: () => undefined,
 });
 
-/** The leader's features outlive the node's port for a moment, so these do not fail when it is closed. */
+/**
+ * Builds the mirror and the logger. Neither throws when the message port to the node is closed, because the leader's
+ * features keep running for a moment after that.
+ */
 const linksTo = (
   node: BirpcReturn<NodeCalls, WorkerCalls>,
   { self, clock }: BrokerPorts,
@@ -100,7 +103,7 @@ export function serveNode(port: MessagePort, brokers: BrokerPorts, others: reado
   const nowMs = (): number => brokers.clock.now().monotonicMs;
   const logBug = (error: unknown): void => {
     const fields = { event: 'governance.bug', stack: error instanceof Error ? error.stack : null };
-    // Calls that were under way fail when the node closes the port.
+    // Calls in flight fail when the node closes the message port. That is no bug, and can no longer be logged.
     if (!node.$closed) void node.log('error', fields, messageOf(error));
   };
   const run: JobRunner = (job) =>

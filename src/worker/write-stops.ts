@@ -1,6 +1,6 @@
 /**
- * At the leader, stops a topic that is over its limit if its owner has asked for that, ends each stop at its time, and
- * alerts the owner meanwhile.
+ * Runs at the leader. It stops the writes to a topic that exceeds its rate limit, if the owner has set `stopWritesFor`.
+ * It also ends each write stop when it expires, and alerts the owner while the stop lasts.
  */
 
 import type { AlertFinding } from '../core/alerts/board.ts';
@@ -14,13 +14,16 @@ import type { Feature, FeaturePorts } from './feature.ts';
 import type { Flows } from './flows.ts';
 import type { WriteStop } from './ports.ts';
 
-/** After a stop, the rule waits until the last two samples both show the time since. */
+/**
+ * After a write stop has ended, the topic is not stopped again for this long, so that its rate comes from two samples
+ * taken after the stop.
+ */
 const SETTLE_MS = 2 * GOVERNANCE_LIMITS.samplePeriodMs;
-/** How often the brokers are asked about a topic that the rule has had to leave open. */
+/** If `stopWritesFor` could not stop a topic, its brokers are asked again after this time. */
 const ASK_AGAIN_MS = 30_000;
 
 type Named = Pick<WriteStop, 'cluster' | 'name'>;
-/** Why the rule has left a topic open, and when it last asked the brokers. */
+/** A topic that `stopWritesFor` could not stop, with the reason and the time at which the brokers were last asked. */
 type LeftOpen = Named & { readonly why: string; readonly askedMs: number };
 
 const stoppedText = ({ cluster, name, untilWallMs, by }: WriteStop): string =>
@@ -81,7 +84,10 @@ export class WriteStops implements Feature {
     this.#leftOpen = leftOpen;
   }
 
-  /** Nobody reads a warning before an automatic stop, so brokers that cannot be asked are an obstacle too. */
+  /**
+   * Returns why the topic must not be stopped automatically, or null. Brokers that do not answer are an obstacle too,
+   * because no person is there to read a warning and decide.
+   */
   async #obstacleAt({ cluster, name }: Named): Promise<string | null> {
     const found = await this.#ports.node.stoppedAt(cluster, name);
     if (found?.record !== 'topic') return null;

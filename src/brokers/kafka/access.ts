@@ -19,7 +19,10 @@ export type Cluster = {
 
 export type AtPlace = Cluster & { readonly place: TopicPlace; readonly facts: ExternalFacts };
 
-/** Runs a part of an operator's request at the cluster of a place. What `work` throws becomes a refusal. */
+/**
+ * Runs a part of an operator's request at the Kafka cluster that `place` names. An exception from `work` becomes a
+ * refusal.
+ */
 export type At = <Value>(
   place: TopicPlace,
   work: (at: AtPlace) => Promise<Result<Value>>,
@@ -61,7 +64,8 @@ export function refuseFailure(
 ): Result<never> {
   const cause = causeOf(error);
   const { tls, sasl } = kafkaLogins.get(key) ?? {};
-  // A secured listener closes the connection of a plain client without an answer. Version 2.15 of the library recognises TLS.
+  // A secured listener closes the connection of a client without TLS or SASL, and gives no reason. Version 2.15 of the
+  // Kafka library recognises a TLS listener, and says so in its error.
   const mayNeedLogin = !(tls && sasl) && /(Connection closed|requires TLS\.)$/.test(cause);
   const problem = mayNeedLogin
     ? `${cause.replace(/\.$/, '')}. If it needs TLS or SASL, set them under kafka.clusters in the nodes' configuration.`

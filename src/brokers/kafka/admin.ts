@@ -3,7 +3,7 @@ import { EXTERNAL_LIMITS } from '../port.ts';
 import type { KafkaClient, Target } from './client/kafka-client.ts';
 
 const TOPIC_RESOURCE = 2;
-/** The source of a setting that was made for the topic itself. */
+/** The `configSource` by which Kafka marks a setting that is the topic's own, and is not inherited from the brokers. */
 const TOPIC_SOURCE = 1;
 const SET = 0;
 const DELETE = 1;
@@ -14,7 +14,10 @@ type Setting = { readonly value: string; readonly isInherited: boolean };
 const configsOf = (settings: TopicSettings) =>
   Object.entries(settings).map(([name, value]) => ({ name, value: String(value) }));
 
-/** By topic, and then by name. Any broker answers, unless one is given. */
+/**
+ * Returns the settings by topic, and then by the setting's name. The request goes to `broker` if that is given, and
+ * otherwise to any broker.
+ */
 export async function readSettings(
   client: KafkaClient,
   topics: readonly string[],
@@ -46,7 +49,9 @@ export async function readSettings(
   );
 }
 
-/** Null removes the topic's own value, so that it inherits the brokers'. */
+/**
+ * Changes a topic's settings. A value of null removes the topic's own setting, so that the brokers' default applies.
+ */
 export async function changeSettings(
   client: KafkaClient,
   resourceName: string,
@@ -68,7 +73,10 @@ export async function changeSettings(
   for (const response of responses) client.check(response, 'AlterConfigs', `topic ${resourceName}`);
 }
 
-/** The numbers of partitions and replicas for Kafka to place, or the brokers of each partition. */
+/**
+ * The layout of a new topic: either the numbers of partitions and replicas, which Kafka then places itself, or the
+ * broker ids for each partition.
+ */
 export type Placement =
   | { readonly partitions: number; readonly replicas: number }
   | { readonly brokers: readonly number[][] };
@@ -101,7 +109,8 @@ export async function createTopic(
     isDryRun,
   );
   const error = topics[0] && client.errorIn(topics[0], 'Create', `topic ${name}`);
-  // Two topics of one consumer group may create its dead-letter topic at the same time.
+  // An existing topic is no error: when two topics of one consumer group are provisioned at the same time, both may try
+  // to create the group's dead-letter topic.
   if (error && error.id !== 'TOPIC_ALREADY_EXISTS') throw error;
   return error ? null : (topics[0]?.topicId ?? null);
 }

@@ -1,4 +1,4 @@
-/** The port for topics on Kafka. A request leases the client of each cluster once. */
+/** Implements `TopicBroker` for Kafka. A request takes one client from the pool for each cluster that it uses. */
 
 import { must } from '../../core/primitives/assert.ts';
 import { refuseOperation } from '../../core/primitives/broker-kinds.ts';
@@ -30,7 +30,7 @@ import { look, oldestLeft } from './search.ts';
 import { send, tail } from './send-and-tail.ts';
 import { probeKafka, provision } from './topics.ts';
 
-/** What a worker keeps between its requests, to spare the brokers. */
+/** The connections and results that a worker keeps between requests, to reduce the load on the brokers. */
 export type KafkaCaches = { readonly pool: ClientPool; readonly firstMessages: FirstMessages };
 
 export const newKafkaCaches = (): KafkaCaches => ({
@@ -69,7 +69,10 @@ async function sample(
   };
 }
 
-/** `firstMessages` is null on a node that reads no messages. */
+/**
+ * Finds what the consumer groups still have to read on this side of a move. `firstMessages` is null on a node that may
+ * not read messages.
+ */
 async function remainder(
   here: AtPlace,
   side: Side,
@@ -79,7 +82,8 @@ async function remainder(
   const { sampled, failed } = await sampleTopics(here, [side], firstMessages);
   if (sampled[0] === undefined) throw new Error(failed[0]?.problem);
   const ofQueues = remainderOf(side, sampled[0].queues, [], upTo);
-  // After an abort the topic stays here, and resent messages have no place in the order of keys.
+  // Only an aborted move passes `upTo`. It need not wait for resent messages, because the topic stays on this cluster,
+  // and resent messages are outside the order of their keys anyway.
   const waiting =
     upTo === undefined ? await groupsWithUnreadCopies(here, side.readers, firstMessages !== null) : [];
   const ofCopies = waiting.map(
@@ -89,10 +93,13 @@ async function remainder(
   return { ...ofQueues, obstacles: [...ofQueues.obstacles, ...ofCopies], settleMs: 0, closeDelayMs: 0 };
 }
 
-/** The clusters that one request uses. */
+/** Opens each Kafka cluster when one request first needs it. `close` returns the clients to the pool. */
 function clustersOfRequest(brokers: BrokerHost['brokers'], pool: ClientPool) {
   const opened = new Map<string, Promise<Result<Cluster & Lease>>>();
-  /** Counts the work that is under way or has thrown. Its clients must not serve another request. */
+  /**
+   * The number of operations that are still running or have thrown. Unless it is 0 at the end, the clients are closed,
+   * because they must not serve another request.
+   */
   let unfinished = 0;
   const inCluster = async <Value>(
     external: ExternalCluster,

@@ -6,9 +6,15 @@ import type { KafkaClient } from './client/kafka-client.ts';
 
 const POOL_LIMITS = {
   idlePerCluster: 3,
-  /** Longer than the period of the checks, and shorter than the time after which load balancers drop a silent connection. */
+  /**
+   * An idle client is closed after this time. It is longer than the interval of the cluster checks, and shorter than
+   * the idle timeout of load balancers.
+   */
   idleMs: 30_000,
-  /** An open connection would hide a password or a certificate that the brokers no longer accept. */
+  /**
+   * An older client is not reused, because its open connections would hide that the brokers no longer accept the
+   * password or the certificate.
+   */
   ageMs: 300_000,
 } as const;
 
@@ -16,14 +22,20 @@ type Pooled = { readonly client: KafkaClient; readonly openedMs: number; idleTim
 
 export type Lease = {
   readonly client: KafkaClient;
-  /** Lets another request use the client. The caller closes one that has failed, or is still at work, instead. */
+  /**
+   * Returns the client to the pool. If the client has failed or still has requests in flight, the caller closes it
+   * instead.
+   */
   giveBack(): void;
 };
 
 export class ClientPool {
   readonly #idle = new Map<string, Pooled[]>();
 
-  /** `cluster` has to change with everything that `open` depends on. */
+  /**
+   * Takes an idle client from the pool, or opens a new one. `cluster` is the key in the pool, so it has to change
+   * whenever the arguments of the new client change.
+   */
   lease(cluster: string, open: () => KafkaClient): Lease {
     const pooled = this.#idle.get(cluster)?.at(-1) ?? { client: open(), openedMs: performance.now() };
     this.#remove(cluster, pooled);

@@ -1,4 +1,7 @@
-/** The details of a topic and of a consumer group on Kafka. A part that cannot be read hides no other. */
+/**
+ * Reads the details of a topic and of a consumer group on Kafka. If one part cannot be read, the other parts are still
+ * returned.
+ */
 import { byText, sortedBy } from '../../core/primitives/lists.ts';
 import { type ConsumerDetails, DETAIL_LIMITS, type TopicDetails } from '../../core/topics/details.ts';
 import { EXTERNAL_LIMITS } from '../port.ts';
@@ -24,7 +27,10 @@ function problemsIn(outcomes: readonly unknown[]): string[] {
   return named.length === causes.length ? named : [...named, 'Further partitions could not be read.'];
 }
 
-/** Any broker may be a producer's coordinator. Each answers with a list or an error. */
+/**
+ * Asks every broker for the transactions of these producers, because any broker may be a producer's transaction
+ * coordinator. Returns a list or an error for each broker.
+ */
 async function listTransactions(client: KafkaClient, { brokers }: Metadata, producerIds: bigint[]) {
   // An empty filter would list all transactions of the cluster.
   if (producerIds.length === 0) return [];
@@ -110,7 +116,7 @@ export async function topicDetails(here: AtPlace): Promise<TopicDetails> {
   const { topic, group } = here.place;
   const metadata = await here.client.metadata([topic]);
   const partitions = orThrow(metadata.topics.get(topic));
-  // Without names, Kafka gives all settings. It leaves out the values of sensitive ones.
+  // An empty list of names asks for all settings. Kafka leaves out the values of sensitive settings.
   const own = (await readSettings(here.client, [topic], [])).get(topic) ?? [];
   const settings =
     own instanceof Error ? [] : [...own].map(([name, setting]) => ({ group, name, ...setting }));
@@ -135,11 +141,12 @@ export async function consumerDetails(
   consumerGroup: string,
 ): Promise<ConsumerDetails> {
   const partitions = await client.partitionsOf(place.topic);
-  // All three figures only grow. In this order, traffic in between cannot make an offset seem to be out of range.
+  // Read the start offsets, then the committed offsets, then the end offsets. All three only grow, so in this order
+  // concurrent traffic cannot make a committed offset seem out of range.
   const starts = await listOffsets(client, partitions, 'earliest');
   const group = orThrow((await readGroups(client, [consumerGroup])).get(consumerGroup));
   const ends = await listOffsets(client, partitions, 'now');
-  // The SDK's members are known from their sessions.
+  // Leave out the members that use the SDK, because the tier already knows them from their sessions.
   const stock = group.members.filter(({ clientId }) => clientId !== SDK_CLIENT_ID);
   return {
     offsets: partitions.map(({ partition }, at) => ({

@@ -8,15 +8,18 @@ import type { TopicLog } from './topic-log.ts';
 
 const MEMORY_LIMITS = {
   entries: 20_000,
-  /** Compaction may remove the message meanwhile. */
+  /** The cache is cleared this often, because compaction may have removed a cached message. */
   keptMs: 600_000,
 } as const;
 
-/** `wallMs` is null if no message was found before `offset`. */
+/**
+ * The offset and timestamp of the first unread message. If none was found, `wallMs` is null, and `offset` is where the
+ * search stopped.
+ */
 export type FirstMessage = { readonly offset: number; readonly wallMs: number | null };
 type Range = { readonly from: number; readonly end: number };
 
-/** Reads past transaction markers and aborted records. */
+/** Fetches the first message in the range, skipping transaction markers and aborted records. */
 async function fetchFirst(
   log: Pick<TopicLog, 'read'>,
   partition: number,
@@ -24,7 +27,8 @@ async function fetchFirst(
 ): Promise<FirstMessage> {
   let offset = from;
   for (let fetches = 0; fetches < EXTERNAL_LIMITS.kafkaSkipFetches && offset < end; fetches += 1) {
-    // Retention may have removed the record by now, which costs only its age.
+    // The fetch fails if retention has removed the record by now. That is ignored, and only leaves the backlog's age
+    // unknown.
     const read = await log
       .read(partition, offset, fetches === 0 ? 1 : EXTERNAL_LIMITS.kafkaFetchBytes)
       .catch(() => null);
@@ -53,7 +57,7 @@ export class FirstMessages {
       this.#known.clear();
       this.#clearedMs = performance.now();
     }
-    // After an unclean election, another message can have the same offset.
+    // The key includes the leader epoch, because after an unclean election another message can have the same offset.
     const key = `${topicId} ${partition} ${leaderEpoch} ${from}`;
     const known = this.#known.get(key);
     if (known !== undefined && known.wallMs !== null && known.offset < end) return known;

@@ -12,14 +12,17 @@ type Member = {
   readonly name: string;
   readonly host: string;
   readonly held: Assignment;
-  /** Its topics, and a pattern between slashes. Empty while a classic group rebalances. */
+  /**
+   * The topics to which the member subscribes. A pattern is written between slashes. The list is empty while a classic
+   * group rebalances.
+   */
   readonly subscribed: readonly string[];
 };
 
 export type Group = {
   readonly name: string;
   readonly members: readonly Member[];
-  /** By topic. */
+  /** The group's committed offsets, by topic. */
   readonly committed: ReadonlyMap<string, Offsets>;
 };
 
@@ -40,7 +43,10 @@ const memberOf = (
   subscribed,
 });
 
-/** A member writes these bytes itself, and Kafka passes on whatever they are. */
+/**
+ * Decodes a member's subscription, or returns no topics if it is malformed. The member writes these bytes itself, and
+ * Kafka does not validate them.
+ */
 function subscriptionIn({ library }: KafkaClient, bytes: Buffer): string[] {
   try {
     return decodeSubscription(library, bytes);
@@ -52,7 +58,8 @@ function subscriptionIn({ library }: KafkaClient, bytes: Buffer): string[] {
 async function listAt(client: KafkaClient, broker: Target) {
   const answer = await client.ask(broker, client.library.listGroupsV4, [], []);
   client.check(answer, 'Describe', 'the cluster');
-  // A group whose consumers assign partitions to themselves has no type. Kafka Connect's and others' have their own.
+  // Keep only consumer groups. The protocol type is empty for consumers that assign partitions to themselves. Kafka
+  // Connect and other users of groups have protocol types of their own.
   return answer.groups.filter(({ protocolType }) => protocolType === 'consumer' || protocolType === '');
 }
 
@@ -72,7 +79,8 @@ async function membersAt(
     );
     found.set(group.groupId, client.errorIn(group, 'Describe', `group ${group.groupId}`) ?? members);
   }
-  // That request calls a group of the new protocol dead, like one that does not exist. Older brokers lack the other request.
+  // DescribeGroups reports a group of Kafka 4's new protocol as `Dead`, like a group that does not exist. Older brokers
+  // lack ConsumerGroupDescribe, so that request is sent only for groups that ListGroups shows as running.
   const dead = new Set(groups.flatMap(({ groupId, groupState }) => (groupState === 'Dead' ? groupId : [])));
   const listed = dead.size === 0 ? [] : await listAt(client, coordinator);
   const running = listed.flatMap(({ groupId, groupState }) =>
@@ -88,7 +96,9 @@ async function membersAt(
   return found;
 }
 
-/** A group that does not exist has neither members nor offsets. */
+/**
+ * Reads the members and offsets of these groups. A group that does not exist is returned without members and offsets.
+ */
 export async function readGroups(
   client: KafkaClient,
   names: readonly string[],

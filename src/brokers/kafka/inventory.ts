@@ -1,4 +1,4 @@
-/** Lists the topics and consumer groups of a cluster, whoever has made them. */
+/** Lists the topics and consumer groups of a cluster, including those that pollux has not created. */
 import { keyParts } from '../../core/primitives/identifiers.ts';
 import type { Topic } from '../../core/state/state.ts';
 import type { Inventory } from '../../core/topics/inventory.ts';

@@ -8,7 +8,7 @@ import { type HostNode, holderKey } from '../host.ts';
 export type Notes = {
   /** Changes the given fields of the topic's note. */
   write(fields: Omit<KafkaNote, 'external'>): Promise<void>;
-  /** Stores the topic's `max.message.bytes` where 0.3.0 looks for it. */
+  /** Stores the topic's `max.message.bytes` in the field from which pollux 0.3.0 restores it. */
   writeBatchBytes(batchBytes: number): Promise<void>;
 };
 

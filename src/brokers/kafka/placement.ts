@@ -8,7 +8,7 @@ import type { Cluster } from './access.ts';
 import { createTopic, type Placement } from './admin.ts';
 import { isKafkaError, type Metadata } from './client/kafka-client.ts';
 
-/** Never created. */
+/** The topic name for dry runs of CreateTopics. The topic is never really created. */
 const DRY_RUN_TOPIC = 'pollux.dry-run';
 
 export const inSyncOf = (replicas: number): number => Math.max(1, replicas - 1);
@@ -37,7 +37,7 @@ export async function replicasOfNewTopic(cluster: Cluster, metadata: Metadata): 
   let known = brokersUp;
   while (known < EXTERNAL_LIMITS.kafkaReplicas && (await hasRegistered(cluster, metadata, known + 1)))
     known += 1;
-  // A declared broker may never have started yet.
+  // Count the declared addresses too, because Kafka does not know a broker that has never started.
   const declared = new Set(cluster.external.addresses.map(({ address }) => address)).size;
   const replicas = Math.min(EXTERNAL_LIMITS.kafkaReplicas, Math.max(known, declared));
   const waits = `A new topic needs ${replicas} replicas, but`;
@@ -46,7 +46,8 @@ export async function replicasOfNewTopic(cluster: Cluster, metadata: Metadata): 
       'brokerUnreachable',
       `${waits} Kafka knows only ${counted(known, 'broker')} for the ${declared} declared addresses. Start the other brokers, or declare one address for each broker.`,
     );
-  // Such a topic would refuse every write, and a move would close its old side for it.
+  // With fewer brokers up than `min.insync.replicas`, the new topic would refuse every write. A move would still close
+  // the old queues, and leave producers nowhere to write.
   if (brokersUp < inSyncOf(replicas))
     return refused(
       'brokerUnreachable',
@@ -62,7 +63,10 @@ const rotated = <Item>(items: readonly Item[], by: number): Item[] => [
   ...items.slice(0, by % items.length),
 ];
 
-/** Why a topic that is created now may have all replicas of a partition in one IDC. Null if it will not. */
+/**
+ * Why a topic that is created now may have all replicas of a partition in one IDC. Returns null if the replicas will be
+ * spread over the IDCs.
+ */
 export function whyNotSpread({ idcOf }: Pick<Cluster, 'idcOf'>, brokers: Brokers): string | null {
   const byIdc = groupBy(brokers, idcOf);
   const unplaced = byIdc.get(null)?.map(({ address }) => address) ?? [];
@@ -73,7 +77,10 @@ export function whyNotSpread({ idcOf }: Pick<Cluster, 'idcOf'>, brokers: Brokers
     : `The IDC of ${firstNames(unplaced, EXTERNAL_LIMITS.partitionsNamed)} is unknown. Set broker.rack to the IDC's name, or declare the address.`;
 }
 
-/** Kafka spreads replicas over racks. Where the racks are not the IDCs, the tier assigns the replicas to each IDC in turn. */
+/**
+ * Chooses where the replicas of a new topic go. If the brokers' racks match the IDCs, Kafka spreads the replicas
+ * itself. Otherwise the tier assigns them, alternating between the IDCs.
+ */
 export function placementOf(
   cluster: Pick<Cluster, 'idcOf'>,
   brokers: Brokers,
@@ -83,10 +90,12 @@ export function placementOf(
   const byIdc = [...groupBy(brokers, cluster.idcOf).values()];
   const racksOf = (some: Brokers): number => new Set(some.map(({ rack }) => rack)).size;
   const areRacksIdcs = racksOf(brokers) === byIdc.length && byIdc.every((some) => racksOf(some) === 1);
-  // With fewer brokers up than replicas, Kafka uses all of those, and only it knows the others.
+  // Kafka also places the replicas if no more brokers are up than replicas are needed. It then uses all running
+  // brokers, and only Kafka knows the brokers that are down.
   if (areRacksIdcs || brokers.length <= replicas || whyNotSpread(cluster, brokers) !== null)
     return { partitions, replicas };
-  // The first replica leads, so topics of one partition must not all begin at the same broker.
+  // Begin at a random broker. The first replica becomes the leader, so otherwise one broker would lead all topics that
+  // have one partition.
   const start = randomInt(brokers.length);
   const replicasAt = (turn: number): number[] =>
     rotated(byIdc, turn)

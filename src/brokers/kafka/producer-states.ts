@@ -2,7 +2,7 @@
 import { type KafkaClient, orThrow, type Partition } from './client/kafka-client.ts';
 import { atLeaders } from './client/partitions.ts';
 
-/** For each of these partitions of one topic, its producers or an error. */
+/** Returns the active producers, or an error, for each partition. All partitions must belong to one topic. */
 export const readProducerStates = (client: KafkaClient, partitions: readonly Partition[]) =>
   atLeaders(partitions, async (address, led) => {
     const { topic } = orThrow(led[0]);
@@ -15,9 +15,10 @@ export const readProducerStates = (client: KafkaClient, partitions: readonly Par
         partition,
         producerId: producer.producerId,
         lastWallMs: Number(producer.lastTimestamp),
-        /** The first offset of its open transaction, or null. */
+        /** The first offset of the producer's open transaction, or null if it has none. */
         openFrom: producer.currentTxnStartOffset >= 0n ? producer.currentTxnStartOffset : null,
-        // Only a marker gives a producer a coordinator's epoch, so one that is merely idempotent has none.
+        // The coordinator epoch is set by the marker that ends a transaction, so a producer that is only idempotent has
+        // none.
         hasEndedTransaction: producer.coordinatorEpoch >= 0,
       }));
     };

@@ -51,7 +51,7 @@ async function layoutOf(
   const topics = names.map((topic) => {
     try {
       const partitions = orThrow(metadata.topics.get(topic)).map(({ replicas, inSync }) => ({
-        // Kafka demands no more replicas in sync than a partition has.
+        // Kafka caps `min.insync.replicas` at the partition's number of replicas.
         minInSync: Math.min(replicas.length, Number(orThrow(minimums.get(topic)).get(MIN_IN_SYNC)?.value)),
         inSync: inSync.map((broker) => idcs.get(broker) ?? null),
       }));
@@ -77,7 +77,7 @@ function replicaProblems(metadata: Metadata): string[] {
       ({ topic, partition, inSync, replicas }) =>
         `${topic}/${partition} (${inSync.length} of ${replicas.length})`,
     );
-  // An adopted topic may have too few, and so may one that pollux 0.2 created while brokers were down.
+  // An adopted topic may have too few replicas, and so may a topic that pollux 0.2 created while brokers were down.
   const wanted = Math.min(EXTERNAL_LIMITS.kafkaReplicas, metadata.brokers.length);
   const thin = topics.flatMap(({ name, partitions }) => {
     const fewest = Math.min(...partitions.map(({ replicas }) => replicas.length));
@@ -102,7 +102,7 @@ export async function replicaHealth(cluster: Cluster, declared: readonly Topic[]
   return {
     problems: replicaProblems(metadata),
     waiting: planned.ok ? [] : [`Not created yet: ${named(missing)}. ${planned.refusal.message}`],
-    // Kafka creates the topic of offsets for its first consumer group.
+    // Kafka creates its internal offsets topic only when the first consumer group appears, so the topic may be missing.
     layout: await layoutOf(cluster, metadata, isMissing(OFFSETS_TOPIC) ? names : [...names, OFFSETS_TOPIC]),
   };
 }

@@ -53,7 +53,8 @@ async function plan(
     const target = targets[queue] ?? written;
     const offset = committed.get(queue) ?? null;
     const fault = faultOf({ oldest, written }, offset);
-    // From beyond the end, a rewind delivers all that follows the target, and a skip gives up all that precedes it.
+    // If the committed offset is beyond the end of the partition, a rewind counts all messages after the target as
+    // delivered again, and a skip counts all messages before the target as skipped.
     const next = written - backlogOf({ oldest, written }, offset);
     const messages = Math.max(
       0,
@@ -95,7 +96,7 @@ export async function reposition(
   for (const { place, commits } of plans) {
     if (order.isPlan || commits.size === 0) continue;
     const { consumerGroup: group } = order;
-    // Kafka itself refuses this if a member has joined since the plan.
+    // Kafka refuses the commit if a member has joined the group since the plan was made.
     const done = await at(place, async ({ client }) =>
       accepted(
         await commitOffsets(client, await coordinatorOf(client, group), { group }, place.topic, commits),

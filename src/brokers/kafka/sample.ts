@@ -20,7 +20,10 @@ type Wanted = { readonly topic: string; readonly readers: readonly string[] };
 type Extent = { readonly queue: number; readonly oldest: number; readonly written: number };
 type FindFirst = (extent: Extent, from: number) => Promise<FirstMessage>;
 
-/** Reads the figures of all topics with a few requests to each broker. The functions of the result throw what has failed. */
+/**
+ * Reads the offsets and groups of all topics with a few requests to each broker. A failure is thrown later, by the
+ * returned function that needs the missing data, so it affects only that topic.
+ */
 async function readFigures(client: KafkaClient, wanted: readonly Wanted[]) {
   const declared = wanted.flatMap(({ readers }) => readers);
   const metadata = await client.metadata([
@@ -30,7 +33,8 @@ async function readFigures(client: KafkaClient, wanted: readonly Wanted[]) {
   const all = [...metadata.topics.values()].flatMap((one) => (one instanceof Error ? [] : one));
   const list = async (time: 'earliest' | 'now') =>
     new Map((await listOffsets(client, all, time)).map((offset, at) => [all[at], offset]));
-  // All three figures only grow. In this order, traffic in between cannot make an offset seem to be out of range.
+  // Read the start offsets, then the committed offsets, then the end offsets. All three only grow, so in this order
+  // concurrent traffic cannot make a committed offset seem out of range.
   const oldests = await list('earliest');
   const { groups } = await surveyGroups(client, metadata, declared);
   const ends = await list('now');
@@ -55,10 +59,15 @@ async function readFigures(client: KafkaClient, wanted: readonly Wanted[]) {
   };
 }
 
-/** The SDK's members are known from their sessions, with their IDCs. */
+/**
+ * Returns the members that do not use the SDK. The tier knows the SDK's members, with their IDCs, from their sessions.
+ */
 const plainMembersOf = ({ members }: Group) => members.filter(({ clientId }) => clientId !== SDK_CLIENT_ID);
 
-/** `findFirst` is null on a node that reads no messages. `ages` is the number of queues whose oldest unread message is fetched. */
+/**
+ * Returns the group's backlog in each partition. `findFirst` is null on a node that reads no messages. `ages` is the
+ * number of queues whose oldest unread message is fetched to find its age.
+ */
 async function positionsOf(
   group: Group,
   { topic, readers }: Wanted,
@@ -66,7 +75,8 @@ async function positionsOf(
   findFirst: FindFirst | null,
   ages: number,
 ): Promise<StreamPosition[]> {
-  // Retention is expected to pass the offsets of a group that is neither declared nor has a member.
+  // A group that is not declared and has no member counts as abandoned. It is no fault if retention removes messages
+  // that such a group has not read.
   const isAbandoned = group.members.length === 0 && !readers.includes(group.name);
   const plain = plainMembersOf(group);
   const positions: StreamPosition[] = [];
@@ -76,7 +86,8 @@ async function positionsOf(
     const offset = group.committed.get(topic)?.get(queue) ?? null;
     const lag = Math.min(backlogOf(extent, offset), isAbandoned ? written - oldest : written);
     const next = Math.max(oldest, written - lag);
-    // Many consumers commit the offset behind their last message. After a transaction, that leaves its marker.
+    // A lag of 1 is always checked, because it may be only a transaction marker: many consumers commit the offset right
+    // after their last message, which is before the marker.
     const first = findFirst !== null && (agesLeft > 0 || lag === 1) ? await findFirst(extent, next) : null;
     const backlog = first !== null && offset === next ? written - first.offset : lag;
     if (backlog > 0) agesLeft -= 1;
@@ -96,7 +107,10 @@ async function positionsOf(
 const storedIn = (extents: readonly Extent[]): number =>
   sum(extents.map(({ oldest, written }) => written - oldest));
 
-/** A topic that cannot be read is listed in `failed`, and hides no other. Without `firstMessages`, no message is read. */
+/**
+ * Samples these topics. A topic that cannot be read is listed in `failed`, and the others are still sampled. If
+ * `firstMessages` is null, no message is read.
+ */
 export async function sampleTopics(
   { client, external }: Pick<Cluster, 'client' | 'external'>,
   topics: readonly Wanted[],

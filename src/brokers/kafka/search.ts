@@ -95,7 +95,10 @@ async function withDeliveries(at: AtPlace, lives: readonly MessageLife[]): Promi
   return lives;
 }
 
-/** `batchAt` gives null for an offset that the queue does not have. */
+/**
+ * Reads the start and end offsets of each partition. The returned `batchAt` fetches the batch at an offset, or gives
+ * null if the offset is out of range.
+ */
 async function openExtents({ client, place }: AtPlace) {
   const log = await openLog(client, place.topic);
   const oldests = await log.offsetsAt('earliest');
@@ -130,8 +133,9 @@ const isWithin = ({ fromWallMs, untilWallMs }: Look['step'], { wallMs }: StoredR
   wallMs >= fromWallMs && wallMs <= untilWallMs;
 
 /**
- * Timestamps are not in the order of offsets. The rings around an id's time therefore compare every record between their
- * offsets, so that together they leave no gap, and a range reads on for a while after its end.
+ * Whether the search wants this record. Kafka's timestamps need not rise with the offsets. So the steps that search
+ * around the time in a message id compare every record between their offsets, whatever its timestamp, and together
+ * leave no gap. Only a search in a time range filters by timestamp, and it reads somewhat past the range's end.
  */
 function matches({ step, wanted }: Look, record: StoredRecord): boolean {
   if (step.kind === 'range' && !isWithin(step, record)) return false;
@@ -144,7 +148,7 @@ function matches({ step, wanted }: Look, record: StoredRecord): boolean {
   });
 }
 
-/** Reads on until `limit` messages are found, or for a part of a request's time. */
+/** Scans the partitions until `limit` messages are found, or half of the request's time is used. */
 async function lookInQueues(at: AtPlace, pace: SearchPace, asked: Look): Promise<Looked> {
   const { topic, group } = at.place;
   const log = await openLog(at.client, topic);
@@ -152,7 +156,8 @@ async function lookInQueues(at: AtPlace, pace: SearchPace, asked: Look): Promise
   const starts = await log.offsetsAt(step.fromWallMs);
   const untilWallMs = step.untilWallMs + 1 + (step.kind === 'range' ? kafkaDisorderMs : 0);
   const stops = await log.offsetsAt(untilWallMs > Date.now() ? 'now' : untilWallMs);
-  // Earlier requests have also paid for connecting, so this one measures the network.
+  // Time one cheap request to measure the network's round trip. The earlier requests also included the time for
+  // connecting.
   const askedMs = pace.nowMs();
   await log.offsetsAt('now');
   const networkMs = pace.nowMs() - askedMs;

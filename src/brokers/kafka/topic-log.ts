@@ -5,7 +5,7 @@ import { type FetchedRecords, fetchRecords, listOffsets, type OffsetTime } from 
 export type TopicLog = {
   /** For each partition, the offset of the first record with this timestamp or a later one, or else the partition's end. */
   offsetsAt(time: OffsetTime): Promise<number[]>;
-  /** Fetches at least one batch. */
+  /** Fetches records from offset `from`. The first batch is returned even if it exceeds `maxBytes`. */
   read(partition: number, from: number, maxBytes: number): Promise<FetchedRecords>;
 };
 
@@ -15,7 +15,7 @@ export function logOf(client: KafkaClient, partitions: readonly Partition[]): To
   return {
     async offsetsAt(time) {
       if (typeof time === 'string') return list(time);
-      // The ends come first, so that a record that is written in between is not passed over.
+      // Read the end offsets first, so that a record which is written between the two requests is not skipped.
       const ends = await list('now');
       return (await list(time)).map((offset, at) => (offset < 0 ? (ends[at] ?? 0) : offset));
     },

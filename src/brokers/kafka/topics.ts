@@ -13,14 +13,23 @@ import { inSyncOf, placementOf, replicasOfNewTopic } from './placement.ts';
 import { logOf } from './topic-log.ts';
 
 export const PROBE_TOPIC = 'pollux.probe';
-/** A dead letter stays until somebody removes it. Kafka's default retention would remove it after a week, and end its alert. */
+/**
+ * The settings of a dead-letter topic. A dead letter stays until somebody removes it. Kafka's default retention would
+ * remove it after a week, and so clear its alert.
+ */
 const KEPT = { 'retention.ms': -1, 'retention.bytes': -1, 'cleanup.policy': 'delete' } as const;
 const DAY_MS = 86_400_000;
-/** Kafka forgets the offsets of a group after a week without members. A copy that stayed longer would be delivered again. */
+/**
+ * The settings of a topic for resent messages. Its retention is below a week, because Kafka forgets a group's offsets
+ * after a week without members, and any older message would then be delivered again.
+ */
 const RESENT = { ...KEPT, 'retention.ms': 6 * DAY_MS, 'segment.ms': DAY_MS } as const;
 const WRITE = { timeout: EXTERNAL_LIMITS.requestTimeoutMs } as const;
 
-/** Returns the names of the topics that existed already, and the ids of those that it has created. */
+/**
+ * Creates the topics that do not exist. Returns the names of the topics that existed already, and the ids of the new
+ * ones.
+ */
 async function createMissing(
   cluster: Cluster,
   names: readonly string[],
@@ -58,7 +67,7 @@ export async function createResentTopic(cluster: Cluster, consumerGroup: string)
   await createMissing(cluster, [resentTopic(consumerGroup)], 1, RESENT);
 }
 
-/** A topic that cannot be created prevents no other. */
+/** Creates each group's topic for resent messages. If one topic cannot be created, the others still are. */
 async function createResentTopics(cluster: Cluster, groups: readonly string[]): Promise<void> {
   const { topics } = await cluster.client.metadata(groups.map(resentTopic));
   const lacking = groups.filter((group) =>
@@ -67,7 +76,10 @@ async function createResentTopics(cluster: Cluster, groups: readonly string[]): 
   await Promise.allSettled(lacking.map((group) => createResentTopic(cluster, group)));
 }
 
-/** An adopted topic may take larger records than pollux's own. A limit that somebody has chosen for the letters stays. */
+/**
+ * Raises `max.message.bytes` of the dead-letter topics if the topic accepts larger records than pollux's default, as an
+ * adopted topic may. A limit that an administrator has set on a dead-letter topic is kept.
+ */
 async function fitLettersTo({ client }: Cluster, topic: string, groups: readonly string[]): Promise<void> {
   const { kafkaBatchBytes, kafkaLetterOverheadBytes } = EXTERNAL_LIMITS;
   const names = groups.map(deadLetterTopic);
@@ -87,15 +99,20 @@ export async function provision(
   const { createdIds } = await createMissing(cluster, [topic], queues[0]?.readQueues ?? 1);
   for (const createdId of createdIds) await notes.write({ createdId });
   const { existing } = await createMissing(cluster, readers.map(deadLetterTopic), 1, KEPT);
-  // pollux 0.2 set no retention. One that somebody has set for the topic stays.
+  // pollux 0.2 created dead-letter topics without a retention setting, so add it. A retention that an administrator has
+  // set is kept.
   for (const [name, settings] of await readSettings(cluster.client, existing, ['retention.ms']))
     if (orThrow(settings).get('retention.ms')?.isInherited) await changeSettings(cluster.client, name, KEPT);
   if (readers.length === 0) return;
-  // Consumers wait for the provisioning, and work without these two: a resend is then refused, and a large letter is cut.
+  // Failures of these two steps are ignored, because consumers wait for the provisioning and can work without them. A
+  // resend is then refused, and a large dead letter is truncated.
   await Promise.allSettled([createResentTopics(cluster, readers), fitLettersTo(cluster, topic, readers)]);
 }
 
-/** Writes one message with `acks=all`, and fetches it again. `timed` measures both, without the login. */
+/**
+ * Writes one message with `acks=all`, and fetches it again. `timed` measures the write and the fetch, without the
+ * login.
+ */
 export async function probeKafka(
   cluster: Cluster,
   timed: (step: () => Promise<void>) => Promise<void>,

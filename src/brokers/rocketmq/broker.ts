@@ -1,4 +1,4 @@
-/** The port for topics on RocketMQ. Each operation opens its own connections to the masters. */
+/** Implements `TopicBroker` for RocketMQ. Each operation opens its own connections to the masters. */
 
 import { refuseOperation } from '../../core/primitives/broker-kinds.ts';
 import { groupName } from '../../core/primitives/identifiers.ts';

@@ -1,6 +1,7 @@
 /**
- * Reads a RocketMQ master's settings and runtime information for its sample. Both are costly, so a sample usually takes them over
- * from the previous one: for its runtime information a broker walks all 1.2 million slots of its timer wheel, even if they are empty.
+ * Reads a RocketMQ master's settings and runtime information for its sample. Both are costly, so a sample usually
+ * reuses those of the previous sample. To report its runtime information a broker walks all 1.2 million slots of its
+ * timer wheel, even if they are empty.
  */
 import type { MasterSettings } from '../../core/topics/broker-settings.ts';
 import { GOVERNANCE_LIMITS } from '../../core/topics/limits.ts';
@@ -15,7 +16,10 @@ const { masterStatus: STATUS, overdue: OVERDUE } = GOVERNANCE_LIMITS;
 type Runtime = NonNullable<SetSample['runtime']>;
 type MasterStatus = MasterSettings & { readonly runtime: Runtime };
 
-/** `histogram` is that of the broker's last minute of writes, such as `[<=0ms]:7 [0~10ms]:2 … [500ms~1s]:0 [1~2s]:0`. */
+/**
+ * Returns the share of writes that took 500 ms or longer. `histogram` has the broker's write times of the last minute,
+ * such as `[<=0ms]:7 [0~10ms]:2 … [500ms~1s]:0 [1~2s]:0`.
+ */
 function slowShareOf(histogram: string): number | null {
   let all = 0;
   let slow = 0;
@@ -41,7 +45,10 @@ async function readRuntimeInfo(master: AdminConnection): Promise<Pick<Runtime, '
   };
 }
 
-/** What the master does not tell stays unknown, because pollux's account may lack the right to read it. */
+/**
+ * Reads the master's settings and runtime information. A failed request only leaves its values unknown, because
+ * pollux's account may lack the right to read them.
+ */
 async function readStatus(master: AdminConnection): Promise<MasterStatus> {
   const config = await master.ask({ code: ADMIN_REQUEST.getBrokerConfig });
   const lines = new Set(config.ok ? config.value.toString().split(/\s*\n/) : []);
@@ -58,12 +65,12 @@ async function readStatus(master: AdminConnection): Promise<MasterStatus> {
 }
 
 /**
- * The wheel's checkpoint is cheap to read, but it is only a hint: it is as old as the wheel's last flush, and the broker's
- * clock may differ from this node's.
+ * Whether the broker's timer wheel may be late in delivering timer messages. The wheel's checkpoint is cheap to read,
+ * but it is only a hint: it is as old as the wheel's last flush, and the broker's clock may differ from this node's.
  */
 async function mayTimerWheelLag(master: AdminConnection, last: Runtime, wallMs: number): Promise<boolean> {
   if (last.timerLagMs > OVERDUE.graceMs) return true;
-  // A broker without the wheel logs an error for this request.
+  // Do not ask a broker without a timer wheel for the checkpoint, because it would log an error.
   if (!last.hasTimerWheel) return false;
   const checkpoint = await master.ask({ code: ADMIN_REQUEST.getTimerCheckpoint });
   const readWallMs = checkpoint.ok ? timerReadWallMsOf(checkpoint.value) : null;

@@ -19,16 +19,22 @@ const CLOCK_RESOLUTION_MS = 1_000;
 const APPEND_MS = 100;
 /** The longest wait for the slave. It leaves most of the closure for the election and the role change. */
 const DRAIN_MS = 3_000;
-/** A closed master still appends delayed messages and retries, so its offset may never rest. These rounds then suffice. */
+/**
+ * The maximum number of times that the slave has to catch up. A closed master still appends delayed messages and
+ * retries, so its offset may never stop growing.
+ */
 const DRAIN_ROUNDS = 5;
 
-/** The end of the commit log. The runtime information has it too, but is too costly to poll while producers wait. */
+/**
+ * Reads the end offset of the commit log. The runtime information has it too, but is too costly to poll while producers
+ * wait.
+ */
 const readLogEnd = (broker: AdminConnection) =>
   broker.read(logEndSchema, { code: ADMIN_REQUEST.getBrokerEpochCache });
 
 /**
- * Closes the broker for `forMs` by its own clock, or opens it with 0. Returns whether it was closed before. A closure that
- * lasts longer than any of ours is an operator's, and stays.
+ * Closes the broker for `forMs` by its own clock, or opens it with 0. Returns whether it was closed before. A closure
+ * that lasts longer than any that pollux sets was set by an operator, and is left unchanged.
  */
 async function setClosure(broker: AdminConnection, forMs: number): Promise<Result<boolean>> {
   const state = await broker.read(sendStateSchema, { code: ADMIN_REQUEST.getRuntimeInfo });
@@ -61,7 +67,8 @@ async function drain(master: AdminConnection, slave: AdminConnection): Promise<R
 async function closeMaster(connect: Connect, address: string, slaveAddress: string): Promise<BrokerAnswer> {
   const drained = await connect(slaveAddress, (slave) =>
     connect(address, async (master) => {
-      // Without the end of its log nothing could be confirmed, and producers would wait in vain.
+      // Do not close a master whose log end cannot be read: the slave's copy could not be confirmed, and producers
+      // would be blocked for nothing.
       const end = await readLogEnd(master);
       if (!end.ok) return end;
       const closed = await setClosure(master, LIMITS.masterClosedMs);

@@ -1,7 +1,9 @@
 /** The property in which the SDK keeps a message's id and key, and the properties that RocketMQ would refuse or drop. */
 export const OWN_PROPERTY = 'pollux';
 
-/** Empty for a message of another producer. */
+/**
+ * Returns the fields that the SDK has stored in its property. The result is empty for a message of another producer.
+ */
 export function ownFieldsOf(
   properties: Pick<ReadonlyMap<string, string>, 'get'>,
 ): Readonly<Record<string, string>> {

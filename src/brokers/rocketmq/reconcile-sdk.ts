@@ -1,4 +1,7 @@
-/** The step of a master's reconciliation that gives the SDK's topics and consumer groups the form that the gRPC proxy needs. */
+/**
+ * One step of a master's reconciliation: it configures the topics and consumer groups that the SDK uses, as the gRPC
+ * proxy needs them.
+ */
 import type { GroupName } from '../../core/primitives/identifiers.ts';
 import { accepted, type Result, refused } from '../../core/primitives/refusal.ts';
 import { pushTo } from '../../core/routing/allocate.ts';
@@ -21,7 +24,10 @@ import {
 } from './requests.ts';
 import { hostedChange, refuseAbsent } from './topic-config.ts';
 
-/** The SDK counts the attempts, and the proxy must not make dead letters before it does. */
+/**
+ * The `retryMaxTimes` of the SDK's consumer groups. It is high because the SDK counts the attempts itself, and the
+ * proxy must not make a dead letter before the SDK does.
+ */
 const BROKER_RETRIES = 10_000;
 
 export type SdkPorts = {
@@ -35,18 +41,24 @@ export type SdkPorts = {
 
 type GroupTables = {
   readonly groups: ReadonlyMap<string, GroupConfig>;
-  /** By `topic@group`, and then by queue id. */
+  /** The committed offsets, by `topic@group` and then by queue id. */
   readonly offsets: ReadonlyMap<string, ReadonlyMap<string, number>>;
   readonly groupsWithOffsets: ReadonlySet<string | undefined>;
 };
 
-/** What the master holds, and which groups an earlier reconciliation has found to be adopted. */
+/**
+ * The master's topics, groups and offsets. `adopted` names the groups that other clients used before the SDK, as an
+ * earlier reconciliation found.
+ */
 type Known = GroupTables & {
   readonly topics: ReadonlyMap<string, TopicConfig>;
   readonly adopted: ReadonlySet<string>;
 };
 
-/** The tier writes a group's settings before its offsets. Reading in the other order never shows those offsets alone. */
+/**
+ * Reads the offsets first, because the tier writes a group's settings first. A group that the tier is just creating
+ * then never appears with offsets but without settings, which would make it look adopted.
+ */
 async function readOffsetsThenGroups(master: AdminConnection): Promise<Result<GroupTables>> {
   const all = await readOffsets(master);
   if (!all.ok) return all;
@@ -97,7 +109,8 @@ class SdkStep {
     const wanted = {
       consumeMessageOrderly:
         read.some(({ isOrdered }) => isOrdered) || held?.['consumeMessageOrderly'] === true,
-      // The clients that used the group first make their dead letters by `retryMaxTimes`, so it stays.
+      // An adopted group keeps its `retryMaxTimes`, because its other clients rely on that setting to make dead
+      // letters.
       ...(!isAdopted.value && { retryMaxTimes: BROKER_RETRIES }),
     };
     return Object.entries(wanted).every(([setting, value]) => held?.[setting] === value)
@@ -105,12 +118,16 @@ class SdkStep {
       : this.#master.ask(updateGroup(name, { consumeEnable: true, ...held, ...wanted }));
   }
 
-  /** Other clients have used a group first if it has an offset at some master, and the SDK's `retryMaxTimes` at none. */
+  /**
+   * Whether other clients used the group before the SDK. That is so if some master has an offset of the group, and no
+   * master has the SDK's `retryMaxTimes` for it.
+   */
   async #isAdopted(name: string, sets: ReadonlySet<GroupName>): Promise<Result<boolean>> {
     const isOwnIn = ({ groups }: GroupTables): boolean =>
       groups.get(name)?.['retryMaxTimes'] === BROKER_RETRIES;
     if (isOwnIn(this.#known)) return accepted(false);
-    // Other masters are asked only once, because one that is down would delay every reconciliation of this one.
+    // Reuse the earlier finding instead of asking the other masters again. A master that is down would otherwise delay
+    // every reconciliation of this set.
     if (this.#known.adopted.has(name)) return accepted(true);
     const tables = await askForEach(sets, (set) => this.#tablesOf(set));
     if (!tables.ok) return tables;
@@ -141,7 +158,8 @@ class SdkStep {
     const change = hostedChange({ queues, isWritable: this.#isWritable(topic) }, held);
     const done = change === null ? accepted(null) : await this.#master.ask(updateTopic(topic, change));
     if (done.ok || !done.refusal.message.includes('MIXED')) return done;
-    // A broker that refuses the type must still close and reopen the topic.
+    // If the broker refuses the message type MIXED, send the permission without it, so that the topic can still be
+    // closed and reopened.
     if (held !== undefined && change !== null && held.perm !== change.perm)
       await this.#master.ask(updateTopic(topic, { ...change, attributes: null }));
     return refused(
@@ -150,7 +168,10 @@ class SdkStep {
     );
   }
 
-  /** Declarations in several clusters can name one topic of this master. They must not open and close it in turns. */
+  /**
+   * Declarations in several clusters can name the same topic on this master. They are combined into one permission, or
+   * they would open and close the topic alternately.
+   */
   #isWritable(name: string): HostedTopic['isWritable'] {
     const { set, declaredTopics } = this.#task;
     const wishes = this.#ports.topics.flatMap(({ topic, sets, hosted }) =>
@@ -160,7 +181,10 @@ class SdkStep {
     return isDecidedElsewhere ? null : !wishes.includes(false);
   }
 
-  /** Without an offset, a POP consumer would begin at the newest message. */
+  /**
+   * Commits the oldest offset for each group that has no offset yet. Otherwise a POP consumer would begin at the newest
+   * message.
+   */
   async #commitFirstOffsets(
     topic: string,
     queues: number,
@@ -184,7 +208,10 @@ class SdkStep {
   }
 }
 
-/** It reads the master anew, because a write replaces a whole record, and would undo the earlier steps' changes. */
+/**
+ * Reconciles the SDK's topics and groups at one master. It reads their settings again, because an update replaces all
+ * settings of a topic or group, and stale values would undo the reconciliation's earlier steps.
+ */
 export async function reconcileSdkTopics(
   master: AdminConnection,
   task: SetTask,

@@ -1,4 +1,7 @@
-/** One side of an SDK's topic on RocketMQ: has it reconciled, closes and reopens it, and reads what is left in it. */
+/**
+ * Works on the RocketMQ queues of a topic that the SDK uses, which may be one side of a move: it provisions them,
+ * closes and reopens them, and finds their unread messages.
+ */
 import { clusterName, type GroupName, groupName, keyParts } from '../../core/primitives/identifiers.ts';
 import { sum } from '../../core/primitives/lists.ts';
 import { accepted, type Result, refused } from '../../core/primitives/refusal.ts';
@@ -24,16 +27,23 @@ import type { CopyOrder } from './slave-copy.ts';
 import { awaitCopy } from './slave-copy.ts';
 import { permissionOf, refuseAbsent } from './topic-config.ts';
 
-/** The job of `reconcile.ts`, which runs once at a time for each broker set, on the node nearest to its master. */
+/**
+ * Gives access to the reconciliation job of `reconcile.ts`. For each broker set, only one such job runs at a time, on
+ * the node nearest to the master.
+ */
 export type SetKeeper = {
-  /** Has the job run, on a state that is at least as new as the caller's. */
+  /** Runs the reconciliation, on a replicated state that is at least as new as the caller's. */
   reconcile(set: GroupName): Promise<Result<Reconciled>>;
   lastResult(set: GroupName): Result<Reconciled>;
 };
 
-/** The messages that have come back from a consumer count with the first queue. */
+/**
+ * Reads each queue's offsets and backlogs. Messages that wait in a group's POP retry topics are added to the backlog of
+ * queue 0.
+ */
 async function offsetsAt(master: AdminConnection, { topic, readers }: Side): Promise<Result<QueueOffsets[]>> {
-  // The offsets are read first, so traffic in between cannot put one beyond the end.
+  // Read the committed offsets before the queues' ends, so that concurrent traffic cannot make an offset seem to be
+  // beyond the end.
   const offsets = await readOffsets(master);
   if (!offsets.ok) return offsets;
   const names = [topic, ...readers.flatMap((name) => popRetryTopics(name, topic))];
@@ -72,7 +82,10 @@ async function setPermission(broker: AdminConnection, topic: string, perm: numbe
 
 type AtSlave = (connect: Connect, order: CopyOrder) => Promise<boolean>;
 
-/** Runs `work` at the master of each of the side's broker sets, and then `atSlave`, so that a failover keeps the result. */
+/**
+ * Runs `work` at the master of each of the side's broker sets, and then `atSlave` for each slave, so that a failover
+ * keeps the result.
+ */
 function atMasters<Value>(
   { node, brokers }: BrokerHost,
   { places }: Side,
@@ -98,7 +111,10 @@ function atMasters<Value>(
 const hasCopied: AtSlave = async (connect, order) =>
   (await awaitCopy(connect, order)).kind === 'acknowledged';
 
-/** The side's broker sets, and the others from which a proxy may read its groups' settings. It cannot choose one without a master. */
+/**
+ * Returns the side's broker sets, and the other sets of their clusters, because a proxy may read a consumer group's
+ * settings from any of those. Another set that has no master is left out, since a proxy cannot choose it.
+ */
 async function setsConcerned({ node }: BrokerHost, { places, readers }: Side): Promise<GroupName[]> {
   const own = places.map(({ group }) => groupName(group));
   const beside = readers.length === 0 ? [] : await node.setsBeside(own);
@@ -106,7 +122,7 @@ async function setsConcerned({ node }: BrokerHost, { places, readers }: Side): P
   return [...own, ...others.flatMap((found) => (found.ok ? found.value.set : []))];
 }
 
-/** Whether a reconciliation has left the side as declared, with all its readers. */
+/** Succeeds if the reconciliation has left the topic and all its consumer groups as declared on this set. */
 function outcomeOf(
   { cluster, topic, readers }: Side,
   set: GroupName,
@@ -123,7 +139,7 @@ function outcomeOf(
 export async function provision(host: BrokerHost, keeper: SetKeeper, side: Side): Promise<Result<unknown>> {
   const sets = await setsConcerned(host, side);
   const made = await askForEach(sets, async (set) => outcomeOf(side, set, await keeper.reconcile(set)));
-  // A master may have been elected since then, and lack the topic.
+  // Check the masters again: a master that was elected after the reconciliation may lack the topic.
   return made.ok ? atMasters(host, side, (master) => readConfig(master, side.topic), hasCopied) : made;
 }
 
@@ -153,15 +169,20 @@ export function setWritable(
   return atMasters(
     host,
     side,
-    // Only a move itself knows which of its sides may be open, so the reconciliation leaves their permissions alone.
+    // During a move the permission is set directly. The reconciliation leaves it alone then, because only the move
+    // knows which of its sides may be open.
     change === undefined ? setByKeeper : setDirectly,
-    // Producers wait meanwhile, and a slave copies its master's settings only every few seconds.
+    // Set the permission on each slave directly. Producers are waiting, and a slave copies its master's settings only
+    // every few seconds.
     async (connect, order) =>
       (await connect(order.slaveAddress, setDirectly)).ok || hasCopied(connect, order),
   );
 }
 
-/** The offsets do not show a popped message of an unordered topic, so the sessions are asked who holds one. */
+/**
+ * Returns the consumer groups that still hold messages of this side, according to their SDK sessions. On an unordered
+ * topic, the offsets do not show a message that is popped but not acknowledged.
+ */
 async function groupsHolding(
   { node }: BrokerHost,
   { cluster, topic, queues, isOrdered }: Side,
@@ -177,7 +198,8 @@ async function groupsHolding(
 
 export async function remainder(host: BrokerHost, side: Side, upTo?: EndOffsets): Promise<Result<Remainder>> {
   const read = await atMasters(host, side, async (master, set) => {
-    // Delayed messages first, or one that becomes due in between would be missed.
+    // Read the delayed messages before the offsets. In the other order, a message that becomes due in between would be
+    // missed.
     const delayed = await delayObstacles(
       { master, set, topic: side.topic, topicNames: new Set(), offsets: new Map() },
       [],
@@ -201,7 +223,7 @@ export async function remainder(host: BrokerHost, side: Side, upTo?: EndOffsets)
       ...left.obstacles,
       ...(upTo === undefined ? read.value.flatMap(({ delayed }) => delayed) : []),
     ],
-    // In order, the offset moves only with acknowledgements.
+    // An ordered topic needs no waiting time, because its offsets advance only when messages are acknowledged.
     settleMs: side.isOrdered ? 0 : EXTERNAL_LIMITS.popSettleMs,
     closeDelayMs: EXTERNAL_LIMITS.rocketmqRouteMs,
   });

@@ -4,7 +4,10 @@ import { type DeclaredTopic, PERMISSION_BITS } from '../../core/state/rocketmq/b
 import type { HostedTopic } from '../../core/topics/sdk-topics.ts';
 import type { TopicConfig } from '../../rocketmq/wire/messages/admin.ts';
 
-/** The proxy refuses a message whose type its topic does not have. This one takes ordered and delayed messages too. */
+/**
+ * The proxy refuses a message whose type differs from its topic's. A topic of type MIXED accepts plain, ordered and
+ * delayed messages.
+ */
 const MIXED_TYPE = { 'message.type': 'MIXED' } as const;
 
 export const PLAIN_TOPIC = { topicSysFlag: 0, topicFilterType: 'SINGLE_TAG', order: false } as const;
@@ -36,7 +39,10 @@ export function declaredChange(declared: DeclaredTopic, held: TopicConfig | unde
   return isSame && added.length === 0 ? null : config;
 }
 
-/** A topic without a type takes only plain messages through a proxy. This type also takes the SDK's ordered and delayed ones. */
+/**
+ * Adds the type MIXED to a topic that has no message type. Without a type, a proxy accepts only plain messages, and
+ * refuses the SDK's ordered and delayed ones.
+ */
 export function withMixedType(declared: DeclaredTopic, held: TopicConfig | undefined): DeclaredTopic {
   const names = Object.keys({ ...held?.attributes, ...declared.attributes });
   return names.some((name) => /^\+?message\.type$/.test(name))

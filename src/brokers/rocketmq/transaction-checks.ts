@@ -13,7 +13,10 @@ import type { AdminConnection } from '../../rocketmq/client/admin-connection.ts'
 import { ADMIN_REQUEST } from '../../rocketmq/wire/codes.ts';
 import { HALF_TOPIC } from './messages/transactions.ts';
 
-/** A suspended value is the mark, the end in seconds since 1970, and the operator's value. The 19 digits fit a Java long. */
+/**
+ * During a suspension, `transactionTimeOut` consists of this prefix, the suspension's end in Unix seconds, and the
+ * operator's value. These 19 digits fit into a Java long.
+ */
 const MARK = '77';
 const UNTIL_DIGITS = 10;
 const TIMEOUT_DIGITS = 7;
@@ -21,7 +24,7 @@ const SUSPENDED = new RegExp(`^${MARK}(\\d{${UNTIL_DIGITS}})(\\d{${TIMEOUT_DIGIT
 
 type Setting = { readonly timeoutMs: number; readonly suspendedUntilWallMs: number | null };
 
-/** Null if the broker has no such setting. */
+/** Reads and decodes `transactionTimeOut`. Returns null if the broker has no such setting. */
 async function readSetting(broker: AdminConnection): Promise<Result<Setting | null>> {
   const config = await broker.ask({ code: ADMIN_REQUEST.getBrokerConfig });
   if (!config.ok) return config;
@@ -36,7 +39,10 @@ async function readSetting(broker: AdminConnection): Promise<Result<Setting | nu
 const writeSetting = (broker: AdminConnection, digits: string): Promise<Result<unknown>> =>
   broker.ask({ code: ADMIN_REQUEST.updateBrokerConfig, body: Buffer.from(`transactionTimeOut=${digits}\n`) });
 
-/** Returns false, and changes nothing, at a master that never had a transaction or whose timeout is hours already. */
+/**
+ * Suspends the master's transaction checks. Returns false, and changes nothing, at a master that never had a
+ * transaction or whose timeout is hours already.
+ */
 export async function suspendChecks(master: AdminConnection, untilWallMs: number): Promise<Result<boolean>> {
   const fields = { topic: HALF_TOPIC, queueId: 0 };
   const transactions = await master.readNumber('offset', { code: ADMIN_REQUEST.getMaxOffset, fields });
@@ -51,7 +57,10 @@ export async function suspendChecks(master: AdminConnection, untilWallMs: number
   return written.ok ? accepted(true) : written;
 }
 
-/** Restores the operator's value if the suspension `isOver`. Returns whether the broker now has that value. */
+/**
+ * Restores the operator's `transactionTimeOut` if `isOver` says that the suspension has ended. Returns whether the
+ * broker now has the operator's value.
+ */
 export async function resumeChecks(
   broker: AdminConnection,
   isOver: (untilWallMs: number) => boolean,

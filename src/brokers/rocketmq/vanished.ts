@@ -14,7 +14,10 @@ import type { AdminConnection } from '../../rocketmq/client/admin-connection.ts'
 import type { BrokerHost } from '../host.ts';
 import { askForEach, readExtents } from './requests.ts';
 
-/** The losses since `before`, and the earlier ones that are still shown. */
+/**
+ * Returns the unread messages that have vanished since the sample `before`, together with earlier losses that are
+ * recent enough to be reported still.
+ */
 export async function findVanished(
   { node, brokers }: BrokerHost,
   master: AdminConnection,
@@ -26,14 +29,15 @@ export async function findVanished(
   const ends = new Map(now.traffic?.map(({ topic, queues }) => [topic, queues]));
   const failed = new Set(now.failed?.map(({ topic }) => topic));
   const isGone = async (topic: string): Promise<Result<boolean>> => {
-    // A change of queues deletes a topic from a set that it leaves, but only when all is read.
+    // This is no loss: a queue change deletes a topic from a broker set that the topic leaves, but only after all its
+    // messages are read.
     if (!declaredTopics.some(({ name }) => name === topic) && (await node.isDeclaredOnSets(topic)))
       return accepted(false);
-    // The routes may lack a topic that the master has.
+    // Ask the master itself, because the routes may lack a topic that the master still has.
     const extents = await readExtents(master, topic);
     return extents.ok ? accepted(extents.value.size === 0) : extents;
   };
-  // A new master may lack topics until they are restored.
+  // Compare only samples of the same master, because a new master may lack topics until they are restored.
   const unread = (before.master === now.master ? before.groups : []).flatMap(({ name, topics }) =>
     topics
       .map(({ topic, queues }) => ({

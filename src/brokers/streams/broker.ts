@@ -1,4 +1,4 @@
-/** The port for topics on Redis Streams. */
+/** Implements `TopicBroker` for Redis Streams. */
 
 import { LIMITS } from '../../core/primitives/limits.ts';
 import { accepted, type Result, refused } from '../../core/primitives/refusal.ts';
@@ -21,7 +21,10 @@ import type { StreamRequests } from './requests.ts';
 import { streamRequests } from './requests.ts';
 import { atMaster, sampleGroup } from './sample.ts';
 
-/** Runs `work` on the state that the node has now. If a master is fenced meanwhile, it closes the connection. */
+/**
+ * Runs `work` with a snapshot of the node's state. The snapshot need not be refreshed, because a master that is fenced
+ * meanwhile closes the connection.
+ */
 async function withRequests<Value>(
   { node, brokers }: BrokerHost,
   places: readonly TopicPlace[],
@@ -41,7 +44,10 @@ async function withRequests<Value>(
   return work(streamRequests(redis, { nodeApi, clock, openConnection }), [first, ...others]);
 }
 
-/** The Streams of a removed topic stay on the master, and may have any queue number. */
+/**
+ * Returns the topics that have a Stream on the master. Every possible queue number is checked, because the Streams of a
+ * removed topic stay on the master.
+ */
 async function existingAmong(
   { node, brokers }: BrokerHost,
   holder: Holder,

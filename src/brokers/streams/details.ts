@@ -33,7 +33,8 @@ export async function consumerDetails(
     const streams = await findStreams(session, topic);
     if (!streams.ok) return streams;
     const offsets: ConsumerDetails['offsets'] = [];
-    // The script copies two entries, which may be large. One queue at a time leaves the master to its clients in between.
+    // The script copies two entries, which may be large. Reading one queue at a time lets the master serve its clients
+    // in between.
     for (let queue = 0; queue < queueCountOn(topic, key); queue++) {
       const stream = streams.value.find((one) => one.queue === queue);
       const extent =

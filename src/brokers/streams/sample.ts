@@ -56,7 +56,10 @@ export async function atMaster<Value>(
   }
 }
 
-/** The named topics, or without names the undeclared Streams, each with the queues that the leader has found beyond its declaration. */
+/**
+ * Returns the topics to sample: those of the task or, if it has none, the topics that have undeclared Streams. Each
+ * comes with the undeclared queues that the leader has found for it.
+ */
 async function withUndeclared(
   session: MasterSession,
   { topics }: StreamsTask,
@@ -93,7 +96,8 @@ export async function sampleGroup(
     const wanted = topics === null ? accepted(task.value.topics) : await withUndeclared(session, task.value);
     return wanted.ok ? sampleQueues({ ...ports, session, time }, wanted.value) : wanted;
   });
-  // The leader's period allows for the declared consumer groups. This also bounds the load of undeclared ones.
+  // The leader's sampling interval accounts only for declared consumer groups. The pause computed here counts all
+  // groups, so it also bounds the load that undeclared groups cause.
   const sampled = finding.ok && topics === null ? finding.value.topics : [];
   const positions = sum(sampled.map(({ queues, consumerGroups }) => queues.length * consumerGroups.length));
   return { finding, restMs: (positions * 1_000) / GOVERNANCE_LIMITS.streams.queuesPerSecond };

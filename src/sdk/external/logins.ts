@@ -37,7 +37,8 @@ async function tryProxyLogin(place: Place, options: ExternalOptions): Promise<Lo
     return 'accepted';
   }
   const { message } = started.refusal;
-  // A proxy answers a missing right with the same status as a wrong key.
+  // A proxy uses the same status for a missing permission as for a wrong key. Only the text shows that the login itself
+  // succeeded.
   if (message.includes('no permission')) return 'accepted';
   return message.includes('UnauthorizedException') ? 'refused' : 'unknown';
 }
@@ -50,6 +51,6 @@ type LoginCheck = {
 
 export const LOGIN_CHECKS: Readonly<Record<RouteCluster['kind'], LoginCheck>> = {
   kafka: { isRoutine: true, tryLogin: tryKafkaLogin },
-  // A login at a proxy shows there as a producer.
+  // This login is not tried periodically, because it appears at the proxy as a producer.
   rocketmq: { isRoutine: false, tryLogin: tryProxyLogin },
 };

@@ -1,4 +1,7 @@
-/** Takes every change of queues through its phases, while this node leads. The work of a phase is that of its procedure. */
+/**
+ * Takes every change of queues through its phases, while this node leads. The change's `Procedure` does the work of
+ * each phase.
+ */
 
 import type { Procedure, Round } from '../../brokers/port.ts';
 import type { MaintenanceTiming } from '../../brokers/streams/limits.ts';
@@ -27,7 +30,7 @@ type Ports = {
   readonly onBug: (error: unknown) => void;
 };
 
-/** The pause after a refused command doubles this many times. */
+/** The backoff after a refused command doubles at most this many times. */
 const MOST_DOUBLINGS = 4;
 
 export type WaitingChange = {
@@ -35,7 +38,10 @@ export type WaitingChange = {
   readonly waitsFor: readonly string[];
   /** For how long this worker has driven the present phase. */
   readonly phaseMs: number;
-  /** The phase may have begun under an earlier leader or worker. */
+  /**
+   * Whether the change was already in this phase when this worker first saw it. If so, the phase may have begun under
+   * an earlier leader or worker.
+   */
   readonly isFirstPhaseSeen: boolean;
 };
 
@@ -48,7 +54,10 @@ type Run = {
     readonly beganMs: number;
     readonly round: ReturnType<Procedure['beginPhase']>;
   } | null;
-  /** The change as the last round left it. If an operator has altered it since, the next round does not wait. */
+  /**
+   * The fingerprint of the change after the last round. If an operator has altered the change since then, the next
+   * round starts at once.
+   */
   seen: string;
   dueAtMs: number;
   underWay: Promise<void> | null;
@@ -60,7 +69,7 @@ const fingerprintOf = ({ sinceIndex, isAborted, isUnsafe }: ChangeView): string 
 
 export class QueueChangeDriver implements Feature {
   readonly #ports: Ports;
-  /** By the key of the change. */
+  /** The progress of each change, by the change's key. */
   readonly #runs = new Map<string, Run>();
   readonly #roundsUnderWay: Record<ChangeProcedure, number> = { streams: 0, rocketmq: 0, move: 0 };
   #stopTimer: (() => void) | null = null;
@@ -95,7 +104,7 @@ export class QueueChangeDriver implements Feature {
     void this.tick();
   }
 
-  /** What the newest round has found. */
+  /** Returns what a change is waiting for, according to its latest round. */
   async obstacles(key: string): Promise<Result<FindingOf<'queueChange'>>> {
     await this.#ports.mirror.refresh();
     await this.tick();

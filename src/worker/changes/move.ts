@@ -24,7 +24,7 @@ type Progress = {
   readonly pauseMs?: number;
 };
 
-/** What one round works with. */
+/** The inputs of one round of a move. */
 type Move = {
   readonly task: ProvisionTask;
   readonly change: QueueChange;
@@ -34,10 +34,16 @@ type Move = {
   readonly phaseAgeMs: number;
 };
 
-/** Stands in `#finishedMs` for the old side as a whole. No consumer group has this name. */
+/**
+ * The key in `#finishedMs` for the old side as a whole. It cannot clash with a consumer group, whose name is never
+ * empty.
+ */
 const WHOLE_SIDE = '';
 
-/** Sealing makes the SDK's producers wait, so it does not begin while the old side must stay open. */
+/**
+ * Advances to the phase `sealing` only if nothing prevents closing the old side, because the SDK's producers are
+ * blocked during that phase.
+ */
 async function sealWhenAllowed({ from, brokerOf }: Move): Promise<Result<Progress>> {
   const plan = await brokerOf(from.kind).planClosing?.(from, 'move');
   if (plan?.ok === false) return plan;
@@ -50,7 +56,7 @@ async function sealWhenAllowed({ from, brokerOf }: Move): Promise<Result<Progres
 /** One phase of one move. */
 class MovePhase {
   readonly #ports: Ports;
-  /** Since when each consumer group has had nothing left at the old side. */
+  /** Since when each consumer group has had no unfinished messages on the old side. */
   readonly #finishedMs = new Map<string, number>();
   /** The old side's end offsets when this leader reopened it after an abort. The SDK's messages all lie before them. */
   #endsAtAbort: EndOffsets | undefined;
@@ -91,7 +97,7 @@ class MovePhase {
         waitsFor,
         pauseMs,
       });
-    // The route opens the new side to the groups that have passed.
+    // Commit which consumer groups have finished the old side. The route then lets these groups read the new side.
     const noted = isDeepStrictEqual(passed, change.passed ?? [])
       ? null
       : await node.propose({ type: 'queueChange.note', ...named, passed, waitsFor: [] });
@@ -103,7 +109,8 @@ class MovePhase {
     const open = (...sides: Side[]) => provisionSides(this.#ports.node, brokerOf, { ...task, sides });
     const setOldSide = (isWritable: boolean) => brokerOf(from.kind).setWritable(from, isWritable);
     if (change.phase === 'preparing') {
-      // The old side is asked too, so that producers are not stopped for a side that does not answer.
+      // Provision the old side too, which proves that its brokers answer. Otherwise producers would be blocked for a
+      // closing that cannot succeed.
       const opened = await (change.isUnsafe ? open(to) : open(to, from));
       if (!opened.ok) return opened;
       return change.isUnsafe ? accepted({ next: 'draining' }) : sealWhenAllowed(move);
@@ -111,15 +118,18 @@ class MovePhase {
     if (change.phase === 'sealing') {
       const closed = change.isUnsafe ? accepted(null) : await setOldSide(false);
       if (closed.ok) return accepted({ next: 'draining' });
-      // Each attempt stops the producers, so the next one waits. The old side may be partly closed, and must not stay so meanwhile.
+      // Closing has failed. Each attempt blocks the producers, so pause before the next one. Reopen the old side for
+      // that time, because it may be partly closed.
       await setOldSide(task.isWritable === true);
       const waitsFor = [`the old brokers have not closed the topic: ${closed.refusal.message}`];
       return accepted({ next: 'preparing', waitsFor, pauseMs: EXTERNAL_LIMITS.closeAgainMs });
     }
     const isAborted = change.abort === 'requested';
-    // Without an order to keep, the old side need not be read before the move turns back and opens it.
+    // An aborted move of an unordered topic turns back at once, because the old side need not be drained before it is
+    // reopened.
     if (isAborted && !from.isOrdered) return accepted({ next: 'reversed' });
-    // Closed again in each round, because an unsafe move has not closed it yet.
+    // Close the old side in every round, because an unsafe move has skipped the closing. After an abort, reopen it
+    // instead.
     const set = await setOldSide(isAborted && task.isWritable === true);
     if (task.whenReady.length > 0 || this.#wasStopped !== !task.isWritable) {
       const opened = await open(to);
@@ -145,7 +155,8 @@ class MovePhase {
     const passed = from.readers.filter(
       (name) => hasSettled(name, !unfinished.includes(name)) || change.passed?.includes(name),
     );
-    // A late write must not be left behind on a side that has left the route. After an abort, that side stays.
+    // Wait for late writes, which nobody would read once the old side has left the route. After an abort this wait is
+    // not needed, because the old side stays in the route.
     const emptyMs = Math.max(settleMs, isAborted ? 0 : closeDelayMs);
     if (!hasSettled(WHOLE_SIDE, obstacles.length === 0, emptyMs)) {
       const quiet = `the old queues have to stay empty for ${emptyMs / 1_000} s, because a message may still arrive there`;

@@ -9,13 +9,16 @@ import type { Feature, FeaturePorts } from '../feature.ts';
 import type { WatchedSet } from '../ports.ts';
 import type { QueueChangeDriver, WaitingChange } from './driver.ts';
 
-/** Consumers have to read the old queues while a change is `draining`. The other phases wait only for brokers and routes. */
+/**
+ * How long a phase may last before the alert is raised. `draining` gets longer, because consumers have to read the old
+ * queues in it. The other phases wait only for brokers and routes.
+ */
 const STALLED_AFTER_MS = { draining: 300_000, otherPhase: 120_000 } as const;
 const OBSTACLES_NAMED = 3;
 
 type Node = Pick<FeaturePorts['node'], 'raisedIds' | 'setAlerts' | 'watchedSets'>;
 
-/** The key of a RocketMQ topic has no cluster, so that is taken from its broker set. */
+/** The key of a RocketMQ topic has no cluster, so the cluster is taken from the topic's broker set. */
 function namesOf({ key, from }: ChangeView, sets: readonly WatchedSet[]) {
   const group = from[0]?.group;
   const slash = key.indexOf('/');
@@ -44,7 +47,9 @@ const isOverdue = ({ change, phaseMs }: WaitingChange): boolean =>
 export class StalledChanges implements Feature {
   readonly #node: Node;
   readonly #driver: Pick<QueueChangeDriver, 'waiting'>;
-  /** False once this worker has cleared the alerts, so that a tier without changes makes no calls. */
+  /**
+   * False once this worker has cleared the alerts, so that it makes no calls to its node while no queues are changing.
+   */
   #mayBeRaised = true;
 
   constructor(node: Node, driver: Pick<QueueChangeDriver, 'waiting'>) {

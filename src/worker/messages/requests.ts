@@ -35,7 +35,10 @@ import { senderOf, tail } from './send-and-tail.ts';
 
 type Part = Subscription & { readonly broker: TopicBroker };
 
-/** The places of each kind. A kind that lacks the operation is left out, unless no kind has it. */
+/**
+ * Groups the places by kind of broker. A kind that does not support the operation is left out. If no kind supports it,
+ * all are kept, so that the request gets their refusal.
+ */
 function byKind(places: readonly TopicPlace[], operation: TopicOperation): [BrokerKind, TopicPlace[]][] {
   const kinds = new Map<BrokerKind, TopicPlace[]>();
   for (const place of places) pushTo(kinds, place.kind, place);
@@ -43,7 +46,10 @@ function byKind(places: readonly TopicPlace[], operation: TopicOperation): [Brok
   return able.length > 0 ? able : [...kinds];
 }
 
-/** The caller's scope was checked for the consumer group of this cluster, so places in other clusters do not count. */
+/**
+ * Splits a subscription into one part for each kind of broker. Places in other clusters are left out, because the
+ * caller's scope was checked only for the consumer group in this cluster.
+ */
 async function partsOf(
   { node }: FeaturePorts,
   brokerOf: BrokerOf,
@@ -65,11 +71,17 @@ async function partsOf(
     : accepted([first, ...others]);
 }
 
-/** An id that names no place goes to the first kind, which refuses it as unknown. */
+/**
+ * Finds the part whose brokers hold a dead letter. An id that names none of the places goes to the first part, which
+ * refuses it as unknown.
+ */
 const partOfLetter = (parts: readonly [Part, ...Part[]], id: string): Part =>
   parts.find(({ places }) => places.some(({ group }) => group === partsOfId(id).group)) ?? parts[0];
 
-/** Lists the letters kind by kind. The kinds before the one that `after` names only add to the total. */
+/**
+ * Lists the dead letters of one kind of broker after the other. The page begins at the kind that holds the letter
+ * `after`. Earlier kinds count only in the total.
+ */
 async function listDeadLetters(
   parts: readonly [Part, ...Part[]],
   { after, limit }: DeadLetterQuery,
@@ -110,7 +122,10 @@ function settleDeadLetters(
   });
 }
 
-/** With several kinds, each first plans its part, so that one kind's refusal leaves all positions as they are. */
+/**
+ * Rewinds a consumer group, or makes it skip messages. If several kinds of broker are involved, each does a dry run
+ * first, so that a refusal by one kind leaves all positions unchanged.
+ */
 async function reposition(
   brokerOf: BrokerOf,
   places: readonly TopicPlace[],

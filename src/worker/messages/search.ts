@@ -15,7 +15,7 @@ import type { SearchedPlace, SearchPage, SearchQuery } from '../../core/topics/m
 import type { FeaturePorts } from '../feature.ts';
 
 const cursorSchema = z.object({
-  /** The time of the first request, from which the steps follow. */
+  /** The time of the search's first request. Every later request computes the same steps from it. */
   nowMs: z.number().min(0).max(8.64e15),
   step: z.int().min(0),
   /** The first place that the step has not finished, and the position within it. */
@@ -48,7 +48,10 @@ const hasRange = ({ fromWallMs, untilWallMs }: SearchQuery): boolean =>
 
 type Searchers = (kind: BrokerKind) => Searcher;
 
-/** Every queue has all its messages from this time on. */
+/**
+ * Returns the note that says how far back a topic reaches, which is the time from which every queue still has all its
+ * messages.
+ */
 function reachText({ topic, group }: TopicPlace, oldestLeft: readonly (number | null)[]): string {
   if (oldestLeft.length === 0) return `Retention has removed nothing of ${topic} on ${group}.`;
   const since = new Date(Math.max(...oldestLeft.map((wallMs) => wallMs ?? Number.NaN)));
@@ -71,7 +74,10 @@ class Search {
     this.#searchers = searchers;
   }
 
-  /** Moves the cursor until the request's time or limit is reached. Returns the progress, which is 1 at the end. */
+  /**
+   * Advances the cursor until the request has used its time or found its maximum of messages. Returns the search's
+   * progress from 0 to 1.
+   */
   async run(cursor: Cursor, places: readonly SearchedPlace[]): Promise<number> {
     const { clock } = this.#ports.brokers;
     const untilMs = clock.now().monotonicMs + SEARCH_LIMITS.requestMs;
@@ -94,7 +100,9 @@ class Search {
     return 1;
   }
 
-  /** Says where else a message may be. Somebody who has got the message of an id needs none of this. */
+  /**
+   * Adds notes about what was not searched. They are left out if the search was for an id and has found that message.
+   */
   noteOmissions({ isFound }: Cursor, places: readonly SearchedPlace[]): void {
     const { text, inBodies, delayed, topic } = this.#query;
     if (text === undefined || (isFound && !inBodies)) return;
@@ -103,12 +111,13 @@ class Search {
       else if (!hasRange(this.#query) && !delayed)
         this.notes.add('The queues were searched for the last hour only. Name a range for earlier messages.');
     }
-    // A search that names its topic has said how far back that reaches.
+    // A search in one named topic needs no general note on retention, because `#noteReach` has said how far back the
+    // topic reaches.
     if (topic === undefined && !delayed && this.messages.length === 0)
       for (const { kind } of places) this.notes.add(KINDS[kind].retentionText);
   }
 
-  /** Returns the share of the step that is done at this place. */
+  /** Continues the search step at one place, and returns the step's progress there, from 0 to 1. */
   async #look(
     { showsContents: mayRead, ...place }: SearchedPlace,
     step: Step,
@@ -129,10 +138,12 @@ class Search {
     for (const note of notes) this.notes.add(note);
     for (const life of lives) this.messages.push(mayRead ? life : this.#withoutContents(life));
     cursor.isFound ||= lives.some(({ id, fate }) => id === text && fate !== 'cutOff');
-    // A search of all topics would get one such note for each.
+    // Say how far back the topic reaches only if the search names a topic. A search of all topics would get one note
+    // for each topic.
     if (step.kind === 'aside' && looked.ok && !cursor.isFound && this.#query.topic !== undefined)
       await this.#noteReach(place);
-    // No key sorts between a place and its key with a space appended.
+    // Appending a space moves the cursor just past a finished place: the result sorts after this place's key, and
+    // before the next key.
     Object.assign(cursor, { place: next === null ? `${placeKey(place)} ` : placeKey(place), at: next });
     return next === null ? 1 : share;
   }
@@ -153,7 +164,10 @@ class Search {
     return seesContents({ kind: 'ofConsumerGroup', application }, this.#query.reader);
   }
 
-  /** The reason of a failure may quote the message, so only the owners of the topic and of that group see it. */
+  /**
+   * Removes the contents for a caller who may not read the topic. The reason of a failed delivery may quote the
+   * message, so it is removed too, unless the caller owns that consumer group.
+   */
   #withoutContents(life: MessageLife): MessageLife {
     const deliveries = life.deliveries.map((one) =>
       this.#ownsGroup(life.cluster, one.consumerGroup) ? one : { ...one, reason: null },
@@ -202,7 +216,8 @@ async function searchPlaces(
     return refused('invalidRequest', reasons[0], { field: 'topic' });
   for (const reason of reasons) running.notes.add(reason);
   const progress = await running.run(cursor.value, searched);
-  // After a page with messages, the caller may ask for no more.
+  // Add the notes to every page that has messages, and not only to the last page, because the caller may stop after any
+  // of them.
   if (progress === 1 || running.messages.length > 0) running.noteOmissions(cursor.value, searched);
   return accepted({
     messages: running.messages,

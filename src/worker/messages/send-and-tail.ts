@@ -1,4 +1,7 @@
-/** Sends a person's messages to a topic, and reads its newest ones. */
+/**
+ * Serves `pollux topic send`, which writes messages to a topic, and `pollux topic tail`, which reads the newest
+ * messages.
+ */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { v7 } from 'uuid';
 import type { BrokerOf } from '../../brokers/kinds.ts';
@@ -15,7 +18,7 @@ export function senderOf({
   node,
   brokers,
 }: FeaturePorts): (brokerOf: BrokerOf, order: SendOrder) => Promise<Result<Sent>> {
-  /** For each topic that is at its limit, when this node may send to it again. */
+  /** For each topic that is at its rate limit, when this node may send to it again. */
   const freeMs = new Map<string, number>();
   let turn = 0;
   return async (brokerOf, { topic, places: permitted, bodies, key, tag, by, limitPerSecond }) => {
@@ -45,7 +48,10 @@ export function senderOf({
   };
 }
 
-/** A place that cannot be read keeps its positions, so the tail goes on there after a failover. */
+/**
+ * Reads the newest messages at all places of a topic. If a place cannot be read, its positions are returned unchanged,
+ * so that the next request continues there, for example after a failover.
+ */
 export async function tail(
   { node }: FeaturePorts,
   brokerOf: BrokerOf,

@@ -1,11 +1,17 @@
-/** Measures for how long one group or broker set acknowledges no write, as a client does that follows a new master at once. */
+/**
+ * Measures the longest time for which a broker group or broker set acknowledges no write. It sees the gap of a client
+ * that switches to a new master at once.
+ */
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { ProbeConnector, ProbeWriter } from '../../brokers/probe-attempt.ts';
 import type { Measurement } from '../../core/leader/move-probes.ts';
 import { LIMITS } from '../../core/primitives/limits.ts';
 import { accepted, type Result } from '../../core/primitives/refusal.ts';
 
-/** Probes that fail this often before the move say nothing about it. The node may lack the right to send, for example. */
+/**
+ * The meter gives up after this many failures without any success, because such failures are not caused by the move.
+ * For example, the node may lack the right to send.
+ */
 const FIRST_ATTEMPTS = 3;
 
 export class GapMeter {
@@ -26,7 +32,10 @@ export class GapMeter {
     this.#nowMs = nowMs;
   }
 
-  /** Writes until the next epoch or the stop. A new epoch does not wait for a probe that hangs at the old master. */
+  /**
+   * Writes probe messages until the epoch changes or the meter is stopped. The probes of a new epoch do not wait for a
+   * probe that hangs at the old master.
+   */
   async follow(epoch: number): Promise<void> {
     if (epoch === this.#epoch) return;
     this.#epoch = epoch;
@@ -44,7 +53,7 @@ export class GapMeter {
     this.#isStopped = true;
   }
 
-  /** Null if the group cannot be measured. */
+  /** Returns the measurement so far, or null if the group cannot be measured. */
   read(): Measurement | 'starting' | null {
     if (this.#isStopped) return null;
     if (this.#acknowledged === null) return 'starting';

@@ -1,4 +1,6 @@
-/** Keeps a gap meter running for each moving master that the inspection may write to. */
+/**
+ * Keeps a gap meter running for each master that a drill is moving, if the node may send probe messages to that master.
+ */
 import type { ProbeConnector } from '../../brokers/probe-attempt.ts';
 import type { MoveProbeResult } from '../../core/leader/move-probes.ts';
 import { must } from '../../core/primitives/assert.ts';
@@ -11,9 +13,9 @@ type Ports = Pick<FeaturePorts, 'node' | 'brokers' | 'withBrokers' | 'onBug'>;
 
 export class MoveProbes {
   readonly #ports: Ports;
-  /** By row. The node names at most `LIMITS.drillMovesAtOnce`. */
+  /** The meters, by the `row` of their target. The node passes at most `LIMITS.drillMovesAtOnce` targets. */
   readonly #meters = new Map<string, GapMeter>();
-  /** The holders that may be written to. They are read once for each drill. */
+  /** The broker groups and broker sets that may get probe messages. The list is read once for each drill. */
   #allowed: { readonly drillId: string; readonly holders: ReadonlySet<string> } | null = null;
 
   constructor(ports: Ports) {
@@ -44,7 +46,10 @@ export class MoveProbes {
     }
   }
 
-  /** Null while the node cannot confirm that its state is current. */
+  /**
+   * Returns the broker groups and broker sets that may get probe messages, or null while the node cannot confirm that
+   * its state is current.
+   */
   async #allowedHolders(drillId: string): Promise<ReadonlySet<string> | null> {
     const { node, brokers } = this.#ports;
     if (brokers.probes.everyMs === null) return new Set();

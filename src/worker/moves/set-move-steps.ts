@@ -1,4 +1,7 @@
-/** Runs the steps of a broker set's planned move with the master's transaction checks suspended, and ends every suspension. */
+/**
+ * Runs the steps of a broker set's planned move with the master's transaction checks suspended, and makes sure that the
+ * checks are resumed afterwards.
+ */
 import { setTimeout as sleep } from 'node:timers/promises';
 import pLimit from 'p-limit';
 import { runMoveStep } from '../../brokers/rocketmq/move-steps.ts';
@@ -11,11 +14,17 @@ import type { Feature, FeaturePorts } from '../feature.ts';
 import type { ControlledBroker } from '../ports.ts';
 import { isDoneWithin } from '../shared-results.ts';
 
-/** It covers the wait for the slave's copy, the closure and the election. */
+/**
+ * How long transaction checks are suspended. This covers waiting for the slave's copy, closing the master, and the
+ * election.
+ */
 const SUSPENSION_MS = LIMITS.slaveCopyMs + LIMITS.masterClosedMs + 5_000;
-/** A check that began before the suspension still uses the old timeout. It sleeps for a second before it stores. */
+/**
+ * The wait for a transaction check that began before the suspension. Such a check still uses the old timeout, and
+ * sleeps for a second before it stores transactions again.
+ */
 const RUNNING_CHECK_MS = 1_200;
-/** The longest that a step waits for the setting to change. A master that does not answer is moved anyway. */
+/** The longest that a step waits for `transactionTimeOut` to change. A master that does not answer is moved anyway. */
 const CHANGE_WITHIN_MS = 5_000;
 /** The leader looks this often for suspensions that a node left behind when it stopped. */
 const SWEEP_EVERY_MS = 300_000;
@@ -27,9 +36,9 @@ type Ports = Pick<FeaturePorts, 'logger'> & {
 
 export class SetMoveSteps implements Feature {
   readonly #ports: Ports;
-  /** By address: the controlled brokers that may be suspended, and when to resume their checks. */
+  /** The brokers whose transaction checks may still be suspended, by address. `dueMs` is when to resume the checks. */
   readonly #suspended = new Map<string, ControlledBroker & { readonly dueMs: number }>();
-  /** Null on a follower. */
+  /** When the leader next checks all brokers for leftover suspensions. It is null on a follower. */
   #sweepDueMs: number | null = null;
 
   constructor(ports: Ports) {
@@ -41,7 +50,8 @@ export class SetMoveSteps implements Feature {
     if (ask.kind === 'awaitCopy') await isDoneWithin(this.#suspend(ask.masterAddress), CHANGE_WITHIN_MS);
     const answer = await step;
     const reopened = ask.kind === 'reopenMaster' ? this.#suspended.get(address) : undefined;
-    // An evacuated IDC may be switched off right after the move, so this does not wait for the suspension to expire.
+    // Resume the checks now instead of when the suspension expires, because an evacuated IDC may be switched off right
+    // after the move.
     if (reopened !== undefined)
       await isDoneWithin(
         this.#resume(reopened, () => true),
@@ -53,14 +63,14 @@ export class SetMoveSteps implements Feature {
   async tick(isLeader: boolean): Promise<void> {
     const { node, brokers } = this.#ports;
     const { monotonicMs, wallMs } = brokers.clock.now();
-    // What the last leader left behind has expired by the first sweep.
+    // A new leader delays its first sweep until any suspension that the previous leader left behind has expired.
     this.#sweepDueMs = isLeader ? (this.#sweepDueMs ?? monotonicMs + SUSPENSION_MS) : null;
     const sweeps = this.#sweepDueMs !== null && monotonicMs >= this.#sweepDueMs;
     if (sweeps) this.#sweepDueMs = monotonicMs + SWEEP_EVERY_MS;
     const due = sweeps
       ? await node.controlledBrokers()
       : [...this.#suspended.values()].filter(({ dueMs }) => dueMs <= monotonicMs);
-    // An end that lies far ahead was written under a wrong clock.
+    // A suspension that ends implausibly far in the future was written with a wrong clock, and counts as over too.
     const isOver = (untilWallMs: number): boolean =>
       untilWallMs <= wallMs || untilWallMs > wallMs + 2 * SUSPENSION_MS;
     await pLimit(GOVERNANCE_LIMITS.requestsAtOnce).map(due, (broker) => this.#resume(broker, isOver));
@@ -75,13 +85,17 @@ export class SetMoveSteps implements Feature {
       suspendChecks(broker, untilWallMs),
     );
     if (suspended.ok && !suspended.value) return;
-    // A request without an answer may have changed the setting too.
+    // Schedule the resumption even after a failure, because a request that got no answer may still have changed the
+    // setting.
     this.#resumeLater(master);
     if (suspended.ok) await sleep(RUNNING_CHECK_MS);
     else logger.warn({ event: 'transactionChecks.notSuspended', address }, suspended.refusal.message);
   }
 
-  /** After a failure, the leader's next sweep tries again. */
+  /**
+   * Resumes a broker's transaction checks if its suspension is over. After a failure, the leader's next sweep tries
+   * again.
+   */
   async #resume(broker: ControlledBroker, isOver: (untilWallMs: number) => boolean): Promise<void> {
     const { brokers, logger } = this.#ports;
     const { cluster, address } = broker;

@@ -1,4 +1,7 @@
-/** The node's side of searches: where a topic's messages are, and what failovers and operators have done there. */
+/**
+ * Answers the worker's questions for message searches, on the node's thread: which brokers hold a topic, and which
+ * failovers and skips have happened there.
+ */
 
 import type { HostCalls, PlaceFacts, SetFacts } from '../../brokers/host.ts';
 import { placeKey } from '../../brokers/host.ts';
@@ -34,20 +37,27 @@ export type MessageCalls = Pick<
   | 'tailFile'
   | 'setOfBroker'
 > & {
-  /** Those of a topic's places that the nodes can log in at. Refuses below the feature level `level`. */
+  /**
+   * Returns those places of a topic at which the nodes can log in. Refuses if the tier's feature level is below
+   * `level`.
+   */
   reachablePlaces(
     topic: string,
     places: readonly PermittedPlace[],
     level: number,
   ): Promise<Result<readonly TopicPlace[]>>;
-  /** Passes a read barrier. The places are sorted, so that a cursor can name one. */
+  /**
+   * Returns the places that a search covers, after a Raft read barrier. They are sorted, so that a cursor can say at
+   * which one to continue.
+   */
   searchedPlaces(where: Where): Promise<Result<readonly SearchedPlace[]>>;
 };
 
 /** The topics that a search covers. RocketMQ's system topics are searched only by name. */
 function* topicsIn(state: MetadataState, { cluster, topic }: Where): Generator<TopicView | null> {
   if (cluster !== undefined && topic !== undefined) return yield findTopicView(state, cluster, topic);
-  // Brokers also register the topics that are declared behind their proxies.
+  // A topic that is declared on a RocketMQ proxy is also registered by its brokers. Remember such topics, so that they
+  // are not searched twice.
   const proxied = new Set<string>();
   for (const one of state.topics.values()) {
     if ((cluster ?? one.cluster) !== one.cluster || (topic ?? one.name) !== one.name) continue;
@@ -72,7 +82,7 @@ const refuseUnreachable = (topic: string): Result<never> =>
   );
 
 function* placesIn(state: MetadataState, where: Where): Generator<SearchedPlace> {
-  // A RocketMQ topic has one name in all clusters, so a topic that is named is found in any.
+  // The name of a RocketMQ topic is global, so a search that names a topic looks for it in every cluster.
   const cluster = where.topic === undefined ? where.cluster : undefined;
   for (const view of topicsIn(state, where)) {
     if (view === null) continue;

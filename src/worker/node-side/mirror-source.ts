@@ -15,7 +15,7 @@ export const MIRRORED_FIELDS = [
 ] as const;
 export type MirroredField = (typeof MIRRORED_FIELDS)[number];
 
-/** Copying values to the worker holds the consensus thread, so a large state goes in several updates. */
+/** Copying values to the worker blocks the consensus thread, so a large state is sent in several updates. */
 const VALUES_PER_UPDATE = 500;
 
 export type MirrorHead = Pick<TopicState, 'tierId' | 'featureLevel' | 'appliedIndex'> &
@@ -26,7 +26,7 @@ export type MirrorUpdate = {
   readonly serial: number;
   /** A value of null is a removal. */
   readonly changes: readonly (readonly [field: MirroredField, key: string, value: unknown])[];
-  /** Null while more changes follow. */
+  /** The node's status and log index. It is null if further updates are needed to complete the copy. */
   readonly head: MirrorHead | null;
 };
 
@@ -42,7 +42,10 @@ export class MirrorSource {
     this.#clock = clock;
   }
 
-  /** `known` is the serial of the last update that the worker got. After any other than the last, the copy starts again. */
+  /**
+   * Returns the next update. `known` is the serial of the last update that the worker received. If that is not the last
+   * one sent, the whole state is sent again.
+   */
   next(known: number): MirrorUpdate {
     if (known !== this.#serial) {
       this.#sent.clear();

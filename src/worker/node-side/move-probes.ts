@@ -11,14 +11,26 @@ import type { MoveTarget } from '../ports.ts';
 import type { NodeSide } from './ports.ts';
 import type { WorkerThread } from './worker-thread.ts';
 
-/** The pause between two probes. A broker set stores each one, and its gaps are seconds and not milliseconds. */
+/**
+ * The pause between two probe messages. It is longer for a broker set, which stores every probe, and whose write gaps
+ * last seconds instead of milliseconds.
+ */
 const PROBE_EVERY_MS = { group: 50, brokerSet: 200 } as const;
-/** With many moves at once, the pause is this much for each. That keeps a node near 250 probes a second. */
+/**
+ * With many concurrent moves, the pause between probes is this time multiplied by the number of moves. That limits a
+ * node to about 250 probes a second.
+ */
 const PAUSE_MS_PER_MOVE = 4;
 const POLL_EVERY_MS = 40;
-/** Results are repeated this often. The first acknowledgement of an epoch is reported at once, because the move waits for it. */
+/**
+ * Measurements are sent to the leader this often. The first acknowledgement of an epoch is reported at once, because
+ * the move waits for it.
+ */
 const REPORT_EVERY_MS = 250;
-/** A node that is cut off never learns of a move's end, so it stops probing after this time. Elections are shorter. */
+/**
+ * A node that is cut off never learns of a move's end, so it stops probing after this time. A normal election of the
+ * tier's leader takes less time.
+ */
 const STALE_LIMIT_MS = 30_000;
 
 function targetOf(state: MetadataState, move: DrillMove, parallel: number): MoveTarget {
@@ -34,7 +46,10 @@ function targetOf(state: MetadataState, move: DrillMove, parallel: number): Move
   return { row, epoch, holder: { kind: 'streams', ...names }, everyMs };
 }
 
-/** A row that waits for its next attempt stays probed, so that its gap covers the attempts that failed. */
+/**
+ * Returns the masters to probe. A move that waits for its next attempt is still probed, so that its measured gap
+ * includes the failed attempts.
+ */
 function targetsOf(state: MetadataState, parallel: number): MoveTarget[] {
   const moves = [...state.drillMoves.values()];
   const moving = moves.filter((move) => move.state === 'moving');

@@ -85,10 +85,12 @@ export function backlogOrderOf(
     ...planned(state, { kind: 'streams', ...keyParts(group) }, nodesFor),
     job: { kind: 'topics', group, topics: job },
   });
-  // A question about one consumer group must not fail for an external cluster that the group does not read.
+  // A query about one consumer group skips the external clusters that the group does not read, so that their failure
+  // cannot affect the answer.
   const isRead = (topic: Topic): boolean =>
     query.consumerGroup === undefined || catalog.declaredFor(topic).includes(query.consumerGroup);
-  // The shared sample of all topics may be older than the declaration of the topic that is asked for.
+  // A query about one topic gets a sample of its own, because the shared sample of all topics may predate the topic's
+  // declaration.
   const narrowed = (holder: SampledHolder): SampledHolder =>
     holder.job.kind === 'queues' && query.topic !== undefined && state.featureLevel >= TOPICS_LEVEL
       ? { ...holder, job: { kind: 'topics', group: holder.job.group, topics: [query.topic] } }

@@ -18,35 +18,52 @@ import { sideOf } from '../../core/topics/sides.ts';
 import type { NodeSide } from './ports.ts';
 
 export type ProvisionedTopic = {
-  /** `cluster/name`. */
+  /** The topic's key, `cluster/name`. */
   readonly key: string;
   /** The external cluster through which the SDK reaches the topic. */
   readonly external: GroupKey;
   /** Changes whenever the topic has to be compared with its brokers again. */
   readonly fingerprint: string;
-  /** On one of RocketMQ's own topics: the groups whose first member with the SDK waits. */
+  /**
+   * For a native RocketMQ topic, the consumer groups whose first SDK member is waiting for the group to be prepared.
+   */
   readonly joining: readonly string[];
 };
 
 export type ProvisionTask = {
-  /** The old and the new side of a moving topic. A change within Streams has none, because it sets the fences itself. */
+  /**
+   * The queues to provision: one side normally, and the old and the new side during a move. The list is empty during a
+   * change within Streams, which sets the route fences itself.
+   */
   readonly sides: readonly Side[];
-  /** Null where the reconciliation of broker sets keeps the permission. */
+  /**
+   * Whether producers may write. It is null for a native RocketMQ topic, whose permission is set by the reconciliation
+   * of its broker sets.
+   */
   readonly isWritable: boolean | null;
-  /** The commands that let the consumer groups read. */
+  /** The commands to commit after the provisioning, which allow the consumer groups to start reading. */
   readonly whenReady: readonly Command[];
 };
 
 export type ProvisioningCalls = {
-  /** Without the topics that move. */
+  /** Lists the topics to keep provisioned, except those whose queues are changing. */
   provisionPlan(sdkReaders: readonly SdkReader[]): readonly ProvisionedTopic[];
-  /** Read after a Raft read barrier, so that a former leader opens no side that has been closed. */
+  /**
+   * Returns the task for one topic. The state is read after a Raft read barrier, so that a former leader cannot reopen
+   * queues that have been closed.
+   */
   provisionTask(key: string, joining: readonly string[]): Promise<Result<ProvisionTask>>;
-  /** For the reconciliation of a broker set, whose task has already passed a read barrier. */
+  /**
+   * Returns the SDK's topics for the reconciliation of a broker set. No read barrier is needed, because the
+   * reconciliation's task has passed one.
+   */
   sdkTopics(set: GroupName, sdkReaders: readonly SdkReader[]): Promise<readonly SdkTopic[]>;
 };
 
-/** A new master may lack a topic, a group or an offset. */
+/**
+ * The masters' addresses are part of a topic's fingerprint, because a new master may lack a topic, a consumer group or
+ * an offset.
+ */
 const mastersOf = ({ namedSets }: MetadataState, places: readonly TopicPlace[]): string =>
   places.map(({ group }) => namedSets.get(groupName(group))?.addresses.get(0)).join();
 
@@ -71,7 +88,10 @@ function plannedOnSets(
     : [{ key: `${cluster}/${name}`, external: proxies.key, fingerprint, joining }];
 }
 
-/** The task for one of RocketMQ's own topics. Its readers are the groups that have used the SDK, and those that wait to. */
+/**
+ * Builds the task for a native RocketMQ topic. Its readers are the consumer groups that have read it with the SDK, and
+ * those that are waiting to do so.
+ */
 function taskOnSets(
   state: MetadataState,
   cluster: string,

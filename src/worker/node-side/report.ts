@@ -5,14 +5,23 @@ import { CONSUMERS_LEVEL, TOPICS_LEVEL } from '../../core/state/state-parts.ts';
 import type { NodeSide } from './ports.ts';
 
 export type ReportCalls = {
-  /** The SDK's sessions, from the leader; null if it did not answer. `sets` are RocketMQ's broker sets. */
+  /**
+   * Returns the SDK's sessions and the names of RocketMQ's broker sets. `sessions` is null if the leader did not
+   * answer.
+   */
   reportSources(): Promise<{
     readonly sessions: readonly ClientRow[] | null;
     readonly sets: readonly GroupName[];
   }>;
-  /** The clients with the Java library, from the leader. Their counts are totals, so a missed answer loses nothing. */
+  /**
+   * Asks the leader for the clients that use the Java library. Their counts are totals, so a missed answer loses
+   * nothing.
+   */
   javaClients(): Promise<readonly HeardCaller[]>;
-  /** The brokers with the hook for rate limits. Null unless the leader has had the time to hear all of them. */
+  /**
+   * Asks the leader for the brokers that run the rate limit hook. Returns null until the leader has led long enough for
+   * all of them to report.
+   */
   hookedBrokers(): Promise<readonly HeardCaller[] | null>;
 };
 

@@ -38,20 +38,23 @@ import type { NodeSide } from './ports.ts';
 /** The nodes that can be asked to run a job at a master in this IDC. */
 export type NodesFor = (idc: SiteName | null) => readonly NodeName[];
 
-/** `hasMaster` is false while an election or a failover is under way, of which other alerts tell. */
+/**
+ * `hasMaster` is false during an election or a failover. A failed sample raises no alert then, because other alerts
+ * cover the missing master.
+ */
 export type PlannedHolder = SampledHolder & { readonly hasMaster: boolean };
 
 export type SamplingPlan = {
   readonly holders: readonly PlannedHolder[];
   /** The clusters whose topics the SDK can read. */
   readonly sdkClusters: readonly ClusterName[];
-  /** Those among them that have proxies of RocketMQ. */
+  /** Those of `sdkClusters` that have RocketMQ proxies. */
   readonly proxyClusters: readonly ClusterName[];
-  /** The number of Redis queues, each counted as `GOVERNANCE_LIMITS.streams.queuesPerSecond` says. */
+  /** The number of Redis queues to sample. A queue counts once for each declared consumer group, and at least once. */
   readonly queues: number;
   /** The consumer groups that have a pause. */
   readonly paused: readonly Declaration[];
-  /** The records of the history that tell of a skip of a consumer group. */
+  /** The history's records of consumer groups that were made to skip messages. */
   readonly skips: readonly { readonly detail: string; readonly wallMs: number }[];
 };
 
@@ -59,7 +62,7 @@ export type SamplingCalls = {
   samplingPlan(): Promise<SamplingPlan>;
   /** A text that changes when the plan may have changed. The plan is large, so the worker asks for this first. */
   samplingRevision(): string;
-  /** Those of these flows that the tier denies for the lack of a grant. */
+  /** Returns those of the flows whose consumer group is denied access to the topic, because it has no grant. */
   deniedFlows(flows: readonly FlowName[]): FlowName[];
   holderOf(job: SampleJob): Holder;
   /** The masters at which the leader has found undeclared Streams, and the cluster's declared topics. */
@@ -69,7 +72,9 @@ export type SamplingCalls = {
   };
 };
 
-/** Where a holder is, and whether it has a master. */
+/**
+ * For each kind of broker, finds the IDC of a broker group, broker set or Kafka cluster, and whether it has a master.
+ */
 const STANDINGS: Readonly<
   Record<BrokerKind, (state: MetadataState, holder: Holder) => { idc: SiteName | null; hasMaster: boolean }>
 > = {
@@ -107,8 +112,9 @@ export const holderOfSet = ({ cluster, name: group }: NamedSet): Holder => ({
 });
 
 /**
- * The holders of these topics of one external cluster. A broker set may belong to another cluster than the topics that name it,
- * and is then read a second time for theirs.
+ * Returns the brokers to sample for these topics of one external cluster. A broker set in the topics' own cluster is
+ * sampled anyway, and is left out. A set that belongs to another cluster is listed a second time, for these topics
+ * only.
  */
 export function holderOfExternal(
   state: MetadataState,
@@ -126,7 +132,7 @@ export function holderOfExternal(
 
 function* samplingPlan({ nodeApi, catalog, nodesFor }: NodeSide): Steps<SamplingPlan> {
   const state = nodeApi.state();
-  // Below this level, workers cannot share their results.
+  // Below this feature level, workers cannot share their results.
   if (state.featureLevel < GOVERNANCE_LEVEL)
     return { holders: [], sdkClusters: [], proxyClusters: [], queues: 0, paused: [], skips: [] };
   const holders: PlannedHolder[] = [];

@@ -1,4 +1,4 @@
-/** The node's side of the stops of topics' writes. */
+/** Answers the worker's questions about topics whose writes are stopped. It runs on the node's thread. */
 
 import { findTopicView } from '../../core/state/topic-view.ts';
 import type { SetPlace, WriteStop, WriteStopCalls } from '../ports.ts';

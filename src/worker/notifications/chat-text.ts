@@ -35,7 +35,10 @@ export function lineOf({ event, notice }: WebhookCall, consoleUrl: string): Line
   return { text: shortened(whole), link: `${consoleUrl}/${pageOf(notice)}` };
 }
 
-/** The line of a call, with at most `most` kinds of consequences beneath it. */
+/**
+ * Returns the line for one alert. Beneath it are at most `most` further lines, one for each kind of alert that follows
+ * from this one.
+ */
 function withConsequences(call: WebhookCall, consoleUrl: string, most: number): Line {
   const { text, link } = lineOf(call, consoleUrl);
   const { consequences = [] } = call;
@@ -45,8 +48,9 @@ function withConsequences(call: WebhookCall, consoleUrl: string, most: number): 
 }
 
 /**
- * The calls that get a line. Alerts that are still raised are chosen before all that are over, and critical ones before
- * the others. The calls about one alert keep their order, so that its last line says how it stands.
+ * Chooses the `count` notifications that get a line in the message. Open alerts go before resolved ones, and critical
+ * alerts before the others. The notifications about one alert keep their order, so that its last line shows its current
+ * state.
  */
 function chosenCalls(calls: readonly WebhookCall[], count: number): WebhookCall[] {
   const rankOf = ({ notice }: WebhookCall): number =>
@@ -67,7 +71,7 @@ function titleOf(calls: readonly WebhookCall[]): string {
   return `pollux, for ${calls[0]?.notice.application}: ${counts.join(', ')}`;
 }
 
-/** Shows `shown` of the calls, and counts the rest. */
+/** Builds a chat message with lines for `shown` notifications, and a last line that counts the rest. */
 export function chatTextOf(calls: readonly WebhookCall[], consoleUrl: string, shown: number): ChatText {
   const kinds = Math.min(shown, WEBHOOK_LIMITS.consequenceLines);
   const lines = chosenCalls(calls, shown).map((call) => withConsequences(call, consoleUrl, kinds));
@@ -85,7 +89,10 @@ export function summaryOf(calls: readonly WebhookCall[]): ChatText {
   return { title: `${titleOf(calls)} (${[...new Set(names)].join(', ')}). ${advice}`, lines: [] };
 }
 
-/** Some services have no way to escape text: they make a link of whatever looks like a domain, and a mention of a tag or an `@`. */
+/**
+ * Rewrites a text so that a chat finds no links or mentions in it. Some services have no escaping: they turn anything
+ * that looks like a domain into a link, and a tag or an `@` into a mention.
+ */
 const defanged = (text: string): string =>
   text
     .replaceAll('<', '‹')

@@ -19,13 +19,13 @@ export const SECRET_PREFIX = 'whsec_';
 
 export type WebhookMessage = {
   readonly calls: readonly [WebhookCall, ...WebhookCall[]];
-  /** Null for the operators' webhook. */
+  /** The application whose webhook is called, or null for the operators' webhook. */
   readonly application: Application | null;
   readonly tierId: string | null;
   readonly consoleUrl: string;
   readonly secret: string | null;
   readonly wallMs: number;
-  /** For a chat that has refused the text of these calls: the message only names their alerts. */
+  /** True if the chat has refused the full text, so that this message gives only the names of the alerts. */
   readonly isSummary?: boolean;
 };
 
@@ -36,7 +36,7 @@ type Request = {
 };
 
 export type Pace = {
-  /** What the service counts calls by. Webhooks with the same key share one rate limit. */
+  /** The key by which the service limits its rate. Webhooks with the same key share one rate limit. */
   readonly key: string;
   /** The least time between two calls. */
   readonly gapMs: number;
@@ -45,7 +45,7 @@ export type Pace = {
 export type Format = {
   /** Matches the host and path of the service's URLs. */
   readonly address: RegExp | null;
-  /** Whether one message tells of all alerts that wait. */
+  /** True for a chat, which gets all pending alerts in one message. Other services get one request for each alert. */
   readonly isChat: boolean;
   paceOf(url: URL, secret: string | null): Pace;
   request(message: WebhookMessage): Request;
@@ -54,7 +54,7 @@ export type Format = {
 
 const digestOf = (text: string): string => createHash('sha256').update(text).digest('hex').slice(0, 32);
 
-/** The key leaves out the fragment, which the service never sees. */
+/** Gives each URL its own rate limit. The URL's fragment is left out of the key, because the service never sees it. */
 const paceByUrl = (url: URL, gapMs: number): Pace => ({ key: url.origin + url.pathname + url.search, gapMs });
 
 const withinBytes =
@@ -62,7 +62,7 @@ const withinBytes =
   (body: object): boolean =>
     Buffer.byteLength(JSON.stringify(body)) <= bytes;
 
-/** The body with as many lines as fit. */
+/** Builds the request's body with as many alert lines as the service's size limit allows. */
 function fitted<Body extends object>(
   { calls, consoleUrl, isSummary }: WebhookMessage,
   fits: (body: Body) => boolean,
@@ -121,7 +121,7 @@ const standard: Format = {
 
 type SlackBody = { readonly text: string; readonly blocks: readonly object[] };
 
-/** Slack shows the blocks. Mattermost and Rocket.Chat show only `text`, so that has the whole message too. */
+/** Slack shows the blocks. Mattermost and Rocket.Chat show only `text`, so `text` contains the whole message too. */
 function slackBody(chatText: ChatText): SlackBody {
   // Slack finds neither mentions nor links in `plain_text`.
   const section = (text: string) => ({ type: 'section', text: { type: 'plain_text', text, emoji: false } });
@@ -132,7 +132,10 @@ function slackBody(chatText: ChatText): SlackBody {
   return { text: plainText(chatText), blocks: [section(chatText.title), ...linked] };
 }
 
-/** By default Rocket.Chat takes 10 calls a minute. Its paths end with an id and a token, and Mattermost's with an id alone. */
+/**
+ * By default Rocket.Chat takes 10 calls a minute. It is recognised by its webhook paths, which end with an id and a
+ * token, while Mattermost's end with an id alone.
+ */
 const ROCKET_CHAT = { path: /\/hooks\/[^/]+\/[^/]+$/, gapMs: 6_500, characters: 5_000 } as const;
 
 const fitsSlack = ({ text, blocks }: SlackBody): boolean =>
@@ -181,7 +184,7 @@ const feishu: Format = {
   paceOf: (url) => paceByUrl(url, 1_000),
   request(message) {
     const timestamp = String(Math.floor(message.wallMs / 1_000));
-    // Unlike at DingTalk, the text with the timestamp is the key, and what is signed is empty.
+    // Unlike DingTalk, Feishu uses the timestamp and the secret as the HMAC key, and signs an empty message.
     const signed = message.secret !== null && {
       timestamp,
       sign: createHmac('sha256', `${timestamp}\n${message.secret}`).digest('base64'),
@@ -198,8 +201,8 @@ const feishu: Format = {
 const teams: Format = {
   address: /^[^/]+\.api\.powerplatform\.com\//,
   isChat: true,
-  // The workflows of one account may post 25 times in 300 s together. A URL names no account, but its host names the
-  // environment that holds the account's workflows.
+  // The workflows of one account may post 25 times in 300 s together. A URL does not name the account, so calls are
+  // limited by host, which names the environment that holds the account's workflows.
   paceOf: ({ host }) => ({ key: host, gapMs: 12_500 }),
   request: (message) =>
     fitted(message, withinBytes(14_000), ({ title, lines }) => {
@@ -227,7 +230,7 @@ const teams: Format = {
   refusalIn: teamsRefusal,
 };
 
-/** Each alert is an event of its own, because an incident is resolved by its key. */
+/** PagerDuty gets one event for each alert, because each incident is resolved by its own `dedup_key`. */
 const pagerduty: Format = {
   address: /^events(\.eu)?\.pagerduty\.com\/v2\/enqueue/,
   isChat: false,

@@ -37,15 +37,21 @@ type Failure = {
 type CallHistory = {
   readonly webhook: string;
   lastCallMs: number;
-  /** The calls of the message that a chat has refused for its content. A summary takes that message's place. */
+  /**
+   * The keys of the notifications in a message that the chat has refused for its content. They are sent again as a
+   * summary.
+   */
   refused: ReadonlySet<string>;
-  /** The last message that was given up. */
+  /** Why and when a message was last dropped, because the receiver refused its content. */
   dropped: { readonly reason: string; readonly atMs: number } | null;
 };
 
 const callKey = ({ event, notice }: WebhookCall): string => `${notice.id} ${event}`;
 
-/** A receiver that is a program gets the clearing too, so that the test leaves no incident open. */
+/**
+ * Builds the calls of a webhook test. A receiver that is not a chat also gets the `cleared` event, so that the test
+ * leaves no incident open.
+ */
 function testCalls(application: string, by: string, wallMs: number, { format }: Target): WebhookCall[] {
   const notice = {
     id: `test-${wallMs}`,
@@ -100,7 +106,8 @@ export class Notifier implements Feature {
     for (const [paceKey, untilMs] of this.#pausedUntilMs)
       if (untilMs <= this.#nowMs()) this.#pausedUntilMs.delete(paceKey);
     if (!isLeader) return this.#failures.clear();
-    // A delivery that ends while the node answers would make its answer outdated, and the call would be repeated.
+    // Note the running deliveries before asking the node. If one ends meanwhile, the answer may still list its calls,
+    // which must not be made twice.
     const busy = new Set(this.#calling.keys());
     const waiting = await this.#ports.node.waitingCalls();
     if (waiting === null) return;
@@ -112,7 +119,8 @@ export class Notifier implements Feature {
         this.#failures.delete(key);
     for (const [key, { webhook }] of this.#histories)
       if (webhook !== this.#receivers.get(key)?.webhook) this.#histories.delete(key);
-    // Receivers that share a rate limit take turns, so the retries of broken webhooks cannot use it up.
+    // Serve first the receiver that has waited longest since its last call, so that the retries of broken webhooks
+    // cannot use up a shared rate limit.
     const inTurn = sortedBy([...waiting.calls], ([key]) => this.#histories.get(key)?.lastCallMs ?? -1);
     for (const [key, calls] of inTurn) if (!busy.has(key)) this.#start(key, calls, waiting.tierId);
     await this.#setAlerts(waiting.crowded);
@@ -122,7 +130,9 @@ export class Notifier implements Feature {
     return this.#ports.brokers.clock.now().monotonicMs;
   }
 
-  /** Empty without a webhook. */
+  /**
+   * Returns the map entry for an application, or with null for the operators. The list is empty if no webhook is set.
+   */
   #receiverOf(application: Application | null): [string, Receiver][] {
     const webhook = application === null ? this.#ports.brokers.webhooks.operators : application.webhook;
     return webhook == null

@@ -28,7 +28,10 @@ function fieldsOf(body: string): Record<string, unknown> {
 /** The body, if it is a few plain words. An error page is not quoted, because it may repeat the URL. */
 const phraseOf = (body: string): string | undefined => /^[\w ]+$/.exec(body.trim())?.[0];
 
-/** An answer without the code is from something else, such as a login page. */
+/**
+ * Builds a reader for a service that answers with a numeric code, where 0 means success. An answer without the code is
+ * a failure: it comes from something else, such as a login page.
+ */
 const codeOtherThanZero =
   (codeField: string, reasonField: string, contentCodes: readonly number[]): RefusalReader =>
   ({ body }) => {
@@ -49,7 +52,7 @@ export const dingtalkRefusal = codeOtherThanZero(
   [430101, 430102, 430103, 430104, 460101],
 );
 
-/** 40058 is for a field that is invalid or too long. */
+/** WeCom answers with code 40058 if a field is invalid or too long. */
 export const wecomRefusal = codeOtherThanZero('errcode', 'errmsg', [40058]);
 
 export const feishuRefusal = codeOtherThanZero('code', 'msg', []);
@@ -63,7 +66,10 @@ export const standardRefusal: RefusalReader = ({ body }) => {
     : null;
 };
 
-/** The last one is Rocket.Chat's. */
+/**
+ * The errors with which a chat refuses a message for its content. The first two are Slack's, and the last is
+ * Rocket.Chat's.
+ */
 const SLACK_CONTENT_ERRORS = ['invalid_payload', 'invalid_blocks', 'error-message-size-exceeded'];
 
 /**
@@ -77,7 +83,8 @@ export const slackRefusal: RefusalReader = (answer) => {
     return body.trimStart().startsWith('<')
       ? repairable('the answer is a web page')
       : standardRefusal(answer);
-  // Rocket.Chat states an `error`, and Mattermost an `id`. Mattermost's `message` contains the webhook's credential.
+  // Rocket.Chat states an `error`, and Mattermost an `id`. Mattermost's `message` is not used, because it contains the
+  // webhook's credential.
   const reason = z.string().safeParse(error ?? id).data ?? phraseOf(body) ?? 'the answer gives no reason';
   return { reason, isOfContent: SLACK_CONTENT_ERRORS.includes(reason) };
 };
@@ -92,6 +99,7 @@ export const pagerdutyRefusal: RefusalReader = ({ body }) => {
   if (status === 'success') return null;
   if (status === undefined) return repairable(phraseOf(body) ?? 'the answer has no status');
   const reason = [status, errors].flat().join(': ');
-  // A mistyped key makes an event invalid too, but the alerts should arrive once the key is corrected.
+  // PagerDuty also answers "invalid event" to a mistyped routing key. Such calls are retried, so that the alerts arrive
+  // once the key is corrected.
   return { reason, isOfContent: status === 'invalid event' && !/routing.key/i.test(reason) };
 };

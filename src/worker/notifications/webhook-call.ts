@@ -1,4 +1,7 @@
-/** Finds what a webhook's URL stands for, and makes one call of it. No text here names more of a URL than its host, because the rest may be a credential. */
+/**
+ * Reads the format and the secret from a webhook's URL, and calls the webhook. No error message here names more of a
+ * URL than its host, because the rest may be a credential.
+ */
 import { createHmac } from 'node:crypto';
 import { unescape as percentDecoded } from 'node:querystring';
 import { OPERATORS } from '../../core/applications/notices.ts';
@@ -21,7 +24,7 @@ export const secretOf = ({ rootKey }: WebhookSettings, application: string): str
 export function parseAllowedHost(text: string): ((url: URL) => boolean) | null {
   const [, wildcard, host, port] = HOST_FORM.exec(text) ?? [];
   if (host === undefined || !URL.canParse(`http://${host}:${port ?? ''}`)) return null;
-  // Both names pass through the same parser, so they are spelled alike.
+  // Normalise the allowed host with the URL parser, so that it is spelled like the host of a webhook's URL.
   const { hostname } = new URL(`http://${host}`);
   return (url) =>
     (wildcard === undefined ? url.hostname === hostname : url.hostname.endsWith(`.${hostname}`)) &&
@@ -36,7 +39,10 @@ export type Target = {
   readonly pace: Pace;
 };
 
-/** Not read with `URLSearchParams`, which would turn the `+` of a secret into a space. */
+/**
+ * Reads an option from the URL's fragment. `URLSearchParams` is not used, because it would turn a `+` in a secret into
+ * a space.
+ */
 const optionOf = ({ hash }: URL, name: string): string | null =>
   percentDecoded(new RegExp(`[#&]${name}=([^&]*)`).exec(hash)?.[1] ?? '') || null;
 
@@ -73,7 +79,10 @@ export type CallFailure = {
   readonly isOfContent?: boolean;
 };
 
-/** Content Too Large, and Unprocessable Content. Receivers answer 400 also to a wrong secret or a revoked URL. */
+/**
+ * The HTTP statuses that refuse a message for its content: Content Too Large, and Unprocessable Content. 400 is not
+ * among them, because receivers also use it for a wrong secret or a revoked URL.
+ */
 const CONTENT_STATUSES = [413, 422];
 
 function failureIn(answer: PostAnswer, format: Format, host: string): CallFailure | null {

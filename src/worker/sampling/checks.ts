@@ -1,4 +1,7 @@
-/** At the leader: raises an alert where the tier is blind, and where the brokers hold other queues than are declared. */
+/**
+ * Runs at the leader. It raises an alert when brokers cannot be sampled, and when a topic has another number of queues
+ * on its brokers than is declared.
+ */
 
 import { holderKey } from '../../brokers/host.ts';
 import type { AlertFinding } from '../../core/alerts/board.ts';
@@ -20,7 +23,10 @@ import type { HolderState, Readings } from './readings.ts';
 const NAMES = ['brokerGroupNotSampled', 'brokerSetNotSampled', 'topicNotAsDeclared'] as const;
 const CHECK_EVERY_MS = 5_000;
 
-/** `ExternalWatch` reports a Kafka cluster that cannot be sampled, together with its other problems. */
+/**
+ * The alert for brokers that cannot be sampled, by kind of broker. Kafka has none here, because `ExternalWatch` reports
+ * this together with the cluster's other problems.
+ */
 const BLIND_ALERTS: Readonly<Record<BrokerKind, (key: GroupKey, why: string) => AlertFinding[]>> = {
   streams: (key, why) => [
     {

@@ -1,4 +1,7 @@
-/** Has every holder of topics sampled, and turns the samples into readings. */
+/**
+ * Schedules the sampling of every broker group, broker set and Kafka cluster, and turns the samples into readings,
+ * which have one form for all kinds of broker.
+ */
 
 import type { BrokerKind } from '../../core/primitives/broker-kinds.ts';
 import { clusterName } from '../../core/primitives/identifiers.ts';
@@ -26,13 +29,22 @@ const { streams: STREAMS, outdatedMs, shortestRestMs } = GOVERNANCE_LIMITS;
 /** Ticks are about a second apart, so a job is started half a tick early to keep its period on average. */
 const EARLY_MS = 500;
 
-/** A quarter above the average rate, so that late samples catch up. */
+/**
+ * The maximum number of samples that one tick starts. It is a quarter above the average rate, so that late samples
+ * catch up.
+ */
 const MASTERS_PER_TICK = 1.25 * STREAMS.mastersPerSecond;
 
-/** Every commit may change the plan, and making it costs the node's thread. So a plan is kept this long for each master. */
+/**
+ * A sampling plan is reused for this time multiplied by the number of masters. Every commit may change the plan, and
+ * building it takes time on the consensus thread.
+ */
 const PLAN_MS_PER_MASTER = 10;
 
-/** A sample may show a skip this long before the plan has its record. */
+/**
+ * When a consumer group is made to skip messages, a sample may show the new offsets this long before the sampling plan
+ * has the record of the skip.
+ */
 const SKIP_NEWS_MS = 2_000;
 
 /** How often each holder of a kind is sampled. Redis masters are read less often if they are many, or have many queues. */
@@ -99,8 +111,8 @@ export class Readings implements Feature {
         { job: { kind: 'members', cluster }, nodes: [brokers.self] },
         STREAMS.periodMs - EARLY_MS,
       );
-    // Starting only the most overdue samples in each tick spreads those of many masters over the period. A job that backs off is not
-    // tried without a master, or the first sample after the election would be late.
+    // Starting only the most overdue samples in each tick spreads those of many masters over the period. A job with a
+    // backoff is not tried while there is no master, or its backoff would delay the first sample after the election.
     const due = this.#plan.holders
       .filter(({ job, hasMaster }) => (hasMaster || !JOBS[job.kind].backsOff) && results.mayRefresh(job))
       .map((holder) => ({ holder, ageMs: results.outcomeOf(holder.job)?.ageMs ?? Number.MAX_SAFE_INTEGER }))
@@ -112,7 +124,8 @@ export class Readings implements Feature {
   /** Returns the readings that have arrived since the last call, at most one for each holder. */
   takeNew(): Reading[] {
     const nowMs = this.#nowMs();
-    // The last sample of a master that has stopped answering would keep members alive that have gone since.
+    // Leave out outdated samples. The last sample of a master that no longer answers would keep showing consumers that
+    // have left since.
     const current = this.#plan.holders.flatMap((holder) => {
       const sample = this.#ports.results.lastFinding(holder.job);
       return sample === null || this.#isOutdated(holder) ? [] : { holder, sample };
@@ -137,12 +150,15 @@ export class Readings implements Feature {
     });
   }
 
-  /** Every holder of topics. Null until this node knows them. */
+  /**
+   * Returns the sampling state of every broker group, broker set and Kafka cluster, or null until this node has its
+   * first sampling plan.
+   */
   states(): readonly HolderState[] | null {
     if (this.#plan === NO_PLAN) return null;
     return this.#plan.holders.map((holder) => {
       const read = this.#ports.results.read(holder.job);
-      // Failures are not shared, so a follower notices one only by the age of the last result.
+      // Failed samples are not sent to other nodes, so a follower notices a failure only by the age of the last result.
       const outdated = this.#isOutdated(holder)
         ? `No node has read the master of ${holder.group} recently.`
         : null;
@@ -160,7 +176,7 @@ export class Readings implements Feature {
     );
   }
 
-  /** The consumer groups that have a member with the SDK, in the clusters where that may read through proxies. */
+  /** The consumer groups that have a member with the SDK, in the clusters that have RocketMQ proxies. */
   sdkReaders(): SdkReader[] {
     return this.#plan.proxyClusters.flatMap((cluster) => {
       const { members = [] } = this.#ports.results.lastFinding({ kind: 'members', cluster })?.value ?? {};
@@ -173,7 +189,9 @@ export class Readings implements Feature {
     });
   }
 
-  /** One page of `GET /v1/backlogs`. It has new samples taken, as far as their rate limits allow. */
+  /**
+   * Returns one page of `GET /v1/backlogs`. It first orders new samples, as far as the rate limits of sampling allow.
+   */
   async backlogs({ query, last, holders, declarations }: BacklogOrder): Promise<BacklogPage> {
     const { results } = this.#ports;
     const { problems } = await results.samplesOf(holders);

@@ -9,7 +9,10 @@ export type Assignment = ReadonlyMap<string, readonly number[]>;
 
 const VERSION = 0;
 const USER_DATA_BYTES = 0;
-/** These structures have neither compact lengths nor tagged fields. */
+/**
+ * The two flags that tell the library to encode an array without a compact length and without tagged fields. The
+ * consumer protocol uses neither.
+ */
 const PLAIN = [false, false] as const;
 
 export const encodeSubscription = ({ Writer }: KafkaLibrary, topics: string[]): Buffer =>
@@ -38,7 +41,7 @@ export const encodeAssignment = ({ Writer }: KafkaLibrary, assignment: Assignmen
     )
     .appendInt32(USER_DATA_BYTES).buffer;
 
-/** The bytes are empty during a rebalance. */
+/** Decodes a member's assignment. During a rebalance Kafka gives an empty buffer, which means no partitions. */
 export const decodeAssignment = ({ Reader, INT16_SIZE }: KafkaLibrary, bytes: Buffer): Assignment =>
   bytes.length === 0
     ? new Map()
@@ -50,8 +53,9 @@ export const decodeAssignment = ({ Reader, INT16_SIZE }: KafkaLibrary, bytes: Bu
         );
 
 /**
- * Java's `RangeAssignor`: the subscribers of each topic, sorted by id, get consecutive partitions. Members with the same topics
- * thus get the same numbers of each, on which joins rely.
+ * Assigns partitions like Java's `RangeAssignor`: the subscribers of each topic, sorted by id, get consecutive
+ * partitions. Members with the same topics thus get the same partition numbers in each topic. Applications that join
+ * two topics rely on this.
  */
 export function assignRanges(
   subscriptions: ReadonlyMap<string, readonly string[]>,

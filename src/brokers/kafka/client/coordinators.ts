@@ -25,7 +25,7 @@ export const coordinatorOf = async (client: KafkaClient, group: string): Promise
   address: orThrow((await findCoordinators(client, [group])).get(group)),
 });
 
-/** Each group's offsets in all topics. */
+/** Returns the committed offsets of each consumer group, by topic. */
 export async function committedOffsets(
   client: KafkaClient,
   coordinator: Target,
@@ -52,7 +52,10 @@ export async function committedOf(client: KafkaClient, group: string, topic: str
   return orThrow(all.get(group)).get(topic) ?? new Map();
 }
 
-/** Without a generation and a member, Kafka accepts the offsets only while the group has no members. */
+/**
+ * Commits a group's offsets in one topic. If no generation and member id are given, Kafka accepts the offsets only
+ * while the group has no members.
+ */
 export async function commitOffsets(
   client: KafkaClient,
   coordinator: Target,

@@ -4,7 +4,10 @@ import type { API, Connection, ConnectionOptions, metadataV12 } from '@platforma
 import { splitAddress } from '../../../core/primitives/address.ts';
 import type { KafkaLibrary } from './library.ts';
 
-/** A join may wait for minutes, so only TCP notices in time that the coordinator's host is gone. */
+/**
+ * The idle time before TCP sends keep-alive probes. A JoinGroup request may wait for minutes, so only these probes
+ * notice in time that the coordinator's host is gone.
+ */
 const KEEP_ALIVE_MS = 10_000;
 
 export type ClientSettings = ConnectionOptions & {
@@ -13,8 +16,9 @@ export type ClientSettings = ConnectionOptions & {
 };
 
 /**
- * A broker answers the requests of one connection in order. So those that it holds back, for at most `waitMs`, name a
- * `lane`, and each lane has its own connection.
+ * The broker to which a request goes. A broker answers the requests of one connection in order, so a long poll would
+ * block the requests behind it. Such a request names a `lane`, which has its own connection, and in `waitMs` the
+ * longest time for which the broker may hold the answer.
  */
 export type Target = {
   readonly address: string;
@@ -54,7 +58,10 @@ export class KafkaError extends Error {
 export const isKafkaError = (error: unknown, ...ids: readonly string[]): boolean =>
   error instanceof KafkaError && ids.includes(error.id);
 
-/** A request for several topics, partitions or groups has a value or an error for each. */
+/**
+ * Returns the value, or throws the error. A request about several topics, partitions or groups has one such outcome for
+ * each of them.
+ */
 export function orThrow<Value>(outcome: Value | Error | undefined): Value {
   if (outcome instanceof Error) throw outcome;
   if (outcome === undefined) throw new Error("Kafka's answer is incomplete.");
@@ -69,7 +76,10 @@ export const addressOf = ({ host, port }: { readonly host: string; readonly port
 
 type AclOperation = 'Describe' | 'Read' | 'Write' | 'Create' | 'Alter' | 'DescribeConfigs' | 'AlterConfigs';
 
-/** The library's `close` would wait for a silent broker. It also cancels the timer of the next login. */
+/**
+ * Closes a connection at once. The socket is destroyed because the library's `close` would wait for a broker that does
+ * not answer. `close` is still called, to cancel the timer of the next reauthentication.
+ */
 function drop(connection: Connection): void {
   connection.close(() => undefined);
   connection.socket?.destroy();
@@ -102,7 +112,10 @@ export class KafkaClient {
     return connection;
   }
 
-  /** Resolves with the answer even if it has error codes, because they may concern only one of its parts. */
+  /**
+   * Sends one request. It returns the answer even if that has error codes, because an error may concern only one of
+   * several topics, partitions or groups.
+   */
   async ask<Values extends unknown[], Answer>(
     target: Target,
     { api }: { readonly api: API<Values, Answer> },
@@ -113,15 +126,19 @@ export class KafkaClient {
       return await api.async(connection, ...values);
     } catch (error) {
       if (error instanceof this.library.ResponseError) return error['response'];
-      // The connection is sound, and has other topics' requests under way.
+      // Keep the connection after this error: it still works, and may carry requests for other topics.
       if (error instanceof this.library.UnsupportedCompressionError) throw error;
-      // After a timeout, version 1.35.0 leaves the late answer in its buffer, and misreads the next.
+      // Drop the connection. After a timeout, version 1.35.0 of the library leaves the late answer in its buffer, and
+      // then misreads the next answer.
       connection.emit('error', asError(error));
       throw new Error(`The request to ${target.address} failed.`, { cause: error });
     }
   }
 
-  /** For a request that every broker can answer. */
+  /**
+   * Sends a request that every broker can answer. It tries one broker after the other, beginning with the one that
+   * answered last.
+   */
   async askAny<Answer>(request: (target: Target) => Promise<Answer>): Promise<Answer> {
     let failure: unknown;
     for (const address of new Set([this.#lastAnswering ?? [], this.#discovered, this.#bootstrap].flat())) {
@@ -162,7 +179,10 @@ export class KafkaClient {
     orThrow(this.errorIn(...part));
   }
 
-  /** With null, it has all topics that this user may describe. It never creates a topic. */
+  /**
+   * Reads the metadata of the named topics or, if `names` is null, of all topics that this user may describe. The
+   * request never creates a topic.
+   */
   async metadata(names: readonly string[] | null): Promise<Metadata> {
     const answer = await this.askAny((target) =>
       this.ask(target, this.library.metadataV12, names && [...new Set(names)], false, false),
@@ -198,7 +218,7 @@ export class KafkaClient {
     return orThrow((await this.metadata([topic])).topics.get(topic));
   }
 
-  /** The requests that are under way reject. */
+  /** Closes all connections. The promises of the requests in flight are rejected. */
   close(): void {
     this.#isClosed = true;
     for (const { connection } of this.#connections.values()) drop(connection);
@@ -209,7 +229,8 @@ export class KafkaClient {
     const { host, port } = splitAddress(address);
     const { clientId, requestTimeout, ...options } = this.#settings;
     const connection = new this.library.Connection(clientId, {
-      // Java sends the host's name with the handshake, and the load balancers of hosted clusters route by it.
+      // Send the host name in the TLS handshake (SNI) as Java's client does, because the load balancers of hosted
+      // clusters route by it.
       tlsServerName: isIP(host) === 0 && (options.tls ?? options.ssl)?.servername === undefined,
       ...options,
       requestTimeout: requestTimeout + waitMs,

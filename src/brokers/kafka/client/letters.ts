@@ -1,6 +1,7 @@
 /**
- * The record of a dead letter, and of a resent message. It has the original's own bytes, because the key and the headers of another
- * producer need not be text. Further headers follow those, beginning with `pollux-topic` and ending with the id.
+ * Encodes and decodes the Kafka record of a dead letter or of a resent message. The record keeps the original's bytes
+ * unchanged, because the key and the headers of another producer need not be text. pollux appends its own headers to
+ * the original's, beginning with `pollux-topic` and ending with the message id.
  */
 import {
   ID_HEADER,
@@ -26,7 +27,7 @@ export type Original = {
   readonly id: string;
   readonly topic: string;
   readonly queue: number;
-  /** Null if it comes from a letter of an SDK before 0.4.0. */
+  /** The message's offset in its topic. It is null in a dead letter that an SDK before 0.4.0 has written. */
   readonly offset: number | null;
   readonly bornWallMs: number;
   readonly record: KafkaRecord;
@@ -34,7 +35,7 @@ export type Original = {
 
 export type Failure = { readonly reason: string; readonly attempts: number };
 
-/** A letter that has only the beginning of its message has `cutFromBytes`, the size of the whole record. */
+/** A decoded dead letter. If the message was truncated to fit, `cutFromBytes` is the size of the original record. */
 export type Letter = Failure & { readonly original: Original; readonly cutFromBytes: number | null };
 
 export function originalOf(topic: string, queue: number, record: StoredRecord): Original {
@@ -43,7 +44,7 @@ export function originalOf(topic: string, queue: number, record: StoredRecord): 
   return { id: id ?? positionalId(topic, queue, offset), topic, queue, offset, bornWallMs, record };
 }
 
-/** A resent message has no `failure`. */
+/** Builds the record of a dead letter or, without `failure`, the record of a resent message. */
 export function encodeLetter(original: Original, failure?: Failure, cutFromBytes?: number): KafkaRecord {
   const { key, value, headers } = original.record;
   const own = headers.at(-1)?.[0] === ID_HEADER ? headers.slice(0, -1) : headers;
@@ -61,10 +62,14 @@ export function encodeLetter(original: Original, failure?: Failure, cutFromBytes
 
 const numberOf = (text = ''): number | null => (/^\d{1,15}$/.test(text) ? Number(text) : null);
 
-/** Null for a letter of another topic. One that names no topic was written by another program, and belongs to any. */
+/**
+ * Decodes a dead letter, or returns null if it belongs to another topic. A record without the `pollux-topic` header was
+ * written by another program, and counts as a dead letter of every topic.
+ */
 export function decodeLetter(stored: StoredRecord, topic: string): Letter | null {
   const { key, value, headers } = stored;
-  // The last one counts, so that a property with the name of one of these headers stays a property.
+  // pollux's headers begin at the last `pollux-topic`. An earlier header with one of pollux's names is the user's
+  // property.
   const start = headers.findLastIndex(([name]) => name === HEADERS.topic);
   const added =
     start < 0 ? {} : partsOf({ key: null, value: null, headers: headers.slice(start) }).properties;

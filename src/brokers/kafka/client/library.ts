@@ -6,7 +6,10 @@ export type KafkaLibrary = typeof import('@platformatic/kafka');
 
 const XERIAL = { magic: Buffer.from('\x82SNAPPY\0', 'latin1'), headerBytes: 16, lengthBytes: 4 } as const;
 
-/** Java frames its snappy blocks in the format of xerial's snappy-java. Version 1.35.0 reads only a bare block. */
+/**
+ * Patches the library's snappy decoder. Java's producer frames its blocks in the format of xerial's snappy-java, but
+ * version 1.35.0 of the library reads only an unframed block.
+ */
 function acceptFramedSnappy({ compressionsAlgorithms: { snappy } }: KafkaLibrary): void {
   const decompressBlock = snappy.decompressSync;
   const decompressSync = (bytes: Buffer): Buffer => {
@@ -26,7 +29,8 @@ function acceptFramedSnappy({ compressionsAlgorithms: { snappy } }: KafkaLibrary
 let loaded: KafkaLibrary | undefined;
 
 export async function loadKafka(): Promise<Result<KafkaLibrary>> {
-  // A bundler must not demand the package from applications that use no Kafka.
+  // The name is in a variable so that bundlers do not follow the import. Otherwise applications that use no Kafka would
+  // need the package too.
   const name = '@platformatic/kafka';
   try {
     const library: KafkaLibrary = loaded ?? (await import(name));
@@ -75,7 +79,10 @@ const readGroup = (reader: Reader) => ({
   authorizedOperations: reader.readInt32(),
 });
 
-/** `ConsumerGroupDescribe`. Version 1.35.0 decodes a member's list of topics as one string, and so misreads all that follows. */
+/**
+ * The `ConsumerGroupDescribe` request with a corrected decoder. Version 1.35.0 of the library decodes a member's list
+ * of topics as one string, and so misreads the rest of the answer.
+ */
 export const consumerGroupDescribe = ({
   createAPI,
   consumerGroupDescribeV0: { api, createRequest },
@@ -89,7 +96,10 @@ export const consumerGroupDescribe = ({
   ),
 });
 
-/** The messages of an error and of its causes. The library wraps a refused login or certificate several times. */
+/**
+ * Joins the messages of an error and of its causes. The library wraps the real cause, such as a refused login or
+ * certificate, in several other errors.
+ */
 export function causeOf(error: unknown): string {
   if (!(error instanceof Error)) return String(error);
   if (error instanceof AggregateError) return causeOf(error.errors.at(-1));

@@ -1,18 +1,23 @@
-/** Requests to the leaders of partitions. Each has a result or an error for every partition, so that one that fails stops no other. */
+/**
+ * Requests to the leaders of partitions. Each function returns a result or an error for every partition, so that one
+ * failing partition does not stop the others.
+ */
 import type { CompressionAlgorithmValue, fetchV13, MessageRecord } from '@platformatic/kafka';
 import { groupBy } from '../../../core/primitives/lists.ts';
 import { asError, type KafkaClient, KafkaError, orThrow, type Partition } from './kafka-client.ts';
 import type { KafkaLibrary } from './library.ts';
 import { type KafkaRecord, PROBE_HEADER, type StoredRecord } from './records.ts';
 
-/** The timestamps by which Kafka's protocol asks for the two ends of a partition. */
+/** The special timestamps with which a ListOffsets request asks for the start and the end of a partition. */
 const ENDS = { earliest: -2, now: -1 } as const;
-/** The attribute of a batch whose records all have the broker's time. */
+/**
+ * The bit in a batch's attributes which says that the broker, and not the producer, has set the records' timestamps.
+ */
 const LOG_APPEND_TIME = 8;
 const NO_REPLICA = -1;
-/** Kafka gives out the ids of producers from 0 upwards. */
+/** A producer id that no real producer has, because Kafka assigns the ids from 0 upwards. */
 const UNUSED_PRODUCER_ID = 2n ** 63n - 1n;
-/** The id and the epoch that ask for a fetch without a session. */
+/** The session id and session epoch with which a Fetch request uses no fetch session. */
 const NO_SESSION = [0, -1] as const;
 
 export type OffsetTime = number | keyof typeof ENDS;
@@ -75,27 +80,34 @@ export const listOffsets = (
     };
   });
 
-/** `next` is the offset to go on from. It has not advanced, and `wallMs` is null, at the end or at an open transaction. */
+/**
+ * The result of one fetch. `next` is the offset for the next fetch. At the end of the partition or at an open
+ * transaction, `next` is the offset that was asked for, and `wallMs` is null.
+ */
 export type FetchedRecords = {
   readonly records: StoredRecord[];
   readonly next: number;
   readonly wallMs: number | null;
 };
 
-/** Leaves out transaction markers, aborted transactions and the nodes' probes. */
+/**
+ * Returns the fetched records without transaction markers, records of aborted transactions and the nodes' probe
+ * records.
+ */
 function committedRecords(
   { IS_CONTROL, IS_TRANSACTIONAL }: KafkaLibrary,
   part: fetchV13.FetchResponsePartition,
   from: number,
 ): FetchedRecords {
   const batches = part.records ?? [];
-  // The broker lists where each aborted transaction begins. It ends at its producer's next marker, perhaps in a later fetch.
+  // The broker lists where each aborted transaction begins. The transaction ends at its producer's next marker, perhaps
+  // in a later fetch.
   const aborted = groupBy(part.abortedTransactions ?? [], ({ producerId }) => producerId);
   const records: StoredRecord[] = [];
   let next = from;
   for (const batch of batches) {
     const { attributes, firstOffset, producerId } = batch;
-    // Compaction may have removed the batch's last records.
+    // Take the next offset from the batch's header, because compaction may have removed the batch's last records.
     next = Number(firstOffset) + batch.lastOffsetDelta + 1;
     const ofProducer = aborted.get(producerId) ?? [];
     if (attributes & IS_CONTROL) {
@@ -120,7 +132,10 @@ function committedRecords(
   return { records, next, wallMs };
 }
 
-/** Fetches from partitions of one topic. At each leader, the first one that has records gets at least one batch, however large. */
+/**
+ * Fetches from partitions of one topic. At each leader, the first partition that has records returns at least one
+ * batch, even if the batch exceeds the byte limits.
+ */
 export const fetchRecords = (
   client: KafkaClient,
   wanted: readonly (Partition & { readonly from: number })[],
@@ -156,13 +171,18 @@ export const fetchRecords = (
     };
   });
 
-/** A broker stores no batch that names a producer and has no sequence number. */
+/**
+ * Produce options that make a batch invalid: a broker refuses a batch that has a producer id but no sequence number.
+ */
 const withoutSequence = ({ NumericMap }: KafkaLibrary, partitions: readonly Partition[]) => ({
   producerId: UNUSED_PRODUCER_ID,
   sequences: new NumericMap(partitions.map(({ topic, partition }) => [`${topic}:${partition}`, -1])),
 });
 
-/** Writes to partitions of one topic with `acks=all`, and returns the offset of each one's first record. It never retries. */
+/**
+ * Writes to partitions of one topic with `acks=all`, and returns the offset of the first record written to each
+ * partition. It never retries.
+ */
 export const produce = (
   client: KafkaClient,
   batches: readonly (Partition & { readonly records: readonly KafkaRecord[] })[],
@@ -173,7 +193,10 @@ export const produce = (
   }: {
     readonly timeout: number;
     readonly compression?: CompressionAlgorithmValue;
-    /** Makes the batches invalid, for a probe that only wants to see which error comes first. */
+    /**
+     * Makes the batches invalid, so that they are never stored. A probe uses this to see whether the broker refuses
+     * them for another reason first, such as their size.
+     */
     readonly isUnstorable?: boolean;
   },
 ): Promise<(number | Error)[]> =>
@@ -190,7 +213,7 @@ export const produce = (
       compression,
       ...(isUnstorable && withoutSequence(client.library, led)),
     });
-    // Its type is a boolean for `acks=0`.
+    // The library's type allows a boolean, which it returns only with `acks=0`.
     const parts =
       typeof answer === 'boolean' ? [] : answer.responses.flatMap((one) => one.partitionResponses);
     return ({ topic, partition }) => {

@@ -1,26 +1,38 @@
-/** A record as a message: its headers are the properties, and the last one is the id. Other clients read and write such records too. */
+/**
+ * Converts between Kafka records and pollux's messages. A record's headers are the message's properties, and its last
+ * header is the message id. Other Kafka clients can read and write such records too.
+ */
 
 import { isUtf8 } from 'node:buffer';
 import { KAFKA_DEAD_LETTER_SUFFIX, KAFKA_RESENT_SUFFIX } from '../../../core/primitives/broker-kinds.ts';
 
 export const SDK_CLIENT_ID = 'pollux-sdk';
-/** The last header of a record that the SDK has written. */
+/** The header with the message id. The SDK writes it as the last header of each record. */
 export const ID_HEADER = 'pollux-id';
-/** Marks the empty record with which a node finds out whether a partition still takes writes. Those of 0.3.0 may be stored. */
+/**
+ * The header of the empty probe record with which a node tests whether a partition still takes writes. A topic may
+ * contain probe records that pollux 0.3.0 wrote.
+ */
 export const PROBE_HEADER = 'pollux-probe';
 
-/** A topic name has at most 249 characters, which two names of a tier can exceed. So a group has one such topic. */
+/**
+ * A consumer group has one dead-letter topic for all the topics that it reads. A name made of both the group's and the
+ * topic's name could exceed Kafka's limit of 249 characters.
+ */
 export const deadLetterTopic = (consumerGroup: string): string => consumerGroup + KAFKA_DEAD_LETTER_SUFFIX;
 
 export const resentTopic = (consumerGroup: string): string => consumerGroup + KAFKA_RESENT_SUFFIX;
 
-/** The Kafka group that reads a consumer group's resent messages of one topic. No name in a tier can have a tilde. */
+/**
+ * The Kafka group that reads a consumer group's resent messages of one topic. The tilde prevents a clash with a
+ * declared group, whose name cannot contain one.
+ */
 export const resentGroup = (consumerGroup: string, topic: string): string =>
   `${resentTopic(consumerGroup)}~${topic}`;
 
 export const isResentGroup = (name: string): boolean => name.includes(`${KAFKA_RESENT_SUFFIX}~`);
 
-/** The id of a record that another producer has written. */
+/** The message id of a record without an id header, which a producer other than the SDK has written. */
 export const positionalId = (topic: string, partition: number, offset: number): string =>
   `${topic}-${partition}-${offset}`;
 
@@ -29,7 +41,7 @@ export type KafkaRecord = {
   readonly key: Buffer | null;
   /** Null for a tombstone, which deletes its key from a compacted topic. */
   readonly value: Buffer | null;
-  /** In the order in which they were written. A name may occur several times. */
+  /** The headers in the order in which they were written. A name may occur several times. */
   readonly headers: readonly (readonly [name: string, value: Buffer | null])[];
 };
 
@@ -45,7 +57,7 @@ export function recordOf(message: {
   readonly properties: Readonly<Record<string, string>>;
 }): KafkaRecord {
   const { id, key, body, properties } = message;
-  // The id comes last, so that a property with its header's name stays a property.
+  // The id is the last header, so that a user's property named `pollux-id` is not mistaken for it.
   const headers = [...textHeaders(properties), ...textHeaders({ [ID_HEADER]: id })];
   return { key: key === null ? null : Buffer.from(key), value: body, headers };
 }
@@ -65,7 +77,10 @@ const textOf = (bytes: Buffer | null): string =>
         .toString('latin1')
         .replace(/[^ -[\]-~]/g, (byte) => `\\x${byte.charCodeAt(0).toString(16).padStart(2, '0')}`);
 
-/** `id` is null for a record of another producer. */
+/**
+ * Splits a record into the fields of a message. `id` is null if the record has no id header, as from a producer other
+ * than the SDK.
+ */
 export function partsOf({ key, value, headers }: KafkaRecord) {
   const entries = headers.map(([name, bytes]) => [name, textOf(bytes)] as const);
   const id = entries.at(-1)?.[0] === ID_HEADER ? (entries.pop()?.[1] ?? null) : null;

@@ -64,16 +64,19 @@ export async function planClosing(at: AtPlace, purpose: ClosingPurpose): Promise
 
 export async function closeTopic(at: AtPlace, { topic, change }: Side, notes: Notes): Promise<void> {
   const limit = await readLimit(at);
-  // A move asks again every second. Each proof would be a refused write in the brokers' metrics or in their authorizer's log.
+  // A draining move calls this function every second. Skip the proof then, because each probe would appear as a refused
+  // write in the brokers' metrics or in their authorizer's log.
   if (limit.isSet && change?.phase === 'draining') return;
   const why = await whyOnlyLimit(at);
   if (why === null) {
     await denyWrites(at.client, topic);
-    // A move has to refuse super users too: nobody would read what they write after its end.
+    // The ACL is enough for a write stop. A move also needs the size limit, which stops super users too, because nobody
+    // would read what they write here after the move.
     if (change === undefined) return;
   }
   if (!limit.isSet) {
-    // The plan may be old, or was made while the brokers did not answer.
+    // Check for transactional producers again: the closing plan may be old, or may have been made while the brokers did
+    // not answer.
     const obstacle = why === null ? null : await transactionObstacle(at, why);
     if (obstacle !== null) throw new Error(obstacle);
     await setLimit(at, limit, notes);
@@ -84,7 +87,10 @@ export async function closeTopic(at: AtPlace, { topic, change }: Side, notes: No
   );
 }
 
-/** The ACL goes last, so that the producers that it binds never meet the size limit. */
+/**
+ * Removes the size limit first and the ACL last, so that the producers which the ACL denies never run into the size
+ * limit.
+ */
 export async function reopenTopic(at: AtPlace, notes: Notes): Promise<void> {
   await removeLimit(at, notes);
   if (at.facts.featureLevel >= KAFKA_CLOSING_LEVEL) await removeDenial(at.client, at.place.topic);

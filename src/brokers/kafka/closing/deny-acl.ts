@@ -1,14 +1,15 @@
 /**
  * Closes a topic with an ACL that denies `Write` to everybody. Producers get an error that they do not retry, and the
- * markers that end transactions need no right on the topic. Super users are not bound.
+ * markers that end transactions need no right on the topic. ACLs do not apply to super users, who can still write.
  */
 import { type KafkaClient, KafkaError, orThrow, type Target } from '../client/kafka-client.ts';
 import { leadersOf, untilApplied } from './applied.ts';
 
 const EVERYBODY = 'User:*';
 /**
- * An ACL has no author. So the tier adds a second one for this user, who does not exist, and removes only a denial that has
- * this signature. Kafka keeps it, so a tier that was restored from an older backup recognises it too.
+ * Kafka does not record who created an ACL. So the tier signs its denial with a second ACL for this nonexistent user,
+ * and removes only a signed denial. The signature is stored in Kafka, so even a tier that was restored from an older
+ * backup recognises it.
  */
 const SIGNATURE = 'User:closed-by-pollux';
 
@@ -75,7 +76,8 @@ export async function whyNoAcl(client: KafkaClient, topic: string): Promise<stri
       ? 'the cluster has no authorizer'
       : "the nodes' user lacks the ACL Describe on the cluster";
   if (acls.isDenied) return null;
-  // Its clients are super users, or rely on `allow.everyone.if.no.acl.found`, which ends with the topic's first ACL.
+  // The clients of a topic without any ACL are super users, or rely on `allow.everyone.if.no.acl.found`. That setting
+  // stops applying once the topic has its first ACL.
   if (!acls.isCovered) return 'the topic has no ACL yet, and a first one could lock its readers out';
   const { describeClusterV0, AclOperations } = client.library;
   const answer = await client.askAny((broker) => client.ask(broker, describeClusterV0, true, 0));
@@ -108,11 +110,12 @@ async function mayWrite(client: KafkaClient, topic: string): Promise<boolean> {
   return allows(orThrow(topics[0]).topicAuthorizedOperations, AclOperations.WRITE);
 }
 
-/** Removes the tier's own denial. An administrator's stays. */
+/** Removes the ACL with which the tier has denied writes. A denial that an administrator has created stays. */
 export async function removeDenial(client: KafkaClient, topic: string): Promise<void> {
   const acls = await readAcls(client, topic);
   if (acls instanceof KafkaError) {
-    // The nodes may have lost their rights on the cluster while the topic was closed. The denial would bind them too.
+    // The nodes may have lost the right to read ACLs while the topic was closed. The denial applies to the nodes too,
+    // so if they may write to the topic, there is none to remove.
     if (acls.id === 'SECURITY_DISABLED' || (await mayWrite(client, topic))) return;
     throw acls;
   }

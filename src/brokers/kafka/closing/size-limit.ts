@@ -19,12 +19,15 @@ import { PROBE_HEADER, textHeaders } from '../client/records.ts';
 import type { Notes } from '../notes.ts';
 import { leadersOf, untilApplied } from './applied.ts';
 
-/** The topic's own values. Null stands for one that it inherits from the brokers. */
+/** The topic's own settings. Null stands for a setting that the topic inherits from the brokers. */
 type OwnSettings = NonNullable<KafkaNote['formerSettings']>;
 
 const NAMES = { batchBytes: 'max.message.bytes', compression: 'compression.type' } as const;
 const CLOSED = { batchBytes: '78', compression: 'gzip' } as const;
-/** The limit of 0.3.0. It is used as long as the tier can roll back, because 0.3.0 reopens no other. */
+/**
+ * The `max.message.bytes` with which pollux 0.3.0 closes a topic. It is used as long as the tier can roll back, because
+ * 0.3.0 reopens only topics that have this value.
+ */
 const OLD_LIMIT = '0';
 
 type SizeLimit = {
@@ -50,9 +53,13 @@ export async function readLimit({ client, place: { topic } }: AtPlace, broker?: 
   };
 }
 
-/** The settings of the open topic. A value that an administrator has set since the closing stays. */
+/**
+ * Returns the settings that the topic should have when it is open. A value that an administrator has set while the
+ * topic was closed is kept.
+ */
 function openSettings({ facts }: AtPlace, { isSet, own }: SizeLimit): OwnSettings {
-  // A tier has no note of a topic that was declared again, or restored from a backup that predates the closing.
+  // The tier does not know the former settings if the topic was declared anew, or if the tier was restored from a
+  // backup that predates the closing.
   const fallbackBytes = String(facts.batchBytes ?? EXTERNAL_LIMITS.kafkaBatchBytes);
   if (own.batchBytes === OLD_LIMIT) return { ...own, batchBytes: fallbackBytes };
   if (!isSet && facts.kafkaNote?.isLimited !== true) return own;
@@ -74,7 +81,10 @@ async function change({ client, place }: AtPlace, from: OwnSettings, to: OwnSett
   await sleep(EXTERNAL_LIMITS.kafkaSettingMs);
 }
 
-/** The former settings are committed first, so that any later leader can restore them. */
+/**
+ * Sets the size limit. The topic's former settings are first committed to the tier's state, so that any later leader
+ * can restore them.
+ */
 export async function setLimit(at: AtPlace, limit: SizeLimit, notes: Notes): Promise<void> {
   const { facts } = at;
   if (facts.featureLevel < KAFKA_CLOSING_LEVEL) {
@@ -82,13 +92,17 @@ export async function setLimit(at: AtPlace, limit: SizeLimit, notes: Notes): Pro
     return change(at, limit.own, { ...limit.own, batchBytes: OLD_LIMIT });
   }
   const formerSettings = openSettings(at, limit);
-  // A change that Kafka refuses is repeated every few seconds, and must not fill the tier's log.
+  // Write the note only if it differs. A change of settings that Kafka refuses is retried every few seconds, and the
+  // retries must not fill the Raft log.
   if (!facts.kafkaNote?.isLimited || !isDeepStrictEqual(formerSettings, facts.kafkaNote.formerSettings))
     await notes.write({ formerSettings, isLimited: true });
   await change(at, limit.own, CLOSED);
 }
 
-/** The former settings stay in the note, because a broker that lags may still show the limit to another node. */
+/**
+ * Restores the topic's former settings. They stay in the tier's note, because a lagging broker may still report the
+ * size limit to another node, which then restores them again.
+ */
 export async function removeLimit(at: AtPlace, notes: Notes): Promise<void> {
   const limit = await readLimit(at);
   await change(at, limit.own, openSettings(at, limit));
@@ -96,9 +110,10 @@ export async function removeLimit(at: AtPlace, notes: Notes): Promise<void> {
 }
 
 /**
- * A broker shows a setting before its logs apply it, so only a refused write proves that a partition is closed. The probe
- * must not reach the topic's readers. So it has a producer's id without a sequence number, which a broker refuses right
- * after it has checked the size. `refusals` are the errors that count as closed.
+ * Waits until every partition refuses a probe record. A broker reports a setting before its logs apply it, so only a
+ * refused write proves that a partition is closed. The probe must not reach the topic's readers. So it has a producer's
+ * id without a sequence number, which a broker refuses right after it has checked the size. `refusals` are the errors
+ * that count as closed.
  */
 export function proveLimit(at: AtPlace, refusals: readonly string[]): Promise<void> {
   const { client } = at;
@@ -108,7 +123,8 @@ export function proveLimit(at: AtPlace, refusals: readonly string[]): Promise<vo
   ];
   return untilApplied(`the size limit that closes ${topic}`, async () => {
     const partitions = await client.partitionsOf(topic);
-    // An ACL refuses the probe before its size is checked, so each leader has to show the settings too.
+    // If an ACL denies the probe, the broker never checks the probe's size. So also verify that each leader reports the
+    // size limit.
     const limits = await Promise.all(leadersOf(partitions).map((leader) => readLimit(at, leader)));
     if (!limits.every(({ isSet }) => isSet)) return false;
     const batches = partitions.map((partition) => ({ ...partition, records }));

@@ -8,7 +8,10 @@ import { resentGroup, resentTopic } from '../client/records.ts';
 import { logOf } from '../topic-log.ts';
 import { readLetters } from './read.ts';
 
-/** Letters that cannot be read give no warning, because they must not prevent the move. */
+/**
+ * Warns of each consumer group whose dead letters would stay behind. A failure to read them is ignored, because it must
+ * not prevent the move.
+ */
 export async function warningsOfLetters(at: AtPlace): Promise<string[]> {
   const { topic, group: cluster } = at.place;
   const warnings = at.facts.declaredGroups.map(async (group) => {
@@ -20,7 +23,10 @@ export async function warningsOfLetters(at: AtPlace): Promise<string[]> {
   return (await Promise.all(warnings)).flat();
 }
 
-/** Records beyond the reach of `fetches` may be of this topic, so they count too. */
+/**
+ * Whether the group has unread resent messages of this topic. At most `fetches` fetches are made. If unread records
+ * remain after those, the answer is yes, because they may belong to this topic.
+ */
 async function hasUnreadCopies(
   { client, place }: AtPlace,
   consumerGroup: string,
@@ -52,7 +58,7 @@ export async function groupsWithUnreadCopies(
   const unfinished: string[] = [];
   for (const group of groups) {
     const partitions = topics.get(resentTopic(group));
-    // The nodes cannot have written to such a topic.
+    // The nodes cannot have resent anything through a topic that does not exist, or that they may not access.
     if (isKafkaError(partitions, 'UNKNOWN_TOPIC_OR_PARTITION', 'TOPIC_AUTHORIZATION_FAILED')) continue;
     if (await hasUnreadCopies(at, group, orThrow(orThrow(partitions)[0]), fetches)) unfinished.push(group);
   }

@@ -1,4 +1,7 @@
-/** A consumer group has one topic of dead letters for all its topics. A letter's id is `CLUSTER:TIME-OFFSET`. */
+/**
+ * Reads a consumer group's dead-letter topic, which holds the dead letters of all topics that the group reads. A dead
+ * letter's id is `CLUSTER:TIME-OFFSET`.
+ */
 import { type Result, refused } from '../../../core/primitives/refusal.ts';
 import type { ExternalCluster } from '../../../core/state/state.ts';
 import { countFrom, nextOutside, type Ranges } from '../../../core/topics/messages/offset-ranges.ts';
@@ -17,7 +20,7 @@ export type StoredLetter = Letter & {
 
 export const offsetOf = (id: string): number => Number(id.slice(id.lastIndexOf('-') + 1));
 
-/** The offsets of the letters that were resent or dropped. `topicId` is that of the dead-letter topic. */
+/** The offsets of the dead letters that were resent or dropped. `topicId` is Kafka's id of the dead-letter topic. */
 export const settledOffsets = (external: ExternalCluster, consumerGroup: string, topicId: string): Ranges =>
   external.settledLetters?.find((one) => one.consumerGroup === consumerGroup && one.topicId === topicId)
     ?.ranges ?? [];
@@ -55,9 +58,12 @@ export async function openLetterLog({ client, external, place }: AtPlace, consum
     end,
     settled,
     offsetsAt: log.offsetsAt,
-    /** One fetch. It leaves out the letters of other topics. */
+    /** Makes one fetch from the given offset, and leaves out the dead letters of other topics. */
     read,
-    /** Finds a letter that is not settled. Letters that are asked for in the order of their offsets share their fetches. */
+    /**
+     * Finds a dead letter that is neither resent nor dropped. The last fetch is cached, so looking letters up in the
+     * order of their offsets saves fetches.
+     */
     async find(id: string): Promise<StoredLetter | undefined> {
       if (!lastRead.some((letter) => letter.id === id)) lastRead = (await read(offsetOf(id))).letters;
       return lastRead.find((letter) => letter.id === id && !letter.isSettled);

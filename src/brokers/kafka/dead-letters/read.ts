@@ -43,7 +43,10 @@ function shownLetter(letter: StoredLetter, shownBytes: number): DeadLetter {
   };
 }
 
-/** `stoppedAt` is the offset to go on from if the fetches did not suffice. `total` includes the letters of other topics. */
+/**
+ * Reads up to `count` dead letters. If the limit on fetches is reached first, `stoppedAt` is the offset from which to
+ * continue. `total` also counts the group's dead letters of other topics.
+ */
 export async function readLetters(
   at: AtPlace,
   consumerGroup: string,
@@ -62,7 +65,7 @@ export async function readLetters(
   return { letters, total: countUnsettled(settled, oldest, end), stoppedAt: wantsMore() ? offset : null };
 }
 
-/** Cluster by cluster, each oldest first. */
+/** Lists one page of dead letters, sorted by Kafka cluster, and within a cluster oldest first. */
 export async function listLetters(
   at: At,
   of: Subscription,

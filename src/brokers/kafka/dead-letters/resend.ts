@@ -1,4 +1,7 @@
-/** Delivers a message again to one consumer group, through a topic that only this group's members with the SDK read. */
+/**
+ * Delivers a message again to one consumer group. The copy is written to a separate topic of that group, which only the
+ * members that use the SDK read.
+ */
 
 import { counted } from '../../../core/primitives/figure-text.ts';
 import { sum } from '../../../core/primitives/lists.ts';
@@ -18,7 +21,10 @@ import { openLog } from '../topic-log.ts';
 import { createResentTopic } from '../topics.ts';
 import { refuseUndeclared } from './letter-log.ts';
 
-/** Refuses unless a member would get the copies. The SDK is a member of `resentGroup` only while it can read them. */
+/**
+ * Refuses unless a member of the group would receive a resent message. An SDK consumer is a member of `resentGroup`
+ * only while it can read resent messages, so any member there is proof enough.
+ */
 export async function checkResendable(at: AtPlace, consumerGroup: string): Promise<Result<null>> {
   const { client, place, facts } = at;
   if (facts.isLeaving)
@@ -26,7 +32,8 @@ export async function checkResendable(at: AtPlace, consumerGroup: string): Promi
       'invalidRequest',
       `Topic ${place.topic} is moving away from ${place.group}, and the move could end before a member reads the copy. Nothing was sent. Abort the move first, or send the message to the topic again.`,
     );
-  // Provisioning goes on without this topic, so this is where an operator learns why it is missing.
+  // Provisioning ignores a failure to create the topic for resent messages. Trying again here shows the operator the
+  // cause.
   await createResentTopic(at, consumerGroup);
   const readers = resentGroup(consumerGroup, place.topic);
   const groups = await readGroups(client, [consumerGroup, readers]);
@@ -65,7 +72,7 @@ export async function writeCopies(
   await untilApplied(`the higher max.message.bytes of ${topic}`, isWritten);
 }
 
-/** Null if the topic has no message at this offset. */
+/** Reads the message at this offset, or returns null if the partition has none there. */
 export async function readOriginal(
   { client, place }: AtPlace,
   queue: number,
@@ -99,7 +106,10 @@ export async function resendMessage(
   );
 }
 
-/** A denied write has stored nothing. After another failure, Kafka may have stored the batch all the same. */
+/**
+ * Builds the refusal for a failed resend. A write that an ACL denied has stored nothing, but after any other failure
+ * Kafka may have stored the batch.
+ */
 export function refuseFailedWrite(error: unknown, resentBefore: number): Result<never> {
   if (resentBefore === 0 && isKafkaError(error, 'TOPIC_AUTHORIZATION_FAILED'))
     return refused('brokerRefused', `${causeOf(error)} Nothing was sent.`);

@@ -21,17 +21,20 @@ type Order = {
   readonly ids: readonly string[];
 };
 
-/** The part of an order at one cluster. Its `ids` are in the order of their offsets. */
+/** The part of a request that concerns one Kafka cluster. Its `ids` are sorted by offset. */
 type Settling = Order & { readonly here: AtPlace; readonly log: LetterLog };
 
-/** For a resend, the message of a letter that was cut comes from its topic. */
+/**
+ * Returns the message of a dead letter. To resend a truncated letter, the whole message is read from the original
+ * topic.
+ */
 async function messageOf({ of, action, here, log }: Settling, id: string): Promise<Result<Original>> {
   const letter = await log.find(id);
   if (letter === undefined) return refuseUnknownLetter(of, id);
   if (letter.cutFromBytes === null || action === 'drop') return accepted(letter.original);
   const { queue, offset, bornWallMs } = letter.original;
   const whole = offset === null ? null : await readOriginal(here, queue, offset);
-  // A topic that was created again has another record at that offset.
+  // Compare the timestamps, because a topic that was deleted and created again has another record at that offset.
   return whole?.bornWallMs === bornWallMs
     ? accepted(whole)
     : refused(
@@ -51,7 +54,10 @@ const noteSettled = ({ node, of, here, log }: Settling, ids: readonly string[]):
     former: log.settled,
   });
 
-/** Reads the letters again batch by batch, because those of one request can have hundreds of megabytes. */
+/**
+ * Reads the dead letters a second time, batch by batch. They are not kept from the first reading, because the letters
+ * of one request can take hundreds of megabytes.
+ */
 async function* batchesOf(settling: Settling): AsyncGenerator<Original[]> {
   let batch: Original[] = [];
   let bytes = 0;
@@ -95,7 +101,10 @@ async function resend(settling: Settling): Promise<Result<unknown>> {
       );
 }
 
-/** Finds all letters before it changes any. */
+/**
+ * Resends or drops the dead letters at one cluster. It first checks that all of them exist, so an unknown id changes
+ * nothing.
+ */
 async function settleAt(here: AtPlace, order: Order): Promise<Result<unknown>> {
   const { consumerGroup, topic } = order.of;
   if (here.facts.featureLevel < KAFKA_SETTLING_LEVEL)

@@ -10,7 +10,10 @@ import { compareSettings } from './settings.ts';
 
 const runtimeSchema = z.object({ table: tableOf(z.string()) });
 
-/** Words one figure of a broker's runtime information, or gives null if the broker's release lacks it. */
+/**
+ * Formats one figure of a broker's runtime information, or gives null if the broker's release does not report the
+ * figure.
+ */
 type Figure = (table: ReadonlyMap<string, string>) => string | null;
 
 const text =

@@ -19,8 +19,9 @@ const UNREPORTED =
 const subscriptionSchema = z.object({ subString: z.string() }).catch({ subString: '*' });
 
 /**
- * The members' own reports, by client id. They come from the samples, because the request for one can block a consumer, and only
- * the sampler knows when it is safe. Any set of the cluster may have a member's report.
+ * Returns the reports in which the members describe their own subscriptions, by client id. They are taken from the
+ * samples, because asking for a report can block a consumer, and only the sampler knows when asking is safe. The sample
+ * of any broker set in the cluster may have a member's report.
  */
 async function sampledReports(
   { node }: BrokerHost,
@@ -44,7 +45,8 @@ export async function consumerDetails(
   earlier: SampleOrder['earlier'],
 ): Promise<Result<ConsumerDetails>> {
   const { broker, place } = at;
-  // In this order, traffic in between cannot make an offset seem to be beyond the end.
+  // Read the committed offsets before the queues' ends, so that concurrent traffic cannot make an offset seem to be
+  // beyond the end.
   const stored = await readOffsets(broker);
   if (!stored.ok) return stored;
   const extents = await readExtents(broker, place.topic);

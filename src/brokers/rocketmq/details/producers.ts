@@ -1,4 +1,7 @@
-/** Finds a topic's stock producers at one master, by the connections that brought its newest messages. */
+/**
+ * Finds the producers that write to a topic at one master with RocketMQ's own clients. It matches the sender addresses
+ * of the newest messages with the broker's connections.
+ */
 import { sortedBy } from '../../../core/primitives/lists.ts';
 import { accepted, type Result } from '../../../core/primitives/refusal.ts';
 import {
@@ -23,7 +26,7 @@ const NOTES = [
   'Producer groups that share a connection cannot be told apart. A producer that has disconnected, or is behind a proxy, has only a host.',
 ];
 
-/** From the queues that were written last, the oldest message first. */
+/** Reads the last messages of the most recently written queues, and returns them sorted by store time. */
 async function newestMessages(broker: AdminConnection, topic: string): Promise<Result<StoredMessage[]>> {
   const extents = await readExtents(broker, topic);
   if (!extents.ok) return extents;

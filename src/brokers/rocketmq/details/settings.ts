@@ -1,12 +1,16 @@
 /**
- * Compares the settings of a set's brokers, and withholds their secrets. A broker answers with every line of its file, also those
- * of plug-ins that pollux does not know. So a text is shown only if its setting is known to be harmless.
+ * Compares the settings of a set's brokers, and withholds their secrets. A broker answers with every line of its file,
+ * also those of plug-ins that pollux does not know. So a text value is shown only if its setting is known to be
+ * harmless.
  */
 import { type BrokerDetails, WITHHELD } from '../../../core/topics/details.ts';
 
 const namesIn = (text: string): ReadonlySet<string> => new Set(text.split(/\s+/));
 
-/** These identify a broker or its place on its host, so they usually differ within a set. None is a secret. */
+/**
+ * These settings identify a broker, or its ports and paths on its host, so they usually differ within a set. None is a
+ * secret.
+ */
 const PER_BROKER =
   namesIn(`bindAddress brokerConfigPath brokerIP1 brokerIP2 brokerId brokerRole dLegerSelfId haListenPort
   haMasterAddress listenPort metricsPromExporterHost rocketmqHome authConfigPath readOnlyCommitLogStorePaths storePathBrokerIdentity
@@ -19,7 +23,7 @@ const HARMLESS_TEXTS = namesIn(`authenticationMetadataProvider authenticationPro
   messageDelayLevel messageStorePlugIn metricsExporterType msgTraceTopicName namesrvAddr preferredLeaderId regionId
   rocksdbCompressionType storeType tieredStorageLevel timerCheckMetricsWhen`);
 
-/** A password may consist of digits. */
+/** A setting with such a name is withheld even if its value is a number, because a password may consist of digits. */
 const SECRET_NAME = /secret|pass|pwd|token|credential|(key|keyid|pin|salt|user|auth)$/i;
 
 function isHarmless(name: string, value: string): boolean {
@@ -36,7 +40,10 @@ function parseSettings(text: string): ReadonlyMap<string, string> {
   return new Map(lines.map(([, name = '', value = '']) => [name, value.trim()]));
 }
 
-/** `texts` has each broker's answer, or null where there is none. Such a broker differs from no other. */
+/**
+ * Compares the brokers' settings. `texts` has each broker's answer, or null if the broker did not answer. A missing
+ * answer does not count as a difference.
+ */
 export function compareSettings(texts: readonly (string | null)[]): BrokerDetails['settings'] {
   const ofBrokers = texts.map((text) => (text === null ? null : parseSettings(text)));
   const answers = ofBrokers.filter((settings) => settings !== null);

@@ -1,4 +1,7 @@
-/** One request's connection to the master of a broker set, and what that master shows of how a consumer group reads. */
+/**
+ * Connects to the master of a broker set for one request, and finds out there whether a consumer group reads by push or
+ * by POP.
+ */
 import { accepted, type Result } from '../../../core/primitives/refusal.ts';
 import { popRetryTopics, RETRY_PREFIX } from '../../../core/state/rocketmq/topic-queries.ts';
 import type { TopicPlace } from '../../../core/state/topic-view.ts';
@@ -36,8 +39,9 @@ export async function atSet<Value>(
 export type Reading = 'push' | 'pop' | 'orderlyPop' | 'pushOrPop' | 'unknown';
 
 /**
- * A broker does not list the clients of a separate proxy as members. So a POP consumer is known only by an offset in its
- * retry topic, or because the tier has prepared it for the SDK.
+ * Finds out whether a consumer group reads by push or by POP. A broker does not list the clients of a separate proxy as
+ * members. So a POP consumer is known only by an offset in its retry topic, or because the tier has prepared its group
+ * for the SDK.
  */
 export async function readingOf(
   { broker, place, facts, tables }: AtSet,

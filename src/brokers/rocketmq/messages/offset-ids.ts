@@ -7,13 +7,19 @@ import type { Located } from '../../search-step.ts';
 import { connectorOf } from '../requests.ts';
 import { uniqueKeyOf } from '../stored-messages.ts';
 
-/** Retries, delayed messages and open transactions are stored in topics of the broker, and name their own. */
+/**
+ * Returns the topic to which a message was sent. Retries, delayed messages and open transactions are stored in the
+ * broker's system topics, and have their original topic in a property.
+ */
 const topicOf = ({ topic, properties }: StoredMessage): string =>
   /^(%RETRY%|%DLQ%|SCHEDULE_TOPIC_|rmq_sys_)/i.test(topic)
     ? (properties.get('RETRY_TOPIC') ?? properties.get('REAL_TOPIC') ?? topic)
     : topic;
 
-/** The id only selects a broker set. All its brokers have the same positions, so the current master is asked. */
+/**
+ * The address in the id only selects a broker set. All brokers of a set have the same commit log offsets, so the
+ * current master is asked.
+ */
 export async function locateOffsetId(
   { node, brokers }: BrokerHost,
   text: string,
@@ -24,11 +30,12 @@ export async function locateOffsetId(
   const set = await node.setBrokers(name);
   if (!set.ok) return set;
   const stored = await connectorOf(brokers, set.value.cluster)(set.value.masterAddress, (master) =>
-    // The topic only serves the broker's ACL. Every broker has one with the name of its set.
+    // The broker uses `topic` only for its ACL check. Every broker has a topic that is named after its broker set.
     master.ask({ code: ADMIN_REQUEST.viewMessage, fields: { topic: name, offset: id.commitLogOffset } }),
   );
   if (!stored.ok && stored.refusal.code !== 'brokerRefused') return stored;
-  // After a failover that cut the message off, its position holds one that another broker stored.
+  // Compare the address too. If a failover truncated the message, the same offset now holds a message that another
+  // broker stored.
   const message = (stored.ok ? decodeStored(stored.value) : []).find(
     (one) => one.storeAddress === id.storeAddress && one.commitLogOffset === id.commitLogOffset,
   );

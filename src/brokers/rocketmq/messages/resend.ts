@@ -37,14 +37,16 @@ async function popRetryTopic(at: AtSet, consumerGroup: string): Promise<Result<s
   ]);
   if (!config.ok) return config;
   if (!tables.ok) return tables;
-  // Brokers refuse a send to the second spelling, because of its plus sign.
+  // The copy has to go to the V1 retry topic, because brokers refuse a send to the V2 name, which contains a plus sign.
+  // So check that the brokers still read the V1 topic.
   const lines = new Set(config.value.toString().split('\n'));
   if (lines.has('enableRetryTopicV2=true') && lines.has('retrieveMessageFromPopRetryTopicV1=false'))
     return refuseGroup(
       `${consumerGroup} reads by POP, and would get the copy only if the brokers of ${place.group} had retrieveMessageFromPopRetryTopicV1=true.`,
     );
   const [topic] = popRetryTopics(consumerGroup, place.topic);
-  // The broker takes all that follows the prefix for the name of a group, and refuses the send unless that group exists.
+  // The broker treats everything after `%RETRY%` as the name of a consumer group, and refuses the send unless that
+  // group exists.
   const name = topic.slice(RETRY_PREFIX.length);
   const { groups, offsets } = tables.value;
   const oneQueue = {
@@ -58,7 +60,8 @@ async function popRetryTopic(at: AtSet, consumerGroup: string): Promise<Result<s
   const firstOffset = { topic, consumerGroup, queueId: 0, commitOffset: 0 };
   for (const request of [
     ...(groups.has(name) ? [] : [updateGroup(name, undefined)]),
-    // The broker does the same for its own first retry. Without the offset, no backlog would count the copy.
+    // Create the retry topic and commit offset 0, as the broker does before its own first retry. Without the offset,
+    // the copy would not count in any backlog.
     ...(offsets.has(`${topic}@${consumerGroup}`)
       ? []
       : [updateTopic(topic, oneQueue), { code: ADMIN_REQUEST.updateConsumerOffset, fields: firstOffset }]),
@@ -69,7 +72,10 @@ async function popRetryTopic(at: AtSet, consumerGroup: string): Promise<Result<s
   return accepted(topic);
 }
 
-/** The retry topic from which the group would get a copy. Refuses if there is none, or if the broker does not show which. */
+/**
+ * Returns the retry topic from which the group would receive a resent message. Refuses if the group reads no retry
+ * topic, or if the broker does not show which one it reads.
+ */
 export async function retryTopicOf(at: AtSet, consumerGroup: string): Promise<Result<string>> {
   const { broker, place } = at;
   const reading = await readingOf(at, consumerGroup);
@@ -89,7 +95,8 @@ export async function retryTopicOf(at: AtSet, consumerGroup: string): Promise<Re
         `${consumerGroup} has read as a push consumer, but may read by POP now. If it is a push consumer, start a member first. Otherwise delete ${pushTopic} with \`mqadmin deleteTopic\`.`,
       );
     case 'unknown': {
-      // A push consumer creates its retry topic when it starts, but so does any group's first dead letter.
+      // A push consumer's retry topic is created when the consumer starts, but also with any group's first dead letter.
+      // So the topic proves a push consumer only if there is no dead-letter topic.
       const [retry, dead] = await Promise.all([
         readExtents(broker, pushTopic),
         readExtents(broker, DEAD_LETTER_PREFIX + consumerGroup),
@@ -103,7 +110,7 @@ export async function retryTopicOf(at: AtSet, consumerGroup: string): Promise<Re
   }
 }
 
-/** Writes a copy into `retryTopic`. Consumers get it under the name of the place's topic. */
+/** Writes a copy of the message into `retryTopic`. Consumers receive it under the name of its original topic. */
 export async function sendAgain(
   { broker, place }: AtSet,
   message: StoredMessage,
@@ -113,7 +120,7 @@ export async function sendAgain(
   const kept = [...message.properties].filter(([name]) => !NOT_RESENT.test(name));
   const storeId = await broker.readText('msgId', /^[\dA-F]{32,56}$/, {
     code: ADMIN_REQUEST.sendMessage,
-    // `../probe.ts` explains the short names. `j` counts the attempts so far.
+    // `../probe.ts` explains the one-letter field names. `j` counts the attempts so far.
     fields: {
       a: consumerGroup,
       b: retryTopic,
@@ -132,7 +139,7 @@ export async function sendAgain(
   });
   if (!storeId.ok) return storeId;
   // While a group holds locks on queues, RocketMQ 5 stores its retries as dead letters, and still answers with success.
-  // The id ends with the copy's offset in the commit log.
+  // So read the copy back to see where it went. The returned id ends with the copy's offset in the commit log.
   const fields = { topic: retryTopic, offset: Number.parseInt(storeId.value.slice(-16), 16) };
   const stored = await broker.ask({ code: ADMIN_REQUEST.viewMessage, fields });
   if (!stored.ok)

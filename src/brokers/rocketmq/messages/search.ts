@@ -58,7 +58,8 @@ async function lookInIndex(at: AtSet, { step, wanted }: Look, text: string): Pro
   const copies = aside
     .flatMap((found) => (found.ok ? found.value : []))
     .filter((one) => one.properties.get('REAL_TOPIC') === place.topic && !delivered.has(uniqueKeyOf(one)));
-  // The broker stores an open transaction again at each check, and a long delay at each turn of its timer.
+  // Keep one copy of each message. The broker stores an open transaction again at each check, and a message with a long
+  // delay at each turn of its timer wheel.
   const waiting = copies.filter(
     (one) => one === copies.find((first) => uniqueKeyOf(first) === uniqueKeyOf(one)),
   );
@@ -83,7 +84,10 @@ async function lookInIndex(at: AtSet, { step, wanted }: Look, text: string): Pro
   return lives.ok ? accepted({ lives: lives.value, notes, at: null }) : lives;
 }
 
-/** What the index has found is left out, so that no message is told twice. `notes` gets what could not be compared. */
+/**
+ * Whether a scanned message matches. Messages that the index lookup finds are left out, so that none is listed twice.
+ * If a body cannot be searched, a note is added to `notes`.
+ */
 function isWantedInQueue(wanted: Wanted, message: StoredMessage, notes: Set<string>): boolean {
   if (wanted === null) return true;
   const bodyIncludes = (text: string): boolean => {
@@ -100,7 +104,7 @@ function isWantedInQueue(wanted: Wanted, message: StoredMessage, notes: Set<stri
   );
 }
 
-/** Reads on in the queues until something is found, or for a part of a request's time. */
+/** Scans one queue from the cursor on, until `limit` messages are found or half of the request's time is used. */
 async function lookInQueues(
   at: AtSet,
   pace: SearchPace,
@@ -123,7 +127,8 @@ async function lookInQueues(
   });
   if (!start.ok) return start;
   const networkMs = 2 * (pace.nowMs() - askedMs);
-  // RocketMQ 4 answers with the nearest message, which may be the one after the wanted one.
+  // Begin one message earlier, because RocketMQ 4 returns the offset that is nearest in time, which may be the one
+  // after the wanted message.
   let offset = Math.max(minOffset, next === '' ? start.value - 1 : Number.parseInt(next, 10));
   const found: StoredMessage[] = [];
   const notes = new Set<string>();

@@ -1,4 +1,7 @@
-/** Sends to a master, and reads the ends of its queues. Neither needs a proxy or a consumer group. */
+/**
+ * Sends messages to a RocketMQ master, and reads the newest messages of its queues. Neither needs a proxy or a consumer
+ * group.
+ */
 import { accepted, type Result, refused } from '../../../core/primitives/refusal.ts';
 import type { TopicPlace } from '../../../core/state/topic-view.ts';
 import { ADMIN_REQUEST } from '../../../rocketmq/wire/codes.ts';
@@ -17,7 +20,10 @@ import { readExtents } from '../requests.ts';
 import { contentOf, idOf, readQueue } from '../stored-messages.ts';
 import { type AtSet, atSet } from './at-set.ts';
 
-/** Each RocketMQ client maps keys to queues in its own way, so a key's order holds only among the nodes' own sends. */
+/**
+ * Each RocketMQ client maps keys to queues in its own way, so messages with one key stay in order only among those that
+ * pollux's nodes send.
+ */
 export async function send(
   host: BrokerHost,
   places: readonly TopicPlace[],
@@ -38,7 +44,7 @@ export async function send(
       const all = new Map(
         Object.entries({ ...properties, ...(key && { KEYS: key }), UNIQ_KEY: id, WAIT: 'true' }),
       );
-      // `../probe.ts` explains the short names.
+      // `../probe.ts` explains the one-letter field names.
       const fields = {
         a: 'pollux-send',
         b: topic,

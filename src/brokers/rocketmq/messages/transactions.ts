@@ -1,6 +1,7 @@
 /**
- * Tells what became of a transaction that has no message in its topic. A broker keeps such a message in the half topic, and stores it
- * there again each time that it asks the producer. The end of a transaction is a record in the op topic, with the offset of one of those copies.
+ * Finds out what became of a transactional message that has not appeared in its topic. A broker keeps such a message in
+ * the half topic, and stores it there again each time that it asks the producer. The end of a transaction is a record
+ * in the op topic, with the offset of one of those copies.
  */
 import { SEARCH_LIMITS } from '../../../core/primitives/message-life.ts';
 import { accepted, type Result } from '../../../core/primitives/refusal.ts';
@@ -12,10 +13,16 @@ import type { AtSet } from './at-set.ts';
 
 export const HALF_TOPIC = 'RMQ_SYS_TRANS_HALF_TOPIC';
 const OP_TOPIC = 'RMQ_SYS_TRANS_OP_HALF_TOPIC';
-/** The broker's own group. Its offset passes a copy once the transaction has ended, or has a newer copy. */
+/**
+ * The key of the offsets of the broker's transaction checker. Its offset moves past a half message once the transaction
+ * has ended, or the message has been stored again.
+ */
 const CHECKER = `${HALF_TOPIC}@CID_RMQ_SYS_TRANS`;
 
-/** Clients of 0.2.0 refuse a `fate` that they do not know, so each of these has the nearest one. */
+/**
+ * Clients of pollux 0.2.0 reject a `fate` that they do not know, so each state of a transaction uses the closest
+ * existing value.
+ */
 const FATES = {
   open: {
     fate: 'delayed',
@@ -46,7 +53,8 @@ async function copiesIn(
 }
 
 async function fateUnlessCommitted(at: AtSet, half: StoredMessage): Promise<Result<Fate>> {
-  // The offset is read first, so that a check in between cannot hide the newest copy.
+  // Read the checker's offset before the half messages. In the other order, a transaction check in between could add a
+  // copy that is missed here.
   const tables = await at.tables();
   if (!tables.ok) return tables;
   const copies = await copiesIn(at, HALF_TOPIC, half);
@@ -73,7 +81,10 @@ async function fateUnlessCommitted(at: AtSet, half: StoredMessage): Promise<Resu
   return accepted(start.value + count < end.value ? FATES.undetermined : FATES.open);
 }
 
-/** Null if the transaction is committed. The op topic does not tell a commit from a rollback, so the topic itself is asked last. */
+/**
+ * Returns the state of a transaction, or null if it is committed. The op topic does not distinguish a commit from a
+ * rollback, so the last step looks for the message in its real topic.
+ */
 export async function transactionFate(at: AtSet, half: StoredMessage): Promise<Result<Fate | null>> {
   const fate = await fateUnlessCommitted(at, half);
   const committed = await copiesIn(at, at.place.topic, half);

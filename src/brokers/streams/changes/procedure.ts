@@ -76,7 +76,7 @@ export class StreamsProcedure implements Procedure {
     const known = await opening;
     if (known?.ok && known.value.isOpen()) return known;
     if (known?.ok) known.value.close();
-    // Another round may have begun to replace it meanwhile.
+    // Another round may have begun to reopen the connection while this one was waiting.
     const newer = this.#sessions.get(key);
     const reopening = newer !== undefined && newer !== opening ? newer : this.#open(key);
     this.#sessions.set(key, reopening);

@@ -1,4 +1,7 @@
-/** Streams as one side of a move to or from another kind of broker, and the fence that stops a topic's writes. */
+/**
+ * Works on a topic's Streams when the topic moves to or from another kind of broker. It also sets the route fence,
+ * which stops the SDK's writes to a topic.
+ */
 import { z } from 'zod';
 import { must } from '../../../core/primitives/assert.ts';
 import { commandFor } from '../../../core/primitives/command-line.ts';
@@ -39,7 +42,10 @@ async function hasDelayed(session: MasterSession, { cluster, name }: Topic): Pro
   return accepted(false);
 }
 
-/** A consumer group that the topic's declarations do not name would be left behind. */
+/**
+ * Refuses if a consumer group reads the Streams without being declared with the topic, because the move would leave
+ * that group behind.
+ */
 function checkDeclared({ cluster, topic, readers }: Side, masters: readonly Master[]): Result<null> {
   const name = consumerGroupsOn(masters.flatMap(({ streams }) => streams)).find(
     (one) => !readers.includes(one),
@@ -52,7 +58,10 @@ function checkDeclared({ cluster, topic, readers }: Side, masters: readonly Mast
   );
 }
 
-/** The topic with only this side's queues. The route carries the order between the sides, so no cut is kept beside the Streams. */
+/**
+ * Returns the topic with only this side's queues. In a move, the route tells each consumer group when it may read the
+ * new side, so no cut (the position between old and new messages) is stored in Redis.
+ */
 const topicOf = ({ cluster, topic, queues }: Side): Topic => ({
   ...placeholderTopic(clusterName(cluster), topicName(topic)),
   queues,
@@ -85,7 +94,7 @@ async function atMasters<Value>(
   }
 }
 
-/** Producers and consumers create Streams themselves, so only a move has work to do. */
+/** Producers and consumers create Streams themselves, so there is nothing to provision unless the topic is moving. */
 export async function provision(host: BrokerHost, side: Side): Promise<Result<unknown>> {
   const { change, queues, readers } = side;
   if (change === undefined) return accepted(null);
@@ -100,7 +109,10 @@ export async function provision(host: BrokerHost, side: Side): Promise<Result<un
   );
 }
 
-/** The route fence refuses only the SDK's outdated routes, so it stays when the topic is reopened. */
+/**
+ * Closes the topic by setting the route fence. Reopening needs no work, because the fence refuses only SDK producers
+ * whose route is older than the closing.
+ */
 export async function setWritable(
   host: BrokerHost,
   side: Side,
@@ -129,7 +141,8 @@ export const remainder = (host: BrokerHost, side: Side): Promise<Result<Remainde
     return accepted({
       unfinished: survey.value.queues.flatMap(({ unfinished }) => unfinished),
       obstacles: [...obstaclesOf(topic, survey.value), ...ofDelays],
-      // Without order, a producer trusts its route for some seconds and does not check the fence.
+      // A producer of an unordered topic does not check the route fence, and trusts its cached route for some seconds.
+      // So late writes may still arrive.
       settleMs: side.isOrdered ? 0 : 2 * ROUTE_TRUSTED_MS,
       closeDelayMs: 0,
     });

@@ -39,7 +39,8 @@ export async function send(
     if (!written.ok) return refuseUnconfirmed(written.refusal.message);
     if (!(await session.isConfirmed()))
       return refuseUnconfirmed(`Too few slaves of ${group} have confirmed them.`);
-    // WAIT counts any slave. Unlike a producer's, this connection outlives the sync set whose rule it has applied.
+    // Check that the epoch and the sync set are unchanged. WAIT counts any slave, and unlike a producer's connection,
+    // this one is not closed when the sync set changes.
     const now = await node.streamsTask(key, []);
     const termsOf = (one?: BrokerGroup): string => JSON.stringify(one && [one.epoch, writeTermsOf(one)]);
     return now.ok && termsOf(now.value.state.groups.get(key)) === termsOf(session.group)

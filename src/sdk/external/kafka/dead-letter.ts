@@ -1,4 +1,7 @@
-/** Stores a dead letter. No size may prevent that, because its partition's offset stays until the letter is stored. */
+/**
+ * Stores a dead letter on Kafka. This has to work for a message of any size, because the partition's committed offset
+ * cannot advance until the letter is stored.
+ */
 import { isKafkaError, type KafkaClient, orThrow } from '../../../brokers/kafka/client/kafka-client.ts';
 import { encodeLetter, type Failure, type Original } from '../../../brokers/kafka/client/letters.ts';
 import { produce } from '../../../brokers/kafka/client/partitions.ts';
@@ -7,7 +10,10 @@ import { KAFKA_LIMITS } from './settings.ts';
 
 type WriteSettings = Parameters<typeof produce>[2];
 
-/** The letter names the original's offset, from which a resend takes the whole record. */
+/**
+ * Builds a truncated dead letter. It keeps the original's offset, so that a resend can read the whole record from the
+ * topic.
+ */
 function cutLetter(original: Original, { reason, attempts }: Failure): KafkaRecord {
   const { cutLetterBytes: kept } = KAFKA_LIMITS;
   const { key, value } = original.record;
@@ -30,7 +36,7 @@ export async function storeDeadLetter(
   original: Original,
   failure: Failure,
 ): Promise<void> {
-  // The nodes read only the first partition, also of an adopted topic that has more.
+  // Always write to the first partition. The nodes read no other, even if an adopted dead-letter topic has several.
   const partition = orThrow((await client.partitionsOf(deadLetterTopic(consumerGroup)))[0]);
   const write = async (record: KafkaRecord, how: WriteSettings) =>
     (await produce(client, [{ ...partition, records: [record] }], how))[0];
@@ -38,7 +44,8 @@ export async function storeDeadLetter(
     isKafkaError(outcome, 'MESSAGE_TOO_LARGE', 'RECORD_LIST_TOO_LARGE');
   const letter = encodeLetter(original, failure);
   let outcome = bytesOf(letter) > KAFKA_LIMITS.plainLetterBytes ? null : await write(letter, settings);
-  // Kafka limits the size of the compressed batch, so the original may have passed a lower limit than its size.
+  // Try again with gzip. Kafka's size limit applies to the compressed batch, so the original may have fitted only
+  // because it was compressed.
   if (outcome === null || isTooLarge(outcome))
     outcome = await write(letter, { ...settings, compression: 'gzip' });
   if (isTooLarge(outcome)) outcome = await write(cutLetter(original, failure), settings);

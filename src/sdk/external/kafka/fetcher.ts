@@ -1,6 +1,7 @@
 /**
- * Reads the partitions that a member has in one generation. One fetch is under way at each leader, so a leader that is down
- * delays only its own partitions. Kafka keeps one offset for each partition, which must not pass a record that is not done.
+ * Reads the partitions that a member has in one generation. One fetch is under way at each leader, so a leader that is
+ * down delays only its own partitions. Kafka keeps one committed offset for each partition, which must never move past
+ * an unacknowledged record.
  */
 import type { Offsets } from '../../../brokers/kafka/client/coordinators.ts';
 import {
@@ -23,7 +24,7 @@ type Cursor = {
   next: number | null;
   /** The records that were fetched and not yet taken, newest first. */
   buffered: StoredRecord[];
-  /** The offsets that were taken and are not done, oldest first. */
+  /** The offsets of the records that were taken but are not acknowledged yet, oldest first. */
   pending: Set<number>;
   isFetching: boolean;
   failures: number;
@@ -46,7 +47,7 @@ type Listener = {
 export class Fetcher {
   readonly #client: KafkaClient;
   readonly #listener: Listener;
-  /** A partition that has had its turn moves to the end. */
+  /** The partitions in round-robin order: after a record is taken from a partition, its cursor moves to the end. */
   readonly #cursors: Set<Cursor>;
   #isStopped = false;
 
@@ -84,7 +85,10 @@ export class Fetcher {
     return [...this.#cursors].some(({ failures }) => failures > 0);
   }
 
-  /** Takes new metadata. If the topic was deleted and created again, the positions are void, and the fetcher stops. */
+  /**
+   * Updates the partitions' leaders from new metadata. If the topic was deleted and created again, the positions are
+   * void, and the fetcher stops.
+   */
   followLeaders(partitions: readonly Partition[]): void {
     for (const cursor of this.#cursors) {
       const place = partitions[cursor.place.partition];
@@ -96,7 +100,10 @@ export class Fetcher {
     }
   }
 
-  /** Takes from the partitions in turn, so that the handlers of an ordered topic have work in each. */
+  /**
+   * Takes up to `count` records from the partitions in turn, so that the handlers of an ordered topic can work on all
+   * partitions in parallel.
+   */
   take(count: number): Taken[] {
     const taken: Taken[] = [];
     // The loop also visits the cursors that it has moved to the end.
@@ -129,7 +136,10 @@ export class Fetcher {
     }
   }
 
-  /** An offset also passes the markers and aborted records behind the last message, so that they do not count as a backlog. */
+  /**
+   * Commits the offsets that have advanced. An offset also moves past the transaction markers and aborted records after
+   * the last message, so that they do not count as a backlog.
+   */
   async commitWith(commit: (offsets: Offsets) => Promise<void>): Promise<void> {
     const moved = [...this.#cursors].flatMap((cursor) => {
       const [offset = cursor.buffered.at(-1)?.offset ?? cursor.next] = cursor.pending;
@@ -169,7 +179,8 @@ export class Fetcher {
     const oldest = orThrow((await listOffsets(this.#client, [place], 'earliest'))[0]);
     cursor.next = oldest;
     if (next === null) return;
-    // The offsets of a log that has lost its end are given to new records.
+    // The log was truncated, and new records will reuse its offsets. So forget the pending offsets, which belong to the
+    // old records.
     if (next > oldest) cursor.pending = new Set();
     const partition = `partition ${place.partition} of topic ${place.topic}`;
     const gap =

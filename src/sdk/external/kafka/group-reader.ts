@@ -1,6 +1,7 @@
 /**
- * Reads one topic as a member of a Kafka consumer group. A consumer of several topics has one member for each. The reader
- * outlives failures of brokers, because a new member would cause a rebalance, and repeat what was not committed.
+ * Reads one topic as a member of a Kafka consumer group. A consumer of several topics has one member for each. The
+ * reader keeps its membership through failures of brokers, because joining as a new member would cause a rebalance, and
+ * deliver the uncommitted messages again.
  */
 import { committedOf } from '../../../brokers/kafka/client/coordinators.ts';
 import { isKafkaError, type KafkaClient, orThrow } from '../../../brokers/kafka/client/kafka-client.ts';
@@ -36,7 +37,10 @@ const isLasting = (library: KafkaLibrary, error: unknown): boolean =>
 export type ReaderListener = {
   /** Called when `take` may have records: after each fetch, and after each heartbeat. */
   onRecords(): void;
-  /** Called for a lasting error at once, and for another when it has recurred. The reader goes on trying. */
+  /**
+   * Called at once for an error that needs a person to fix it, and for any other error after several failures in a row.
+   * The reader keeps retrying in both cases.
+   */
   onFailure(error: unknown, isLasting: boolean): void;
   onGap(message: string): void;
   /** Resolves when the handlers that are running now have ended. */
@@ -52,10 +56,13 @@ export class GroupReader {
   readonly #membership: Membership;
   readonly #closing = new AbortController();
   #fetcher: Fetcher | null = null;
-  /** When the last request was sent by which the coordinator confirmed this member. */
+  /** The time at which the last successful heartbeat was sent. */
   #confirmedMs = 0;
 
-  /** The reader needs a client of its own, because its joins and fetches hold their connections. It closes the client. */
+  /**
+   * The reader needs a client of its own, because its joins and fetches block their connections. Closing the reader
+   * closes the client.
+   */
   constructor(client: KafkaClient, place: GroupAndTopic, listener: ReaderListener) {
     this.#client = client;
     this.#place = place;
@@ -115,7 +122,10 @@ export class GroupReader {
     }
   }
 
-  /** Running handlers finish first, so that the partition's next reader neither repeats nor overtakes them. */
+  /**
+   * Rejoins the group. Running handlers get time to finish first, so that a partition's next owner neither repeats
+   * their messages nor handles later ones before them.
+   */
   async #rebalance(): Promise<void> {
     const { topic, consumerGroup } = this.#place;
     if (this.#fetcher !== null) {
@@ -137,7 +147,10 @@ export class GroupReader {
     this.#fetcher.refill();
   }
 
-  /** Returns the step that follows moved leaders and added partitions. It has its own loop, so that it delays no heartbeat. */
+  /**
+   * Returns a function that refreshes the metadata, to notice new partition leaders and added partitions. It runs in
+   * its own loop, so that it delays no heartbeat.
+   */
   #metadataWatch(): () => Promise<void> {
     let readMs = performance.now();
     return async () => {

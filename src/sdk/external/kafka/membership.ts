@@ -18,7 +18,10 @@ import {
 import { KAFKA_LIMITS } from './settings.ts';
 
 const PROTOCOL_TYPE = 'consumer';
-/** `range` is the default of Java and librdkafka. The SDK of 0.2.0 offers only `roundrobin`, whose members accept ranges too. */
+/**
+ * The assignors that the member offers. `range` is the default of Java and librdkafka. `roundrobin` is listed because
+ * the SDK of 0.2.0 offers nothing else; such members accept a range assignment too.
+ */
 const ASSIGNORS = ['range', 'roundrobin'];
 
 /** Whether the error says that the member's generation is over. */
@@ -47,7 +50,7 @@ export class Membership {
     this.#topic = topic;
   }
 
-  /** Returns this member's partitions in the next generation. */
+  /** Joins the group, and returns the partitions that this member has in the new generation. */
   join(): Promise<readonly number[]> {
     const { library } = this.#client;
     const { sessionMs, joinMs } = KAFKA_LIMITS;
@@ -98,7 +101,10 @@ export class Membership {
       );
   }
 
-  /** The coordinator does not watch for added partitions. The group's leader does, for the topics of all members. */
+  /**
+   * Whether partitions were added since this member made the assignment. Kafka's coordinator does not watch for that,
+   * so the group's leader does, for the topics of all members.
+   */
   async hasUnassignedPartitions(): Promise<boolean> {
     const assigned = this.#assignedCounts;
     const counts = await this.#partitionCounts([...assigned.keys()]);
@@ -114,7 +120,7 @@ export class Membership {
     );
   }
 
-  /** Only the group's leader is told of the members. */
+  /** Computes the assignments of all members. `members` is empty unless this member is the group's leader. */
   async #assign(members: readonly joinGroupV7.JoinGroupResponseMember[]) {
     const { library } = this.#client;
     const subscriptions = new Map(
@@ -127,7 +133,10 @@ export class Membership {
     }));
   }
 
-  /** A member may subscribe to a topic that does not exist yet. */
+  /**
+   * Returns the number of partitions of each topic. A member may subscribe to a topic that does not exist yet, which
+   * counts as 0.
+   */
   async #partitionCounts(names: readonly string[]): Promise<Map<string, number>> {
     const topics = names.length === 0 ? [] : [...(await this.#client.metadata(names)).topics];
     return new Map(

@@ -1,9 +1,11 @@
 /**
- * Reads the messages that were resent to a consumer group, as a member of a separate Kafka group. In the group itself, a subscription
- * to their topic would fail every rebalance whose leader may not describe it, and that leader can be any stock consumer.
+ * Reads the messages that were resent to a consumer group, as a member of a separate Kafka group. If the consumer group
+ * itself subscribed to the topic of resent messages, a rebalance would fail whenever the group's leader lacks the right
+ * to describe that topic, and any stock consumer can become the leader.
  *
- * The reader is a member only while it can read, so the nodes see from the members whether a resend would arrive. It reports no
- * failure, because the consumer works without it: a refused resend tells the operator what is missing.
+ * The reader is a member only while it can read, so the nodes see from the separate group's members whether a resend
+ * would arrive. It reports no failure, because the consumer works without it: a refused resend tells the operator what
+ * is missing.
  */
 import { type KafkaClient, orThrow } from '../../../brokers/kafka/client/kafka-client.ts';
 import { decodeLetter, type Original } from '../../../brokers/kafka/client/letters.ts';
@@ -19,7 +21,10 @@ import { KAFKA_LIMITS } from './settings.ts';
 type Listener = Omit<ReaderListener, 'onFailure'>;
 type Resent = { readonly taken: Taken; readonly original: Original };
 
-/** Kafka lets a client join a group without any right to its topics, so only a fetch shows that. */
+/**
+ * Tests with a fetch whether this client may read the topic. Joining the group proves nothing, because Kafka allows
+ * that without any right on the topic.
+ */
 async function canRead(client: KafkaClient, topic: string): Promise<boolean> {
   try {
     const partition = orThrow((await client.partitionsOf(topic))[0]);
@@ -46,12 +51,15 @@ export class ResentReader {
     this.#listener = listener;
   }
 
-  /** Further calls do nothing. */
+  /** Starts the reader, unless it has been started already. */
   start(): void {
     this.#running ??= this.#run();
   }
 
-  /** Passes over the messages of the consumer group's other topics, which have readers of their own. */
+  /**
+   * Takes up to `count` resent messages. It skips those of the consumer group's other topics, which have readers of
+   * their own.
+   */
   take(count: number): Resent[] {
     const resent: Resent[] = [];
     while (resent.length < count) {

@@ -12,7 +12,10 @@ import { ResentReader } from './resent-reader.ts';
 import { KAFKA_LIMITS, settingsOf } from './settings.ts';
 
 class KafkaSource implements Source {
-  /** The handlers of an ordered topic need work in other partitions while one of them has a long run. */
+  /**
+   * How many messages are prefetched for each handler. On an ordered topic, this gives the handlers work from other
+   * partitions while many messages of one partition wait in line.
+   */
   readonly aheadPerHandler = 32;
   readonly #place: SourcePlace;
   readonly #reader: SourceReader;
@@ -39,7 +42,8 @@ class KafkaSource implements Source {
     this.#client = newClient();
     this.#resentReader = new ResentReader(newClient, place, listener);
     const onRecords = (): void => {
-      // The member has joined its own group by now, so the second reader's logins cannot delay that.
+      // The reader of resent messages starts only now that the member has joined its consumer group, so that the
+      // additional logins cannot delay the join.
       this.#resentReader.start();
       this.#wake();
     };

@@ -1,6 +1,6 @@
 /**
- * Writes one topic to Kafka with `acks=all`. One request is under way at each leader, and the sends that come meanwhile form
- * the next. A partition that fails delays no partition of another leader.
+ * Writes one topic to Kafka with `acks=all`. One request is in flight at each leader, and the sends that arrive
+ * meanwhile are batched into the next request. A failing partition does not delay the partitions of other leaders.
  */
 import { isKafkaError, KafkaClient, type Partition } from '../../../brokers/kafka/client/kafka-client.ts';
 import { causeOf, loadKafka } from '../../../brokers/kafka/client/library.ts';
@@ -24,7 +24,7 @@ type Waiting = {
   settle(attempt: ExternalAttempt): void;
 };
 
-/** The sends of one partition. `failedMs` is the time of its last failure. */
+/** The sends that wait for one partition. `failedMs` is the time at which a write to the partition last failed. */
 type Backlog = { place: Partition; readonly waiting: Waiting[]; isSending: boolean; failedMs: number };
 
 /** The errors after which nothing of a batch is stored. `NOT_LEADER_OR_FOLLOWER` is not one: it can follow a stored write. */
@@ -76,7 +76,7 @@ export class KafkaWriter implements Writer {
     });
   }
 
-  /** The sends that were accepted are still written. */
+  /** Closes the client once the sends that were already accepted have been written. */
   close(): void {
     this.#isClosed = true;
     this.#sendNext();
@@ -137,7 +137,8 @@ export class KafkaWriter implements Writer {
       const sends = takeBatch(backlog.waiting, KAFKA_LIMITS.batchBytes / led.length);
       return { ...backlog.place, backlog, sends, records: sends.map(({ record }) => record) };
     });
-    // Connecting first tells a write that was never sent from one whose outcome is unknown.
+    // Connect before sending, so that a write that was never sent can be distinguished from a write whose outcome is
+    // unknown.
     const unreached =
       leader === null
         ? null
@@ -157,7 +158,9 @@ export class KafkaWriter implements Writer {
     this.#sendNext();
   }
 
-  /** The partition's later sends fail too, or they would overtake these. */
+  /**
+   * Fails these sends, and also all that wait for the same partition, which would otherwise be written out of order.
+   */
   #fail(backlog: Backlog, sends: readonly Waiting[], failure: ExternalAttempt): void {
     backlog.failedMs = performance.now();
     this.#metadataMs = Number.NEGATIVE_INFINITY;

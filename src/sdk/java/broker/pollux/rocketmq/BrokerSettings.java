@@ -20,7 +20,10 @@ import org.apache.rocketmq.remoting.netty.NettyClientConfig;
 import org.apache.rocketmq.remoting.netty.NettyRemotingClient;
 import org.apache.rocketmq.remoting.protocol.RemotingSerializable;
 
-/** A broker tells its hooks nothing. So this reads the broker's file and command line again, and the hook needs no setting. */
+/**
+ * Reads the broker's configuration file and command line. A broker passes no settings to its hooks, and this way the
+ * hook needs no configuration of its own.
+ */
 final class BrokerSettings {
   private static final Pattern NAME_SERVER_OPTION = Pattern.compile(" (?:-n|--namesrvAddr)[ =](\\S+)");
   private static final String DEFAULT_PORT = "10911";

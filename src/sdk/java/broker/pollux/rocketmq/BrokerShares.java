@@ -9,15 +9,22 @@ import org.apache.rocketmq.remoting.RemotingClient;
 import pollux.rocketmq.ShareRequest.Share;
 
 /**
- * A broker's shares of the rate limits of its topics. The tier's answer names all those topics, and bounds their number. The broker
- * competes with clients for a limit only while it counts sends, so slaves and idle masters take nothing from the others.
+ * Holds this broker's share of each topic's rate limit. The tier's answer names all limited topics, and bounds their
+ * number. The broker claims a part of a limit only while it receives sends that it counts, so slaves and idle masters
+ * do not reduce the shares of other brokers and clients.
  */
 final class BrokerShares {
-  /** A broker cannot make a send wait as a client does, so it allows a longer burst. */
+  /**
+   * The capacity of the token bucket, in seconds of the rate. It is larger than a client's, because a broker cannot
+   * make a send wait.
+   */
   private static final double BURST_SECONDS = 1;
-  /** A topic is no longer reported after this time without a counted send. */
+  /** A topic's use is no longer reported to the tier after this time without a counted send. */
   private static final long IDLE_NANOS = TimeUnit.SECONDS.toNanos(3);
-  /** A shorter failure, such as an election or the time until the broker has registered, is not logged. */
+  /**
+   * A failure to get shares is logged only after it has lasted this long. Short failures are normal during an election,
+   * and before the broker has registered.
+   */
   private static final long QUIET_NANOS = TimeUnit.SECONDS.toNanos(60);
 
   private final class Topic {
@@ -56,7 +63,7 @@ final class BrokerShares {
     return topic.pacer.tryTake(messages) == 0;
   }
 
-  /** Starts the thread that asks the tier for as long as the broker runs. */
+  /** Starts the thread that polls the tier for shares as long as the broker runs. */
   void follow(BrokerSettings settings) {
     RemotingClient client = settings.startClient();
     Thread thread = new Thread(() -> {

@@ -11,21 +11,31 @@ import org.apache.rocketmq.remoting.protocol.RemotingSysResponseCode;
 import org.apache.rocketmq.remoting.protocol.RequestCode;
 
 /**
- * Refuses the sends beyond this broker's share of a topic's rate limit. The broker loads it from its class path, and calls it
- * before every request. Retries, dead letters and probes go to topics that have no limit, and the end of a transaction is no send.
+ * Refuses the sends beyond this broker's share of a topic's rate limit. The broker loads this hook from its class path,
+ * and calls it before every request. Retries, dead letters and probes go to topics that have no limit, and the request
+ * that ends a transaction is not counted.
  *
  * <p>Invariant: a fault in this hook neither refuses a send nor keeps the broker from starting.
  */
 public final class RateLimitHook implements RPCHook {
   static final Logger LOG = Logger.getLogger(RateLimitHook.class.getName());
-  /** Every message of the TypeScript SDK has this property, and that SDK keeps limits itself. */
+  /** Every message of the TypeScript SDK has this property, and that SDK enforces rate limits itself. */
   private static final String SDK_PROPERTY = "pollux\u0001";
-  /** With this producer group, a slave that acts as master hands delayed and transactional messages to another set. */
+  /**
+   * The prefix of the producer group with which a slave that acts as master forwards delayed and transactional messages
+   * to another broker set. These sends are never limited.
+   */
   private static final String BROKER_GROUP = "InnerProducerGroup_";
-  /** With this one, a node sends for a person, who sees the refusal. It is not reported as a producer's. */
+  /**
+   * The producer group of {@code pollux topic send}. Its user sees a refusal directly, so the refusal is not reported
+   * to the tier.
+   */
   private static final String NODE_GROUP = "pollux-send";
 
-  /** A class of its own, so that the JVM can load the hook on RocketMQ 4, which lacks this exception. */
+  /**
+   * This is a separate class so that the JVM can still load the hook on RocketMQ 4, which has no {@code
+   * AbortProcessException}.
+   */
   private static final class Refusal extends AbortProcessException {
     private Refusal(String topic) {
       super(RemotingSysResponseCode.SYSTEM_BUSY, "Topic " + topic + " has reached the rate that pollux allows.");
@@ -35,7 +45,7 @@ public final class RateLimitHook implements RPCHook {
       return new Refusal(topic);
     }
 
-    /** A flood of refusals has to be cheap, and the broker never prints their stack. */
+    /** Skips the stack trace, because a flood of refusals has to be cheap, and the broker never prints the trace. */
     @Override
     public Throwable fillInStackTrace() {
       return this;
@@ -72,7 +82,10 @@ public final class RateLimitHook implements RPCHook {
   @Override
   public void doAfterResponse(String remoteAddress, RemotingCommand request, RemotingCommand response) {}
 
-  /** Counts a send, and returns its topic if it is beyond the share. Null for every request that may pass. */
+  /**
+   * Counts a send, and returns its topic if the send exceeds this broker's share of the limit. Returns null for every
+   * request that may pass.
+   */
   private String exceededTopicOf(String remoteAddress, RemotingCommand request) {
     int code = request.getCode();
     boolean hasShortNames = code == RequestCode.SEND_MESSAGE_V2 || code == RequestCode.SEND_BATCH_MESSAGE;
@@ -90,14 +103,17 @@ public final class RateLimitHook implements RPCHook {
     return topic;
   }
 
-  /** The library's mark names the topic, because a consumer may forward a message with its properties to another topic. */
+  /**
+   * Whether the producer has already applied the rate limit. The Java library's property has to name this topic,
+   * because a consumer may forward a message with its properties to another topic.
+   */
   private static boolean isPaced(String properties, String topic) {
     String delimited = '\u0002' + properties + '\u0002';
     return delimited.contains('\u0002' + SDK_PROPERTY)
         || delimited.contains('\u0002' + ShareRequest.PACED_PROPERTY + '\u0001' + topic + '\u0002');
   }
 
-  /** Each message of a batch begins with its size. */
+  /** Counts the messages in the body of a batch, in which each message begins with its size. */
   private static int messagesIn(byte[] batch) {
     ByteBuffer bytes = ByteBuffer.wrap(batch);
     int messages = 0;

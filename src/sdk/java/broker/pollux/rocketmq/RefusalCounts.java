@@ -13,7 +13,10 @@ import java.util.concurrent.TimeUnit;
 final class RefusalCounts {
   /** A count is dropped after this time without a refusal. The owner's alert lasts as long. */
   private static final long KEPT_NANOS = TimeUnit.MINUTES.toNanos(5);
-  /** Beyond this many counts, the further hosts of a topic share one. The tier bounds the number of limited topics. */
+  /**
+   * Once there are this many counters, all further hosts of a topic share one counter. The map stays bounded, because
+   * the tier bounds the number of limited topics.
+   */
   private static final int MOST_COUNTS = 64;
   private static final String OTHER_HOSTS = "*";
 
@@ -23,7 +26,7 @@ final class RefusalCounts {
     long lastNanos;
   }
 
-  /** By {@code TOPIC HOST}. */
+  /** The counters, with keys of the form {@code TOPIC HOST}. */
   private final Map<String, Count> counts = new HashMap<>();
 
   synchronized void add(String topic, String remoteAddress, int messages, boolean isOneWay) {
@@ -35,7 +38,7 @@ final class RefusalCounts {
     count.lastNanos = System.nanoTime();
   }
 
-  /** The lines for a {@link ShareRequest}. */
+  /** Returns one line for each counter, in the form that a {@link ShareRequest} sends to the tier. */
   synchronized List<String> report() {
     long now = System.nanoTime();
     counts.values().removeIf(count -> now - count.lastNanos >= KEPT_NANOS);

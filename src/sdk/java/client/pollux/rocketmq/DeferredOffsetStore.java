@@ -17,9 +17,10 @@ import org.apache.rocketmq.client.impl.factory.MQClientInstance;
 /**
  * Delegates to one of RocketMQ's own offset stores, which is chosen when the consumer starts.
  *
- * <p>A broadcasting consumer keeps its offsets in a folder named after its client id, so the mark in the instance name would
- * move them. An application may set the message model after {@code NearAllocation.install}, and {@code OffsetStore.load} is
- * the first call that the library gets from a starting consumer.
+ * <p>A broadcasting consumer keeps its offsets in a folder named after its client id, and would not find them again
+ * after the library has added its mark to the instance name. An application may set the message model after {@code
+ * NearAllocation.install}, and {@code OffsetStore.load} is the first call that the library gets from a starting
+ * consumer.
  */
 final class DeferredOffsetStore implements InvocationHandler {
   private final Supplier<OffsetStore> choice;
@@ -29,7 +30,7 @@ final class DeferredOffsetStore implements InvocationHandler {
     this.choice = choice;
   }
 
-  /** A dynamic proxy, because later releases of the client add methods to the interface. */
+  /** Returns a dynamic proxy, because later releases of the client add methods to the interface. */
   static OffsetStore of(Supplier<OffsetStore> choice) {
     Class<?>[] types = {OffsetStore.class};
     return (OffsetStore) Proxy.newProxyInstance(OffsetStore.class.getClassLoader(), types, new DeferredOffsetStore(choice));
@@ -54,13 +55,14 @@ final class DeferredOffsetStore implements InvocationHandler {
     return new RemoteBrokerOffsetStore(MQClientManager.getInstance().getOrCreateMQClientInstance(consumer), group);
   }
 
-  /** The store that the client would make for a broadcasting consumer without the mark. */
+  /** The store that the client would make for a broadcasting consumer whose instance name lacks the library's mark. */
   static OffsetStore inLocalFile(ClientConfig consumer, String group, String unmarkedName, String markedName) {
     // Release 0.2.0 of the library kept the offsets under the marked name. A consumer that has offsets there goes on with them.
     String markedId = clientIdOf(consumer, markedName);
     boolean hasMarkedFolder = Files.isDirectory(Paths.get(LocalFileOffsetStore.LOCAL_OFFSET_STORE_DIR, markedId, group));
     String clientId = hasMarkedFolder ? markedId : clientIdOf(consumer, unmarkedName);
-    // The store takes nothing but the id from its client. So this one is never started, and its selector is closed at once.
+    // The store needs a client instance only for its id. So this instance is never started, and its network selector is
+    // closed at once.
     MQClientInstance idHolder = new MQClientInstance(new ClientConfig(), 0, clientId);
     idHolder.getMQClientAPIImpl().shutdown();
     return new LocalFileOffsetStore(idHolder, group);

@@ -15,7 +15,10 @@ import org.apache.rocketmq.common.message.MessageAccessor;
 import org.apache.rocketmq.common.message.MessageBatch;
 import pollux.rocketmq.RateLimits.WhenLimited;
 
-/** Paces and times the sends of one producer. The client calls these hooks for each attempt of a send. */
+/**
+ * Applies rate limits to the sends of one producer, and measures their duration. The client calls these hooks for each
+ * attempt of a send.
+ */
 final class SendHooks implements CheckForbiddenHook, SendMessageHook {
   private static final String START_NANOS = "polluxStartNanos";
 
@@ -58,8 +61,9 @@ final class SendHooks implements CheckForbiddenHook, SendMessageHook {
   }
 
   /**
-   * The client retries after this hook's exception. If each attempt waited anew, the send would run into its timeout, and the
-   * caller would not learn of the limit. So all attempts together wait for half of the timeout.
+   * Returns how long this attempt may wait for the rate limit. The client retries after this hook's exception. If each
+   * attempt waited anew, the send would run into its timeout, and the caller would not learn of the limit. So all
+   * attempts together wait for half of the timeout.
    */
   private long waitNanosOf(CheckForbiddenContext context) {
     long timeoutNanos = TimeUnit.MILLISECONDS.toNanos(producer.getSendMsgTimeout());
@@ -86,7 +90,8 @@ final class SendHooks implements CheckForbiddenHook, SendMessageHook {
 
   @Override
   public void sendMessageBefore(SendMessageContext context) {
-    // An asynchronous send ends on another thread, and the context's only field for an object belongs to RocketMQ's tracing.
+    // The start time is kept in the context's properties. A thread-local would not do, because an asynchronous send
+    // ends on another thread, and the context's only object field belongs to RocketMQ's tracing.
     if (context.getProps() == null) context.setProps(new HashMap<>());
     context.getProps().put(START_NANOS, Long.toString(System.nanoTime()));
   }

@@ -12,12 +12,14 @@ import org.apache.rocketmq.remoting.protocol.RemotingSysResponseCode;
 
 /** The request for shares of rate limits, in the form that src/rocketmq/listener/commands/rates.ts describes. */
 final class ShareRequest {
-  /** The property by which a producer tells the broker that it keeps the limit itself. Its value is the topic. */
+  /**
+   * The property by which a producer tells the broker that it enforces the rate limit itself. Its value is the topic.
+   */
   static final String PACED_PROPERTY = "POLLUX_PACED";
 
   private static final int SHARE_RATES = 29_002;
   private static final long TIMEOUT_MS = 3_000;
-  /** The tier gives the share of a client to the others when its report is late. */
+  /** The interval between reports. If a client's report is late, the tier gives its share to the other clients. */
   private static final long PERIOD_MS = 1_500;
   private static final long HELD_BACK_PERIOD_MS = 400;
 
@@ -25,7 +27,7 @@ final class ShareRequest {
     static final Share NONE = new Share(Double.NaN, false);
 
     final double perSecond;
-    /** False for a ceiling that only smooths a surge. */
+    /** True if the rate is a share of a declared limit, and false if it is only a ceiling that smooths a surge. */
     final boolean isLimit;
 
     Share(double perSecond, boolean isLimit) {
@@ -47,13 +49,13 @@ final class ShareRequest {
     return this;
   }
 
-  /** Adds a broker's lines about what it has refused. Nodes of 0.3.0 ignore them. */
+  /** Adds the lines in which a broker reports the sends that it has refused. Nodes of pollux 0.3.0 ignore them. */
   ShareRequest withRefusals(Collection<String> lines) {
     refusals = lines;
     return this;
   }
 
-  /** Reports the use of these buckets to one of the client's name servers, and returns the shares by name. */
+  /** Reports the use of these token buckets to one of the client's name servers, and returns the shares by name. */
   Map<String, Share> send(RemotingClient client, Map<String, Pacer> pacers) throws Exception {
     StringJoiner lines = new StringJoiner("\n");
     pacers.forEach((name, pacer) -> lines.add(name + pacer.use()));

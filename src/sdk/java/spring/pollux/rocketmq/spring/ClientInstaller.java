@@ -43,7 +43,10 @@ final class ClientInstaller implements BeanPostProcessor, SmartLifecycle {
     RateLimits.install(consumer);
   }
 
-  /** A POP consumer asks the brokers for its queues, and they would give none to a strategy that they do not know. */
+  /**
+   * Whether this is a POP consumer, whose queues the brokers assign. It must keep its allocation strategy, because
+   * brokers assign no queues under a strategy that they do not know.
+   */
   private static boolean isAssignedByBrokers(DefaultMQPushConsumer consumer) {
     try {
       return !consumer.isClientRebalance();
@@ -52,7 +55,7 @@ final class ClientInstaller implements BeanPostProcessor, SmartLifecycle {
     }
   }
 
-  /** The first phase, before listeners and web servers begin to send. */
+  /** Starts this bean in Spring's first lifecycle phase, before listeners and web servers begin to send. */
   @Override
   public int getPhase() {
     return Integer.MIN_VALUE;
