@@ -1,4 +1,6 @@
-/** When a gateway changes its logins, when it counts as locked out, and when a broker's error reaches its callers. */
+/**
+ * Tests when a gateway changes its logins, when it counts as locked out, and when a broker's error reaches its callers.
+ */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { LoginTarget } from '../../src/gateway/broker-logins.ts';
@@ -6,7 +8,10 @@ import { BrokerTrouble } from '../../src/gateway/broker-trouble.ts';
 import { GATEWAY_LIMITS } from '../../src/gateway/limits.ts';
 import { LoginWatch } from '../../src/gateway/login-watch.ts';
 
-/** Returns the function that changes the world, runs one check, and describes the result. */
+/**
+ * Returns a function that changes the passwords or the master, runs one login check, and returns the password in use
+ * and the gateway's health.
+ */
 function watchOneMaster() {
   const world = { inFile: 'old', valid: ['old'], master: 'a', isUp: true };
   const tryLogin: LoginTarget['tryLogin'] = async ({ password = '' }) => {

@@ -108,7 +108,7 @@ test("a receipt counts only with the group's token and under its own topic, and 
   assert.equal(await gateway.acknowledge(held, OTHER), 403);
   const elsewhere = `${gateway.url}/v1/topics/refunds/consumer-groups/${GROUP}/acknowledge`;
   assert.equal((await post(elsewhere, SHOP, { receipts: [held.receipt] })).status, 409);
-  // The gateway decides this without the tier, which would answer this token with 403.
+  // The gateway rejects the receipt without asking the tier, which would answer this token with 403.
   assert.equal((await post(elsewhere, OTHER, { receipts: [held.receipt] })).status, 409);
   assert.match(textOf(await gateway.call('receive', { tags: ['paid'] })), /^400 .*different tags/);
   assert.equal((await gateway.call('giveBack', { receipts: [held.receipt] })).status, 200);

@@ -71,10 +71,10 @@ function callerAt(url: string) {
   return {
     url,
     call,
-    /** Returns the status. */
+    /** Acknowledges a message, and returns the HTTP status. */
     acknowledge: async ({ receipt }: Pick<Received, 'receipt'>, token = SHOP): Promise<number> =>
       (await call('acknowledge', { receipts: [receipt] }, token)).status,
-    /** Waits for one message. Its lease outlasts the test, unless the wish names another. */
+    /** Waits for one message. Its lease outlasts the test, unless `wish` sets another `leaseMs`. */
     next: (wish: object = {}): Promise<Received> =>
       eventually('a message comes', async () => {
         const groupUrl = `${url}/v1/topics/orders/consumer-groups/${GROUP}`;
@@ -85,7 +85,7 @@ function callerAt(url: string) {
 
 export async function startGatewayStage(t: TestContext) {
   const started: Gateway[] = [];
-  // Hooks run in the order of their registration, and the gateways need Redis and the node to stop.
+  // This hook is registered first so that it runs first: the gateways still need Redis and the node while they stop.
   t.after(() => Promise.all(started.map((gateway) => gateway.stop())));
   const redis = await startStage(t);
   const { node, roles, gateways } = await startNode(redis.server.address);

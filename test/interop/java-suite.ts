@@ -1,4 +1,4 @@
-/** What every suite with RocketMQ or Kafka needs of the machine. */
+/** Checks that this machine can run the suites with RocketMQ or Kafka, and fetches their jars. */
 import { spawnSync } from 'node:child_process';
 import { leftOutIf } from '../support/left-out.ts';
 import { whyNoSites } from '../support/sites.ts';
@@ -7,7 +7,9 @@ import { findJars, type Jars } from './rocketmq/jars.ts';
 
 const hasTools = spawnSync('sh', ['-c', 'command -v javac && command -v mvn']).status === 0;
 
-/** The options of such a suite. */
+/**
+ * Test options that skip a suite if the machine lacks a JDK or Maven, or cannot create the sites' network namespaces.
+ */
 export const NEEDS_JAVA = leftOutIf(
   hasTools ? await whyNoSites() : 'it needs a JDK and Maven (Debian: default-jdk-headless and maven)',
 );

@@ -25,7 +25,7 @@ export function flatText(node: ts.Node): string {
   return text + between(position, node.end);
 }
 
-/** `Object` for `z.ZodObject<...>`, and null for a type that is not zod's. */
+/** Returns the name of a zod type, such as `Object` for `z.ZodObject<...>`, and null for a type that is not zod's. */
 const zodKind = (node: ts.Node | undefined): string | null =>
   node !== undefined && ts.isTypeReferenceNode(node)
     ? (/^z\.Zod(\w+)$/.exec(node.typeName.getText())?.[1] ?? null)
@@ -48,7 +48,10 @@ function fieldText([name, type]: readonly [string, ts.TypeNode]): string {
     : `${name}: ${flatText(type)};`;
 }
 
-/** A kind without a notation of its own keeps its name and its arguments, so nothing of a schema's type is dropped. */
+/**
+ * Prints a zod type in TypeScript's notation, or returns null for any other node. A zod type without such a notation
+ * keeps its name and its arguments, so no information is dropped.
+ */
 function schemaText(node: ts.Node): string | null {
   const kind = zodKind(node);
   if (kind === null || !ts.isTypeReferenceNode(node)) return null;
@@ -93,7 +96,9 @@ const inline = (pieces: readonly Piece[]): string =>
 const braced = (members: readonly Piece[][]): string =>
   members.length === 0 ? '{}' : `{ ${members.map(inline).join(' ').replace(/;$/, '')} }`;
 
-/** Short members share a line. A member that needs several lines shares none of them. */
+/**
+ * Lays out the members of a type. Short members share a line, and a member that needs several lines has them to itself.
+ */
 function membersLines(members: readonly Piece[][], indent: string): string[] {
   const lines: string[] = [];
   let isShared = false;

@@ -6,7 +6,10 @@ import { StateMirror } from '../../src/worker/mirror.ts';
 import { MirrorSource } from '../../src/worker/node-side/mirror-source.ts';
 import { fakeNode } from '../http/fake-node.ts';
 
-/** `beforePull` runs before the node answers, and `losesAnswer` after it has. */
+/**
+ * Connects a mirror to a fake node. `link.beforePull` runs before the node answers, and `link.losesAnswer` drops the
+ * answer after the node has made it.
+ */
 function mirrored() {
   const node = fakeNode();
   const link = { nowMs: 0, pulls: 0, losesAnswer: false, beforePull: (): void => undefined };

@@ -22,7 +22,7 @@ const SIDE: Side = {
 };
 const OPEN: ProvisionTask = { sides: [SIDE], isWritable: true, whenReady: [] };
 
-/** What the broker is told if the task becomes `later` while it provisions the topic. */
+/** Returns the values passed to `setWritable` if the task changes to `later` while the topic is being provisioned. */
 async function toldAfter(later: ProvisionTask): Promise<boolean[]> {
   let task = OPEN;
   const told: boolean[] = [];

@@ -1,4 +1,7 @@
-/** The choices of closing a topic. `interop/topics/kafka/closing.ts` shows what real brokers and clients make of them. */
+/**
+ * Tests how pollux chooses between an ACL and a size limit to close a topic. `interop/topics/kafka/closing.ts` tests
+ * the effect on real brokers and clients.
+ */
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { closeTopic, planClosing, reopenTopic } from '../../../src/brokers/kafka/closing/closing.ts';

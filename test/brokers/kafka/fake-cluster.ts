@@ -1,4 +1,7 @@
-/** One topic of one partition, behind a client that answers the requests about closing from memory. */
+/**
+ * A fake Kafka cluster with one topic of one partition. Its client answers, from memory, the requests that close and
+ * reopen a topic.
+ */
 import type { AtPlace } from '../../../src/brokers/kafka/access.ts';
 import { KafkaClient } from '../../../src/brokers/kafka/client/kafka-client.ts';
 import { type KafkaLibrary, loadKafka } from '../../../src/brokers/kafka/client/library.ts';
@@ -27,7 +30,7 @@ export class FakeCluster {
   hasOtherAcls = true;
   clusterRight: 'Alter' | 'Describe' | null = 'Alter';
   probes = 0;
-  /** What the tier has stored. */
+  /** What the tier has stored about the topic in its replicated state. */
   facts: { featureLevel: number; batchBytes?: number; kafkaNote?: Partial<KafkaNote> } = {
     featureLevel: FEATURE_LEVEL,
   };

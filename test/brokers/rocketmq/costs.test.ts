@@ -1,4 +1,7 @@
-/** What samples and probes ask of a RocketMQ master, and that the nodes' own messages are not taken for a program's. */
+/**
+ * Tests which requests samples and probes send to a RocketMQ master, and that the nodes' own messages are not mistaken
+ * for an application's.
+ */
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { v7 } from 'uuid';

@@ -1,4 +1,6 @@
-/** The closure of a master, at brokers whose clock is years away from the node's. */
+/**
+ * Tests how a master is closed for sends before a planned move. The brokers' clocks differ from the node's by years.
+ */
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { LIMITS } from '../../../src/core/primitives/limits.ts';

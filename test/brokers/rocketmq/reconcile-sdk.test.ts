@@ -13,7 +13,7 @@ afterEach(closeListeners);
 
 const MIXED = { 'message.type': 'MIXED' };
 
-/** The ordered topic `paid` is on broker-a, through an external cluster. */
+/** Sets up the ordered topic `paid` on broker-a, declared through an external cluster with a RocketMQ proxy. */
 async function hosting(t: TestContext) {
   const world = await twoSets(t);
   world.commit({ type: 'tier.raiseLevel', level: FEATURE_LEVEL });

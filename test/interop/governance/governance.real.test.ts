@@ -50,7 +50,7 @@ const limitStreams = (ground: Ground, isShort: boolean) =>
 const searchEachKind = async (ground: Ground, isShort: boolean) =>
   (await Promise.all(trackersOf(ground).map((tracker) => trySearch(ground, tracker, isShort)))).flat();
 
-// Times and rates are judged, so the tests run one after the other.
+// These tests assert on times and rates, so they run one after the other.
 describe('the commonest cases', NEEDS_JAVA, () => {
   const ground = sharedGround({ hasFailover: false });
 

@@ -46,7 +46,8 @@ describe('on six brokers', NEEDS_JAVA, () => {
 
   describe('no message with SEND_OK is lost', () => {
     testRowsOn(ground, faults, optionsOf);
-    // The count is a hook, so that it also follows a fault that was selected by name.
+    // Lost messages are counted in an `after` hook, so that the count also runs when a single fault is selected by
+    // name.
     after(async () => {
       if (running !== undefined && hasTraffic(running))
         await judgeRow(COUNT_ROW, running, { diagnostic: progress });

@@ -1,4 +1,7 @@
-/** What a broker itself says about its replication. The test asks it directly, so the answer also comes during a cut. */
+/**
+ * What a broker itself says about its replication. The test asks the broker directly, so it gets an answer even while
+ * the broker is cut off from the nodes.
+ */
 import { z } from 'zod';
 import { type AdminRequestCode, REQUEST } from '../../../src/rocketmq/wire/codes.ts';
 import { eventually } from '../../support/eventually.ts';

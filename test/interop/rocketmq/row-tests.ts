@@ -1,4 +1,7 @@
-/** Turns rows into tests. Each ground is a suite, and starts when the first of its rows runs. */
+/**
+ * Turns rows (test cases with real brokers) into tests. The rows of one ground (a set-up of nodes, brokers and clients)
+ * form a suite, and the ground starts when its first row runs.
+ */
 import assert from 'node:assert/strict';
 import { describe, type TestContext, type TestOptions, test } from 'node:test';
 import { lookEvery } from '../../support/eventually.ts';
@@ -19,7 +22,7 @@ const TIER = ENVIRONMENT.INTEROP_STOCK ? 'stock' : 'pollux';
 
 type OptionsOf = (row: Row) => TestOptions;
 
-/** Without a planner, it has the six brokers. */
+/** Starts a tier with brokers and clients. Without a `planner`, there are two broker sets of three brokers each. */
 export async function startGround(planner?: GroundPlanner): Promise<RocketmqGround> {
   lookEvery(LOOK_EVERY_MS);
   const { INTEROP_CONTROLLER: controller, INTEROP_KEEP: keep } = ENVIRONMENT;
@@ -31,7 +34,10 @@ export async function startGround(planner?: GroundPlanner): Promise<RocketmqGrou
   return prepareGround(jars, TIER === 'stock' ? startStock : startPolluxTier, progress, { keep, planner });
 }
 
-/** Shows the row's figures, and fails with all that it found wrong. What a stock tier gets wrong is only shown. */
+/**
+ * Runs a row, prints its figures, and fails with every problem that it found. With RocketMQ's own name servers,
+ * problems are only printed.
+ */
 export async function judgeRow(
   row: Row,
   ground: RocketmqGround,
@@ -47,7 +53,9 @@ export async function judgeRow(
   else assert.ok(findings.wrong.length === 0, findings.wrong.join('\n'));
 }
 
-/** Each row by itself, except for neighbours that run side by side. */
+/**
+ * Groups consecutive rows that have `sideBySide`, which then run concurrently. Every other row is a group of its own.
+ */
 function groupsOf(rows: readonly Row[]): readonly Row[][] {
   const groups: Row[][] = [];
   for (const row of rows) {
@@ -73,13 +81,13 @@ export function testRowsOn(
   }
 }
 
-/** For rows that bring their grounds. */
+/** Declares the tests for rows that name their own set-up in `ground`. Rows with the same set-up share it. */
 export function testRows(rows: readonly Row[], optionsOf: OptionsOf = () => ({})): void {
   const planners = [...new Set(rows.map(({ ground }) => ground))];
   const rowsOn = (planner: Row['ground']) => rows.filter(({ ground }) => ground === planner);
   const isLarge = (planner: Row['ground']) => rowsOn(planner).some(({ alone }) => alone);
   const declare = (planner: Row['ground']): void => {
-    // A title with a row's name would make that name select the whole suite.
+    // The title is only a number. If it contained a row's name, selecting that row by name would run the whole suite.
     describe(`ground ${planners.indexOf(planner) + 1}`, { concurrency: 1 }, () => {
       const ground = sharedSetUp(() => startGround(planner));
       testRowsOn(ground, rowsOn(planner), optionsOf);

@@ -32,7 +32,7 @@ const rows = [
   ...REPLACED_MASTER_ROWS,
 ];
 
-/** One row for each way that the README names. */
+/** The cases that run without `--long`: one for each way of running RocketMQ that the README names. */
 const essential = named(rows, [
   'spring-starter',
   'limit-stock',

@@ -15,7 +15,10 @@ import { prepareNodeGround } from './node-ground.ts';
 import { prepareSentinelGround } from './sentinel-ground.ts';
 
 const isStock = ENVIRONMENT.INTEROP_STOCK;
-/** A connection that breaks, and a move that may lose nothing. */
+/**
+ * The faults that run without `--long`: a killed master, which breaks connections, and a switchover, which must lose no
+ * write.
+ */
 const essential = named(FAULTS, ['kill', 'switchover']);
 
 const figuresOf = ({ stalledMs, afterRepairing, written, lost }: Cell): string =>

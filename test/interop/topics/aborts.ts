@@ -7,7 +7,10 @@ import type { Check } from '../governance/results.ts';
 import { checked, type Ground, PLACES } from './ground.ts';
 
 type Case = { readonly kind: 'kafka' | 'rocketmq'; readonly order: boolean };
-/** A stock producer, and on Kafka a consumer group's commit. The group reads nothing otherwise. */
+/**
+ * `write` sends with a stock producer. On Kafka, `readAllButLast` commits the consumer group's offset just before the
+ * last message. The group reads nothing otherwise.
+ */
 type Plain = { write(): Promise<boolean>; readAllButLast?(): Promise<unknown> };
 
 const CASES: readonly Case[] = [
@@ -42,7 +45,8 @@ async function tryAbort(ground: Ground, topic: string, { kind, order }: Case, pl
       /accepts other producers again/.test(String((await change())?.waitsFor)),
     );
     if (plain.readAllButLast === undefined) return;
-    // The group stays behind the plain producer, which must not hold the abort up.
+    // Leave the stock producer's newest message unread. It was written after the abort, so the abort must not wait for
+    // it.
     assert.ok(await plain.write());
     await plain.readAllButLast();
   }
@@ -50,7 +54,10 @@ async function tryAbort(ground: Ground, topic: string, { kind, order }: Case, pl
   assert.ok(await plain.write(), 'the topic stays open');
 }
 
-/** Nothing else holds up the move of an empty, ordered topic. */
+/**
+ * Checks that a move waits for producers with an outdated route. The topic is empty and ordered, so the move has no
+ * other reason to wait.
+ */
 async function waitsForLateWrites(ground: Ground): Promise<void> {
   const topic = 'rocketmq-empty';
   const sections = (place: string) => ({
@@ -99,7 +106,7 @@ export async function abortsReopen(ground: Ground): Promise<Check[]> {
     return checked(
       `${topic}: a plan warns of the closing, and an abort reopens the topic at once`,
       async () => {
-        // The application adopts this one.
+        // Create the Kafka topic beforehand, so that the application adopts an existing topic.
         if (one.kind === 'kafka') await admin.createTopics({ topics: [topic], partitions: 1, replicas: 3 });
         await tryAbort(ground, topic, one, (one.kind === 'kafka' ? onKafka : onRocketmq)(topic));
       },

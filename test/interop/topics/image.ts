@@ -15,7 +15,7 @@ import type { Ground } from './ground.ts';
 
 const IMAGE = 'localhost/pollux:test';
 
-/** The container is confined as in the chart. Returns the gateway's URL. */
+/** Starts the container with the same restrictions as the Helm chart sets. Returns the gateway's URL. */
 async function startGatewayFromImage(t: TestContext, { redis, kafka }: Ground): Promise<string> {
   const directory = mkdtempSync(join(tmpdir(), 'pollux-image-'));
   const podman = await buildImage(join(directory, 'image'), IMAGE);

@@ -16,7 +16,10 @@ import { CLUSTER } from '../rocketmq/ground.ts';
 import { checked, type Ground, PLACES } from './ground.ts';
 import { type Stock, stockClientsOf } from './stock.ts';
 
-/** Each apply has a deadline at the masters, which a dozen of them at once can miss on two cores. */
+/**
+ * Limits the concurrent applies. Each has to get the masters' answers before a deadline, which a dozen at once can miss
+ * on two cores.
+ */
 const fewAppliesAtOnce = pLimit(2);
 
 type Search = { text?: string; inBodies?: boolean; fromWallMs?: number; untilWallMs?: number };
@@ -31,7 +34,7 @@ const SEND_TOO_EARLY: Condition = {
   pattern: /"kind":"refused".*"(notPermitted|unknownTopic|noWritableGroup)"/,
 };
 
-/** Reads all pages. */
+/** Reads all pages of a message search, and throws if any page reports a problem. */
 async function findAll({ redis: { admin } }: Ground, cluster: string, body: Search & { topic: string }) {
   const pageAt = async (cursor: string | undefined) =>
     taken(
@@ -52,7 +55,10 @@ async function findAll({ redis: { admin } }: Ground, cluster: string, body: Sear
   };
 }
 
-/** One owned topic, with the stock clients' consumer group of the same name, and one for the SDK. */
+/**
+ * Returns the test helpers for one topic of an application. The topic has a consumer group of the same name for stock
+ * clients, and a second group for the SDK.
+ */
 export function subjectOf(ground: Ground, stock: Stock, name: string) {
   const { kind, cluster } = stock;
   const { admin, tier } = ground.redis;
@@ -106,7 +112,7 @@ export function subjectOf(ground: Ground, stock: Stock, name: string) {
       const producer = new Producer({ ...client, sendTimeoutMs });
       return producer.send(topic, { id, key: id, body: 'sdk 0' }).finally(() => producer.close());
     },
-    /** Runs an SDK consumer while `work` does. `got` has its deliveries. */
+    /** Runs an SDK consumer until `work` ends. `got` has its deliveries. */
     async consuming(
       fails: (got: readonly Delivery[]) => boolean,
       work: (got: readonly Delivery[]) => Promise<unknown>,
@@ -125,7 +131,8 @@ export type Subject = ReturnType<typeof subjectOf>;
 
 async function sent({ send }: Subject, id: string): Promise<void> {
   await repeatOn([SEND_TOO_EARLY], async () => {
-    // A send that has timed out may be stored all the same, and its repeat would spoil the cases' counts.
+    // Use a long timeout. A send that has timed out may still be stored, so repeating it would spoil the cases' message
+    // counts.
     const outcome = await send(id, WAIT_LIMIT_MS / 2);
     assert.equal(outcome.kind, 'acknowledged', JSON.stringify(outcome));
   });
@@ -192,7 +199,7 @@ async function stopsWrites(subject: Subject): Promise<void> {
   assert.ok((await run(`topic stop-writes ${topic} --for 10m`)).includes(KINDS[stock.kind].reach.stopWrites));
   assert.match(JSON.stringify(await send('refused')), /"refused".*notPermitted/);
   await ownerHears('writesStopped', /resume-writes/);
-  // The command has said that a plain Redis client goes on.
+  // On Streams a plain Redis client can still write, as the command's output has said.
   if (stock.kind === 'streams') await stock.write(topic, 1);
   else await assert.rejects(stock.write(topic, 1));
   await run(`topic resume-writes ${topic}`);
@@ -341,7 +348,8 @@ async function seesOwnBlindness(subject: Subject, other: Subject): Promise<void>
     assert.deepEqual([backlog, queues.at(-1)?.cause], [3, 'unknown']);
     await stock.write(other.topic, 1);
     await other.backlogIs(4);
-    // A frozen set is a problem of its whole cluster, but one unreadable topic is no problem of another.
+    // On RocketMQ the whole broker set is frozen, which is reported for all topics of the cluster. On the other kinds
+    // only one topic is unreadable, which must not be reported for another.
     if (stock.kind !== 'rocketmq')
       assert.doesNotMatch(await run(`flows ${other.topic}`).catch(String), /cannot be sampled/);
   } finally {
@@ -349,7 +357,7 @@ async function seesOwnBlindness(subject: Subject, other: Subject): Promise<void>
   }
 }
 
-/** A master refuses this attribute. The applies of other teams must not fail for it. */
+/** Declares a topic with an attribute that the master refuses, and checks that another team's apply still succeeds. */
 export async function refusedTopicStopsNoOther(ground: Ground): Promise<void> {
   const topics = { unfit: { queues: { 'set-a': 1 }, attributes: { 'message.type': 'NONSENSE' } } };
   await assert.rejects(ground.apply('unfit', { cluster: CLUSTER, topics }), /Topic unfit/);
@@ -373,7 +381,7 @@ export async function probesAll({ redis: { admin } }: Ground): Promise<void> {
   });
 }
 
-/** By the name of its topics. */
+/** The cases that run on every kind of broker. Each key is the prefix of the names of the case's topics. */
 export const PORT_CASES: Readonly<
   Record<string, readonly [what: string, (subject: Subject) => Promise<void>]>
 > = {
@@ -390,7 +398,10 @@ export const PORT_CASES: Readonly<
 
 const titled = ({ kind }: Stock, what: string): string => `${KINDS[kind].title}: ${what}`;
 
-/** It runs by itself, because a frozen broker would hold the other cases up. */
+/**
+ * Checks what the tier reports when it cannot sample a topic. This runs alone, because a frozen broker would hold up
+ * the other cases.
+ */
 export async function tryBlindness(ground: Ground): Promise<Check[]> {
   const blinded = stockClientsOf(ground).map(
     (stock) => [subjectOf(ground, stock, 'blind'), subjectOf(ground, stock, 'seen')] as const,

@@ -48,7 +48,8 @@ async function throughSdk(ground: Ground, cluster: string, topic: string, order:
     consumerGroups: { [topic]: { topics: [topic], retry } },
   });
   const client = { nodes: ground.redis.tier.urls, cluster, idc: 'idc-a', onEvent: () => undefined };
-  // The proxy keeps a read-only route for up to half a minute after the stop below has ended.
+  // The timeout is long, because the proxy keeps a read-only route for up to half a minute after the write stop below
+  // has ended.
   const producer = new Producer({ ...client, sendTimeoutMs: 60_000 });
   const send = async (id: string) =>
     assert.match(
@@ -149,7 +150,10 @@ async function throughSdk(ground: Ground, cluster: string, topic: string, order:
   }
 }
 
-/** The SDK's source stands for a stock POP consumer here: it only wraps RocketMQ's client, and knows no tier. */
+/**
+ * Pops one message, and passes it to `act`. The SDK's source serves as a stock POP consumer here, because it only wraps
+ * RocketMQ's client, and does not talk to the tier.
+ */
 async function popOne(ground: Ground, topic: string, consumerGroup: string, act: (one: Fetched) => unknown) {
   const cluster = {
     name: PLACES.rocketmq,

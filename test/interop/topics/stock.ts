@@ -7,28 +7,31 @@ import { CLUSTER } from '../rocketmq/ground.ts';
 import { type Ground, type Kind, PLACES } from './ground.ts';
 import { awaitMaintenance } from './maintenance-watch.ts';
 
-/** A stock consumer group has the name of its topic. */
+/** The stock clients and tools of one kind of broker. Their consumer group always has the name of its topic. */
 export type Stock = {
   readonly kind: Kind;
   readonly cluster: string;
   /** Where a topic has its queues. `overshoot`, `addQueues` and `blind` act on the last of them. */
   readonly places: readonly string[];
-  /** Rejects if the broker or the client refuses. The key is the text of a number. */
+  /** Writes `count` messages whose keys are "0", "1" and so on. Rejects if the broker or the client refuses. */
   write(topic: string, count: number): Promise<unknown>;
   writeBytes(topic: string, body: Buffer): Promise<unknown>;
   /** Reads this many messages, and returns the first word of each body. */
   read(topic: string, count: number): Promise<string[]>;
-  /** Starts a member, and returns what ends it. */
+  /** Starts a member of the consumer group, and returns the function that stops it. */
   join(topic: string): Promise<() => Promise<unknown>>;
-  /** Deletes the topic's messages with the topic. */
+  /** Deletes the topic at the brokers, with all its messages. */
   wipe(topic: string): Promise<unknown>;
-  /** Puts the stock group's offset beyond the end. Null where positions are not numbers. */
+  /**
+   * Commits an offset beyond the end of a queue for the stock consumer group. It is null on Streams, whose positions
+   * are not numbers.
+   */
   readonly overshoot: ((topic: string) => Promise<unknown>) | null;
   /** Gives the topic three queues. */
   addQueues(topic: string): Promise<unknown>;
   /** Makes a topic of three queues that pollux does not know. */
   create(topic: string): Promise<unknown>;
-  /** Keeps the tier from reading the topic, and returns what ends that. */
+  /** Makes the topic unreadable for the tier's samples, and returns the function that undoes this. */
   blind(topic: string): Promise<() => Promise<unknown>>;
   readonly blindAlert: string;
   readonly mismatchAlert: string;
@@ -77,7 +80,7 @@ function streams(ground: Pick<Ground, 'redis'>): Stock {
       );
       return bodies.map((body) => body.split(' ')[0] ?? '');
     },
-    // Redis counts a consumer only while it gets messages.
+    // Keep writing and reading, because a plain Redis consumer counts as a member only while it receives messages.
     join: async (topic) =>
       repeated(() => add(keyOf(topic), '0', 'stock 0').then(() => readSome(topic)), 1_000),
     async wipe(topic) {
@@ -136,7 +139,7 @@ function rocketmq({ rocketmq: ground }: Pick<Ground, 'rocketmq'>): Stock {
           /^set-b +0 +0 +3 /m,
         ) ?? [];
       assert.equal(length, 1, 'the stock producer has written near');
-      // The broker accepts no offset further beyond the end.
+      // Offset 4 is one past the end, which is the furthest that the broker accepts.
       await mqadmin(`resetOffsetByTime -g ${topic} -t ${topic} -s now -b ${far.address} -q 0 -o 4`);
     },
     addQueues,
@@ -179,7 +182,7 @@ function kafka({ kafka: { java } }: Pick<Ground, 'kafka'>): Stock {
       await java('create', topic, 3, 3);
       await java('send', topic, '0');
     },
-    // Again and again, because the tier creates a missing topic within a minute.
+    // Delete the dead-letter topic repeatedly, because the tier creates a missing topic again within a minute.
     blind: async (topic) =>
       repeated(() => java('delete', `${topic}.dead-letters`).catch(() => undefined), 1_000),
   };

@@ -9,7 +9,7 @@ import { gatewayAccess, sdkAccess } from './access.ts';
 import { ROWS, Stage } from './cells.ts';
 import { type Ground, KINDS, PLACES } from './ground.ts';
 
-/** Returns what is wrong in each row. */
+/** Runs all rows of the table on one kind of broker with one client. Returns each row's error, or null if it passed. */
 async function tryColumn(stage: Stage, progress: Progress): Promise<(string | null)[]> {
   const wrong: (string | null)[] = [];
   await stage.declare();

@@ -17,7 +17,9 @@ import { VERSIONS } from '../rocketmq/jars.ts';
 import { sdkAccess } from './access.ts';
 import { checked, type Ground, KINDS, type Kind, PLACES } from './ground.ts';
 
-/** Two samples, and the longest confirmation of an alert. */
+/**
+ * The time within which an alert would be raised: two sampling intervals, and the longest time for confirming an alert.
+ */
 const ALERT_MS = 60_000;
 
 const javaOf = ({ rocketmq }: Ground): Agent => rocketmq.agents['idc-b'];
@@ -107,7 +109,10 @@ async function ignoresBroadcasting(ground: Ground): Promise<void> {
   );
 }
 
-/** The two members of the SDK have the same name, as two processes on one host do. On RocketMQ the third is a stock one. */
+/**
+ * Checks the alert for a group with fewer than `minMembers` members. The two members of the SDK have the same name, as
+ * two processes on one host do. On RocketMQ the third is a stock one.
+ */
 async function missesMember(ground: Ground, kind: Kind): Promise<void> {
   const name = `crew-${kind}`;
   const java = javaOf(ground);
@@ -168,7 +173,7 @@ async function reportsOldClients(ground: Ground): Promise<void> {
   }
 }
 
-/** Returns once a stock consumer has read this many messages, and left its offset. */
+/** Returns once a stock consumer has read this many messages, and committed its offset. */
 async function readByStock(ground: Ground, name: string, count: number): Promise<void> {
   const java = javaOf(ground);
   await java.join(name, { group: name, topic: name, style: 'together', allocation: 'stock' });
@@ -211,7 +216,10 @@ async function keepsRetries(ground: Ground): Promise<void> {
   );
 }
 
-/** Without the grace period of 50 s, the alert would come after about 30 s. */
+/**
+ * Checks that the backlog after a rewind raises its alert only after the grace period of 50 s. Without that period, the
+ * alert would come after about 30 s.
+ */
 async function excusesRewind(ground: Ground): Promise<void> {
   const name = 'replayed';
   await declare(ground, name);
@@ -247,7 +255,10 @@ async function explainsApply(ground: Ground): Promise<void> {
   await declare(ground, 'waiting');
 }
 
-/** More topics than one application may have, and than a search without a topic covers. `mqadmin` would take a second for each. */
+/**
+ * Creates more topics than one application may have, and more than a search of all topics covers. The requests go
+ * directly to the master, because `mqadmin` would take a second for each topic.
+ */
 async function createTopics({ rocketmq }: Ground): Promise<void> {
   const names = Array.from({ length: 510 }, (_, nth) => `${nth < 150 ? 'hotel' : 'flight'}_${nth}`);
   const config = {

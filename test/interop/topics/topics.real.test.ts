@@ -33,7 +33,9 @@ import { throughGateway } from './two-sets.ts';
 /** More cases at once would let the brokers' requests time out on a machine with two cores. */
 const CASES_AT_ONCE = 12;
 
-/** In these, one command has to log in at several Kafka brokers within its timeout. So they run after the others. */
+/**
+ * In these cases, one command has to log in at several Kafka brokers within its timeout. So they run after the others.
+ */
 const needsCalm = (name: string, kind: Kind): boolean =>
   kind === 'kafka' && (name === 'stop' || name === 'anew');
 
@@ -102,7 +104,7 @@ describe('one tier with every kind of broker', NEEDS_JAVA, () => {
   test('takeover: what an existing RocketMQ platform brings', long('topics'), checksOf(takesOverPlatform));
   test('history: the SDK reads on Kafka what Java reads', checksOf(sameHistory));
 
-  // It comes last, because it leaves brokers dead.
+  // This test comes last, because it leaves brokers dead.
   test('move: a broker is killed in each step', long('topics'), checksOf(moveWithKills));
 });
 

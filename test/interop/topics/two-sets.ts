@@ -25,7 +25,8 @@ export async function throughGateway(ground: Ground): Promise<void> {
     },
   };
   await repeatOn([APPLY_TIMED_OUT], () => ground.apply('shop', sections));
-  // The Java client is in idc-b and the proxy in idc-a, so each writes to another set. These messages precede the gateway's group.
+  // The Java client is in idc-b and the proxy in idc-a, so each writes to another set. These messages are sent before
+  // the gateway's consumer group first reads.
   assert.equal((await java.send('java', 'sales', { count: COUNT })).taken, COUNT);
   const gateway = await startGateway(tier, '--cluster', CLUSTER);
   const access = gatewayAccess(gateway.url, tier.token);
@@ -77,7 +78,7 @@ export async function throughGateway(ground: Ground): Promise<void> {
       all.toSorted((one, other) => String(one.key).localeCompare(String(other.key))).map(({ id }) => id);
     assert.deepEqual(byKey(ledger), byKey(entries));
 
-    // The settings for the SDK would change how a stock gRPC consumer retries.
+    // Only the gateway's group may get the SDK's `retryMaxTimes`, which would change how a stock gRPC consumer retries.
     const retries = async (group: string) =>
       /retryMaxTimes += +(\d+)/.exec(
         await java.mqadmin('getConsumerConfig', '-g', group, '-n', ground.rocketmq.nameServers),

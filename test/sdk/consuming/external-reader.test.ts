@@ -23,9 +23,9 @@ const ROUTE = routeAnswer(1, [], {
 
 type Plan = {
   readonly whenOrdered: RetryPolicy['whenOrdered'];
-  /** So many attempts at the first message fail. */
+  /** How many times the handler fails on the first message. */
   readonly failures: number;
-  /** Replaces what the source does for the first message. */
+  /** Overrides fields and callbacks of the first message that the source delivers. */
   readonly first?: Partial<Fetched>;
 };
 

@@ -1,4 +1,7 @@
-/** What a member says and leaves for the leader when the keys of its queue go from a real server. */
+/**
+ * Tests what a consumer reports to its application and to the leader when the keys of its queue are deleted on a real
+ * Redis server.
+ */
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { missedByConsumersNote } from '../../../src/core/streams/keys.ts';
@@ -7,7 +10,7 @@ import { GROUP, gate, OWNER, QUEUE, STREAM, startStage } from './member-stage.ts
 
 const { key, field } = missedByConsumersNote('default', QUEUE.topic);
 
-/** A member whose handler is at the first of three ordered messages. */
+/** Starts a member whose handler is blocked on the first of three ordered messages. */
 async function withBacklog(t: TestContext) {
   const stage = await startStage(t, { order: true });
   const slow = gate();

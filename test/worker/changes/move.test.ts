@@ -74,7 +74,7 @@ class FakeBroker {
   }
 }
 
-/** It begins with five unread messages on the old side. */
+/** A move under test, which begins with five unread messages on the old side. */
 class Move {
   readonly from = Object.assign(new FakeBroker(), { isWritable: true, written: 5 });
   readonly to = new FakeBroker();
@@ -113,7 +113,7 @@ class Move {
     this.#phase = null;
   }
 
-  /** The round of a leader that first sees the present phase. */
+  /** Returns the function that runs a round, as a leader gets it when it first sees the current phase. */
   beginPhase(): ReturnType<Procedure['beginPhase']> {
     const nodeSide = {
       nodeApi: this.#node,

@@ -1,4 +1,7 @@
-/** The real driver and the real rule, over one change whose procedure and commits the test controls. */
+/**
+ * Sets up the real `QueueChangeDriver` and `StalledChanges` with one queue change, whose rounds and commits the test
+ * controls.
+ */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setImmediate as turn } from 'node:timers/promises';
@@ -46,7 +49,10 @@ function rig() {
       world.alerts = alerts;
     },
   };
-  /** Returns the function that lets this leader work for some seconds, and gives the messages of the alerts. */
+  /**
+   * Starts a new leader. The returned function lets it work for some seconds, and returns the messages of the raised
+   * alerts.
+   */
   const elect = () => {
     const driver = new QueueChangeDriver(
       ports as unknown as ConstructorParameters<typeof QueueChangeDriver>[0],

@@ -11,7 +11,7 @@ import { fakeNode } from '../../http/fake-node.ts';
 test('a search knows when a consumer group was skipped, however the history words the skip', () => {
   const nodeApi = fakeNode();
   const changes = [
-    // As release 0.2.0 stored it.
+    // This record has the wording of release 0.2.0.
     ['consumersSkipped', 'default/billing: to 1970-01-01T00:00:20.000Z, 10 messages of orders'],
     ['consumersSkipped', 'default/audit skipped 10 messages: all of orders'],
     ['consumersSkipped', 'east/mail: to latest, 1 message of orders'],

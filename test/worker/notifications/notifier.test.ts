@@ -185,7 +185,7 @@ test('a host that is not allowed is an alert at once, and its queue stays bounde
   assert.deepEqual([notices(), world.failing], [[], []]);
 });
 
-/** Both applications post to one channel. */
+/** Sets up a fake chat service, and points the webhooks of both applications at the same channel. */
 async function chatRig(t: TestContext, name: ChatName) {
   const made = await rig(t);
   made.world.nowMs = 1_800_000_000_000;
@@ -231,7 +231,7 @@ for (const [name, refusal] of REFUSALS) {
 
   test(`two applications that share a channel of ${name} stay within its rate`, async (t) => {
     const { chat, ledger, world, leader } = await chatRig(t, name);
-    // A test at PagerDuty is two events, so it may come only half as often.
+    // A webhook test sends two events to PagerDuty, so the tests there have to be further apart.
     const stepMs = name === 'pagerduty' ? 1_000 : 400;
     for (let step = 0; step < 170; step += 1, world.nowMs += stepMs)
       for (const application of ledger.store.applications.values())
@@ -382,7 +382,8 @@ test('the workflows at one host of Teams share a rate limit, and take turns at i
   const tested = await leader.notifier.views.webhookTest({ application: shop, by: 'ann' });
   assert.equal(tested.ok || tested.refusal.code, 'limitReached');
 
-  // The time allows one more call, and the retry of the revoked workflow is due and older.
+  // After 13 s the rate limit allows one more call. It has to go to `shop`, although the retry of the revoked workflow
+  // is due and older.
   world.alerts = [alertFor('shop', 'consumerGone'), gone];
   world.nowMs += 13_000;
   await until(() => chat.taken.length + chat.refusals.length === 2);

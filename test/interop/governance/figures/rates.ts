@@ -1,4 +1,4 @@
-/** Every rate of messages that the tier shows, beside the clients' own counts in the same time. */
+/** Compares every message rate that the tier shows with the clients' own counts over the same period. */
 import assert from 'node:assert/strict';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { sum } from '../../../../src/core/primitives/lists.ts';
@@ -13,17 +13,23 @@ import { teamOf } from './team.ts';
 const SEND_EVERY_MS = 400;
 /** The bursting member rests for this long, and then works for as long. */
 const BURST_MS = 7_500;
-/** It is longer than the time that a rate covers. */
+/** The batching consumer's commit interval. It is longer than the window over which the tier computes a rate. */
 const COMMIT_EVERY_MS = 30_000;
 const LOOK_EVERY_MS = 2_500;
-/** They cover three commits. A slow machine measures for longer, because the mean of a few looks at bursts says nothing. */
+/**
+ * The number of times that the rates are read, which covers three commits. It is a count and not a duration, so that a
+ * slow machine measures for longer: the mean of a few readings of bursty traffic would be meaningless.
+ */
 const LOOKS = (3 * COMMIT_EVERY_MS) / LOOK_EVERY_MS;
-/** The tier's figures trail the counts by a sample or two, and a burst may fall on either side of the measured time. */
+/**
+ * The allowed relative error of a rate. The tier's figures trail the counts by a sample or two, and a burst may fall on
+ * either side of the measured time.
+ */
 const TOLERANCE = 0.25;
 
 const READERS = ['bursting', 'batching'] as const;
 type Count = 'written' | 'consumed' | (typeof READERS)[number];
-/** A figure, and the clients' count that it stands for. */
+/** A rate that the tier shows, and the name of the clients' counter that it is compared with. */
 type Shown = { readonly where: string; readonly count: Count; readonly perSecond: number | null | undefined };
 type Scene = { readonly ground: Ground; readonly brokers: Brokers; readonly team: ReturnType<typeof teamOf> };
 
@@ -81,7 +87,8 @@ async function allFigures(scene: Scene): Promise<Shown[]> {
   const metrics = String((await tier.call('GET', '/metrics', undefined, await tier.leader())).body);
   const query = { cluster, topic: scene.team.name };
   const [topic] = taken(await admin.call('topicRateList', { query }), 'the rates').topics;
-  // The other cases write only a few messages to this cluster.
+  // The whole cluster's rate can be compared with this topic's counts, because the other cases write only a few
+  // messages.
   const [health] = taken(
     await admin.call('inspectionGet', { query: { cluster } }),
     'the inspection',
@@ -108,7 +115,8 @@ async function compare(
   for (let look = 0; look < LOOKS; look += 1) {
     const [figures] = await Promise.all([allFigures(scene), sleep(LOOK_EVERY_MS)]);
     for (const one of figures) pushTo(series, one.where, one);
-    // On Streams a rate counts acknowledgements as they come, so only its mean is judged.
+    // Skip the check between commits on Streams. There a rate counts acknowledgements as they arrive, so only its mean
+    // is checked.
     if (brokers.kind === 'streams') continue;
     const { consumedPerSecond, cause, causeText } = await team.flow(team.name, `${team.name}-batching`);
     if (!consumedPerSecond || cause === 'stuck')
@@ -169,7 +177,7 @@ export async function ratesAreTrue(
   });
   try {
     await eventually('both consumers read', () => bursting.handled() > 0 && batching.handled() > 0);
-    // A rate needs two commits, and the traffic has to last for them.
+    // Keep the traffic running for two commit intervals, because the tier needs two commits to compute a rate.
     await sleep(2 * COMMIT_EVERY_MS);
     await eventually('the tier has seen them in every queue', async () => {
       const { queues } = await team.flow(topic, `${topic}-batching`);

@@ -12,9 +12,9 @@ import { masterOf } from '../streams.ts';
 const POLL_MS = 500;
 
 export type StockClients = {
-  /** Whether the broker has stored the message. */
+  /** Sends one message, and returns whether the broker has stored it. */
   send(topic: string): Promise<boolean>;
-  /** Starts a consumer that reads every queue without a pause, and commits only in this period. */
+  /** Starts a consumer that reads every queue without a pause, and commits only every `commitEveryMs`. */
   pull(topic: string, consumerGroup: string, commitEveryMs: number): Promise<Omit<Member, 'handle'>>;
 };
 
@@ -54,7 +54,7 @@ async function ofStreams(ground: Ground, { cluster, groups }: Brokers): Promise<
         await master.xgroup('CREATE', key, consumerGroup, '0', 'MKSTREAM').catch((error: unknown) => {
           if (!String(error).includes('BUSYGROUP')) throw error;
         });
-      // Before Redis 7.2, a read that returns nothing does not list its consumer.
+      // Create the consumer explicitly. Before Redis 7.2, a read that returns nothing does not create it.
       for (const { master, key } of queues)
         await master.xgroup('CREATECONSUMER', key, consumerGroup, 'stock');
       let handled = 0;

@@ -9,7 +9,9 @@ import { APPLY_TIMED_OUT } from '../../conditions.ts';
 import { type Brokers, QUEUES } from '../brokers.ts';
 import type { Ground } from '../ground.ts';
 
-/** Each apply starts a process, and has a deadline at the masters. */
+/**
+ * Limits the concurrent applies, because each starts a process, and has to get the masters' answers before a deadline.
+ */
 const fewAppliesAtOnce = pLimit(2);
 
 export function teamOf(ground: Ground, { kind, cluster, groups }: Brokers, title: string) {

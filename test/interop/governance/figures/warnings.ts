@@ -1,4 +1,7 @@
-/** Who is told of a lost grant and of an idle consumer group, and whether the clients then do what the tier has said. */
+/**
+ * Tests who is alerted about a lost grant and about an idle consumer group, and that the clients behave as the tier's
+ * warnings say.
+ */
 import assert from 'node:assert/strict';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { GOVERNANCE_LIMITS } from '../../../../src/core/topics/limits.ts';
@@ -10,7 +13,7 @@ import { stockClientsOf } from './stock.ts';
 import { teamOf } from './team.ts';
 
 const COMMIT_EVERY_MS = 1_000;
-/** Two polls for routes of the Java clients of this set-up. */
+/** The time in which the Java clients of this set-up poll twice for routes. */
 const ROUTE_POLLS_MS = 10_000;
 const WHOM_IT_BINDS =
   'stop within seconds if they go through the SDK or a gateway. Grants do not bind stock clients';
@@ -18,7 +21,10 @@ const WHOM_IT_BINDS =
 const assertWarns = (plan: string, losers: string): void =>
   assert.ok(plan.replace(/\s+/g, ' ').includes(`${losers} ${WHOM_IT_BINDS}`), plan);
 
-/** A slow master gets the declaration after the command has given up. Each case goes on to wait for its effect. */
+/**
+ * Runs a command that declares something, and ignores its timeout. A slow master still gets the declaration later, and
+ * each case waits for the effect.
+ */
 async function declare({ pollux }: Ground, { cluster }: Brokers, ...line: readonly string[]): Promise<void> {
   await pollux(...line, '--cluster', cluster).catch((error: unknown) => {
     if (!/has stored the change|may or may not have been done/.test(String(error))) throw error;
@@ -84,7 +90,7 @@ export async function adoptionSparesStockClients(ground: Ground, brokers: Broker
   await team.apply(sections);
   if (brokers.kind === 'streams')
     await eventually('the SDK is stopped', async () => !(await brokers.send('idc-a', topic, {})));
-  // A stock producer could learn of a stop only with its next route.
+  // Wait for a route refresh, which is the only way in which a stock producer could be stopped.
   else await sleep(ROUTE_POLLS_MS);
   assert.ok(await stock.send(topic), 'the stock producer goes on');
 }
@@ -108,7 +114,7 @@ export async function idleGroupIsItsTeams(ground: Ground, brokers: Brokers): Pro
   const stock = await stockClientsOf(ground, brokers);
   await eventually('the topic takes a message', () => stock.send(topic));
 
-  // The groups have to be idle for longer than any alert to the operators waits.
+  // Leave the groups idle for the time after which an alert to the operators would be confirmed.
   await sleep(GOVERNANCE_LIMITS.confirmMs);
   await eventually('the S1 team hears that nobody reads', () =>
     strict.heard().some(({ text }) => text.includes('nobody reads')),

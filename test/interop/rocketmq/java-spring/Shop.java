@@ -75,7 +75,7 @@ public class Shop {
     }
   }
 
-  /** The brokers assign its queues, as they do for POP. */
+  /** A listener whose queues are assigned by the brokers, as a POP consumer's are. */
   @Component
   @RocketMQMessageListener(topic = "sales", consumerGroup = "audit")
   public static class Audit implements RocketMQListener<String>, RocketMQPushConsumerLifecycleListener {

@@ -42,7 +42,7 @@ final class Features implements TransactionListener {
     return producer;
   }
 
-  /** It traces, so that a search can tell when it got a message. */
+  /** Starts a consumer with message tracing on, so that a search can tell when it received a message. */
   private static void subscribe(String nameServers, String group, String topic, String tags) throws Exception {
     consumer = new DefaultMQPushConsumer(group, true, null);
     consumer.setNamesrvAddr(nameServers);
@@ -56,12 +56,12 @@ final class Features implements TransactionListener {
     consumer.start();
   }
 
-  /** Takes a command, a topic, a tag and a key. */
+  /** Builds a message from the words of a command: the verb, the topic, the tag and the key. */
   private static Message messageOf(String[] of) {
     return new Message(of[1], of[2], of[3], "java 0".getBytes(StandardCharsets.UTF_8));
   }
 
-  /** The answer in JSON. */
+  /** Runs one command of the test, and returns the answer as JSON. */
   static String perform(String nameServers, String[] of) throws Exception {
     switch (of[0]) {
       case "send":

@@ -18,7 +18,10 @@ final class Restarting {
 
   private Restarting() {}
 
-  /** Takes a name, a group, a topic, "push" or "pull", and the steps of `configure`. Returns the client id. */
+  /**
+   * Starts a consumer. The arguments are a name, a group, a topic, "push" or "pull", and the steps of `configure`.
+   * Returns the client id.
+   */
   static String start(String nameServers, String[] of) throws Exception {
     String[] steps = Arrays.copyOfRange(of, 4, of.length);
     ClientConfig consumer = of[3].equals("push")
@@ -69,14 +72,18 @@ final class Restarting {
     return consumer;
   }
 
-  /** In their order: "install", "broadcast", or an instance name. */
+  /**
+   * Applies the steps to a consumer in the given order. Each step is "install", "broadcast", or an instance name to
+   * set.
+   */
   private static void configure(ClientConfig consumer, String[] steps, Runnable install) throws Exception {
-    // A consumer whose first heartbeat collides with its client's own would otherwise wait 30 s for the next.
+    // Send heartbeats often. If a consumer's first heartbeat collides with the periodic one of its client instance, the
+    // consumer would otherwise wait 30 s for the next.
     consumer.setHeartbeatBrokerInterval(1_000);
     for (String step : steps) {
       if (step.equals("install")) install.run();
       else if (step.equals("broadcast")) {
-        // Release 4 has the enum in another package.
+        // This uses reflection, because RocketMQ 4 has the enum `MessageModel` in another package.
         Class<?> model = consumer.getClass().getMethod("getMessageModel").getReturnType();
         Method set = consumer.getClass().getMethod("setMessageModel", model);
         set.invoke(consumer, model.getField("BROADCASTING").get(null));

@@ -16,7 +16,7 @@ final class Witness implements Runnable {
   /** A new master can check a transaction only with a producer that has sent it a heartbeat. */
   private static final int HEARTBEAT_INTERVAL_MS = 5_000;
   private static final int CALLBACK_TIMEOUT_SECONDS = 15;
-  /** All witnesses of a JVM share it, as the threads of an application do. */
+  /** All witnesses of a JVM share this producer, as the threads of an application do. */
   private static TransactionMQProducer producer;
 
   private final String name;

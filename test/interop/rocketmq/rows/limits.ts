@@ -13,7 +13,7 @@ import type { GroundPlan, RocketmqGround } from '../ground.ts';
 import { apply, hookedGround, pollux, polluxOf } from '../near/ground.ts';
 import type { Findings, Row } from '../row.ts';
 
-/** Far below what one producer sends on a busy machine. */
+/** The rate limit in messages a second. It is far below what one producer can send, even on a busy machine. */
 const LIMIT = 50;
 const WINDOW_MS = 30_000;
 const TOLERANCE = 0.1;
@@ -134,7 +134,8 @@ async function sharesWithLibrary(ground: RocketmqGround, findings: Findings): Pr
     flood(inA, 'paced', { client: 'library', batch: 2 }),
     flood(inA, 'shared', { client: 'library' }),
     flood(inB, 'shared', { pauseMs: 2 }),
-    // One batch uses up ten seconds, which is more than all attempts of the next send may wait.
+    // At one message a second, a batch of ten uses up the limit for ten seconds. That is longer than all attempts of
+    // the next send may wait.
     flood(inA, 'scarce', { client: 'library', batch: 10 }),
   ]);
   const [paced, library, stock, starved] = producers;
@@ -189,7 +190,10 @@ const oneWithHook = (): GroundPlan => ({
   ],
 });
 
-/** Each broker has a topic whose limit is never reached, and the two take turns. */
+/**
+ * Compares the throughput and processor time of a broker with the hook and one without it. They are flooded in turn,
+ * each on a topic whose limit is never reached.
+ */
 async function comparesCost(ground: RocketmqGround, findings: Findings): Promise<void> {
   const on = (set: string) => ({ ...limited(1_000_000), queues: { [set]: 4 } });
   await apply(ground, 'cost', { topics: { 'on-set-a': on('set-a'), 'on-set-b': on('set-b') } });

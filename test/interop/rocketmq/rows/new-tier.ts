@@ -15,7 +15,10 @@ const TLS = { 'tls.enable': true };
 const REFUSED = /CODE: 16 .*mqadmin reads its account from/;
 const RELEASES = [VERSIONS.newest, VERSIONS.naming] as const;
 
-/** The nodes take their section `rocketmq` and their certificate from `init`. No node runs at the hosts that it names. */
+/**
+ * The nodes take their section `rocketmq` and their certificate from the output of `pollux init`. The hosts given to
+ * that command are only placeholders.
+ */
 function newTierGround(directory: string): GroundPlan {
   const out = join(directory, 'tier');
   const hosts = ['127.0.0.1', '127.0.0.2', '127.0.0.3'];
@@ -27,7 +30,8 @@ function newTierGround(directory: string): GroundPlan {
   const settings = {
     totalReplicas: 2,
     minInSyncReplicas: 1,
-    // The broker then sends request 217, which is an operator's request when anybody else sends it.
+    // With this setting the broker registers a new topic with request 217. From any sender but a broker, that request
+    // needs an operator's account.
     enableSingleTopicRegister: true,
     // Without its timer wheel, a broker of 5.5.0 throws a NullPointerException at deleteTopic.
     timerWheelEnable: true,

@@ -1,6 +1,6 @@
 /**
- * A rotation of a Redis group and a RocketMQ set with only stock clients, while a transaction stays open. Each gap of the
- * report is compared with that of a client which follows the new master at once.
+ * A rotation of a Redis group and a RocketMQ set with only stock clients, while a transaction stays open. Each write
+ * gap in the rotation's report is compared with that of a client which follows the new master at once.
  */
 import { setTimeout as pause } from 'node:timers/promises';
 import { drillReportSchema } from '../../../../src/contract/drill-reports.ts';
@@ -18,7 +18,10 @@ import { SetLoad } from './rotation.ts';
 
 const TOLERANCE_MS = 1_000;
 const TRANSACTION_TIMEOUT_MS = 500;
-/** Half of the time for which an open transaction stalls a set whose checks are not suspended. */
+/**
+ * A longer write gap fails the test. It is half of the 60 s for which an open transaction stalls a broker set whose
+ * transaction checks are not suspended.
+ */
 const STALLED_MS = 30_000;
 const GROUP = 'orders-a';
 
@@ -36,7 +39,10 @@ const pairWithQuickClient = (): GroundPlan => ({
   client: { properties: { 'agent.pollMs': 100 } },
 });
 
-/** ioredis writes to every server with WAIT, so it needs no time to find the master. The function stops it, and returns its gap. */
+/**
+ * Writes to every Redis server with WAIT, so that no time is spent on finding the master. The returned function stops
+ * the writes, and gives the longest time without an acknowledged write.
+ */
 function writeToAll(servers: readonly GroundServer[]): () => Promise<number> {
   let isWriting = true;
   let lastMs = performance.now();
@@ -109,7 +115,10 @@ async function rotate(redis: Ground) {
   });
 }
 
-/** The brokers have their own timeout again, and the master still asks the producer about its transaction. */
+/**
+ * Checks that the brokers have their original `transactionTimeOut` again, and that the master still asks the producer
+ * about its open transaction.
+ */
 async function endTransaction({ brokers, agents }: RocketmqGround, findings: Findings): Promise<void> {
   for (const { name, address } of brokers) {
     const config = await connectToBroker(address, (broker) =>
@@ -133,7 +142,7 @@ async function run(ground: RocketmqGround, findings: Findings): Promise<void> {
     // Each IDC keeps a slave, so that WAIT 1 is met while the other is evacuated.
     layout: [{ group: GROUP, sites: ['idc-a', 'idc-a', 'idc-b', 'idc-b'] }],
     machineFor: (site, name) => ground.sites.host(site, name),
-    // The brokers' ground closes the tier.
+    // The tier belongs to the RocketMQ set-up, which closes it, so `close` does nothing here.
     startsTier: async () => ({ ...tier, close: async () => undefined }),
   });
   await compareGaps(ground, redis, findings).finally(() => redis.close());

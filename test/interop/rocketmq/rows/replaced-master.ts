@@ -17,7 +17,10 @@ import { acknowledged, allSend, type Flow, SEND_INTERVAL_MS } from '../traffic.t
 import { doctorSays } from './limits.ts';
 
 const SET = 'set-a';
-/** Neither broker nor producer gives a send up, so exactly one is waiting when the link returns, however slow the machine is. */
+/**
+ * The send timeout of broker and producer. It is so long that exactly one send is still waiting when the link returns,
+ * however slow the machine is.
+ */
 const SEND_WAITS_MS = 3_600_000;
 const SETTING_ALERTS = ['brokerCreatesTopics', 'brokerAcknowledgesEarly', 'brokerDropsSlaves'];
 
@@ -69,7 +72,7 @@ async function replaceMaster(ground: RocketmqGround, { agent, name }: Flow): Pro
     brokers.find((broker) => broker !== master),
     'the set has two brokers',
   );
-  // A send that is under way when the cut begins might still reach the slave.
+  // Pause the producer first, because a send that is in flight when the cut begins might still reach the slave.
   await agent.ask('rest', name);
   try {
     const link = await sites.cut(master.name, slave.name);
@@ -116,9 +119,9 @@ async function withAllAck(ground: RocketmqGround, findings: Findings): Promise<v
   await doctorSays(ground, /advice +alerts +The master of broker set set-a has allAckInSyncStateSet=true/);
 }
 
-/** The waiting send is never answered, so this row is the last on its ground. */
+/** The waiting send is never answered, so no other case can use these brokers afterwards. */
 async function withCountedBrokers(ground: RocketmqGround, findings: Findings): Promise<void> {
-  // The alert about `autoCreateTopicEnable` proves that the tier has judged the new settings.
+  // `autoCreateTopicEnable` is set only for its alert, which proves that the tier has read the new settings.
   await configureBrokers(ground, {
     inSyncReplicas: 2,
     allAckInSyncStateSet: false,

@@ -11,7 +11,10 @@ const oneBrokerGround = (): GroundPlan => ({
   sets: [{ name: 'set-a', version: 'newest', idcs: [CLIENT_IDC], fixedRoles: true }],
 });
 
-/** The settings of a consumer's first and second run, in their order; `java/Restarting.java` applies them. */
+/**
+ * Each entry has a type of consumer, and the configuration steps of its first and of its second run.
+ * `java/Restarting.java` applies the steps in order.
+ */
 const RESTARTS = [
   ['push', 'broadcast install', 'broadcast install'],
   ['push', 'install broadcast', 'install broadcast'],

@@ -1,4 +1,7 @@
-/** A Spring Boot application (`java-spring/Shop.java`) in each IDC. It has our starter on its class path, and no code for it. */
+/**
+ * A Spring Boot application (`java-spring/Shop.java`) in each IDC. It has our starter on its class path, but none of
+ * its code refers to pollux.
+ */
 import assert from 'node:assert/strict';
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -16,7 +19,7 @@ const RECEIPTS_PER_SECOND = 20;
 const RATE_WINDOW_S = 5;
 const IDCS = ['idc-a', 'idc-b'] as const;
 
-/** The application names no zone, so the tier places it by its address. */
+/** The application names no zone, so the tier derives its IDC from its address. */
 async function shopAt(ground: RocketmqGround, idc: Idc, name: string, properties: Settings = {}) {
   const home = join(ground.directory, name);
   const java = new JavaProcess(ground.agents[idc].host, {

@@ -13,7 +13,7 @@ import type { Stage, Viewer } from './stage.ts';
 const JAVA = `Java ${VERSIONS.newest}`;
 const SECRET = 'the-password-of-the-collector';
 
-/** Waits until the assertions of `check` hold. A node reuses a reading for some seconds. */
+/** Waits until the assertions of `check` hold. That takes time, because a node caches details for some seconds. */
 const comesTrue = (what: string, check: () => Promise<void>) =>
   eventually(what, () => check().then(() => true));
 
@@ -66,7 +66,7 @@ const STOCK_MEMBERS = {
   kafka: { version: null, topics: ['paid-kafka'], filter: null, note: /Kafka does not tell the version/ },
 } as const;
 
-/** A stock member has to be running. */
+/** Checks the details of a stock consumer, which the caller has to start first. */
 export async function stockMemberIsDescribed(stage: Stage): Promise<void> {
   const { topic, run } = stage;
   const { note, ...expected } = STOCK_MEMBERS[stage.stock.kind];
@@ -134,7 +134,7 @@ export const streamsKnowNoProducers = (stage: Stage): Promise<void> =>
 export async function rocketmqNamesProducers(stage: Stage, { agents }: RocketmqGround): Promise<void> {
   const { topic, run } = stage;
   const { address } = agents['idc-b'].host;
-  // The node that sends this message is no producer.
+  // The node that sends this message must not be listed as a producer.
   await run(`topic send ${topic} test`);
   await comesTrue('the producer has sent a heartbeat', async () => {
     const { producers } = await topicDetails(stage);

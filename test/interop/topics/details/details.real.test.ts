@@ -15,7 +15,10 @@ import { prepareStage, type Stage, startOneBrokerSet, startOneKafkaBroker, type 
 
 longFile('topics');
 
-/** The cases that all kinds share. `checkTopic` has the kind's own, and calls `seePage` when the topic's page has most to show. */
+/**
+ * Declares the cases that all kinds of broker share. `checkTopic` makes the checks that are specific to this kind, and
+ * calls `seePage` when the topic's page in the console has the most to show.
+ */
 function testKind(
   kind: Kind,
   prepare: () => Promise<Stage>,
@@ -30,7 +33,7 @@ function testKind(
     const user = await signedInUser(await browser.get(), stage.tier.nodes[0].httpUrl, stage.tokenFor(viewer));
     await work(user, stage).finally(() => user.page.close());
   }
-  // It comes first, because the other cases write and read further messages.
+  // This test comes first, because the other cases write and read further messages.
   test(`offsets-${kind}: they are where the stock consumer has left them`, async () => {
     await answers.offsetsAreTrue(await shared.get());
   });

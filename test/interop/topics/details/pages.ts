@@ -1,4 +1,7 @@
-/** The same in a real browser. Each page is also checked for barriers in both themes, and has to fit a phone. */
+/**
+ * Checks the details and the search in bodies in the console, with a real browser. Each page is also checked for
+ * accessibility in both themes, and has to fit a phone's screen.
+ */
 import assert from 'node:assert/strict';
 import { flowLink, groupLink, linkTo, topicLinkOf } from '../../../../src/reports/places.ts';
 import { reads } from '../../../support/browser.ts';

@@ -15,7 +15,7 @@ import { prepareGround, type TierStarter } from '../../rocketmq/prepare.ts';
 import { startKafkaGround } from '../ground.ts';
 import type { Stock } from '../stock.ts';
 
-/** A number that only a body has. It is too long to be part of an id or a time by chance. */
+/** An order number that occurs only in one message's body. It is too long to be part of an id or a time by chance. */
 export const ORDER = '471108154711';
 const LOOK_EVERY_MS = 1_000;
 
@@ -38,7 +38,10 @@ export async function startOneBrokerSet() {
   return prepareGround(await fetchedJars(), start, progress, { planner: () => ONE_SET });
 }
 
-/** The stock group, which has the topic's name, has read three messages. The order came afterwards, and is unread. */
+/**
+ * Sets up a topic with four messages. A stock consumer group with the topic's name has read the first three. The fourth
+ * contains `ORDER`, and is unread.
+ */
 export async function prepareStage(tier: Tier, stock: Stock) {
   lookEvery(LOOK_EVERY_MS);
   const { kind, cluster } = stock;
@@ -79,7 +82,7 @@ export async function prepareStage(tier: Tier, stock: Stock) {
   await backlogIs(1);
   progress(`stock clients have written and read ${topic}`);
   const run = (line: string) => operate({ tier }, `${line} --cluster ${cluster}`);
-  /** What the stock producer was answered. Redis answers with the ids of the entries. */
+  /** The brokers' answers to the stock producer's writes. On Redis, these are the entry ids. */
   const receipts = [first, order].flat();
   return { tier, stock, receipts, topic, sdkGroup, tokenFor, clientOf, run, close: async () => undefined };
 }

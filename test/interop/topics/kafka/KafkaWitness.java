@@ -91,7 +91,8 @@ public class KafkaWitness {
           producer.send(record).get();
         }
       }
-      // One transaction for each key, which is aborted if the key says so. Each is larger than one fetch of a search.
+      // Writes one transaction for each key, and aborts it if the key begins with `aborted`. Each transaction is larger
+      // than one fetch of a search.
       case "transact" -> {
         try (var producer = producer("transactional.id", topic)) {
           producer.initTransactions();
@@ -148,7 +149,8 @@ public class KafkaWitness {
               producer.send(new ProducerRecord<>(topic, info.partition(), null, (rest[0] + info.partition() + nth).getBytes())).get();
         }
       }
-      // With the key, the size of the body, and `random` or `zeros`. It answers with the body's digest.
+      // Sends one large record, and answers with its body's digest. The arguments are the key, the body's size, and
+      // `random` or `zeros`.
       case "send-large" -> {
         byte[] body = new byte[Integer.parseInt(rest[1])];
         if (rest[2].equals("random")) new Random(1).nextBytes(body);
@@ -177,7 +179,8 @@ public class KafkaWitness {
       case "dump" -> dump(topic);
       case "try-partitions" -> tryPartitions(topic);
       case "brokers" -> admin.describeCluster(new DescribeClusterOptions().timeoutMs(5_000)).nodes().get().size();
-      // With the offset, and the URL-encoded name of another group.
+      // Commits an offset in partition 0. The arguments are the offset and, optionally, the URL-encoded name of another
+      // group.
       case "commit" -> {
         String group = rest.length > 1 ? URLDecoder.decode(rest[1], "UTF-8") : topic;
         yield admin.alterConsumerGroupOffsets(group, Map.of(first, new OffsetAndMetadata(Long.parseLong(rest[0])))).all().get();
@@ -191,9 +194,10 @@ public class KafkaWitness {
       case "remove-before" -> admin.deleteRecords(Map.of(first, RecordsToDelete.beforeOffset(Long.parseLong(rest[0])))).all().get();
       case "delete" -> admin.deleteTopics(List.of(topic)).all().get();
       case "grow" -> admin.createPartitions(Map.of(topic, NewPartitions.increaseTo(Integer.parseInt(rest[0])))).all().get();
-      // With the number of partitions and of replicas, and settings as `NAME=VALUE`.
+      // The arguments are the numbers of partitions and of replicas, and settings as `NAME=VALUE`.
       case "create" -> create(new NewTopic(topic, Integer.parseInt(rest[0]), Short.parseShort(rest[1])), rest);
-      // With the brokers of each partition, such as `01,12`.
+      // The argument lists the broker ids of each partition: `01,12` puts partition 0 on brokers 0 and 1, and partition
+      // 1 on brokers 1 and 2.
       case "create-on" -> {
         var brokers = new HashMap<Integer, List<Integer>>();
         for (String digits : rest[0].split(",")) brokers.put(brokers.size(), digits.chars().mapToObj(digit -> digit - '0').toList());
@@ -252,7 +256,9 @@ public class KafkaWitness {
     return described(topic).partitions().stream().map(one -> new TopicPartition(topic, one.partition())).toList();
   }
 
-  /** The admin client would go on asking a leader that has died, until its timeout. */
+  /**
+   * Reads a partition's end offset with a consumer. The admin client would keep asking a dead leader until its timeout.
+   */
   static synchronized long endOf(TopicPartition partition) {
     return offsets.endOffsets(List.of(partition)).get(partition);
   }
@@ -263,7 +269,7 @@ public class KafkaWitness {
     return sum;
   }
 
-  /** A member of the group. It answers with the bodies that it has read, when it is told to leave. */
+  /** Runs a member of the topic's group until the command `leave`, and then returns the bodies that it has read. */
   static String join(String topic, String protocol, boolean commits) {
     var left = MEMBERS.computeIfAbsent(topic, name -> new CountDownLatch(1));
     var bodies = new ArrayList<String>();
@@ -306,7 +312,10 @@ public class KafkaWitness {
     }
   }
 
-  /** One producer for each codec writes the same records to all topics. The first three interleave transactions, and abort half. */
+  /**
+   * One producer for each codec writes the same records to all topics. The first three producers interleave their
+   * transactions, and abort about half of them.
+   */
   static void writeHistory(String[] topics, Random random, int partitions, String[] codecs) throws Exception {
     Collections.shuffle(Arrays.asList(codecs), random);
     var producers = new ArrayList<KafkaProducer<byte[], byte[]>>();

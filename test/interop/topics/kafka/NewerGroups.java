@@ -9,7 +9,10 @@ import org.apache.kafka.common.serialization.*;
 import org.apache.kafka.streams.*;
 import org.apache.kafka.streams.kstream.Consumed;
 
-/** A share group and a streams group of Kafka 4, named after their topic. The lines are those of KafkaWitness. */
+/**
+ * A share group and a streams group of Kafka 4, named after their topic. It reads commands and writes answers in the
+ * same format as KafkaWitness.
+ */
 public class NewerGroups {
   static final AtomicInteger SHARED = new AtomicInteger();
   static final AtomicInteger STREAMED = new AtomicInteger();

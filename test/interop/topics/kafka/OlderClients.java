@@ -9,7 +9,10 @@ import org.apache.kafka.streams.*;
 import org.apache.kafka.streams.errors.StreamsUncaughtExceptionHandler.StreamThreadExceptionResponse;
 import org.apache.kafka.streams.kstream.*;
 
-/** The producers and Kafka Streams of version 3, as an application's user. It reads and answers lines as `KafkaWitness` does. */
+/**
+ * The producers and Kafka Streams of Kafka 3, logged in as the user `app`. It reads and answers lines as `KafkaWitness`
+ * does.
+ */
 public class OlderClients {
   static final Map<String, KafkaProducer<String, String>> TRANSACTIONAL = new HashMap<>();
   static Map<String, Object> login;
@@ -93,7 +96,10 @@ public class OlderClients {
     }
   }
 
-  /** Copies one topic to another. The handler only observes: to shut down is Kafka Streams' default. */
+  /**
+   * Copies one topic to another. The exception handler only records the failure, and then shuts down as Kafka Streams
+   * does by default.
+   */
   static void startStreams(String from, String to, String guarantee) {
     var builder = new StreamsBuilder();
     builder.stream(from, Consumed.with(Serdes.String(), Serdes.String())).to(to);

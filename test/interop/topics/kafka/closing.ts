@@ -1,4 +1,7 @@
-/** What Java's producers and Kafka Streams of version 3 meet when the tier closes their topic, with an ACL and without one. */
+/**
+ * Tests what happens to the Java producers and Kafka Streams of Kafka 3 when the tier closes their topic, with an ACL
+ * and without one.
+ */
 import assert from 'node:assert/strict';
 import { eventually } from '../../../support/eventually.ts';
 import type { Check } from '../../governance/results.ts';

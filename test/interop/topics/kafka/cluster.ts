@@ -46,7 +46,7 @@ const brokerSettings = ({ site, address }: Host, count: number, pemFile: string)
   'ssl.keystore.location': pemFile,
   'auto.create.topics.enable': false,
   'offsets.topic.replication.factor': count,
-  // Less work and waiting for a small machine.
+  // These settings reduce the brokers' work and waiting times, for a small test machine.
   'offsets.topic.num.partitions': 3,
   'transaction.state.log.num.partitions': 1,
   'group.initial.rebalance.delay.ms': 0,
@@ -110,7 +110,8 @@ async function prepareServer(
     const [code] = await once(host.spawn(format, { stdio: ['ignore', 'ignore', 'ignore'] }), 'exit');
     if (code !== 0) throw new Error(`formatting Kafka's storage ended with ${code}`);
   } else {
-    // This file is all that a broker needs of the formatting tool, which takes seconds to start.
+    // Write `meta.properties` directly. A broker needs nothing else from Kafka's formatting tool, which takes seconds
+    // to start.
     mkdirSync(data);
     writeFileSync(
       join(data, 'meta.properties'),
@@ -175,10 +176,10 @@ export async function prepareKafka(
         join(directory, 'streams-state'),
       ]),
     brokersAreUp,
-    /** The SDK's option `kafka`, and the gateway's file with it. */
+    /** The value for the SDK's option `kafka`. `brokersFile` has the same login for the gateway. */
     login: loginOf('app'),
     brokersFile,
-    /** The options of the library's own clients. */
+    /** The options for clients of `@platformatic/kafka` that tests use directly, as a super user. */
     stock: {
       clientId: 'stock',
       bootstrapBrokers: brokers.map(({ address }) => address),
@@ -189,7 +190,7 @@ export async function prepareKafka(
       tls: { caFile },
       sasl: { mechanism: SCRAM, username: 'pollux', password: { file: passwordFile } },
     },
-    /** Starts those that do not run, and waits until all serve. */
+    /** Starts the controller and the brokers that are not running, and waits until all brokers serve requests. */
     async start(): Promise<void> {
       await Promise.all(servers.map((server) => server.isRunning() || server.start()));
       await brokersAreUp(brokers.length);

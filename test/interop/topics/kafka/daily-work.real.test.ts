@@ -13,7 +13,7 @@ import { stageOf } from './stage.ts';
 longFile('topics');
 
 const CASES_AT_ONCE = 3;
-/** Most looks make a node ask the broker. */
+/** The tests poll slowly, because most polls make a node send requests to the broker. */
 const LOOK_EVERY_MS = 1_000;
 
 /** Share groups and streams groups are previews in Kafka 4.1. */
@@ -50,7 +50,7 @@ describe('a tier with one Kafka broker', NEEDS_JAVA, () => {
     await plansAdoption(stageOf(await shared.get(), 'adopted'));
   });
 
-  // It comes last, because it makes the tier enforce grants.
+  // This test comes last, because it makes the tier enforce grants.
   test("granted: a lost grant is the backlog's cause, and its owner's alert", async () => {
     await losesGrant(stageOf(await shared.get(), 'granted'));
   });

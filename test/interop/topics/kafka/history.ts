@@ -1,4 +1,7 @@
-/** A generated history gives the SDK the same records as Java's consumer with `read_committed`, in the same order. */
+/**
+ * Writes a random history of records, and checks that the SDK reads the same records in the same order as Java's
+ * consumer with `read_committed`.
+ */
 import assert from 'node:assert/strict';
 import { createHash } from 'node:crypto';
 import zlib from 'node:zlib';
@@ -100,7 +103,7 @@ async function tryHistory(ground: KafkaGround, progress: Progress): Promise<void
       async () => (await java('dump', COMPACTED)).split(',').length < 0.7 * linesOf(reader).length,
     );
   });
-  // From now on the log stays as it is, so that both consumers read the same.
+  // Turn compaction off, so that the log no longer changes, and both consumers read the same records.
   await java('configure', COMPACTED, 'cleanup.policy=delete');
   await start();
   await withReader(ground, { topic: COMPACTED }, (reader) => compare(ground, COMPACTED, reader, progress));

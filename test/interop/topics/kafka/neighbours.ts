@@ -127,7 +127,8 @@ async function undeclared({ ground, admin, topic, java }: Stage): Promise<void> 
       { name: group, topics: [topic] },
     ],
   );
-  // The command fails while the case of the logins has a cluster that cannot be asked.
+  // The command is repeated, because it fails while the concurrent case `logins` has declared a cluster that refuses
+  // the nodes.
   await eventually('the command lists them', async () =>
     /Foreign_1[\s\S]*büro/.test(await ground.pollux('application unowned')),
   );
@@ -179,7 +180,10 @@ async function gatewayErrors({ ground, topic, java, admin }: Stage): Promise<voi
   }
 }
 
-/** `nodeLoginsOf` in `../ground.ts` has the logins of these names. */
+/**
+ * Declares Kafka clusters with right and wrong logins. `nodeLoginsOf` in `../ground.ts` configures the login for each
+ * of these names.
+ */
 async function logins({ ground, admin }: Stage): Promise<void> {
   const expected = {
     'by-plain': /^$/,

@@ -20,7 +20,7 @@ async function beyondTheEnd({ ground, admin, topic, java, flowIs, ownerHears, al
   await eventually('the move waits for the offset', async () =>
     /offset 100 is beyond/.test(String((await change())?.waitsFor)),
   );
-  // A rewind is refused during a move, so this is the way to have the messages delivered.
+  // A rewind is refused during a move, so a skip to the earliest offset is the way to have the messages delivered.
   assert.match(await ground.pollux(`consumer-group skip ${topic} --to earliest`), /sets it to 0/);
   assert.equal(await java('committed'), '0');
   await eventually('the alert is cleared', async () => (await alert('offsetBeyondEnd')) === undefined);
@@ -64,7 +64,7 @@ async function deleted({ ground, admin, topic, java, alert, flowIs, ownerHears }
   await java('send', ...keys(3));
   await flowIs('the backlog is seen', /^3 /);
   await eventually('only this topic cannot be sampled', async () => {
-    // Again each time, because the tier creates a missing topic within a minute.
+    // Delete the dead-letter topic on every attempt, because the tier creates a missing topic again within a minute.
     await ground.kafka.java('delete', `${topic}.dead-letters`).catch(() => undefined);
     const { flows: all, problems } = taken(await admin.call('flowList', { query: {} }), 'the flows');
     const blind = all.flatMap((flow) => (flow.cause === 'unknown' ? [[flow.topic, flow.backlog]] : []));

@@ -1,4 +1,7 @@
-/** A consumer of the SDK that keeps what it gets and hears. Its group has the name of its first topic. */
+/**
+ * A consumer of the SDK that records its messages and the problems that it reports. Its group has the name of its first
+ * topic.
+ */
 import assert from 'node:assert/strict';
 import { resentGroup } from '../../../../src/brokers/kafka/client/records.ts';
 import { Consumer, type Delivery } from '../../../../src/sdk/index.ts';
@@ -14,7 +17,10 @@ export const clientOf = ({ redis, kafka }: KafkaGround) => ({
   onEvent: () => undefined,
 });
 
-/** Waits until so many members read the group's resent messages, and one of them has their partition. */
+/**
+ * Waits until `count` members read the group's resent messages, and one of them is assigned the partition that holds
+ * these messages.
+ */
 export const resentReadersAre = ({ kafka }: KafkaGround, group: string, topic: string, count: number) =>
   eventually(`${count} members of ${group} read resent messages`, async () => {
     const held: string[] = (await kafka.java('assigned', resentGroup(group, topic))).match(/\d+/g) ?? [];

@@ -32,7 +32,10 @@ async function replicasOf(address: string, topic: string): Promise<readonly numb
   });
 }
 
-/** Followers have to say it too, although only the leader creates topics. */
+/**
+ * Waits until every node reports this problem of the cluster. Followers have to report it too, although only the leader
+ * creates topics.
+ */
 async function everyNodeSays(
   { redis: { tier } }: KafkaGround,
   cluster: string,
@@ -55,7 +58,8 @@ async function duringOutage(ground: KafkaGround, progress: Progress): Promise<vo
   assert.ok(stopped && killed && left);
   const { openAddress: address, idc } = left;
   await ground.pollux(`external-cluster set outage kafka --address ${address}@${idc}`);
-  // As pollux 0.2 has left them. Its only broker is about to stop, which must not hold up the other topics.
+  // Create a topic with one replica, as pollux 0.2 did while brokers were down. Its only broker is about to stop, which
+  // must not hold up the other topics.
   await withAdmin(address, (admin) =>
     admin.createTopics({ topics: ['thin'], assignments: [{ partition: 0, brokers: [0] }] }),
   );

@@ -8,7 +8,10 @@ import { progress } from '../../progress.ts';
 import { PLACES } from '../ground.ts';
 import { type Cases, keys, type Stage } from './stage.ts';
 
-/** A commit is seen up to one sample late, which is half the time between two of them. */
+/**
+ * The allowed relative error of a rate. The tier sees a commit up to one sampling interval late, which is half the time
+ * between two commits.
+ */
 const RATE_TOLERANCE = 0.25;
 
 async function ratesOfBursts({ admin, topic, java }: Stage): Promise<void> {
@@ -79,7 +82,7 @@ async function newerGroups({ ground, admin, topic, java, flowIs }: Stage): Promi
   const groups = await ground.kafka.startNewerGroups();
   try {
     await groups.java('start', topic);
-    // A share group begins at the end of its topic.
+    // Keep sending, because a share group reads only the messages that arrive after it has started.
     await eventually('both groups read', async () => {
       await ground.pollux(`topic send ${topic} hello`);
       assert.equal(await groups.java('have-read', topic), 'true true');
@@ -110,7 +113,7 @@ async function cappedInSync({ ground, admin, java }: Stage): Promise<void> {
     async () => (await java('configure', 'min.insync.replicas')) === '2',
   );
   assert.equal(await java('try-partitions'), '/');
-  // A topic that is declared later shows when the forecast is newer than the setting.
+  // Declare another topic as a marker: once it appears in the forecast, the forecast is newer than the changed setting.
   await ground.pollux(`topic add a-later-topic --queues ${PLACES.kafka}=1`);
   const forecast = async (target: string) =>
     taken(await admin.call('whatIf', { query: { target } }), 'the forecast').kafka?.[0];
@@ -186,7 +189,7 @@ export async function losesGrant({
     await eventually('the group has read', async () => (await java('committed')) === '1');
     assert.equal(await alert('grantLost'), undefined);
 
-    // The group has no backlog and no bounds, so the alert waits for neither.
+    // The alert has to come although the group has neither a backlog nor bounds.
     await grantTo([]);
     await ownerHears('grantLost', /team-kafka-audit/);
     await eventually('the SDK has left the group', async () => (await java('assigned')) === '');

@@ -18,7 +18,9 @@ import { type Cases, keys, type Stage } from './stage.ts';
 
 const RELEASE_0_3_0 = 'fe927475';
 
-/** A failure after the first write has another code. */
+/**
+ * A resend that fails in this way is safe to repeat, because a failure after the first write has another refusal code.
+ */
 const LOGIN_TIMED_OUT: Condition = {
   because: 'Kafka did not answer a node in time, before anything was resent',
   pattern: /brokerUnreachable.*timed out/,
@@ -87,7 +89,7 @@ function toolsOf(stage: Stage, closers: (() => unknown)[]) {
         return deadLetters;
       }),
     readersAre: (count: number) => resentReadersAre(ground, topic, topic, count),
-    /** Without `ids`, it settles all letters. It returns their number. */
+    /** Resends or drops the dead letters with these ids, or all of them, and returns their number. */
     settle: (verb: 'resend' | 'drop', ids?: string[], of = parameters) =>
       repeatOn([LOGIN_TIMED_OUT], async () => {
         const body = { ids: ids ?? (await letters(of)).map(({ id }) => id) };
@@ -140,7 +142,7 @@ async function comesBack(tools: Tools): Promise<void> {
     /resent or dropped/,
   );
 
-  // The next member gets only what is resent later.
+  // A new member must not get the earlier copies again, but only what is resent from now on.
   await first.close();
   const second = member();
   await readersAre(1);
@@ -212,7 +214,8 @@ const besideStock =
     await assigned('2');
     await assert.rejects(settle('resend'), /nothing was sent. Only the SDK and the gateway/);
 
-    // One of the two letters is of the stock member's partition.
+    // One of the two dead letters came from the partition that the stock member now holds. The SDK's member has to get
+    // both.
     const { getsCopies } = member({ handle: () => undefined });
     await assigned('1,1');
     await readersAre(1);

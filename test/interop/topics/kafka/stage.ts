@@ -8,7 +8,7 @@ import { clientOf } from './reader.ts';
 
 export const keys = (count: number): string[] => Array.from({ length: count }, (_, at) => `key-${at}`);
 
-/** A topic, and the consumer group of the same name. */
+/** Returns the test helpers for one topic and the consumer group of the same name. */
 export function stageOf(ground: KafkaGround, topic: string) {
   const { admin } = ground.redis;
   const flows = async () => taken(await admin.call('flowList', { query: { topic } }), 'the flows');
@@ -68,7 +68,10 @@ export function stageOf(ground: KafkaGround, topic: string) {
 }
 export type Stage = ReturnType<typeof stageOf>;
 
-/** By the name of its topic: what a case shows, the topic's queues, and the case. */
+/**
+ * Test cases, by the name of the topic that each uses. An entry has the case's title, the topic's number of queues, and
+ * the function to run.
+ */
 export type Cases = Readonly<Record<string, readonly [string, number, (stage: Stage) => Promise<void>]>>;
 
 export const tryCases =

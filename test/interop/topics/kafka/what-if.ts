@@ -1,4 +1,4 @@
-/** What `what-if` says of each IDC is what Java's clients find when that IDC's brokers are killed. */
+/** Kills the Kafka brokers of each IDC, and checks that Java's clients find what `pollux what-if` has predicted. */
 import assert from 'node:assert/strict';
 import { Producer } from '../../../../src/sdk/index.ts';
 import { eventually } from '../../../support/eventually.ts';
@@ -13,7 +13,7 @@ import { keys } from './stage.ts';
 const ADOPTED = { split: ['0,2', 1], pairs: ['01,12', 1], strict: ['01,20', 2], lone: ['1,2', 2] } as const;
 const TOPICS = ['created', ...Object.keys(ADOPTED)];
 
-/** Partition 1 of `split` has no leader. */
+/** Checks that the SDK still writes and reads partition 0 of the topic `split` while partition 1 has no leader. */
 async function sdkUsesTheRest(ground: KafkaGround): Promise<void> {
   const producer = new Producer({ ...clientOf(ground), sendTimeoutMs: 10_000 });
   const messages = [...keys(8).map((key) => ({ key, body: key })), ...keys(4).map((body) => ({ body }))];

@@ -15,7 +15,7 @@ const PROGRAMS = {
   OlderClients: OLDER_KAFKA_STREAMS,
 } as const;
 
-/** The program's Java file has the verbs. */
+/** Sends one command to the Java program, and returns its answer. The program's source file defines the verbs. */
 export type Java = (verb: string, topic: string, ...rest: readonly (string | number)[]) => Promise<string>;
 
 export async function startWitness(

@@ -31,7 +31,10 @@ export const PLACE: SourcePlace = {
 const HOST = '127.0.0.1';
 const PRODUCER_ID = 7n;
 
-/** A text is a record outside of any transaction. All transactions are those of one producer. */
+/**
+ * An entry in a partition's log. A plain string is a record outside any transaction. All transactions belong to one
+ * producer.
+ */
 type Entry =
   | string
   | { readonly aborted: string }
@@ -57,7 +60,7 @@ class FakeBroker {
     new FakePartition(),
   ];
   topicId = 'first-id';
-  /** The answer to heartbeats, until the member joins again. */
+  /** The error code in the answers to heartbeats, until the member joins again. */
   heartbeatError: number = ERRORS.none;
   produceError: number = ERRORS.none;
   maxValueBytes = Number.POSITIVE_INFINITY;

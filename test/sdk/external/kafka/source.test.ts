@@ -8,10 +8,10 @@ import type { Fetched } from '../../../../src/sdk/external/port.ts';
 import { ERRORS, FakePartition, PLACE, useFakeBroker } from './fake-broker.ts';
 
 const TICK_MS = 50;
-/** Enough for a heartbeat, a join, a fetch and a commit. */
+/** Enough time for a heartbeat, a join, a fetch and a commit. */
 const A_WHILE_MS = 2 * KAFKA_LIMITS.heartbeatMs;
 
-/** Opens a source on a topic whose first two partitions have this state, and takes all that it offers. */
+/** Opens a source on a topic whose two partitions have the given states, and keeps fetching all its messages. */
 async function startReading(t: TestContext, ...states: readonly Partial<FakePartition>[]) {
   const broker = await useFakeBroker(t);
   for (const [index, partition] of broker.partitions.entries()) Object.assign(partition, states[index]);
