@@ -15,8 +15,18 @@ import type { NodeSide } from './ports.ts';
 
 /** These alerts already say why a master that answers takes no writes. */
 const EXPLAINING_ALERTS: readonly AlertName[] = [
-  ...(['shortage', 'tooFewInSync', 'masterBusy', 'scriptRuns', 'cannotPersist', 'masterFull'] as const),
-  ...(['unprovable', 'masterless', 'automaticStopped', 'coolingDown', 'held', 'takesNoWrites'] as const),
+  'shortage',
+  'tooFewInSync',
+  'masterBusy',
+  'scriptRuns',
+  'cannotPersist',
+  'masterFull',
+  'unprovable',
+  'masterless',
+  'automaticStopped',
+  'coolingDown',
+  'held',
+  'takesNoWrites',
 ];
 
 export type InspectionPlan = {
