@@ -7,14 +7,20 @@ const { brokerShare, burstMs } = SEARCH_LIMITS;
 
 export class SearchPace {
   readonly #clock: ClockPort;
-  /** For each master, the time at which its searches will have paid for their work by resting. */
+  /**
+   * For each master, the time until which searches would have to pause to bring their use of the master down to
+   * `brokerShare`.
+   */
   readonly #paidMs = new Map<string, number>();
 
   constructor(clock: ClockPort) {
     this.#clock = clock;
   }
 
-  /** The cost of `work` is its duration without the `networkMs` that any request to this master takes. */
+  /**
+   * Runs `work`, after a pause if searches have used up their share of the master's time. The work is charged with its
+   * duration minus `networkMs`, the round trip to this master.
+   */
   async run<Value>(master: string, networkMs: number, work: () => Promise<Value>): Promise<Value> {
     const restMs = (this.#paidMs.get(master) ?? 0) - burstMs / brokerShare - this.nowMs();
     if (restMs > 0) await sleep(restMs);

@@ -17,7 +17,7 @@ export type FeaturePorts = {
   readonly results: SharedResults;
   readonly brokers: BrokerPorts;
   readonly withBrokers: WithBrokers;
-  /** It is kept up to date only while this node leads. */
+  /** The copy of the replicated state about topics. It is kept up to date only while this node leads. */
   readonly mirror: StateMirror;
   readonly logger: Pick<DriverLogger, 'warn'>;
   readonly onBug: BugReporter;

@@ -22,11 +22,14 @@ export class Flows implements Feature {
   readonly #ports: FlowPorts;
   readonly #readings: Pick<Readings, 'takeNew' | 'sources'>;
   readonly #tracker = new FlowTracker();
-  /** Null unless this node leads. */
+  /** Decides which alerts the owners get. It is null unless this node leads. */
   #alarms: OwnerAlarms | null = null;
   #joinedAtMs = -Infinity;
   #overLimit = new Set<string | undefined>();
-  /** Whether the board may hold alerts to owners. If it holds none, the node's thread is not called to say so again. */
+  /**
+   * Whether any alerts to owners may be raised at present. If none are, and none are found, the call to the node's
+   * thread is skipped.
+   */
   #mayBeRaised = true;
   #hadLosses = false;
 
@@ -58,7 +61,8 @@ export class Flows implements Feature {
     if (findings.length > 0 || this.#mayBeRaised) await node.setAlerts(JUDGED_ALERTS, findings);
     this.#mayBeRaised = findings.length > 0;
     const losses = this.#tracker.lossAlerts();
-    // The maintenance of Streams raises alerts of the same names about topics.
+    // Replace only the alerts about consumer groups, because the maintenance of Streams raises alerts of the same names
+    // about topics.
     if (losses.length > 0 || this.#hadLosses)
       await node.setAlerts(LOSS_ALERTS, losses.slice(0, FLOW_LIMITS.alerts.all), 'consumerGroup');
     this.#hadLosses = losses.length > 0;

@@ -40,7 +40,10 @@ type Ports = {
   readonly onProblem: (node: NodeName, problem: string) => void;
 };
 
-/** The one piece of a sample that an application has written. */
+/**
+ * Removes the hot key from a sample for a node that may not read messages. That key is the only part of a sample that
+ * comes from an application's messages.
+ */
 const withoutKeys = (name: string, value: unknown): unknown =>
   name === 'hotKey' && value !== null ? { ...Object(value), key: '(shown only by nodes in an IDC)' } : value;
 
@@ -71,7 +74,10 @@ export class PeerWorkers implements Peers {
     for (const [node, calls] of this.#calls) if (node !== except) void calls.share.asEvent(job, outcome);
   }
 
-  /** Null if the node does not answer in time, or no longer has the file. */
+  /**
+   * Searches the unreplicated writes that another node has saved from an old master. Returns null if that node does not
+   * answer in time, or no longer has the file.
+   */
   async findInTail(node: NodeName, query: TailQuery): Promise<readonly Entry[] | null> {
     const asked = this.#callsTo(node)
       .findInTail(query)
@@ -90,7 +96,10 @@ export class PeerWorkers implements Peers {
     }
   }
 
-  /** A silent node fails one job for each broker group. Reporting each would bury the log lines of the failovers. */
+  /**
+   * Logs a problem with another node once. A silent node fails one job for each broker group, and logging each failure
+   * would bury the lines about failovers.
+   */
   #report(node: NodeName, error: unknown): void {
     const problem = messageOf(error);
     if (this.#reported.get(node) === problem) return;

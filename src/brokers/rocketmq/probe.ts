@@ -33,12 +33,15 @@ export function sendProbe(master: AdminConnection, topic: string, wallMs: number
   });
 }
 
-/** It does not pull: an offset that a consumer group leaves at a 5.5.0 master breaks its slaves' copy of the offsets. */
+/**
+ * Sends a probe message, and reads it back by its position. A pull would leave a consumer group's offset at the master,
+ * which in RocketMQ 5.5.0 keeps the slaves from copying any offsets.
+ */
 async function sendAndRead(master: AdminConnection, topic: string, wallMs: number, attempt: Attempt) {
   const index = await sendProbe(master, topic, wallMs);
   if (!index.ok) return index;
   const queue = { topic, queueId: 0 };
-  // Consumers see a message only once the broker has entered it into its queue.
+  // Wait until the broker has added the message to its consume queue, because consumers see it only then.
   while (!attempt.isOver) {
     const end = await master.readNumber('offset', { code: ADMIN_REQUEST.getMaxOffset, fields: queue });
     if (!end.ok) return end;

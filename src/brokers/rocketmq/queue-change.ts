@@ -85,7 +85,7 @@ async function readHeld(master: AdminConnection, place: Place, topic: string): P
   if (!groups.ok) return groups;
   if (!all.ok) return all;
   if (!listed.ok) return listed;
-  // Brokers keep the offsets of deleted groups.
+  // Leave out deleted consumer groups, which the broker still lists because it keeps their offsets.
   const names = listed.value.groupList.filter((name) => groups.value.has(name) && !SYSTEM_GROUP.test(name));
   const readers = await askForEach(names, async (name) => {
     const members = await readMembers(master, name);
@@ -215,7 +215,7 @@ class SetsRound {
     const commits = await this.#offsetsFor(at);
     if (!commits.ok) return commits;
     if (settings.length + commits.value.length === 0) return accepted(false);
-    // Brokers take offsets only for topics and groups that they have.
+    // Send the settings first, because a broker accepts offsets only for topics and groups that it has.
     const tell = async (broker: AdminConnection): Promise<Result<unknown>> => {
       const done = await askEach(broker, settings);
       return done.ok ? askEach(broker, commits.value) : done;
@@ -321,7 +321,10 @@ async function runRound(task: QueueChangeTask, ports: QueueChangePorts): Promise
   return held.ok ? new SetsRound(task, ports, held.value).run() : held;
 }
 
-/** All changes together may send as many requests per second as one master may receive. */
+/**
+ * The procedure for queue changes on RocketMQ. Its pauses keep all changes together within the rate of requests that
+ * one master may receive.
+ */
 export const rocketmqProcedure = ({ node, brokers }: BrokerHost): Procedure => ({
   beginPhase({ key: name }) {
     let last: { readonly value: QueueChangeRound; readonly atMs: number } | null = null;

@@ -224,7 +224,10 @@ class Reconciler {
     }
   }
 
-  /** The text also holds the broker's secrets, so it is not kept. It is empty if pollux's account may not read it. */
+  /**
+   * Reads the broker's configuration as text, which is empty if pollux's account may not read it. The text contains the
+   * broker's secrets, so it must not be stored.
+   */
   async #readSettings(): Promise<string> {
     const { election, hasProxies } = this.#task;
     const config =

@@ -38,7 +38,10 @@ type PlannedQueue = {
   readonly row: QueueReposition;
   readonly offset: number;
   readonly isPastTarget: boolean;
-  /** An offset beyond the end of its queue is set even if that moves over no message. */
+  /**
+   * Whether the committed offset is beyond the end of the queue. Such an offset is corrected even if no message is
+   * skipped or delivered again.
+   */
   readonly isBeyondEnd: boolean;
 };
 type Planned = {
@@ -82,7 +85,8 @@ async function planQueues(
         : accepted(to === 'earliest' ? minOffset : maxOffset);
     if (!found.ok) return found;
     const stored = (offset: number): number => Math.min(Math.max(offset, minOffset), maxOffset);
-    // Such an offset does not say what the group has handled, so a skip gives up all that precedes the target.
+    // An offset beyond the end does not show what the group has handled, so a skip counts all messages before the
+    // target as skipped.
     const isBeyondEnd = consumerOffset > maxOffset;
     const target = stored(found.value);
     const committed = isBeyondEnd && direction === 'skip' ? minOffset : stored(consumerOffset);

@@ -97,7 +97,7 @@ export async function readTopics(broker: AdminConnection): Promise<Result<Readon
   return all.ok ? accepted(all.value.topicConfigTable) : all;
 }
 
-/** Reads the settings of all consumer groups. A request for a single one would create it. */
+/** Reads the settings of all consumer groups. Asking for a single group would make the broker create that group. */
 export async function readGroups(broker: AdminConnection): Promise<Result<ReadonlyMap<string, GroupConfig>>> {
   const all = await broker.read(allGroupsSchema, { code: ADMIN_REQUEST.getAllGroups });
   return all.ok ? accepted(all.value.subscriptionGroupTable) : all;

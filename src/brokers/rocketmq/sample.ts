@@ -73,7 +73,10 @@ class SetSampler {
   #offsets: ReadonlyMap<string, ReadonlyMap<string, number>> = new Map();
   #groupsWithOffsets: ReadonlySet<string> = new Set();
 
-  /** Why the master refuses to tell of these topics, as it does if pollux's account may not read one. */
+  /**
+   * The topics about which the master has refused a request, each with the reason. For example, pollux's account may
+   * lack the right to read a topic.
+   */
   readonly #failed = new Map<string, string>();
 
   constructor(broker: AdminConnection, task: SetTask, ports: SamplePorts) {
@@ -137,7 +140,10 @@ class SetSampler {
     });
   }
 
-  /** A refusal of the master concerns only these topics. Any other failure ends the sample. */
+  /**
+   * If the master has refused a request, marks `topics` as failed, and lets the sample continue. Any other failure ends
+   * the sample.
+   */
   #unlessRefused<Value>(read: Result<Value>, topics: () => readonly string[]): Result<Value[]> {
     if (read.ok) return accepted([read.value]);
     if (read.refusal.code !== 'brokerRefused') return read;
@@ -191,14 +197,18 @@ class SetSampler {
     return extents;
   }
 
-  /** Without those that were resent or dropped, which the broker still holds. */
+  /**
+   * Counts a group's dead letters. Those that were resent or dropped are not counted, although the broker still stores
+   * them.
+   */
   async #deadLettersOf(consumerGroup: string): Promise<Result<number>> {
     const all = await this.#messagesOf(DEAD_LETTER_PREFIX + consumerGroup);
     const record = this.#task.settledLetters.find((one) => one.consumerGroup === consumerGroup);
     if (!all.ok || all.value === 0 || record === undefined) return all;
     const extents = await this.#extentsOf(DEAD_LETTER_PREFIX + consumerGroup);
     const extent = extents.ok ? extents.value.get(0) : undefined;
-    // The witness reads no message, so it trusts the record.
+    // The witness may not read messages, so it cannot check whether the queue was recreated, and trusts the recorded
+    // offsets.
     const settled =
       extent === undefined || this.#ports.countsOnly
         ? accepted(record.ranges)
@@ -267,7 +277,10 @@ class SetSampler {
     });
   }
 
-  /** Broadcasting members commit nothing. So a group with offsets may have members that the broker does not list, behind a proxy. */
+  /**
+   * Whether the group has committed an offset in any of these topics. Broadcasting members commit nothing. So a group
+   * with offsets may have members that the broker does not list, behind a proxy.
+   */
   #hasCommitted(consumerGroup: string, topics: readonly string[]): boolean {
     return topics.some((topic) =>
       [...(this.#offsets.get(`${topic}@${consumerGroup}`)?.values() ?? [])].some((offset) => offset > 0),
@@ -289,7 +302,8 @@ class SetSampler {
         code: ADMIN_REQUEST.getConsumeStats,
         fields: { consumerGroup, topic },
       });
-    // To find the group's topics, the broker scans the offsets of all groups.
+    // Skip this request for a group without offsets. It is costly, because the broker scans the offsets of all groups
+    // to find the group's topics.
     const committed = this.#groupsWithOffsets.has(consumerGroup)
       ? await ask()
       : accepted({ offsetTable: [] });
@@ -339,7 +353,8 @@ class SetSampler {
       offsets.map(({ queue, brokerOffset: end, consumerOffset: committed, pullOffset }) => {
         const oldest = extents.value?.get(queue)?.minOffset ?? 0;
         const from = Math.max(committed, oldest);
-        // Only the offset that was read before the end can prove that it lies beyond it.
+        // To detect an offset beyond the end, use the offset that was read before the queue's end. A later one may have
+        // passed that end through normal traffic.
         const stored = this.#offsets.get(`${topic}@${group}`)?.get(String(queue)) ?? null;
         // The group's first commit may have come between the two reads.
         const hasNone = stored === null && committed === 0;

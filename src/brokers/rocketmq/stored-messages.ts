@@ -1,4 +1,4 @@
-/** Reads single messages from a RocketMQ broker, and sends one to a consumer group again. */
+/** Reads stored messages from a RocketMQ broker, and extracts their ids, keys and bodies. */
 import { constants, inflateSync } from 'node:zlib';
 import { validate as isUuid } from 'uuid';
 import { SEARCH_LIMITS } from '../../core/primitives/message-life.ts';
@@ -35,7 +35,10 @@ export const isSentByNode = (message: StoredMessage): boolean =>
 
 /** The compression types that mean zlib. LZ4 and zstd stay compressed. */
 const ZLIB_TYPES = [0, 0x300];
-/** Deflate expands at most a thousandfold, so this much input stays within bounds. */
+/**
+ * How much of a compressed body is inflated for a preview. Deflate expands data about a thousandfold at most, which
+ * bounds the output.
+ */
 const INFLATED_INPUT_BYTES = 16 * 1024;
 
 /** The body as its producer gave it, or null if it cannot be inflated. Clients compress bodies above 4 KiB. */
@@ -86,7 +89,10 @@ export async function readQueue(
   return bodies.ok ? accepted(bodies.value.flatMap(decodeStored)) : bodies;
 }
 
-/** The newest messages with this id or key. The index holds hashes, so other messages may come along. */
+/**
+ * Looks up the newest messages with this id or key in the broker's index. The index stores only hashes, so the result
+ * may include other messages.
+ */
 export async function readIndex(
   broker: AdminConnection,
   topic: string,
@@ -94,7 +100,7 @@ export async function readIndex(
   fromWallMs = 0,
   untilWallMs = Number.MAX_SAFE_INTEGER,
 ): Promise<Result<StoredMessage[]>> {
-  // The index counts whole seconds.
+  // Begin a second earlier, because the index stores times in whole seconds.
   const range = { beginTimestamp: Math.max(0, fromWallMs - 1_000), endTimestamp: untilWallMs };
   const fields = { topic, key, maxNum: SEARCH_LIMITS.indexResults, ...range };
   const body = await broker.ask({

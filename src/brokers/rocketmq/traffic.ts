@@ -90,7 +90,10 @@ async function overdueTimers(broker: AdminConnection, lagMs: number): Promise<Re
   return new Map(topics.map((topic) => [topic, lagMs]));
 }
 
-/** Measures the topics that have got messages, those first whose last measurement is oldest. */
+/**
+ * Finds the mean message size and the senders of the topics that have new messages. The topics that were measured
+ * longest ago come first.
+ */
 async function measureNewest(
   broker: AdminConnection,
   topics: readonly Counts[],

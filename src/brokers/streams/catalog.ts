@@ -29,7 +29,7 @@ export const ownerOf = (
   consumerGroup: string,
 ): string | null => state.consumerGroups.get(`${cluster}/${consumerGroup}`)?.owner ?? null;
 
-/** What lies between the common beginning and the common end of two lists, in the first and in the second. */
+/** Removes the common prefix and the common suffix of two lists, and returns what remains of each. */
 function differenceOf<Value>(before: readonly Value[], after: readonly Value[]): [Value[], Value[]] {
   const shorter = Math.min(before.length, after.length);
   let head = 0;

@@ -16,7 +16,10 @@ export const MAINTENANCE_TIMING = {
   noticeMs: 10_000,
   /** The alert about dropped messages stays raised for this long after the last drop. */
   droppedShownMs: 600_000,
-  /** A consumer's note of a deleted queue is about a loss that is already counted, if it follows within this time. */
+  /**
+   * If a consumer reports a deleted queue within this time after a loss was counted, the report is taken to be about
+   * the same loss.
+   */
   sameDeletionMs: 60_000,
   /** Maintenance must fail for this long before it raises an alert. Failovers and elections end sooner. */
   failingMs: 30_000,
@@ -43,7 +46,10 @@ export const STREAM_LIMITS = {
   queuesPerRound: 2_000,
   /** If more masters than this have topics, the interval between rounds grows in proportion. */
   mastersPerRound: 50,
-  /** The same for the polls of delayed messages, which cost one command each. */
+  /**
+   * If more masters than this have topics, the interval between polls for delayed messages grows in proportion. A poll
+   * costs one command.
+   */
   pollsPerRound: 200,
   topicsAtOnce: 64,
   /**

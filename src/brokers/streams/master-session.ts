@@ -114,7 +114,7 @@ export class MasterSession {
     this.#password = password;
   }
 
-  /** Call {@link MasterSession.look} before anything else. */
+  /** Connects to the group's master. Call {@link MasterSession.look} on the session before any other method. */
   static async open(
     settings: AccessSettings,
     ports: SessionPorts,

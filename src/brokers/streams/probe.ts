@@ -39,7 +39,10 @@ const restsOnSnapshot = (info: InfoFields): boolean =>
   countIn(info, 'aof_enabled') === 0 &&
   (countIn(info, 'rdb_changes_since_last_save') === 0 || countIn(info, 'rdb_bgsave_in_progress') === 1);
 
-/** A full master is not tried, because a planned move counts its error replies as those of applications. */
+/**
+ * Whether the master is out of memory. Such a master gets no probe message, because a planned move would count the
+ * error replies as errors of applications.
+ */
 const isFull = (info: InfoFields): boolean =>
   info.get('maxmemory_policy') === 'noeviction' &&
   countIn(info, 'maxmemory') > 0 &&
@@ -103,9 +106,10 @@ async function atMaster<Value>(
   const { redis, self, clock, openConnection } = brokers;
   if (redis === null)
     return refused('brokerUnreachable', `${self} has no \`redis\` section in its configuration.`);
-  // A large round takes seconds, so the group is read only now.
+  // Read the group's state right before its probe, because a round over many groups takes seconds.
   const state = await node.groupState(key);
-  // The node was current when the round began. A probe that is over sends nothing more.
+  // The node's state was confirmed as current when the round began. Once the probe has timed out, `isCurrent` turns
+  // false, which keeps the session from sending further commands.
   const nodeApi = { state: () => state, status: () => ({ node: self }), isCurrent: () => !attempt.isOver };
   const session = await MasterSession.open(redis, { nodeApi, clock, openConnection }, key);
   return session.ok ? work(session.value).finally(() => session.value.close()) : session;

@@ -60,7 +60,10 @@ export class UndeclaredScan {
   readonly #ports: Ports;
   #topics = NO_TOPICS;
   #queueCounts = new Map<TopicName, number>();
-  /** Both by key: the Streams that still have to be checked, and those found to hold unread messages. */
+  /**
+   * These two maps are keyed by Stream. They hold the Streams that still have to be checked, and those found to hold
+   * unread messages.
+   */
   readonly #candidates = new Map<string, Queue>();
   readonly #found = new Map<string, Queue>();
   /** The epoch in which the scan began, because a cursor is valid on one server only. */

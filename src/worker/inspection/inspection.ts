@@ -23,7 +23,8 @@ const jobOf = (idc: string) => ({ kind: 'probes', idc }) as const;
 export class Inspection implements Feature {
   readonly views: InspectionViews = {
     inspection: async (query) => {
-      // A request may have started the worker, and must not be told that no group carries topics.
+      // If this request has just started the worker, there is no plan yet. Read it now, or the answer would say that no
+      // group carries topics.
       if (this.#groups.size === 0) await this.#plan();
       const judging = this.#judging();
       const groups = [...this.#groups.values()].map(({ group, record }) =>

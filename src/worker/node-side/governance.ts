@@ -46,8 +46,9 @@ import { writeStopCalls } from './write-stops.ts';
 /** How often a leader checks whether its worker has to be started. */
 const WATCH_EVERY_MS = 1_000;
 /**
- * A tier without topics needs the worker only to look for undeclared Streams. That can wait until a failover that came with
- * this leader's election is over.
+ * How long a new leader of a tier without topics waits before it starts the worker. A tier without topics needs the
+ * worker only to look for undeclared Streams. That can wait until a failover that came with this leader's election is
+ * over.
  */
 const CACHES_ONLY_AFTER_MS = 30_000;
 /** A worker that should run, and has not ticked for this long, raises an alert. */
@@ -84,7 +85,10 @@ export class Governance implements GovernancePort {
   readonly #watch: NodeJS.Timeout;
   #readers = 0;
   #ledMs = 0;
-  /** Counted in steps of the watch, so that a stall of this thread is not blamed on the worker. */
+  /**
+   * The time since the worker's last tick. It is counted in runs of the watch timer instead of by the clock, so that a
+   * stall of this thread is not blamed on the worker.
+   */
   #silentMs = 0;
   #applications: { readonly revision: number; readonly all: readonly Application[] } = {
     revision: 0,
@@ -210,7 +214,7 @@ export class Governance implements GovernancePort {
 
   /** Takes a message from the worker of another node. */
   received(from: NodeName, bytes: Uint8Array): void {
-    // The bytes are a view of a larger buffer, all of which would be copied to the worker.
+    // Copy the bytes first. They are a view of a larger buffer, which would otherwise be sent to the worker as a whole.
     void this.#worker.started()?.receive(from, Uint8Array.from(bytes));
   }
 
@@ -220,7 +224,10 @@ export class Governance implements GovernancePort {
     await this.#worker.close();
   }
 
-  /** A follower's worker starts when a request or a shared result needs it. */
+  /**
+   * Starts the leader's worker if it has work to do. A follower's worker starts only when a request or a shared result
+   * needs it.
+   */
   #watchWorker(): void {
     const state = this.#ports.nodeApi.state();
     const { namedSets, topics, applications, externalClusters, groups } = state;
@@ -234,7 +241,10 @@ export class Governance implements GovernancePort {
     this.#silentMs = isNeeded || this.#worker.isRunning ? this.#silentMs + WATCH_EVERY_MS : 0;
   }
 
-  /** Not in the worker, because a tier without topics has tokens too, and runs none. */
+  /**
+   * Raises the reminder alerts, such as those about tokens. This is not done in the worker, because a tier without
+   * topics may run no worker, but has tokens too.
+   */
   #remind(): void {
     const { nodeApi, clock } = this.#ports;
     const alerts = remindersOf(nodeApi.state(), nodeApi.alerts(), nodeApi.status().node, clock.now().wallMs);
@@ -362,7 +372,10 @@ export class Governance implements GovernancePort {
     });
   }
 
-  /** Without the group if the nodes have no login at its servers. */
+  /**
+   * Returns the part of the state about one broker group. The group itself is left out if the nodes have no login at
+   * its servers.
+   */
   #groupState(key: GroupKey): StreamsTask['state'] {
     const { tierId, featureLevel, groups } = this.#ports.nodeApi.state();
     const group = groups.get(key);

@@ -46,7 +46,10 @@ type PlannedGroup = Omit<InspectedGroup, 'brokers'> & {
 
 export type InspectionCalls = {
   inspectionPlan(probesAllSets: boolean): Promise<InspectionPlan>;
-  /** Read after a Raft read barrier, so that a node that lags writes to no former master. */
+  /**
+   * Lists the brokers that get probe messages. The state is read after a Raft read barrier, so that a lagging node does
+   * not write to a former master.
+   */
   probeTargets(probesAllSets: boolean): Promise<Result<readonly Holder[]>>;
 };
 

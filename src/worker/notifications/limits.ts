@@ -1,8 +1,8 @@
 /** Named limits of the calls of webhooks. The state's limits are in `core/state/applications/notifications.ts`. */
 export const WEBHOOK_LIMITS = {
   /**
-   * The most calls under way, counted apart for webhooks whose last call failed. So receivers that hang cannot take
-   * the places of those that work.
+   * The maximum number of concurrent webhook calls. Retries of failed webhooks have a separate limit of the same size,
+   * so receivers that hang cannot crowd out those that work.
    */
   callsAtOnce: 128,
   /** The delay after a failed call doubles from the first value to the second. */
@@ -10,14 +10,17 @@ export const WEBHOOK_LIMITS = {
   longestRetryMs: 60_000,
   /** The longest `Retry-After` that is obeyed. */
   longestRetryAfterMs: 600_000,
-  /** A test message has to be answered within the wait of the operator's request. */
+  /** The timeout for a test message. It is short, because the operator's request waits for the result. */
   testTimeoutMs: 4_000,
   /** A chat message shows this many alerts, and counts the others. */
   linesPerMessage: 10,
   lineCharacters: 400,
-  /** The most lines beneath an alert. With these, its text stays within the 3,000 characters of a section in Slack. */
+  /**
+   * The maximum number of lines about consequences beneath an alert. With these, the alert's text stays within the
+   * 3,000 characters of a section in Slack.
+   */
   consequenceLines: 6,
-  /** The most that an alert quotes of a service's refusal. */
+  /** The maximum length at which an alert quotes a service's reason for refusing a message. */
   refusalCharacters: 120,
   /** The time for which calls have to fail before `webhookFails` is raised. */
   failingMs: 30_000,

@@ -41,7 +41,7 @@ export class ReportFiles {
     const path = join(directory, `${this.#prefix}${stamp}`);
     const earlier = (await this.#paths()).filter((other) => other !== path);
     const content = weeklyContent(report);
-    // The page appears last and whole, because it marks the report as written.
+    // The HTML file is written last, and renamed into place, because its presence marks the report as written.
     await writeFile(`${path}.md`, pageMarkdown(content));
     await writeFile(`${path}.unfinished`, pageHtml(content));
     await rename(`${path}.unfinished`, `${path}.html`);

@@ -34,7 +34,10 @@ export class CommandPort {
     return accepted(differing);
   }
 
-  /** Sends only the rules that differ, because a client that loads rules restarts their warm-up. True if any did. */
+  /**
+   * Sends only the rules that differ, because a client that loads rules restarts their warm-up. Returns true if any
+   * rules were sent.
+   */
   async align(wanted: SentinelRules): Promise<Result<boolean>> {
     const differing = await this.differences(wanted);
     if (!differing.ok) return differing;
@@ -43,7 +46,7 @@ export class CommandPort {
     if (!about.ok) return about;
     if (about.value.machine !== this.#host.hostname) return this.#failed('belongs to another machine now');
     for (const type of differing.value) {
-      // The client decodes this field twice.
+      // Encode the rules twice, because the Sentinel client URL-decodes this field twice.
       const data = encodeURIComponent(encodeURIComponent(JSON.stringify(wanted[type])));
       const answer = await this.#call('/setRules', `type=${type}&data=${data}`);
       if (!answer.ok) return answer;
@@ -68,7 +71,10 @@ export class CommandPort {
     }
   }
 
-  /** All failures read alike by default, so that heartbeats cannot be used to scan ports. */
+  /**
+   * By default all failures get the same text. Otherwise somebody could scan ports by sending heartbeats with chosen
+   * addresses, and reading the errors.
+   */
   #failed(what = 'does not answer as an Alibaba Sentinel client'): Result<never> {
     return refused('brokerUnreachable', `${this.#host.address} ${what}.`);
   }

@@ -1,4 +1,7 @@
-/** Fetches the calls of a service's hosts while somebody looks at them. Each client keeps its own log of metrics. */
+/**
+ * Fetches call statistics from the hosts of a service, but only while somebody asks for them. Each Alibaba Sentinel
+ * client keeps its own log of metrics.
+ */
 import pLimit from 'p-limit';
 import { SERVICE_LIMITS } from '../../core/applications/services/limits.ts';
 import { sentinelRulesOf } from '../../core/applications/services/sentinel-rules.ts';

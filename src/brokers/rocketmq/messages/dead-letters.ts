@@ -36,7 +36,10 @@ import {
 import { type AtSet, atSet } from './at-set.ts';
 import { retryTopicOf, sendAgain } from './resend.ts';
 
-/** A group has one dead-letter queue for all its topics. One request reads at most this many letters of each set. */
+/**
+ * The maximum number of dead letters that one request reads on each broker set. A group has one dead-letter queue for
+ * all its topics, so most of them may belong to other topics.
+ */
 const LETTERS_READ = 2_000;
 
 type Queue = AtSet & {
@@ -75,7 +78,10 @@ export class RocketmqLetters {
     this.#deadTopic = DEAD_LETTER_PREFIX + of.consumerGroup;
   }
 
-  /** Set by set, each oldest first. `total` includes the group's letters of other topics. */
+  /**
+   * Lists one page of dead letters, sorted by broker set, and within a set oldest first. `total` also counts the
+   * group's dead letters of other topics.
+   */
   async list({ after, limit }: DeadLetterQuery): Promise<Result<DeadLetterPage>> {
     const letters: DeadLetter[] = [];
     const problems: Refusal[] = [];
@@ -148,7 +154,9 @@ export class RocketmqLetters {
     return noted.ok || action === 'drop' ? noted : refused('timedOut', `${noted.refusal.message} ${again}`);
   }
 
-  /** Adds to `letters` until they are `wanted` many. */
+  /**
+   * Reads dead letters from offset `from`, and appends them to `letters` until that list has at least `wanted` entries.
+   */
   async #read(
     { broker, place, settled, minOffset, maxOffset }: Queue,
     from: number,
@@ -199,7 +207,10 @@ export class RocketmqLetters {
     return letter === undefined ? refuseUnknownLetter(this.#of, id) : accepted(letter);
   }
 
-  /** A failed message stays on the set from which it was read. */
+  /**
+   * Runs `work` at the dead-letter queue of the broker set that the id names. A failed message stays on the set from
+   * which it was read.
+   */
   async #atQueueOf<Value>(
     id: string,
     work: (queue: Queue) => Promise<Result<Value>>,

@@ -1,7 +1,7 @@
 /**
- * Tells the life of a message on RocketMQ. A broker keeps only one offset for each queue and group. A message that fails is
- * stored again under the same id: first in the schedule topic, then in the group's retry topic, and at last in its
- * dead-letter topic. The newest copy therefore says where the message is.
+ * Finds out what each consumer group has done with a message on RocketMQ. A broker keeps only one offset for each queue
+ * and group. A message that fails is stored again under the same id: first in the schedule topic, then in the group's
+ * retry topic, and at last in its dead-letter topic. The newest copy therefore says where the message is.
  */
 
 import { type Delivery, type MessageLife, SEARCH_LIMITS } from '../../../core/primitives/message-life.ts';
@@ -55,7 +55,7 @@ async function readTraces({ facts, connect }: AtSet, message: StoredMessage): Pr
   );
 }
 
-/** Where the group is, relative to one copy of the message. */
+/** Derives the delivery state of one copy of a message from the consumer group's committed offset and pull offset. */
 async function progressOf(
   broker: AdminConnection,
   consumerGroup: string,
@@ -85,7 +85,10 @@ const NOTES: Partial<Record<Delivery['state'], string>> = {
 const FETCHED =
   'A member has fetched it by POP. The broker does not say whether it was acknowledged or is still held.';
 
-/** What an offset leaves open. POP moves it when a message is fetched, and in order only when it is acknowledged. */
+/**
+ * The notes for states that a POP consumer's offset cannot prove. POP advances the offset when a message is fetched.
+ * Ordered POP advances it only when the message is acknowledged.
+ */
 const POP_NOTES: Partial<Record<Reading, typeof NOTES>> = {
   pop: { acknowledged: FETCHED },
   pushOrPop: { acknowledged: FETCHED },
@@ -198,7 +201,10 @@ async function epochsOf(
 
 const DELAYED: Fate = { fate: 'delayed', fateText: 'It is delayed, and has not joined its queue yet.' };
 
-/** A message that is not stored under the place's topic is a delayed one. */
+/**
+ * Describes a message and its deliveries. A message that is stored under another topic than the one searched is treated
+ * as delayed.
+ */
 export async function lifeAtSet(at: AtSet, message: StoredMessage): Promise<Result<MessageLife>> {
   const { place, facts, broker } = at;
   const isDelayed = message.topic !== place.topic;

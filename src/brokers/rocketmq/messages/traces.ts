@@ -12,7 +12,7 @@ export type TracedCall = {
 
 export type Traces = { readonly producerGroup: string | null; readonly calls: readonly TracedCall[] };
 
-/** By the client's `ConsumeReturnType`. */
+/** The reasons of a failed listener call, indexed by the client's `ConsumeReturnType`. */
 const REASONS = [
   '',
   'the listener timed out',

@@ -41,7 +41,7 @@ export function writeCommand<Field>(
   return { command: 'eval', words: [script, '2', routeFenceKey(cluster, topic), key, ...ofRoute, ...values] };
 }
 
-/** `sdk/stream-message.ts` describes the fields, and reads them. */
+/** Builds the fields of a message's Stream entry. `sdk/stream-message.ts` describes the fields, and reads them. */
 export function entryFields<Body>(
   id: string,
   bornWallMs: number,

@@ -1,4 +1,7 @@
-/** A message of a Stream as a search carries it, wherever it was found. */
+/**
+ * The form in which a search handles a message, whether it was found in a Stream, among the delayed messages or in an
+ * old master's saved writes.
+ */
 import { z } from 'zod';
 import { SEARCH_LIMITS } from '../../../core/primitives/message-life.ts';
 import { isWanted, type Wanted } from '../../../core/topics/messages/steps.ts';
@@ -24,7 +27,10 @@ export const countOf = (entry: Entry, name: string): number | null => {
   return /^\d{1,15}$/.test(text) ? Number(text) : null;
 };
 
-/** For whole fields that no script has filtered. Null unless the message is wanted. */
+/**
+ * Returns the entry, with its fields truncated for display, if the search wants it, and otherwise null. It is for
+ * complete messages that no script on the server has filtered.
+ */
 export function wantedEntry(wanted: Wanted, queue: number, entryId: string, fields: string[]): Entry | null {
   const whole = { queue, entryId, fields, bodyBytes: 0 };
   const [id, key, properties] = ['id', 'key', 'properties'].map((name) => textOf(whole, name) ?? '');
@@ -35,7 +41,7 @@ export function wantedEntry(wanted: Wanted, queue: number, entryId: string, fiel
   return { ...whole, bodyBytes, fields: fields.map((field) => field.slice(0, SEARCH_LIMITS.shownBytes)) };
 }
 
-/** The field `id` as it stands in a member of the set of delayed messages. */
+/** Encodes the field `id` as it appears inside a member of the sorted set of delayed messages. */
 export const idOfDelayed = (id: string): string => `2:id${Buffer.byteLength(id)}:${id}`;
 
 /** Splits a member of the set of delayed messages (`core/streams/delayed.ts`) into its queue's key and its fields. */

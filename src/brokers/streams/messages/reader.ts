@@ -36,7 +36,10 @@ const pendingReply = z.array(z.tuple([z.string(), textReply, integerReply, integ
 const textsReply = z.array(textReply.nullable());
 const membersReply = z.tuple([z.string(), z.array(z.string())]);
 
-/** A paced master. `networkMs` is the duration of a request that costs it nothing. */
+/**
+ * A connection to a master on which searches are rate-limited. `networkMs` is the network's round trip, measured with a
+ * trivial request.
+ */
 export type PacedMaster = OpenMaster & { readonly pace: SearchPace; readonly networkMs: number };
 
 type Scan = {
@@ -47,13 +50,19 @@ type Scan = {
   readonly limit: number;
 };
 
-/** The `queue` of an entry is the position of its key. `last` is the id at which the first unfinished key goes on. */
+/**
+ * The result of one scan over several keys. An entry's `queue` is the index of its key in that list. `finished` keys
+ * were read completely, and the next key continues after the id `last`.
+ */
 type Scanned = { readonly finished: number; readonly last: string; readonly entries: Entry[] };
 
 /** `score` is the due time, in microseconds of the master's clock. */
 export type DelayedEntry = Entry & { readonly score: string };
 
-/** `seen` members with the score `from` are passed over. */
+/**
+ * A scan of delayed messages. It skips the first `seen` members that have the score `from`, because the previous scan
+ * has read them.
+ */
 type DelayedScan = Omit<Scan, 'after'> & { readonly seen: string };
 
 const needlesOf = (wanted: Wanted): string[] => [
@@ -164,10 +173,14 @@ export class StreamReader {
     });
   }
 
-  /** The wanted delayed messages, in no order. Every search for a text asks this, so the server filters them without a script. */
+  /**
+   * The wanted delayed messages, in no order. Every search for a text calls this, so it filters with the pattern of
+   * ZSCAN instead of a script.
+   */
   async delayed(wanted: NonNullable<Wanted>): Promise<Result<DelayedEntry[]>> {
     const { cluster, name } = this.#of.topic;
-    // The pattern runs over the body too, and the duration of a search must not tell of a body that the caller may not read.
+    // The pattern is matched against the body too. For a caller who may not read bodies, match only the encoded id
+    // field, so that the search's duration reveals nothing about a body.
     const part = wanted.byContent ? (wanted.traceId ?? wanted.text) : idOfDelayed(wanted.text);
     const pattern = `*{${name}}*${part.replaceAll(/[\\*?[\]]/g, '\\$&')}*`;
     const entries: DelayedEntry[] = [];
@@ -223,7 +236,11 @@ export class StreamReader {
     return accepted(deliveries);
   }
 
-  /** It reads in the order in which a message moves on, so that one which moves meanwhile is not missed. */
+  /**
+   * Collects what Redis knows about a message's delivery to one group. It reads the pending entries, the dead letters
+   * and the settled letters in the order in which a message passes through them, so a message that moves meanwhile is
+   * not missed.
+   */
   async #evidence(
     entry: Entry,
     consumerGroup: string,
@@ -291,7 +308,7 @@ export class StreamReader {
     });
   }
 
-  /** The groups' positions are read once a request. */
+  /** Returns the topic's Streams with their consumer groups' positions, which are read only once for each request. */
   #foundStreams(): Promise<Result<FoundStream[]>> {
     this.#streams ??= findStreams(this.#master.session, this.#of.topic);
     return this.#streams;

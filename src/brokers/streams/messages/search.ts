@@ -47,7 +47,8 @@ function lifeOf(
   const { group } = session;
   const onlyFor = textOf(entry, ONLY_FOR_FIELD);
   const origin = parseOrigin(textOf(entry, ORIGIN_FIELD) ?? '');
-  // A copy has the origin of its original.
+  // A resent copy carries the origin field of its original, so the epoch in that field does not say when the copy was
+  // written.
   const epoch = onlyFor === null ? (origin?.epoch ?? null) : null;
   const atMaster = fateAtMaster(epoch, group.epoch, String(group.master));
   return {
@@ -237,7 +238,8 @@ export class StreamSearch implements Searcher {
     const tails: QueueTail[] = [];
     for (let queue = 0; queue < queues && master.session.hasKeys; queue += 1) {
       const after = order.after === undefined ? '' : (order.after[queue] ?? '0');
-      // Even a tail that shows no old message needs the id of the newest.
+      // Read at least one entry even if no old message is wanted, because the next request continues from the newest
+      // entry's id.
       const entries = await reader.tail(queue, after, Math.max(1, countPerQueue(order, queues)));
       if (!entries.ok) return entries;
       const messages = entries.value
@@ -368,7 +370,8 @@ export class StreamSearch implements Searcher {
   async #connect(key: GroupKey, task: StreamsTask): Promise<Result<PacedMaster>> {
     const opened = await openMaster(this.#ports.brokers, key, task);
     if (!opened.ok) return opened;
-    // The quicker of two, because one late answer would make every scan look free.
+    // Measure the round trip twice, and take the shorter time. It is subtracted from each scan's duration, so one slow
+    // answer would make all scans seem to cost nothing.
     let networkMs = Number.POSITIVE_INFINITY;
     for (const _ of [1, 2]) {
       const askedMs = this.#pace.nowMs();

@@ -26,7 +26,10 @@ export const tailQuerySchema = z.object({
 });
 export type TailQuery = z.output<typeof tailQuerySchema>;
 
-/** Null if the node does not answer, or no longer has the file. */
+/**
+ * Searches the unreplicated writes that a node has saved from an old master. Returns null if the node does not answer,
+ * or no longer has the file.
+ */
 export type TailFinder = (node: NodeName, query: TailQuery) => Promise<readonly Entry[] | null>;
 
 const latin1 = (word: Uint8Array): string =>
@@ -41,7 +44,10 @@ function messageIn(words: readonly Uint8Array[]): readonly string[] {
   return [key, '', ...fields];
 }
 
-/** Saves parsing the file. For a caller who may not read bodies, the time that this saves must not depend on them. */
+/**
+ * A quick test of whether the file can contain a match, to avoid parsing it. For a caller who may not read bodies it
+ * looks only for the id field, so that the search's duration reveals nothing about a body.
+ */
 function mayHold(bytes: Buffer, wanted: TailQuery['wanted']): boolean {
   if (wanted === null) return true;
   const { text, traceId, byContent } = wanted;

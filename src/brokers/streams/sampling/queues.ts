@@ -50,7 +50,10 @@ type Ports = {
   readonly before: QueuesSample | null;
   /** If true, no key of a message is read. */
   readonly countsOnly: boolean;
-  /** A caller waits for this sample. It also gets sizes and leases, and more time for counting. */
+  /**
+   * True if a caller is waiting for this sample. Such a sample also reads sizes and leases, and gets more time for
+   * counting backlogs.
+   */
   readonly isRequest: boolean;
 };
 
@@ -100,7 +103,8 @@ const absentGroup = (name: string, { first, length }: StreamRow): GroupRow => ({
 });
 
 function readersOf(group: GroupRow, backlog: number, before: StreamPosition | undefined): string[] | null {
-  // A claim outlives a member that has crashed, but nobody renews it.
+  // The owner of a claim counts as a reader only if it has renewed the claim since the last sample, because the claim
+  // of a crashed member stays.
   const claimants = group.claimant !== null && group.renewals !== before?.renewals ? [group.claimant] : [];
   const readers = [...claimants, ...(group.plainReaders ?? [])];
   // Redis 7.0 counts a client as idle while it waits for messages, so only a backlog shows that it has gone.
@@ -121,7 +125,8 @@ async function positionsOf(
     const group = row.groups.find((one) => one.name === name) ?? absentGroup(name, row);
     const before = earlier?.positions.find(({ consumerGroup }) => consumerGroup === name);
     const { firstUnread, firstPending, renewals } = group;
-    // A new master may lack the last entries of the former one, so marks do not survive a failover.
+    // Reuse the previous sample's count (its `mark`) only on the same master, because a new master may lack the old
+    // one's last entries.
     const counted: Result<Unread> =
       group.unread === null && first && last && firstUnread
         ? await counter.count(
@@ -158,7 +163,10 @@ type FoundTopic = {
   readonly names: readonly string[];
 };
 
-/** The number of dead letters by their key. One command for each would cost more than the rest of the sample. */
+/**
+ * Counts the dead letters under each Redis key, with one script for many keys. One command for each key would cost more
+ * than the rest of the sample.
+ */
 async function readDeadLetters(
   session: MasterSession,
   topics: readonly FoundTopic[],

@@ -1,7 +1,7 @@
 /**
  * Counts long backlogs of Streams. Redis before 7.4 does not replicate the counter behind its own `lag`, so entries are
- * counted. Each count leaves a mark, and the next sample counts only the entries that the group has read since. So a
- * backlog that nobody reads costs nothing, however long it is.
+ * counted. Each count leaves a mark (an entry id, and the number of entries before it), and the next sample counts only
+ * the entries that the group has read since. So a backlog that nobody reads costs nothing, however long it is.
  */
 import pLimit from 'p-limit';
 import { z } from 'zod';
@@ -72,7 +72,8 @@ export class UnreadCounter {
     const trimmed =
       id === from.id ? accepted(0) : await this.#session.ask(script(EXTENT_SCRIPT, [key], []), trimmedReply);
     if (!trimmed.ok) return trimmed;
-    // Trimming may have removed entries before they were counted. Such a count must not outlive this sample.
+    // Trimming may have removed entries before they were counted. Such a count is only an estimate, and leaves no mark
+    // for the next sample.
     const isSound = trimmed.value <= from.before;
     const before = Math.min(written, Math.max(from.before + count, trimmed.value));
     if (next === null && isSound) return exact(before);

@@ -16,7 +16,10 @@ final class Assignment {
   private final Map<MessageQueue, String> owners = new HashMap<>();
   private final Set<String> paused = new HashSet<>();
 
-  /** Throws a RuntimeException for a body that is no answer to this question. */
+  /**
+   * Parses the tier's answer. Throws a RuntimeException if the body does not fit the queues and members that were asked
+   * about.
+   */
   Assignment(Question question, byte[] body) {
     this.question = question;
     text = new String(body, StandardCharsets.UTF_8);

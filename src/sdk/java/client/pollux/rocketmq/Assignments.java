@@ -23,7 +23,10 @@ import org.apache.rocketmq.remoting.protocol.RemotingSysResponseCode;
 final class Assignments {
   private static final int ASSIGN_QUEUES = 29_001;
   private static final long REQUEST_TIMEOUT_MS = 3_000;
-  /** Kept short, because the client has only one thread to rebalance all its consumers. */
+  /**
+   * How long a rebalance waits for the tier's answer. It is short, because the client has only one thread to rebalance
+   * all its consumers.
+   */
   private static final long LONGEST_WAIT_MS = 500;
   /** A master's move or a pause reaches all members within this time, or within their poll for routes if that is shorter. */
   private static final long LONGEST_REFRESH_MS = 5_000;
@@ -47,7 +50,7 @@ final class Assignments {
   private volatile boolean isTierSlow;
   private String problem;
 
-  /** The consumer is running, so its client exists. */
+  /** This is called while the consumer runs, so {@code getOrCreateMQClientInstance} returns the existing client. */
   Assignments(ClientConfig consumer, String group) {
     this.client = MQClientManager.getInstance().getOrCreateMQClientInstance(consumer);
     this.group = group;
@@ -92,7 +95,10 @@ final class Assignments {
     }
   }
 
-  /** False where the tier did not answer. */
+  /**
+   * Asks the tier for a topic's assignment, and triggers a rebalance if it has changed. Returns false if the tier did
+   * not answer.
+   */
   private boolean refresh(Topic topic) {
     Question question = topic.question;
     if (question == null) return true;

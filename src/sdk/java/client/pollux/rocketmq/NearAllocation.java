@@ -22,7 +22,10 @@ import org.apache.rocketmq.common.message.MessageQueue;
  */
 @SuppressWarnings("deprecation") // Nothing has replaced the push consumer's setOffsetStore.
 public final class NearAllocation implements AllocateMessageQueueStrategy {
-  /** The digit is the version of the rule. Members with another one count as members without the library. */
+  /**
+   * The mark that the library adds to a consumer's instance name. Its digit is the version of the allocation rule.
+   * Members with another version count as members without the library.
+   */
   private static final String MARK = "~pollux1~";
   private static final Pattern IDC = Pattern.compile("[A-Za-z0-9._-]{0,127}");
 
@@ -62,7 +65,7 @@ public final class NearAllocation implements AllocateMessageQueueStrategy {
     }
   }
 
-  /** As for a push consumer. */
+  /** Installs the allocation in a pull consumer. The IDC is found in the same way as for a push consumer. */
   public static void install(DefaultLitePullConsumer consumer) {
     install(consumer, zone());
   }
@@ -83,7 +86,8 @@ public final class NearAllocation implements AllocateMessageQueueStrategy {
   /** Uses reflection, because releases 4 and 5 have the enum MessageModel in different packages. */
   private boolean isBroadcasting() {
     try {
-      // An application's subclass need not be public, and a method that it overrides could then not be called.
+      // Look the method up in RocketMQ's own class. An application's subclass need not be public, and reflection could
+      // then not call its override.
       Class<?> type = consumer instanceof DefaultMQPushConsumer ? DefaultMQPushConsumer.class : DefaultLitePullConsumer.class;
       return ((Enum<?>) type.getMethod("getMessageModel").invoke(consumer)).name().equals("BROADCASTING");
     } catch (ReflectiveOperationException failure) {

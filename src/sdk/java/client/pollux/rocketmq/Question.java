@@ -16,7 +16,7 @@ final class Question {
     this.members = members;
   }
 
-  /** In the form that src/rocketmq/listener/commands/assignment.ts describes. */
+  /** Encodes the request's body in the form that src/rocketmq/listener/commands/assignment.ts describes. */
   byte[] body() {
     StringJoiner lines = new StringJoiner("\n");
     for (MessageQueue queue : queues) lines.add("q " + queue.getQueueId() + " " + queue.getBrokerName());

@@ -19,7 +19,10 @@ public final class RateLimits {
   /** What a send does beyond the producer's share. Either way it ends with an {@code MQClientException} if it cannot pass. */
   public enum WhenLimited { WAIT, REFUSE }
 
-  /** The response code of that exception, or of its cause. */
+  /**
+   * The response code of the {@code MQClientException} with which a rate-limited send fails, or of that exception's
+   * cause.
+   */
   public static final int RATE_LIMITED = 29_429;
 
   static final String HOOK_NAME = "pollux-rate-limits";
@@ -27,7 +30,10 @@ public final class RateLimits {
 
   private RateLimits() {}
 
-  /** A send waits for its turn, for at most half of the producer's send timeout. */
+  /**
+   * Installs the rate limits in a producer. A send beyond the limit waits, for at most half of the producer's send
+   * timeout.
+   */
   public static void install(DefaultMQProducer producer) {
     install(producer, WhenLimited.WAIT);
   }
@@ -39,7 +45,7 @@ public final class RateLimits {
     producer.getDefaultMQProducerImpl().registerSendMessageHook(hooks);
   }
 
-  /** The consumer's threads wait before they call its listener. */
+  /** Installs the rate limit in a consumer. Beyond the limit, its threads wait before they call the listener. */
   public static void install(DefaultMQPushConsumer consumer) {
     if (!INSTALLED.add(consumer)) return;
     Shares shares = new Shares(consumer, "consumerGroup");

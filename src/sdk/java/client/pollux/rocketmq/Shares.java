@@ -12,11 +12,14 @@ import org.apache.rocketmq.client.impl.MQClientManager;
 import org.apache.rocketmq.client.impl.factory.MQClientInstance;
 import pollux.rocketmq.ShareRequest.Share;
 
-/** The shares of one producer or consumer. A thread asks the tier for them, reports slow calls, and ends with that client. */
+/**
+ * One producer's or consumer's shares of rate limits. A thread asks the tier for them, reports slow calls, and ends
+ * with that client.
+ */
 final class Shares {
   private static final int MOST_NAMES = 1_024;
   private static final double BURST_SECONDS = 0.2;
-  /** As SLOW_MS in src/core/streams/session-messages.ts. */
+  /** A call that takes longer counts as slow. The value equals SLOW_MS in src/core/streams/session-messages.ts. */
   private static final long SLOW_NANOS = TimeUnit.MILLISECONDS.toNanos(800);
   private static final long SMOOTHING_WITHOUT_TIER_NANOS = TimeUnit.SECONDS.toNanos(10);
   private static final Logger LOG = Logger.getLogger(RateLimits.class.getName());

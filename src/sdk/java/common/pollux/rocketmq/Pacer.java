@@ -17,7 +17,7 @@ final class Pacer {
   private final ReentrantLock line = new ReentrantLock(true);
   private final double burstSeconds;
   private final Runnable onHeldBack;
-  /** NaN while no limit applies. */
+  /** The allowed rate in messages a second, or NaN while no limit applies. */
   private volatile double perSecond = Double.NaN;
   private volatile boolean isLimit;
   private double tokens;
@@ -33,7 +33,10 @@ final class Pacer {
     this.onHeldBack = onHeldBack;
   }
 
-  /** False if the messages may not pass within the time. Smoothing makes even a producer wait that asked to be refused. */
+  /**
+   * Takes tokens for the messages, and returns false if there are none within {@code withinNanos}. If the rate only
+   * smooths a surge, the caller waits even if {@code waits} is false.
+   */
   boolean pass(int messages, long withinNanos, boolean waits) {
     long startNanos = System.nanoTime();
     try {
@@ -107,12 +110,18 @@ final class Pacer {
     isKnown.countDown();
   }
 
-  /** A limit outlasts the tier. Smoothing does not, because nothing would raise its ceiling any more. */
+  /**
+   * Called when the tier has stopped answering. A declared limit stays in force, but the smoothing of a surge ends,
+   * because nothing would raise its ceiling any more.
+   */
   void endSmoothing() {
     if (!isLimit) setShare(Double.NaN, false);
   }
 
-  /** The rest of this share's line in a request. */
+  /**
+   * Returns what a request to the tier says about this bucket: the measured rate, whether messages were held back, and
+   * the current share.
+   */
   synchronized String use() {
     if (Double.isNaN(perSecond)) return "";
     long now = System.nanoTime();
