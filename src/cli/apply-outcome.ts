@@ -1,4 +1,7 @@
-/** What `pollux apply` and `pollux group apply` share: the choice of the cluster, the exit code of a plan, and how a change that broke off is reported. */
+/**
+ * The code that `pollux apply` and `pollux group apply` share: choosing the cluster, the exit code of a plan,
+ * and reporting an interrupted change.
+ */
 import { Option } from 'commander';
 import { mayHaveTakenEffect } from '../core/primitives/refusal.ts';
 import type { AdminFailure } from '../sdk/admin-client.ts';
@@ -13,7 +16,10 @@ export function clusterOfFile({ cluster, isClusterNamed }: Invocation, inFile: s
   return inFile ?? cluster;
 }
 
-/** The option has Terraform's name. Its exit code differs from Terraform's 2, which means wrong usage here. */
+/**
+ * The option is named after Terraform's. Terraform reports differences with exit code 2, which pollux cannot
+ * use, because 2 means wrong usage here.
+ */
 export const detailedExitCodeOption = () =>
   new Option(
     '--detailed-exitcode',
@@ -45,6 +51,6 @@ export function stateAfter(failure: AdminFailure): 'failed' | 'unknown' {
 /** The state of a change, as the terminal shows it. */
 export const stateText = (state: string): string => (state === 'unknown' ? 'outcome unknown' : state);
 
-/** The next step after a change whose outcome is unknown. */
+/** The advice that is printed when the outcome of a change is unknown. */
 export const AFTER_UNKNOWN_OUTCOME =
   'the change may have been made; --plan shows what is left, and it is safe to repeat the command';

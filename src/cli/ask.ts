@@ -29,7 +29,10 @@ export function orFail<Value>(answer: AdminAnswer<Value>): Value {
   return answer.value;
 }
 
-/** Sends a request, prints `doing` while the answer is late, and returns its value. A failure ends the command. */
+/**
+ * Sends a request, and returns the value of its answer. If the answer is slow, `doing` is shown as a progress
+ * message. A failure ends the command.
+ */
 export type Ask = <Name extends AdminEndpoint>(
   doing: string,
   name: Name,

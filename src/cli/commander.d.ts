@@ -1,6 +1,7 @@
 /**
- * Replaces commander's types by those that infer a command's arguments and options from their declarations. Only the
- * compiler reads the package; at run time, `commander` is itself.
+ * Replaces commander's types with those of `@commander-js/extra-typings`, which infer a command's arguments
+ * and options from their declarations. Only the compiler reads that package. At run time, the plain
+ * `commander` is loaded.
  */
 declare module 'commander' {
   export {

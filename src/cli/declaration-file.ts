@@ -1,4 +1,4 @@
-/** What the files of applications and of broker groups share: how they are read, and how their mistakes are worded. */
+/** Reads a YAML file of an application or of broker groups, and formats the mistakes in it. */
 import { createReadStream } from 'node:fs';
 import { FILE_LIMITS } from '../contract/application-file.ts';
 import { sortedBy } from '../core/primitives/lists.ts';
@@ -6,7 +6,10 @@ import { listMistakes, type Mistake } from '../yaml/mistakes.ts';
 import type { SettingPath, SettingsText, Suspect } from '../yaml/settings-text.ts';
 import { usage } from './connection.ts';
 
-/** Valid YAML that would be applied with another meaning than its writer's. */
+/**
+ * Patterns of values that are valid YAML, but probably do not mean what their author intended. Each comes
+ * with its error message.
+ */
 export const SUSPECTS: readonly Suspect[] = [
   [
     /^[1-9]\d{0,2}\.\d{3}$/,
@@ -19,7 +22,7 @@ export const SUSPECTS: readonly Suspect[] = [
   [/^__proto__$/, 'a name that a file cannot declare'],
 ];
 
-/** How many steps of `path` exist in `content`. */
+/** Returns how many leading keys of `path` exist in `content`. */
 export const depthIn = (content: unknown, [step, ...rest]: SettingPath): number =>
   step !== undefined && typeof content === 'object' && content !== null && step in content
     ? 1 + depthIn(Reflect.get(content, step), rest)
@@ -30,13 +33,16 @@ export function placeIn(fileName: string, yaml: SettingsText, path: SettingPath)
   return [`${fileName}:${line}:${col}`, path.join('.')].filter((part) => part !== '').join(': ');
 }
 
-/** The contract's messages often only name what is expected, such as "a duration". This makes a sentence of them. */
+/**
+ * Completes a schema's message to a sentence. Such a message often only names the expected value, so "a
+ * duration" becomes "has to be a duration".
+ */
 function predicateOf(content: unknown, path: SettingPath, message: string): string {
   if (!/^(?:an?|at|the|\d+) /.test(message)) return message;
   return `${depthIn(content, path) < path.length ? 'is missing; it ' : ''}has to be ${message}`;
 }
 
-/** One line for each of the first mistakes, in the order of the file. */
+/** Returns one line per mistake, sorted by line number. `listMistakes` cuts a long list short. */
 export function mistakeLines(fileName: string, yaml: SettingsText, mistakes: readonly Mistake[]): string[] {
   const placed = mistakes.map((mistake) => ({ ...mistake, line: yaml.positionOf(mistake.path)?.line ?? 0 }));
   return listMistakes(
@@ -48,7 +54,10 @@ export function mistakeLines(fileName: string, yaml: SettingsText, mistakes: rea
 export const warningsIn = (fileName: string, { warnings }: SettingsText): string[] =>
   warnings.map((warning) => `${fileName}, ${warning}`);
 
-/** `-` is standard input. Throws CommanderError if the file cannot be read. */
+/**
+ * Reads a file, or standard input if `path` is `-`. Throws CommanderError if the file cannot be read or is
+ * too large.
+ */
 export async function readDeclaration(
   path: string,
   what: string,

@@ -16,7 +16,10 @@ function tableText(paint: Paint, { title, headings, rows, ifEmpty = '' }: Detail
   return section(paint, title.toUpperCase(), rows.length === 0 ? ifEmpty : table(paint, capitals, cells));
 }
 
-/** If a part could not be read, the rest is printed, but the exit code reports a failure. */
+/**
+ * Appends the tables of details to a command's normal output. If some details could not be read, the others
+ * are still printed, but the exit code reports a failure.
+ */
 export function withDetails(
   paint: Paint,
   plain: { readonly json: object; readonly text: string },

@@ -1,7 +1,14 @@
-/** Browsers break lines at hyphens, and CSS cannot forbid just that. A non-breaking hyphen would spoil names that are copied. */
+/**
+ * Keeps hyphenated names such as `orders-a` on one line. Browsers break lines at hyphens, and CSS cannot
+ * forbid only those breaks. A non-breaking hyphen is a different character, so a copied name would no longer
+ * work.
+ */
 import { type ComponentChildren, options } from 'preact';
 
-/** A longer name may break, because it has to fit a phone. */
+/**
+ * Matches a hyphenated name of up to 26 characters. A longer name may still break, so that it fits a phone's
+ * screen.
+ */
 const HYPHENATED = /(?<![\w-])(?=[\w-]{3,26}(?![\w-]))(\w*-[\w-]+)/;
 const PROSE: ReadonlySet<unknown> = new Set([
   'a',
@@ -17,7 +24,10 @@ const PROSE: ReadonlySet<unknown> = new Set([
   'strong',
 ]);
 
-/** Joins neighbouring texts, and leaves null in their places, so that the other children keep their positions. */
+/**
+ * Merges adjacent text children into one. Each merged child is replaced by null, so that the other children
+ * keep their indexes.
+ */
 function joined(children: readonly ComponentChildren[]): ComponentChildren[] {
   const all = [...children];
   const isText = (at: number): boolean => typeof all[at] === 'string' || typeof all[at] === 'number';
@@ -29,11 +39,14 @@ function joined(children: readonly ComponentChildren[]): ComponentChildren[] {
 function whole(children: ComponentChildren): ComponentChildren {
   if (Array.isArray(children)) return joined(children).map(whole);
   if (typeof children !== 'string' || !HYPHENATED.test(children)) return children;
-  // One element around all parts, so that the text stays one item in a flex box.
+  // Wrap all parts in one element, so that the text remains a single item inside a flex container.
   return <bdi>{children.split(HYPHENATED).map((part, at) => (at % 2 === 0 ? part : <bdi>{part}</bdi>))}</bdi>;
 }
 
-/** Wraps the hyphenated words of every text. Names also stand within the nodes' sentences, so no component could do it. */
+/**
+ * Installs a Preact hook that wraps the hyphenated words of every text in an element. A component for names
+ * would not be enough, because names also occur inside the messages that the nodes send.
+ */
 export function keepNamesWhole(): void {
   const next = options.vnode;
   options.vnode = (vnode) => {

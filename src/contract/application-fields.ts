@@ -1,4 +1,7 @@
-/** The fields of an application's declaration, as a form needs them. The console gets them at build time, because it loads no schema. */
+/**
+ * Describes the fields of an application's declaration for the console's form. The description is generated
+ * at build time, because the console loads no zod schemas.
+ */
 import { z } from 'zod';
 import { applicationDeclarationSchema } from './applications.ts';
 
@@ -6,7 +9,7 @@ type Shape =
   | { readonly kind: 'text' | 'queues' }
   | { readonly kind: 'number'; readonly canBeOff: boolean }
   | { readonly kind: 'choice'; readonly choices: readonly unknown[] }
-  /** A list of names, or the word `instead`. */
+  /** A list of names. If `instead` is set, that keyword (such as `all`) is allowed in place of the list. */
   | { readonly kind: 'names'; readonly instead?: unknown }
   | { readonly kind: 'section'; readonly fields: readonly Field[] }
   | { readonly kind: 'list' | 'map'; readonly item: Field };
@@ -15,7 +18,10 @@ export type Field = Shape & { readonly name: string; readonly help: string; read
 
 type Schema = z.core.JSONSchema.JSONSchema;
 
-/** Throws for a schema that no input fits, so that the build fails and the form cannot fall behind the file. */
+/**
+ * Chooses the kind of form input for a schema. It throws if no input fits, so that a new setting in the
+ * application's file fails the build until the form supports it.
+ */
 function shapeOf(name: string, schema: Schema): Shape {
   const { properties, required = [], anyOf: alternatives = [schema] } = schema;
   const types = alternatives.flatMap(({ type }) => type);

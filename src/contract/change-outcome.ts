@@ -1,8 +1,14 @@
-/** How one change of an apply has ended. This file loads no schema, so the console can use it. */
+/**
+ * Determines the outcome of one change of an apply. This file imports no zod schema, so that the console can
+ * use it.
+ */
 import { mayHaveTakenEffect } from '../core/primitives/refusal.ts';
 import type { ApplicationChange } from './applications.ts';
 
-/** Released clients reject a new value of `outcome`, so the HTTP interface says `failed` for `stored` and `unknown` too. */
+/**
+ * Derives the outcomes `stored` and `unknown` from a change's other fields. The HTTP interface reports both
+ * as `failed`, because released clients reject a new value of `outcome`.
+ */
 export function outcomeOfChange({
   outcome,
   isStored,

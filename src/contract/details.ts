@@ -1,4 +1,7 @@
-/** Details: what the brokers say about a topic, a consumer group or themselves. No sample has them; they are read on request. */
+/**
+ * The schemas of the details that brokers report about a topic, a consumer group or themselves. Details are
+ * not part of the periodic samples. A node reads them from the brokers on request.
+ */
 import { z } from 'zod';
 import { type EndpointEntry, none, read } from './endpoint-shapes.ts';
 import {

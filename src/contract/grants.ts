@@ -1,11 +1,17 @@
-/** Whether grants are enforced, and the applies that wait for somebody's consent. */
+/**
+ * The endpoints that switch the enforcement of grants on or off, and that list and decide requests for
+ * approval.
+ */
 import { z } from 'zod';
 import { TOPIC_USES } from '../core/primitives/applications.ts';
 import { changeSchema, consentSchema, grantsSchema } from './applications.ts';
 import { bare, type EndpointEntry, none, read, write } from './endpoint-shapes.ts';
 import { knownNameSchema, nameSchema, noteSchema, wallMsSchema } from './scalars.ts';
 
-/** What the file of the topic's application has to say. `owner` is its `cluster/name`. */
+/**
+ * The grants that the owning application's file has to list for a topic. `owner` is that application's
+ * `cluster/name`.
+ */
 const topicGrantsSchema = z.object({ owner: z.string(), topic: knownNameSchema, grants: grantsSchema });
 export type TopicGrantsAnswer = z.infer<typeof topicGrantsSchema>;
 

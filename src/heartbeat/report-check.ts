@@ -1,8 +1,10 @@
 /**
- * Finds reports that cannot be true, by comparing those of one broker process with each other and with its master's.
+ * Detects heartbeat reports that cannot be true. It compares each report of a broker process with that
+ * process's earlier reports, and with the reports of its master.
  *
- * Heartbeats carry no time, and overtake each other on their ways through the nodes. So a single pair of offsets proves
- * nothing, and a contradiction counts only once it has lasted longer than a heartbeat travels.
+ * Heartbeats have no timestamp, and can arrive out of order because they travel through different nodes. So a
+ * single pair of offsets proves nothing. A contradiction counts only once it has lasted longer than a
+ * heartbeat can be delayed.
  */
 
 import type { Impossibility, ServerReport } from '../core/detection/evidence.ts';
@@ -10,28 +12,46 @@ import type { WatchTarget } from '../core/leader/effects.ts';
 import type { Incarnation, Lineage, ReplicaId } from '../core/primitives/identifiers.ts';
 import type { EpochRecord } from '../core/state/state.ts';
 
-/** Twice the time after which an adapter gives a heartbeat up. */
+/**
+ * How long a contradiction has to last before it counts. This is twice the timeout of an adapter's heartbeat
+ * request.
+ */
 const LASTS_MS = 4_000;
-/** A gap between two heartbeats counts for at most this long, because the one after a stall may be an old one. */
+/**
+ * The most that the gap between two heartbeats adds to the duration of a contradiction. It is capped because
+ * the first heartbeat after a stall may be stale.
+ */
 const GAP_COUNTS_MS = 1_000;
 
 export class ReportCheck {
   readonly incarnation: Incarnation;
   readonly #replica: ReplicaId;
-  /** The address at which the broker's slaves follow it. */
+  /** The address from which the broker's slaves replicate. */
   readonly #address: string;
   #lineage: Lineage;
   /** The highest offset that the process has reported in `#lineage`. */
   #peak: bigint;
   #lastMs: number | null = null;
-  /** For how long in all the process has reported its peak. The claims of a master's slaves are timed by this. */
+  /**
+   * The total time during which the process has reported its highest offset so far. For a master, this is the
+   * clock that measures how long a slave has been ahead of it.
+   */
   #atPeakMs = 0;
   #belowPeakMs = 0;
-  /** The slave's oldest offset that the master has not reported yet, with the master's `#atPeakMs` at that time. */
+  /**
+   * For a slave: the earliest offset that it has reported and its master has not reached yet. `sinceMs` is
+   * the master's `#atPeakMs` at the time of that report.
+   */
   #claim: { readonly offset: bigint; readonly sinceMs: number } | null = null;
-  /** The master's offset when the slave's last changed, and for how long the master has been beyond both. */
+  /**
+   * Tracks a slave whose offset does not advance. `masterOffset` is the master's offset when the slave last
+   * advanced. `forMs` is how long the master has been ahead of both that offset and the slave.
+   */
   #standstill: { readonly masterOffset: bigint; forMs: number } | null = null;
-  /** A verdict stays until a report disproves it, so it also holds once the master is dead. */
+  /**
+   * The contradictions found so far. Each stays until a later report disproves it, so it still applies after
+   * the master has died.
+   */
   readonly #verdicts = new Map<Impossibility['kind'], string>();
 
   constructor(
@@ -45,7 +65,10 @@ export class ReportCheck {
     this.#peak = offset;
   }
 
-  /** Takes the process's next report, and returns why it is not believed, or null. `epoch` is the newest one. */
+  /**
+   * Checks the next report of the process. Returns the reason why the report cannot be true, or null. `epoch`
+   * is the group's newest epoch.
+   */
   judge(
     report: ServerReport,
     epoch: EpochRecord,
@@ -56,7 +79,8 @@ export class ReportCheck {
     this.#lastMs = nowMs;
     this.#compareWithEarlier(report, gapMs);
     if (this.#replica === epoch.master) {
-      // An operator has promoted this broker, and nothing is left to compare it with.
+      // This broker is the master now, so there is no other master to compare it with. If it has verdicts
+      // from its time as a slave, an operator has promoted it in spite of them.
       this.#verdicts.delete('ahead');
       this.#verdicts.delete('frozen');
     } else if (master !== null && master.#lineage === report.lineage) {
@@ -69,7 +93,8 @@ export class ReportCheck {
 
   #compareWithEarlier({ lineage, offset }: ServerReport, gapMs: number): void {
     if (lineage !== this.#lineage) {
-      // The log may have been truncated for the new lineage.
+      // Start the comparison again, because the broker may have truncated its log when it joined the new
+      // lineage.
       this.#lineage = lineage;
       this.#peak = offset;
       this.#claim = null;
@@ -93,13 +118,16 @@ export class ReportCheck {
     this.#verdicts.delete('frozen');
   }
 
-  /** A slave has only what its master had before, so the master has to report each of the slave's offsets soon. */
+  /**
+   * Detects a slave that stays ahead of its master. A slave copies all its data from the master, so the
+   * master must soon report an offset at least as high.
+   */
   #compareClaim({ offset }: ServerReport, epoch: EpochRecord, master: ReportCheck): void {
     if (this.#peak <= master.#peak || (this.#claim !== null && this.#claim.offset <= master.#peak)) {
       this.#verdicts.delete('ahead');
       this.#claim = null;
     }
-    // A master that was restarted may have lost a part of its log.
+    // A restarted master may have lost the end of its log, so its slave can legitimately be ahead.
     if (offset <= master.#peak || master.incarnation !== epoch.incarnation) return;
     this.#claim ??= { offset, sinceMs: master.#atPeakMs };
     if (master.#atPeakMs - this.#claim.sinceMs < LASTS_MS) return;
@@ -108,7 +136,10 @@ export class ReportCheck {
     this.#claim = { offset, sinceMs: master.#atPeakMs };
   }
 
-  /** A slave that its master serves has to advance when the master does. */
+  /**
+   * Detects a frozen offset. While a slave's replication link is up, its offset must advance when the
+   * master's offset does.
+   */
   #compareProgress(report: ServerReport, epoch: EpochRecord, master: ReportCheck, gapMs: number): void {
     const { offset, follows } = report;
     if (offset < this.#peak) return;
@@ -122,7 +153,10 @@ export class ReportCheck {
   }
 }
 
-/** The contradictions between a single report and the committed epoch. No delay of a heartbeat explains them. */
+/**
+ * Finds a contradiction between a single report and the committed epoch. It counts at once, because a delayed
+ * heartbeat cannot explain it.
+ */
 function contradictionOfEpoch(
   replica: ReplicaId,
   report: ServerReport,

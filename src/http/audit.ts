@@ -1,4 +1,4 @@
-/** Decides which HTTP requests go into the audit log, and what it says of them. */
+/** Decides which HTTP requests are written to the audit log, and builds their entries. */
 
 import type { FastifyRequest } from 'fastify';
 import { ENDPOINTS, type EndpointName } from '../contract/endpoints.ts';
@@ -10,10 +10,16 @@ import { parseQueryText } from './routes.ts';
 import { isPlanRequest } from './scopes.ts';
 import { valueAt } from './targets.ts';
 
-/** Every change needs one of these, and so does every reading of messages or secrets. */
+/**
+ * A request is audited if it needs one of these permissions, which allow changes or the reading of messages
+ * and secrets.
+ */
 const AUDITED: ReadonlySet<Permission> = new Set(['search', 'own', 'operate', 'administer']);
 
-/** The options that make a request a plan, or have it skip a safeguard. They are logged when they are set. */
+/**
+ * The boolean fields that turn a request into a dry run, or make it skip a safety check. They are logged when
+ * they are true.
+ */
 const FLAGS = [
   'plan',
   'unsafe',
@@ -24,7 +30,10 @@ const FLAGS = [
   'allowStale',
 ];
 
-/** The fields of bodies that name what a request is about. Other fields may hold a secret. */
+/**
+ * The body fields that identify the subject of a request. Other fields are not logged, because they may hold
+ * secrets.
+ */
 const NAMING_FIELDS = [
   'name',
   'application',
@@ -49,10 +58,13 @@ export const actorOf = (caller: Caller | null, address = ''): Actor => ({
   address,
 });
 
-/** The listener logs every refusal of this kind, also of requests that reach no endpoint. */
+/**
+ * Whether a refusal denies access. The listener itself logs every denial, even if the request reaches no
+ * endpoint.
+ */
 export const isDenial = ({ code }: Refusal): boolean => code === 'unauthorized' || code === 'notPermitted';
 
-/** The most entries that are logged of one list. */
+/** The maximum number of items that are logged for a field whose value is a list. */
 const NAMES_PER_FIELD = 10;
 
 function namingText(path: string, value: unknown): string[] {
@@ -63,7 +75,10 @@ function namingText(path: string, value: unknown): string[] {
   return [`${path}=${shown.join(',')}${rest > 0 ? ` (and ${rest} more)` : ''}`];
 }
 
-/** The line is built from the values that the node has understood, so nothing else in a URL or a body can displace them. */
+/**
+ * Describes a request for the audit log. The text is built from the parsed route and from known fields, so
+ * that a caller cannot push the real target out of the entry by padding the URL or the body.
+ */
 export function actionOf({ method, url, routeOptions, params, body }: FastifyRequest) {
   const parsed = parseQueryText(url);
   const query = parsed.ok ? parsed.value : {};
@@ -78,7 +93,10 @@ export function actionOf({ method, url, routeOptions, params, body }: FastifyReq
 
 type AuditedOutcome = Pick<AuditedAction, 'outcome' | 'reason'>;
 
-/** For an answer that has shown keys or bodies of these topics, which its request need not have named. */
+/**
+ * Returns the audit outcome of an answer that revealed keys or bodies of messages. It lists their topics,
+ * because a request such as a search may not name any topic.
+ */
 export function contentsShown(
   topics: readonly { readonly cluster: string; readonly topic: string }[],
 ): AuditedOutcome {
@@ -89,7 +107,10 @@ export function contentsShown(
   };
 }
 
-/** Null for a request that is not logged, or whose denial is. */
+/**
+ * Returns the outcome to write to the audit log. Returns null if the request is not audited, or if access was
+ * denied, which the listener logs by itself.
+ */
 export function auditedOutcome(
   name: EndpointName,
   body: unknown,

@@ -1,6 +1,6 @@
-/** Compares a request with a list of paths from `scope-fields.ts`. */
+/** Checks that a request contains only the fields in an allowlist from `scope-fields.ts`. */
 
-/** `values` are the plain values that the field may have. */
+/** A node in the tree of allowed fields. `values` are the scalar values that the field may have. */
 type Field = { readonly children: Map<string, Field>; values: readonly string[] | 'any' };
 
 const emptyField = (): Field => ({ children: new Map(), values: [] });
@@ -16,10 +16,13 @@ function addPath(root: Field, entry: string): void {
   field.values = value === undefined || field.values === 'any' ? 'any' : [...field.values, value];
 }
 
-/** The keys that lead to the first value that is not listed, or null. The depth of the list bounds the recursion. */
+/**
+ * Returns the path to the first value that the allowlist does not permit, or null. The recursion goes no
+ * deeper than the allowlist, however deeply the request is nested.
+ */
 function unlistedIn(field: Field, value: unknown): string[] | null {
   for (const item of Array.isArray(value) ? value : [value]) {
-    // Null in place of a listed section says that there is none.
+    // An allowed object may also be null, which means that it is absent.
     if (item === null && field.children.size > 0) continue;
     if (typeof item !== 'object' || item === null) {
       if (field.values === 'any' || field.values.includes(String(item))) continue;

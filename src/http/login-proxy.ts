@@ -1,4 +1,7 @@
-/** A login proxy, such as oauth2-proxy, has authenticated the user, and names the user and the user's groups in headers. */
+/**
+ * Identifies users behind a login proxy such as oauth2-proxy. The proxy authenticates the user, and sends the
+ * user's name and groups in request headers.
+ */
 import type { IncomingHttpHeaders } from 'node:http';
 import type { Grant } from '../core/access/roles.ts';
 import { LIMITS } from '../core/primitives/limits.ts';
@@ -12,23 +15,27 @@ export type LoginProxy = {
   readonly userHeader: string;
   readonly groupsHeader: string;
   readonly roles: readonly (Pick<Grant, 'role' | 'scope'> & { readonly group: string })[];
-  /** The origins of `console.origins`. */
+  /** The origins of the URLs in the setting `console.origins`. */
   readonly origins: readonly string[];
 };
 
-/** Node decodes headers as Latin-1, and proxies send UTF-8. */
+/** Decodes a header's value as UTF-8, which is what proxies send. Node.js has decoded it as Latin-1. */
 const textOf = (header: IncomingHttpHeaders[string]): string =>
   Buffer.from(String(header ?? ''), 'latin1').toString();
 
-/** Empty unless the request comes from the proxy, and names a user. */
+/**
+ * Returns the user's name from the proxy's header. It is empty if the header is missing, or if the request
+ * does not come from the proxy.
+ */
 export const userOf = (proxy: LoginProxy | null, headers: IncomingHttpHeaders, address = ''): string =>
   proxy?.isTrusted(address)
     ? visibleText(textOf(headers[proxy.userHeader])).slice(0, LIMITS.nameCharacters)
     : '';
 
 /**
- * The browser adds the proxy's cookie to the requests of any page. It says where a request comes from in `Sec-Fetch-Site`, but
- * only over HTTPS, and in `Origin` for every method that changes something.
+ * Detects a cross-site request (CSRF), to which the browser would also add the proxy's login cookie. Browsers
+ * name a request's source in `Sec-Fetch-Site`, but only over HTTPS. The fallback is `Origin`, which they send
+ * with every method that changes something.
  */
 export function isFromOtherSite(
   origins: readonly string[],
@@ -39,13 +46,16 @@ export function isFromOtherSite(
 }
 
 /**
- * Proxies join groups with commas, and escape none within a name. So a name matches wherever it stands between two commas, which
- * this form makes a search for a substring.
+ * Normalizes a comma-separated list to the form `,a,b,`, so that a group is found by a substring search. The
+ * header cannot simply be split into groups, because proxies do not escape the commas within a group's name.
  */
 const delimited = (names: string): string =>
   ['', ...names.split(',').map((part) => part.trim()), ''].join(',');
 
-/** The first entry that names one of the user's groups decides the role. The scopes of all such entries with that role add up. */
+/**
+ * Returns the user's role and scope. The first entry of `roles` that names one of the user's groups decides
+ * the role. The scope is the union of the scopes of all matching entries with that role.
+ */
 export function grantOfUser(proxy: LoginProxy, user: string, headers: IncomingHttpHeaders): Result<Grant> {
   if (isFromOtherSite(proxy.origins, headers))
     return refused('notPermitted', `A page of another site may not act with the login of ${user}.`);
@@ -58,7 +68,8 @@ export function grantOfUser(proxy: LoginProxy, user: string, headers: IncomingHt
       `None of the groups of ${user} has a role in access.loginProxy.roles. Ask an admin, or use a token.`,
     );
   const scopes = matching.filter((one) => one.role === role).map(({ scope }) => scope);
-  // An operator without a scope has all broker groups.
+  // An operator's empty scope means all broker groups, so the union is empty too if any of the scopes is
+  // empty.
   return accepted({
     role,
     scope: scopes.some(({ length }) => length === 0) ? [] : [...new Set(scopes.flat())],

@@ -1,9 +1,10 @@
 /**
- * The fields that a token with a scope may send. Any other field is refused, so a new option gives such a token no new right
- * until somebody lists it here.
+ * The request fields that a token with a scope may send. Any other field is refused, so a new option gives
+ * such a token no new right until somebody lists it here.
  *
- * A path leads from the body, or after `?` from the query, to a plain value or a list of such. `*` stands for any key of a
- * record. `unsafe=false` allows only that value, which released clients send by default.
+ * Each entry is the dotted path to a scalar, or to a list of scalars, in the body. With a leading `?`, it is
+ * a path in the query. `*` stands for any key of a record. An entry such as `unsafe=false` allows only that
+ * value, which released clients send by default.
  */
 import type { ENDPOINT_ACCESS, EndpointName } from '../contract/endpoints.ts';
 
@@ -14,8 +15,9 @@ const within = (parent: string, paths: Paths): Paths => paths.map((path) => `${p
 const CLUSTER = '?cluster';
 
 /**
- * All that an operator of some broker groups may change. Adding a server is not among it, because the nodes would log in there
- * with passwords that all groups share. Nor are a group's owner and labels, by which scopes select it.
+ * The endpoints and fields that are open to an operator whose scope is limited to some broker groups. Such an
+ * operator may not add a server, because the nodes would log in at that server with passwords that all groups
+ * share. The operator may not change a group's owner or labels either, because scopes select groups by them.
  */
 export const GROUP_OPERATOR_FIELDS = {
   groupChange: [
@@ -159,7 +161,10 @@ type ScopedOperation = {
     : never;
 }[EndpointName];
 
-/** What owners, clients and brokers may send. Their roles decide which of these endpoints each may call. */
+/**
+ * The fields that tokens with the role owner, client or broker may send. The token's role decides which of
+ * these endpoints it may call.
+ */
 export const SCOPED_FIELDS = {
   heartbeat: [CLUSTER, ...HEARTBEAT],
   clientSession: [CLUSTER, ...SESSION_REPORT],

@@ -1,4 +1,7 @@
-/** Resolves the topic that a request names, once. The scope is checked against that value, and the handler works on it. */
+/**
+ * Resolves the topic that a request names. This is done only once, so that the check of the token's scope and
+ * the handler see the same topic.
+ */
 import type { EndpointName } from '../contract/endpoints.ts';
 import { DEFAULT_CLUSTER } from '../core/primitives/command-line.ts';
 import { type ResolvedTopic, resolveTopic, withAccess } from '../core/state/applications/topic-access.ts';
@@ -22,7 +25,10 @@ export function textAt(value: unknown, ...path: readonly string[]): string {
   return typeof found === 'string' ? found : '';
 }
 
-/** Groups and applications need no look-up: `cluster/name` is their only key. */
+/**
+ * The cluster and the topic that a request is about. Groups and applications need not be resolved, because
+ * `cluster/name` identifies them unambiguously.
+ */
 export type Target = {
   readonly cluster: string;
   /** Empty if the request names no topic. */
@@ -30,7 +36,10 @@ export type Target = {
   readonly topic: ResolvedTopic | null;
 };
 
-/** These mean RocketMQ's topic, even if the cluster has another topic of that name. */
+/**
+ * These endpoints always refer to the RocketMQ topic, even if the cluster also has a topic of another kind
+ * with the same name.
+ */
 const ABOUT_ROCKETMQ: ReadonlySet<EndpointName> = new Set([
   'topicNearSet',
   'rocketmqTopicChange',

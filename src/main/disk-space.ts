@@ -6,27 +6,39 @@ import { LEAST_FREE_DISK_BYTES } from '../core/primitives/limits.ts';
 import { sizeText } from '../core/primitives/size-text.ts';
 
 const READ_EVERY_MS = 5_000;
-/** A large disk is usually shared, and others can fill it fast. So it needs this share of its size free, up to `mostBytes`. */
+/**
+ * On a large disk, the alert's threshold is `share` of the disk's size, but at most `mostBytes`. Such a disk
+ * is usually shared with other programs, which can fill it quickly.
+ */
 const OF_LARGE_DISK = { share: 0.05, mostBytes: 5 * LEAST_FREE_DISK_BYTES } as const;
-/** The alert clears only with this much more space than raised it, so that each snapshot does not raise it anew. */
+/**
+ * The alert clears only when the free space reaches the threshold times this factor, so that writing
+ * snapshots does not make the alert flap.
+ */
 const CLEARING_FACTOR = 1.1;
 
 type DiskSpace = { readonly freeBytes: number; readonly totalBytes: number };
 
-/** Null if the file system does not say. */
+/** Returns the free and total bytes of the directory's file system, or null if they cannot be read. */
 export const diskSpaceOf = (directory: string): Promise<DiskSpace | null> =>
   statfs(directory).then(
     ({ bavail, blocks, bsize }) => ({ freeBytes: bavail * bsize, totalBytes: blocks * bsize }),
     () => null,
   );
 
-/** At most half of the disk, so that a small volume does not have the alert from its first day. */
+/**
+ * Returns the free space below which the alert is raised. It is at most half of the disk, so that a small
+ * volume does not raise the alert while it is still empty.
+ */
 function wantedBytesOf({ totalBytes }: DiskSpace): number {
   const ofLargeDisk = Math.min(totalBytes * OF_LARGE_DISK.share, OF_LARGE_DISK.mostBytes);
   return Math.min(totalBytes / 2, Math.max(LEAST_FREE_DISK_BYTES, ofLargeDisk));
 }
 
-/** Returns the function that gives the newest finding. It reads in the background, because a disk may hang. */
+/**
+ * Returns a function that gives the latest finding about the free space. That function never waits for the
+ * disk, which may hang. It starts the next measurement in the background.
+ */
 export function watchDiskSpace(
   node: NodeName,
   directory: string,

@@ -3,14 +3,17 @@ import type { BrokerDetails, ConsumerDetails, TopicDetails } from '../contract/d
 import type { FlowDetailAnswer } from '../contract/flows.ts';
 import { sortedBy } from '../core/primitives/lists.ts';
 
-/** Null is a value that is not known. A time is left to the front end, which knows the reader's zone. */
+/**
+ * One cell of a table. Null means that the value is unknown. A time is formatted by the command line or the
+ * console, which knows the user's time zone.
+ */
 export type DetailCell = string | null | { readonly warning: string } | { readonly wallMs: number };
 
 export type DetailTable = {
   readonly title: string;
   readonly headings: readonly string[];
   readonly rows: readonly (readonly DetailCell[])[];
-  /** What to say if there are no rows. Without it, an empty table is left out. */
+  /** The text to show if the table has no rows. Without such a text, an empty table is omitted. */
   readonly ifEmpty?: string | undefined;
 };
 
@@ -90,7 +93,10 @@ function topicSettingTable({ settings }: TopicDetails): DetailTable {
   });
 }
 
-/** All of them are left out for a topic that is not on Kafka. */
+/**
+ * Returns the tables of transactions, replicas and settings. For a topic that is not on Kafka they are empty,
+ * and so are not shown.
+ */
 export const kafkaTables = (details: TopicDetails): DetailTable[] => [
   transactionTable(details),
   {

@@ -13,7 +13,10 @@ function checkOf(replica: ReplicaId): ReportCheck {
   return new ReportCheck({ ...target, kind: 'http', watchOnly: false }, read(replica, 50n).report);
 }
 
-/** A master and its slave. Each method sends one heartbeat, and returns the kind of its impossibility. */
+/**
+ * A master and its slave. `master` and `slave` each send one heartbeat, and return the kind of contradiction
+ * that was found in it, if any.
+ */
 class Pair {
   nowMs = 0;
   readonly #master = checkOf(M);
@@ -29,7 +32,10 @@ class Pair {
     return this.#slave.judge(report, EPOCH, this.#master, this.nowMs)?.kind;
   }
 
-  /** Both report once a second, for six seconds. Returns the last verdict on the slave. */
+  /**
+   * Lets the master and the slave report once a second for six seconds. Returns the last verdict on the
+   * slave.
+   */
   run(
     ofMaster: (second: number) => number,
     ofSlave: (second: number) => number,

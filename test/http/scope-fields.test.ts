@@ -1,4 +1,7 @@
-/** Holds the lists of `http/scope-fields.ts` against the schemas, so that whoever adds a field has to decide about it. */
+/**
+ * Compares the allowlists of `http/scope-fields.ts` with the request schemas, so that whoever adds a field
+ * has to decide whether tokens with a scope may send it.
+ */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { z } from 'zod';
@@ -6,13 +9,13 @@ import { ENDPOINTS, type EndpointName } from '../../src/contract/endpoints.ts';
 import { FieldList } from '../../src/http/field-list.ts';
 import { GROUP_OPERATOR_FIELDS, SCOPED_FIELDS } from '../../src/http/scope-fields.ts';
 
-/** The fields that tokens with a scope are meant not to have. */
+/** The fields that tokens with a scope are deliberately not allowed to send. */
 const WITHHELD: Partial<Record<EndpointName, readonly string[]>> = {
-  // Scopes select groups by these fields.
+  // Scopes select groups by owner and labels, so changing these would change who may operate a group.
   groupChange: ['owner', 'labels.*'],
   stopAdd: ['scope.site'],
   stopResume: ['scope.site'],
-  // A request with `previous` is a preview, which no scope limits.
+  // A request with `previous` only previews an allocation, and is not subject to scopes at all.
   allocate: ['previous.member', 'previous.queues.group', 'previous.queues.queue', 'previous.queues.idc'],
 };
 

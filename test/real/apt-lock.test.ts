@@ -1,4 +1,7 @@
-/** The scripts of `deploy/` wait for apt's lock. The real apt-get runs here on an empty folder of lists, and fetches nothing. */
+/**
+ * Tests that the scripts of `deploy/` wait for apt's lock. The real apt-get runs here with no package sources
+ * and an empty folder of package lists, so it downloads nothing.
+ */
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -8,7 +11,9 @@ import { eventually } from '../support/eventually.ts';
 import { repositoryRoot } from '../support/repository.ts';
 import { tierDirectory } from '../support/tier.ts';
 
-/** apt uses fcntl locks, which neither Node nor flock(1) can take. */
+/**
+ * A Python program holds the lock, because apt uses fcntl locks, which neither Node.js nor flock(1) can take.
+ */
 const HOLD_LOCK =
   'import fcntl, sys; file = open(sys.argv[1], "w"); fcntl.lockf(file, fcntl.LOCK_EX); print(flush=True); sys.stdin.read()';
 

@@ -1,4 +1,7 @@
-/** What the Helm chart renders, before a real API server that enforces the `restricted` standard. Nothing is scheduled. */
+/**
+ * Submits the manifests of the Helm chart to a real Kubernetes API server that enforces the `restricted` Pod
+ * Security Standard. No pod is scheduled.
+ */
 import assert from 'node:assert/strict';
 import { randomUUID } from 'node:crypto';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';

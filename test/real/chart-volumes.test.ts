@@ -1,4 +1,7 @@
-/** The chart's script that prepares a volume for `appendonly`, before a real server that boots fenced as in a pod. */
+/**
+ * Tests the chart's script that prepares a volume for `appendonly`, with a real Redis server that starts
+ * fenced, as it does in a pod.
+ */
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { appendFileSync, readdirSync } from 'node:fs';
@@ -13,7 +16,10 @@ const SCRIPT = join(repositoryRoot, 'deploy/kubernetes/files/snapshot-to-aof.sh'
 
 const prepareVolume = ({ configFile }: RedisServer) => execFileSync('sh', [SCRIPT, configFile]);
 
-/** A stopped server whose volume has only a snapshot, as the chart of 0.3.0 left it, and whose file now has `appendonly`. */
+/**
+ * Returns a stopped server whose volume has only an RDB snapshot, as the chart of 0.3.0 left it, and whose
+ * configuration file now turns `appendonly` on.
+ */
 async function upgradedServer(t: TestContext, config: readonly string[] = []): Promise<RedisServer> {
   const server = await serverFor(t, { config });
   const client = server.client();

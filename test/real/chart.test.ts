@@ -1,4 +1,7 @@
-/** The image, run from what the Helm chart renders: a secured tier, gateways and a group of Redis servers, whose pods are replaced under traffic. */
+/**
+ * Runs the container image as the Helm chart's manifests specify, with a secured tier, gateways and a group
+ * of Redis servers. The test replaces their pods under traffic.
+ */
 
 import assert from 'node:assert/strict';
 import { randomUUID } from 'node:crypto';
@@ -27,7 +30,10 @@ longFile('operations');
 
 const PASSWORD = randomUUID();
 const WRITE_EVERY_MS = 50;
-/** How much longer the loss of an IDC may take while DNS drops queries. One dropped query would cost 5 s. */
+/**
+ * How much longer the recovery from a lost IDC may take while DNS drops queries. Waiting for even one dropped
+ * query would add 5 s, and so exceed this margin.
+ */
 const DNS_MAY_COST_MS = 2_000;
 
 /** The Secrets of docs/guides/containers.md. */
@@ -99,7 +105,8 @@ async function install(endings: (() => unknown)[]) {
   for (const pod of [...servers, ...gateways]) await kubelet.ready(pod);
   assert.match(await kubelet.start(job), / 1 group in the file, 0 with differences/);
   const token = secrets.pollux.OPERATOR_TOKEN.trim();
-  // This process cannot resolve the pods' names. The Job and the gateways verify them.
+  // The test connects by IP address and skips the check of host names, because it cannot resolve the pods'
+  // names. The Job and the gateways do verify the names in the certificates.
   const fetch = fetchThrough(resolver, {
     tls: { ca: secrets['pollux-a-tls']['ca.crt'], checkServerIdentity: () => undefined },
   });
@@ -113,7 +120,7 @@ async function install(endings: (() => unknown)[]) {
   return { kubelet, podman, dns, named, nodes, servers, gateways, token, admin };
 }
 
-/** Writes until it is stopped, and keeps what was accepted. */
+/** Calls `write` in a loop until it is stopped, and records the ids of the accepted writes. */
 function writing(endings: (() => unknown)[], write: (id: string) => Promise<boolean>) {
   const accepted: string[] = [];
   let isStopped = false;
@@ -142,7 +149,7 @@ function connect(endings: (() => unknown)[], host: string): Redis {
   return redis;
 }
 
-/** The installed chart, with a topic to which both gateways send. */
+/** Installs the chart, adds a topic, and keeps sending messages to it through both gateways. */
 async function underTraffic(endings: (() => unknown)[]) {
   const installed = await install(endings);
   const { kubelet, podman, servers, gateways, token, admin } = installed;
@@ -192,7 +199,8 @@ async function replace(t: TestContext, release: Release, pod: Pod, graceSeconds:
   const role = pod === (await master()) ? ', the master,' : '';
   const strays: ReturnType<typeof writing>[] = [];
   await kubelet.remove(pod, graceSeconds);
-  // A plain client tries a new server from its first moment.
+  // A plain Redis client tries to write to the new server from the moment it starts. Only a master may accept
+  // such writes.
   await kubelet.start(pod, (address) => {
     const redis = servers.includes(pod) ? connect(endings, address) : null;
     if (redis !== null) strays.push(writing(endings, async (id) => (await redis.sadd('strays', id)) === 1));
@@ -228,7 +236,7 @@ async function loseIdc(release: Release, dnsState: 'healthy' | 'lossy'): Promise
   const loss = dnsState === 'lossy' ? await dns.dropHalfFrom(POD_SITE) : null;
   await kubelet.kill(lost);
   const killedMs = performance.now();
-  // The send that is under way may still have been acknowledged by the old master.
+  // Wait for two more sends, because the one in flight may still have been acknowledged by the old master.
   const wanted = accepted.length + 2;
   await eventually('the other IDC takes writes', () => accepted.length >= wanted);
   const gapMs = Math.round(performance.now() - killedMs);
@@ -265,7 +273,8 @@ test('the pods of the chart need no operator, and lose no write', async (t) => {
   });
 
   await t.test('the loss of an IDC does not wait for DNS', async (step) => {
-    // This order matters: after a first failover, the gateways would have resolved the servers' names anyway.
+    // Test with lossy DNS first. After one failover, the gateways would already have resolved the servers'
+    // names.
     const lossyMs = await loseIdc(release, 'lossy');
     const healthyMs = await loseIdc(release, 'healthy');
     const figures = `writes went on after ${lossyMs} ms with half of the queries dropped, and after ${healthyMs} ms with none`;

@@ -1,4 +1,7 @@
-/** A team's daily work in a real browser, on Streams. The owner's tab is at the witness, which handles no messages itself. */
+/**
+ * Tests a team's daily work in the console, with a real browser and topics on Redis Streams. The owner opens
+ * the console at the witness node, which does not handle messages itself.
+ */
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -41,7 +44,10 @@ async function fill({ field }: ConsoleUser, texts: Record<string, string>): Prom
   for (const [label, text] of Object.entries(texts)) await field(label).fill(text);
 }
 
-/** axe-core is slow, and `console.test.ts` has it look for barriers in `--all`. */
+/**
+ * The accessibility check is a long test, because axe-core is slow. `console.test.ts` already runs axe-core
+ * in `--all`.
+ */
 const checkPage = (t: TestContext) =>
   t.test('the page has no barrier, and fits a phone', long('operations'), () => owner.check());
 
@@ -51,7 +57,7 @@ before(async () => {
     layout: TWO_GROUPS,
     tier: { configuration: { access: { enforceGrants: true } } },
   });
-  // An owner's new consumer group is refused until the tier knows which ones exist on the brokers.
+  // An owner cannot create a consumer group until the tier knows which consumer groups exist on the brokers.
   await eventually(
     'the brokers are sampled',
     async () =>

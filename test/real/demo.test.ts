@@ -1,4 +1,7 @@
-/** The README's first command, as it is typed. Its build finds `dist` up to date, and writes nothing under the other tests. */
+/**
+ * Runs `deploy/demo.sh` as a user types it. The script's build step finds `dist` up to date, so it rewrites
+ * no files that other tests are using.
+ */
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
 import { test } from 'node:test';
@@ -7,10 +10,13 @@ import { WAIT_LIMIT_MS } from '../support/eventually.ts';
 import { long } from '../support/long.ts';
 import { repositoryRoot } from '../support/repository.ts';
 
-/** The demonstration waits for several things in turn. */
+/**
+ * The timeout is a multiple of the usual limit for one wait, because the demonstration waits for several
+ * conditions in turn.
+ */
 const DEMO_LIMIT_MS = 5 * WAIT_LIMIT_MS;
 
-/** Rejects unless the demonstration ends with 0. */
+/** Runs the demonstration once. The promise is rejected unless the exit code is 0. */
 const demonstrate = (...options: readonly string[]) =>
   promisify(execFile)('deploy/demo.sh', ['--once', ...options], {
     cwd: repositoryRoot,

@@ -1,4 +1,7 @@
-/** `pollux dev`, with `topic send` and `topic tail`. `package.test.ts` runs it as installed, and `start-paths.test.ts` by the manual. */
+/**
+ * Tests `pollux dev`, together with `topic send` and `topic tail`. `package.test.ts` also runs it from the
+ * installed package, and `start-paths.test.ts` runs it as the manual describes.
+ */
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import { appendFileSync, renameSync, writeFileSync } from 'node:fs';

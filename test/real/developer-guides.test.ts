@@ -1,4 +1,7 @@
-/** The code of the guides to testing and to generated clients, as printed, against `pollux dev`. */
+/**
+ * Runs the manual's code examples about testing and about generated clients, exactly as printed, against
+ * `pollux dev`.
+ */
 import assert from 'node:assert/strict';
 import { execFile, spawnSync } from 'node:child_process';
 import { mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
@@ -19,7 +22,9 @@ const GENERATOR = 'org.openapitools:openapi-generator-cli:7.16.0';
 const PYTHON_PACKAGES = 'python=3.12 pydantic>=2 urllib3 python-dateutil';
 const COMMAND_LIMIT_MS = 600_000;
 
-/** It continues the guide's program, with what the guide does not show. */
+/**
+ * This code is appended to the guide's Python program, to cover the operations that the guide does not show.
+ */
 const MORE_PYTHON = `
 from pollux_gateway import ApiException, Batch, ExtendRequest, GiveBackRequest, ReceivedMessage
 assert ReceivedMessage.from_dict({**messages[0].to_dict(), "isResent": True}).is_resent
@@ -51,7 +56,7 @@ test('the guides for developers work as printed', long('governance'), async (t) 
   const folder = tierDirectory();
   const port = await freeDevPort();
   const gateway = `http://127.0.0.1:${portsFrom(port)('gateway', 0)}`;
-  // With NODE_TEST_CONTEXT, the inner test runner would run no file.
+  // NODE_TEST_CONTEXT is unset, because a nested test runner that inherits it runs no files.
   const env = { ...process.env, GATEWAY: gateway, POLLUX_TOKEN: undefined, NODE_TEST_CONTEXT: undefined };
   const run = async (program: string, line: string): Promise<string> =>
     (await promisify(execFile)(program, line.split(' '), { cwd: folder, env, timeout: COMMAND_LIMIT_MS }))

@@ -1,4 +1,7 @@
-/** The producer, consumers and admin client of a release's package, at a tier whose nodes are upgraded. */
+/**
+ * Runs the producer, consumers and admin client of an earlier release's package against a tier whose nodes
+ * are being upgraded.
+ */
 import assert from 'node:assert/strict';
 import { pathToFileURL } from 'node:url';
 import type { Endpoint } from '../../src/contract/endpoints.ts';
@@ -11,7 +14,10 @@ import { type Ground, TOPIC } from '../support/ground.ts';
 import type { FormerBuild } from './former-build.ts';
 import { GROUP } from './upgraded-tier.ts';
 
-/** The types are those of this build. `test/released` checks that the release's names are still among them. */
+/**
+ * The exports of the earlier package, described with the types of the current build. `test/released` checks
+ * that the current build still has every name that the release exported.
+ */
 type Package = {
   readonly Producer: typeof Producer;
   readonly Consumer: typeof Consumer;
@@ -66,7 +72,10 @@ export class FormerClients {
     assert.ok(consumer.start().ok);
   }
 
-  /** One member of each SDK. They share an IDC, so that both have queues wherever the master is. */
+  /**
+   * Starts one consumer with the released SDK and one with the current SDK. They are in the same IDC, so that
+   * both get queues wherever the master is.
+   */
   async joinConsumerGroup(): Promise<void> {
     await this.#declareGroup(CONSUMER_GROUP, TOPIC);
     for (const [member, Class] of Object.entries({ released: this.#package.Consumer, current: Consumer })) {
@@ -82,7 +91,7 @@ export class FormerClients {
     await eventually('every acknowledged message is handled', () =>
       acknowledged.every((id) => members.some((ids) => ids.has(id))),
     );
-    // Both still have queues, now that all nodes are new.
+    // Check that both consumers still have queues, now that all nodes are upgraded.
     const producer = new this.#package.Producer(this.#access('idc-a'));
     const before = members.map(({ size }) => size);
     await eventually('each member handles a further message', async () => {
@@ -111,7 +120,10 @@ export class FormerClients {
     }
   }
 
-  /** Shrinks an ordered topic. The change cannot end, because its consumer group has no member. */
+  /**
+   * Begins to reduce the queues of an ordered topic. The change stays unfinished, because the consumer group
+   * has no member that would drain the old queues.
+   */
   async beginQueueChange(): Promise<void> {
     const { topic, consumerGroup } = CHANGING;
     const queuesOf = (count: number) => [{ group: GROUP, readQueues: count, writeQueues: count }];
@@ -135,7 +147,8 @@ export class FormerClients {
     const { topic, consumerGroup, keys, messagesPerKey } = CHANGING;
     assert.equal((await this.#progress()).change?.phase, 'draining');
     await this.#sendNumbered(messagesPerKey);
-    // A set keeps the order of first deliveries, and delivery is at least once.
+    // A message may be delivered more than once. A Set ignores the repeats, and keeps the order of the first
+    // deliveries.
     const numbers = new Map(keys.map((key) => [key, new Set<number>()]));
     this.#start(
       new this.#package.Consumer({

@@ -1,4 +1,7 @@
-/** Two gateways behind nginx, which gives each request to the next one. Their certificate names neither of their addresses. */
+/**
+ * Tests two gateways behind nginx, which balances requests round-robin. The gateways' certificate contains
+ * neither of their addresses.
+ */
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { join } from 'node:path';

@@ -1,4 +1,7 @@
-/** A tier of 2e89f2db, in which one team reads another's topic with that release's SDK, is upgraded and secured. */
+/**
+ * Upgrades a tier from the release at commit 2e89f2db, and then enforces grants. Meanwhile, one team keeps
+ * reading another team's topic with that release's SDK.
+ */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { parse } from 'yaml';

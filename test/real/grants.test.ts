@@ -1,4 +1,7 @@
-/** `pay` owns the topic `payments`, `shop` has its grants, and `spy` has lost them. All three have read it, and left dead letters. */
+/**
+ * Tests grants with three teams. `pay` owns the topic `payments`, `shop` has grants to read and write it, and
+ * the grants of `spy` were withdrawn. All three teams have read the topic, and have dead letters in it.
+ */
 import assert from 'node:assert/strict';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -82,7 +85,8 @@ async function atNode(
   );
   const isStream = response.headers.get('content-type')?.includes('event-stream');
   const text = isStream ? String(await response.body?.cancel()) : await response.text();
-  // A step of a search ends by time, so its first pages may be empty.
+  // Each request of a search has a time limit, so the first pages may be empty. Follow the cursor until a
+  // page has messages.
   const page = name === 'messageSearch' && response.ok ? JSON.parse(text) : null;
   return page?.messages.length === 0 && page.next !== null
     ? atNode(name, team, { ...body, cursor: page.next })
@@ -121,7 +125,8 @@ before(async () => {
     'the grant has ended',
     async () => (await atGateway('receive', 'spy', { waitMs: 0 })).status === 403,
   );
-  // A producer hears of it with its next route, which may be later.
+  // A producer learns of the withdrawn grant only with its next route, which may arrive after the consumer
+  // was refused.
   await eventually(
     'so has that to write',
     async () => (await atGateway('send', 'spy', { messages })).status === 403,
@@ -164,7 +169,10 @@ type Rule = {
   readonly status?: number;
 };
 
-/** The operations of teams that touch no message. `core/access/operations.test.ts` has their scopes. */
+/**
+ * The endpoints that teams may call, and that neither read nor write messages.
+ * `core/access/operations.test.ts` tests their scopes.
+ */
 const WITHOUT_MESSAGES =
   `consumerGroupRemove consumerGroupPause consumerGroupResume topicNearSet rocketmqTopicChange rocketmqTopicRemove
   gatewayList applicationRemove requestDecide silenceAdd silenceRemove webhookSecret webhookTest serviceRulesSet`.split(
@@ -201,7 +209,8 @@ async function rulesOf(
       ),
     },
     allocate: { may: 'granted', body: { consumerGroup: team, members: [{ member: 'm', idc: null }] } },
-    // These are admitted, and then refused for an unknown field, so that the topic stays as it is.
+    // These requests pass the access check, and are then refused for an unknown field, so that they do not
+    // change the topic.
     topicChange: { may: 'owner', body: { unknown: 1 }, status: 400 },
     messageCancel: { may: 'owner', body: { unknown: 1 }, status: 400 },
     writeStopSet: { may: 'owner', body: { unknown: 1 }, status: 400 },

@@ -1,7 +1,8 @@
 /**
- * Random files of groups, applied to real servers that earlier files and operators have left in random states. A green plan is
- * applied as it was listed, a red one changes nothing, a second plan is empty, and so is the plan of an export.
- * GROUPS_SEED gives other files.
+ * Applies random files of groups to real servers, which earlier files and operators' commands have left in
+ * random states. It checks four properties. An apply after a successful plan does what the plan listed. An
+ * apply after a failed plan changes nothing. A second plan is empty. The plan of an exported file is empty.
+ * Set GROUPS_SEED to generate other files.
  */
 import assert from 'node:assert/strict';
 import { readFileSync, writeFileSync } from 'node:fs';
@@ -22,7 +23,10 @@ const ROUNDS = 40;
 const NAMES = ['orders', 'carts', 'stock'];
 const MOST_SERVERS = 4;
 const AUDITOR = { username: 'auditor', password: 'for-tests-only' };
-/** Each setting as a file states it, and as Redis reports it. No data fits into the last limit. */
+/**
+ * Each row has a setting's name, its value in a file, and the value that Redis then reports. The `maxmemory`
+ * of the last row is too small for any server's data.
+ */
 const SETTINGS = [
   ['maxmemory', '200MB', '209715200'],
   ['maxmemory', 0, '0'],
@@ -91,7 +95,8 @@ async function settledGroups(): Promise<GroupDetail[]> {
   const settled = (name: string) =>
     eventually(`${name} is in sync`, async () => {
       const group = await ground.group(name);
-      // A random policy may leave the group degraded.
+      // Wait only for the slaves to catch up, and not for full health, because a random policy may leave the
+      // group degraded.
       const isSettled = group.syncSets.length === 1 && group.replicas.every(({ caughtUp }) => caughtUp);
       return isSettled ? group : assert.fail(JSON.stringify([group.policy, group.syncSets, group.alerts]));
     });
@@ -106,7 +111,7 @@ async function randomGroup(held: GroupDetail | undefined, options: string[]): Pr
   }
   while (group.servers.length < 2 || (group.servers.length < MOST_SERVERS && chance(0.15)))
     group.servers.push(await newServer());
-  // A busy machine must not cause a failover in the middle of an apply.
+  // A long detection time keeps a busy machine from causing a failover in the middle of an apply.
   if (held === undefined) group['detectionMs'] = 20_000;
   if (chance(0.4)) group['policy'] = pick(WRITE_POLICIES);
   if (chance(0.4)) group['onShortage'] = pick(['block', 'degrade']);
@@ -130,7 +135,10 @@ async function randomDraft(held: readonly GroupDetail[]): Promise<Draft> {
   return draft;
 }
 
-/** What an operator does at night, past the file. */
+/**
+ * Changes a group by a direct command, as an operator might in an incident, so that the group drifts from the
+ * file.
+ */
 async function meddle({ name }: GroupDetail): Promise<void> {
   const line = pick([
     ['group', 'align', name, '--set', 'maxmemory=300mb'],
@@ -140,7 +148,10 @@ async function meddle({ name }: GroupDetail): Promise<void> {
   assert.equal(exit, 0, stderr);
 }
 
-/** Compares the tier and the servers themselves with the file, and everything that the file leaves out with its former value. */
+/**
+ * Asserts that the tier and the Redis servers match the file, and that everything which the file omits has
+ * kept its former value.
+ */
 async function assertApplied({ groups, options }: Draft, former: readonly GroupDetail[]): Promise<void> {
   const present = await settledGroups();
   const names = new Set([
@@ -164,7 +175,9 @@ async function assertApplied({ groups, options }: Draft, former: readonly GroupD
   }
 }
 
-/** Returns the plan, after it has checked all four properties for this file. */
+/**
+ * Checks the four properties that the top of this module lists for one file of groups, and returns its plan.
+ */
 async function tryFile(draft: Draft) {
   const former = await settledGroups();
   const formerExport = await exported();

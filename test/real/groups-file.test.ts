@@ -1,4 +1,7 @@
-/** Groups that a file declares, in a tier so large that its regular checks are minutes apart, and a user that is made by hand there. */
+/**
+ * Tests `pollux group apply`, and that a Redis user created by hand is noticed soon. The tier has so many
+ * groups that its regular checks of a server are minutes apart.
+ */
 import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';

@@ -21,7 +21,10 @@ import { startTier } from '../support/tier.ts';
 const PASSWORD = 'a "password" with #, $ and %';
 const WRITES_PER_STEP = 20;
 
-/** Only the recipe's addresses are replaced. Returns HAProxy's port. */
+/**
+ * Starts HAProxy with the configuration from the guide, in which only the addresses are replaced. Returns
+ * HAProxy's port.
+ */
 async function startHaproxy(
   t: TestContext,
   directory: string,
@@ -71,7 +74,7 @@ async function startGroup(t: TestContext) {
   const env = { POLLUX_TOKEN: tier.token, POLLUX_NODES: tier.urls.join(',') };
   const pollux = async (line: string): Promise<void> => {
     const { exit, stdout, stderr } = await runLine([...line.split(' '), '--json'], { env });
-    // The conditions of `repeatOn` match JSON without spaces.
+    // The output is serialized again, because the patterns of `repeatOn` expect JSON without spaces.
     assert.equal(exit, 0, JSON.stringify(JSON.parse(stdout)) + stderr);
   };
   const passwordFile = join(tier.directory, 'redis-password');
@@ -89,7 +92,8 @@ test('a client without Sentinel follows a switchover and a failover through HAPr
   const whole = () => eventually('the group is whole', async () => isWhole(await group()));
   await whole();
   const port = await startHaproxy(t, tier.directory, servers);
-  // HAProxy spreads connections over all servers that pass its check, so a wrong check leaves a client at a slave.
+  // Use as many clients as servers. HAProxy spreads connections over all servers that pass its health check,
+  // so a wrong check would connect some client to a slave.
   const clients = servers.map(() => connect(t, port));
   const confirmed: string[] = [];
   const allClientsWrite = async (when: string, slaves: number): Promise<void> => {

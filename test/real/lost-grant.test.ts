@@ -1,4 +1,4 @@
-/** What a team learns when another team withdraws the grant by which it reads. */
+/** Tests how a team is informed when a topic's owner withdraws the team's grant to read that topic. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Consumer, Producer } from '../../src/sdk/index.ts';

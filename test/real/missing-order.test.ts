@@ -1,4 +1,7 @@
-/** A team looks for an order in the console, by a number that only the body has. */
+/**
+ * A team searches the console for the messages about a customer's order, by an order number that occurs only
+ * in their bodies.
+ */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Producer } from '../../src/sdk/index.ts';

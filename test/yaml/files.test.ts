@@ -13,9 +13,9 @@ const folder = mkdtempSync(join(tmpdir(), 'pollux-yaml-'));
 after(() => rmSync(folder, { recursive: true }));
 
 type Kind = {
-  /** A valid file with this text as one of its values. */
+  /** Returns the text of a valid file that has `value` as one of its values. */
   withValue(value: string): string;
-  /** The file's refusal, or its warnings. */
+  /** Reads the file. Returns the error message if the file is refused, and otherwise its warnings. */
   read(path: string): Promise<string | readonly string[] | undefined>;
 };
 

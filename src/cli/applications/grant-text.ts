@@ -1,4 +1,4 @@
-/** Consents and grants as the commands print and read them. */
+/** Formats consents and grants for the output of commands, and parses the value of `--remove-grant`. */
 import { InvalidArgumentError } from 'commander';
 import { grantsText } from '../../contract/application-text.ts';
 import type { ApprovedGrant } from '../../contract/applications.ts';
@@ -15,7 +15,9 @@ export const consentLines = (paint: Paint, consents: RequestAnswer['consents']):
       : paint.good(`  ! ${consentText(one)}: approved by ${one.approvedBy}`),
   );
 
-/** YAML for each owner's file. */
+/**
+ * Returns the YAML lines that each topic's owner has to put into its application's file to give these grants.
+ */
 export const fileLines = (grants: readonly TopicGrantsAnswer[]): string[] =>
   [...groupBy(grants, ({ owner }) => owner)].flatMap(([owner, topics]) => [
     '',
@@ -30,7 +32,10 @@ export const approvedGrantLines = (grants: readonly ApprovedGrant[]): string[] =
     return `approved grant: ${grant.application} may ${use}; an apply with ${option} withdraws it`;
   });
 
-/** The end of an exported file. These are comments, because a grant that the file listed would end with its line. */
+/**
+ * Lists the approved grants at the end of an exported file. They are written as YAML comments, because a
+ * grant that the file declared would be withdrawn as soon as somebody deleted its line.
+ */
 export const approvedGrantComments = (grants: readonly ApprovedGrant[] = []): string =>
   grants.length === 0
     ? ''

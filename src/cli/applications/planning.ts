@@ -7,7 +7,10 @@ import { isRefusedWith } from '../ask.ts';
 import { planReport, type Report } from './reports.ts';
 import { checkOwnCluster, type Target } from './targets.ts';
 
-/** What the command line adds to the declaration of every environment. */
+/**
+ * The request fields that come from command-line options. They are sent with the declaration of every
+ * environment.
+ */
 export type Terms = Omit<ApplicationRequest, 'application'>;
 
 export const callOf = ({ cluster, declaration }: Target, terms: Terms) => ({
@@ -15,7 +18,7 @@ export const callOf = ({ cluster, declaration }: Target, terms: Terms) => ({
   body: { application: declaration, ...terms },
 });
 
-/** Why the token cannot apply the file, or null if it can. */
+/** Returns the refusal if the token may not apply the file, and null if it may. */
 function tokenRefusal({ cluster, declaration }: Target, { token }: AnswerOf<'caller'>): Refusal | null {
   const application = `${cluster}/${declaration.name}`;
   const needed = 'That needs a token of its owner, of an operator or of an admin.';
@@ -33,7 +36,10 @@ const withWarning = (report: Report, warning: string): Report => ({
   warnings: [...(report.warnings ?? []), warning],
 });
 
-/** A node plans for an unknown token as it does for a reader, so the token needs a check of its own. */
+/**
+ * Plans one environment against the current state. The token is checked in a separate request, because a node
+ * answers a plan with an unknown token as it answers a reader's.
+ */
 async function planAlone(target: Target, terms: Terms, isOnlyPlan: boolean): Promise<Report> {
   const plan = planReport(target, await target.client.call('applicationPlan', callOf(target, terms)));
   if (plan.failure !== undefined) return plan;
@@ -48,7 +54,10 @@ async function planAlone(target: Target, terms: Terms, isOnlyPlan: boolean): Pro
     : plan;
 }
 
-/** Plans an environment again, on the state that the earlier environments of its tier will leave. */
+/**
+ * Plans an environment a second time, against the state that its tier will have once the file's earlier
+ * environments are applied.
+ */
 async function planAfter(plan: Report, earlier: readonly Target[], terms: Terms): Promise<Report> {
   const { target } = plan;
   const { query, body } = callOf(target, terms);

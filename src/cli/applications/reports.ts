@@ -1,4 +1,7 @@
-/** What a plan or an apply has done in each environment, and the command's outcome that follows from it. */
+/**
+ * Records the result of a plan or an apply in each environment, and derives the command's output and exit
+ * code from these results.
+ */
 import type { ApplicationChange } from '../../contract/applications.ts';
 import type { AnswerOf } from '../../contract/endpoints.ts';
 import { counted } from '../../core/primitives/figure-text.ts';
@@ -12,7 +15,7 @@ import { type Circumstances, failureIn, type Target } from './targets.ts';
 
 type PlanAnswer = AnswerOf<'applicationPlan'>;
 
-/** What happened in one environment. `changes` is null if no plan came back. */
+/** The result in one environment. `changes` is null if no node returned a plan. */
 export type Report = Pick<PlanAnswer, 'request' | 'warnings' | 'approvedGrants' | 'tierId'> & {
   readonly target: Target;
   readonly state: 'planned' | 'requested' | 'applied' | 'unchanged' | 'failed' | 'unknown' | 'skipped';
@@ -20,7 +23,9 @@ export type Report = Pick<PlanAnswer, 'request' | 'warnings' | 'approvedGrants' 
   readonly failure?: Outcome;
 };
 
-/** How far the command got. `check`: an apply that ended before its first change. */
+/**
+ * How far the command got. `check` means that an apply ended during its checks, before it changed anything.
+ */
 type Stage = 'plan' | 'check' | 'apply';
 
 export function planReport(
@@ -68,7 +73,7 @@ export function applyReport(target: Target, answer: AdminAnswer<AnswerOf<'applic
 
 export const skippedReport = ({ target }: Report): Report => ({ target, state: 'skipped', changes: null });
 
-/** Whether the tier has committed all changes. A RocketMQ master may still lack some. */
+/** Whether the tier has committed all changes. A RocketMQ master may still be waiting for some of them. */
 const isCommitted = ({ changes, request }: Report): boolean =>
   request === undefined &&
   changes?.every(({ outcome, isStored }) => outcome !== 'failed' || isStored) === true;
@@ -150,7 +155,8 @@ export function outcomeOfReports(paint: Paint, reports: readonly Report[], stage
   const diffs = reports.flatMap((report) => diffsOf(paint, report));
   const output = { json, ...(diffs.length > 0 && { shown: diffs.join('\n\n') }) };
   if (firstFailure === undefined) return { ...output, exit: EXIT.done, text: successSummary(reports, stage) };
-  // The other codes promise that nothing is left half done.
+  // Once something may have changed, only `outcomeUnknown` fits. The other exit codes promise that nothing is
+  // left half done.
   const exit = reports.some(mayHaveChanged) ? EXIT.outcomeUnknown : firstFailure.exit;
   return {
     ...output,

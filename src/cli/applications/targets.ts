@@ -14,14 +14,17 @@ export type Target = Environment & {
   readonly cluster: string;
   readonly title: string;
   readonly client: AdminClient;
-  /** Until a plan gives the tier's id, tiers are told apart by the URLs of their nodes. */
+  /** The URLs of the tier's nodes. They identify the tier until a plan has returned the tier's id. */
   readonly urls: readonly string[];
 };
 
 const tokenVariable = (environment: string): string =>
   `POLLUX_TOKEN_OF_${environment.toUpperCase().replaceAll('-', '_')}`;
 
-/** Whoever edits the file chooses its `nodes`, so the general token goes only to the nodes that the operator named. */
+/**
+ * Creates the client for an environment. Anybody who edits the file can point its `nodes` at any host. So the
+ * command's general token is sent only to nodes that `--node` or POLLUX_NODES also names.
+ */
 function targetOf(invocation: Invocation, environment: Environment): Target {
   const { connection } = invocation;
   const { name, nodes = connection.nodes } = environment;
@@ -35,7 +38,10 @@ function targetOf(invocation: Invocation, environment: Environment): Target {
   return { ...environment, cluster, title, client, urls };
 }
 
-/** Throws CommanderError if another environment of the tier has the same cluster, because each would undo the other. */
+/**
+ * Throws CommanderError if two environments name the same cluster of the same tier, because applying one
+ * would undo the other.
+ */
 export function checkOwnCluster({ name, cluster }: Target, onSameTier: readonly Target[]): void {
   const twin = onSameTier.find((one) => one.cluster === cluster);
   if (twin !== undefined)
@@ -65,7 +71,10 @@ export function targetsOf(
   return targets;
 }
 
-/** The next step after a failure, where an environment needs another one than a plain command. */
+/**
+ * Returns the advice for a failure whose usual advice does not fit an application's file, such as which
+ * variable holds the token.
+ */
 function nextStepIn({ name, nodes }: Target, failure: AdminFailure): string | undefined {
   if (name !== null && isRefusedWith(failure, 'unauthorized'))
     return `put a token of this environment's tier into ${tokenVariable(name)}`;
@@ -75,10 +84,16 @@ function nextStepIn({ name, nodes }: Target, failure: AdminFailure): string | un
   return undefined;
 }
 
-/** `subject` follows the environment's name. `next` is the next step, unless the failure has a more specific one. */
+/**
+ * Additions to the text of a failure. `subject` is printed after the environment's name. `next` is the advice
+ * to print, unless `nextStepIn` has more specific advice.
+ */
 export type Circumstances = { readonly subject?: string; readonly next?: string };
 
-/** Words a failure with its environment, and with its place in the file if a setting was refused. */
+/**
+ * Builds the outcome of a failure. Its text names the environment, and for a refused setting also the
+ * position in the file.
+ */
 export function failureIn(
   target: Target,
   failure: AdminFailure,

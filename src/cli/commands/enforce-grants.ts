@@ -1,4 +1,7 @@
-/** `pollux secure enforce-grants`: the one step of `pollux secure` that changes the running tier, and no file. */
+/**
+ * `pollux secure enforce-grants`. It changes the running tier, whereas the other subcommands of
+ * `pollux secure` write files.
+ */
 import { Command, Option } from 'commander';
 import { counted } from '../../core/primitives/figure-text.ts';
 import { fileLines } from '../applications/grant-text.ts';

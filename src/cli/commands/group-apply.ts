@@ -1,4 +1,7 @@
-/** `pollux group apply`: makes a cluster's broker groups match a file. It takes away only what an option names. */
+/**
+ * `pollux group apply`: makes a cluster's broker groups match a file. It removes a server or a group only if
+ * `--remove-server` or `--remove-group` names it.
+ */
 import { Command } from 'commander';
 import { counted } from '../../core/primitives/figure-text.ts';
 import { LIMITS } from '../../core/primitives/limits.ts';
@@ -46,17 +49,20 @@ const applyCommand = () =>
 type Options = OptionsOf<typeof applyCommand>;
 
 type FilePlan = {
-  /** Only the groups that differ from the file. */
+  /** The plans of the groups that differ from the file. Groups without differences are omitted. */
   readonly plans: readonly GroupPlan[];
-  /** The cluster's groups that the file does not list, and that stay. */
+  /** The names of the cluster's groups that the file does not list. The apply leaves them unchanged. */
   readonly unlisted: readonly string[];
 };
 
 type StepState = 'done' | 'failed' | 'unknown' | 'skipped';
-/** Empty if the apply has not begun. */
+/** The state of each step. The map is empty if no step was run, as with `--plan`. */
 type States = ReadonlyMap<Step, StepState>;
 
-/** Each new group was planned as if it were the only new one. */
+/**
+ * Adds a problem to each new group that would exceed the tier's limit of groups. The node cannot see this,
+ * because it planned each new group as if it were the only one.
+ */
 async function withGroupLimit(
   { ask }: Invocation,
   plans: readonly GroupPlan[],
@@ -93,7 +99,8 @@ async function planFile(
       plans.push(plan);
     } else plans.push(await progress.during(doing, planCreation(invocation, group, claims)));
   }
-  // A pipeline repeats its command line, so what is already gone is no mistake.
+  // A CI pipeline runs the same command line again, so it is not an error to name a server or a group that is
+  // already removed.
   for (const id of absentServers)
     progress.note(`no group of the file has a server ${id}, so none is removed`);
   for (const name of new Set(removeGroup)) {
@@ -122,7 +129,8 @@ async function runSteps(plans: readonly GroupPlan[]): Promise<{ states: States; 
     }
     const isUnknown = outcome.exit === EXIT.outcomeUnknown;
     states.set(step, isUnknown ? 'unknown' : 'failed');
-    // The step's own text speaks only for that step, and may say that nothing was changed.
+    // Add a summary of the whole apply. The failed step's text may say that nothing was changed, although
+    // earlier steps made changes.
     const summary = `pollux: the apply has stopped at this step; ${isUnknown ? AFTER_UNKNOWN_OUTCOME : 'the steps that are marked as done stay done'}`;
     const text = [outcome.shown, outcome.text, summary].filter(Boolean).join('\n');
     return { states, failure: { ...outcome, text } };
@@ -200,7 +208,8 @@ async function applyGroups(
 
 export const groupApply: Subcommand = (register) =>
   register(applyCommand(), async (invocation, { positionals: [path], options }) => {
-    // Help and completion load this module too, and need neither YAML nor the schemas.
+    // The parser is imported late, because help and completion load this module too, and need neither YAML
+    // nor the schemas.
     const file = await (await import('../groups/file.ts')).readGroupsFile(path);
     if (!file.ok) return failed('usage', file.refusal.message);
     for (const warning of file.value.warnings) invocation.progress.note(`warning: ${warning}`);

@@ -5,7 +5,10 @@ import { readSettings } from '../groups/setting-steps.ts';
 import { done, type Outcome } from '../outcome.ts';
 import type { Invocation, Subcommand } from '../register.ts';
 
-/** One group whose servers are down must not keep an operator from exporting the others. */
+/**
+ * Reads the Redis settings of a group's servers. A failure is only a warning, so that one group whose servers
+ * are down does not prevent the export of the others.
+ */
 async function settingsOf(invocation: Invocation, { name, kind, watchOnly }: GroupDetail) {
   if (kind !== 'redis' || watchOnly) return [];
   const servers = await invocation.progress.during(
@@ -19,7 +22,7 @@ async function settingsOf(invocation: Invocation, { name, kind, watchOnly }: Gro
 
 async function exportGroups(invocation: Invocation): Promise<Outcome> {
   const { ask, cluster } = invocation;
-  // Help and completion load this module too, and need no schemas.
+  // The import is late, because help and completion load this module too, and need no schemas.
   const { fileText, groupLines } = await import('../groups/file-text.ts');
   const { groups } = await ask('asking for the groups', 'groupList', { query: { cluster } });
   const lines: string[] = [];

@@ -1,4 +1,7 @@
-/** `pollux application requests`: lists the applies that wait for somebody's consent, and approves or declines one. */
+/**
+ * `pollux application requests`: lists, approves and declines requests. A request is a stored `pollux apply`
+ * that waits for the consent of a topic's owner or of an operator.
+ */
 import { Command } from 'commander';
 import type { AnswerOf } from '../../contract/endpoints.ts';
 import type { RequestAnswer } from '../../contract/grants.ts';
@@ -57,7 +60,8 @@ const CHECK_THE_REQUEST =
   "'pollux application requests' shows whether the request is decided; repeat the command if it is still open";
 
 function approvalOutcome(paint: Paint, answer: AnswerOf<'requestDecide'>): Outcome {
-  // Only a tier whose upgrade is not finished answers with grants.
+  // Until its upgrade is finished, a tier cannot store approved grants apart from the owner's file. Only then
+  // does the answer list grants that the owner has to add to the file.
   const toList =
     answer.grants.length === 0
       ? []
@@ -97,7 +101,8 @@ const decide =
         const answer = await progress.during(`deciding ${id}`, client.call('requestDecide', call));
         if (!answer.ok) {
           const { failure } = answer;
-          // The usual next step after `busy` is about broker groups.
+          // Here `busy` means that the request changed concurrently. The default advice for that code is
+          // about broker groups, so replace it.
           const isOvertaken = failure.kind === 'refused' && failure.refusal.code === 'busy';
           const mayBeOpen = isOvertaken || stateAfter(failure) === 'unknown';
           return failureOutcome(failure, mayBeOpen ? { next: CHECK_THE_REQUEST } : {});

@@ -19,7 +19,10 @@ const RETRY = { everyMs: 250, forMs: 15_000 } as const;
 const TAIL_POLL_MS = { busy: 50, quiet: 500 } as const;
 const LINE_BYTES = 128 * 1024;
 
-/** Nothing was written, and a failover or an election ends the cause. */
+/**
+ * Whether a retry is safe and may succeed: the node wrote nothing, and the cause is temporary, such as a
+ * failover, an election or a rate limit.
+ */
 const isTransient = (failure: AdminFailure): boolean =>
   isRefusedWith(
     failure,
@@ -31,7 +34,10 @@ const isTransient = (failure: AdminFailure): boolean =>
     'rateLimited',
   );
 
-/** Yields the lines that have arrived together, so that a file is sent in batches and a typed line at once. */
+/**
+ * Yields the lines of standard input in the batches in which they arrive. A piped file is therefore sent in
+ * batches, and a typed line is sent at once.
+ */
 async function* linesOfInput(sentSoFar: () => string): AsyncGenerator<string[]> {
   const linesOf = (bytes: Buffer): string[] => {
     if (!isUtf8(bytes)) throw usage(`standard input is not UTF-8; convert it with iconv. ${sentSoFar()}`);

@@ -1,8 +1,11 @@
-/** A node plans each new server against the present state, so only the command can see that two of them would collide. */
+/**
+ * Detects new servers in one file that have the same id, address or Redis process. A node cannot detect this,
+ * because it plans each new server separately against the current state.
+ */
 import type { GroupPlanAnswer, ReplicaDeclaration } from '../../contract/groups.ts';
 
 export class Claims {
-  /** The new server that has taken each id, address and process. */
+  /** Maps each claimed id, address and run id to the new server that claimed it. */
   readonly #holders = new Map<string, string>();
   readonly #idsInFile: ReadonlySet<string>;
 
@@ -10,7 +13,10 @@ export class Claims {
     this.#idsInFile = new Set(idsInFile);
   }
 
-  /** A node proposes the same `GROUP-NUMBER` for each new server of a group, so the later ones count on from it. */
+  /**
+   * Returns an unused server id. A node proposes the same `GROUP-NUMBER` for every new server of a group, so
+   * the number is increased until the id is free.
+   */
   freeId(proposed: string): string {
     const [, prefix = proposed, digits = '0'] = /^(.*?)(\d{1,9})$/.exec(proposed) ?? [];
     let id = proposed;
@@ -23,7 +29,10 @@ export class Claims {
     return id;
   }
 
-  /** Returns the problem if another new server has this one's id, address or process. */
+  /**
+   * Claims the id, addresses and run id of a new server. Returns a problem if another new server has already
+   * claimed one of them.
+   */
   claim(
     group: string,
     { endpoints }: ReplicaDeclaration,

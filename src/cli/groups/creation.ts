@@ -1,4 +1,4 @@
-/** The plan of a group that the file has and the tier lacks. */
+/** Plans the creation of a group that is in the file, but not yet in the tier. */
 import type { GroupDeclarationRequest, GroupPlanAnswer } from '../../contract/groups.ts';
 import { must } from '../../core/primitives/assert.ts';
 import { commandFor } from '../../core/primitives/command-line.ts';
@@ -20,7 +20,8 @@ async function declare(invocation: Invocation, body: GroupDeclarationRequest): P
   const { client, cluster } = invocation;
   const { name } = body;
   const added = done(orFail(await client.call('groupAdd', { query: { cluster }, body })), '');
-  // Brokers that send heartbeats may be started at any time after their declaration.
+  // Do not wait for a group of heartbeat brokers to become active, because its brokers may be started much
+  // later.
   if (body.kind === 'http') return added;
   const { kind } = await waitUntilActive(invocation, name, ACTIVE_WITHIN_MS);
   return kind === 'active'
@@ -39,7 +40,10 @@ const serverLines = ({ servers, master }: GroupPlanAnswer): string[] =>
     return `${replica} at ${address}@${site} becomes ${role}${preparation}`;
   });
 
-/** Aligning refuses a tighter limit that the master's data does not fit, but only once the group is declared. */
+/**
+ * Reports a problem if the file lowers `maxmemory` below the size of the master's data. `group align` checks
+ * this too, but only after the group has been declared, when the apply would be left half done.
+ */
 function memoryProblems({ servers, master }: GroupPlanAnswer, { maxmemory = '0' }: RedisSettings): string[] {
   const memory = servers.find(({ replica }) => replica === master)?.inspection?.memory;
   const wantedBytes = parseRedisSize(maxmemory) ?? 0;

@@ -1,4 +1,4 @@
-/** Writes a running group as a file of groups states it. */
+/** Formats a running group as YAML for the file that `pollux group apply` reads. */
 import type { AlignmentPlanAnswer } from '../../contract/alignment.ts';
 import { scalarText, sectionLines } from '../../contract/application-text.ts';
 import {
@@ -11,7 +11,10 @@ import { commandFor } from '../../core/primitives/command-line.ts';
 import { canonicalValue, hasValue } from './redis-settings.ts';
 import { isLeaving, placeOf } from './server-steps.ts';
 
-/** The settings that decide what a group holds and keeps. The others would bury these under Redis' defaults. */
+/**
+ * Only the settings for memory and persistence are exported. Exporting all settings would bury these among
+ * Redis' defaults.
+ */
 const EXPORTED_SETTINGS = ['maxmemory', 'maxmemory-policy', 'appendonly', 'appendfsync', 'save'];
 
 const indented = (lines: readonly string[]): string[] => lines.map((line) => `  ${line}`);
@@ -25,7 +28,10 @@ function serverText(server: GroupReplica): string {
   return parts.join(',');
 }
 
-/** A setting in which the servers differ is left out, because applying the export must change nothing. */
+/**
+ * Returns the section `redis` of a group. A setting whose value differs between the servers is omitted,
+ * because applying an exported file must change nothing.
+ */
 function settingLines(servers: AlignmentPlanAnswer['servers']): string[] {
   const read = servers.flatMap(({ settings }) => (settings === undefined ? [] : [settings]));
   const redis: Record<string, string> = {};
@@ -57,7 +63,7 @@ export function groupLines(group: GroupDetail, settings: AlignmentPlanAnswer['se
   return [`${scalarText(group.name)}:`, ...indented(lines)];
 }
 
-/** `lines` come from `groupLines`. */
+/** Returns the whole file. `lines` are the results of `groupLines` for all groups. */
 export function fileText(cluster: string, lines: readonly string[]): string {
   const hasGroups = lines.some((line) => !line.startsWith('#'));
   return [`cluster: ${scalarText(cluster)}`, hasGroups ? 'groups:' : 'groups: {}', ...indented(lines)].join(

@@ -29,7 +29,10 @@ const serverSchema = z
     error: 'a server as [ID=]HOST:PORT@SITE',
   });
 
-/** YAML reads `100` as a number and `true` as a boolean. Redis takes texts, and says yes and no. */
+/**
+ * Converts a YAML value to the string that Redis expects. YAML parses `100` as a number and `true` as a
+ * boolean, which Redis spells `yes`.
+ */
 const redisValueSchema = z.union(
   [
     z

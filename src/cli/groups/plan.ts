@@ -6,9 +6,9 @@ import { failureText, type Outcome } from '../outcome.ts';
 import type { Invocation } from '../register.ts';
 
 export type Step = {
-  /** What the step changes, and its warnings. */
+  /** The lines that the plan prints for this step: its changes and its warnings. */
   readonly lines: readonly string[];
-  /** Makes the change, and waits for its end. A failed request ends it as it ends any command (`ask.ts`). */
+  /** Makes the change, and waits until it is complete. A failed request throws, as described in `ask.ts`. */
   run(): Promise<Outcome>;
 };
 
@@ -17,9 +17,12 @@ export type Steps = { readonly steps: readonly Step[]; readonly problems: readon
 export type GroupPlan = Steps & {
   readonly group: string;
   readonly action: 'create' | 'update' | 'release';
-  /** What programs will notice once all steps are done. */
+  /** Warnings about the effects that clients will see once all steps are done. */
   readonly warnings?: readonly string[];
-  /** The group's servers that the file does not list, and that stay. */
+  /**
+   * The group's servers that the file does not list. They stay in the group, because no `--remove-server`
+   * names them.
+   */
   readonly keptServers: readonly { readonly id: string; readonly place: string }[];
 };
 
@@ -54,7 +57,7 @@ export async function checkChanges({ client, cluster }: Invocation, group: strin
   return { problems: [problem], warnings: [] };
 }
 
-/** A group's setting, owner or labels, as a plan shows them. */
+/** Formats the value of a group's setting, owner or labels for a plan. */
 export function fieldText(value: unknown): string {
   const text =
     typeof value === 'object' && value !== null

@@ -8,7 +8,10 @@ export type RedisSettings = Readonly<Record<string, string>>;
 
 type Form = {
   readonly expected: string;
-  /** One spelling for all spellings of a value, such as `1kb` and `1024`. Null if Redis would not take the value as it is. */
+  /**
+   * Normalizes a value, so that equivalent spellings such as `1kb` and `1024` compare as equal. Returns null
+   * if Redis would reject or alter the value.
+   */
   canonical(text: string): string | null;
 };
 
@@ -104,6 +107,6 @@ export const REDIS_SETTING_FORMS: Readonly<Record<string, Form>> = {
 export const canonicalValue = (name: string, text: string): string | null =>
   REDIS_SETTING_FORMS[name]?.canonical(text) ?? null;
 
-/** Whether a server that reports `found` has the value that the file states. */
+/** Whether the value that a server reports (`found`) is equivalent to the value in the file (`wanted`). */
 export const hasValue = (name: string, wanted: string, found: string | undefined): boolean =>
   found !== undefined && canonicalValue(name, wanted) === canonicalValue(name, found);

@@ -19,7 +19,10 @@ export const isSameServer = (one: ReplicaDeclaration, other: ReplicaDeclaration)
 export const isLeaving = ({ serverChanges = [] }: GroupDetail, { id }: GroupReplica): boolean =>
   serverChanges.some(({ replica, stage }) => replica === id && stage === 'leaving');
 
-/** The problem with a server that both the file and the group have. No command changes such a server in place. */
+/**
+ * Returns a problem if the file lists an existing server that is being removed, or gives it another id, site,
+ * priority or address. No command can change these properties of an existing server.
+ */
 export function mismatchesOf(held: GroupDetail, server: ReplicaDeclaration): string[] {
   const known = held.replicas.find((one) => isSameServer(one, server));
   if (known === undefined) return [];
@@ -33,7 +36,10 @@ export function mismatchesOf(held: GroupDetail, server: ReplicaDeclaration): str
       ];
 }
 
-/** `added` is the server with the id that it will get, unless the node could not plan it. */
+/**
+ * Plans the addition of one server. In the result, `added` is the server with the id that it will get. It is
+ * absent if the request for the plan failed.
+ */
 export async function planAddition(
   invocation: Invocation,
   group: string,
@@ -50,7 +56,8 @@ export async function planAddition(
   const added = { ...declared, id };
   const withId = (finding: (typeof plan.problems)[number]) =>
     finding.replica === planned.replica ? { ...finding, replica: id } : finding;
-  // Warnings about the whole group would ignore the file's other changes. The check of all changes gives those.
+  // Keep only the warnings about single servers. This plan's warnings about the whole group ignore the file's
+  // other changes, so those come from `checkChanges` instead.
   const warnings = (plan.warnings ?? []).filter(({ replica }) => replica !== null).map(withId);
   const preparation =
     planned.inspection === null

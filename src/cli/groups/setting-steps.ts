@@ -22,7 +22,10 @@ export const settingStep = (
     }),
 });
 
-/** Each server's present settings, or why they cannot be read. The plan also refuses a memory limit below the master's data. */
+/**
+ * Returns each server's current Redis settings, or an error message. It reads them by asking for a plan of
+ * `group align`, which also refuses a `maxmemory` in `wanted` that is below the size of the master's data.
+ */
 export async function readSettings(
   invocation: Invocation,
   group: string,
@@ -48,7 +51,11 @@ function differenceLines(servers: AlignmentPlanAnswer['servers'], wanted: RedisS
   });
 }
 
-/** A new server inherits only the settings that matter to a failover, so `hasNewServers` makes the step run in any case. */
+/**
+ * Plans the step that applies the file's Redis settings. With `hasNewServers`, the step runs even if all
+ * existing servers match the file, because a new server inherits only those settings of the master that
+ * matter to a failover.
+ */
 export async function planSettings(
   invocation: Invocation,
   group: string,
@@ -63,7 +70,8 @@ export async function planSettings(
   if (lines.length === 0) return NO_STEPS;
   for (const { replica, changes, error } of servers) {
     if (error !== null) lines.push(`${replica} gets the settings when it is back; ${error}`);
-    // Aligning also copies the master's other settings and its users to the slaves.
+    // `group align` also copies the master's other settings and its users to the slaves, so the plan lists
+    // those changes too.
     lines.push(
       ...changes.filter((change) => change.startsWith('align: ')).map((change) => `${replica}: ${change}`),
     );

@@ -1,6 +1,7 @@
 /**
- * The plans of groups that the tier has. A group gets its new servers first, because a stricter policy may need them. Servers
- * are removed last, because only the new servers or a weaker policy may make them dispensable.
+ * Plans the update or the release of an existing group. New servers are added first, because a stricter
+ * policy may need them. Servers are removed last, because the group may need them until it has its new
+ * servers or a weaker policy.
  */
 import { isDeepStrictEqual } from 'node:util';
 import type { GroupDetail } from '../../contract/groups.ts';
@@ -26,7 +27,9 @@ import { planSettings } from './setting-steps.ts';
 
 const targetOf = ({ cluster }: Invocation, group: string) => ({ parameters: { group }, query: { cluster } });
 
-/** The policy, the timeouts, the owner and the labels change in one request. */
+/**
+ * Plans the changes of the policy, the timeouts, the owner and the labels, which are all made by one request.
+ */
 function planFields(
   invocation: Invocation,
   { fields }: DeclaredGroup,
@@ -55,7 +58,10 @@ function whyUnchangeable({ kind }: DeclaredGroup, held: GroupDetail): string | n
   return kind === undefined || kind === held.kind ? null : `its kind is ${held.kind}, and cannot change`;
 }
 
-/** `removedIds` are the servers of all groups that the command line allows to be removed. */
+/**
+ * Plans the changes of one existing group. `removedIds` holds all values of `--remove-server`, including the
+ * servers of other groups.
+ */
 export async function planUpdate(
   invocation: Invocation,
   wanted: DeclaredGroup,
@@ -110,7 +116,8 @@ export async function planRelease(invocation: Invocation, group: string): Promis
   if (shown.exit !== EXIT.done) return { ...head, ...onlyProblems(shown.text) };
   const run = async () => {
     const released = await planOrRelease(invocation, target, false, true);
-    // The text names the servers that were not reached, and the commands for Sentinels, which no later command can print.
+    // Print the output of the release now. It names the servers that were not reached and the commands for
+    // the Sentinels, and no later command can show these.
     if (released.exit === EXIT.done)
       for (const line of released.text.split('\n')) invocation.progress.note(line);
     return released;

@@ -1,4 +1,7 @@
-/** A consumer group's dead letters in one topic, with their reasons and bodies. The chosen ones are resent or dropped. */
+/**
+ * The page that lists a consumer group's dead letters in one topic, with their reasons and bodies. The user
+ * can select some, and resend or drop them.
+ */
 import { useState } from 'preact/hooks';
 import type { AnswerOf } from '../../contract/endpoints.ts';
 import type { FlowDetailAnswer } from '../../contract/flows.ts';
@@ -63,7 +66,10 @@ function Settle({
   );
 }
 
-/** The list has only the beginning of each body. */
+/**
+ * The dialog for one dead letter. It fetches the letter again, because the list has only the beginning of
+ * each body.
+ */
 function WholeLetter({ flow: { topic, consumerGroup, cluster }, id }: Props & { readonly id: string }) {
   const answer = useAnswer(
     'deadLetterGet',

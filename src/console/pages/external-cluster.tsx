@@ -1,4 +1,7 @@
-/** A Kafka cluster, or RocketMQ's proxies: where the links of queues on them lead. */
+/**
+ * The page of an external cluster, which is a Kafka cluster or a set of RocketMQ proxies. Queues on such a
+ * cluster link to this page.
+ */
 import type { AnswerOf } from '../../contract/endpoints.ts';
 import { KINDS } from '../../core/primitives/broker-kinds.ts';
 import { counted } from '../../core/primitives/figure-text.ts';

@@ -1,4 +1,4 @@
-/** The applies that wait for somebody's consent, the reader's own decisions first. */
+/** The page of the requests that wait for approval. Those that the signed-in user can approve come first. */
 import { useState } from 'preact/hooks';
 import { grantsText } from '../../contract/application-text.ts';
 import type { AnswerOf } from '../../contract/endpoints.ts';

@@ -1,4 +1,7 @@
-/** The topics and consumer groups that no application owns. Those that match a pattern are given to one. */
+/**
+ * The page of the topics and consumer groups that no application owns. The user can select them by a pattern,
+ * and assign them to an application.
+ */
 import type { AnswerOf } from '../../contract/endpoints.ts';
 import { DEFAULT_CLUSTER } from '../../core/primitives/command-line.ts';
 import { counted } from '../../core/primitives/figure-text.ts';
@@ -81,7 +84,10 @@ function matching(found: Found, typed: string): Found {
   };
 }
 
-/** Reads the application anew, so that the apply undoes no change that was made since the page was opened. */
+/**
+ * The dialog that adds the selected topics and consumer groups to an application. It fetches the
+ * application's declaration again, so that the apply does not undo changes made since the page was opened.
+ */
 function Give({
   cluster,
   name,

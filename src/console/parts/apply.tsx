@@ -1,4 +1,7 @@
-/** The plan of an application's declaration, and the dialog that applies it or leaves it as a request. */
+/**
+ * Shows the plan for an application's declaration, and the dialog that applies the declaration or submits it
+ * as a request for approval.
+ */
 import { useState } from 'preact/hooks';
 import { applicationText } from '../../contract/application-text.ts';
 import type { ApplicationChange, ApplicationDeclaration } from '../../contract/applications.ts';
@@ -25,7 +28,10 @@ const OUTCOME_TONES = {
   skipped: 'warning',
 } as const;
 
-/** The callout for an apply that has not ended as planned, or null. */
+/**
+ * Returns the tone and title of the notice for an apply that is incomplete or has an unknown outcome. Returns
+ * null if the apply succeeded.
+ */
 export function shortfallOf(changes: readonly ApplicationChange[]) {
   const outcomes = changes.map(outcomeOfChange);
   if (outcomes.includes('unknown'))
@@ -85,7 +91,10 @@ export const Consents = ({ consents }: Pick<NonNullable<PlanAnswer['request']>, 
   </ul>
 );
 
-/** With a reason, a plan lists the consents that it needs, instead of being refused for them. */
+/**
+ * Fetches the plan. It passes a placeholder as the reason in `request`, so that the node lists any missing
+ * consents instead of refusing the plan.
+ */
 export const usePlan = ({ cluster, application }: Declared): Answer<PlanAnswer> =>
   useAnswer('applicationPlan', useSettled({ query: { cluster }, body: { application, request: 'plan' } }), {
     everySeconds: 10,

@@ -1,4 +1,4 @@
-/** The body, key and properties of a message, and who may see them. */
+/** Shows the body, key and properties of a message to users whose role allows that. */
 import type { ComponentChildren } from 'preact';
 import { hasPermission, type Permission, rolesText } from '../../core/access/roles.ts';
 import type { MessageLife } from '../../core/primitives/message-life.ts';
@@ -39,7 +39,10 @@ export function previewOf(content: Props['content']): string {
   return text.length > PREVIEW_CHARACTERS ? `${text.slice(0, PREVIEW_CHARACTERS)}…` : text || '(empty)';
 }
 
-/** Spares the node a request that it would refuse for the role. The node still decides by scope and grants. */
+/**
+ * Renders its children only if the user's role has the permission, which avoids requests that the node would
+ * refuse. The node still checks the token's scope and the topic's grants.
+ */
 export function IfPermitted({
   permission,
   children,

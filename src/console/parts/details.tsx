@@ -1,4 +1,7 @@
-/** The details of a topic, a consumer group or a broker set. A node reads them at the brokers while the page is open. */
+/**
+ * Shows the details of a topic, a consumer group or a broker set. While the page is open, it polls a node,
+ * which reads the details from the brokers.
+ */
 import type { ComponentChildren } from 'preact';
 import { permitsAll } from '../../core/access/roles.ts';
 import { commandLine } from '../../core/primitives/command-line.ts';
@@ -29,7 +32,7 @@ function cellOf(cell: DetailCell, column: number): ComponentChildren {
   return 'wallMs' in cell ? <Time wallMs={cell.wallMs} /> : <State tone="warning">{cell.warning}</State>;
 }
 
-/** The parameter of the URL that holds the table's page. */
+/** Returns the name of the URL parameter that stores which page of the table is shown. */
 const parameterOf = ({ title }: DetailTable): string =>
   title.toLowerCase().replace(/\W+/g, '-').concat('-from');
 
@@ -65,7 +68,10 @@ const Unread = ({ problems }: { readonly problems: readonly string[] }) => (
   <Problems problems={problems.map((message) => ({ message }))} />
 );
 
-/** `children` stand between the producers and Kafka's long tables. */
+/**
+ * Shows the details of a topic. `children` are rendered after the table of producers, and before the long
+ * tables about Kafka.
+ */
 export function TopicDetailCards({
   topic,
   cluster,

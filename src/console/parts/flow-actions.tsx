@@ -123,7 +123,10 @@ function Moved({
   );
 }
 
-/** `pickedWallMs` is the time that was picked on the plot. A rewind is offered first, because it loses nothing. */
+/**
+ * The dialog that rewinds or skips a consumer group. `pickedWallMs` is the time that the user clicked on the
+ * plot. Rewinding is preselected, because it loses no messages.
+ */
 export function Reposition({ flow, pickedWallMs }: Props & { readonly pickedWallMs?: number }) {
   const { consumerGroup, cluster, topic } = flow;
   const [verb, setVerb] = useState<keyof typeof MOVES>('rewind');

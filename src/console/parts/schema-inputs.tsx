@@ -1,4 +1,4 @@
-/** The inputs for a field of the application's schema, and for all fields within it. */
+/** Renders the form inputs for a field of the application's schema, including its nested fields. */
 import { createContext } from 'preact';
 import { useContext, useState } from 'preact/hooks';
 import type { Field } from '../../contract/application-fields.ts';
@@ -49,7 +49,10 @@ function Simple({ field, draft, onDraft }: Props) {
   );
 }
 
-/** Its inputs exist only while it is open, because an application may have hundreds of topics. */
+/**
+ * A collapsible section of the form. Its inputs are rendered only while it is open, because an application
+ * may have hundreds of topics.
+ */
 function Folded(props: Props & { readonly title: string; readonly onRemove?: () => void }) {
   const [isOpen, setOpen] = useState(props.onRemove !== undefined && !isFilled(props.draft));
   return (
@@ -130,7 +133,10 @@ function List({ field, draft, onDraft }: Props<Field & { readonly item: Field }>
   );
 }
 
-/** The rows of a map. Those of queues are added by choosing a broker. */
+/**
+ * Edits a map as one row per entry. For the map of queues, the user adds a row by choosing brokers from a
+ * list, instead of typing a name.
+ */
 function Rows({ field, draft, onDraft }: Props) {
   const rows = itemsOf(draft).map(partsOf);
   const free = [...useContext(Brokers), ...(rows.length === 0 ? [EACH_OF_LANE] : [])].filter(

@@ -1,4 +1,4 @@
-/** Plots one figure from its first point until now. The caption tells the value under the pointer. */
+/** Plots one time series from its first point until now. The caption shows the value under the pointer. */
 import { useSignal } from '@preact/signals';
 import type { ComponentChildren } from 'preact';
 import { axisTop, runsOf } from '../flows.ts';
@@ -25,12 +25,12 @@ function shareAt({
 type Props<Point> = {
   /** What a screen reader says instead of the plot. */
   readonly label: string;
-  /** The oldest first. The line has a gap where a value is null. */
+  /** The points, from the oldest to the newest. The line has a gap where a value is null. */
   readonly points: readonly Point[];
-  /** The axis reaches at least this power of ten. */
+  /** The minimum for the top of the y-axis, which has to be a power of ten. */
   readonly lowestTop?: number;
   readonly caption: (pointed: Point | undefined) => string;
-  /** What is drawn behind the line. `xOf` gives a time's share of the width. */
+  /** Draws the background behind the line. `xOf` converts a time to an x position between 0 and 1. */
   readonly background?: (xOf: (agoMs: number) => number) => ComponentChildren;
   readonly onPick?: (wallMs: number) => void;
 };

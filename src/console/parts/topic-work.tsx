@@ -1,4 +1,7 @@
-/** What a team does with a topic: sees its newest messages and its writers, sends a test message, and stops its writes. */
+/**
+ * The parts of a topic's page that show its newest messages and its producers, send a test message, and stop
+ * its writes.
+ */
 import { useState } from 'preact/hooks';
 import type { AnswerOf } from '../../contract/endpoints.ts';
 import type { TopicRateAnswer } from '../../contract/flows.ts';
@@ -117,7 +120,10 @@ function Tail({ of }: Props) {
   );
 }
 
-/** It reads only when it is asked to, because each reading of contents is a line in the audit log. */
+/**
+ * Shows a topic's newest messages. They are fetched only after the user asks for them, because every read of
+ * message contents adds a line to the audit log.
+ */
 export function NewestMessages({ of }: Props) {
   const isLive = queryValue('live') !== '';
   const buttons = (

@@ -1,4 +1,7 @@
-/** Finds the topics and consumer groups of a plan that exist on their brokers, although the state does not know them. */
+/**
+ * Finds the topics and consumer groups that a plan would create, but that already exist on the brokers
+ * without being in the tier's state.
+ */
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { ApplicationDeclaration } from '../../contract/applications.ts';
 import { KINDS } from '../../core/primitives/broker-kinds.ts';
@@ -7,7 +10,10 @@ import { placeOn, type TopicPlace } from '../../core/state/topic-view.ts';
 import type { HttpListenerPorts } from '../endpoint.ts';
 import type { Step } from './steps.ts';
 
-/** An operator can declare topics while their brokers are down, so a plan waits only this long for them. */
+/**
+ * How long a plan waits for the brokers' answer. The wait is short, because an operator may declare topics
+ * while their brokers are down.
+ */
 const BROKERS_WAIT_MS = 3_000;
 
 type Plan = {
@@ -32,7 +38,10 @@ async function existingTopics({ governance }: HttpListenerPorts, { state, steps 
   return answer.ok && answer.value.ok ? answer.value.value : [];
 }
 
-/** An inventory is costly, so it is taken only if a new consumer group reads an existing topic at such a place. */
+/**
+ * Returns the consumer groups that exist on the brokers. Listing them is expensive, so it is done only if a
+ * new consumer group reads an existing topic on brokers that can hold unregistered topics.
+ */
 async function existingGroups(
   { governance }: HttpListenerPorts,
   { state, cluster, application }: Plan,
@@ -48,7 +57,10 @@ async function existingGroups(
   return inventory.ok ? inventory.value.consumerGroups.map(({ name }) => name) : [];
 }
 
-/** The steps, with `adopt` in place of `create` for what exists. This changes only their wording: `consents.ts` decides who may adopt. */
+/**
+ * Changes a step's action from `create` to `adopt` if its topic or consumer group already exists on the
+ * brokers. This affects only how the plan is shown. `consents.ts` decides who may adopt.
+ */
 export async function withAdoptions(ports: HttpListenerPorts, plan: Plan): Promise<Step[]> {
   const answered = new AbortController();
   const timedOut = sleep<string[]>(BROKERS_WAIT_MS, [], { signal: answered.signal });

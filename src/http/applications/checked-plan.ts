@@ -1,4 +1,7 @@
-/** Plans an apply with all its checks, also those that ask the brokers. A plan, an apply and an approval all begin here. */
+/**
+ * Plans an apply and runs all its checks, including those that query the brokers. The endpoints that plan,
+ * apply and approve all begin here.
+ */
 
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import type {
@@ -30,11 +33,17 @@ export type CheckedPlan = {
   readonly changes: ApplicationChange[];
   readonly consents: readonly Consent[];
   readonly warnings: string[];
-  /** The approved grants that stay beside the file. */
+  /**
+   * The grants that were given by approving requests, and that remain in force although the file does not
+   * list them.
+   */
   readonly approvedGrants: ApprovedGrant[];
 };
 
-/** `isOwner`: the author lacks an operator's rights. */
+/**
+ * Who asks for the plan. `isOwner` is true if the author lacks an operator's rights, and acts only as the
+ * application's owner.
+ */
 export type PlanAuthor = { readonly by: string; readonly isOwner: boolean };
 
 export const baselineOf = ({ nodeApi }: HttpListenerPorts): Baseline => ({
@@ -53,7 +62,10 @@ async function webhookWarnings(
   return objection.value === null ? [] : [`the webhook will not be called: ${objection.value}.`];
 }
 
-/** The state as the file's earlier environments will leave it. Clusters of one tier share RocketMQ's names, and all limits. */
+/**
+ * Returns the state that the tier will have once the file's earlier environments are applied. They affect
+ * this plan, because all clusters of a tier share RocketMQ's topic names and the tier's limits.
+ */
 async function baselineAfter(
   ports: HttpListenerPorts,
   { after = [], remove }: PlanRequest,
@@ -66,7 +78,7 @@ async function baselineAfter(
       return refused(planned.refusal.code, planned.refusal.message, { field: `after.${position}` });
     for (const batch of batchesOf(planned.value)) {
       const trial = new Trial(baseline);
-      // The plan has tried these commands, so none is refused.
+      // The results can be ignored, because `planApplication` has already run these commands successfully.
       for (const command of batch.flatMap((step) => step.commands)) trial.run(command);
       baseline = trial.result();
       await nextTurn();
@@ -120,7 +132,8 @@ export async function checkedPlan(
   ]);
   const ofWebhook = await webhookWarnings(ports, cluster, body.application);
   const steps = worded.map(({ change, ...step }) => {
-    // An adopted topic keeps the replicas that it has.
+    // An adopted topic keeps its existing replicas, so the warnings about the replicas of a new topic do not
+    // apply.
     const warningsOf = (command: Command) =>
       change.action === 'adopt' && command.type === 'topic.add'
         ? []

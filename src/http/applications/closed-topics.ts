@@ -1,11 +1,17 @@
-/** Keeps an owner's file from using a topic for which nobody can be asked for a grant, such as a system topic. */
+/**
+ * Refuses an owner's file that uses a restricted topic which has no owning application to ask for a grant,
+ * such as a system topic.
+ */
 import type { ApplicationDeclaration } from '../../contract/applications.ts';
 import type { TopicUse } from '../../core/primitives/applications.ts';
 import { accepted, type Result } from '../../core/primitives/refusal.ts';
 import { checkGrant, ownerOfTopic } from '../../core/state/applications/grants.ts';
 import type { MetadataState } from '../../core/state/state.ts';
 
-/** A use that is declared already passes, so that the file still applies. Declaring a use never grants it. */
+/**
+ * Checks only the reads and writes that the file adds, so that a file which was applied before can be applied
+ * again. That is safe, because declaring a use does not grant access to the topic.
+ */
 export function checkClosedTopics(
   state: MetadataState,
   cluster: string,
@@ -21,7 +27,8 @@ export function checkClosedTopics(
     ...added('write', application.writesTo, state.applications.get(key)?.writesTo),
   ];
   for (const use of uses) {
-    // `consents.ts` asks an operator about an adoption, and a topic's owner about a grant.
+    // `consents.ts` handles these two cases: an adoption needs an operator's consent, and an owned topic
+    // needs its owner's grant.
     const isAdopted = application.topics.some(({ name }) => name === use.topic);
     if (isAdopted || ownerOfTopic(state, cluster, use.topic) !== null) continue;
     const granted = checkGrant(state, use, [key]);

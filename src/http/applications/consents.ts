@@ -1,4 +1,4 @@
-/** Finds what a plan needs somebody else's consent for. */
+/** Finds the changes in a plan that need the consent of a topic's owner or of an operator. */
 import type { ApplicationDeclaration } from '../../contract/applications.ts';
 import { approverText, consentText, type TopicUse } from '../../core/primitives/applications.ts';
 import { groupName } from '../../core/primitives/identifiers.ts';
@@ -26,7 +26,7 @@ export function refuseWithoutConsent(consents: readonly Consent[]): Result<never
   );
 }
 
-/** The grants that the application lacks for the topics of others. */
+/** Returns the grants that the application still needs to read or write the topics of other applications. */
 export function grantsNeeded(
   state: MetadataState,
   cluster: string,
@@ -53,7 +53,10 @@ export function grantsNeeded(
   ];
 }
 
-/** A grant names applications of its owner's cluster, so no approval could give one to an application of another cluster. */
+/**
+ * Refuses a request for a grant on another cluster's topic. A grant can name only applications in the cluster
+ * of the topic's owner, so an approval could not give the requester access.
+ */
 export function checkGrantable(cluster: string, grants: readonly Consent[]): Result<null> {
   const foreign = grants.find(({ approver }) => approver?.startsWith(`${cluster}/`) === false);
   if (foreign === undefined) return accepted(null);
@@ -65,7 +68,10 @@ export function checkGrantable(cluster: string, grants: readonly Consent[]): Res
   );
 }
 
-/** Where a command gives a topic queues for the first time. The nodes cannot read the brokers of a watch-only group. */
+/**
+ * Returns the broker groups and external clusters on which a command gives a topic its first queues.
+ * Watch-only groups are omitted, because the nodes cannot read from their servers.
+ */
 function newPlaces(state: MetadataState, command: Command): TopicPlace[] {
   if (command.type !== 'topic.add' && command.type !== 'queueChange.begin') return [];
   const [topic, held, queues] =
@@ -88,7 +94,10 @@ const refuseUnasked = (why: string): Result<never> =>
     `It is not known whether these names exist on the brokers already. Try again, or let an operator do this. ${why}`,
   );
 
-/** The topics that these commands would lay over messages which the brokers hold under the same name. */
+/**
+ * Returns the topics that these commands would place on brokers which already have a topic of the same name.
+ * The application would thereby get access to the existing messages.
+ */
 export async function topicsOnBrokers(
   { nodeApi, governance }: HttpListenerPorts,
   commands: readonly Command[],
@@ -126,7 +135,10 @@ async function groupsOnBrokers(
   );
 }
 
-/** What an owner needs an operator for: whatever exists already may be somebody else's, declared or not. */
+/**
+ * Returns the steps of an owner's plan that need an operator's approval. Taking over an existing topic or
+ * consumer group is one, because it may belong to another team even if nobody has declared it.
+ */
 export async function approvalsNeeded(
   ports: HttpListenerPorts,
   state: MetadataState,

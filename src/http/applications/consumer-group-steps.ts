@@ -1,4 +1,4 @@
-/** Plans the command that makes one consumer group as its application declares it. */
+/** Plans the command that creates or updates one consumer group to match its application's file. */
 import type { ConsumerGroupOfApplication } from '../../contract/applications.ts';
 import { consumerGroupName, topicName } from '../../core/primitives/identifiers.ts';
 import { accepted, type Result, refused } from '../../core/primitives/refusal.ts';
@@ -16,7 +16,7 @@ type Settings = Pick<
   'owner' | 'labels' | 'topics' | 'retry' | 'maxInFlight' | 'declaresBroadcasting'
 >;
 
-/** The settings by their names in a file. */
+/** Returns the settings under the keys that they have in an application's file. */
 const shown = ({ owner, labels, topics, retry, maxInFlight, declaresBroadcasting }: Settings) => ({
   owner,
   labels,

@@ -1,4 +1,7 @@
-/** Plans the topics and consumer groups that an application owns, and that its file no longer lists. */
+/**
+ * Plans what happens to the topics and consumer groups that an application owns, but that its file no longer
+ * lists.
+ */
 import type { ApplicationChange, ApplicationRequest } from '../../contract/applications.ts';
 import { consumerGroupName, topicName } from '../../core/primitives/identifiers.ts';
 import { groupsOf } from '../../core/primitives/queue-counts.ts';
@@ -11,7 +14,9 @@ import { differences, located, type Planning, type Step } from './steps.ts';
 
 type Dropped = Pick<ApplicationChange, 'kind' | 'name'>;
 
-/** The step that removes a topic or consumer group. Null if it does not exist. */
+/**
+ * Returns the step that removes a topic or a consumer group, or null if that topic or group does not exist.
+ */
 function removalOf({ state, cluster, author }: Planning, { kind, name }: Dropped): Step | null {
   const step = (command: ApplyCommand, note: string, sets: readonly string[] = []): Step => ({
     change: { kind, name, action: 'remove', fields: [], notes: [note] },
@@ -38,7 +43,10 @@ function removalOf({ state, cluster, author }: Planning, { kind, name }: Dropped
   }[topic.record];
 }
 
-/** What is kept still belongs to the application, so it follows the application to another team. */
+/**
+ * Updates the owner of a topic or consumer group that the file no longer lists. It still belongs to the
+ * application, so its owner changes when the application passes to another team.
+ */
 function ownerSteps({ state, cluster, owner, author }: Planning, { kind, name }: Dropped): Step[] {
   const stepsFrom = (former: string, command: ApplyCommand): Step[] => {
     const fields = differences({ owner: former }, { owner });
@@ -68,7 +76,10 @@ const LISTS = [
   ['topics', 'topic', 'Topic'],
 ] as const;
 
-/** Keeps or removes what the application owns and no longer declares. A name that is gone already is no error. */
+/**
+ * Plans each topic and consumer group that the file no longer lists. It is removed if `remove` names it, and
+ * kept otherwise. It is not an error if `remove` names one that is already gone.
+ */
 export function droppedSteps(
   planning: Planning,
   { application, remove }: ApplicationRequest,

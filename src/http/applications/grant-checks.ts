@@ -18,7 +18,10 @@ const TOPICS_NAMED = 3;
 export const withdrawalWarning = (use: TopicUse, losers: string): string =>
   `Warning: the ${use}s of ${losers} stop within seconds if they go through the SDK or a gateway. Grants do not bind stock clients, which go on.`;
 
-/** A grant that the file itself gives would stay in force, although the apply reported its withdrawal. */
+/**
+ * Refuses to withdraw an approved grant that the file also gives. The apply would report the withdrawal, but
+ * the file's grant would stay in force.
+ */
 export function checkWithdrawals({ application, remove }: ApplicationRequest): Result<null> {
   for (const [position, grant] of (remove.grants ?? []).entries()) {
     const { grants } = application.topics.find(({ name }) => name === grant.topic) ?? {};
@@ -63,7 +66,11 @@ function unknownGranteeText(
     : `${problem} The grant does not reach ${meant.cluster}/${meant.name}, which is in another cluster.`;
 }
 
-/** These are no refusals: a grantee may be declared later, and a repeated apply finds its withdrawals done. */
+/**
+ * Warns of grants to unknown applications, and of withdrawals of grants that do not exist. Neither is
+ * refused, because the application may be declared later, and a repeated apply withdraws the same grants
+ * again.
+ */
 export function grantWarnings(
   state: MetadataState,
   cluster: string,

@@ -1,4 +1,7 @@
-/** Packs the commands of an apply into log entries. Nearly every apply fits into one, which then takes effect as a whole. */
+/**
+ * Packs the commands of an apply into Raft log entries. Nearly every apply fits into one entry, and is then
+ * atomic.
+ */
 import { APPLICATION_LIMITS } from '../../core/primitives/applications.ts';
 import { LIMITS } from '../../core/primitives/limits.ts';
 import { APPLY_LEVEL } from '../../core/state/applications/application.ts';
@@ -7,10 +10,13 @@ import type { Command } from '../../core/state/command.ts';
 import { jsonBytes } from '../../core/state/tagged-json.ts';
 import type { Step } from './steps.ts';
 
-/** `steps` are those that the command carries out, wholly or in part. */
+/** One log entry. `steps` are the steps of the plan that its command carries out, wholly or in part. */
 export type LogEntry = { readonly command: Command; readonly steps: readonly Step[] };
 
-/** Room for the transaction's own fields, and for an approval with its reason and its approvers. */
+/**
+ * The bytes of each log entry that are reserved for the transaction's own fields, and for an approval with
+ * its reason and its approvers.
+ */
 const RESERVED_BYTES = 32 * 1024;
 
 /** Divides the steps into as few transactions as their limits allow. */
@@ -36,7 +42,10 @@ export function batchesOf(steps: readonly Step[]): Step[][] {
   return batch.length > 0 ? [...batches, batch] : batches;
 }
 
-/** The first entry holds the decision of the request, if there is one. Until an upgrade is finished, each command is an entry. */
+/**
+ * Returns the log entries of an apply. If the apply follows from an approval, that `decision` goes into the
+ * first entry. Below `APPLY_LEVEL` the tier has no transactions, so each command gets an entry of its own.
+ */
 export function logEntriesOf(
   featureLevel: number,
   steps: readonly Step[],

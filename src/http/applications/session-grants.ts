@@ -1,4 +1,4 @@
-/** Applies the grants to a session's report before the leader sees it. */
+/** Enforces the grants of topics on a client's session report, before the report is passed to the leader. */
 
 import { permits, principalOf } from '../../core/access/roles.ts';
 import type { Refusal } from '../../core/primitives/refusal.ts';
@@ -10,8 +10,10 @@ import type { SessionReport } from '../../core/streams/session-messages.ts';
 import type { Caller } from '../endpoint.ts';
 
 /**
- * Takes the topics without a grant out of the report, so that the client gets neither their queues nor a share of their limits,
- * and goes on with its other topics. A consumer reads for its group's application, and a producer writes for its token's.
+ * Removes the topics for which the client has no grant from its report. The client then gets neither queues
+ * of those topics nor a share of their rate limits, but keeps working with its other topics. A consumer has
+ * the grants of the application that owns its consumer group, and a producer has those of its token's
+ * application.
  */
 export function withinGrants(
   state: MetadataState,
@@ -33,7 +35,8 @@ export function withinGrants(
     );
     if (!checked.ok) denied.set(topic, checked.refusal);
   }
-  // A consumer may call itself anything, except by the name of somebody else's application.
+  // A consumer may report any application name. But if it names an existing application outside its token's
+  // scope, the name is replaced by that of the application which owns its consumer group.
   const isMisnamed =
     caller !== null && state.applications.has(named) && !permits(caller.grant, 'join', named);
   const application = isMisnamed && ofGroup !== null ? ofGroup.name : report.application;

@@ -1,4 +1,7 @@
-/** What a request stores of its apply, and whether a later plan of the same file is still the one that the request shows. */
+/**
+ * Stores the file and the plan of a request for approval, and checks later whether the file still results in
+ * the same plan.
+ */
 import { hash, randomBytes } from 'node:crypto';
 import { z } from 'zod';
 import {
@@ -28,7 +31,10 @@ const storedSchema = z.object({
   body: requestSchema,
   changes: z.array(changeSchema),
   isOwner: z.boolean(),
-  /** The digest of the webhook that the plan started from, because `changes` has only its host. Absent before 0.4.0. */
+  /**
+   * The hash of the application's webhook URL at the time of the request. It reveals a later change of the
+   * URL, of which `changes` has only the host. Requests stored before 0.4.0 lack this field.
+   */
   webhookDigest: z.string().optional(),
 });
 type StoredApply = z.output<typeof storedSchema>;
@@ -42,7 +48,10 @@ export const consentLines = (consents: readonly Consent[]): string[] =>
 const webhookDigestOf = ({ applications }: MetadataState, key: string): string =>
   hash('sha256', applications.get(key)?.webhook ?? '');
 
-/** Notes are left out, because they follow the brokers' health. So is an update that has nothing but notes. */
+/**
+ * Converts a plan to lines that can be compared. Notes are omitted, because they change with the brokers'
+ * health. An update that consists only of notes therefore gives no line.
+ */
 const planLines = (changes: readonly ApplicationChange[]): string[] =>
   changes.flatMap(({ kind, name, action, fields }) => [
     ...(action === 'update' ? [] : [`${action} ${kind} ${name}`]),
@@ -51,7 +60,10 @@ const planLines = (changes: readonly ApplicationChange[]): string[] =>
     ),
   ]);
 
-/** A plan says `create` for an adoption while the brokers do not answer. An adoption that matters shows in the consents and fields. */
+/**
+ * Treats `adopt` and `create` as equal, because a plan says `create` for an adoption while the brokers do not
+ * answer. If the adoption makes a real difference, the consents or the fields differ too.
+ */
 const comparable = (line: string): string => line.replace(/^adopt /, 'create ');
 
 function lacking(lines: readonly string[], others: readonly string[]): string[] {
@@ -59,7 +71,10 @@ function lacking(lines: readonly string[], others: readonly string[]): string[] 
   return lines.filter((line) => !known.has(comparable(line)));
 }
 
-/** Without a digest, any apply since the request may have replaced the webhook. */
+/**
+ * Whether approving the request would overwrite a webhook that was changed after the request was made. For an
+ * old request without `webhookDigest`, any later apply is assumed to have changed the webhook.
+ */
 function wouldUndoWebhook(
   state: MetadataState,
   request: ApplyRequest,
@@ -73,7 +88,9 @@ function wouldUndoWebhook(
     : webhookDigest !== webhookDigestOf(state, key);
 }
 
-/** How today's plan of the request's file differs from the plan that the request shows. */
+/**
+ * Lists the differences between a new plan of the request's file and the stored plan that the approvers see.
+ */
 export function planDifferences(state: MetadataState, request: ApplyRequest, plan: CheckedPlan): string[] {
   const stored = storedApplyOf(request);
   const shown = planLines(stored.changes);
@@ -91,15 +108,19 @@ export function planDifferences(state: MetadataState, request: ApplyRequest, pla
   ];
 }
 
-/** The reason is left out, because a pipeline may put the number of its run into it. */
+/**
+ * Returns the file and its removals in a form that can be compared. The request's reason is omitted, because
+ * a CI pipeline may put its run number into the reason.
+ */
 const fileOf = ({ application, remove }: ApplicationRequest): string =>
   canonicalJson({ application, remove });
 
 export type WaitingRequest = { readonly request: ApplyRequest; readonly isNew: boolean };
 
 /**
- * The request that an apply leaves. A pipeline repeats its apply, so an open request with the same file and the same plan
- * stays, with the approvals that it has.
+ * Returns the request for an apply that needs approval. If an open request has the same file and the same
+ * plan, it is reused, so that a CI pipeline which repeats its apply does not erase the approvals given so
+ * far.
  */
 export function requestFor(
   ports: HttpListenerPorts,
@@ -148,11 +169,14 @@ export function requestFor(
 
 type Call = { readonly caller: Caller | null; readonly address: string; readonly ports: HttpListenerPorts };
 
-/** The field `caller` of a request's commands, once the feature level allows it. */
+/**
+ * Returns the field `caller` for the commands that add or decide a request. The field is omitted until the
+ * tier's feature level supports it.
+ */
 export function callerField({ caller, address, ports }: Call): { readonly caller?: RequestCaller } {
   if (caller === null || ports.nodeApi.state().featureLevel < APPLY_LEVEL) return {};
   const { id, sha256 } = caller.token;
-  // A login has no stored token, and therefore no hash.
+  // A user of the login proxy has no stored token, so the hash is empty.
   const token = sha256 === '' ? null : { id, sha256 };
   return { caller: { token, role: caller.grant.role, address } };
 }

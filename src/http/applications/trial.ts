@@ -1,14 +1,23 @@
-/** Runs commands by their own rules on a copy of the state, so that a plan refuses what the tier would refuse. */
+/**
+ * Runs commands through the real state machine on a copy of the state, so that a plan refuses whatever the
+ * tier would refuse.
+ */
 import type { Result } from '../../core/primitives/refusal.ts';
 import { type ShareBytes, StateBudget } from '../../core/state/budget.ts';
 import { type Command, checkLevel } from '../../core/state/command.ts';
 import { checkCommand } from '../../core/state/command-codec.ts';
 import { FIELD_NAMES, type MetadataState, type MutableMetadata } from '../../core/state/state.ts';
 
-/** What a plan starts from: a state, and how much of the byte budget it uses, if that is known. */
+/**
+ * The state that a plan starts from. `usedBytes` is how much of the byte budget that state uses, if this is
+ * known.
+ */
 export type Baseline = { readonly state: MetadataState; readonly usedBytes: ShareBytes | undefined };
 
-/** Copies each map when a rule first uses it. Values are immutable, so the copies are shallow. */
+/**
+ * Returns a copy of the state in which each map is copied on its first access. The maps' values are
+ * immutable, so shallow copies are enough.
+ */
 function lazyCopyOf(state: MetadataState): MutableMetadata {
   const copied = new Map<string, unknown>();
   const fields = FIELD_NAMES.map((field): [string, PropertyDescriptor] => [
@@ -26,7 +35,10 @@ function lazyCopyOf(state: MetadataState): MutableMetadata {
   return Object.create(Object.prototype, Object.fromEntries(fields));
 }
 
-/** Use a trial within one turn of the event loop, because it reads the node's state as it goes. */
+/**
+ * A dry run of commands. Use it within one turn of the event loop, because it copies the node's state lazily,
+ * and that state may change between turns.
+ */
 export class Trial {
   readonly #store: MutableMetadata;
   readonly #budget: StateBudget;
@@ -43,7 +55,10 @@ export class Trial {
     return shape.ok ? this.#budget.apply(command) : shape;
   }
 
-  /** The state after the commands. It is a complete copy, so it may be kept. */
+  /**
+   * Returns the state after the commands. Every map is copied now, so the result stays valid when the node's
+   * state changes.
+   */
   result(): Baseline {
     return { state: { ...this.#store }, usedBytes: this.#budget.used() };
   }

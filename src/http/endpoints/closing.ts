@@ -1,4 +1,7 @@
-/** Asks Kafka what closing a topic would mean for its producers, before a stop of writes or a move is stored. */
+/**
+ * Checks how closing a Kafka topic for writes would affect its producers. The check runs before a write stop
+ * or a move of the topic is committed.
+ */
 import { KINDS } from '../../core/primitives/broker-kinds.ts';
 import { accepted, type Result, refused } from '../../core/primitives/refusal.ts';
 import type { Command } from '../../core/state/command.ts';
@@ -9,7 +12,10 @@ import { kindOfGroup } from '../../core/state/topic-view.ts';
 import type { ClosingPurpose } from '../../core/topics/sides.ts';
 import type { HttpListenerPorts } from '../endpoint.ts';
 
-/** Returns the warnings about closing these queues of the topic, or refuses. */
+/**
+ * Returns the warnings about closing these queues for writes, or a refusal if something prevents closing
+ * them.
+ */
 export async function checkClosing(
   { nodeApi, governance }: HttpListenerPorts,
   { cluster, name, queues }: Pick<Topic, 'cluster' | 'name' | 'queues'>,
@@ -21,7 +27,8 @@ export async function checkClosing(
   if (groups.length === 0) return accepted([]);
   const asked = await governance.view('closingPlan', { key: topicKey(cluster, name), groups, purpose });
   const plan = asked.ok ? asked.value : asked;
-  // A topic must be able to leave a cluster that is down. The worker checks again before it closes the topic.
+  // If the check fails, only warn, because it must be possible to move a topic off a cluster that is down.
+  // The worker checks again before it closes the topic.
   if (!plan.ok)
     return accepted([
       `pollux cannot tell whether ${name} can be closed with an ACL. Otherwise it waits until the topic has no transactional producer, and uses a size limit, which can harm older Java producers. ${plan.refusal.message}`,
@@ -30,7 +37,10 @@ export async function checkClosing(
   return obstacle === null ? accepted(warnings) : refused('invalidRequest', obstacle);
 }
 
-/** The same for a command that may begin a move. */
+/**
+ * Runs `checkClosing` on the topic's old queues if the command begins a move. Any other command passes
+ * without warnings.
+ */
 export async function checkClosingByMove(
   ports: HttpListenerPorts,
   command: Command,
@@ -42,7 +52,10 @@ export async function checkClosingByMove(
   return checkClosing(ports, { ...topic, queues: topic.change?.from ?? topic.queues }, 'move');
 }
 
-/** The same for the commands of an apply. They are checked side by side, so that a silent cluster costs only one timeout. */
+/**
+ * Runs `checkClosingByMove` for all commands of an apply. The checks run concurrently, so that an
+ * unresponsive cluster costs only one timeout.
+ */
 export async function checkClosingByMoves(
   ports: HttpListenerPorts,
   commands: readonly Command[],

@@ -1,4 +1,7 @@
-/** The details of topics, consumer groups and brokers. The governance worker reads them at the brokers. */
+/**
+ * The endpoints for the details of topics, consumer groups and brokers. The governance worker reads the
+ * details from the brokers.
+ */
 import type { ConsumerDetails } from '../../contract/details.ts';
 import { ENDPOINTS } from '../../contract/endpoints.ts';
 import type { FlowDetailAnswer } from '../../contract/flows.ts';
@@ -25,7 +28,10 @@ export const topicDetails = serve(ENDPOINTS.topicDetails, async ({ topic, caller
     : accepted(withoutProducers(details.value));
 });
 
-/** Adds the members that the brokers do not describe: those with a session, and those that a sample knows only by name. */
+/**
+ * Adds the consumer group's members that are missing from the brokers' details: SDK clients, which have a
+ * session with the tier, and members that the last sample knows only by name.
+ */
 async function withOtherMembers(
   ports: HttpListenerPorts,
   flow: FlowDetailAnswer,

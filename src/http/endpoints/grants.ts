@@ -1,4 +1,7 @@
-/** Begins or ends the enforcement of grants. Its plan lists the uses that would end, and the grants that would allow them. */
+/**
+ * The endpoint that switches the enforcement of grants on or off. Its plan lists the applications that would
+ * lose access to a topic, and the grants that they need.
+ */
 
 import { ENDPOINTS } from '../../contract/endpoints.ts';
 import type { TopicGrantsAnswer } from '../../contract/grants.ts';
@@ -22,7 +25,7 @@ type Use = {
   readonly application: string;
 };
 
-/** The present grants of each of these topics, together with those that the uses need. */
+/** Returns, for each topic in `uses`, its current grants extended by the grants that these uses need. */
 export function grantsAllowing(state: MetadataState, uses: readonly Use[]): TopicGrantsAnswer[] {
   const byTopic = new Map<string, TopicGrantsAnswer>();
   for (const { cluster, topic, use, application } of uses) {
@@ -40,7 +43,10 @@ export function grantsAllowing(state: MetadataState, uses: readonly Use[]): Topi
   return [...byTopic.values()];
 }
 
-/** Who is declared or seen to use topics. `by` says how that is known. */
+/**
+ * Yields the applications that read or write topics, according to their declarations and to the running
+ * clients. `by` names the source of each finding.
+ */
 function* usersOf(state: MetadataState, clients: readonly ClientRow[]) {
   for (const { cluster, name: application, writesTo = [], consumerGroups } of state.applications.values()) {
     yield { cluster, application, use: 'write', topics: writesTo, by: 'its file' } as const;

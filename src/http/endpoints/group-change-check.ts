@@ -1,6 +1,7 @@
 /**
- * Checks the requests with which `pollux group apply` would change one group, before it sends the first. Each request is checked
- * against the group as the earlier ones leave it, by the rules that decide the request itself.
+ * Checks all requests with which `pollux group apply` would change one group, before the command sends the
+ * first of them. Each request is checked against the group as it will be after the earlier requests, by the
+ * same rules that will decide the real request.
  */
 import type { z } from 'zod';
 import { ENDPOINT_ACCESS, ENDPOINTS, type EndpointName } from '../../contract/endpoints.ts';
@@ -22,7 +23,7 @@ import { declaredReplicaOf, groupSetCommand } from './groups.ts';
 
 type Changes = z.output<typeof ENDPOINTS.groupChangeCheck.body>;
 
-/** No command of this file is proposed. */
+/** A placeholder for the author. The commands in this file are only checked, and never committed. */
 const NO_AUTHOR = { by: '', wallMs: 0 } as const;
 const NO_PREPARATION = {
   kind: 'prepare',
@@ -84,7 +85,10 @@ function withSettings(
   return detectable.ok ? accepted({ ...group, ...settingsAfter(group, command) }) : detectable;
 }
 
-/** The slaves that will acknowledge writes: today's members that stay, and the new servers. */
+/**
+ * Returns the slaves that will be in the sync set after the changes: the current members that remain, and the
+ * new servers.
+ */
 function membersOf(group: BrokerGroup, { add }: Changes) {
   const present = (activeSyncSet(group)?.members ?? []).filter((member) => !isSetAside(group, member));
   const added = add.map(({ id }) => ({ replica: replicaId(id) }));
@@ -117,7 +121,9 @@ function withoutServers(before: BrokerGroup, changes: Changes): Result<BrokerGro
   return accepted(group);
 }
 
-/** What programs will notice of the changed group. */
+/**
+ * Warns of the effects on clients: a policy that the slaves will not meet, or a different count for `WAIT`.
+ */
 function warningsOf(before: BrokerGroup, after: BrokerGroup, changes: Changes): string[] {
   const warnings: string[] = [];
   const master = masterOf(after);
@@ -152,7 +158,9 @@ export const groupChangeCheck = serveBody(
     const checks: Result<unknown>[] = [after];
     if (body.release) checks.push(checkNoTopics(state, found.value.key));
     const warnings = after.ok ? warningsOf(found.value, after.value, body) : [];
-    // A reader may watch for drift. Its apply would be refused at the very first request, so it cannot stop halfway.
+    // A token that may not operate, such as a reader's, gets only a warning, so that it can check for drift
+    // from the file. An apply with that token is refused at its first request, and so cannot be left half
+    // done.
     if (caller !== null && hasPermission(caller.grant.role, 'operate'))
       checks.push(...checkRights(state, caller, found.value, body));
     else warnings.push("applying this needs an operator's token, and this request had none");

@@ -16,7 +16,10 @@ export function warningOf(rows: readonly DrillPlanRow[], what: string): string[]
   return rows.length === 0 ? [] : [`${what}: ${names.join(', ')}${more}.`];
 }
 
-/** What the moves of the plan's broker sets cost their producers and their brokers. */
+/**
+ * Warns of the effects that moving the masters of the plan's RocketMQ broker sets has on producers and
+ * brokers.
+ */
 export function brokerSetWarnings(state: MetadataState, rows: readonly DrillPlanRow[]): string[] {
   const setsWhere = (isConcerned: (set: BrokerSet) => boolean): DrillPlanRow[] =>
     rows.filter(({ group, isBrokerSet }) => {

@@ -1,4 +1,7 @@
-/** Applies that wait for somebody's consent: list them, and approve or decline one. */
+/**
+ * The endpoints that list, approve and decline requests. A request is a stored apply that waits for the
+ * consent of a topic's owner or of an operator.
+ */
 import { ENDPOINTS } from '../../contract/endpoints.ts';
 import type { RequestAnswer, TopicGrantsAnswer } from '../../contract/grants.ts';
 import { permits, permitsAll } from '../../core/access/roles.ts';
@@ -19,7 +22,10 @@ import { grantsAllowing } from './grants.ts';
 
 const DIFFERENCES_NAMED = 5;
 
-/** The stored file is never shown, because it may hold a webhook's secret. */
+/**
+ * Converts a stored request to its HTTP answer. The application's file is omitted, because it may hold a
+ * webhook's secret.
+ */
 function answerOf(request: ApplyRequest, wallMs: number): RequestAnswer {
   const { name: application, apply: _apply, decision, ...head } = request;
   if (decision !== null) {
@@ -48,7 +54,10 @@ export const requestList = serve(ENDPOINTS.requestList, async ({ ports: { nodeAp
   return accepted({ requests: await inSlices(mapInSteps(all, (request) => answerOf(request, wallMs))) });
 });
 
-/** Plans the stored file again, and refuses unless that gives the plan that the request shows. */
+/**
+ * Plans the request's stored file again, and refuses if the new plan differs from the plan that the approver
+ * saw.
+ */
 async function unchangedPlan(ports: HttpListenerPorts, request: ApplyRequest): Promise<Result<CheckedPlan>> {
   const revocation = findRevocation(ports.nodeApi.state(), request);
   if (revocation !== undefined)
@@ -72,7 +81,10 @@ async function unchangedPlan(ports: HttpListenerPorts, request: ApplyRequest): P
   );
 }
 
-/** What the approver's file has to list. That is nothing once the tier keeps approved grants beside the file. */
+/**
+ * Returns the grants that the approver has to add to its application's file. From `APPLY_LEVEL` on there are
+ * none, because the tier stores approved grants separately from the file.
+ */
 function grantsToList(
   state: MetadataState,
   request: ApplyRequest,

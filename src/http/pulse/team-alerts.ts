@@ -1,11 +1,17 @@
-/** Tells the operators' alerts from those that a team has to act on. The latter colour neither the headline nor a group's row. */
+/**
+ * Separates the alerts for operators from the alerts that an application's team has to act on. A team's
+ * alerts do not affect the health that the console shows in its headline and in a group's row.
+ */
 import { type Alert, isNamed } from '../../core/alerts/board.ts';
 import { isOnlyForTeam } from '../../core/applications/operator-pages.ts';
 import { keyParts } from '../../core/primitives/identifiers.ts';
 import { type Steps, VALUE_WORK_BYTES } from '../../core/primitives/steps.ts';
 import type { MetadataState } from '../../core/state/state.ts';
 
-/** The `cluster/name` of a consumer group whose own program is at fault, or null. Its owner hears of these alerts. */
+/**
+ * If the alert is caused by a consumer group's own program, returns that group's `cluster/name`, and
+ * otherwise null. The group's owner is notified of such alerts.
+ */
 function faultyGroupOf(alert: Alert): string | null {
   const { subject } = alert;
   return subject.kind === 'consumerGroup' &&
@@ -14,7 +20,10 @@ function faultyGroupOf(alert: Alert): string | null {
     : null;
 }
 
-/** A consumer group without an application has nobody but the operators. */
+/**
+ * Returns the alerts that operators have to act on. They include the alerts about consumer groups that no
+ * application owns, because no team is notified of those.
+ */
 export function* withoutTeamAlerts(
   alerts: readonly Alert[],
   { applications }: MetadataState,

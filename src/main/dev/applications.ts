@@ -1,4 +1,7 @@
-/** Applies applications' files to the local tier, whichever brokers they name. */
+/**
+ * Applies the files of applications to the local tier. Their topics are placed on the local Redis groups,
+ * whichever brokers the files name.
+ */
 import { type Environment, readApplicationFile } from '../../cli/applications/file.ts';
 import { isChange, subjectOf } from '../../cli/applications/plan-text.ts';
 import { failureText } from '../../cli/outcome.ts';
@@ -12,7 +15,10 @@ import type { LocalTier } from './local-tier.ts';
 
 type Topic = ApplicationDeclaration['topics'][number];
 
-/** Of a file with environments, the one named `dev` counts, or else the first. Its nodes are never asked. */
+/**
+ * Reads an application's file. If it has environments, the one named `dev` is used, or else the first. The
+ * `nodes` of that environment are never contacted.
+ */
 export async function readDeclaration(file: string): Promise<Result<Environment>> {
   const all = await readApplicationFile(file).catch((error) => refused('invalidRequest', messageOf(error)));
   return all.ok
@@ -20,7 +26,10 @@ export async function readDeclaration(file: string): Promise<Result<Environment>
     : all;
 }
 
-/** Keeps the number of queues, and leaves out what Redis Streams do not have. */
+/**
+ * Adapts a topic to the two local Redis groups. It keeps the total number of queues, and drops the settings
+ * that Redis Streams do not support.
+ */
 function localTopic(
   { queues, attributes: _attributes, near, limits, ...topic }: Topic,
   groups: readonly [string, string],
@@ -42,7 +51,10 @@ function localTopic(
   };
 }
 
-/** Says why the tier did not add something, or returns null if the thing was added or exists already. */
+/**
+ * Returns the error message of a failed request to add a topic or consumer group. Returns null if it was
+ * added or already exists.
+ */
 export function whyNotAdded(answer: AdminAnswer<unknown>): string | null {
   if (answer.ok) return null;
   const { failure } = answer;
@@ -81,7 +93,10 @@ async function addForeignTopics(
   return accepted(null);
 }
 
-/** Returns a line that says what has changed. `others` are all files' declarations, because one may read another's topic. */
+/**
+ * Applies one declaration, and returns a line that describes the changes. `others` holds the declarations of
+ * all files, because this application may use a topic that another file declares.
+ */
 export async function applyLocally(
   tier: LocalTier,
   { declaration, placeOf }: Environment,

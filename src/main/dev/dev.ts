@@ -1,4 +1,7 @@
-/** `pollux dev`: runs a local tier and a gateway until Ctrl-C, and lets keys cause failures. */
+/**
+ * `pollux dev`: runs a local tier and a gateway until Ctrl-C. The developer can press keys to kill a master
+ * or stop an IDC.
+ */
 
 import { spawnSync } from 'node:child_process';
 import { mkdirSync, mkdtempSync, rmSync, watchFile } from 'node:fs';
@@ -42,7 +45,8 @@ function welcome({ urls, groups, settings }: LocalTier, declared: readonly Envir
     ...topics.map(({ name }) => name),
     ...consumerGroups.flatMap((group) => group.topics ?? []),
   ]);
-  // Without --node, a command follows POLLUX_NODES, which may name a production tier that has the same topics.
+  // The suggested commands include --node. Without it they would use POLLUX_NODES, which may name a
+  // production tier that has the same topics.
   const options = { node: urls[0], cluster };
   return `pollux is ready after ${process.uptime().toFixed(1)} s. Every program on this machine may use it, without a token.
 
@@ -95,9 +99,12 @@ async function press(tier: LocalTier, key: string): Promise<void> {
   if (found) await kill(({ name }) => found.ok && name === found.value.master?.replica);
 }
 
-/** Says what the tier makes of each failure. */
+/**
+ * Prints each change of a group's master or sync set, so that the developer sees how the tier reacts to a
+ * failure.
+ */
 async function narrate(tier: LocalTier): Promise<void> {
-  // No key kills the witness, which is the last node.
+  // The suggested command asks the witness, which is the last node, because no key press kills that node.
   const status = commandLine('status', [], { node: tier.urls.at(-1) });
   const stateOf = async ({ name, servers }: LocalTier['groups'][number]): Promise<string> => {
     const group = await tier.group(name);
@@ -139,7 +146,10 @@ async function openGateway({ urls, settings: { cluster, portOf } }: LocalTier): 
   }).listen(HOST, port);
 }
 
-/** With `--data`, the topic and the consumer group exist already at the second start. */
+/**
+ * Declares the example's topic and consumer group. With `--data`, they may already exist from an earlier run,
+ * which is not an error.
+ */
 async function declareExample({ admin, groups }: LocalTier): Promise<void> {
   const queues = groups.map(({ name: group }) => ({ group, readQueues: 2, writeQueues: 2 }));
   const why =
@@ -175,7 +185,7 @@ async function serve(
   };
   if (files.length === 0) await declareExample(tier);
   for (const file of files) {
-    // Polling also sees an editor that replaces the file.
+    // `watchFile` polls the path, so it also notices when an editor saves by replacing the file.
     watchFile(file, { interval: WATCH_MS }, () => inTurn(() => apply(file)));
     await inTurn(() => apply(file));
   }
@@ -187,7 +197,8 @@ async function serve(
 function onKeys(take: (key: string) => void): void {
   const { stdin } = process;
   if (stdin.isTTY) {
-    // The shell would suspend a job in the background, such as `pollux dev &`, as soon as it touched the terminal.
+    // Read keys only in the foreground, which `ps` marks with `+`. A background job such as `pollux dev &`
+    // would be suspended as soon as it used the terminal's input.
     const { stdout: state } = spawnSync('ps', ['-o', 'stat=', '-p', String(process.pid)], {
       encoding: 'utf8',
     });
@@ -197,7 +208,8 @@ function onKeys(take: (key: string) => void): void {
   stdin
     .on('error', () => undefined)
     .on('data', (keys) => {
-      // An arrow key sends an escape sequence that contains letters and digits.
+      // Ignore escape sequences such as those of arrow keys, whose letters and digits would be taken for
+      // commands.
       for (const key of String(keys).startsWith('\x1b') ? '' : String(keys)) take(key);
     });
 }
@@ -229,7 +241,7 @@ async function prepare(files: readonly string[], { port, data }: Options) {
   return { tier, declared };
 }
 
-/** Returns the exit code. */
+/** Runs `pollux dev` until it is interrupted, and returns the exit code. */
 export async function runDev(files: readonly string[], options: Options): Promise<number> {
   try {
     const { tier, declared } = await prepare(files, options);

@@ -1,4 +1,7 @@
-/** Three nodes, and a broker group of three Redis servers with its master in each IDC, all on loopback. */
+/**
+ * A local tier on loopback, with three nodes and two broker groups. Each group has three Redis servers, and
+ * each IDC has one group's master.
+ */
 import { randomBytes } from 'node:crypto';
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -14,13 +17,13 @@ const NODES = [
   { name: 'pollux-w', site: 'witness' },
 ] as const;
 
-/** The sites of each group's servers, the first master's first. */
+/** The sites of each group's servers. The first server of a group is its initial master. */
 const LAYOUTS = [
   ['idc-a', 'idc-a', 'idc-b'],
   ['idc-b', 'idc-b', 'idc-a'],
 ] as const;
 
-/** The distance of each listener's first port from `--port`. */
+/** The offset from `--port` at which the ports of each kind of listener begin. */
 const PORT_OFFSETS = { http: 0, peer: 10, sentinel: 20, rocketmq: 30, redis: 40, gateway: 80 } as const;
 export type Listener = keyof typeof PORT_OFFSETS;
 export const portsFrom = (first: number) => (listener: Listener, nth: number) =>
@@ -30,17 +33,20 @@ const START = { everyMs: 100, forMs: 90_000 } as const;
 const ANSWER_TIMEOUT_MS = 15_000;
 
 export type LocalSettings = {
-  /** The file of the command `pollux`. */
+  /** The path of the script that runs the command `pollux`. */
   readonly command: string;
   readonly directory: string;
   readonly cluster: string;
   readonly groups: readonly [string, string];
-  /** Whether the messages have to outlast the end of all servers. */
+  /** Whether Redis writes messages to disk, so that they survive a restart of all servers. */
   readonly isDurable: boolean;
   portOf(listener: Listener, nth: number): number;
 };
 
-/** Redis rewrites its file, and the secrets belong to the data, so a file of an earlier run stays. */
+/**
+ * Writes a file unless it exists, and returns its content. The files of an earlier run are kept, because
+ * Redis has rewritten its configuration, and the stored data works only with the same secrets.
+ */
 function writeOnce(file: string, text: string): string {
   if (!existsSync(file)) writeFileSync(file, text, { mode: 0o600 });
   return readFileSync(file, 'utf8');
@@ -94,7 +100,8 @@ function prepareGroups({ directory, groups, isDurable, portOf }: LocalSettings) 
       file,
       [...lines, ...(isDurable ? ['appendonly yes', 'appendfsync always'] : []), ''].join('\n'),
     );
-    // Redis writes the absolute path of its folder into the file, and would not start after that folder was moved.
+    // Remove the `dir` line. Redis writes its folder's absolute path there, and would not start once that
+    // folder has been moved.
     writeFileSync(file, kept.replace(/^dir .*\n/m, ''));
     return { id, site, port, child: new Child(id, site, [program, file, '--dir', folder], `${folder}.log`) };
   };
@@ -115,7 +122,10 @@ export class LocalTier {
   readonly settings: LocalSettings;
   #isStopped = false;
 
-  /** Throws ConfigurationError if this machine has no Redis, or the folder has the data of other settings. */
+  /**
+   * Throws ConfigurationError if this machine has no Redis, or if the folder's data was created with another
+   * port or cluster.
+   */
   constructor(settings: LocalSettings) {
     const { directory, cluster, portOf } = settings;
     const wanted = `--port ${portOf('http', 0)} and the cluster ${cluster}`;
@@ -142,9 +152,12 @@ export class LocalTier {
         await checkPortIsFree(portOf(listener, nth));
   }
 
-  /** Resolves once each master can be killed without a loss. */
+  /**
+   * Starts all processes, and declares the groups. Resolves once all slaves are in sync, so that killing a
+   * master loses no writes.
+   */
   async start(): Promise<void> {
-    // Even a bug in this process must leave no server behind.
+    // Kill the child processes on every exit, even if this process crashes because of a bug.
     process.prependOnceListener('exit', () => void Promise.all(this.children.map((child) => child.kill())));
     for (const child of this.children) child.start();
     await this.#until(
@@ -162,7 +175,10 @@ export class LocalTier {
     });
   }
 
-  /** The nodes end first, so that they start no failover. Their logs survive a kill. */
+  /**
+   * Stops the nodes before the Redis servers, so that the nodes start no failover. Killing a node is safe,
+   * because its Raft log survives that.
+   */
   async stop(): Promise<void> {
     this.#isStopped = true;
     await Promise.all(this.nodes.map((node) => node.kill()));
@@ -192,7 +208,8 @@ export class LocalTier {
         : this.admin.call('groupAdd', { query: { cluster: this.settings.cluster }, body });
     };
     await this.#until(`${name} cannot be declared`, declared, () => true);
-    // After a restart the stored state still shows the former run's sync set, but a switchover is planned only with live slaves.
+    // After a restart, the stored sync set is still that of the previous run, and proves nothing. So first
+    // wait until a switchover can be planned, which needs live slaves.
     const query = { cluster: this.settings.cluster };
     await this.#until(
       `${name} is not in sync`,

@@ -1,4 +1,7 @@
-/** The child processes of `pollux dev`, and what they need of this machine. */
+/**
+ * Starts and stops the child processes of `pollux dev`, and checks that Redis is installed and that the ports
+ * are free.
+ */
 import { type ChildProcess, spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { closeSync, openSync, readFileSync } from 'node:fs';
@@ -40,13 +43,17 @@ export async function checkPortIsFree(port: number): Promise<void> {
 }
 
 /**
- * A shell script that ends the process `$0` when its standard input closes, which happens however `pollux dev` ends. Redis may
- * refuse SIGTERM while it writes its first append-only file.
+ * A shell script that kills the process with the id `$0` when the script's standard input closes. That
+ * happens whenever `pollux dev` ends, even by SIGKILL. The script sends SIGKILL after three seconds, because
+ * Redis may refuse SIGTERM while it writes its first append-only file.
  */
 const WATCHDOG_SCRIPT =
   'read -r _; kill "$0"; for _ in 1 2 3; do sleep 1; kill -0 "$0" || exit; done; kill -9 "$0"';
 
-/** Resolves when the watchdog has ended. It ends with the child, because the child's process id may then be reused. */
+/**
+ * Starts a watchdog for the child, and resolves when the watchdog has exited. The watchdog is killed when the
+ * child exits, because another process may then get the child's process id.
+ */
 function watchOver(child: ChildProcess): Promise<unknown> {
   if (child.pid === undefined) return Promise.resolve();
   const watchdog = spawn('/bin/sh', ['-c', WATCHDOG_SCRIPT, String(child.pid)], {
@@ -59,7 +66,7 @@ function watchOver(child: ChildProcess): Promise<unknown> {
 export class Child {
   readonly name: string;
   readonly site: string;
-  /** Set if the process has ended without being told to. */
+  /** If the process has exited unexpectedly, this is a message with the last lines of its log. */
   failure: string | null = null;
   readonly #line: readonly [string, ...string[]];
   readonly #logFile: string;
@@ -81,7 +88,7 @@ export class Child {
     if (this.isRunning) return;
     const [program, ...words] = this.#line;
     const log = openSync(this.#logFile, 'a');
-    // A node accepts `--dev` only while it has this channel to its parent.
+    // A node accepts `--dev` only while it has an IPC channel to its parent process.
     const child = spawn(program, words, { stdio: ['ignore', log, log, 'ipc'] });
     closeSync(log);
     this.#process = child;

@@ -1,4 +1,7 @@
-/** Finds the certificates of a running node that expire soon, fail the check, or were not taken at a renewal. */
+/**
+ * Finds the certificates of a running node that expire soon or fail validation, and renewed files that the
+ * node has rejected.
+ */
 import type { NodeFinding } from '../../core/node/node-health.ts';
 import { nodeName } from '../../core/primitives/identifiers.ts';
 import {
@@ -17,9 +20,16 @@ import {
 } from './certificate-check.ts';
 
 const WARNING_MS = 30 * 86_400_000;
-/** Short-lived certificates are renewed by a program, usually when a third of their lifetime is left. */
+/**
+ * The alert about expiry is raised only in this last fraction of a certificate's lifetime. Short-lived
+ * certificates are renewed automatically, usually when a third of their lifetime is left, and should raise no
+ * alert before that.
+ */
 const WARNING_SHARE = 1 / 5;
-/** A renewal writes one file after the other, so its files may not fit together for a moment. */
+/**
+ * How long renewed files may be unusable before an alert is raised. A renewal writes one file after the
+ * other, so the certificate and its key may briefly not match.
+ */
 const RENEWAL_MS = 5_000;
 
 export const CERTIFICATE_ALERTS = ['certificateExpires', 'certificateUnusable'] as const;
@@ -46,7 +56,10 @@ function watchSection(
       : [
           `${section}.${FILE_SETTINGS[file]} (${paths[FILE_SETTINGS[file]]}) of ${configuration.node} ${text}.`,
         ];
-  /** The check verifies signatures, so it is repeated only for other files or another address. */
+  /**
+   * The cached result of the check. Verifying signatures is expensive, so the check is repeated only when the
+   * files or the node's URL change.
+   */
   let judged:
     | (ReturnType<typeof checkCertificateSet> & { files: CertificateSet; url: string | undefined })
     | null = null;
@@ -76,7 +89,10 @@ function watchSection(
   };
 }
 
-/** Returns a function that gives the findings at a time of the machine's clock, by which TLS judges certificates. */
+/**
+ * Returns a function that lists the problems of the node's certificates at a given time. Pass it the time of
+ * the machine's clock, because TLS checks validity against that clock.
+ */
 export function watchCertificates(
   configuration: Configuration,
   ownUrl: OwnUrl,

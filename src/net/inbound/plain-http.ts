@@ -1,8 +1,10 @@
 /**
- * What an HTTP port that enforces TLS answers in plain text. The health checks of Kubernetes, Docker and load balancers
- * use plain HTTP and have no certificate, so they get their status. Every other request is refused.
+ * Answers plain-text requests on an HTTP port that enforces TLS. The health checks of Kubernetes, Docker and
+ * load balancers use plain HTTP and have no certificate, so they get their status code. Every other request
+ * is refused.
  *
- * Only the request line is read, and the connection ends with the answer. So plain text never reaches the HTTP server.
+ * Only the request line is read, and the connection is closed after the answer. So plain text never reaches
+ * the HTTP server.
  */
 import type { Server, Socket } from 'node:net';
 import { refused } from '../../core/primitives/refusal.ts';
@@ -10,19 +12,22 @@ import type { PlainAnswers } from './handshaker.ts';
 
 export const JSON_TYPE = 'application/json; charset=utf-8';
 
-/** By path, whether the check passes now. */
+/** Maps the URL path of each health check to a function that tells whether the check passes now. */
 export type HealthChecks = Readonly<Record<string, () => boolean>>;
 
 const closingHead = (status: string, headers: string): string =>
   `HTTP/1.1 ${status}\r\n${headers}\r\nconnection: close\r\n\r\n`;
 
-/** A whole HTTP answer with a refusal, for a connection that is closed afterwards. */
+/** Returns the complete text of an HTTP error response, for a connection that is closed afterwards. */
 export function closingRefusal(status: string, message: string): string {
   const body = JSON.stringify({ error: refused('invalidRequest', message).refusal });
   return `${closingHead(status, `content-type: ${JSON_TYPE}\r\ncontent-length: ${Buffer.byteLength(body)}`)}${body}`;
 }
 
-/** `server` names the process in the refusal. A health check gets no body, because the one over TLS names the leader. */
+/**
+ * Builds the plain-text responses. `server` is the word by which the refusal refers to this process. A health
+ * check gets only a status code, because the body that it has over TLS would reveal the leader's name.
+ */
 export function plainHttpAnswers(server: 'node' | 'gateway', checks: HealthChecks): PlainAnswers {
   const probes = Object.entries(checks).flatMap(([path, passes]) =>
     ['GET', 'HEAD', 'OPTIONS'].map((method) => ({ line: `${method} ${path} HTTP/1.`, passes })),
@@ -44,8 +49,9 @@ export function plainHttpAnswers(server: 'node' | 'gateway', checks: HealthCheck
 }
 
 /**
- * Gives the new connections of an HTTP or HTTPS server to `accept` first. Returns the function that passes one on to the
- * server. The server itself has to listen, or it would not time its requests.
+ * Routes the new connections of an HTTP or HTTPS server to `accept`, and returns a function that hands a
+ * connection on to the server. A separate TCP listener would not do, because Node.js enforces request
+ * timeouts only on a server that listens itself.
  */
 export function interceptConnections(
   server: Server,

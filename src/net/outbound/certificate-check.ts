@@ -1,4 +1,7 @@
-/** The one check of a set of TLS files. Without it, a bad file would fail only at the next handshake, with an error that names no file. */
+/**
+ * Validates a set of TLS files: the CA certificates, a certificate and its key. Without this check, a bad
+ * file would fail only at the next handshake, with an error that names no file.
+ */
 import { createPrivateKey, type KeyObject, X509Certificate } from 'node:crypto';
 import { isIP } from 'node:net';
 import { createSecureContext } from 'node:tls';
@@ -13,23 +16,31 @@ const CERTIFICATE_START = /(?=-----BEGIN (?:TRUSTED |X509 )?CERTIFICATE)/;
 
 export type Demands = {
   readonly uses?: readonly (keyof typeof USES)[];
-  /** The other side trusts the same authorities, so they have to have signed this certificate. */
+  /**
+   * Whether the peer trusts the same CA certificates as this side. If so, this side's certificate must chain
+   * to one of them.
+   */
   readonly isMutual?: boolean;
-  /** The names and addresses under which clients reach the certificate's holder. */
+  /**
+   * The host names and IP addresses that clients connect to, and that the certificate must therefore name.
+   */
   readonly hosts?: readonly string[];
 };
 
 export type CertificateFault = {
   readonly file: keyof CertificateSet;
   readonly kind: 'unreadable' | 'use' | 'chain' | 'host' | 'validity';
-  /** What is wrong, as the rest of a sentence that begins with the file. */
+  /** The description of the fault. It continues a sentence whose subject is the file's name. */
   readonly text: string;
 };
 
-/** A certificate on which connections depend. */
+/** A certificate that has to be valid for connections to work, and the file that holds it. */
 export type Relied = { readonly file: 'ca' | 'cert'; readonly certificate: X509Certificate };
 
-/** Parses all certificates, because Node silently skips authorities that it cannot parse. A text says what is wrong. */
+/**
+ * Returns the certificates of a PEM file, or an error message. Every certificate is parsed here, because
+ * Node.js silently skips CA certificates that it cannot parse.
+ */
 function certificatesIn(pem: Pem | undefined): X509Certificate[] | string {
   if (pem === undefined) return [];
   const text = String(pem);
@@ -84,7 +95,10 @@ const isValid = ({ certificate: { validFrom, validTo } }: Relied, wallMs: number
   Date.parse(validFrom) <= wallMs && wallMs <= Date.parse(validTo);
 const oneLine = (name = ''): string => name.replaceAll('\n', ', ');
 
-/** The certificates from `first` up to a trusted root, or null. The signatures decide, because a new authority often has the old one's name. */
+/**
+ * Returns the chain from `first` up to a trusted root, or null if there is none. Issuers are matched by
+ * signature as well as by name, because a new CA often has the same name as the old one.
+ */
 function pathToRoot(first: Relied, candidates: readonly Relied[], length = 1): Relied[] | null {
   const { certificate } = first;
   if (
@@ -112,7 +126,7 @@ function demandFaults(chain: readonly Relied[], { uses = [], hosts = [] }: Deman
     (host) => (isIP(host) === 0 ? own.checkHost(host) : own.checkIP(host)) === undefined,
   );
   return [
-    // An authority's extended key usages limit all certificates below it.
+    // Check the whole chain, because the extended key usages of a CA restrict all certificates below it.
     ...chain.flatMap(({ file, certificate: { keyUsage, subject } }) =>
       uses
         .filter((use) => keyUsage?.includes(USES[use]) === false)
@@ -142,7 +156,8 @@ export function checkCertificateSet(
   const candidates = [...files.ca, ...intermediates].sort((one, other) => lifeLeft(other) - lifeLeft(one));
   const root = candidates.find((one) => one.file === 'ca' && isRoot(one));
   const path = own === undefined ? null : pathToRoot(own, candidates);
-  // Which authority has signed the other side's certificate is not known here, so the one that lasts longest is taken.
+  // Without a chain of our own, it is unknown which root has signed the peer's certificate. Assume the root
+  // that expires last.
   const relied = path ?? [...(root ? [root] : []), ...files.cert];
   const faults = demandFaults(path ?? files.cert, demands);
   if (files.ca.length > 0 && root === undefined)

@@ -1,4 +1,7 @@
-/** Posts to a service outside the tier, through the HTTP proxy that the environment names for it. */
+/**
+ * Sends a POST request to a service outside the tier, through an HTTP proxy if the environment variables name
+ * one.
+ */
 import { once } from 'node:events';
 import { type IncomingMessage, type RequestOptions, request } from 'node:http';
 import { isIP, type Socket } from 'node:net';
@@ -8,7 +11,7 @@ import { ProxyError, proxyFor } from './proxy-environment.ts';
 import { resolver } from './resolver.ts';
 import { hostOf, isSecure, portOf } from './url-parts.ts';
 
-/** The rest of a longer answer is not read. */
+/** Reading of a response body stops after this many bytes. */
 const ANSWER_BYTES = 16_384;
 const PROXY_LOGIN_REQUIRED = 407;
 
@@ -21,7 +24,10 @@ export type PostAnswer = {
   readonly status: number;
   readonly body: string;
   readonly retryAfterMs: number;
-  /** The host of the proxy that was given a plain HTTP request. The answer may then be that proxy's own. */
+  /**
+   * The proxy's host, if a plain HTTP request went through a proxy. The response may then come from the proxy
+   * instead of the service.
+   */
   readonly proxy: string | null;
 };
 
@@ -69,10 +75,14 @@ async function routeTo(url: URL, proxy: URL | null, signal: AbortSignal): Promis
   return { path, createConnection: () => socket };
 }
 
-/** Follows no redirect, which could lead to a host that the caller has not allowed. */
+/**
+ * Sends the request. Redirects are not followed, because they could lead to a host that the caller has not
+ * allowed.
+ */
 export async function post({ url, headers, body }: Post, signal: AbortSignal): Promise<PostAnswer> {
   const proxy = proxyFor(url, process.env);
-  // Whatever comes out of a TLS tunnel is from the service itself.
+  // A proxy can answer in the service's place only for plain HTTP. A response through a TLS tunnel always
+  // comes from the service.
   const forwarder = isSecure(url) ? null : proxy;
   const route = await routeTo(url, proxy, signal);
   const answer = await new Promise<IncomingMessage>((resolve, reject) => {
@@ -102,7 +112,8 @@ export async function post({ url, headers, body }: Post, signal: AbortSignal): P
       if (bytes.length >= ANSWER_BYTES) break;
     }
   } catch {
-    // The status has arrived, and the caller decides whether it needs the body too.
+    // Ignore an error while reading the body. The status has arrived, and the caller decides whether an
+    // incomplete body matters.
   }
   return {
     status: answer.statusCode ?? 0,

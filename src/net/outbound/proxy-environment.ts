@@ -1,13 +1,17 @@
 /**
- * Finds the proxy for a URL in `HTTPS_PROXY`, `HTTP_PROXY`, `ALL_PROXY` and `NO_PROXY`. No standard defines these
- * variables, so curl is the model. The usual library, proxy-from-env, matches neither address ranges nor subdomains as curl does.
+ * Finds the proxy for a URL in `HTTPS_PROXY`, `HTTP_PROXY`, `ALL_PROXY` and `NO_PROXY`. No standard defines
+ * these variables, so this module follows curl. The usual library, proxy-from-env, is not used, because it
+ * does not match address ranges and subdomains as curl does.
  */
 import { BlockList, isIP } from 'node:net';
 import { hostOf, portOf } from './url-parts.ts';
 
 const LOOPBACK = /^(localhost|127(\.\d+){3}|\[::1\])$/;
 
-/** Its message names the proxy's host, and never its password. */
+/**
+ * A proxy is misconfigured, does not answer, or refuses a request. The message may name the proxy's host, but
+ * never its password.
+ */
 export class ProxyError extends Error {}
 
 /** `range` is an address with an optional prefix length. A malformed range contains nothing. */
@@ -28,7 +32,10 @@ function isInDomain(name: string, domain: string): boolean {
   return `.${withoutOuterDots(name)}`.endsWith(`.${withoutOuterDots(domain)}`);
 }
 
-/** Beyond what curl reads, an entry of `NO_PROXY` may have a port, a leading `*`, or brackets around an IPv6 address. */
+/**
+ * Whether an entry of `NO_PROXY` matches the URL. In addition to curl's syntax, an entry may have a port, a
+ * leading `*`, or brackets around an IPv6 address.
+ */
 function exempts(entry: string, url: URL): boolean {
   const [, pattern = entry, port] = /^(\[.*\]|[^:]*):(\d+)$/.exec(entry) ?? [];
   if (port !== undefined && Number(port) !== portOf(url)) return false;
@@ -37,7 +44,10 @@ function exempts(entry: string, url: URL): boolean {
   return isIP(host) === 0 ? isInDomain(host, pattern) : isInRange(host, pattern.replace(/[[\]]/g, ''));
 }
 
-/** Null for a direct call. Throws a {@link ProxyError} if the variable that applies names no usable proxy. */
+/**
+ * Returns the proxy for the URL, or null for a direct connection. Throws a {@link ProxyError} if the variable
+ * that applies names no usable proxy.
+ */
 export function proxyFor(url: URL, environment: NodeJS.ProcessEnv): URL | null {
   const exemptions = (environment['no_proxy'] || environment['NO_PROXY'] || '')
     .toLowerCase()

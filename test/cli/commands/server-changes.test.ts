@@ -1,4 +1,4 @@
-/** `pollux server resume` and its siblings: which alerts of the group are printed while the command waits. */
+/** Tests which of a group's alerts `pollux server resume` and the related commands print while they wait. */
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import type { AlertAnswer } from '../../../src/contract/alerts.ts';
@@ -17,7 +17,10 @@ const alert = (message: string, server?: string): AlertAnswer => ({
   ...(server !== undefined && { subject: { kind: 'server', cluster: 'default', group: 'orders-a', server } }),
 });
 
-/** The messages that the command prints, if the group has these alerts until the server has caught up. */
+/**
+ * Runs `server resume` on a group that has these alerts, and returns the messages of the alerts that the
+ * command printed.
+ */
 async function printedOf(...alerts: AlertAnswer[]): Promise<string[]> {
   const groupWith = (caughtUp: boolean) =>
     json({ ...detail, alerts, replicas: detail.replicas.map((replica) => ({ ...replica, caughtUp })) });

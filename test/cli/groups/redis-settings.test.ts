@@ -1,4 +1,7 @@
-/** A plan validates Redis settings without a server, so its table has to agree with a real one. */
+/**
+ * Checks the table `REDIS_SETTING_FORMS` against a real Redis server, because a plan validates settings by
+ * that table alone.
+ */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { canonicalValue, hasValue, REDIS_SETTING_FORMS } from '../../../src/cli/groups/redis-settings.ts';

@@ -1,4 +1,7 @@
-/** An approval on three node loops. Nodes crash at each effect in turn: every message, write to disk, log line and reply. */
+/**
+ * Tests that an approval is atomic, on three node loops. Each run crashes nodes one effect later, until every
+ * message, disk write, log line and reply has been a crash point.
+ */
 import assert from 'node:assert/strict';
 import { hash } from 'node:crypto';
 import { afterEach, test } from 'node:test';
@@ -51,7 +54,7 @@ const progressOf = ({ requests, applications, topics, consumerGroups }: Metadata
 const OPEN = { isApproved: false, grants: 0, declared: 1 };
 const APPLIED = { isApproved: true, grants: 1, declared: 4 };
 
-/** Puts the listener before one loop of the harness. */
+/** Makes the HTTP listener read from and submit to one node loop of the harness. */
 function connect({ node }: OpenListener, harness: LoopHarness, name: NodeName): void {
   const loop = harness.loop(name);
   const submit = async (request: ClientRequest) => {
@@ -62,7 +65,7 @@ function connect({ node }: OpenListener, harness: LoopHarness, name: NodeName): 
   Object.assign(node, { state: () => loop.state(), submit });
 }
 
-/** Waits until every node that runs has applied all that is committed. */
+/** Waits until every running node has applied all committed entries, and returns the leader. */
 function settle(harness: LoopHarness): NodeName {
   assert.ok(harness.runUntil(() => harness.leader() !== null));
   harness.run(500);
@@ -72,7 +75,10 @@ function settle(harness: LoopHarness): NodeName {
 type Roles = { readonly leader: NodeName; readonly follower: NodeName };
 type Crash = (roles: Roles) => { readonly asked: NodeName; readonly victims: readonly NodeName[] };
 
-/** Returns what the crash left of the approval, or null if the approval ended before effect number `fatal`. */
+/**
+ * Approves a request, and crashes nodes at effect number `fatal`. Returns how much of the approval survived,
+ * or null if the approval finished before that effect.
+ */
 async function approveWithCrash(listener: OpenListener, crash: Crash, fatal: number) {
   const harness = new LoopHarness();
   const leader = settle(harness);
@@ -107,7 +113,8 @@ async function approveWithCrash(listener: OpenListener, crash: Crash, fatal: num
   };
   const isConfirmed = await approve();
   if (effects < fatal) return null;
-  // One node may stay dead. Without a majority, the tier has to be started again.
+  // A single crashed node stays down, because the others still have a majority. If more nodes crashed,
+  // restart them.
   if (victims.length > 1) {
     harness.cut.clear();
     for (const victim of victims) harness.start(victim);

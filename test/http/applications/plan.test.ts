@@ -1,6 +1,7 @@
 /**
- * Random files on the states that earlier files, approvals and commands have left. A plan changes nothing. An apply after
- * a green plan does what the plan listed, a second plan is empty, and the apply of an export changes nothing.
+ * Applies random files to the states that earlier files, approvals and commands have produced, and checks
+ * four properties. A plan changes nothing. An apply after a successful plan does what the plan listed. A
+ * second plan is empty. Applying an exported file changes nothing.
  */
 import assert from 'node:assert/strict';
 import { afterEach, test } from 'node:test';
@@ -59,7 +60,10 @@ function assertChangedAsPlanned(
   }
 }
 
-/** Options that remove some of what the application has, and what the file does not mention. */
+/**
+ * Returns random `--remove-*` options for the application's approved grants, and for its topics and consumer
+ * groups that the file no longer lists.
+ */
 function removalsFor(random: RandomFiles, state: MetadataState, file: File): string[] {
   const isDropped = ({ name }: { readonly name: string }) => !JSON.stringify(file).includes(`"${name}":`);
   const options = [...state.applications.values()]
@@ -72,7 +76,10 @@ function removalsFor(random: RandomFiles, state: MetadataState, file: File): str
   return random.some(options, 0.3);
 }
 
-/** Returns what the file has met, so that the test can tell that its files reach every kind of change. */
+/**
+ * Checks the properties for one file. Returns the kinds of change that occurred, so that the test can assert
+ * that its random files cover every kind.
+ */
 async function checkFile(
   { node, admin }: Tier,
   user: Tier['admin'],
@@ -96,7 +103,8 @@ async function checkFile(
   const plans = environmentsOf(planned.stdout);
   let results: Environment[] = [];
   for (const [position, plan] of plans.entries()) {
-    // An environment is skipped while an earlier one waits for its approval.
+    // An apply skips an environment while an earlier one waits for approval, so the apply has to be run
+    // again.
     if ((results[position]?.state ?? 'skipped') === 'skipped')
       results = environmentsOf(await succeeded(run()));
     const { changes, request } = results[position] ?? assert.fail('an environment is missing');
@@ -110,7 +118,8 @@ async function checkFile(
   const { appliedIndex } = node.store;
   for (const { cluster, changes } of plans) {
     const exported = await user.pollux('application', 'export', file.name, '--cluster', cluster);
-    // A consumer group that is only kept may have lost its grant. The export says so, and its apply is refused.
+    // A consumer group that the file no longer lists may have lost its grant. The export lists that group
+    // again and warns of it, and applying the export is refused.
     if (/the plan of this file fails: notPermitted/.test(exported.stderr)) {
       assert.ok(
         changes.some(({ kind, action }) => kind === 'consumerGroup' && action === 'keep'),

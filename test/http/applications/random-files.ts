@@ -1,4 +1,7 @@
-/** Random files of three applications for the tier of `tier-fixture.ts`. Names are few, so the files meet each other. */
+/**
+ * Generates random files of three applications for the tier of `tier-fixture.ts`. The files draw on only a
+ * few names, so that they often refer to the same topics and consumer groups.
+ */
 import { type SeededRandom, seededRandom } from '../../../src/core/primitives/seeded-random.ts';
 import type { MetadataState } from '../../../src/core/state/state.ts';
 import type { File } from './tier-fixture.ts';
@@ -7,7 +10,7 @@ export const APPLICATIONS = ['pay', 'shop', 'stock'] as const;
 export const CLUSTERS = ['default', 'test', 'live'] as const;
 type Cluster = (typeof CLUSTERS)[number];
 
-/** Texts that YAML, or a comparison of texts, could take for something else. */
+/** Strings that are easily misread as another type or as YAML syntax, or mishandled in a comparison. */
 const TEXTS = ['plain', 'off', '007', 'a, b', '#channel', 'key: value', '支付', ' padded '];
 
 export class RandomFiles {
@@ -109,7 +112,10 @@ export class RandomFiles {
     };
   }
 
-  /** A command by which an operator changes the tier behind the files' back. The tier may refuse it. */
+  /**
+   * Returns a random operator's command that makes the tier drift from the files. The tier may refuse the
+   * command.
+   */
   commandByHand(): string[] {
     const name = this.pick(APPLICATIONS);
     const cluster = this.pick(CLUSTERS);

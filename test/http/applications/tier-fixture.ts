@@ -81,7 +81,7 @@ function userOf(url: string, token: string) {
     pollux,
     apply,
     approve: (id: string) => pollux('application', 'requests', 'approve', id, '--reason', 'agreed'),
-    /** Leaves a request, and returns its id. */
+    /** Applies the file with `--request`, and returns the id of the resulting request. */
     async request(file: File, reason = 'needed'): Promise<string> {
       const output = await succeeded(apply(file, '--request', reason));
       return /left as request (\w+)/.exec(output)?.[1] ?? assert.fail(output);
@@ -91,7 +91,10 @@ function userOf(url: string, token: string) {
 
 export async function openTier(featureLevel = FEATURE_LEVEL) {
   const node = preparedNode(featureLevel);
-  /** What the governance worker answers. Its brokers hold nothing that is not declared. */
+  /**
+   * The answers of the fake governance worker. By default, it finds no undeclared topics or consumer groups
+   * on the brokers.
+   */
   const views = new Map<string, unknown>([
     ['inventory', { consumerGroups: [], undeclaredTopics: [], problems: [] }],
     ['existingTopics', accepted([])],
@@ -111,7 +114,10 @@ export async function openTier(featureLevel = FEATURE_LEVEL) {
     url,
     admin: userOf(url, TOKEN),
     withToken: (token: string) => userOf(url, token),
-    /** Adds a token, by default that of the application's owner. */
+    /**
+     * Adds a token, and returns a user who runs commands with it. By default, it is an owner's token for the
+     * application `name`.
+     */
     user(name: string, scope = [`default/${name}`], role: Role = 'owner') {
       const secret = `the-token-of-${name}`;
       const grant = { role, scope, expiresWallMs: null };
@@ -133,7 +139,10 @@ export const QUEUES = { 'orders-a': 1 };
 export const PAY = { name: 'pay', topics: { payments: { queues: QUEUES } } };
 export const SHOP = { name: 'shop', consumerGroups: { mailer: { topics: ['payments'] } } };
 
-/** `pay` owns `payments`, and `stock` owns `goods`. `shop` has a token, and no application yet. */
+/**
+ * Opens a tier with three teams. `pay` owns the topic `payments`, and `stock` owns the topic `goods`. `shop`
+ * has a token, but no application yet.
+ */
 export async function openTeams(featureLevel = FEATURE_LEVEL) {
   const tier = await openTier(featureLevel);
   const pay = tier.user('pay');

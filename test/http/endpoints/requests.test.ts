@@ -1,4 +1,7 @@
-/** Who may decide a request, and what follows. `../applications/stored-request.test.ts` has requests that are repeated or outdated. */
+/**
+ * Tests who may approve or decline a request, and the effects of the decision. Repeated and outdated requests
+ * are tested in `../applications/stored-request.test.ts`.
+ */
 import assert from 'node:assert/strict';
 import { afterEach, test } from 'node:test';
 import { accepted } from '../../../src/core/primitives/refusal.ts';

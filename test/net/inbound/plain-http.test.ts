@@ -27,7 +27,10 @@ const REFUSED = /^HTTP\/1\.1 400 [^{]*\{"error":[^}]*accepts only TLS[^}]*\}+$/;
 const request = (line: string): string =>
   `${line} HTTP/1.1\r\nhost: x\r\nauthorization: Bearer ${TOKEN}\r\n\r\n`;
 
-/** All that comes back until the server ends the connection. The pauses put the pieces into separate packets. */
+/**
+ * Sends the pieces, and returns everything received until the server closes the connection. The pauses put
+ * the pieces into separate packets.
+ */
 async function answerTo(url: string, ...pieces: readonly string[]): Promise<string> {
   const socket = connect({
     port: Number(new URL(url).port),

@@ -1,4 +1,7 @@
-/** Each post is made by a process of its own, because proxies and authorities come from the environment. */
+/**
+ * Each request is sent from a child process, because the proxy and the trusted CA certificates are set by
+ * environment variables.
+ */
 import assert from 'node:assert/strict';
 import { execFile, execFileSync } from 'node:child_process';
 import { once } from 'node:events';

@@ -32,7 +32,10 @@ const EXEMPTIONS: readonly (readonly [noProxy: string, host: string, route: Rout
   ['2001:db8:1::/48', '[2001:db8:2::5]', 'proxy'],
 ];
 
-/** A port on loopback that reports the first bytes of each connection, and closes it. */
+/**
+ * Listens on a loopback port, and returns its address. It passes the first bytes of each connection to
+ * `onBytes`, and then closes the connection.
+ */
 async function listen(t: TestContext, onBytes: (text: string) => void): Promise<string> {
   const server = createServer((socket) =>
     socket.once('data', (bytes) => {
