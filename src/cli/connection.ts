@@ -46,8 +46,8 @@ export function connectionOf(io: CliIo, options: ConnectionOptions): AdminClient
 
 /** With an authority of its own, the command trusts no other. */
 function fetchOf(io: CliIo, option: string | undefined): typeof fetch {
-  const [source, file] =
-    option === undefined ? ['POLLUX_CA_FILE', io.env['POLLUX_CA_FILE']] : ['--ca-file', option];
+  const source = option === undefined ? 'POLLUX_CA_FILE' : '--ca-file';
+  const file = option ?? io.env['POLLUX_CA_FILE'];
   if (file === undefined || file === '') return io.fetch;
   try {
     const secureContext = checkedContext({ ca: decodeText(readFileSync(file)) });

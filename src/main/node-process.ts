@@ -149,6 +149,40 @@ function nodeClock(): ClockPort & { readonly machine: ClockPort; follow(tier: Cl
   };
 }
 
+/**
+ * Creates the services that drivers, transport and listeners share. `own` holds the first token and the
+ * tier's id that this node proposes if it founds the tier.
+ */
+function openBasics(configuration: Configuration, logger: NodeLogger, state: () => MetadataState) {
+  const self = nodeName(configuration.node);
+  const dataDirectory = dataDirectoryOf(configuration);
+  const secret: SecretReader = (source, what) => secretOf(configuration, source, what);
+  const clock = nodeClock();
+  const own = { candidate: candidateOf(configuration, secret, clock.now().wallMs), ownTierId: randomUUID() };
+  const tails = openTailArchive({ dataDirectory, node: self }, () => clock.now().wallMs);
+  const guards = new Guards(configuration, { clock, logger, auditLog: logger.unfiltered, state });
+  const tls = nodeTlsOf(configuration, logger, () => state().members.get(self)?.httpUrl);
+  return { own, shared: { clock, logger, tails, guards, secret, tls } };
+}
+
+/**
+ * Returns the ports of the runtime that also update the metrics. `metrics` is a function, because the metrics
+ * can be created only after the runtime.
+ */
+function measuredPorts(
+  log: DiskLog,
+  drivers: RuntimePorts['drivers'],
+  logger: NodeLogger,
+  metrics: () => NodeMetrics,
+): Pick<RuntimePorts, 'log' | 'drivers' | 'writeLog' | 'onStall'> {
+  return {
+    log: measured(log, (entries, tookMs) => metrics().persisted(entries, tookMs)),
+    drivers: measuredDrivers(drivers, (observation) => metrics().observed(observation)),
+    writeLog: logged(logger, (event, fields) => metrics().logged(event, fields)),
+    onStall: (stalledMs) => metrics().stalled(stalledMs),
+  };
+}
+
 /** Each resource is pushed to `opened` as soon as it is open, so that a failed start can close it. */
 async function openNode(
   configuration: Configuration,
@@ -156,16 +190,12 @@ async function openNode(
   opened: Closable[],
 ): Promise<RunningNode> {
   const self = nodeName(configuration.node);
-  const [dataDirectory, logger] = [dataDirectoryOf(configuration), openLog(configuration, ports)];
+  const dataDirectory = dataDirectoryOf(configuration);
+  const logger = openLog(configuration, ports);
   const fatal = loggedFatal(logger, ports);
-  const secret: SecretReader = (source, what) => secretOf(configuration, source, what);
-  const clock = nodeClock();
-  const own = { candidate: candidateOf(configuration, secret, clock.now().wallMs), ownTierId: randomUUID() };
-  const tails = openTailArchive({ dataDirectory, node: self }, () => clock.now().wallMs);
   const state = (): MetadataState => runtime.nodeApi().state();
-  const guards = new Guards(configuration, { clock, logger, auditLog: logger.unfiltered, state });
-  const tls = nodeTlsOf(configuration, logger, () => state().members.get(self)?.httpUrl);
-  const shared = { clock, logger, tails, guards, secret, tls };
+  const { own, shared } = openBasics(configuration, logger, state);
+  const { clock, guards, secret } = shared;
   const { drivers, heartbeats, rocketmq } = openBrokers(configuration, secret, shared, state);
   opened.push(...drivers.values(), rocketmq);
   const asking = measuredRocketmq(rocketmq, (address, answer) => metrics.brokerAnswered(address, answer));
@@ -182,15 +212,12 @@ async function openNode(
   const transport = transportOf(configuration, { state, log, admittedIndex, onRetired }, shared);
   opened.push(transport);
   const sharing = new SharedFindings(transport, clock.machine);
-  const runtime = new Runtime(makeLoop({ voters: membership.voters, admission }), {
+  const runtime: Runtime = new Runtime(makeLoop({ voters: membership.voters, admission }), {
     clock: clock.machine,
-    log: measured(log, (entries, tookMs) => metrics.persisted(entries, tookMs)),
+    ...measuredPorts(log, drivers, logger, () => metrics),
     transport: sharing.link,
-    drivers: measuredDrivers(drivers, (observation) => metrics.observed(observation)),
     heartbeats,
     rocketmq: withMoveSteps(asking, (address, ask) => governance.runMoveStep(address, ask)),
-    writeLog: logged(logger, (event, fields) => metrics.logged(event, fields)),
-    onStall: (stalledMs) => metrics.stalled(stalledMs),
     onFatal: (error) => fatal(messageOf(error), error),
   });
   clock.follow(runtime);
@@ -206,7 +233,14 @@ async function openNode(
   const httpUrl = await listeners.listen();
   const { isReplacement, isTerminal, mayFound, print, autoDeclare } = ports;
   taking = takePart(restored, membership, {
-    ...{ ...identity, isReplacement, mayFound, transport, runtime, admission, onRetired, onFatal: fatal },
+    ...identity,
+    isReplacement,
+    mayFound,
+    transport,
+    runtime,
+    admission,
+    onRetired,
+    onFatal: fatal,
     onlyJoins: configuration.join,
     configured: configuredNodes(configuration),
     recordAdmission: (at) => log.recordAdmission(at),
@@ -239,7 +273,8 @@ function findingsOf(
   rocketmq: BrokerClient,
   governance: () => Governance,
 ) {
-  const [self, { state, nodeHealth }] = [nodeName(configuration.node), runtime.nodeApi()];
+  const self = nodeName(configuration.node);
+  const { state, nodeHealth } = runtime.nodeApi();
   const ofDisk = watchDiskSpace(self, dataDirectoryOf(configuration));
   const ofCertificates = watchCertificates(configuration, () => state().members.get(self)?.httpUrl);
   return () => {
@@ -270,7 +305,9 @@ function watchNode(
   governance: () => GovernancePort,
 ) {
   const ports = {
-    ...{ nodeApi: runtime.nodeApi(), clock, logger },
+    nodeApi: runtime.nodeApi(),
+    clock,
+    logger,
     peers: () => transport.peers(),
     answerTimes: () => transport.answerTimes(),
     stateBytes: () => runtime.stateBytes(),

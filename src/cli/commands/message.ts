@@ -120,7 +120,9 @@ const TOLD_IN_FULL = 3;
 function listText(paint: Paint, messages: readonly MessageLife[]): string {
   const rows = messages.map((life) => [
     at(timeOf(life)).trim() || '-',
-    ...[life.topic, life.id, life.content?.key ?? '-'],
+    life.topic,
+    life.id,
+    life.content?.key ?? '-',
     life.deliveries.map((one) => `${one.consumerGroup}: ${stateText(paint, one)}`).join(', ') ||
       (life.transaction ? TRANSACTION_WORDS[life.transaction] : life.fate),
   ]);

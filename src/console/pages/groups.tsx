@@ -80,7 +80,8 @@ export function Groups({ frame }: { readonly frame: PulseFrame }) {
             )}
             <div class="card-foot">
               <Pager
-                {...{ offset, total }}
+                offset={offset}
+                total={total}
                 size={PAGE_LIMITS.listRows}
                 onOffset={(at) => changeQuery({ offset: String(at) })}
               />

@@ -101,7 +101,9 @@ function Stage(moment: Moment) {
               <line
                 key={idc}
                 class={swing === 1 || (isAlive && next === undefined) ? '' : 'broken'}
-                {...{ x1: percent((at + 0.5) / idcs.length), y1: 0, y2: '100%' }}
+                x1={percent((at + 0.5) / idcs.length)}
+                y1={0}
+                y2="100%"
                 x2={percent(between(fromX, toX, swing))}
               />
             ))}
@@ -152,7 +154,9 @@ function Timeline(moment: Moment & { readonly onProgress: (progress: number) => 
           type="range"
           aria-label="Moment of the failover"
           aria-valuetext={spanText(Math.min(playheadMs, axisMs))}
-          {...{ min: 0, max: 100, value: Math.round(100 * clamped(progress / STEPS_SHARE)) }}
+          min={0}
+          max={100}
+          value={Math.round(100 * clamped(progress / STEPS_SHARE))}
           onInput={({ currentTarget: { valueAsNumber: at } }) =>
             moment.onProgress(at === 100 ? 1 : (at / 100) * STEPS_SHARE)
           }

@@ -74,14 +74,10 @@ export function checkGrantable(cluster: string, grants: readonly Consent[]): Res
  */
 function newPlaces(state: MetadataState, command: Command): TopicPlace[] {
   if (command.type !== 'topic.add' && command.type !== 'queueChange.begin') return [];
-  const [topic, held, queues] =
-    command.type === 'topic.add'
-      ? [command.topic, [], command.topic.queues]
-      : [
-          findTopic(state, command.cluster, command.name),
-          findTopic(state, command.cluster, command.name)?.queues ?? [],
-          command.to,
-        ];
+  const isNew = command.type === 'topic.add';
+  const topic = isNew ? command.topic : findTopic(state, command.cluster, command.name);
+  const held = isNew ? [] : (topic?.queues ?? []);
+  const queues = isNew ? command.topic.queues : command.to;
   const keys = groupsOf(queues).filter(
     (key) => !groupsOf(held).includes(key) && (isManagedRedis(state, key) || state.externalClusters.has(key)),
   );

@@ -270,7 +270,8 @@ function grantsWithoutOwner({ state, cluster }: Planning, name: string): TopicGr
 /** The end of a grant stops another team's programs, so the plan warns of each one. */
 const withdrawals = (before: TopicGrants = {}, after: TopicGrants = {}): string[] =>
   TOPIC_USES.flatMap((use) => {
-    const [from = [], to = []] = [before[use], after[use]];
+    const from = before[use] ?? [];
+    const to = after[use] ?? [];
     if (to === 'all') return [];
     const losers =
       from === 'all' ? ['applications without a grant'] : from.filter((name) => !to.includes(name));

@@ -58,10 +58,8 @@ function* usersOf(state: MetadataState, clients: readonly ClientRow[]) {
   for (const { cluster, topics, consumer, application: named } of clients) {
     const application =
       (consumer && ownerOfGroup(state, cluster, consumer.consumerGroup)?.name) ?? named ?? '';
-    const [use, by] =
-      consumer === null
-        ? (['write', 'a running producer'] as const)
-        : (['read', `consumer group ${consumer.consumerGroup}`] as const);
+    const use: TopicUse = consumer === null ? 'write' : 'read';
+    const by = consumer === null ? 'a running producer' : `consumer group ${consumer.consumerGroup}`;
     yield { cluster, application, use, topics, by };
   }
 }
