@@ -111,7 +111,10 @@ export class MasterMaintenance {
   /** No round runs before this time, as long as the master carries no topic. */
   #idleUntilMs = -Infinity;
   #hasAlerts = false;
-  /** The board may hold the alerts of a worker that has ended, until this one has reported once. */
+  /**
+   * Whether this worker has reported its alerts yet. The first report is sent even if it is empty, to clear any alerts
+   * that a previous worker has left.
+   */
   #hasReported = false;
   #isClosed = false;
   /** The loops that have nothing to do. They set no timer, so a thousand idle masters cause no wake-ups. */
@@ -239,7 +242,8 @@ export class MasterMaintenance {
     if (!info.ok) return info;
     const hasTopics = this.#topics().length > 0;
     const memory = hasTopics ? shortMemoryOf(info.value) : null;
-    // The alert about memory needs the sizes of quiet topics too.
+    // When memory becomes short, start the next sweep early, because the memory alert also needs the sizes of topics
+    // without traffic.
     if (memory !== null && this.#memory === null) this.#sweep.beganMs = -Infinity;
     this.#memory = memory;
     this.#isEmpty = !session.hasKeys;
@@ -257,7 +261,8 @@ export class MasterMaintenance {
       const askedMs = this.#nowMs();
       const time = await this.#clock.read(session, this.#areAllNodesUpgraded());
       if (!time.ok) return time;
-      // Only messages from before that time are trimmed. So a consumer group that was declared before a message is known by now.
+      // Refresh the state after reading the master's time. Only messages from before that time are trimmed, so every
+      // consumer group that was declared before such a message is now known.
       if (topics.length > 0) await this.#shared.nodeApi.refresh();
       const place = { session, time: time.value, elapsedMs: () => this.#nowMs() - askedMs };
       const batch = topics.slice(at, at + STREAM_LIMITS.topicsAtOnce);
