@@ -18,7 +18,14 @@ import type { CancelOrder, Counted, ResendOrder } from '../core/topics/messages/
 import type { ReplicaLayout } from '../core/topics/replica-layout.ts';
 import type { Reposition, Repositioned } from '../core/topics/reposition.ts';
 import type { Aged, Sample } from '../core/topics/samples.ts';
-import type { ClosingPlan, ClosingPurpose, EndOffsets, Remainder, Side } from '../core/topics/sides.ts';
+import type {
+  ClosingPlan,
+  ClosingPurpose,
+  DelayLevelEnds,
+  EndOffsets,
+  Remainder,
+  Side,
+} from '../core/topics/sides.ts';
 import type { Attempt, ProbeWork } from './probe-attempt.ts';
 import type { Searcher } from './search-step.ts';
 import type { Batch, BatchStored, QueueTail, TailOrder } from './send-and-tail.ts';
@@ -177,9 +184,9 @@ export type TopicBroker = Searcher & {
   setWritable(side: Side, isWritable: boolean): Promise<Result<unknown>>;
   /**
    * Finds what the consumer groups still have to read on this side of a move. With `upTo`, only the messages before
-   * these offsets count.
+   * these offsets count. `delayedUpTo` limits the messages with a delay level in the same way.
    */
-  remainder(side: Side, upTo?: EndOffsets): Promise<Result<Remainder>>;
+  remainder(side: Side, upTo?: EndOffsets, delayedUpTo?: DelayLevelEnds): Promise<Result<Remainder>>;
   /**
    * Deletes the messages on the old side of a move once all consumer groups have finished them. Only a kind of broker
    * without its own retention implements this.

@@ -67,7 +67,7 @@ export const openRocketmq = (host: BrokerHost, pace: SearchPace, keeper: SetKeep
   provision: (side) => provision(host, keeper, side),
   isKept: (side) => isKept(host, keeper, side),
   setWritable: (side, isWritable) => setWritable(host, keeper, side, isWritable),
-  remainder: (side, upTo) => remainder(host, side, upTo),
+  remainder: (side, upTo, delayedUpTo) => remainder(host, side, upTo, delayedUpTo),
   send: (places, batch) => send(host, places, batch),
   tail: (place, order) => atSet(host, place, (at) => tail(at, order)),
   resend: (place, order) => atSet(host, place, (at) => resendAtSet(at, order)),

@@ -8,12 +8,12 @@ import { accepted, type Result, refused } from '../../core/primitives/refusal.ts
 import { popRetryTopics } from '../../core/state/rocketmq/topic-queries.ts';
 import { backlogOf } from '../../core/topics/offsets.ts';
 import type { Reconciled } from '../../core/topics/samples.ts';
-import type { EndOffsets, QueueOffsets, Remainder, Side } from '../../core/topics/sides.ts';
+import type { DelayLevelEnds, EndOffsets, QueueOffsets, Remainder, Side } from '../../core/topics/sides.ts';
 import { remainderOf } from '../../core/topics/sides.ts';
 import type { AdminConnection } from '../../rocketmq/client/admin-connection.ts';
 import type { BrokerHost } from '../host.ts';
 import { EXTERNAL_LIMITS } from '../port.ts';
-import { delayObstacles } from './old-queues.ts';
+import { delayObstacles, readDelayEnds } from './old-queues.ts';
 import {
   askForEach,
   type Connect,
@@ -175,7 +175,8 @@ export function setWritable(
     // Set the permission on each slave directly. Producers are waiting, and a slave copies its master's settings only
     // every few seconds.
     async (connect, order) =>
-      (await connect(order.slaveAddress, setDirectly)).ok || hasCopied(connect, order),
+      (await connect(order.slaveAddress, setDirectly)).ok ||
+      hasCopied(connect, { ...order, permissionOfTopic: topic }),
   );
 }
 
@@ -196,17 +197,28 @@ async function groupsHolding(
   return accepted(holding?.map(({ consumerGroup }) => consumerGroup) ?? []);
 }
 
-export async function remainder(host: BrokerHost, side: Side, upTo?: EndOffsets): Promise<Result<Remainder>> {
+export async function remainder(
+  host: BrokerHost,
+  side: Side,
+  upTo?: EndOffsets,
+  delayedUpTo?: DelayLevelEnds,
+): Promise<Result<Remainder>> {
   const read = await atMasters(host, side, async (master, set) => {
+    const currentEnds = await readDelayEnds(master);
+    if (!currentEnds.ok) return currentEnds;
+    // After a failover, a delay level may end before the offset that the former master reported.
+    const delayEnds = currentEnds.value.map((end, level) =>
+      Math.min(end, delayedUpTo?.get(set)?.[level] ?? end),
+    );
     // Read the delayed messages before the offsets. In the other order, a message that becomes due in between would be
     // missed.
     const delayed = await delayObstacles(
       { master, set, topic: side.topic, topicNames: new Set(), offsets: new Map() },
-      [],
+      delayEnds,
     );
     if (!delayed.ok) return delayed;
     const queues = await offsetsAt(master, side);
-    return queues.ok ? accepted({ delayed: delayed.value, queues: queues.value }) : queues;
+    return queues.ok ? accepted({ set, delayEnds, delayed: delayed.value, queues: queues.value }) : queues;
   });
   if (!read.ok) return read;
   const holding = await groupsHolding(host, side);
@@ -219,6 +231,7 @@ export async function remainder(host: BrokerHost, side: Side, upTo?: EndOffsets)
   );
   return accepted({
     ...left,
+    delayEnds: new Map(read.value.map(({ set, delayEnds }) => [set, delayEnds])),
     obstacles: [
       ...left.obstacles,
       ...(upTo === undefined ? read.value.flatMap(({ delayed }) => delayed) : []),

@@ -15,6 +15,8 @@ import { askForEach, type Connect, readGroups, readTopics } from './requests.ts'
 export type CopyOrder = {
   readonly slaveAddress: string;
   readonly masterAddress: string;
+  /** A topic whose permission the slave must have copied too, because the topic has just been closed or reopened. */
+  readonly permissionOfTopic?: string;
 };
 
 const LOOK_EVERY_MS = 500;
@@ -44,9 +46,11 @@ type Metadata = {
    * of such a master (RocketMQ 5.5.0, apache/rocketmq 10284).
    */
   readonly hasPullOffsets: boolean;
+  /** The topic whose permission is among `settings`. */
+  readonly permissionOfTopic: string | undefined;
 };
 
-async function readMetadata(broker: AdminConnection): Promise<Result<Metadata>> {
+async function readMetadata(broker: AdminConnection, permissionOfTopic?: string): Promise<Result<Metadata>> {
   const [topics, groups, all] = await Promise.all([
     readTopics(broker),
     readGroups(broker),
@@ -58,6 +62,11 @@ async function readMetadata(broker: AdminConnection): Promise<Result<Metadata>> 
   const settings = new Map<string, string>();
   for (const [topic, { readQueueNums, writeQueueNums }] of topics.value)
     settings.set(`topic ${topic}`, `${readQueueNums}/${writeQueueNums}`);
+  if (permissionOfTopic !== undefined)
+    settings.set(
+      `the permission of topic ${permissionOfTopic}`,
+      String(topics.value.get(permissionOfTopic)?.perm),
+    );
   for (const [group, { consumeEnable }] of groups.value)
     settings.set(`group ${group}`, String(consumeEnable));
   const offsets = new Map<string, Offset>();
@@ -70,12 +79,17 @@ async function readMetadata(broker: AdminConnection): Promise<Result<Metadata>> 
       offsets.set(`the offset of ${subscription} in queue ${queueId}`, offset);
     }
   }
-  return accepted({ settings, offsets, hasPullOffsets: all.value.pullOffsetTable !== undefined });
+  return accepted({
+    settings,
+    offsets,
+    permissionOfTopic,
+    hasPullOffsets: all.value.pullOffsetTable !== undefined,
+  });
 }
 
 /** Commits the offsets in which the slave is behind, and returns what it still lacks. */
 async function catchUp(slave: AdminConnection, wanted: Metadata): Promise<Result<readonly string[]>> {
-  const held = await readMetadata(slave);
+  const held = await readMetadata(slave, wanted.permissionOfTopic);
   if (!held.ok) return held;
   const { settings, offsets } = held.value;
   const lacking = [...wanted.settings].flatMap(([name, value]) => (settings.get(name) === value ? [] : name));
@@ -110,10 +124,10 @@ export async function copyOffsetsForSlaves(
 /** Waits until the slave has what its master has now. */
 export async function awaitCopy(
   connect: Connect,
-  { slaveAddress, masterAddress }: CopyOrder,
+  { slaveAddress, masterAddress, permissionOfTopic }: CopyOrder,
 ): Promise<BrokerAnswer> {
   const beganMs = performance.now();
-  const wanted = await connect(masterAddress, readMetadata);
+  const wanted = await connect(masterAddress, (master) => readMetadata(master, permissionOfTopic));
   for (;;) {
     const lacking = wanted.ok ? await connect(slaveAddress, (slave) => catchUp(slave, wanted.value)) : wanted;
     const waitedMs = performance.now() - beganMs;

@@ -60,6 +60,9 @@ export type ClosingPlan = { readonly obstacle: string | null; readonly warnings:
 /** The end offset of each queue. */
 export type EndOffsets = ReadonlyMap<number, number>;
 
+/** For each RocketMQ broker set, the end offset of each delay level. All topics of a set share those levels. */
+export type DelayLevelEnds = ReadonlyMap<string, readonly number[]>;
+
 /** What the consumer groups still have to read on a side that is closed to writes. */
 export type Remainder = {
   /** The consumer groups that have not yet acknowledged all messages on this side. */
@@ -67,6 +70,7 @@ export type Remainder = {
   /** The reasons why this side cannot be taken out of the topic's route yet, as texts for operators. */
   readonly obstacles: readonly string[];
   readonly ends?: EndOffsets;
+  readonly delayEnds?: DelayLevelEnds;
   /**
    * How long a consumer group's backlog has to stay empty before it is certain that no further message will reach the
    * group here.

@@ -9,7 +9,7 @@ import { accepted, refused } from '../../core/primitives/refusal.ts';
 import type { QueueChange } from '../../core/state/state.ts';
 import type { NextPhase } from '../../core/state/tier/topic-changes.ts';
 import type { ChangeView } from '../../core/state/topic-view.ts';
-import type { EndOffsets, Side } from '../../core/topics/sides.ts';
+import type { DelayLevelEnds, EndOffsets, Side } from '../../core/topics/sides.ts';
 import type { FeaturePorts } from '../feature.ts';
 import type { ProvisionTask } from '../node-side/provisioning.ts';
 import { provisionSides } from '../provisioning.ts';
@@ -60,6 +60,13 @@ class MovePhase {
   readonly #finishedMs = new Map<string, number>();
   /** The old side's end offsets when this leader reopened it after an abort. The SDK's messages all lie before them. */
   #endsAtAbort: EndOffsets | undefined;
+  /** The phase's age when this leader first found the old side closed. */
+  #closedMs: number | undefined;
+  /**
+   * The ends of the old side's delay levels after the last write could have arrived. Later messages in those levels
+   * belong to other topics, and would hold the move up for ever.
+   */
+  #delayEnds: DelayLevelEnds | undefined;
   /** Whether the topic's writes were stopped when the new side was last opened. */
   #wasStopped: boolean | null = null;
 
@@ -141,9 +148,11 @@ class MovePhase {
 
   async #drain({ change, from, brokerOf, phaseAgeMs: askedMs }: Move): Promise<Result<Progress>> {
     const broker = brokerOf(from.kind);
-    const remainder = await broker.remainder(from, this.#endsAtAbort);
+    const remainder = await broker.remainder(from, this.#endsAtAbort, this.#delayEnds);
     if (!remainder.ok) return remainder;
-    const { unfinished, obstacles, ends, settleMs, closeDelayMs } = remainder.value;
+    const { unfinished, obstacles, ends, delayEnds, settleMs, closeDelayMs } = remainder.value;
+    this.#closedMs ??= askedMs;
+    if (askedMs - this.#closedMs >= closeDelayMs) this.#delayEnds ??= delayEnds;
     const isAborted = change.abort === 'requested';
     if (isAborted) this.#endsAtAbort ??= ends;
     const finishedMs = this.#finishedMs;

@@ -6,7 +6,12 @@ import { accepted, refused } from '../../../src/core/primitives/refusal.ts';
 import type { Command } from '../../../src/core/state/command.ts';
 import { FEATURE_LEVEL } from '../../../src/core/state/state-parts.ts';
 import { changeOfTopic } from '../../../src/core/state/topic-view.ts';
-import { type EndOffsets, remainderOf, type Side } from '../../../src/core/topics/sides.ts';
+import {
+  type DelayLevelEnds,
+  type EndOffsets,
+  remainderOf,
+  type Side,
+} from '../../../src/core/topics/sides.ts';
 import { moveProcedure } from '../../../src/worker/changes/move.ts';
 import type { FeaturePorts } from '../../../src/worker/feature.ts';
 import type { NodeSide } from '../../../src/worker/node-side/ports.ts';
@@ -35,6 +40,8 @@ class FakeBroker {
   read = { audit: 0, billing: 0 };
   settleMs = 0;
   closeDelayMs = 0;
+  delayLevelEnd = 0;
+  delayedUpTo: DelayLevelEnds | undefined;
 
   async provision() {
     return this.#answer(null);
@@ -51,7 +58,8 @@ class FakeBroker {
       : this.#answer(null);
   }
 
-  async remainder(side: Side, upTo?: EndOffsets) {
+  async remainder(side: Side, upTo?: EndOffsets, delayedUpTo?: DelayLevelEnds) {
+    this.delayedUpTo = delayedUpTo;
     const { written, settleMs, closeDelayMs } = this;
     const positions = Object.entries(this.read).map(([consumerGroup, read]) => ({
       consumerGroup,
@@ -59,6 +67,7 @@ class FakeBroker {
     }));
     return this.#answer({
       ...remainderOf(side, [{ queue: 0, written, positions }], [], upTo),
+      delayEnds: new Map([['set', [this.delayLevelEnd]]]),
       settleMs,
       closeDelayMs,
     });
@@ -260,4 +269,15 @@ test("a former leader's round of an earlier phase does not reopen the old side",
   await move.run();
   assert.deepEqual(await lateRound(0), refused('stale', 'The move has left this phase.'));
   assert.equal(move.from.isWritable, false);
+});
+
+test('delayed messages count if they arrive while the old side may still store writes, and later ones do not', async () => {
+  const move = new Move();
+  move.from.closeDelayMs = 5_000;
+  await move.run(4);
+  move.from.delayLevelEnd = 1;
+  await move.run();
+  move.from.delayLevelEnd = 2;
+  await move.run();
+  assert.deepEqual(move.from.delayedUpTo?.get('set'), [1]);
 });
