@@ -45,8 +45,8 @@ export const upgradeEndpoints = {
       'Enable the features of the new release once all nodes run it; no node can be downgraded after that',
     query: z.strictObject({
       /**
-       * How long all existing topics keep acknowledged messages. Finishing the upgrade turns on the trimming of such
-       * messages, so this retention is set in the same Raft command.
+       * How long all existing topics keep acknowledged messages. Finishing an upgrade from feature level 0 turns on
+       * the trimming of such messages, so this retention is set in the same Raft command.
        */
       keepAcknowledgedMs: z
         .string()
@@ -56,7 +56,10 @@ export const upgradeEndpoints = {
         .optional(),
     }),
     body: null,
-    answer: committedSchema,
+    answer: committedSchema.extend({
+      /** What finishing has started in this tier, as sentences for the operator. Nodes before 0.4.0 send none. */
+      notes: z.array(z.string()).optional(),
+    }),
   },
 } as const satisfies Record<string, EndpointEntry>;
 

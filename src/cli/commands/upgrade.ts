@@ -21,18 +21,20 @@ const finish: Subcommand = (register) =>
       .description("enable the new release's features; afterwards no node can be downgraded")
       .option(
         '--keep-acknowledged <duration>',
-        `keep the acknowledged messages of all topics, such as 30d or forever; else they are ${keepText(LIMITS.defaultKeepAcknowledgedMs)}`,
+        `only for an upgrade from feature level 0: how long the existing topics keep acknowledged messages, such as 30d or forever; by default these messages are ${keepText(LIMITS.defaultKeepAcknowledgedMs)}`,
         readKeepTime,
       ),
     async ({ ask }, { options: { keepAcknowledged } }) => {
       const query = { keepAcknowledgedMs: keepAcknowledged?.toString() };
       const answer = await ask('finishing the upgrade', 'upgradeFinish', { query });
-      const byDefault = `${keepText(LIMITS.defaultKeepAcknowledgedMs)}, unless their topic has a time of its own`;
       const lines = [
-        'the upgrade is finished: all features of this release are enabled',
-        `messages that all consumer groups have acknowledged are ${keepAcknowledged === undefined ? byDefault : keepText(keepAcknowledged)}`,
-        "'pollux topic set TOPIC --keep-acknowledged DURATION' gives a topic another time",
+        'The upgrade is finished: all features of this release are enabled.',
+        ...(answer.notes ?? []),
       ];
+      if (keepAcknowledged !== undefined)
+        lines.push(
+          `In the existing topics, messages that all consumer groups have acknowledged are ${keepText(keepAcknowledged)}.`,
+        );
       return done(answer, lines.join('\n'));
     },
   );

@@ -36,19 +36,29 @@ test('upgrade shows a line for each node, and what to do next', async () => {
   assert.deepEqual(JSON.parse(scripted.stdout), answer);
 });
 
-test('upgrade finish asks for it once', async () => {
+const FINISHED = 'The upgrade is finished: all features of this release are enabled.';
+
+test('upgrade finish makes one request, and announces nothing that the tier has not said', async () => {
   const ended = await runAgainst(() => json({ kind: 'committed', index: 7 }), ['upgrade', 'finish']);
   assert.equal(ended.exit, 0, ended.stderr);
-  assert.equal(
-    ended.stdout,
-    lines(
-      'the upgrade is finished: all features of this release are enabled',
-      'messages that all consumer groups have acknowledged are trimmed when they are 10 min old, unless their topic has a time of its own',
-      "'pollux topic set TOPIC --keep-acknowledged DURATION' gives a topic another time",
-    ),
-  );
+  assert.equal(ended.stdout, lines(FINISHED));
   assert.deepEqual(
     ended.requests.map(({ url }) => url.pathname),
     ['/v1/upgrade/finish'],
+  );
+});
+
+test("upgrade finish prints the tier's notes, and the retention that it has set", async () => {
+  const ended = await runAgainst(
+    () => json({ kind: 'committed', index: 7, notes: ['Probes begin.'] }),
+    ['upgrade', 'finish', '--keep-acknowledged', 'forever'],
+  );
+  assert.equal(
+    ended.stdout,
+    lines(
+      FINISHED,
+      'Probes begin.',
+      'In the existing topics, messages that all consumer groups have acknowledged are kept forever.',
+    ),
   );
 });

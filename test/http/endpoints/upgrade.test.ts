@@ -46,4 +46,22 @@ describe('/v1/upgrade', () => {
     assert.deepEqual([featureLevel, finished], [FEATURE_LEVEL, true]);
     assert.match(nextStep, /still hold the former passwords: orders-a-1 .*pollux group switchover/);
   });
+
+  for (const { level, query, expected } of [
+    { level: 0, query: '', expected: ['are trimmed', 'probe messages'] },
+    { level: 0, query: '?keepAcknowledgedMs=1000', expected: ['probe messages'] },
+    { level: 6, query: '', expected: ['probe messages'] },
+    { level: 7, query: '', expected: [] },
+    { level: 8, query: '', expected: [] },
+    { level: FEATURE_LEVEL, query: '', expected: ['Nothing has changed'] },
+  ])
+    it(`announces only what finish${query} starts in a tier of feature level ${level}`, async () => {
+      const node = fakeNode();
+      node.store.featureLevel = level;
+      node.peers = new Map([other, witness].map((name) => [name, current]));
+      const { ask } = await openListener(node);
+      const { notes } = await ask(ENDPOINTS.upgradeFinish, `/v1/upgrade/finish${query}`, post);
+      const subjects = notes?.map((note) => /are trimmed|probe messages|Nothing has changed/.exec(note)?.[0]);
+      assert.deepEqual(subjects, expected);
+    });
 });
