@@ -1,5 +1,6 @@
 /** Generates docs/reference/commands.md from the tree of commands that `pollux --help` shows. */
 import { EventEmitter } from 'node:events';
+import { isDeepStrictEqual } from 'node:util';
 import type { Argument, Option } from 'commander';
 import { formerSpellings } from '../../src/cli/command-tree.ts';
 import { EXIT } from '../../src/cli/outcome.ts';
@@ -77,11 +78,36 @@ function meaningOf({ description, argChoices, defaultValue, defaultValueDescript
   return `${prose(description)} (${details})`;
 }
 
-const optionRows = (command: AnyCommand): string[][] =>
-  visibleOptions(command).map((option) => [
-    code(option.flags),
-    `${option.mandatory ? '**required:** ' : ''}${meaningOf(option)}`,
+const optionRow = (option: Option): string[] => [
+  code(option.flags),
+  `${option.mandatory ? '**required:** ' : ''}${meaningOf(option)}`,
+];
+
+/** Descriptions of up to this length are repeated, because a link in their place would be no shorter. */
+const REPEATED_CHARACTERS = 50;
+
+/** The first of the commands that has this option with the same meaning and default. */
+const firstWith = (option: Option, commands: readonly AnyCommand[]): AnyCommand | undefined =>
+  commands.find((command) =>
+    visibleOptions(command).some(
+      (other) => other.flags === option.flags && isDeepStrictEqual(optionRow(other), optionRow(option)),
+    ),
+  );
+
+/** Options that an earlier command has described share one row, which links to that command. */
+function optionRows(command: AnyCommand, earlier: readonly AnyCommand[]): string[][] {
+  const options = visibleOptions(command);
+  const sources = options.map((option) => (option.mandatory ? undefined : firstWith(option, earlier)));
+  const links = earlier
+    .map((source) => ({ source, shared: options.filter((_, at) => sources[at] === source) }))
+    .filter(({ shared }) => shared.map(meaningOf).join('').length > REPEATED_CHARACTERS);
+  const own = options.filter((option) => !links.some(({ shared }) => shared.includes(option)));
+  const linkRows = links.map(({ source, shared }) => [
+    shared.map(({ flags }) => code(flags)).join(', '),
+    `as for [${spellingOf(source)}](#${spellingOf(source).replaceAll(' ', '-')})`,
   ]);
+  return [...own.map(optionRow), ...linkRows];
+}
 
 function termOf(argument: Argument): string {
   const name = `${argument.name()}${argument.variadic ? '...' : ''}`;
@@ -98,11 +124,11 @@ function notesOf(command: AnyCommand): string {
   return notes.trim();
 }
 
-function commandSection(command: AnyCommand): string {
+function commandSection(command: AnyCommand, earlier: readonly AnyCommand[]): string {
   const spelling = spellingOf(command);
   const rows = [
     ...command.registeredArguments.map((argument) => [code(termOf(argument)), meaningOf(argument)]),
-    ...optionRows(command),
+    ...optionRows(command, earlier),
   ].filter(([, meaning]) => meaning !== '');
   const options = visibleOptions(command).length === 0 ? [] : ['[options]'];
   const usage = [spelling, ...command.registeredArguments.map(termOf), ...options];
@@ -142,16 +168,17 @@ export async function commandsPage(): Promise<string> {
     meaning,
   ]);
   const blocks = [
-    '# Commands\nThis page is generated from the definitions of the commands. `pollux COMMAND --help` shows the same text.',
+    '# Commands\nThis page is generated from the definitions of the commands. `pollux COMMAND --help` shows the same descriptions.',
+    'Options that several commands share are described under the first of these commands, and the others link to it.',
     overview(program),
-    `## Options of every command\n${table(['option', 'meaning'], optionRows(program))}`,
+    `## Options of every command\n${table(['option', 'meaning'], visibleOptions(program).map(optionRow))}`,
     `## Environment\n${table(['variable', 'meaning'], ENVIRONMENT)}`,
     'No option takes the token itself, because every user of a machine can read the command lines of its processes.',
     `## Exit codes\n${table(['code', 'meaning'], exitRows)}`,
     '`pollux status --check` has the exit codes of a monitoring plugin instead.',
     SCRIPTS,
     `## Shell completion\nAdd the line for your shell to the file that it names:\n\n${indented(COMPLETION_SETUP)}`,
-    ...commands.map(commandSection),
+    ...commands.map((command, at) => commandSection(command, commands.slice(0, at))),
     '## Former spellings\nThese spellings of earlier releases still work, with the same options. Help and completion omit them.',
     formerTable(commands),
   ];

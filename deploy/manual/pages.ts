@@ -3,6 +3,7 @@ import { readFileSync } from 'node:fs';
 import { alertsPage } from './alerts-page.ts';
 import { commandsPage } from './commands-page.ts';
 import { configurationPage } from './configuration-page.ts';
+import { applicationFilePage, groupsFilePage } from './file-pages.ts';
 import { kindsPage } from './kinds-page.ts';
 import { limitsPage } from './limits-page.ts';
 import { metricsPage } from './metrics-page.ts';
@@ -15,9 +16,11 @@ const chartRules = (): string =>
 export const GENERATED_PAGES: Readonly<Record<string, () => string | Promise<string>>> = {
   'deploy/kubernetes/files/alerts.yml': chartRules,
   'docs/reference/alerts.md': alertsPage,
+  'docs/reference/application-file.md': applicationFilePage,
   'docs/reference/broker-kinds.md': kindsPage,
   'docs/reference/commands.md': commandsPage,
   'docs/reference/configuration.md': configurationPage,
+  'docs/reference/groups-file.md': groupsFilePage,
   'docs/reference/limits.md': limitsPage,
   'docs/reference/metrics.md': metricsPage,
   'docs/reference/roles.md': rolesPage,

@@ -28,6 +28,7 @@ const amountSchema = (unit: Unit, field: z.ZodType, error: string) =>
   z
     .string({ error })
     .regex(/^(?:\d+(?:\.\d+)? *[A-Za-z]+ *)+$/, { error })
+    .meta({ title: unit.name })
     .transform((text, context) => {
       const amount = Math.round(unit.parse(text));
       const [issue] = field.safeParse(amount).error?.issues ?? [];
@@ -47,14 +48,16 @@ function settingSchema(name: string, field: z.ZodOptional<z.ZodType>): z.ZodType
   return z.union([off, unit === null ? inner.unwrap() : amountSchema(unit, inner, error)], { error });
 }
 
+type Fields = Readonly<Record<string, z.ZodOptional<z.ZodType>>>;
+
 /** A section of optional settings in the file's notation. Its output has the fields of the declaration. */
-function sectionSchema(shape: Readonly<Record<string, z.ZodOptional<z.ZodType>>>) {
+function sectionSchema(shape: Fields) {
   const fields = Object.entries(shape);
   const settings = fields.map(([name, field]): [string, z.ZodType] => [
     fileKeyOf(name),
     settingSchema(name, field)
       .optional()
-      .meta(field.meta() ?? {}),
+      .meta(field.meta() ?? field.unwrap().meta() ?? {}),
   ]);
   return z
     .strictObject(Object.fromEntries(settings))
@@ -62,38 +65,47 @@ function sectionSchema(shape: Readonly<Record<string, z.ZodOptional<z.ZodType>>>
       Object.fromEntries(
         fields.flatMap(([name]) => (fileKeyOf(name) in written ? [[name, written[fileKeyOf(name)]]] : [])),
       ),
-    )
-    .optional();
+    );
 }
 
-const bounds = sectionSchema(declared.bounds.unwrap().shape).meta({
-  description:
-    'when the owner is alerted; an omitted bound is inherited from the application, and then from its class',
-});
+/** An optional section of the declaration in the file's notation, with the declaration's description. */
+const optionalSection = (section: z.ZodOptional<z.ZodObject<Fields>>) =>
+  sectionSchema(section.unwrap().shape)
+    .optional()
+    .meta(section.meta() ?? {});
+
+const bounds = optionalSection(declared.bounds);
 
 /** `queues` is optional here, because each environment may give its own. */
 const topicSchema = declaredTopic
   .omit({ name: true })
   .partial({ queues: true })
   .extend({
-    retention: sectionSchema(declaredTopic.shape.retention.unwrap().shape),
+    retention: optionalSection(declaredTopic.shape.retention),
     bounds,
-    limits: sectionSchema(declaredTopic.shape.limits.unwrap().shape),
+    limits: optionalSection(declaredTopic.shape.limits),
   });
 
 const consumerGroupSchema = declaredGroup.omit({ name: true }).extend({
-  retry: sectionSchema(declaredGroup.shape.retry.unwrap().shape),
+  retry: optionalSection(declaredGroup.shape.retry),
   bounds,
-  limits: sectionSchema(declaredGroup.shape.limits.unwrap().shape),
+  limits: optionalSection(declaredGroup.shape.limits),
 });
 
 /** A rule's required settings may be given by each environment. */
 const service = serviceSchema
   .extend({
-    flowRules: z.record(resourceSchema, sectionSchema(flowRuleSchema.partial().shape).unwrap()).optional(),
-    breakers: z.record(resourceSchema, sectionSchema(breakerSchema.shape).unwrap()).optional(),
+    flowRules: z
+      .record(resourceSchema, sectionSchema(flowRuleSchema.partial().shape))
+      .optional()
+      .meta(serviceSchema.shape.flowRules.meta() ?? {}),
+    breakers: z
+      .record(resourceSchema, sectionSchema(breakerSchema.shape))
+      .optional()
+      .meta(serviceSchema.shape.breakers.meta() ?? {}),
   })
-  .optional();
+  .optional()
+  .meta(declared.service.meta() ?? {});
 
 const byName = <Value extends z.ZodType>(value: Value) =>
   z
@@ -108,7 +120,9 @@ const orOff = <Value extends z.ZodType>(value: Value, expected: string) =>
 
 const cluster = nameSchema
   .optional()
-  .meta({ description: 'the cluster that holds the application; default: --cluster' });
+  .describe(
+    "The cluster that holds the application. On RocketMQ, this is the brokers' `brokerClusterName`. The default is the value of `--cluster`.",
+  );
 
 /** A contact is often a chat channel, and YAML reads `#shop` as a comment. */
 const contact = z
@@ -124,16 +138,24 @@ const environmentSchema = z.strictObject({
     .min(1)
     .max(FILE_LIMITS.nodesPerEnvironment)
     .optional()
-    .meta({ description: "the URLs of the tier's nodes; default: --node or POLLUX_NODES" }),
+    .describe(
+      "The URLs of the nodes of this environment's tier. By default they come from `--node` or `POLLUX_NODES`.",
+    ),
   cluster,
   owner: declared.owner.optional(),
   contact: contact.optional(),
   businessLine: declared.businessLine.unwrap().optional(),
   class: declared.class.optional(),
-  webhook: orOff(declared.webhook.unwrap(), 'an http or https URL').optional(),
+  webhook: orOff(declared.webhook.unwrap(), 'an http or https URL')
+    .optional()
+    .describe('The webhook of this environment, or `off` for none.'),
   bounds,
-  topics: byName(orOff(topicSchema, 'a section of settings')),
-  consumerGroups: byName(orOff(consumerGroupSchema, 'a section of settings')),
+  topics: byName(orOff(topicSchema, 'a section of settings')).describe(
+    'The settings of topics that differ in this environment. `off` leaves a topic out.',
+  ),
+  consumerGroups: byName(orOff(consumerGroupSchema, 'a section of settings')).describe(
+    'The settings of consumer groups that differ in this environment. `off` leaves a group out.',
+  ),
   writesTo: declared.writesTo,
   service,
 });
@@ -148,8 +170,12 @@ export const applicationFileSchema = applicationDeclarationSchema
     contact,
     cluster,
     bounds,
-    topics: byName(topicSchema.nullable()),
-    consumerGroups: byName(consumerGroupSchema.nullable()),
+    topics: byName(topicSchema.nullable()).describe(
+      'The topics that the application owns, by name. Each needs `queues`, either here or in every environment.',
+    ),
+    consumerGroups: byName(consumerGroupSchema.nullable()).describe(
+      'The consumer groups that the application owns, by name.',
+    ),
     service,
     environments: z
       .record(environmentNameSchema, environmentSchema.nullable())
@@ -157,7 +183,9 @@ export const applicationFileSchema = applicationDeclarationSchema
         error: `1 to ${FILE_LIMITS.environments} environments`,
       })
       .optional()
-      .meta({ description: 'where the application takes effect, in this order, and what differs there' }),
+      .describe(
+        'The tiers or clusters to which the file is applied, in this order, each with the settings that differ there.',
+      ),
   })
   .meta({ title: 'pollux application' });
 export type ApplicationFile = z.output<typeof applicationFileSchema>;

@@ -8,11 +8,12 @@ import type { ApplicationDeclaration } from './applications.ts';
 export const OFF = 'off';
 
 const DURATION = {
+  name: 'duration',
   parse: parseDurationMs,
   text: exactDuration,
   expected: 'a duration such as 90s, 5m or 2h',
 };
-const SIZE = { parse: parseBytes, text: exactSize, expected: 'a size such as 512MiB or 2GiB' };
+const SIZE = { name: 'size', parse: parseBytes, text: exactSize, expected: 'a size such as 512MiB or 2GiB' };
 export type Unit = typeof DURATION;
 
 /** How a file writes a numeric field of the HTTP interface. Null for a plain number. */

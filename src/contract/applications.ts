@@ -30,46 +30,75 @@ import { topicDeclarationSchema } from './topics.ts';
 const bound = (description: string, least = 0) =>
   z.number().min(least).nullable().optional().meta({ description });
 
-/** Null switches an alert off. An omitted bound is inherited from the application, and then from its class. */
-const boundsSchema = z.strictObject({
-  backlog: bound('the most messages that a consumer group may have left to handle in one topic'),
-  ageMs: bound('the greatest age of a message that a consumer group has not handled'),
-  productionIdleMs: bound('the longest time without a write to a topic that had traffic'),
-  consumptionIdleMs: bound('the longest time in which a consumer group handles nothing while messages wait'),
-  surgePerSecond: bound('production is a surge if it passes this rate and has at least doubled'),
-  consumerGoneMs: bound('the longest time for which a consumer group that had members may have none'),
-  minMembers: z
-    .int()
-    .min(1)
-    .nullable()
-    .optional()
-    .meta({ description: 'the fewest members that a consumer group may have' }),
-  imbalance: bound('the most that one queue may receive, as a multiple of the mean of the other queues', 1),
-  deadLetters: bound('the most dead letters that a consumer group may have'),
-  overdueMs: bound('the longest time by which a delayed message may be late'),
-});
+/** Null switches an alert off. */
+const boundsSchema = z
+  .strictObject({
+    backlog: bound(
+      'The largest number of messages that a consumer group may have left to handle in one topic.',
+    ),
+    ageMs: bound('The greatest age of a message that a consumer group has not handled.'),
+    productionIdleMs: bound('The longest time without a write to a topic that had traffic.'),
+    consumptionIdleMs: bound(
+      'The longest time in which a consumer group handles nothing while messages wait.',
+    ),
+    surgePerSecond: bound(
+      'Writes to a topic count as a surge if their rate exceeds this number and has at least doubled.',
+    ),
+    consumerGoneMs: bound('The longest time for which a consumer group that had members may have none.'),
+    minMembers: z
+      .int()
+      .min(1)
+      .nullable()
+      .optional()
+      .describe('The fewest members that a consumer group may have.'),
+    imbalance: bound(
+      "The highest rate of writes to one queue, as a multiple of the mean rate of the topic's other queues.",
+      1,
+    ),
+    deadLetters: bound('The largest number of dead letters that a consumer group may have.'),
+    overdueMs: bound('The longest time by which a delayed message may be late.'),
+  })
+  .optional()
+  .describe(
+    'The thresholds beyond which the owner is alerted. An omitted bound is inherited from the application, and then from its class.',
+  );
+
+const ownLabelsSchema = labelsSchema
+  .optional()
+  .describe('Labels of your choice, each with a name and a value.');
 
 const rate = z.number().min(1).max(100_000_000);
 
 const topicLimitsSchema = z.strictObject({
-  perSecond: rate.optional().meta({ description: 'the messages a second of all producers together' }),
+  perSecond: rate
+    .optional()
+    .describe('The number of messages a second that all producers together may send.'),
   smoothAbovePerSecond: rate
     .nullable()
     .optional()
-    .meta({ description: 'a rate that passes this and has doubled rises gradually; default: 10,000' }),
+    .describe(
+      'Once the rate of writes exceeds this number and has doubled, it may rise only gradually. The default is 10,000.',
+    ),
   warmUpMs: z
     .int()
     .min(2_000)
     .max(3_600_000)
     .optional()
-    .meta({ description: 'such a rate triples in this time; default: 10 s' }),
-  stopWritesForMs: z.int().min(1_000).max(APPLICATION_LIMITS.longestWriteStopMs).optional().meta({
-    description: 'on RocketMQ and Kafka: the topic is read-only for this long when `perSecond` is exceeded',
-  }),
+    .describe('While a surge is smoothed, the allowed rate triples in this time. The default is 10 s.'),
+  stopWritesForMs: z
+    .int()
+    .min(1_000)
+    .max(APPLICATION_LIMITS.longestWriteStopMs)
+    .optional()
+    .describe(
+      'On RocketMQ and Kafka, the topic becomes read-only for this long when its producers exceed `perSecond`.',
+    ),
 });
 
 const groupLimitsSchema = z.strictObject({
-  perSecond: rate.optional().meta({ description: 'the messages a second of all members together' }),
+  perSecond: rate
+    .optional()
+    .describe('The number of messages a second that all members together may handle.'),
 });
 
 const grantees = (verb: string) =>
@@ -78,7 +107,7 @@ const grantees = (verb: string) =>
       error: 'a list of applications, such as [billing], or all',
     })
     .optional()
-    .meta({ description: `the other applications of the cluster that may ${verb} the topic, or all` });
+    .describe(`The other applications of the cluster that may ${verb} the topic, or \`all\`.`);
 
 export const grantsSchema = z.strictObject({ read: grantees('read'), write: grantees('write to') });
 
@@ -101,14 +130,19 @@ const queuesSchema = z
   .record(
     brokerNameSchema,
     z.union(
-      [queueCountSchema, z.strictObject({ readQueues: queueCountSchema, writeQueues: queueCountSchema })],
+      [
+        queueCountSchema,
+        z.strictObject({
+          readQueues: queueCountSchema.describe('The number of queues that consumers read. This key and `writeQueues` together can replace a single number.'),
+          writeQueues: queueCountSchema.describe('The number of queues that producers write to.'),
+        }),
+      ],
       { error: queuesExpected },
     ),
   )
   .refine((all) => Object.keys(all).length >= 1 && Object.keys(all).length <= LIMITS.groupsPerTopic, {
     error: `1 to ${LIMITS.groupsPerTopic} broker groups or broker sets`,
-  })
-  .meta({ description: 'the number of queues on each broker group (Streams) or broker set (RocketMQ)' });
+  });
 
 /**
  * Omitted `permission`, `order`, `near` and `attributes` have their defaults in a new topic, and stay as they are in an
@@ -116,49 +150,87 @@ const queuesSchema = z
  */
 const topicSchema = z.strictObject({
   name: brokerNameSchema,
-  queues: z.union(
-    [queueCountSchema.meta({ description: "on each broker group of the application's lane" }), queuesSchema],
-    {
+  queues: z
+    .union([queueCountSchema, queuesSchema], {
       error: 'a number of queues, or such a number for each broker group or broker set',
-    },
+    })
+    .describe(
+      "The number of queues on each named broker group (Streams), broker set (RocketMQ) or external cluster. A single number applies to each broker group of the application's lane.",
+    ),
+  permission: permissionSchema
+    .optional()
+    .describe(
+      'Whether clients may read the topic, write to it, or both. A new topic allows both by default.',
+    ),
+  order: z
+    .boolean()
+    .optional()
+    .describe(
+      'Whether messages with the same key keep their order. This setting cannot change in an existing topic.',
+    ),
+  near: z
+    .enum(TOPIC_NEAR_RULES)
+    .optional()
+    .describe(
+      'With `prefer`, clients fall back to the brokers of the other IDC, and with `strict` they use only their own IDC. On RocketMQ, `client` leaves the choice to the zone mode of each client, and `everywhere` always offers all broker sets.',
+    ),
+  attributes: labelsSchema
+    .optional()
+    .describe(
+      "The topic's attributes, such as RocketMQ's `message.type`. They cannot change in an existing topic.",
+    ),
+  labels: ownLabelsSchema,
+  retention: topicDeclarationSchema.shape.retention.describe(
+    'How long the topic keeps its messages. These settings apply only to Redis Streams.',
   ),
-  permission: permissionSchema.optional(),
-  order: z.boolean().optional().meta({ description: 'messages with the same key keep their order' }),
-  near: z.enum(TOPIC_NEAR_RULES).optional().meta({ description: 'on Streams only prefer or strict' }),
-  attributes: labelsSchema.optional(),
-  labels: labelsSchema.optional(),
-  retention: topicDeclarationSchema.shape.retention.meta({ description: 'only on Streams' }),
-  bounds: boundsSchema.optional(),
-  limits: topicLimitsSchema.optional(),
-  grants: grantsSchema.optional(),
+  bounds: boundsSchema,
+  limits: topicLimitsSchema.optional().describe("The rate limits of the topic's producers."),
+  grants: grantsSchema.optional().describe('Which other applications may use the topic.'),
 });
 
-const consumerGroupSchema = consumerGroupDeclarationSchema
-  .pick({ name: true, topics: true, retry: true, maxInFlight: true })
-  .extend({
-    broadcasting: z.boolean().optional().meta({
-      description: 'only on RocketMQ: every member gets every message, so the group has no backlog',
-    }),
-    labels: labelsSchema.optional(),
-    bounds: boundsSchema.optional(),
-    limits: groupLimitsSchema.optional(),
-  });
+const declaredGroup = consumerGroupDeclarationSchema.shape;
+
+const consumerGroupSchema = z.strictObject({
+  name: declaredGroup.name,
+  topics: declaredGroup.topics.describe(
+    'The topics that the group reads. Their backlog is counted, and on Streams their messages are kept, even before the first member starts.',
+  ),
+  retry: declaredGroup.retry.describe('How a message is retried after its handler has failed.'),
+  maxInFlight: declaredGroup.maxInFlight.describe(
+    'The largest number of message handlers that one member may run concurrently.',
+  ),
+  broadcasting: z
+    .boolean()
+    .optional()
+    .describe('On RocketMQ, this says that every member gets every message, so the group has no backlog.'),
+  labels: ownLabelsSchema,
+  bounds: boundsSchema,
+  limits: groupLimitsSchema.optional().describe("The rate limit of the group's members."),
+});
 
 const webhookExpected = 'an http or https URL without a user name or password';
 
 /** One application in one cluster. The cluster is in the query string. */
 export const applicationDeclarationSchema = z.strictObject({
-  name: nameSchema,
-  owner: noteSchema.min(1).meta({ description: 'the team; Alertmanager routes alerts by this label' }),
-  contact: noteSchema.min(1).meta({ description: 'how to reach the owner' }),
-  businessLine: noteSchema.default(''),
-  class: z.enum(SERVICE_CLASSES).meta({ description: 'S1 is the most important' }),
+  name: nameSchema.describe(
+    "The application's name, made of letters, digits, dots, underscores and hyphens.",
+  ),
+  owner: noteSchema.min(1).describe('The responsible team. Alertmanager routes alerts by this label.'),
+  contact: noteSchema.min(1).describe('How to reach the owner, such as a mail address or a chat channel.'),
+  businessLine: noteSchema
+    .describe('The part of the company that the application belongs to. Backlogs can be filtered by it.')
+    .default(''),
+  class: z
+    .enum(SERVICE_CLASSES)
+    .describe(
+      'How important the application is. S1 has the strictest default alert bounds, and S4 has none.',
+    ),
   webhook: noteSchema
     .regex(/^https?:\/\/[^\s/?#@]+(?:[/?#]\S*)?$/, { error: webhookExpected })
     .refine((url) => !url.endsWith(WITHHELD), { error: 'the whole URL; this one was read without a token' })
     .optional()
-    .meta({ description: 'the URL that is called when an alert is raised or cleared' }),
-  bounds: boundsSchema.optional(),
+    .describe('The URL that is called when an alert of the application is raised or cleared.'),
+  bounds: boundsSchema,
   topics: z.array(topicSchema).max(APPLICATION_LIMITS.topicsPerApplication).default([]),
   consumerGroups: z
     .array(consumerGroupSchema)
@@ -169,10 +241,12 @@ export const applicationDeclarationSchema = z.strictObject({
     .max(APPLICATION_LIMITS.topicsPerApplication)
     .readonly()
     .optional()
-    .meta({
-      description: "other applications' topics to which this one writes; the apply checks their grants",
-    }),
-  service: serviceSchema.optional(),
+    .describe(
+      'The topics of other applications to which this application writes. An apply checks that their owners have granted this use.',
+    ),
+  service: serviceSchema
+    .optional()
+    .describe('The flow rules, circuit breakers and addresses of a service that uses Alibaba Sentinel.'),
 });
 export type ApplicationDeclaration = z.output<typeof applicationDeclarationSchema>;
 export type TopicOfApplication = z.output<typeof topicSchema>;

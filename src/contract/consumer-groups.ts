@@ -25,12 +25,22 @@ const LATEST_DATE_MS = 8.64e15;
 const delayMsSchema = z.int().min(1).max(LIMITS.longestRetryDelayMs);
 
 const retryShape = {
-  maxAttempts: z.int().min(1).max(LIMITS.attemptsPerMessage),
-  /** The delay before the first retry. It doubles with each further attempt. */
-  firstRetryMs: delayMsSchema,
-  longestRetryMs: delayMsSchema,
-  /** After the last attempt, an ordered queue keeps retrying (`wait`) or makes a dead letter (`putAside`). */
-  whenOrdered: z.enum(['wait', 'putAside']),
+  maxAttempts: z
+    .int()
+    .min(1)
+    .max(LIMITS.attemptsPerMessage)
+    .describe(
+      'The number of failed attempts after which a message becomes a dead letter. The default is 16.',
+    ),
+  firstRetryMs: delayMsSchema.describe(
+    'The delay before the first retry. It doubles with each further attempt. The default is 1 s.',
+  ),
+  longestRetryMs: delayMsSchema.describe('The longest delay between two attempts. The default is 5 min.'),
+  whenOrdered: z
+    .enum(['wait', 'putAside'])
+    .describe(
+      'After the last attempt, an ordered queue keeps retrying the message (`wait`, the default), or makes it a dead letter and continues (`putAside`).',
+    ),
 };
 
 /** The messages of these topics are kept for the group, even before its first member has started. */

@@ -20,20 +20,28 @@ const wholeSeconds = z
 const share = z.number().gt(0).max(1);
 
 export const flowRuleSchema = z.strictObject({
-  perSecond: z.number().min(0).max(1e9).meta({ description: 'the calls a second that each host lets pass' }),
+  perSecond: z
+    .number()
+    .min(0)
+    .max(1e9)
+    .describe('The number of calls a second that each host lets pass. Every flow rule needs this setting.'),
   behaviour: z
     .enum(FLOW_BEHAVIOURS)
     .optional()
-    .meta({ description: 'what happens to further calls; default: refuse' }),
+    .describe(
+      '`refuse`, the default, refuses the calls beyond the rate. `warmUp` also raises the rate gradually after a quiet time. `queue` lets calls wait for their turn, and `warmUpAndQueue` does both.',
+    ),
   warmUpMs: wholeSeconds
     .optional()
-    .meta({ description: 'the time from a third of the rate to all of it; default: 10 s' }),
+    .describe(
+      'With a behaviour that warms up, the allowed rate rises from a third of `perSecond` to all of it in this time. The default is 10 s.',
+    ),
   maxQueueingMs: z
     .int()
     .min(1)
     .max(60_000)
     .optional()
-    .meta({ description: 'the longest wait of a call; default: 500 ms' }),
+    .describe('With a behaviour that queues, a call waits at most this long. The default is 500 ms.'),
 });
 export type FlowRuleDeclaration = z.output<typeof flowRuleSchema>;
 
@@ -43,40 +51,64 @@ export const breakerSchema = z.strictObject({
     .min(1)
     .max(HOUR_MS)
     .optional()
-    .meta({ description: 'opens if too many calls take longer' }),
-  slowShare: share.optional().meta({ description: 'how many slow calls are too many; default: 0.5' }),
-  errorShare: share.optional().meta({ description: 'opens if more than this fraction of the calls fails' }),
-  errors: z.int().min(1).optional().meta({ description: 'opens if more calls than this fail' }),
+    .describe(
+      'A call that takes longer than this counts as slow, and the breaker opens if too many calls are slow.',
+    ),
+  slowShare: share
+    .optional()
+    .describe('The fraction of slow calls above which the breaker opens. The default is 0.5.'),
+  errorShare: share
+    .optional()
+    .describe('The breaker opens if more than this fraction of the calls in a window fails.'),
+  errors: z
+    .int()
+    .min(1)
+    .optional()
+    .describe('The breaker opens if more than this number of calls in a window fail.'),
   minCalls: z
     .int32()
     .min(1)
     .optional()
-    .meta({ description: 'fewer calls in a window open nothing; default: 5' }),
+    .describe('The breaker stays closed if a window has fewer calls than this. The default is 5.'),
   windowMs: z
     .int()
     .min(100)
     .max(HOUR_MS)
     .optional()
-    .meta({ description: 'calls are counted over this; default: 1 s' }),
-  openForMs: wholeSeconds.optional().meta({ description: 'after this, one call is tried; default: 10 s' }),
+    .describe('The length of the window in which calls are counted. The default is 1 s.'),
+  openForMs: wholeSeconds
+    .optional()
+    .describe('How long the breaker stays open before it lets one trial call pass. The default is 10 s.'),
 });
 export type BreakerDeclaration = z.output<typeof breakerSchema>;
 
 export const serviceSchema = z.strictObject({
-  flowRules: z.record(resourceSchema, flowRuleSchema).optional(),
-  breakers: z.record(resourceSchema, breakerSchema).optional(),
+  flowRules: z
+    .record(resourceSchema, flowRuleSchema)
+    .optional()
+    .describe('The rate limit of each resource, by the name that the resource has in Sentinel.'),
+  breakers: z
+    .record(resourceSchema, breakerSchema)
+    .optional()
+    .describe(
+      'The circuit breaker of each resource. A breaker needs one of `slowCall`, `errorShare` and `errors`.',
+    ),
   calls: z
     .record(nameSchema, resourceSchema)
     .refine((all) => Object.keys(all).length <= APPLICATION_LIMITS.rulesPerService, {
       error: `at most ${APPLICATION_LIMITS.rulesPerService} applications`,
     })
     .optional()
-    .meta({ description: 'each application that this one calls, with the resource that guards these calls' }),
+    .describe(
+      'Each application that this service calls, with the name of the resource that guards these calls.',
+    ),
   lanes: z
     .partialRecord(
       z.enum(LANES),
       z.record(nameSchema, z.array(addressSchema).max(APPLICATION_LIMITS.addressesPerLaneAndIdc).readonly()),
     )
     .optional()
-    .meta({ description: "the service's addresses, by lane and IDC" }),
+    .describe(
+      "The service's addresses, by lane (`stable` or `standalone`) and then by IDC. Callers of class S1 and S2 get the lane `stable`.",
+    ),
 });

@@ -22,11 +22,22 @@ export const topicQueuesSchema = z.strictObject({
 });
 
 const retentionShape = {
-  /** Messages that all consumer groups have acknowledged stay until they are this old. */
-  keepAcknowledgedMs: countSchema.max(LIMITS.longestRetentionMs),
-  /** These two limits drop messages even if they are unread. `maxBytes` applies to each broker group separately. */
-  maxAgeMs: z.int().min(1).max(LIMITS.longestRetentionMs),
-  maxBytes: z.int().min(1),
+  keepAcknowledgedMs: countSchema
+    .max(LIMITS.longestRetentionMs)
+    .describe(
+      'Messages that all consumer groups have acknowledged stay until they are this old. The default is 10 min.',
+    ),
+  maxAgeMs: z
+    .int()
+    .min(1)
+    .max(LIMITS.longestRetentionMs)
+    .describe('Messages that are older than this are dropped, even if they are unread.'),
+  maxBytes: z
+    .int()
+    .min(1)
+    .describe(
+      'When the topic uses more memory than this on one broker group, its oldest messages are dropped, even if they are unread.',
+    ),
 };
 
 export const topicDeclarationSchema = z.strictObject({

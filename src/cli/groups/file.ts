@@ -4,7 +4,7 @@ import { z } from 'zod';
 import { groupChangeSchema, replicaDeclarationSchema } from '../../contract/groups.ts';
 import { nameSchema } from '../../contract/scalars.ts';
 import { messageOf } from '../../core/primitives/error-message.ts';
-import { LIMITS } from '../../core/primitives/limits.ts';
+import { GROUP_DEFAULTS, LIMITS } from '../../core/primitives/limits.ts';
 import { accepted, type Result, refused } from '../../core/primitives/refusal.ts';
 import { decodeText } from '../../core/primitives/saved-text.ts';
 import { checkSettings, suggestion } from '../../yaml/mistakes.ts';
@@ -60,38 +60,111 @@ const redisSchema = z.record(z.string(), redisValueSchema).superRefine((settings
   }
 });
 
-function fileSchema(directory: string) {
+function accessSchema(directory: string) {
   const file = z
     .string()
     .transform((path) => resolve(directory, path))
     .exactOptional();
-  const access = z.strictObject({
-    passwordFile: file,
-    adminUser: z.string().exactOptional(),
-    adminPasswordFile: file,
-    tls: z.boolean().exactOptional(),
-    tlsCaFile: file,
-    tlsCertificateFile: file,
-    tlsKeyFile: file,
-    tlsServerName: z.string().exactOptional(),
+  return z.strictObject({
+    passwordFile: file.describe('The file with the password of the Redis user `default`.'),
+    adminUser: z
+      .string()
+      .exactOptional()
+      .describe('The Redis user with which pollux prepares a server, if that user is not `default`.'),
+    adminPasswordFile: file.describe('The file with the password of `adminUser`.'),
+    tls: z
+      .boolean()
+      .exactOptional()
+      .describe(
+        'Whether the nodes connect with TLS. By default they do if they have the setting `redis.tls`, or if another TLS key is given here.',
+      ),
+    tlsCaFile: file.describe("The PEM file with the authorities that have signed the servers' certificates."),
+    tlsCertificateFile: file.describe('The PEM file with the client certificate that the nodes present.'),
+    tlsKeyFile: file.describe('The file with the private key of the client certificate.'),
+    tlsServerName: z
+      .string()
+      .exactOptional()
+      .describe("The name in the servers' certificates. The default is the host of each server's address."),
   });
+}
+
+const changeable = groupChangeSchema.shape;
+
+/** The settings that an apply can change in a running group. The manual is generated from their descriptions. */
+const settingsShape = {
+  ...changeable,
+  policy: changeable.policy.describe(
+    `How many slaves, and in which IDCs, must hold a write before it is acknowledged. The default is \`${GROUP_DEFAULTS.policy}\`.`,
+  ),
+  onShortage: changeable.onShortage.describe(
+    `When too few slaves are left for the policy, \`block\` stops acknowledging writes, and \`degrade\` continues with the slaves that remain. The default is \`${GROUP_DEFAULTS.onShortage}\`.`,
+  ),
+  timeFenceSeconds: changeable.timeFenceSeconds.describe(
+    `A master that has too few responding slaves for this many seconds refuses all writes. 0 turns the time fence off. The default is ${GROUP_DEFAULTS.timeFenceSeconds}.`,
+  ),
+  detectionMs: changeable.detectionMs.describe(
+    `How long a master may be silent before it is suspected to be down. With the default of ${GROUP_DEFAULTS.detectionMs}, pollux waits less for a dead host, and longer for a busy master.`,
+  ),
+  patienceMs: changeable.patienceMs.describe(
+    'The busy timeout: how long a reachable master may be busy or unable to serve before it is suspected. The default is 5000, but a busy master gets `detectionMs` if you have changed that key.',
+  ),
+  cooldownMs: changeable.cooldownMs.describe(
+    `For this long after an automatic failover, a master that merely stops answering is not replaced. 0 turns the cool-down off. The default is ${GROUP_DEFAULTS.cooldownMs}.`,
+  ),
+  usersIn: changeable.usersIn.describe(
+    "Which configuration files declare the servers' ACL users. Servers with an `aclfile`, or with `requirepass` alone, do not need this key.",
+  ),
+  owner: changeable.owner.describe('The team or person that is responsible for the group.'),
+  labels: changeable.labels.describe(
+    'Labels of your choice, by which commands can select groups. They replace all labels that the group has.',
+  ),
+};
+
+/** Relative paths in the file are resolved against `directory`. */
+export function groupsFileSchema(directory: string) {
   const group = z
     .strictObject({
-      ...groupChangeSchema.shape,
-      servers: z.array(serverSchema).min(1),
-      use: z.enum(USE_NAMES).optional(),
-      kind: z.enum(['redis', 'http']).optional(),
-      redis: redisSchema.optional(),
-      access: access.optional(),
+      servers: z
+        .array(serverSchema)
+        .min(1)
+        .describe(
+          'All servers of the group, the master included. Each is written as `[ID=]HOST:PORT@SITE`, optionally followed by `,priority=N`, `,replication=HOST:PORT` and `,announced=HOST:PORT`.',
+        ),
+      kind: z
+        .enum(['redis', 'http'])
+        .optional()
+        .describe(
+          'Whether the servers are Redis servers (`redis`, the default), or brokers that send heartbeats (`http`).',
+        ),
+      use: z
+        .enum(USE_NAMES)
+        .optional()
+        .describe(
+          'A preset for `policy`, `onShortage` and `timeFenceSeconds`, which those keys override. A `queue` stops taking writes rather than lose one, and a `cache` loses the newest writes rather than stop.',
+        ),
+      ...settingsShape,
+      redis: redisSchema
+        .optional()
+        .describe('The settings of `redis.conf` that all servers of the group get.'),
+      access: accessSchema(directory)
+        .optional()
+        .describe(
+          'How the nodes log in at the servers. This section is read only when the group is first declared.',
+        ),
     })
     .refine(({ kind, redis }) => kind !== 'http' || redis === undefined, {
       path: ['redis'],
       error: 'is only for Redis servers',
     });
-  return z.strictObject({ cluster: nameSchema.optional(), groups: z.record(nameSchema, group) });
+  return z.strictObject({
+    cluster: nameSchema
+      .optional()
+      .describe('The cluster that the groups belong to. The default is the value of `--cluster`.'),
+    groups: z.record(nameSchema, group).describe('The broker groups, by name.'),
+  });
 }
 
-type Written = z.output<ReturnType<typeof fileSchema>>;
+type Written = z.output<ReturnType<typeof groupsFileSchema>>;
 
 const declared = ([name, { servers, use, kind, redis = {}, access = {}, ...fields }]: [
   string,
@@ -110,7 +183,7 @@ export async function readGroupsFile(path: string): Promise<Result<GroupsFile>> 
   const yaml = parseSettingsText(decodeText(bytes), 'file of broker groups', SUSPECTS);
   if (!yaml.ok)
     return refused('invalidRequest', lineList([`${fileName} cannot be read: ${yaml.refusal.message}`]));
-  const file = checkSettings(fileSchema(dirname(path)), yaml.value.content ?? {});
+  const file = checkSettings(groupsFileSchema(dirname(path)), yaml.value.content ?? {});
   if (file.ok)
     return accepted({
       cluster: file.value.cluster,
