@@ -1,0 +1,127 @@
+/** `deploy/release.sh` builds all that users install, and its files work after the checkout has been deleted. */
+import assert from 'node:assert/strict';
+import {
+  appendFileSync,
+  cpSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  realpathSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { after, before, describe, it } from 'node:test';
+import { polluxVersion } from '../../src/main/version.ts';
+import { codeBlocksOf, readText } from '../manual/markdown.ts';
+import { longFile } from '../support/long.ts';
+import { copyCheckout, run } from '../support/tarball.ts';
+import { testStartPages } from './start-pages.ts';
+
+longFile('operations');
+
+const version = polluxVersion();
+const PACKAGE = `pollux-${version}.tgz`;
+const CHART = `pollux-chart-${version}.tgz`;
+/** Each jar, with an entry without which the jar would do nothing. */
+const JARS = {
+  'pollux-rocketmq': 'NearAllocation.class',
+  'pollux-rocketmq-broker': 'META-INF/service/org.apache.rocketmq.remoting.RPCHook',
+  'pollux-rocketmq-spring-boot-starter': 'META-INF/spring.factories',
+};
+
+const directory = realpathSync(mkdtempSync(join(tmpdir(), 'pollux-release-')));
+const release = join(directory, 'the release');
+
+after(() => rmSync(directory, { recursive: true, force: true }));
+
+async function installAsPrinted(folder: string, page: string): Promise<void> {
+  const [commands] =
+    /^ {4}npm init.*\n(?: {4}.*\n)*/m.exec(readText(page)) ?? assert.fail(`${page} installs nothing`);
+  cpSync(join(release, PACKAGE), join(folder, PACKAGE));
+  const printed = await run(folder, 'bash', '-ec', `${commands}command -v pollux`);
+  assert.ok(printed.endsWith(`${folder}/node_modules/.bin/pollux\n`), printed);
+}
+
+it('the script refuses an unknown option, a directory with files, another version and uncommitted changes', async () => {
+  const checkout = join(directory, 'refused');
+  await copyCheckout(checkout);
+  const build = (...line: readonly string[]) => run(checkout, 'deploy/release.sh', ...line);
+  await assert.rejects(build('--publish'), /at most one directory, but got: --publish/);
+  await assert.rejects(build('docs'), /docs is not empty/);
+  await run(checkout, 'sed', '-i', 's/^version: .*/version: 0.0.1/', 'deploy/kubernetes/Chart.yaml');
+  await run(
+    checkout,
+    'git',
+    '-c',
+    'user.name=test',
+    '-c',
+    'user.email=test@localhost',
+    'commit',
+    '-am',
+    'old chart',
+  );
+  await assert.rejects(build('out'), /Chart.yaml and every pom.xml need the version/);
+  assert.deepEqual(readdirSync(join(checkout, 'out')), []);
+  appendFileSync(join(checkout, 'README.md'), 'edited\n');
+  await assert.rejects(build(), /uncommitted changes.*\n M README.md/);
+});
+
+describe('the files of a release', () => {
+  before(async () => {
+    const checkout = join(directory, 'checkout');
+    await copyCheckout(checkout);
+    writeFileSync(join(checkout, 'docs/untracked.md'), '');
+    await run(checkout, 'deploy/release.sh', release);
+    rmSync(checkout, { recursive: true });
+  });
+
+  it('are complete, and each has its checksum', async () => {
+    const expected = [
+      PACKAGE,
+      CHART,
+      `pollux-rocketmq-parent-${version}.pom`,
+      ...Object.keys(JARS).flatMap((name) => [`${name}-${version}.jar`, `${name}-${version}.pom`]),
+    ].sort();
+    assert.deepEqual(readdirSync(release).sort(), ['SHA256SUMS', ...expected]);
+    const checked = await run(release, 'sha256sum', '--check', 'SHA256SUMS');
+    assert.deepEqual(checked.match(/^[^:\n]+/gm)?.sort(), expected);
+  });
+
+  it('have a package with the changelog and the types, and without untracked files', async () => {
+    const entries = await run(release, 'tar', '-tzf', PACKAGE);
+    assert.match(entries, /docs\/CHANGELOG\.md/);
+    assert.match(entries, /dist\/types\/sdk\/index\.d\.ts/);
+    assert.doesNotMatch(entries, /untracked|\.class$/m);
+  });
+
+  it('have jars with their entry points', async () => {
+    for (const [name, entry] of Object.entries(JARS))
+      assert.ok((await run(release, 'jar', 'tf', `${name}-${version}.jar`)).includes(entry), name);
+  });
+
+  it('have a chart that runs the image of this version', async () => {
+    const zones = 'sites.a.zone=a,sites.b.zone=b,sites.w.zone=w';
+    const rendered = await run(release, 'helm', 'template', 'pollux', `./${CHART}`, '--set', zones);
+    assert.ok(rendered.includes(`pollux:${version}`));
+  });
+
+  it('are installed by the upgrade page before the node is restarted', async () => {
+    const prefix = join(directory, 'usr-local');
+    mkdirSync(join(prefix, 'bin'), { recursive: true });
+    writeFileSync(join(prefix, 'bin/pollux'), '#!/bin/sh\necho former\n', { mode: 0o755 });
+    const commands = codeBlocksOf(readText('docs/guides/upgrade.md'))
+      .filter(({ language }) => language === 'sh host')
+      .map(({ code }) => code.replaceAll('/usr/local', prefix));
+    // The test has no service and no user pollux. These functions report which version each step would run.
+    const standIns = `systemctl() { echo "$1 $(${prefix}/bin/pollux --version)"; }; runuser() { echo "check $($4 --version)"; }`;
+    const printed = await run(release, 'bash', '-ec', [standIns, ...commands].join('\n'));
+    assert.deepEqual(printed.match(/^(check|stop|start|restart) .*/gm), [
+      `check ${version}`,
+      `restart ${version}`,
+    ]);
+  });
+
+  testStartPages(installAsPrinted);
+});

@@ -1,0 +1,141 @@
+/**
+ * Follows the pages of `docs/start` as printed. One bash runs the `sh` blocks of a page in their order. Every command has to
+ * succeed, and each block has to print what its `# prints` comments say. A block in another language is saved under the
+ * name that the sentence before it gives.
+ *
+ * `ROCKETMQ_HOME` holds RocketMQ's jars from Maven. The pages use fixed ports and leave processes in the background, so
+ * each one runs in a network namespace and a PID namespace of its own.
+ */
+import assert from 'node:assert/strict';
+import {
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs';
+import { tmpdir } from 'node:os';
+import { basename, join } from 'node:path';
+import { type TestContext, test } from 'node:test';
+import { findJars, VERSIONS } from '../interop/rocketmq/jars.ts';
+import { codeBlocksOf, readText } from '../manual/markdown.ts';
+import { eventually, WAIT_LIMIT_MS } from '../support/eventually.ts';
+import { LEFT_OUT, leftOutIf } from '../support/left-out.ts';
+import { createSites, whyNoSites } from '../support/sites.ts';
+
+const BLOCK_DONE = '--- end of block ---';
+/** One block may start several JVMs, one after the other. */
+const BLOCK_LIMIT_MS = 3 * WAIT_LIMIT_MS;
+const SHOWN_CHARACTERS = 2_000;
+/** A broker spends most of its start on a certificate for TLS, which the page does not use. */
+const JAVA_TOOL_OPTIONS = '-Dtls.server.mode=disabled -XX:+UseSerialGC';
+
+const noSites = await whyNoSites();
+
+/** Installs pollux into the empty folder in which the page will run. */
+type Install = (folder: string, page: string) => void | Promise<void>;
+
+/** `script` gives the command a real terminal, whose keys are written to descriptor 3. */
+const inOtherTerminal = (code: string): string => `mkfifo keys; exec 3<>keys
+(script -qefc '${code}' /dev/null <&3 >dev.log &)
+until grep -s 'end everything' dev.log; do sleep 0.2; done; cat dev.log
+`;
+
+/** This ends only if the page's last block and Ctrl-C have stopped everything that the page started. */
+const END = `wait; printf '\\003' >&3; while pgrep -f 'pollux[.]js|redis-server'; do sleep 0.2; done\n`;
+
+/** Saves the page's programs into the folder, and returns its shell blocks. */
+function unpack(page: string, folder: string): string[] {
+  const blocks = codeBlocksOf(readText(page));
+  for (const { code, lead } of blocks.filter(({ language }) => language !== 'sh')) {
+    const name = /as `([\w.-]+)`:$/.exec(lead)?.[1] ?? assert.fail(`no file name in: ${lead}`);
+    writeFileSync(join(folder, name), code);
+  }
+  return blocks
+    .filter(({ language }) => language === 'sh')
+    .map(({ code, lead }) => {
+      if (code.startsWith('pollux dev')) return inOtherTerminal(code);
+      const key = /Press `(\w)`/.exec(lead)?.[1];
+      return key === undefined
+        ? code
+        : `printf ${key} >&3; until grep 'master local-a-[23] .* 1 of 2' dev.log; do sleep 0.2; done\n${code}`;
+    });
+}
+
+const logsIn = (folder: string): string =>
+  readdirSync(folder)
+    .filter((name) => name.endsWith('.log'))
+    .map((name) => `--- ${name}\n${readFileSync(join(folder, name), 'utf8').slice(-SHOWN_CHARACTERS)}`)
+    .join('\n');
+
+async function follow(
+  t: TestContext,
+  page: string,
+  install: Install,
+  jars: readonly string[] = [],
+): Promise<void> {
+  const sites = await createSites();
+  const folder = mkdtempSync(join(tmpdir(), 'pollux-start-'));
+  t.after(async () => {
+    await sites.close();
+    rmSync(folder, { recursive: true, force: true, maxRetries: 10 });
+  });
+  await install(folder, page);
+  const home = join(folder, 'rocketmq');
+  mkdirSync(join(home, 'lib'), { recursive: true });
+  for (const [nth, jar] of jars.entries()) symlinkSync(jar, join(home, 'lib', `${nth}-${basename(jar)}`));
+  const blocks = unpack(page, folder);
+  assert.ok(blocks.length > 2, `${page} has only ${blocks.length} shell blocks`);
+  const steps = [...blocks, END];
+  const script = steps.map((code) => `${code}echo '${BLOCK_DONE}'\n`).join('');
+  writeFileSync(join(folder, 'page.sh'), `set -e\nexec 2>&1\n${script}`);
+
+  const host = await sites.host('idc-a', 'reader');
+  const shell = host.spawn(['unshare', '--pid', '--kill-child', '--mount-proc', 'bash', 'page.sh'], {
+    cwd: folder,
+    env: {
+      PATH: `${folder}/node_modules/.bin:${process.env['PATH']}`,
+      NO_COLOR: '1',
+      ROCKETMQ_HOME: home,
+      JAVA_TOOL_OPTIONS,
+    },
+    stdio: ['ignore', 'pipe', 'inherit'],
+  });
+  let printed = '';
+  let hasEnded = false;
+  shell.stdout?.on('data', (chunk) => {
+    printed += String(chunk);
+  });
+  shell.once('close', () => {
+    hasEnded = true;
+  });
+  for (const [nth, code] of steps.entries()) {
+    const isDone = (): boolean => printed.split(BLOCK_DONE).length > nth + 1;
+    // A timeout fails below, with the block's output.
+    await eventually('the block ends', () => isDone() || hasEnded, BLOCK_LIMIT_MS).catch(() => undefined);
+    const output = printed.split(BLOCK_DONE)[nth] ?? '';
+    const missing = (code.match(/(?<=# prints ).+/g) ?? []).filter((text) => !output.includes(text));
+    if (isDone() && missing.length === 0) continue;
+    const problem = isDone() ? `did not print ${missing.join(', ')}` : 'failed or did not end';
+    assert.fail(`This block ${problem}:\n${code}\n${output.slice(-3 * SHOWN_CHARACTERS)}\n${logsIn(folder)}`);
+  }
+}
+
+/** Declares one test for each start page. */
+export function testStartPages(install: Install): void {
+  test('an application developer sends and receives a message', leftOutIf(noSites), (t) =>
+    follow(t, 'docs/start/applications.md', install),
+  );
+
+  test('a Sentinel user adopts a group, runs a drill and kills the master', leftOutIf(noSites), (t) =>
+    follow(t, 'docs/start/sentinel.md', install),
+  );
+
+  test('a RocketMQ user starts a broker set and kills the master', leftOutIf(noSites), async (t) => {
+    const jars = await findJars(() => undefined);
+    if ('why' in jars) return t.skip(LEFT_OUT + jars.why);
+    await follow(t, 'docs/start/rocketmq.md', install, jars.classPath(VERSIONS.newest).split(':'));
+  });
+}
