@@ -25,8 +25,9 @@ usage: deploy/test.sh [--all] [--long [PART...]]
     faults           The rest of the fault table, of what-if and of the Sentinel clients' faults; linearizability; disks.
                      After a change to consensus, detection, failover, the disk log or the Sentinel listener.
     operations       More cases of adoption, planned work, drills, backups, alerts and misconfiguration on real servers,
-                     nodes that are replaced, TLS, the installations from git and on three hosts, and the chart in podman.
-                     After a change to src/redis, src/cli, src/main or the package.
+                     nodes that are replaced, TLS, the installations from git and on three hosts, the chart in podman,
+                     and the files of a release.
+                     After a change to src/redis, src/cli, src/main, the package or deploy/release.sh.
     limits           A tier at its stated limits, and every benchmark with tiny sizes.
                      After a change to a limit, to snapshots, to registrations or to test/bench.
     both-servers     The tests and faults about servers, on Valkey. After a change to src/redis.
