@@ -14,15 +14,15 @@ type Stamps = Record<string, string>;
 
 const STAMPS_FILE = 'dist/.built.json';
 const GENERATED = 'src/sdk/request-lines-generated.ts';
-/** After a change to one of these, everything is built anew. */
+/** The files that control the build. After a change to one of them, everything is built anew. */
 const TOOLS = /^(package-lock\.json|(.*\/)?tsconfig\.json|deploy\/(build.*|request-lines)\.ts)$/;
-/** An import of one of our modules, as esbuild prints it. esbuild leaves its ending as it is in the source. */
+/** An import of one of our modules, as esbuild prints it. esbuild keeps the extension `.ts`, which has to become `.js`. */
 const RELATIVE_IMPORT = /(^import |^(?:import|export|\}).* from |\bimport\(\s*)"(\.[^"]*)\.tsx?"/gm;
 
 const isModule = (file: string): boolean => /(?<!\.d)\.tsx?$/.test(file);
 
 function filesBelow(folder: string): string[] {
-  // This tree breaks the rules of imports on purpose, and never runs.
+  // The files in this folder break the import rules on purpose, to test the checker. They never run.
   if (folder === 'test/imports/planted') return [];
   return readdirSync(folder, { withFileTypes: true }).flatMap((entry) => {
     const file = `${folder}/${entry.name}`;

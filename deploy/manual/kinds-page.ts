@@ -1,4 +1,4 @@
-/** The manual's table of what works on each kind of broker, from the declaration that the refusals are made of. */
+/** Generates the manual's table of what works on each kind of broker. The nodes word their refusals from the same table, `KINDS`. */
 
 import type { KindDeclaration } from '../../src/core/primitives/broker-kinds.ts';
 import {
@@ -22,7 +22,7 @@ const rowOf = (operation: TopicOperation): string[] => [
 export const kindsPage = (): string =>
   [
     pageTitle('Kinds of broker', 'the declaration of the kinds'),
-    'What applications, owners and operators can do with a topic. While a topic moves between two kinds, an operation covers each kind that has it.',
+    'The table says what applications, owners and operators can do with a topic. While a topic moves between two kinds, an operation covers each of the two kinds that supports it.',
     '[Put a topic on Kafka or RocketMQ](../guides/kafka-and-rocketmq.md) says how the SDK reaches them.',
     '`npm test -- test/interop/topics` tries the rows on real brokers, except for forgetting a group and `stopWritesFor`.\n',
     table(

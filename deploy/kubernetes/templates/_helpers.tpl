@@ -1,4 +1,4 @@
-{{/* The host name of a node. Takes the root and the key of its site. */}}
+{{/* The host name of a node. The argument is a list of the root context and the key of the node's site. */}}
 {{- define "pollux.host" -}}
 {{- $release := (first .).Release -}}
 {{ $release.Name }}-{{ last . }}-0.{{ $release.Name }}.{{ $release.Namespace }}.svc
@@ -8,7 +8,7 @@
 {{ eq .Values.tls.mode "disabled" | ternary "http" "https" }}
 {{- end }}
 
-{{/* Any node's Secret has the authority. */}}
+{{/* The name of a Secret with the CA certificate. Every node's TLS Secret has that certificate, so the first one is used. */}}
 {{- define "pollux.authoritySecret" -}}
 {{ .Release.Name }}-{{ keys .Values.sites | sortAlpha | first }}-tls
 {{- end }}
@@ -25,14 +25,15 @@
 {{- end }}
 {{- end }}
 
-{{/* The source of that authority, in a projected volume. */}}
+{{/* The entry of a projected volume that mounts the tier's CA certificate. */}}
 {{- define "pollux.authority" -}}
 {{- if ne .Values.tls.mode "disabled" -}}
 - secret: { name: {{ include "pollux.authoritySecret" . }}, items: [{ key: ca.crt, path: ca.crt }] }
 {{- end }}
 {{- end }}
 
-{{/* Keys of the existing Secret, in a projected volume. Takes the root and the keys, so that no pod gets more than it needs. */}}
+{{/* The entry of a projected volume that mounts only some keys of `existingSecret`, so that no pod gets more secrets than it
+needs. The argument is a list of the root context and these keys. */}}
 {{- define "pollux.secrets" -}}
 - secret:
     name: {{ (first .).Values.existingSecret | quote }}
@@ -71,7 +72,7 @@ affinity:
         - matchExpressions: [{ key: {{ quote .Values.zoneLabel }}, operator: In, values: {{ toJson $zones }} }]
 {{- end }}
 
-{{/* Continues a list with the items of a value, which may be empty. */}}
+{{/* Renders the items of a list from values.yaml, to extend a list in a template. An empty list renders nothing. */}}
 {{- define "pollux.items" -}}
 {{- with . }}{{ toYaml . }}{{ end }}
 {{- end }}
@@ -80,7 +81,8 @@ affinity:
 securityContext: { allowPrivilegeEscalation: false, readOnlyRootFilesystem: true, capabilities: { drop: [ALL] } }
 {{- end }}
 
-{{/* Takes the root and a size. With RollingUpdate, a new image would restart the pods of all sites at once. */}}
+{{/* The settings that all StatefulSets share. The argument is a list of the root context and the size of the volume.
+The strategy is OnDelete, because with RollingUpdate a new image would restart the pods of all sites at once. */}}
 {{- define "pollux.stateful" -}}
 updateStrategy: { type: OnDelete }
 volumeClaimTemplates:
@@ -93,7 +95,7 @@ volumeClaimTemplates:
       {{- end }}
 {{- end }}
 
-{{/* Takes the value of the pods' label `app`. */}}
+{{/* A PodDisruptionBudget for the pods whose label `app` equals the argument. */}}
 {{- define "pollux.budget" -}}
 apiVersion: policy/v1
 kind: PodDisruptionBudget

@@ -25,7 +25,7 @@ spec:
             sleep 5
           done
         - health-test
-      # The number of attempts. A new tier gets about two minutes.
+      # The argument is the number of health checks to try. It gives a new tier about two minutes to become healthy.
       args: ["24"]
       env:
         {{- include "pollux.clientEnv" . | nindent 8 }}

@@ -5,7 +5,7 @@ kind: ServiceMonitor
 metadata: { name: {{ $app }}, labels: {{ toJson .Values.monitoring.labels }} }
 spec:
   selector: { matchLabels: { app: {{ $app }} } }
-  # One endpoint for each node, because each certificate has another name.
+  # Each node has an endpoint of its own, because Prometheus has to expect a different name in each node's certificate.
   endpoints:
     {{- range $key, $_ := .Values.sites }}
     - port: http
@@ -20,7 +20,7 @@ spec:
       relabelings:
         - { action: keep, sourceLabels: [__meta_kubernetes_pod_name], regex: {{ $app }}-{{ $key }}-0 }
         - { targetLabel: instance, replacement: {{ $app }}-{{ $key }}-0 }
-        # The rules find the nodes by a job that begins with pollux.
+        # The alert rules select the nodes by a label `job` that begins with pollux.
         - { targetLabel: job, replacement: pollux-{{ $.Release.Namespace }}-{{ $app }} }
     {{- end }}
 ---

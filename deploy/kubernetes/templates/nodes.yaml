@@ -35,7 +35,8 @@ data:
   site.yaml: |
     {{- mergeOverwrite (include "pollux.configuration" . | fromYaml) .Values.configuration | toYaml | nindent 4 }}
 ---
-# Gives each pod its name. The nodes have to find each other before any of them is ready.
+# This headless Service gives each pod a DNS name, even while the pod is not ready.
+# The nodes have to find each other before any of them is ready.
 apiVersion: v1
 kind: Service
 metadata: { name: {{ $app }}, labels: { app: {{ $app }} } }

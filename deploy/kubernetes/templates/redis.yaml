@@ -4,7 +4,7 @@
 {{- $servers := list }}
 {{- include "pollux.budget" $app }}
 ---
-# pollux has to reach a server before it is ready, because only pollux attaches it.
+# This Service also publishes pods that are not ready, because a server becomes ready only once pollux has given it a role.
 apiVersion: v1
 kind: Service
 metadata: { name: {{ $app }} }
@@ -39,13 +39,13 @@ spec:
           topologyKey: kubernetes.io/hostname
           whenUnsatisfiable: ScheduleAnyway
           labelSelector: { matchLabels: { app: {{ $app }} } }
-      # Only this container sees the steering secret. The lines that it writes hold hashes.
+      # Only this container sees the steering secret. The lines that it adds to redis.conf hold only hashes of pollux's passwords.
       initContainers:
         - name: fence
           image: {{ quote $.Values.image }}
           {{ include "pollux.confined" $ }}
-          # `appendonly` is not in the ConfigMap. A pod of an earlier chart reads that again when its machine reboots, and would
-          # then ignore its snapshot.
+          # `appendonly` is not in the ConfigMap. A pod from an earlier version of the chart reads the ConfigMap again when
+          # its machine reboots, and with `appendonly` its server would ignore its snapshot.
           command:
             - sh
             - -ec
@@ -151,8 +151,8 @@ data:
         servers:
           {{- toYaml $servers | nindent 10 }}
 ---
-# Not a hook: a tool that runs hooks once all pods are ready would wait for ever, because the servers are ready only after
-# this Job. A Job cannot be changed, so other values give it another name.
+# This Job is not a Helm hook. A tool that runs hooks once all pods are ready would wait for ever, because the servers become
+# ready only after this Job has run. Kubernetes cannot change an existing Job, so the Job's name changes with the chart's values.
 apiVersion: batch/v1
 kind: Job
 metadata: { name: {{ $app }}-{{ list .Values .Chart.Version | toJson | sha256sum | trunc 8 }} }
