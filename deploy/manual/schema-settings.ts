@@ -33,9 +33,7 @@ export type Setting = {
 
 /** The forms that a value can take. Null is left out, because it only stands for an empty section. */
 const formsOf = (shape: Shape): Shape[] =>
-  shape.anyOf === undefined
-    ? [shape]
-    : shape.anyOf.filter(({ type }) => type !== 'null').flatMap(formsOf);
+  shape.anyOf === undefined ? [shape] : shape.anyOf.filter(({ type }) => type !== 'null').flatMap(formsOf);
 
 function rangeText({ minimum = 0, exclusiveMinimum, maximum = Number.MAX_SAFE_INTEGER }: Shape): string {
   const hasMaximum = maximum !== Number.MAX_SAFE_INTEGER;

@@ -133,7 +133,9 @@ const queuesSchema = z
       [
         queueCountSchema,
         z.strictObject({
-          readQueues: queueCountSchema.describe('The number of queues that consumers read. This key and `writeQueues` together can replace a single number.'),
+          readQueues: queueCountSchema.describe(
+            'The number of queues that consumers read. This key and `writeQueues` together can replace a single number.',
+          ),
           writeQueues: queueCountSchema.describe('The number of queues that producers write to.'),
         }),
       ],
