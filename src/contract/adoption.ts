@@ -144,7 +144,7 @@ export const adoptionEndpoints = {
     ...bare,
     changes: false,
     path: '/v1/sentinels/masters',
-    summary: 'Names of the masters that a real Sentinel watches',
+    summary: 'List the names of the masters that a real Sentinel watches',
     body: sentinelMastersRequestSchema,
     answer: sentinelMastersAnswerSchema,
   },
@@ -153,7 +153,7 @@ export const adoptionEndpoints = {
     ...ofCluster,
     path: '/v1/sentinels/adopt',
     summary:
-      'Take a master over from its Sentinels, which then stop watching it; with "plan": true only return the plan (answered 200)',
+      'Take a master over from its Sentinels, which then stop watching it. With "plan": true, only return the plan, with status 200',
     body: adoptionRequestSchema,
     answer: adoptionAnswerSchema,
     successStatus: 201,

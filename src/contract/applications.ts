@@ -301,7 +301,7 @@ const planRequestSchema = requestSchema.extend({
     .optional()
     .meta({
       description:
-        'plan as if these declarations had been applied first, in this order and with the same `remove`',
+        'Plan as if these declarations had been applied first, in this order and with the same `remove`.',
     }),
 });
 export type PlanRequest = z.output<typeof planRequestSchema>;
@@ -311,24 +311,26 @@ export const changeSchema = z.object({
   name: knownNameSchema,
   action: z.enum(['create', 'update', 'adopt', 'keep', 'remove']).meta({
     description:
-      '`adopt`: it exists without an application. `keep`: the declaration no longer lists it, and `remove` does not name it',
+      'What the apply does with the object. `adopt` takes over an object that exists without an application. `keep` leaves an object that the declaration no longer lists, because `remove` does not name it.',
   }),
   /** Names and values are written as in an application's file. Null means that the field is not set. */
   fields: z.array(z.object({ field: z.string(), from: z.string().nullable(), to: z.string().nullable() })),
   notes: z.array(z.string()),
   closesOn: knownNameSchema.optional().meta({
-    description: 'the external cluster that the topic leaves, and that then refuses its other producers',
+    description:
+      "The external cluster that the topic leaves. After the move, that cluster refuses the writes of the topic's other producers.",
   }),
   outcome: z.enum(['done', 'begun', 'failed', 'skipped']).optional().meta({
     description:
-      'absent in a plan and for `keep`. `begun`: a change of queues continues in the background. `skipped`: not tried after a failure',
+      'The result of the change. It is absent in a plan and for the action `keep`. `begun` means that a change of queues continues in the background. `skipped` means that the change was not tried, because an earlier one failed.',
   }),
   isStored: z.literal(true).optional().meta({
     description:
-      'only with `failed`: the tier has the change, and only a RocketMQ master has not taken it yet',
+      'Present only with the outcome `failed`. The tier has stored the change, but a RocketMQ master has not applied it yet.',
   }),
   refusal: errorAnswerSchema.shape.error.optional().meta({
-    description: 'only with `failed`. After `timedOut` or `notLeader`, the change may have been made',
+    description:
+      'The reason for the outcome `failed`. If its code is `timedOut` or `notLeader`, the change may still have been made.',
   }),
 });
 export type ApplicationChange = z.infer<typeof changeSchema>;
@@ -337,7 +339,8 @@ export const consentSchema = z.object({
   kind: z.enum(CONSENT_KINDS),
   name: knownNameSchema,
   approver: z.string().nullable().meta({
-    description: 'the `cluster/name` of the application whose owner decides; null if only an operator can',
+    description:
+      'The `cluster/name` of the application whose owner decides, or null if only an operator can decide.',
   }),
   approvedBy: z.string().optional(),
 });
@@ -347,13 +350,24 @@ const planSchema = z.object({
   cluster: knownNameSchema,
   application: knownNameSchema,
   isPlan: z.boolean(),
-  changes: z.array(changeSchema).meta({ description: 'what is already as declared is not listed' }),
-  warnings: z.array(z.string()).optional().meta({ description: 'what is valid, but probably a mistake' }),
+  changes: z
+    .array(changeSchema)
+    .meta({
+      description:
+        'The differences between the declaration and the cluster. Objects that already match the declaration are not listed.',
+    }),
+  warnings: z
+    .array(z.string())
+    .optional()
+    .meta({ description: 'Warnings about parts of the declaration that are valid, but probably a mistake.' }),
   approvedGrants: approvedGrantsSchema,
   request: z
     .object({ id: z.string().nullable(), consents: z.array(consentSchema).readonly() })
     .optional()
-    .meta({ description: 'the changes wait for these consents; `id` is null in a plan' }),
+    .meta({
+      description:
+        'The request for approval, with the consents that the changes wait for. In a plan, its `id` is null.',
+    }),
 });
 
 const summarySchema = z.object({
@@ -366,17 +380,30 @@ const summarySchema = z.object({
   topicCount: countSchema,
   consumerGroupCount: countSchema,
   health: z.enum(['healthy', 'warning', 'critical', 'unknown']).meta({
-    description: 'the worst severity of its raised alerts; `unknown` if the node has no current alerts',
+    description:
+      "The worst severity among the application's active alerts. It is `unknown` if this node has no up-to-date list of alerts.",
   }),
-  alerts: z.array(z.string()).meta({ description: 'the names of its raised alerts, each once' }),
+  alerts: z
+    .array(z.string())
+    .meta({ description: "The names of the application's active alerts, without duplicates." }),
   appliedWallMs: wallMsSchema,
 });
 export type ApplicationSummary = z.infer<typeof summarySchema>;
 
 const unownedShape = {
   cluster: knownNameSchema,
-  source: z.enum(['declared', 'brokers']).meta({ description: '`brokers`: pollux has no declaration of it' }),
-  owner: z.string().meta({ description: 'the free text that its declaration has, if any' }),
+  source: z
+    .enum(['declared', 'brokers'])
+    .meta({
+      description:
+        '`brokers` means that the topic or consumer group exists on the brokers, but is not declared in pollux.',
+    }),
+  owner: z
+    .string()
+    .meta({
+      description:
+        'The owner that the declaration of the topic or consumer group names as free text, if it names one.',
+    }),
 };
 
 const ofApplication = {
@@ -395,7 +422,7 @@ export const applicationEndpoints = {
       owner: noteSchema.optional(),
     }),
     path: '/v1/applications',
-    summary: 'Applications with their health, the least healthy first',
+    summary: 'List the applications with their health, the least healthy first',
     answer: z.object({
       applications: z.array(summarySchema),
       requiresApplication: z.boolean(),
@@ -405,7 +432,7 @@ export const applicationEndpoints = {
   applicationGet: {
     ...read('read'),
     ...ofApplication,
-    summary: 'One application, with the declaration that describes it as it is now',
+    summary: 'Get an application, with a declaration that describes its current state',
     answer: summarySchema.extend({
       approvedGrants: approvedGrantsSchema,
       declaration: z.object({
@@ -414,7 +441,9 @@ export const applicationEndpoints = {
         webhook: z
           .string()
           .optional()
-          .meta({ description: `without a token, its path is \`${WITHHELD}\`` }),
+          .meta({
+            description: `The URL of the application's webhook. For a caller without a token, the URL's path is replaced by \`${WITHHELD}\`.`,
+          }),
         topics: z.array(topicAnswerSchema),
         consumerGroups: z.array(consumerGroupAnswerSchema),
       }),
@@ -425,10 +454,16 @@ export const applicationEndpoints = {
     ...ofCluster,
     method: 'POST',
     path: '/v1/application-plans',
-    summary: 'What applying a declaration would change',
+    summary: "Show what applying an application's declaration would change",
     body: planRequestSchema,
     answer: planSchema.extend({
-      tierId: z.string().optional().meta({ description: 'tells whether two environments are on one tier' }),
+      tierId: z
+        .string()
+        .optional()
+        .meta({
+          description:
+            'The id of the tier. Compare the ids of two plans to see whether their environments are on the same tier.',
+        }),
     }),
   },
   applicationApply: {
@@ -436,7 +471,7 @@ export const applicationEndpoints = {
     ...ofCluster,
     path: '/v1/applications',
     summary:
-      'Create or change an application with its topics and consumer groups; a repetition changes nothing',
+      'Create or change an application with its topics and consumer groups. Repeating the request changes nothing',
     body: requestSchema,
     answer: planSchema,
   },
@@ -450,7 +485,8 @@ export const applicationEndpoints = {
     ...read('read'),
     ...ofApplication,
     path: '/v1/applications/:application/removal-plan',
-    summary: "Who could use an application's topics and consumer groups after its removal",
+    summary:
+      "Show who could use an application's topics and consumer groups after the application is removed",
     answer: z.object({ notes: z.array(z.string()) }),
   },
   unownedList: {
@@ -458,7 +494,8 @@ export const applicationEndpoints = {
     parameters: none,
     query: z.strictObject({ cluster: nameSchema.optional() }),
     path: '/v1/unowned',
-    summary: 'Topics and consumer groups without an application, each as an application would declare it',
+    summary:
+      'List the topics and consumer groups that no application owns, each as an application would declare it',
     answer: z.object({
       topics: z.array(
         z.object({
@@ -466,17 +503,19 @@ export const applicationEndpoints = {
           declaration: topicAnswerSchema,
           writers: z.array(z.string()).optional().meta({
             description:
-              "the SDK's applications, and on RocketMQ the producer groups or hosts of sampled messages; absent if none is known",
+              'The applications that write to the topic through the SDK, and on RocketMQ the producer groups or hosts of sampled messages. The field is absent if no writer is known.',
           }),
           readers: z
             .array(z.string())
             .optional()
-            .meta({ description: 'its consumer groups; absent if none is known' }),
+            .meta({
+              description: 'The consumer groups that read the topic. The field is absent if none is known.',
+            }),
         }),
       ),
       consumerGroups: z.array(z.object({ ...unownedShape, declaration: consumerGroupAnswerSchema })),
       leftOff: countSchema,
-      problems: z.array(z.string()).meta({ description: 'why the lists may be incomplete' }),
+      problems: z.array(z.string()).meta({ description: 'The reasons why the two lists may be incomplete.' }),
     }),
   },
   applicationPolicySet: {
@@ -490,7 +529,7 @@ export const applicationEndpoints = {
       requiresApproval: z
         .literal(true)
         .optional()
-        .meta({ description: "an owner's new topic needs an operator's approval" }),
+        .meta({ description: "If true, an owner needs an operator's approval to create a topic." }),
     }),
     answer: committedSchema,
   },

@@ -8,7 +8,8 @@ export const backupEndpoints = {
   backup: {
     ...read('operate'),
     path: '/v1/backup',
-    summary: 'The replicated state at one log index, as a file that ends with its checksum',
+    summary:
+      'Download a backup: the replicated state at one log index, as a file that ends with its checksum',
     parameters: none,
     /** With `allowStale`, a node without a majority answers too, and marks the file as stale. */
     query: z.strictObject({ allowStale: z.enum(['true', 'false']).default('false') }),

@@ -28,7 +28,7 @@ export const brokerSetEndpoints = {
     parameters: none,
     query: pageQuerySchema,
     path: '/v1/broker-sets',
-    summary: 'RocketMQ broker sets of all clusters',
+    summary: 'List the RocketMQ broker sets of all clusters',
     answer: brokerSetListAnswerSchema,
   },
   brokerSetGet: {
@@ -36,7 +36,7 @@ export const brokerSetEndpoints = {
     ...ofBrokerSet,
     path: '/v1/broker-sets/:brokerSet',
     summary:
-      'One RocketMQ broker set: brokers, registrations, elections, what its clients are protected from',
+      'Get a RocketMQ broker set with its brokers, registrations and elections, and the failures that its clients are protected from',
     answer: brokerSetDetailSchema,
   },
   brokerSetChange: {
@@ -53,7 +53,8 @@ export const brokerSetEndpoints = {
     ...write('operate'),
     ...ofBrokerSet,
     path: '/v1/broker-sets/:brokerSet/elect',
-    summary: 'Make a broker the master of its set, and answer when it has been elected',
+    summary:
+      'Make a broker the master of its broker set. The answer is sent once the broker has been elected',
     body: electRequestSchema,
     answer: electAnswerSchema,
   },
@@ -62,7 +63,8 @@ export const brokerSetEndpoints = {
     parameters: none,
     query: brokerSetHistoryQuerySchema,
     path: '/v1/broker-set-history',
-    summary: 'Elections and lost masters of RocketMQ broker sets, newest first, with evidence and steps',
+    summary:
+      'List the elections and lost masters of RocketMQ broker sets, newest first, with evidence and steps',
     answer: brokerSetHistoryAnswerSchema,
   },
   brokerSetHistoryGet: {
@@ -70,14 +72,14 @@ export const brokerSetEndpoints = {
     parameters: z.strictObject({ id: nameSchema }),
     query: none,
     path: '/v1/broker-set-history/:id',
-    summary: 'One record of the history of broker sets',
+    summary: 'Get one record from the history of broker sets',
     answer: brokerSetRecordSchema,
   },
   topicNearList: {
     ...read('read'),
     ...bare,
     path: '/v1/topic-nears',
-    summary: 'The nearness rules of RocketMQ topics',
+    summary: 'List the nearness rules of RocketMQ topics',
     answer: topicNearListAnswerSchema,
   },
   topicNearSet: {
@@ -95,7 +97,8 @@ export const brokerSetEndpoints = {
     method: 'POST',
     changes: false,
     path: '/v1/allocation-plans',
-    summary: 'Predict the queues of each consumer of a RocketMQ topic, and find queues with no reader or two',
+    summary:
+      'Predict the queues of each consumer of a RocketMQ topic, and find the queues that would have no reader or several',
     body: allocationPlanRequestSchema,
     answer: allocationPlanAnswerSchema,
     successStatus: 200,

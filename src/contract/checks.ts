@@ -19,7 +19,8 @@ export const checkEndpoints = {
     ...read('read'),
     ...bare,
     path: '/v1/checks',
-    summary: "This node's open files, disk space and security, and the brokers that it cannot reach",
+    summary:
+      "Check this node's open files, disk space and security, and list the brokers that it cannot reach",
     answer: z.object({
       node: knownNameSchema,
       machine: machineSchema.nullable(),

@@ -133,18 +133,28 @@ const ofConsumerGroup = {
 
 const queueRepositionSchema = z.object({
   topic: knownNameSchema,
-  group: knownNameSchema.meta({ description: 'the broker group or broker set' }),
+  group: knownNameSchema.meta({ description: 'The broker group or broker set that holds the queue.' }),
   queue: countSchema,
   messages: countSchema.meta({
-    description: 'messages that are delivered again or skipped, counted just before the change',
+    description:
+      'The number of messages that are delivered again or skipped, counted just before the position changes.',
   }),
-  isLowerBound: z.boolean().meta({ description: 'there were too many messages to count in time' }),
+  isLowerBound: z
+    .boolean()
+    .meta({
+      description:
+        'True if there were too many messages to count in time, so that `messages` is only a lower bound.',
+    }),
   isStartRemoved: z.boolean().meta({
-    description: 'for a rewind: retention has removed messages, and none from before the time is left',
+    description:
+      'True if a rewind may not reach the requested time: retention has removed messages, and none from before that time is left.',
   }),
   oldestWallMs: wallMsSchema
     .nullable()
-    .meta({ description: 'time of the oldest stored message; on RocketMQ only with `isStartRemoved`' }),
+    .meta({
+      description:
+        "The time of the queue's oldest stored message. On RocketMQ it is given only if `isStartRemoved` is true.",
+    }),
 });
 
 const repositioning = {
@@ -163,7 +173,11 @@ const repositioning = {
   }),
   answer: z.object({
     isPlan: z.boolean(),
-    toWallMs: wallMsSchema.nullable().meta({ description: 'null for `earliest` and `now`' }),
+    toWallMs: wallMsSchema
+      .nullable()
+      .meta({
+        description: 'The time to which the consumer group moves, or null if `to` is `earliest` or `now`.',
+      }),
     queues: z.array(queueRepositionSchema),
     notes: z.array(z.string()),
   }),
@@ -175,7 +189,7 @@ export const consumerGroupEndpoints = {
     parameters: none,
     query: clusterPageQuerySchema,
     path: '/v1/consumer-groups',
-    summary: 'Consumer groups of a cluster, or of all clusters',
+    summary: 'List the consumer groups of one cluster, or of all clusters',
     answer: z.object({
       consumerGroups: z.array(answerSchema),
       refusesUndeclared: z.boolean().optional(),
@@ -194,28 +208,30 @@ export const consumerGroupEndpoints = {
   consumerGroupGet: {
     ...read('read'),
     ...ofConsumerGroup,
-    summary: 'One consumer group',
+    summary: 'Get a consumer group',
     answer: answerSchema,
   },
   consumerGroupChange: {
     ...write('own'),
     ...ofConsumerGroup,
     method: 'PATCH',
-    summary: 'Change the owner, labels, topics, retries or limit of handlers; null brings a default back',
+    summary:
+      'Change the owner, labels, topics, retry settings or handler limit of a consumer group. A null value restores the default',
     body: changeSchema,
     answer: committedSchema,
   },
   consumerGroupRemove: {
     ...remove('own'),
     ...ofConsumerGroup,
-    summary: 'Remove the declaration of a consumer group; its position in the Streams stays',
+    summary: 'Remove the declaration of a consumer group. The group keeps its positions in Redis Streams',
     answer: committedSchema,
   },
   consumerGroupPause: {
     ...write('own'),
     ...ofConsumerGroup,
     path: '/v1/consumer-groups/:consumerGroup/pause',
-    summary: 'Pause all members, those of an IDC, or one member; they release their queues',
+    summary:
+      'Pause a whole consumer group, its members in one IDC, or one member. Paused members release their queues',
     body: z.strictObject({ scope: scopeSchema, reason: noteSchema.default('') }),
     answer: committedSchema,
   },
@@ -223,19 +239,21 @@ export const consumerGroupEndpoints = {
     ...write('own'),
     ...ofConsumerGroup,
     path: '/v1/consumer-groups/:consumerGroup/resume',
-    summary: 'Lift the pause of exactly this scope; with "scope": null, all pauses of the group',
+    summary:
+      'End the pause of a consumer group that has exactly this scope. With "scope": null, end all pauses of the group',
     body: z.strictObject({ scope: scopeSchema.nullable() }),
     answer: committedSchema,
   },
   consumerGroupRewind: {
     ...repositioning,
     path: '/v1/consumer-groups/:consumerGroup/rewind',
-    summary: 'Deliver the messages since a time again; no queue moves forward',
+    summary:
+      'Rewind a consumer group, so that it gets the messages since a given time again. No position moves forward',
   },
   consumerGroupSkip: {
     ...repositioning,
     path: '/v1/consumer-groups/:consumerGroup/skip',
-    summary: 'Skip the messages before a time; no queue moves back',
+    summary: 'Make a consumer group skip the messages before a given time. No position moves back',
   },
   consumerGroupPolicySet: {
     ...write('operate'),

@@ -13,21 +13,34 @@ import {
 } from './scalars.ts';
 
 const idcSchema = z.string().nullable();
-const groupSchema = knownNameSchema.meta({ description: 'the broker group, broker set or Kafka cluster' });
+const groupSchema = knownNameSchema.meta({
+  description: 'The name of the broker group, broker set or Kafka cluster.',
+});
 
 const remarksShape = {
   notes: z
     .array(z.string())
-    .meta({ description: 'what this kind of broker cannot know, and what the answer leaves out' }),
-  problems: z.array(z.string()).meta({ description: 'why a part could not be read' }),
+    .meta({
+      description:
+        'Notes on the details that this kind of broker cannot provide, and on those that the answer leaves out.',
+    }),
+  problems: z
+    .array(z.string())
+    .meta({ description: 'The reasons why some of the details could not be read from the brokers.' }),
 };
 
 const producerSchema = z.object({
   group: groupSchema,
-  id: z.string().nullable().meta({ description: "RocketMQ's client id, or Kafka's producer id" }),
+  id: z
+    .string()
+    .nullable()
+    .meta({ description: "The producer's client id on RocketMQ, or its producer id on Kafka." }),
   names: z
     .array(z.string())
-    .meta({ description: "the producer groups on its connection to RocketMQ, or Kafka's transactional id" }),
+    .meta({
+      description:
+        "On RocketMQ, the producer groups that use the producer's connection. On Kafka, the producer's transactional id.",
+    }),
   host: z.string().nullable(),
   idc: idcSchema,
   version: z.string().nullable(),
@@ -47,20 +60,28 @@ const transactionSchema = z.object({
   queue: countSchema,
   producerId: z.string(),
   transactionalId: z.string().nullable(),
-  firstOffset: z.string().meta({ description: 'consumers of committed messages wait at this offset' }),
+  firstOffset: z
+    .string()
+    .meta({
+      description:
+        'The first offset of the open transaction. Consumers that read only committed messages wait at this offset.',
+    }),
   lastWriteWallMs: z.number().nullable(),
 });
 
 const topicDetailsSchema = z.object({
   producers: z.array(producerSchema).nullable().meta({
     description:
-      'those without the SDK, the latest first; null if they cannot be known, or the caller may not see them',
+      "The topic's producers that do not use the SDK, the most recent first. The list is null if the producers cannot be determined, or if the caller may not see them.",
   }),
   settings: z.array(
     z.object({ group: groupSchema, name: z.string(), value: z.string(), isInherited: z.boolean() }),
   ),
   partitions: z.array(partitionSchema),
-  openTransactions: z.array(transactionSchema).nullable().meta({ description: 'null if they are not known' }),
+  openTransactions: z
+    .array(transactionSchema)
+    .nullable()
+    .meta({ description: 'The open transactions on the topic, or null if they are not known.' }),
   ...remarksShape,
 });
 
@@ -72,15 +93,18 @@ export const consumerDetailsSchema = z.object({
       start: z
         .string()
         .nullable()
-        .meta({ description: 'the offset or entry id of the oldest stored message' }),
+        .meta({ description: "The offset or entry id of the queue's oldest stored message." }),
       position: z.string().nullable().meta({
         description:
-          'the committed offset, or on Streams the last id that was delivered; null if there is none',
+          "The consumer group's committed offset, or on Redis Streams the id of the last delivered entry. It is null if the group has no position in the queue.",
       }),
       end: z
         .string()
         .nullable()
-        .meta({ description: 'the next offset, or on Streams the last id that was written' }),
+        .meta({
+          description:
+            'The offset that the next message will get, or on Redis Streams the id of the last written entry.',
+        }),
     }),
   ),
   members: z.array(
@@ -91,8 +115,11 @@ export const consumerDetailsSchema = z.object({
       topics: z
         .array(z.string())
         .nullable()
-        .meta({ description: 'all that it subscribes to; null if that is not known' }),
-      filter: z.string().nullable().meta({ description: 'its tags or its SQL expression for this topic' }),
+        .meta({ description: 'All topics to which the member subscribes, or null if they are not known.' }),
+      filter: z
+        .string()
+        .nullable()
+        .meta({ description: 'The tags or the SQL expression by which the member filters this topic.' }),
     }),
   ),
   ...remarksShape,
@@ -100,7 +127,10 @@ export const consumerDetailsSchema = z.object({
 
 const valuesSchema = z
   .array(z.string().nullable())
-  .meta({ description: 'in the order of `brokers`; null where a broker has given none' });
+  .meta({
+    description:
+      'One value for each broker, in the order of `brokers`. A value is null if that broker did not report it.',
+  });
 
 const brokerDetailsSchema = z.object({
   brokers: z.array(z.object({ address: z.string(), role: z.enum(['master', 'slave']) })),
@@ -110,7 +140,8 @@ const brokerDetailsSchema = z.object({
       name: z.string(),
       values: valuesSchema,
       difference: z.enum(['none', 'expected', 'unexpected']).meta({
-        description: '`expected`: each broker has its own value, such as its address',
+        description:
+          'Whether the setting differs between the brokers. `expected` marks a setting for which each broker has its own value, such as its address.',
       }),
     }),
   ),
@@ -126,7 +157,7 @@ export const detailEndpoints = {
     ...read('read'),
     path: '/v1/topics/:topic/details',
     summary:
-      "Ask the brokers for a topic's stock producers, and Kafka for its settings, replicas and open transactions",
+      "Ask the brokers for a topic's producers that do not use the SDK, and on Kafka also for the topic's settings, replicas and open transactions",
     parameters: z.strictObject({ topic: rocketmqTopicSchema }),
     query: clusterQuerySchema,
     answer: topicDetailsSchema,

@@ -188,7 +188,7 @@ export const drillEndpoints = {
     ...read('read'),
     ...bare,
     path: '/v1/drills',
-    summary: 'Evacuations and returns, newest first',
+    summary: 'List the evacuations of IDCs and the returns into them, newest first',
     answer: drillListAnswerSchema,
   },
   drillGet: {
@@ -196,7 +196,7 @@ export const drillEndpoints = {
     parameters: z.strictObject({ id: nameSchema }),
     query: none,
     path: '/v1/drills/:id',
-    summary: 'One evacuation or return, with the state of each of its groups',
+    summary: 'Get an evacuation or a return, with the state of each of its groups',
     answer: drillDetailSchema,
   },
   drillBegin: {
@@ -205,7 +205,7 @@ export const drillEndpoints = {
     ...ofCluster,
     path: '/v1/drills',
     summary:
-      'Evacuate an IDC, or return into it, group by group; with "plan": true only return the plan (answered 200)',
+      'Move the masters out of an IDC, or back into it, group by group. With "plan": true, only return the plan, with status 200',
     body: drillRequestSchema,
     answer: drillAnswerSchema,
     successStatus: 202,
@@ -216,7 +216,7 @@ export const drillEndpoints = {
     ...ofCluster,
     changes: false,
     path: '/v1/drill-plans',
-    summary: 'What an evacuation or a return would do',
+    summary: 'Show what an evacuation of an IDC, or a return into it, would do',
     body: drillRequestSchema.pick({ kind: true, idc: true, groups: true }),
     answer: drillPlanSchema,
   },
@@ -224,7 +224,8 @@ export const drillEndpoints = {
     ...write('operate'),
     ...bare,
     path: '/v1/drills/abort',
-    summary: 'Abort a drill; moves without a promotion yet are rolled back, and finished moves stay',
+    summary:
+      'Abort a drill. Moves that have not promoted a new master yet are rolled back, and finished moves are not undone',
     body: drillAbortRequestSchema,
     answer: committedSchema,
   },
@@ -232,7 +233,7 @@ export const drillEndpoints = {
     ...read('read'),
     ...bare,
     path: '/v1/return-rules',
-    summary: 'The preferred IDCs of masters, and whether masters return there automatically',
+    summary: 'List the preferred IDCs of masters, and whether masters return there automatically',
     answer: returnRuleListAnswerSchema,
   },
   returnRuleSet: {

@@ -160,21 +160,22 @@ const tierEndpoints = {
     ...read('read'),
     ...bare,
     path: '/v1/status',
-    summary: 'This node, all nodes, groups, alerts and pauses of automation',
+    summary:
+      'Get the status of this node and of the tier: its nodes, groups, alerts and pauses of automation',
     answer: statusAnswerSchema,
   },
   nodes: {
     ...read('discover'),
     ...bare,
     path: '/v1/nodes',
-    summary: 'All nodes of the tier',
+    summary: 'List the nodes of the tier',
     answer: nodeListAnswerSchema,
   },
   events: {
     ...read('read'),
     ...bare,
     path: '/v1/events',
-    summary: 'Changes of routes, phases and leadership as server-sent events',
+    summary: 'Stream the changes of routes, phases and leadership as server-sent events',
     answer: tierEventSchema,
     answerKind: 'events',
   },
@@ -182,14 +183,14 @@ const tierEndpoints = {
     ...read('read'),
     ...bare,
     path: '/v1/alerts',
-    summary: 'The active alerts, the most severe first',
+    summary: 'List the active alerts, the most severe first',
     answer: alertListAnswerSchema,
   },
   alertEvents: {
     ...read('read'),
     ...bare,
     path: '/v1/alerts/events',
-    summary: 'Each alert that is raised or cleared, as server-sent events',
+    summary: 'Stream a server-sent event for each alert that is raised or cleared',
     answer: alertEventSchema,
     answerKind: 'events',
   },
@@ -197,7 +198,7 @@ const tierEndpoints = {
     ...read('read'),
     ...bare,
     path: '/v1/automatic-stops',
-    summary: 'The current pauses of automation',
+    summary: 'List the current pauses of automation',
     answer: stopListAnswerSchema,
   },
   stopAdd: {
@@ -222,7 +223,8 @@ const tierEndpoints = {
     parameters: none,
     query: changesQuerySchema,
     path: '/v1/changes',
-    summary: 'What operators changed, newest first: pauses of automation, settings of groups, tokens',
+    summary:
+      'List the changes that operators made to pauses of automation, settings of groups and tokens, newest first',
     answer: changeListAnswerSchema,
   },
   historyList: {
@@ -230,7 +232,7 @@ const tierEndpoints = {
     parameters: none,
     query: historyQuerySchema,
     path: '/v1/history',
-    summary: 'Moves of masters, newest first, with evidence and steps',
+    summary: 'List the failovers and planned moves of masters, newest first, with evidence and steps',
     answer: historyListAnswerSchema,
   },
   historyGet: {
@@ -238,7 +240,7 @@ const tierEndpoints = {
     parameters: z.strictObject({ id: nameSchema }),
     query: none,
     path: '/v1/history/:id',
-    summary: 'One record of the history',
+    summary: 'Get one record from the history of failovers and planned moves',
     answer: historyRecordSchema,
   },
   tailGet: {
@@ -246,7 +248,8 @@ const tierEndpoints = {
     parameters: groupParameters,
     query: tailQuerySchema,
     path: '/v1/groups/:group/tail',
-    summary: 'The saved unreplicated writes of an old master, if this node has their file',
+    summary:
+      'Get the unreplicated writes that were saved from an old master, if this node holds the file with them',
     answer: tailAnswerSchema,
   },
   keyValueList: {
@@ -254,7 +257,7 @@ const tierEndpoints = {
     parameters: none,
     query: keyValueQuerySchema,
     path: '/v1/key-values',
-    summary: 'Key-value configuration, sorted by key',
+    summary: 'List the entries of the replicated key-value store, sorted by key',
     answer: keyValueListAnswerSchema,
   },
   keyValueGet: {
@@ -262,14 +265,14 @@ const tierEndpoints = {
     parameters: z.strictObject({ key: nameSchema }),
     query: none,
     path: '/v1/key-values/:key',
-    summary: 'One value',
+    summary: 'Get an entry of the key-value store',
     answer: keyValueAnswerSchema,
   },
   keyValueSet: {
     ...write('operate'),
     ...bare,
     path: '/v1/key-values',
-    summary: 'Set a value',
+    summary: 'Set an entry of the key-value store',
     body: keyValueSchema,
     answer: committedSchema,
   },
@@ -278,7 +281,7 @@ const tierEndpoints = {
     parameters: z.strictObject({ key: nameSchema }),
     query: none,
     path: '/v1/key-values/:key',
-    summary: 'Remove a value',
+    summary: 'Remove an entry from the key-value store',
     answer: committedSchema,
   },
 } as const satisfies Record<string, EndpointEntry>;
@@ -289,7 +292,7 @@ const groupEndpoints = {
     parameters: none,
     query: clusterPageQuerySchema,
     path: '/v1/groups',
-    summary: 'Broker groups of a cluster, or of all clusters',
+    summary: 'List the broker groups of one cluster, or of all clusters',
     answer: groupListAnswerSchema,
   },
   groupAdd: {
@@ -297,7 +300,7 @@ const groupEndpoints = {
     ...ofCluster,
     path: '/v1/groups',
     summary:
-      'Declare a broker group; with "plan": true only return its changes and the failures it survives (answered 200)',
+      'Declare a broker group. With "plan": true, only return what would change and which failures the group would survive, with status 200',
     body: groupDeclarationSchema,
     answer: groupAddAnswerSchema,
     successStatus: 201,
@@ -306,7 +309,7 @@ const groupEndpoints = {
     ...read('read'),
     ...ofGroup,
     path: '/v1/groups/:group',
-    summary: 'A broker group, with the probe results of every node',
+    summary: 'Get a broker group, with the probe results of every node',
     answer: groupDetailSchema,
   },
   groupChange: {
@@ -315,7 +318,7 @@ const groupEndpoints = {
     method: 'PATCH',
     path: '/v1/groups/:group',
     summary:
-      'Change the write policy, behaviour with too few slaves, detection time, cool-down, owner or labels',
+      "Change a broker group's write policy, behaviour with too few slaves, detection time, cool-down, owner or labels",
     body: groupChangeSchema,
     answer: committedSchema,
   },
@@ -323,7 +326,8 @@ const groupEndpoints = {
     ...remove('operate'),
     ...ofGroup,
     path: '/v1/groups/:group',
-    summary: 'Stop managing a broker group and restore its servers; refused while topics use it',
+    summary:
+      'Stop managing a broker group, and restore the original settings of its servers. The request is refused while topics use the group',
     answer: committedSchema,
   },
   groupTake: {
@@ -331,7 +335,7 @@ const groupEndpoints = {
     planPermission: 'plan',
     ...ofGroup,
     path: '/v1/groups/:group/take',
-    summary: 'Take over a group that was only watched; with "plan": true only say what that would change',
+    summary: 'Start managing a watch-only broker group. With "plan": true, only show what would change',
     body: takeRequestSchema,
     answer: groupAddAnswerSchema,
   },
@@ -341,7 +345,7 @@ const groupEndpoints = {
     ...ofGroup,
     path: '/v1/groups/:group/align',
     summary:
-      'Give all Redis servers of a group the same settings; with "plan": true only say what would change',
+      'Give all Redis servers of a group the same settings. With "plan": true, only show what would change',
     body: alignRequestSchema,
     answer: alignAnswerSchema,
   },
@@ -349,7 +353,7 @@ const groupEndpoints = {
     ...write('operate'),
     ...ofGroup,
     path: '/v1/groups/:group/acknowledge',
-    summary: 'Acknowledge an automatic failover, which ends its cool-down',
+    summary: "Acknowledge an automatic failover, which ends the group's cool-down",
     body: acknowledgeRequestSchema,
     answer: committedSchema,
   },
@@ -357,7 +361,8 @@ const groupEndpoints = {
     ...write('operate'),
     ...ofGroup,
     path: '/v1/groups/:group/failover',
-    summary: 'Force a failover; it needs proof that no acknowledged write is lost, unless "unsafe": true',
+    summary:
+      'Force a failover of a broker group. Unless "unsafe" is true, it requires proof that no acknowledged write is lost',
     body: failoverRequestSchema,
     answer: moveStartedSchema,
     successStatus: 202,
@@ -368,7 +373,7 @@ const groupEndpoints = {
     ...ofGroup,
     path: '/v1/groups/:group/switchover',
     summary:
-      'Move the master as planned, without loss; with "plan": true only say what would happen (answered 200)',
+      'Start a planned move of a group\'s master, which loses no write. With "plan": true, only return the plan, with status 200',
     body: switchoverRequestSchema,
     answer: switchoverAnswerSchema,
     successStatus: 202,
@@ -378,7 +383,7 @@ const groupEndpoints = {
     parameters: groupParameters,
     query: clusterQuerySchema.extend({ to: nameSchema.optional() }),
     path: '/v1/groups/:group/move-plan',
-    summary: 'What a planned move of the master would do',
+    summary: "Show what a planned move of a group's master would do",
     answer: movePlanSchema,
   },
   heartbeat: {
@@ -386,7 +391,7 @@ const groupEndpoints = {
     ...ofCluster,
     path: '/v1/brokers/heartbeat',
     summary:
-      'Heartbeat of a self-registering broker; the answer gives its role, and is held until that changes',
+      "Send the heartbeat of a self-registering broker. The answer gives the broker's role, and is held back until the role changes",
     body: heartbeatRequestSchema,
     answer: heartbeatAnswerSchema,
   },
@@ -398,7 +403,7 @@ const topicEndpoints = {
     parameters: none,
     query: clusterPageQuerySchema,
     path: '/v1/topics',
-    summary: 'Topics of a cluster, or of all clusters',
+    summary: 'List the topics of one cluster, or of all clusters',
     answer: topicListAnswerSchema,
   },
   topicAdd: {
@@ -414,14 +419,14 @@ const topicEndpoints = {
     ...read('read'),
     ...ofTopic,
     path: '/v1/topics/:topic',
-    summary: 'One topic',
+    summary: 'Get a topic',
     answer: topicAnswerSchema,
   },
   topicRemove: {
     ...remove('own'),
     ...ofTopic,
     path: '/v1/topics/:topic',
-    summary: 'Remove a topic; data on the brokers stays',
+    summary: 'Remove a topic. Its messages stay on the brokers',
     answer: committedSchema,
   },
   topicChange: {
@@ -429,7 +434,7 @@ const topicEndpoints = {
     ...ofTopic,
     method: 'PATCH',
     path: '/v1/topics/:topic',
-    summary: 'Change the retention, owner or labels of a topic; null brings a default back',
+    summary: 'Change the retention, owner or labels of a topic. A null value restores the default',
     body: topicChangeSchema,
     answer: committedSchema,
   },
@@ -438,7 +443,7 @@ const topicEndpoints = {
     parameters: topicParameters,
     query: routeQuerySchema,
     path: '/v1/routes/:topic',
-    summary: 'Where to write and read a topic, nearest brokers first',
+    summary: 'Get the route of a topic: the brokers to write to and read from, nearest first',
     answer: routeAnswerSchema,
   },
   allocation: {
@@ -446,7 +451,7 @@ const topicEndpoints = {
     parameters: topicParameters,
     query: allocationQuerySchema,
     path: '/v1/allocation/:topic',
-    summary: 'Which member reads which queues, by IDC',
+    summary: 'Show which member of a consumer group reads which queues of a topic, allocated by IDC',
     answer: allocationAnswerSchema,
   },
   allocate: {
@@ -457,7 +462,7 @@ const topicEndpoints = {
     changes: false,
     path: '/v1/allocation/:topic',
     summary:
-      'Allocate queues to the members in the body, moving as few as possible from the previous allocation',
+      "Allocate a topic's queues to the members in the request body, moving as few queues as possible from the previous allocation",
     body: allocationRequestSchema,
     answer: allocationAnswerSchema,
     successStatus: 200,

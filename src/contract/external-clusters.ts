@@ -20,13 +20,13 @@ const declarationSchema = z
     kind: kindSchema,
     brokerSet: brokerNameSchema.optional().meta({
       description:
-        'only for RocketMQ: the set that stores the topics whose queues name this external cluster',
+        'Only for RocketMQ. This broker set stores the topics whose queues are declared on the external cluster.',
     }),
     addresses: z
       .array(z.strictObject({ idc: nameSchema, address: addressSchema }))
       .min(1)
       .max(LIMITS.addressesPerExternalCluster)
-      .meta({ description: "Kafka's bootstrap brokers, or RocketMQ's gRPC proxies" }),
+      .meta({ description: "The addresses of Kafka's bootstrap brokers, or of RocketMQ's gRPC proxies." }),
   })
   .refine(({ kind, brokerSet }) => kind === 'rocketmq' || brokerSet === undefined, {
     error: 'no broker set for Kafka',
@@ -41,7 +41,10 @@ const answerSchema = z.object({
   topics: countSchema,
   problems: z
     .array(z.string())
-    .meta({ description: 'addresses that do not answer this node, and partitions that lack replicas' }),
+    .meta({
+      description:
+        "The cluster's problems: addresses that do not answer this node, and partitions that lack replicas.",
+    }),
 });
 
 export const externalClusterEndpoints = {
@@ -49,7 +52,7 @@ export const externalClusterEndpoints = {
     ...read('read'),
     ...ofCluster,
     path: '/v1/external-clusters',
-    summary: 'The external clusters, with what is wrong with each',
+    summary: 'List the external clusters, each with its problems',
     answer: z.object({ externalClusters: z.array(answerSchema) }),
   },
   externalClusterSet: {
@@ -63,7 +66,7 @@ export const externalClusterEndpoints = {
   externalClusterRemove: {
     ...remove('operate'),
     path: '/v1/external-clusters/:name',
-    summary: 'Forget an external cluster that carries no topic',
+    summary: 'Remove the declaration of an external cluster that no topic uses',
     parameters: z.strictObject({ name: nameSchema }),
     query: clusterQuerySchema,
     answer: committedSchema,

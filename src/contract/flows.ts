@@ -18,7 +18,11 @@ import {
 
 const ROWS = { usual: 200, most: 2_000 } as const;
 
-const rateSchema = z.number().min(0).nullable().meta({ description: 'null until two samples are known' });
+const rateSchema = z
+  .number()
+  .min(0)
+  .nullable()
+  .meta({ description: 'The rate in messages a second. It is null until two samples have been taken.' });
 const causeSchema = z.enum(CAUSES);
 const idcSchema = z.string().nullable();
 const readerSchema = z.object({ member: z.string(), idc: idcSchema });
@@ -27,18 +31,29 @@ const topicShape = {
   cluster: knownNameSchema,
   topic: knownNameSchema,
   kind: z.enum(BROKER_KINDS),
-  application: z.string().nullable().meta({ description: 'null if no application owns it' }),
+  application: z
+    .string()
+    .nullable()
+    .meta({ description: 'The name of the owning application, or null if there is none.' }),
   owner: z.string().nullable(),
   businessLine: z.string().nullable(),
-  sampledMsAgo: millisecondsSchema.meta({ description: 'the age of the oldest sample behind the figures' }),
+  sampledMsAgo: millisecondsSchema.meta({
+    description: 'The age of the oldest sample from which these figures were computed.',
+  }),
 };
 
 const figuresShape = {
-  backlog: countSchema.meta({ description: 'messages that the consumer group has not acknowledged' }),
+  backlog: countSchema.meta({
+    description: 'The number of messages that the consumer group has not acknowledged.',
+  }),
   oldestAgeMs: millisecondsSchema.nullable(),
   writtenPerSecond: rateSchema,
   consumedPerSecond: rateSchema,
-  timeToZeroMs: millisecondsSchema.nullable().meta({ description: 'null unless the backlog is shrinking' }),
+  timeToZeroMs: millisecondsSchema
+    .nullable()
+    .meta({
+      description: 'The estimated time until the backlog is empty, or null if the backlog is not shrinking.',
+    }),
   cause: causeSchema,
 };
 
@@ -49,25 +64,36 @@ const flowSchema = z.object({
   lacksGrant: z
     .boolean()
     .optional()
-    .meta({ description: "true if the consumer group's application has no grant to read the topic" }),
-  causeText: z.string().meta({ description: 'the cause in words, with the queues and members concerned' }),
+    .meta({ description: "True if the consumer group's application has no grant to read the topic." }),
+  causeText: z
+    .string()
+    .meta({ description: 'The cause of the backlog in words, with the queues and members concerned.' }),
   deadLetters: countSchema,
 });
 
 const flowDetailSchema = flowSchema.extend({
   queues: z.array(
     z.object({
-      group: knownNameSchema.meta({ description: 'the broker group or broker set' }),
+      group: knownNameSchema.meta({ description: 'The broker group or broker set that holds the queue.' }),
       queue: countSchema,
-      idc: idcSchema.meta({ description: "the master's IDC" }),
-      readers: z.array(readerSchema).nullable().meta({ description: 'null if they are not known' }),
+      idc: idcSchema.meta({ description: 'The IDC of the master that holds the queue.' }),
+      readers: z
+        .array(readerSchema)
+        .nullable()
+        .meta({ description: 'The members that read the queue, or null if they are not known.' }),
       ...figuresShape,
     }),
   ),
   idcs: z
     .array(z.object({ idc: idcSchema, queues: countSchema, ...figuresShape }))
-    .meta({ description: "the sums of the queues, by their master's IDC" }),
-  members: z.array(readerSchema).nullable().meta({ description: 'null if they are not known' }),
+    .meta({
+      description:
+        'The figures of the queues, combined for each IDC. A queue counts for the IDC of its master.',
+    }),
+  members: z
+    .array(readerSchema)
+    .nullable()
+    .meta({ description: 'The members of the consumer group, or null if they are not known.' }),
   history: z
     .array(
       z.object({
@@ -79,15 +105,24 @@ const flowDetailSchema = flowSchema.extend({
         cause: causeSchema,
       }),
     )
-    .meta({ description: 'the last hour as this node saw it, oldest first' }),
-  details: consumerDetailsSchema.optional().meta({ description: 'only with `details=true`' }),
+    .meta({
+      description: 'The backlog and the rates over the last hour, as this node recorded them, oldest first.',
+    }),
+  details: consumerDetailsSchema
+    .optional()
+    .meta({
+      description:
+        "The consumer group's offsets and members, as the brokers report them. They are present only with `details=true`.",
+    }),
 });
 
 const topicRateSchema = z.object({
   ...topicShape,
   writtenPerSecond: rateSchema,
   meanBytes: z.number().nullable(),
-  overdueMs: millisecondsSchema.nullable().meta({ description: 'how late the latest delayed message is' }),
+  overdueMs: millisecondsSchema
+    .nullable()
+    .meta({ description: "The time by which the topic's most overdue delayed message is late." }),
   consumerGroups: z.array(knownNameSchema),
   queues: z.array(
     z.object({
@@ -95,21 +130,37 @@ const topicRateSchema = z.object({
       queue: countSchema,
       idc: idcSchema,
       writtenPerSecond: rateSchema,
-      share: z.number().min(0).max(1).nullable().meta({ description: 'null while nothing is written' }),
+      share: z
+        .number()
+        .min(0)
+        .max(1)
+        .nullable()
+        .meta({
+          description:
+            "The queue's share of the writes to the topic, or null while nothing is written to the topic.",
+        }),
     }),
   ),
   hotKey: z
     .object({ group: knownNameSchema, queue: countSchema, key: z.string() })
     .nullable()
-    .meta({ description: 'the key of most new messages in the busiest queue, where it can be seen' }),
+    .meta({
+      description:
+        'The key that most new messages in the busiest queue have, or null if no such key can be seen.',
+    }),
   history: z
     .array(z.object({ agoMs: millisecondsSchema, writtenPerSecond: rateSchema }))
     .optional()
-    .meta({ description: 'only with `topic`: the last hour as this node saw it, oldest first' }),
+    .meta({
+      description:
+        'The rate of writes over the last hour, as this node recorded it, oldest first. It is present only if the query names a `topic`.',
+    }),
 });
 
 const filterSchema = z.strictObject({
-  cluster: nameSchema.optional().meta({ description: 'all clusters if omitted' }),
+  cluster: nameSchema
+    .optional()
+    .meta({ description: 'Limits the answer to this cluster. By default, the answer covers all clusters.' }),
   businessLine: noteSchema.optional(),
   owner: noteSchema.optional(),
   application: noteSchema.optional(),
@@ -118,10 +169,12 @@ const filterSchema = z.strictObject({
 });
 
 const listShape = {
-  leftOff: countSchema.meta({ description: 'the rows that match, but are beyond `limit`' }),
+  leftOff: countSchema.meta({
+    description: 'The number of matching rows that were left out because of `limit`.',
+  }),
   problems: z
     .array(z.object({ cluster: knownNameSchema, group: knownNameSchema, message: z.string() }))
-    .meta({ description: 'the masters that cannot be sampled now' }),
+    .meta({ description: 'The masters that cannot be sampled at present, each with the reason.' }),
 };
 
 export type FlowAnswer = z.infer<typeof flowSchema>;
@@ -133,7 +186,7 @@ export const flowEndpoints = {
     ...read('read'),
     path: '/v1/flows',
     summary:
-      'The backlog of each consumer group in each topic, with its speeds and its cause, the worst first',
+      'List the backlog of each consumer group in each topic, with its rates and its cause, the worst first',
     parameters: none,
     query: filterSchema.extend({ consumerGroup: brokerNameSchema.optional() }),
     answer: z.object({ flows: z.array(flowSchema), ...listShape }),
@@ -141,7 +194,7 @@ export const flowEndpoints = {
   flowGet: {
     ...read('read'),
     path: '/v1/flow',
-    summary: 'The backlog of one consumer group in one topic: by queue, by IDC, and over the last hour',
+    summary: 'Get the backlog of one consumer group in one topic: by queue, by IDC, and over the last hour',
     parameters: none,
     query: clusterQuerySchema.extend({
       topic: rocketmqTopicSchema,
@@ -149,14 +202,17 @@ export const flowEndpoints = {
       details: z
         .enum(['true', 'false'])
         .optional()
-        .meta({ description: 'also ask the brokers for the offsets and the members' }),
+        .meta({
+          description:
+            "If true, the node also asks the brokers for the consumer group's offsets and members.",
+        }),
     }),
     answer: flowDetailSchema,
   },
   topicRateList: {
     ...read('read'),
     path: '/v1/topic-rates',
-    summary: "The rate of writes to each topic and each queue's share of it, the busiest topic first",
+    summary: "List the write rate of each topic and each queue's share of that rate, the busiest topic first",
     parameters: none,
     query: filterSchema,
     answer: z.object({ topics: z.array(topicRateSchema), ...listShape }),

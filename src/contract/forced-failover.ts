@@ -50,7 +50,8 @@ export const forcedFailoverEndpoints = {
     ...read('plan'),
     method: 'POST',
     path: '/v1/groups/:group/failover-plan',
-    summary: 'What each server holds, and what a forced failover would choose and cost; changes nothing',
+    summary:
+      'Show which data each server of a group holds, which server a forced failover would promote, and what would be lost',
     parameters: z.strictObject({ group: nameSchema }),
     query: clusterQuerySchema,
     body: z.strictObject({ to: nameSchema.optional(), unsafe: z.boolean().default(false) }),
@@ -59,7 +60,8 @@ export const forcedFailoverEndpoints = {
   replicaRelease: {
     ...write('operate'),
     path: '/v1/groups/:group/replicas/:replica/release',
-    summary: 'Let a server that a failover left detached follow the master again, which overwrites its data',
+    summary:
+      "Make a server that a failover left detached replicate from the master again, which overwrites the server's data",
     parameters: z.strictObject({ group: nameSchema, replica: nameSchema }),
     query: clusterQuerySchema,
     body: null,

@@ -27,7 +27,9 @@ const requestAnswerSchema = z.object({
   consents: z.array(consentSchema).readonly(),
   changes: z
     .array(changeSchema)
-    .meta({ description: 'the plan of an open request, or what the last approval has done' }),
+    .meta({
+      description: 'The planned changes of an open request, or the changes that its last approval has made.',
+    }),
   decision: z.object({ by: z.string(), reason: z.string(), wallMs: wallMsSchema }).nullable(),
 });
 export type RequestAnswer = z.infer<typeof requestAnswerSchema>;
@@ -39,14 +41,14 @@ export const grantEndpoints = {
     planPermission: 'plan',
     path: '/v1/grant-policy',
     summary:
-      'Enforce the grants of topics, or stop that; without `force`, nothing changes if a use would end',
+      'Turn the enforcement of topic grants on or off. Without `force`, nothing changes if an application would lose access to a topic that it uses',
     body: z.strictObject({
       isEnforced: z.boolean(),
       plan: z.boolean().default(false),
       force: z.boolean().default(false),
     }),
     answer: z.object({
-      isEnforced: z.boolean().meta({ description: 'what holds now' }),
+      isEnforced: z.boolean().meta({ description: 'Whether grants are enforced after this request.' }),
       uses: z
         .array(
           z.object({
@@ -57,15 +59,20 @@ export const grantEndpoints = {
             by: z.string(),
           }),
         )
-        .meta({ description: 'the uses without a grant, from declarations and running clients' }),
-      grants: z.array(topicGrantsSchema).meta({ description: 'the grants that would allow them' }),
+        .meta({
+          description:
+            'The uses of topics that no grant allows, as found in declarations and among running clients.',
+        }),
+      grants: z
+        .array(topicGrantsSchema)
+        .meta({ description: 'The grants that would allow everything in `uses`.' }),
     }),
   },
   requestList: {
     ...read('read'),
     ...bare,
     path: '/v1/requests',
-    summary: 'The latest request of each application with its plan, the newest first',
+    summary: "List each application's latest request for approval with its plan, newest first",
     answer: z.object({ requests: z.array(requestAnswerSchema) }),
   },
   requestDecide: {
@@ -73,12 +80,13 @@ export const grantEndpoints = {
     parameters: z.strictObject({ id: nameSchema }),
     query: none,
     path: '/v1/requests/:id/decision',
-    summary: 'Approve or decline a request; the last approval applies its plan, unless that has changed',
+    summary:
+      "Approve or decline a request. The last required approval applies the request's plan, unless the plan has changed",
     body: z.strictObject({ decision: z.enum(['approve', 'decline']), reason: noteSchema.min(1) }),
     answer: requestAnswerSchema.extend({
       grants: z.array(topicGrantsSchema).meta({
         description:
-          "what the approver's file has to say from now on; empty once the tier keeps approved grants beside the file",
+          "The grants that the approver's application file must list from now on. The list is empty once the tier stores approved grants separately from that file.",
       }),
     }),
   },

@@ -73,7 +73,8 @@ export const groupAccessEndpoints = {
     ...write('operate'),
     ...ofGroup,
     path: '/v1/groups/:group/lift-fence',
-    summary: 'At a node without a majority: let the master take writes without its slaves',
+    summary:
+      "Let a group's master accept writes without its slaves. This request is for a node that cannot reach a majority",
     /** Without `unsafe`, the time fence is only read. */
     body: z.strictObject({ unsafe: z.boolean().default(false) }),
     answer: z.object({
@@ -92,7 +93,7 @@ export const groupAccessEndpoints = {
     ...ofGroup,
     planPermission: 'plan',
     path: '/v1/groups/:group/release/sentinels',
-    summary: 'Make the Sentinels that a group came from monitor it again, once it is released',
+    summary: 'Make the former Sentinels of a released group monitor it again',
     /** A plan checks the Sentinels, and may be asked for before the release. */
     body: z.strictObject({ plan: z.boolean().default(false) }),
     answer: z.object({

@@ -50,7 +50,7 @@ export const memberEndpoints = {
     ...read('read'),
     ...bare,
     path: '/v1/members',
-    summary: 'The nodes of the tier, with all their addresses',
+    summary: 'List the nodes of the tier, with all their addresses',
     answer: z.object({ appliedIndex: countSchema, members: z.array(memberSchema) }),
   },
   memberAdd: {
@@ -58,7 +58,7 @@ export const memberEndpoints = {
     planPermission: 'plan',
     ...bare,
     path: '/v1/members',
-    summary: 'Add a node, which votes once it has caught up',
+    summary: 'Add a node to the tier. The node votes once it has caught up with the log',
     body: z.strictObject({
       name: nameSchema,
       site: nameSchema,
@@ -74,13 +74,14 @@ export const memberEndpoints = {
   memberRemove: {
     ...ofMember,
     path: '/v1/members/:name/remove',
-    summary: 'Remove a node for good',
+    summary: 'Remove a node from the tier permanently',
     body: z.strictObject(termsShape),
   },
   memberReplace: {
     ...ofMember,
     path: '/v1/members/:name/replace',
-    summary: 'Give the name of a node to a new machine with an empty data directory',
+    summary:
+      "Replace a node with a new machine, which takes the node's name and starts with an empty data directory",
     body: z.strictObject({ ...addressesShape, ...termsShape }),
   },
   memberUpdate: {

@@ -23,19 +23,23 @@ import {
 } from './scalars.ts';
 
 const unlessUnknown = <Value extends z.ZodType>(value: Value, description: string) =>
-  value.nullable().meta({ description: `${description}; null if that is not known` });
+  value.nullable().meta({ description: `${description} The value is null if it is not known.` });
 
 const deliverySchema = z.object({
   consumerGroup: knownNameSchema,
   state: z
     .enum(DELIVERY_STATES)
-    .meta({ description: '`held`: a member has fetched it. `skipped`: it was never meant for this group' }),
-  member: unlessUnknown(z.string(), 'who holds it, or who tried last'),
-  failures: unlessUnknown(countSchema, 'the failed attempts'),
-  reason: unlessUnknown(z.string(), 'why the last attempt failed, for a caller who may read that'),
+    .meta({
+      description:
+        'The state of the message in this consumer group. `held` means that a member has fetched the message. `skipped` means that the message was never meant for this group.',
+    }),
+  member: unlessUnknown(z.string(), 'The member that holds the message, or that made the last attempt.'),
+  failures: unlessUnknown(countSchema, 'The number of failed attempts.'),
+  reason: unlessUnknown(z.string(), 'The reason why the last attempt failed, if the caller may read it.'),
   note: z.string().nullable(),
   consumedWallMs: wallMsSchema.optional().meta({
-    description: "when the last attempt began, by the consumer's clock; only from a trace of RocketMQ",
+    description:
+      "The time at which the last attempt began, by the consumer's clock. It is known only from a RocketMQ message trace.",
   }),
 });
 
@@ -51,36 +55,48 @@ const lifeSchema = z.object({
   cluster: knownNameSchema,
   topic: knownNameSchema,
   id: z.string(),
-  group: knownNameSchema.meta({ description: 'the broker group or broker set' }),
+  group: knownNameSchema.meta({ description: 'The broker group or broker set that stored the message.' }),
   queue: countSchema,
-  position: z.string().nullable().meta({ description: 'its entry id or offset; null if it is in no queue' }),
-  sentWallMs: unlessUnknown(wallMsSchema, "by the producer's clock"),
-  storedWallMs: unlessUnknown(wallMsSchema, "by the broker's clock"),
-  application: unlessUnknown(z.string(), "the producer's application, or on RocketMQ its group"),
-  host: unlessUnknown(z.string(), "the producer's host"),
-  broker: unlessUnknown(z.string(), 'the server that stored it'),
-  epoch: unlessUnknown(countSchema, 'the epoch of that master'),
+  position: z
+    .string()
+    .nullable()
+    .meta({ description: 'The entry id or offset of the message, or null if the message is in no queue.' }),
+  sentWallMs: unlessUnknown(wallMsSchema, "The time at which the message was sent, by the producer's clock."),
+  storedWallMs: unlessUnknown(
+    wallMsSchema,
+    "The time at which the message was stored, by the broker's clock.",
+  ),
+  application: unlessUnknown(z.string(), "The producer's application, or on RocketMQ its producer group."),
+  host: unlessUnknown(z.string(), "The producer's host."),
+  broker: unlessUnknown(z.string(), 'The server that stored the message.'),
+  epoch: unlessUnknown(countSchema, 'The epoch of the master that stored the message.'),
   fate: z.enum(MESSAGE_FATES).meta({
     description:
-      '`survived`: a later master has it. `cutOff`: only an old master had it. `removed`: only its dead letter is left',
+      'What became of the message. `survived` means that a later master has it, `cutOff` that only an old master had it, and `removed` that only its dead letter is left.',
   }),
   fateText: z.string(),
   transaction: z.enum(TRANSACTION_STATES).optional().meta({
     description:
-      'only for a transaction of RocketMQ that is not committed; `fate` is then `delayed` or `removed`',
+      "The state of the message's RocketMQ transaction. It is present only if the transaction is not committed, and `fate` is then `delayed` or `removed`.",
   }),
   delay: z
     .object({
       dueWallMs: wallMsSchema,
       position: z
         .string()
-        .meta({ description: 'its place among the delayed messages, by which it is cancelled' }),
+        .meta({
+          description:
+            'The position of the message among the delayed messages. A request to cancel the message needs this position.',
+        }),
     })
     .optional()
-    .meta({ description: 'only for a delayed message on Streams that has not joined its queue' }),
+    .meta({
+      description:
+        'Present only for a delayed message on Redis Streams that has not been moved to its queue yet.',
+    }),
   deliveries: z.array(deliverySchema),
   content: contentSchema.nullable().meta({
-    description: `cut to ${SEARCH_LIMITS.shownBytes} bytes; null unless the caller is an operator or may read the topic`,
+    description: `The content of the message, truncated to ${SEARCH_LIMITS.shownBytes} bytes. It is null unless the caller is an operator or may read the topic.`,
   }),
 }) satisfies z.ZodType<MessageLife>;
 
@@ -99,7 +115,8 @@ export const messageEndpoints = {
     ...write('use'),
     ...ofTopic,
     path: '/v1/topics/:topic/test-messages',
-    summary: 'Send a few messages to one queue, in order; applications use the SDK or a gateway',
+    summary:
+      'Send a few test messages to one queue of a topic, in order. Applications send through the SDK or a gateway instead',
     body: z.strictObject({
       bodies: z.array(z.string().min(1)).min(1).max(SEARCH_LIMITS.sentPerRequest),
       key: textSchema.regex(/^\P{Cc}+$/u, { error: 'a key without control characters' }).optional(),
@@ -107,7 +124,8 @@ export const messageEndpoints = {
     }),
     answer: z.object({
       ids: z.array(z.string()).meta({
-        description: "of the acknowledged messages; under a topic's limit, only the first bodies are sent",
+        description:
+          "The ids of the acknowledged messages. If the topic's rate limit does not allow all `bodies`, only the first ones are sent.",
       }),
       group: knownNameSchema,
       queue: countSchema,
@@ -118,10 +136,15 @@ export const messageEndpoints = {
     ...ofTopic,
     method: 'POST',
     path: '/v1/topics/:topic/tail',
-    summary: "A topic's newest messages, or those after `after`; no consumer group's position moves",
+    summary:
+      "Read a topic's newest messages, or those that follow the positions in `after`. No consumer group's position moves",
     body: z.strictObject({
       last: z.int().min(0).max(SEARCH_LIMITS.messagesPerAnswer).default(10),
-      after: positionsSchema.optional().meta({ description: 'the `next` of the last answer' }),
+      after: positionsSchema
+        .optional()
+        .meta({
+          description: 'The positions after which to read. Pass the `next` field of the previous answer.',
+        }),
     }),
     answer: z.object({
       messages: z.array(
@@ -135,32 +158,39 @@ export const messageEndpoints = {
       next: positionsSchema,
       problems: z
         .array(errorAnswerSchema.shape.error)
-        .meta({ description: 'why some brokers were not read' }),
+        .meta({ description: 'The reasons why some brokers could not be read.' }),
     }),
   },
   messageSearch: {
     ...read('search'),
     method: 'POST',
     path: '/v1/message-searches',
-    summary: 'One step of a search for messages; repeat the request with `cursor` until `next` is null',
+    summary:
+      "Run one step of a search for messages. Repeat the request with the answer's `next` as `cursor`, until `next` is null",
     parameters: none,
     query: z.strictObject({ cluster: nameSchema.optional() }),
     body: z.strictObject({
       text: textSchema
         .optional()
-        .meta({ description: 'an id, a key or a trace id; without it, all messages of the range' }),
+        .meta({
+          description:
+            'The message id, key or trace id to search for. If it is omitted, all messages in the time range match.',
+        }),
       inBodies: z.boolean().optional().meta({
-        description: 'also find `text` anywhere in a body, in the topics whose messages the caller may read',
+        description:
+          "If true, `text` also matches anywhere in a message's body, in the topics whose messages the caller may read.",
       }),
       delayed: z.boolean().optional().meta({
         description:
-          'only the delayed messages that wait on Streams; the range is that of their due times, by default all',
+          'If true, only the delayed messages that still wait on Redis Streams are searched. The time range then applies to their due times, and is unlimited by default.',
       }),
       topic: rocketmqTopicSchema.optional(),
       fromWallMs: wallMsSchema
         .max(8.64e15)
         .optional()
-        .meta({ description: 'default: an hour before the end of the range' }),
+        .meta({
+          description: 'The start of the time range. The default is one hour before the end of the range.',
+        }),
       untilWallMs: wallMsSchema.max(8.64e15).optional(),
       limit: z.int().min(1).max(SEARCH_LIMITS.messagesPerAnswer).default(20),
       cursor: z.string().max(2_048).optional(),
@@ -168,11 +198,13 @@ export const messageEndpoints = {
     answer: z.object({
       messages: z.array(lifeSchema),
       next: z.string().nullable(),
-      progress: z.number().meta({ description: 'an estimate, from 0 to 1' }),
-      notes: z.array(z.string()).meta({ description: 'what the search cannot know' }),
+      progress: z
+        .number()
+        .meta({ description: 'An estimate of how much of the search is done, from 0 to 1.' }),
+      notes: z.array(z.string()).meta({ description: 'Notes on what this search cannot find out.' }),
       problems: z
         .array(errorAnswerSchema.shape.error)
-        .meta({ description: 'why some brokers were not searched' }),
+        .meta({ description: 'The reasons why some brokers could not be searched.' }),
     }),
   },
   messageResend: {
@@ -193,7 +225,7 @@ export const messageEndpoints = {
     ...write('own'),
     ...ofTopic,
     path: '/v1/topics/:topic/delayed-messages/cancel',
-    summary: 'Remove a delayed message that a search has found, before it joins its queue',
+    summary: 'Cancel a delayed message that a search has found, before the message is moved to its queue',
     body: z.strictObject({
       id: z.string().max(SEARCH_LIMITS.shownBytes),
       group: brokerNameSchema,

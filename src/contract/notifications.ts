@@ -20,7 +20,7 @@ const silenceSchema = z.object({
   topic: knownNameSchema.optional(),
   consumerGroup: knownNameSchema.optional(),
   reason: z.string(),
-  by: z.string().meta({ description: 'the name of the token' }),
+  by: z.string().meta({ description: 'The name of the token with which the silence was added.' }),
   sinceWallMs: wallMsSchema,
   untilWallMs: wallMsSchema,
 });
@@ -33,10 +33,14 @@ export const notificationEndpoints = {
   silenceList: {
     ...read('read'),
     path: '/v1/silences',
-    summary: 'The silences that are in force, the one that ends first at the top',
+    summary: 'List the active silences, sorted by the time at which they end',
     parameters: none,
     query: z.strictObject({
-      cluster: nameSchema.optional().meta({ description: 'all clusters if omitted' }),
+      cluster: nameSchema
+        .optional()
+        .meta({
+          description: 'Limits the answer to this cluster. By default, the answer covers all clusters.',
+        }),
       application: nameSchema.optional(),
     }),
     answer: z.object({ silences: z.array(silenceSchema) }),
@@ -45,10 +49,11 @@ export const notificationEndpoints = {
     ...write('own'),
     ...ofCluster,
     path: '/v1/silences',
-    summary: "Keep an application's alerts from its webhook and from Alertmanager for a time",
+    summary:
+      "Silence an application's alerts for a time, so that they reach neither its webhook nor Alertmanager",
     body: z.strictObject({
       application: nameSchema,
-      alert: nameSchema.optional().meta({ description: 'only alerts of this name' }),
+      alert: nameSchema.optional().meta({ description: 'Limits the silence to the alerts with this name.' }),
       topic: rocketmqTopicSchema.optional(),
       consumerGroup: brokerNameSchema.optional(),
       forMs: z
@@ -58,14 +63,16 @@ export const notificationEndpoints = {
     }),
     answer: committedSchema.extend({
       silence: silenceSchema,
-      alerts: z.array(z.string()).meta({ description: 'the ids of the raised alerts that it covers now' }),
+      alerts: z
+        .array(z.string())
+        .meta({ description: 'The ids of the active alerts that the new silence covers.' }),
     }),
     successStatus: 201,
   },
   silenceRemove: {
     ...remove('own'),
     path: '/v1/silences/:id',
-    summary: 'End a silence before its time',
+    summary: 'End a silence before it expires',
     parameters: z.strictObject({ id: nameSchema }),
     query: none,
     answer: committedSchema,
@@ -73,10 +80,14 @@ export const notificationEndpoints = {
   webhookSecret: {
     ...read('own'),
     path: '/v1/applications/:application/webhook-secret',
-    summary: "The secret with which the calls of an application's webhook are signed",
+    summary: "Get the secret with which the calls of an application's webhook are signed",
     parameters: z.strictObject({ application: nameSchema }),
     query: clusterQuerySchema,
-    answer: z.object({ secret: z.string().meta({ description: '`whsec_` and 32 bytes in base64' }) }),
+    answer: z.object({
+      secret: z
+        .string()
+        .meta({ description: 'The signing secret: the prefix `whsec_`, followed by 32 bytes in base64.' }),
+    }),
   },
   webhookTest: {
     ...write('own'),
@@ -84,12 +95,22 @@ export const notificationEndpoints = {
     path: '/v1/webhook-tests',
     summary: 'Send a test message to a webhook',
     body: z.strictObject({
-      application: nameSchema.optional().meta({ description: "the operators' webhook if omitted" }),
+      application: nameSchema
+        .optional()
+        .meta({
+          description:
+            "The application whose webhook is tested. If it is omitted, the operators' webhook is tested.",
+        }),
     }),
     answer: z.object({
       host: z.string(),
       format: z.string(),
-      failure: z.string().nullable().meta({ description: 'null if the receiver has accepted the message' }),
+      failure: z
+        .string()
+        .nullable()
+        .meta({
+          description: 'The reason why the call failed, or null if the receiver accepted the message.',
+        }),
     }),
   },
 } as const satisfies Record<string, EndpointEntry>;

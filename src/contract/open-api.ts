@@ -47,7 +47,7 @@ export function openApiDocument({ version, statusOf }: OpenApiOptions): JsonObje
       schemas: { Error: jsonSchema(errorAnswerSchema, 'output') },
       responses: {
         Refusal: {
-          description: 'A refusal; its code is stable.',
+          description: "The request was refused. The error's code is stable, so programs can rely on it.",
           content: { 'application/json': { schema: { $ref: '#/components/schemas/Error' } } },
         },
       },

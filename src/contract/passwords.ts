@@ -42,14 +42,15 @@ export const passwordEndpoints = {
     ...read('operate'),
     ...ofGroup,
     path: '/v1/groups/:group/passwords',
-    summary: "The users of a group's servers, and the progress of each user's last password change",
+    summary: "List the users of a group's servers, with the progress of each user's last password change",
     answer: z.object({ users: z.array(userPasswordsSchema) }),
   },
   passwordChange: {
     ...write('administer'),
     ...ofGroup,
     path: '/v1/groups/:group/passwords',
-    summary: 'Give a user a new password on all servers; its former passwords expire after keepOldMs',
+    summary:
+      "Give a user a new password on all servers of a group. The user's former passwords expire after `keepOldMs`",
     body: z.strictObject({
       user: userSchema,
       // The handler validates the password, because a schema's error message would repeat it.

@@ -18,7 +18,7 @@ export const protectionEndpoints = {
     ...read('read'),
     parameters: none,
     path: '/v1/lanes',
-    summary: 'The broker groups and broker sets that are in a lane, with the classes of their topics',
+    summary: 'List the broker groups and broker sets that are in a lane, with the classes of their topics',
     query: z.strictObject({ cluster: nameSchema.optional() }),
     answer: z.object({
       lanes: z.array(
@@ -36,7 +36,8 @@ export const protectionEndpoints = {
     ...write('operate'),
     method: 'PATCH',
     path: '/v1/lanes/:group',
-    summary: 'Put a broker group or broker set into a lane, or with null take it out; no topic moves',
+    summary:
+      'Put a broker group or broker set into a lane, or take it out by giving null as the lane. No topic is moved',
     parameters: z.strictObject({ group: brokerNameSchema }),
     query: clusterQuerySchema,
     body: z.strictObject({ lane: z.enum(LANES).nullable(), businessLine: noteSchema.default('') }),
@@ -46,12 +47,15 @@ export const protectionEndpoints = {
     ...write('own'),
     path: '/v1/rocketmq-topics/:topic/write-stop',
     summary:
-      "Make an application's topic read-only for a time, on any kind of broker; 0 lets its writes go on",
+      "Make an application's topic read-only for a time, on any kind of broker. A duration of 0 allows writes again",
     parameters: z.strictObject({ topic: rocketmqTopicSchema }),
     query: clusterQuerySchema,
     body: z.strictObject({ forMs: z.int().min(0).max(APPLICATION_LIMITS.longestWriteStopMs) }),
     answer: committedSchema.extend({
-      notes: z.array(z.string()).optional().meta({ description: 'which producers the stop binds, and when' }),
+      notes: z
+        .array(z.string())
+        .optional()
+        .meta({ description: 'Notes on which producers the write stop affects, and when it takes effect.' }),
     }),
   },
 } as const satisfies Record<string, EndpointEntry>;

@@ -261,7 +261,7 @@ export const pulseEndpoints = {
     parameters: none,
     query: pulseQuerySchema,
     path: '/v1/pulse',
-    summary: 'Live figures once a second, and history records as they change, as server-sent events',
+    summary: 'Stream live figures once a second, and history records as they change, as server-sent events',
     answer: pulseEventSchema,
     answerKind: 'events',
   },

@@ -17,16 +17,25 @@ const requestSchema = z
       }),
     )
       .optional()
-      .meta({ description: 'only the named groups change; the topic leaves a group with 0 queues' }),
+      .meta({
+        description:
+          'The new queue counts. Only the named groups change, and the topic leaves a group that is given 0 queues.',
+      }),
     move: z
       .strictObject({ from: brokerNameSchema.optional(), to: listOf(brokerNameSchema) })
       .optional()
-      .meta({ description: 'divides all queues, or those on `from`, among the groups `to`' }),
+      .meta({
+        description:
+          "Divides the topic's queues among the groups in `to`. If `from` is given, only the queues on that group move.",
+      }),
     unsafe: z.boolean().default(false).meta({
       description:
-        'leave an external cluster, or go to one, without waiting for the old brokers; gives up the order of keys',
+        'If true, the topic moves to or from an external cluster without waiting for its old brokers. Messages with the same key may then be handled out of order.',
     }),
-    plan: z.boolean().default(false).meta({ description: 'return the plan, and change nothing' }),
+    plan: z
+      .boolean()
+      .default(false)
+      .meta({ description: 'If true, the request only returns the plan, and changes nothing.' }),
   })
   .refine(({ queues, move }) => (queues === undefined) !== (move === undefined), {
     error: 'either `queues` or `move`',
@@ -43,21 +52,32 @@ const planSchema = z.object({
   to: layoutSchema,
   isBegun: z
     .boolean()
-    .meta({ description: 'false for a plan, and where the topic has these queues already' }),
+    .meta({
+      description:
+        'Whether a change has begun. It is false for a plan, and if the topic already has the requested queues.',
+    }),
   notes: z
     .array(z.string())
-    .meta({ description: 'what the change does to producers, consumers and the order of keys' }),
+    .meta({
+      description:
+        'Notes on how the change affects producers, consumers and the order of messages with the same key.',
+    }),
   warnings: z.array(z.string()),
 });
 export type QueueChangePlan = z.infer<typeof planSchema>;
 
 const progressSchema = z.object({
-  queues: layoutSchema.meta({ description: 'what producers write to' }),
+  queues: layoutSchema.meta({ description: 'The queues to which producers write.' }),
   change: z
     .object({
       from: layoutSchema,
       to: layoutSchema,
-      phase: z.string().meta({ description: 'preparing, sealing (Streams), draining or closing (RocketMQ)' }),
+      phase: z
+        .string()
+        .meta({
+          description:
+            'The phase of the change: `preparing`, `sealing`, `draining` or `closing`. Only a change within RocketMQ has `closing`, and such a change has no `sealing`.',
+        }),
       isAborted: z.boolean(),
       waitsFor: z.array(z.string()),
     })
@@ -76,7 +96,7 @@ export const queueChangeEndpoints = {
     ...write('own'),
     planPermission: 'plan',
     ...ofTopic,
-    summary: 'Grow, shrink or move the queues of a topic, or show the plan; no message is left unread',
+    summary: 'Add, remove or move queues of a topic without leaving a message unread, or only show the plan',
     body: requestSchema,
     answer: planSchema,
     successStatus: 202,
@@ -84,13 +104,13 @@ export const queueChangeEndpoints = {
   queueChangeGet: {
     ...read('read'),
     ...ofTopic,
-    summary: 'The change of queues that is under way, and what it waits for',
+    summary: "Get the progress of a topic's change of queues, and what the change is waiting for",
     answer: progressSchema,
   },
   queueChangeAbort: {
     ...remove('own'),
     ...ofTopic,
-    summary: 'Take the topic back to the queues that it had before the change',
+    summary: 'Abort a change of queues, and return the topic to the queues that it had before',
     answer: z.object({ to: layoutSchema, warnings: z.array(z.string()).optional() }),
   },
 } as const satisfies Record<string, EndpointEntry>;

@@ -51,14 +51,15 @@ export const readerEndpoints = {
     ...read('read'),
     ...ofGroup,
     path: '/v1/groups/:group/readers',
-    summary: 'The readers of a group, and the slaves that they may replicate from',
+    summary: 'List the reader accounts of a group, and the slaves that they may replicate from',
     answer: readerListAnswerSchema,
   },
   readerAdd: {
     ...write('administer'),
     ...ofGroup,
     path: '/v1/groups/:group/readers',
-    summary: 'Give a replica, a backup or an exporter an account; replaces the reader of that name',
+    summary:
+      'Create a reader account for a replica, a backup or an exporter. An existing reader with the same name is replaced',
     body: readerDeclarationSchema,
     answer: committedSchema.extend({
       user: z.string(),

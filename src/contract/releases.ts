@@ -30,20 +30,22 @@ export const releaseEndpoints = {
   releaseGet: {
     ...read('read'),
     ...ofRelease,
-    summary: 'What a release restores on each Redis server, and which servers are not restored yet',
+    summary:
+      'Show what the release of a group restores on each Redis server, and which servers are not restored yet',
     answer: releaseAnswerSchema,
   },
   releaseRetry: {
     ...write('operate'),
     ...ofRelease,
-    summary: 'Try again to restore the servers that a release could not restore',
+    summary: 'Try again to restore the servers that could not be restored when their group was released',
     body: null,
     answer: committedSchema,
   },
   releaseForget: {
     ...remove('operate'),
     ...ofRelease,
-    summary: 'Forget the servers that a release could not restore, and their original settings',
+    summary:
+      'Give up on the servers of a released group that could not be restored, and forget their original settings',
     answer: committedSchema,
   },
 } as const satisfies Record<string, EndpointEntry>;

@@ -25,7 +25,7 @@ export const replicaTakeEndpoints = {
     query: clusterQuerySchema,
     path: '/v1/groups/:group/replicas/:replica/take',
     summary:
-      'Fence and prepare the server at the address of a replica; with "plan": true only say what it holds',
+      'Fence and prepare the server that runs at a replica\'s address. With "plan": true, only show which data the server holds',
     body: z.strictObject({
       plan: z.boolean().default(false),
       /** Accept the loss of keys that are not proven to be the group's. */

@@ -45,7 +45,10 @@ const topicSchema = z.object({
   order: z.boolean(),
   near: topicNearRuleSchema,
   attributes: z.record(z.string(), z.string()),
-  isChanging: z.boolean().optional().meta({ description: 'its queues are being changed' }),
+  isChanging: z
+    .boolean()
+    .optional()
+    .meta({ description: "True while the topic's queues are being changed." }),
   source: z.enum(['declared', 'reported']),
   owner: z.string(),
   labels: z.record(z.string(), z.string()),
@@ -90,7 +93,7 @@ export const rocketmqTopicEndpoints = {
       limit: countText(1, TOPICS_LISTED.atMost).default(TOPICS_LISTED.byDefault),
     }),
     path: '/v1/rocketmq-topics',
-    summary: 'Topics that RocketMQ brokers have registered, with their queues on each broker set',
+    summary: 'List the topics that RocketMQ brokers have registered, with their queues on each broker set',
     answer: z.object({
       topics: z.array(z.object({ name: z.string(), queues: z.array(setQueuesSchema) })),
       /** True if more topics match than are listed. A more specific `search` finds them. */
@@ -103,7 +106,7 @@ export const rocketmqTopicEndpoints = {
     /** `idc` is the IDC of the client whose route is wanted. Default: the IDC of the caller's address. */
     query: z.strictObject({ idc: nameSchema.optional() }),
     path: '/v1/rocketmq-topics/:topic/route',
-    summary: 'The route that a RocketMQ client in an IDC gets, near broker sets first',
+    summary: 'Get the route that a RocketMQ client in a given IDC receives, near broker sets first',
     answer: z.object({
       sets: z.array(routeSetSchema),
       /** True if no broker set in the client's IDC takes writes, so that producers write to sets in another IDC. */
@@ -116,10 +119,10 @@ export const rocketmqTopicEndpoints = {
     parameters: z.strictObject({ cluster: brokerNameSchema }),
     query: none,
     path: '/v1/rocketmq-clusters/:cluster/topics',
-    summary: 'The topics of a RocketMQ cluster, without those that brokers make for themselves',
+    summary: "List the topics of a RocketMQ cluster, without the brokers' system topics",
     answer: z.object({ topics: z.array(topicSchema), leftOff: countSchema }),
   },
-  rocketmqTopicGet: { ...read('read'), ...ofTopic, summary: 'One RocketMQ topic', answer: topicSchema },
+  rocketmqTopicGet: { ...read('read'), ...ofTopic, summary: 'Get a RocketMQ topic', answer: topicSchema },
   rocketmqTopicAdd: {
     ...write('operate'),
     ...bare,
@@ -146,7 +149,8 @@ export const rocketmqTopicEndpoints = {
     ...write('own'),
     ...ofTopic,
     method: 'PATCH',
-    summary: 'Change a RocketMQ topic on its masters; one that only brokers knew becomes declared',
+    summary:
+      'Change a RocketMQ topic on its masters. If the topic existed only on the brokers, this also declares it in pollux',
     body: z.strictObject({
       permission: permissionSchema.optional(),
       owner: noteSchema.optional(),
@@ -163,7 +167,7 @@ export const rocketmqTopicEndpoints = {
       force: z.enum(['true', 'false']).default('false'),
     }),
     summary:
-      'Delete a RocketMQ topic with its messages; without `force` only if no consumer group has any left to read',
+      'Delete a RocketMQ topic with its messages. Without `force`, the request is refused while a consumer group has unread messages',
     answer: committedSchema,
   },
 } as const satisfies Record<string, EndpointEntry>;

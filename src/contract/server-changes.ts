@@ -25,7 +25,7 @@ export const serverChangeEndpoints = {
     query: clusterQuerySchema,
     path: '/v1/groups/:group/change-checks',
     summary:
-      'Whether these changes of a group would be accepted in this order, with this token; no server is contacted',
+      "Check whether a sequence of changes to a group would be accepted with the caller's token. No server is contacted",
     body: z.strictObject({
       add: z
         .array(replicaDeclarationSchema.extend({ id: nameSchema }))
@@ -43,7 +43,7 @@ export const serverChangeEndpoints = {
     parameters: z.strictObject({ group: nameSchema }),
     path: '/v1/groups/:group/replicas',
     summary:
-      'Add a server to a running group, or replace one by it; "serverChanges" of the group shows the progress',
+      'Add a server to a running group, optionally in place of another server. The group\'s field "serverChanges" shows the progress',
     body: z.strictObject({
       /** Without an id, the server gets the next free `<group>-<number>`. */
       server: replicaDeclarationSchema,
@@ -61,7 +61,8 @@ export const serverChangeEndpoints = {
     planPermission: 'plan',
     parameters: z.strictObject({ group: nameSchema, replica: nameSchema }),
     path: '/v1/groups/:group/replicas/:replica/orders',
-    summary: 'Remove a slave, drain it for a restart, resume a drained one, or forget a removed one',
+    summary:
+      'Remove a slave from a group, drain a slave for a restart, resume a drained slave, or forget a removed slave',
     body: z.strictObject({ order: z.enum(['remove', 'forget', 'drain', 'resume']), plan }),
   },
 } as const satisfies Record<string, EndpointEntry>;

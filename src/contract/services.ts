@@ -19,7 +19,8 @@ const callsShape = {
   blocked: countSchema,
   failed: countSchema,
   slow: countSchema.meta({
-    description: "the calls of seconds whose mean time was above the breaker's slowCallMs, or 800 ms",
+    description:
+      "The number of slow calls. All calls of one second count as slow if their mean duration exceeded the breaker's `slowCallMs`, or 800 ms if that is not set.",
   }),
 };
 
@@ -31,7 +32,10 @@ const trafficSchema = z.object({
       hostname: z.string(),
       state: z
         .enum(['current', 'outdated', 'unreachable'])
-        .meta({ description: '`outdated`: it has other rules' }),
+        .meta({
+          description:
+            "The state of the host. `outdated` means that the host's rules differ from the declared rules.",
+        }),
       problem: z.string().nullable(),
     }),
   ),
@@ -44,7 +48,10 @@ const trafficSchema = z.object({
       limitPerSecond: z
         .number()
         .nullable()
-        .meta({ description: 'the flow rule, times the hosts that are plotted' }),
+        .meta({
+          description:
+            "The limit of the resource's flow rule, multiplied by the number of hosts in the plot.",
+        }),
       seconds: z.array(z.object({ wallMs: wallMsSchema, ...callsShape })),
     })
     .nullable(),
@@ -58,12 +65,16 @@ export const serviceEndpoints = {
     ...read('discover'),
     parameters,
     path: '/v1/services/:application',
-    summary: "A service's addresses in the caller's lane, nearest first",
+    summary: "Get a service's addresses in the caller's lane, nearest first",
     query: clusterQuerySchema.extend({
       caller: nameSchema
         .optional()
-        .meta({ description: "the calling application; default: the one of the token's scope" }),
-      idc: nameSchema.optional().meta({ description: "default: by the caller's address" }),
+        .meta({
+          description: "The calling application. The default is the application in the token's scope.",
+        }),
+      idc: nameSchema
+        .optional()
+        .meta({ description: "The caller's IDC. By default, it is derived from the caller's address." }),
     }),
     answer: z.object({
       lane: z.enum(LANES),
@@ -75,7 +86,8 @@ export const serviceEndpoints = {
     ...read('read'),
     parameters,
     path: '/v1/services/:application/traffic',
-    summary: "The hosts of a service, whether they have its rules, and their last two minutes' calls",
+    summary:
+      'List the hosts of a service, whether each has the declared rules, and their calls in the last two minutes',
     query: clusterQuerySchema.extend({ resource: resourceSchema.optional(), host: addressSchema.optional() }),
     answer: trafficSchema,
   },
@@ -84,7 +96,8 @@ export const serviceEndpoints = {
     parameters,
     method: 'PATCH',
     path: '/v1/services/:application/rules',
-    summary: 'Set the flow rules or breakers of some resources; null removes one',
+    summary:
+      'Set the flow rules or circuit breakers of some resources of a service. A null value removes the rule or breaker',
     query: clusterQuerySchema,
     body: z.strictObject({
       flowRules: z.record(resourceSchema, flowRuleSchema.nullable()).default({}),

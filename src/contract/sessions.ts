@@ -37,7 +37,9 @@ const histogramOf = (bounds: readonly number[]) =>
   z
     .array(countSchema)
     .max(bounds.length + 1)
-    .meta({ description: `counts up to ${bounds.join(', ')}, and above` });
+    .meta({
+      description: `The counts of a histogram whose buckets end at ${bounds.join(', ')}. One more bucket counts all larger values.`,
+    });
 
 const reportedQueuesSchema = z
   .array(
@@ -275,7 +277,7 @@ export const sessionEndpoints = {
     method: 'POST',
     path: '/v1/sessions',
     summary:
-      'Report of a producer or consumer; the answer gives its assignment, and is held until that changes',
+      "Send the session report of a producer or consumer. The answer gives the client's assignment, and is held back until the assignment changes",
     body: sessionReportSchema,
     answer: sessionAssignmentSchema,
   },
@@ -284,7 +286,8 @@ export const sessionEndpoints = {
     parameters: none,
     query: z.strictObject({ cluster: nameSchema.optional(), consumerGroup: brokerNameSchema.optional() }),
     path: '/v1/clients',
-    summary: 'The producers and consumers that have a session, and those at RocketMQ brokers',
+    summary:
+      'List the producers and consumers that have a session, and those that are connected to RocketMQ brokers',
     answer: clientListSchema,
   },
   gatewayList: {
@@ -292,7 +295,8 @@ export const sessionEndpoints = {
     ...ofCluster,
     parameters: z.strictObject({ consumerGroup: nameSchema }),
     path: '/v1/consumer-groups/:consumerGroup/gateways',
-    summary: 'The gateways that read for a consumer group, so that others can pass its receipts on',
+    summary:
+      'List the gateways that read for a consumer group, so that other gateways can forward receipts to them',
     answer: clientListSchema
       .pick({ isComplete: true })
       .extend({ gateways: listOf(z.object({ session: z.string(), ...gatewayShape })) }),
@@ -302,7 +306,8 @@ export const sessionEndpoints = {
     ...ofCluster,
     method: 'POST',
     path: '/v1/stream-allocation-plans',
-    summary: 'Which queues of a Streams topic would move if members joined or left; stores nothing',
+    summary:
+      'Show which queues of a topic on Redis Streams would be reassigned if members joined or left. Nothing is stored',
     body: streamPlanRequestSchema,
     answer: streamPlanSchema,
   },

@@ -15,27 +15,46 @@ import {
 } from './scalars.ts';
 
 const pageShape = {
-  next: z.string().nullable().meta({ description: 'the `after` of the next page; null on the last one' }),
+  next: z
+    .string()
+    .nullable()
+    .meta({ description: 'The value to pass as `after` to get the next page, or null on the last page.' }),
   problems: z
     .array(z.object({ code: z.string(), message: z.string() }))
-    .meta({ description: 'why broker groups are missing from this answer' }),
+    .meta({ description: 'The reasons why some broker groups are missing from this answer.' }),
 };
 
 const consumerBacklogSchema = z.object({
   consumerGroup: knownNameSchema,
-  owner: z.string().nullable().meta({ description: 'null for a group that nobody has declared' }),
+  owner: z
+    .string()
+    .nullable()
+    .meta({ description: 'The owner of the consumer group, or null if the group is not declared.' }),
   unread: countSchema,
-  isEstimate: z.boolean().meta({ description: '`unread` was too large to count in time' }),
-  pending: countSchema.meta({ description: 'read, and not yet acknowledged' }),
+  isEstimate: z
+    .boolean()
+    .meta({
+      description: 'True if `unread` is an estimate, because there were too many messages to count in time.',
+    }),
+  pending: countSchema.meta({
+    description: 'The number of messages that the consumer group has read, but not yet acknowledged.',
+  }),
   oldestAgeMs: millisecondsSchema
     .nullable()
-    .meta({ description: 'age of the oldest unacknowledged message' }),
+    .meta({ description: 'The age of the oldest unacknowledged message.' }),
   deadLetters: countSchema.meta({
-    description: 'on RocketMQ and Kafka: of all topics of the group on this broker set or cluster',
+    description:
+      'The number of dead letters. On RocketMQ and Kafka, it covers all topics of the consumer group on this broker set or cluster.',
   }),
-  holdsRetention: z.boolean().meta({ description: 'the oldest unacknowledged message blocks trimming' }),
+  holdsRetention: z
+    .boolean()
+    .meta({
+      description:
+        "True if the consumer group's oldest unacknowledged message keeps the topic from being trimmed.",
+    }),
   readers: z.array(z.object({ session: z.string(), member: z.string(), renewal: z.string() })).meta({
-    description: 'the members that hold queues; `renewal` keeps changing while a member is alive',
+    description:
+      "The members that hold queues. A member's `renewal` keeps changing while that member is alive.",
   }),
   queues: z
     .array(
@@ -46,30 +65,47 @@ const consumerBacklogSchema = z.object({
         readers: z
           .array(z.string())
           .nullable()
-          .meta({ description: 'client ids; null if a member has not reported its queues' }),
+          .meta({
+            description:
+              'The client ids of the members that read the queue, or null if a member has not reported its queues.',
+          }),
       }),
     )
     .optional()
-    .meta({ description: 'only on RocketMQ and Kafka' }),
+    .meta({ description: 'The backlog of each queue. It is present only on RocketMQ and Kafka.' }),
 });
 
 const backlogSchema = z.object({
   topic: knownNameSchema,
-  group: knownNameSchema.meta({ description: 'the broker group or broker set' }),
-  kind: z.enum(['streams', 'rocketmq']).optional().meta({ description: 'absent on Kafka' }),
+  group: knownNameSchema.meta({ description: 'The name of the broker group or broker set.' }),
+  kind: z
+    .enum(['streams', 'rocketmq'])
+    .optional()
+    .meta({ description: 'The kind of broker that holds the topic. The field is absent on Kafka.' }),
   sampledMsAgo: millisecondsSchema.optional(),
   heldQueues: countSchema
     .optional()
-    .meta({ description: 'only on RocketMQ and Kafka: the number of queues that the brokers have' }),
+    .meta({
+      description:
+        'The number of queues that the brokers have for the topic. It is present only on RocketMQ and Kafka.',
+    }),
   messages: countSchema,
-  bytes: countSchema.meta({ description: '0 on RocketMQ and Kafka, whose brokers do not report it' }),
-  dropped: countSchema.meta({ description: 'unacknowledged messages that a retention limit has removed' }),
+  bytes: countSchema.meta({
+    description:
+      'The size of the stored messages. It is 0 on RocketMQ and Kafka, whose brokers do not report it.',
+  }),
+  dropped: countSchema.meta({
+    description: 'The number of unacknowledged messages that a retention limit has removed.',
+  }),
   vanished: countSchema
     .optional()
-    .meta({ description: 'only on Streams: messages that FLUSHALL, DEL or eviction took with their queue' }),
+    .meta({
+      description:
+        'The number of messages that were lost because FLUSHALL, DEL or eviction deleted their queue. It is present only on Redis Streams.',
+    }),
   undeclaredQueues: z.array(countSchema).optional().meta({
     description:
-      'only on Streams: queues with unread messages that no topic declares; the other figures include them',
+      'The queues that hold unread messages although no topic declares them. The other figures include these queues. The list is present only on Redis Streams.',
   }),
   consumerGroups: z.array(consumerBacklogSchema),
 });
@@ -89,7 +125,10 @@ const deadLetterSchema = z.object({
   member: z.string(),
   messageId: z.string(),
   key: z.string().nullable(),
-  properties: z.string().nullable().meta({ description: 'as stored: a JSON object' }),
+  properties: z
+    .string()
+    .nullable()
+    .meta({ description: 'The properties of the message as they are stored: the text of a JSON object.' }),
   bodyBytes: countSchema,
   bodyBase64: z.string(),
 });
@@ -116,7 +155,7 @@ export const streamEndpoints = {
     ...read('read'),
     path: '/v1/backlogs',
     summary:
-      'What each topic holds on each broker group or set, and what its consumer groups have not acknowledged',
+      'List how many messages each topic holds on each broker group or broker set, and how many each consumer group has not acknowledged',
     parameters: none,
     query: clusterQuerySchema.extend({
       topic: rocketmqTopicSchema.optional(),
@@ -129,13 +168,14 @@ export const streamEndpoints = {
     ...remove('own'),
     ...ofSubscription,
     path: '/v1/backlogs/:topic/:consumerGroup',
-    summary: 'Take an abandoned consumer group off the Streams of a topic, so that it holds no message back',
+    summary:
+      'Delete an abandoned consumer group from the Streams of a topic, so that it no longer keeps messages from being trimmed',
     answer: z.object({ queues: countSchema }),
   },
   deadLetterList: {
     ...read('own'),
     path: '/v1/dead-letters/:topic/:consumerGroup',
-    summary: 'The dead letters of a consumer group, oldest first; long fields are truncated',
+    summary: 'List the dead letters of a consumer group, oldest first. Long fields are truncated',
     parameters: subscriptionSchema,
     query: clusterQuerySchema.extend({
       after: deadLetterIdSchema.optional(),
@@ -146,7 +186,7 @@ export const streamEndpoints = {
   deadLetterGet: {
     ...read('own'),
     path: '/v1/dead-letters/:topic/:consumerGroup/messages/:id',
-    summary: 'One dead letter in full',
+    summary: 'Get a dead letter without truncating its fields',
     parameters: subscriptionSchema.extend({ id: deadLetterIdSchema }),
     query: clusterQuerySchema,
     answer: deadLetterSchema,
@@ -154,11 +194,11 @@ export const streamEndpoints = {
   deadLetterResend: {
     ...settling,
     path: '/v1/dead-letters/:topic/:consumerGroup/resend',
-    summary: 'Move dead letters to the end of their queues, for this consumer group only',
+    summary: 'Resend dead letters: move them to the end of their queues, for this consumer group only',
   },
   deadLetterDrop: {
     ...settling,
     path: '/v1/dead-letters/:topic/:consumerGroup/drop',
-    summary: 'Delete dead letters for good',
+    summary: 'Delete dead letters permanently',
   },
 } as const satisfies Record<string, EndpointEntry>;

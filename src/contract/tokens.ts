@@ -65,14 +65,14 @@ export const tokenEndpoints = {
     ...read('none'),
     ...bare,
     path: '/v1/caller',
-    summary: 'The name, role and scope of the token of this request',
+    summary: "Get the name, role and scope of the caller's token",
     answer: callerAnswerSchema,
   },
   tokenList: {
     ...read('administer'),
     ...bare,
     path: '/v1/tokens',
-    summary: 'The names and roles of all tokens, oldest first',
+    summary: 'List the names and roles of all tokens, oldest first',
     answer: tokenListAnswerSchema,
   },
   tokenAdd: {
@@ -102,7 +102,7 @@ export const tokenEndpoints = {
     ...remove('administer'),
     ...ofToken,
     path: '/v1/tokens/:name',
-    summary: 'Revoke a token at once; refused for the token of the request',
+    summary: 'Revoke a token at once. A token cannot revoke itself',
     answer: committedSchema,
   },
 } as const satisfies Record<string, EndpointEntry>;

@@ -53,7 +53,8 @@ export const weeklyReportEndpoints = {
   weeklyReport: {
     ...read('read'),
     path: '/v1/inspection/report',
-    summary: 'The weekly report: slow, large, outdated and unused things by owner, the worst first.',
+    summary:
+      'Get the weekly report, which lists for each owner what is slow, large, outdated or unused, the worst first',
     parameters: none,
     query: z.strictObject({ cluster: filter, businessLine: filter, owner: filter }),
     answer: weeklyReportSchema,

@@ -191,7 +191,7 @@ export const whatIfEndpoints = {
     query: whatIfQuerySchema,
     path: '/v1/what-if',
     summary:
-      'What a failure would cost now: which groups come back by themselves, when, and what could be lost',
+      'Predict what a failure would cost now: which groups would recover automatically, how soon, and which writes could be lost',
     answer: whatIfAnswerSchema,
   },
 } as const satisfies Record<string, EndpointEntry>;

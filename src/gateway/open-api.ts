@@ -80,16 +80,20 @@ export function openApiOf(version: string) {
     const failure =
       operationId === 'send'
         ? {
-            description: 'a refusal, or the outcomes of the send',
+            description:
+              'The request was refused, or not every message was acknowledged. The body is the refusal, or the outcomes of the send.',
             content: contentOf(ANSWERS, sendFailureSchema),
           }
-        : { description: 'a refusal', content: contentOf(ANSWERS, errorAnswerSchema) };
+        : { description: 'The request was refused.', content: contentOf(ANSWERS, errorAnswerSchema) };
     const post = {
       operationId,
       summary,
       parameters,
       requestBody: { content: contentOf(REQUESTS, body) },
-      responses: { 200: { description: 'done', content: contentOf(ANSWERS, answer) }, default: failure },
+      responses: {
+        200: { description: 'The request succeeded.', content: contentOf(ANSWERS, answer) },
+        default: failure,
+      },
     };
     return [path.replaceAll(/:(\w+)/g, '{$1}'), { post }];
   });

@@ -16,7 +16,7 @@ const textSchema = z
 
 const keySchema = z
   .union([textSchema, z.int().transform(String)])
-  .meta({ description: 'a whole number is taken too, as its text' });
+  .meta({ description: 'The key of the message. An integer is accepted too, and is converted to a string.' });
 
 const outgoingSchema = z
   .strictObject({
@@ -25,8 +25,14 @@ const outgoingSchema = z
       .transform((value) => (typeof value === 'string' ? value : JSON.stringify(value)))
       .pipe(textSchema)
       .optional()
-      .meta({ description: 'a text, which is stored as UTF-8, or any other value, which is stored as JSON' }),
-    bodyBase64: z.base64().optional().meta({ description: 'bytes, instead of `body`' }),
+      .meta({
+        description:
+          'The body of the message. A string is stored as UTF-8, and any other value is stored as JSON.',
+      }),
+    bodyBase64: z
+      .base64()
+      .optional()
+      .meta({ description: 'A binary body, encoded as base64. Give either this field or `body`.' }),
     key: keySchema.optional(),
     tag: tagSchema.optional(),
     properties: z.record(z.string(), z.string()).optional(),
@@ -34,7 +40,10 @@ const outgoingSchema = z
       .string()
       .min(1)
       .optional()
-      .meta({ description: 'give one if you retry, so that consumers can drop repeats' }),
+      .meta({
+        description:
+          'The id of the message. Set it if you retry sends, so that consumers can drop duplicates.',
+      }),
     delayMs: z.int().min(0).optional(),
   })
   .refine(({ body, bodyBase64 }) => (body === undefined) !== (bodyBase64 === undefined), {
@@ -51,30 +60,52 @@ export const sendSchemas = {
 export const outcomeSchema = z.looseObject({
   kind: z
     .enum(['acknowledged', 'unknown', 'refused'])
-    .meta({ description: 'only `acknowledged` means that the message is stored' }),
+    .meta({
+      description: 'The outcome of the send. Only `acknowledged` guarantees that the message is stored.',
+    }),
   id: z.string(),
-  code: z.string().optional().meta({ description: "the SDK's code of a refusal" }),
+  code: z.string().optional().meta({ description: "The SDK's error code, if the message was refused." }),
   message: z.string().optional(),
 });
 
 export const outcomesSchema = z.object({ outcomes: z.array(outcomeSchema) });
 
 export const receivedSchema = z.object({
-  receipt: z.string().meta({ description: 'every gateway takes it' }),
+  receipt: z
+    .string()
+    .meta({
+      description:
+        'The handle with which you acknowledge the message, give it back, or extend its lease. Every gateway accepts it.',
+    }),
   id: z.string(),
   key: z.string().nullable(),
-  keyBase64: z.string().optional().meta({ description: 'on Kafka, if the key is not UTF-8' }),
-  isTombstone: z.literal(true).optional().meta({ description: 'on Kafka, if the record has no value' }),
+  keyBase64: z
+    .string()
+    .optional()
+    .meta({
+      description:
+        'The key of the message as base64. It is present only on Kafka, if the key is not valid UTF-8.',
+    }),
+  isTombstone: z
+    .literal(true)
+    .optional()
+    .meta({ description: 'Present only on Kafka, if the record is a tombstone, which has no value.' }),
   tag: z.string().nullable(),
-  body: z.string().optional().meta({ description: 'if the body is UTF-8' }),
-  bodyBase64: z.string().optional().meta({ description: 'otherwise' }),
+  body: z.string().optional().meta({ description: 'The body of the message, if it is valid UTF-8.' }),
+  bodyBase64: z
+    .string()
+    .optional()
+    .meta({ description: 'The body of the message as base64, if it is not valid UTF-8.' }),
   properties: z.record(z.string(), z.string()),
   bornWallMs: z.number(),
   attempt: z.int(),
   isResent: z
     .literal(true)
     .optional()
-    .meta({ description: 'a person has sent it again, so do not drop it as a repeat' }),
+    .meta({
+      description:
+        'Present if a person has resent the message on purpose. Do not drop such a message as a duplicate.',
+    }),
 });
 export type Received = z.output<typeof receivedSchema>;
 
@@ -83,7 +114,10 @@ const lease = z
   .min(leaseMs.least)
   .max(leaseMs.most)
   .default(leaseMs.usual)
-  .meta({ description: 'without an answer in this time, the attempt has failed' });
+  .meta({
+    description:
+      'The duration of the lease. If the lease expires before you acknowledge the message, the attempt counts as failed.',
+  });
 const receipts = z.array(z.string().max(64)).min(1).max(messagesPerRequest);
 const counted = z.object({ count: z.int() });
 const ofGroup = '/v1/topics/:topic/consumer-groups/:consumerGroup';
@@ -91,39 +125,40 @@ const ofGroup = '/v1/topics/:topic/consumer-groups/:consumerGroup';
 export const OPERATIONS = {
   send: {
     path: '/v1/topics/:topic/messages',
-    summary: 'Send one message, or many; the status is 200 only if all are acknowledged',
+    summary: 'Send one or more messages to a topic. The status is 200 only if all messages are acknowledged',
     body: z.union([sendSchemas.one, sendSchemas.many]),
     answer: z.union([outcomeSchema, outcomesSchema]),
   },
   receive: {
     path: `${ofGroup}/receive`,
-    summary: 'Wait for messages, and hold them under a lease',
+    summary: "Wait for a consumer group's next messages, and hold them under a lease",
     body: z.strictObject({
       max: z.int().min(1).max(messagesPerRequest).default(1),
       waitMs: z.int().min(0).max(longestWaitMs).default(20_000),
       leaseMs: lease,
       tags: z.array(tagSchema).min(1).max(TAG_LIMITS.perConsumer).optional().meta({
         description:
-          'the group skips all messages without one of these tags, so all its callers need the same',
+          'The tags to receive. The whole consumer group skips messages that have none of these tags, so all its callers must give the same tags.',
       }),
     }),
     answer: z.object({ messages: z.array(receivedSchema) }),
   },
   acknowledge: {
     path: `${ofGroup}/acknowledge`,
-    summary: 'These messages are handled',
+    summary: 'Acknowledge messages that were handled successfully',
     body: z.strictObject({ receipts }),
     answer: counted,
   },
   giveBack: {
     path: `${ofGroup}/give-back`,
-    summary: "These attempts have failed; the group's policy retries them, or makes dead letters",
+    summary:
+      "Give back messages whose handling failed. Depending on the consumer group's retry policy, they are retried or become dead letters",
     body: z.strictObject({ receipts, reason: z.string().max(1_000).default('the caller gave it back') }),
     answer: counted,
   },
   extend: {
     path: `${ofGroup}/extend`,
-    summary: 'Begin the leases of these messages anew',
+    summary: 'Extend the leases of received messages. Each lease starts again from now',
     body: z.strictObject({ receipts, leaseMs: lease }),
     answer: counted,
   },
