@@ -17,7 +17,8 @@ import type { CliIo } from './terminal.ts';
 import { confirmOn, forScreen, oneLine, paintFor, progressOn } from './terminal.ts';
 
 const EXIT_CODES = `
-Exit codes: ${EXIT.done} done, ${EXIT.refused} refused by the tier, ${EXIT.usage} wrong usage, ${EXIT.unreachable} no node answered, ${EXIT.outcomeUnknown} outcome unknown.
+Exit codes: ${EXIT.done} done, ${EXIT.refused} refused by the tier, ${EXIT.usage} wrong usage, ${EXIT.unreachable} no node answered, ${EXIT.outcomeUnknown} outcome unknown,
+  ${EXIT.differs} the tier differs from the file (only with --detailed-exitcode).
 Environment: POLLUX_NODES (URLs, separated by commas), POLLUX_TOKEN or POLLUX_TOKEN_FILE, POLLUX_CA_FILE, NO_COLOR.`;
 
 /**
