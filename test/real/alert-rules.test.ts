@@ -175,7 +175,7 @@ test("an owner's alert has its own cause, although the leader was last scraped b
   const labels = { job: 'pollux', application: 'main/shop', topic: 'orders', consumer_group: 'billing' };
   const annotations = {
     summary: 'main/shop has the alert backlogTooLarge, topic orders, consumer group billing.',
-    description: '`pollux alerts` prints it with its figures and the next step.',
+    description: '`pollux alerts` shows this alert with its figures and the next step.',
     cause: 'stuck',
   };
   const expected = { exp_labels: { ...labels, name: 'backlogTooLarge' }, exp_annotations: annotations };
