@@ -1,12 +1,13 @@
 # Copied from deploy/observe/alerts.yml by `npm run docs:reference`.
 # Every node reports the whole tier. Rules about groups use the nodes whose state is up to date, and fire once per tier.
-# `critical`: wake somebody. `warning`: it can wait for the morning.
+# A `critical` alert should wake somebody. A `warning` can wait for the morning.
 groups:
   # Writes are refused, or may be lost. Without a majority no node is up to date, so these rules fall back to all nodes.
   - name: pollux-writes
     rules:
-      # It fires before its consequences, which have the label `lost_idc` too. alertmanager.yml inhibits them by that label.
-      # To get it, the rules that forward alerts prefer an alert's series of `pollux_alert_lost_idc` to that of `pollux_alert`.
+      # This rule fires before the alerts that follow from the lost IDC. They have the label `lost_idc` too, and
+      # alertmanager.yml inhibits them by that label.
+      # To get the label, the rules that forward alerts prefer the metric `pollux_alert_lost_idc` to `pollux_alert`.
       - alert: PolluxIdcLost
         expr: 'max by (job, lost_idc) (pollux_alert_lost_idc{name="idcLost"})'
         for: 15s
@@ -20,7 +21,7 @@ groups:
             {{- .Labels.name }}: {{ .Value }}. {{ end -}}
             `pollux alerts` lists the consequences, each with the command that helps.
 
-      # The next four rules leave out what a lost IDC has caused. PolluxCriticalAlert reports that, with `lost_idc`.
+      # The next four rules leave out the outages that a lost IDC has caused. PolluxCriticalAlert reports those, with `lost_idc`.
       - alert: PolluxGroupWithoutMaster
         expr: >-
           (min by (job, group) (pollux_group_active and on (job, instance) pollux_node_current == 1)
@@ -42,8 +43,8 @@ groups:
         annotations:
           summary: "Group {{ $labels.group }} acknowledges no write."
           description: >-
-            Too few slaves are left, or the master is out of memory or disk. `pollux status` says which, and names
-            the command that helps.
+            Too few slaves are left, or the master is out of memory or disk. `pollux status` says which cause
+            applies, and names the command that helps.
 
       - alert: PolluxBrokerSetWithoutMaster
         expr: >-
@@ -55,8 +56,8 @@ groups:
         annotations:
           summary: "Broker set {{ $labels.broker_set }} takes no writes: it has no master that answers."
           description: >-
-            Start its master, or a member of its sync state set, which `pollux broker-set show SET` lists.
-            Otherwise use `pollux broker-set elect`.
+            Start the broker set's master, or another broker of its sync state set. `pollux broker-set show SET` lists
+            these brokers. If none of them can be started, choose a master with `pollux broker-set elect`.
 
       - alert: PolluxBrokerSetWritesBlocked
         expr: >-
@@ -71,7 +72,8 @@ groups:
             Bring back the brokers that `pollux status` names. To accept writes with fewer copies, run `pollux broker-set
             set SET --on-shortage degrade`.
 
-      # A critical alert about a node concerns only that node, so it is excluded. If all are affected, PolluxNoMajority fires.
+      # A critical alert about a node concerns only that node, so it is excluded. If all nodes are
+      # affected, PolluxNoMajority fires.
       - alert: PolluxCriticalAlert
         expr: >-
           max by (job, name, subject, group, broker_set, server, topic, consumer_group, application, lost_idc)
@@ -82,14 +84,14 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "{{ $labels.group }}{{ $labels.broker_set }}{{ $labels.application }} has the alert {{ $labels.name }}."
-          description: "`pollux alerts` prints it with the command that helps."
+          description: "`pollux alerts` shows the details of this alert, and the command that helps."
 
       - alert: PolluxGroupDegraded
         expr: "max by (job, group) (pollux_group_degraded and on (job, instance) pollux_node_current == 1) == 1"
         for: 2m
         labels: { severity: warning }
         annotations:
-          summary: "Group {{ $labels.group }} keeps fewer copies than its policy asks for."
+          summary: "Group {{ $labels.group }} keeps fewer copies of each write than its write policy requires."
           description: "One more failure may lose writes. Bring back the slaves that `pollux status` names."
 
       - alert: PolluxBrokerSetDegraded
@@ -98,9 +100,10 @@ groups:
         for: 2m
         labels: { severity: warning }
         annotations:
-          summary: "Broker set {{ $labels.broker_set }} has no copy outside the IDC of its master."
+          summary: "Broker set {{ $labels.broker_set }} has no copy of new messages outside the IDC of its master."
           description: >-
-            Bring back its broker in the other IDC. `pollux broker-set show SET` says when each was heard last.
+            Bring back the set's broker in the other IDC. `pollux broker-set show SET` says when each broker was last
+            heard from.
 
   # Writes continue, but something needs attention.
   - name: pollux-servers
@@ -111,7 +114,7 @@ groups:
           outcome="completed"}[10m])) > 0
         labels: { severity: warning }
         annotations:
-          summary: "A group has failed over by itself in the last 10 minutes."
+          summary: "A group has failed over automatically in the last 10 minutes."
           description: >-
             Read what happened with `pollux history list`. `pollux group acknowledge GROUP` ends the cool-down, during
             which a master that stops answering is not replaced.
@@ -122,7 +125,7 @@ groups:
           0
         labels: { severity: warning }
         annotations:
-          summary: "A broker set has failed over by itself in the last 10 minutes."
+          summary: "A broker set has failed over automatically in the last 10 minutes."
           description: "Read what happened with `pollux broker-set history`, and bring the old master back."
 
       - alert: PolluxServersNotUp
@@ -132,18 +135,18 @@ groups:
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: "Servers that are {{ $labels.state }}: {{ $value }}."
-          description: "`pollux status` lists them first, each with the cause."
+          summary: "The number of servers in the state {{ $labels.state }} is {{ $value }}."
+          description: "`pollux status` lists these servers first, each with the cause of its state."
 
       - alert: PolluxSlaveLags
         expr: "min by (job, group, replica) (pollux_replica_lag_seconds) > 5"
         for: 2m
         labels: { severity: warning }
         annotations:
-          summary: "Slave {{ $labels.replica }} of {{ $labels.group }} is {{ $value | humanizeDuration }} behind."
+          summary: "Slave {{ $labels.replica }} of {{ $labels.group }} is {{ $value | humanizeDuration }} behind its master."
           description: >-
-            Check the load of its host, and the network to its master. If it is in the sync set, writers may be
-            waiting for it.
+            Check the load of the slave's host, and the network between the slave and its master. If the slave is in
+            the sync set, writers may be waiting for its acknowledgements.
 
       # The alert `degraded` has two rules of its own above. Of the alerts about applications, operators get only
       # `webhookFails`, because the webhook may be the owner's only channel.
@@ -158,7 +161,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.group }}{{ $labels.broker_set }}{{ $labels.application }} has the alert {{ $labels.name }}."
-          description: "`pollux alerts` prints it with the command that helps."
+          description: "`pollux alerts` shows the details of this alert, and the command that helps."
 
       - alert: PolluxAutomaticFailoverStopped
         expr: "max by (job, scope) (pollux_automatic_stops and on (job, instance) pollux_node_current == 1) > 0"
@@ -167,14 +170,15 @@ groups:
         annotations:
           summary: "Automatic failover has been paused for an hour (scope {{ $labels.scope }})."
           description: >-
-            `pollux automation list` says who paused it, and why. If that work is over, run `pollux automation resume`.
+            `pollux automation list` says who paused automatic failover, and why. If the pause is no longer needed,
+            run `pollux automation resume`.
 
   # The alerts that belong to an application. Alertmanager routes them by the label `owner`.
   - name: pollux-owners
     interval: 5s
     rules:
-      # There is no `for`, because pollux has already waited. Nodes hide their alerts after 10 s without a leader, and
-      # `keep_firing_for` (Prometheus 2.42 or later) bridges such an election.
+      # This rule has no `for`, because pollux itself waits before it raises an alert. Nodes hide their alerts after 10 s
+      # without a leader, so `keep_firing_for` (Prometheus 2.42 or later) keeps the alert firing during a long election.
       - alert: PolluxOwnerAlert
         expr: >-
           max by (job, name, severity, application, owner, class, group, topic, consumer_group)
@@ -185,9 +189,9 @@ groups:
             {{ $labels.application }} has the alert {{ $labels.name }}
             {{- with $labels.topic }}, topic {{ . }}{{ end }}
             {{- with $labels.consumer_group }}, consumer group {{ . }}{{ end }}.
-          description: "`pollux alerts` prints it with its figures and the next step."
-          # This series is scraped together with the alert. `pollux_flow_cause` comes from the leader only, and its last
-          # scrape may be older than the alert.
+          description: "`pollux alerts` shows this alert with its figures and the next step."
+          # `pollux_alert_cause` is scraped together with the alert. `pollux_flow_cause` is not used, because only the
+          # leader exports it, and the leader's last scrape may be older than the alert.
           cause: >-
             {{ with printf "pollux_alert_cause{job=%q, name=%q, application=%q, topic=%q, consumer_group=%q}"
             $labels.job $labels.name $labels.application $labels.topic $labels.consumer_group | query }}
@@ -205,8 +209,8 @@ groups:
             No node of {{ $labels.job }} is in touch with a leader. Nothing fails over, and a group that loses a slave
             now may stop taking writes.
           description: >-
-            Start the nodes that do not run, with their data directories. If all run, check the network between
-            their peer ports.
+            Start the stopped nodes with their existing data directories. If all nodes are running, check the network
+            between their peer ports.
 
       - alert: PolluxOneSiteOnly
         expr: 'max by (job) (pollux_alert{name="oneSiteOnly"})'
@@ -221,10 +225,10 @@ groups:
         for: 1m
         labels: { severity: warning }
         annotations:
-          summary: "Prometheus cannot read node {{ $labels.instance }}."
+          summary: "Prometheus cannot scrape node {{ $labels.instance }}."
           description: >-
-            Run `pollux status`. If the node is silent there too, start it and stop no other node. Otherwise check
-            the network from Prometheus to its HTTP port.
+            Run `pollux status`. If it shows the node as silent too, start the node, and do not stop any other node.
+            Otherwise check the network from Prometheus to the node's HTTP port.
 
       - alert: PolluxNodeAlert
         expr: >-
@@ -234,7 +238,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "Node {{ $labels.node }} has the alert {{ $labels.name }}."
-          description: "`pollux alerts` prints it with the next step. Stop no other node meanwhile."
+          description: "`pollux alerts` shows this alert with the next step. Do not stop another node until it is cleared."
 
       - alert: PolluxSlowLink
         expr: "quantile_over_time(0.5, pollux_peer_answer_seconds[5m]) > 0.05"
@@ -243,8 +247,8 @@ groups:
         annotations:
           summary: "Node {{ $labels.peer }} takes {{ $value | humanizeDuration }} to answer {{ $labels.instance }}."
           description: >-
-            Check the network between them, and the load of both. If the distance is the cause, raise
-            consensus.electionTimeoutMs and this threshold.
+            Check the network between the two nodes, and the load of both hosts. If the distance between them is the
+            cause, raise `consensus.electionTimeoutMs` in the nodes' configuration, and the threshold of this rule.
 
       - alert: PolluxSlowDisk
         expr: >-
@@ -252,8 +256,8 @@ groups:
         for: 10m
         labels: { severity: warning }
         annotations:
-          summary: "Node {{ $labels.instance }} takes {{ $value | humanizeDuration }} for its slowest writes."
-          description: "Every step of a failover waits for a write. Give its data directory a disk of its own."
+          summary: "Node {{ $labels.instance }} takes {{ $value | humanizeDuration }} for its slowest disk writes."
+          description: "Every step of a failover waits for a disk write. Give the node's data directory a disk of its own."
 
       - alert: PolluxNodeStalls
         expr: "rate(pollux_stalled_seconds_total[5m]) > 0.02"
@@ -262,8 +266,8 @@ groups:
         annotations:
           summary: "Node {{ $labels.instance }} is stalled for {{ $value | humanizePercentage }} of the time."
           description: >-
-            A node that has just stalled cannot confirm a master's failure. Check its host for swapping, a processor limit, or a clock that
-            jumps.
+            A node that has just stalled cannot confirm a master's failure. Check the node's host for swapping,
+            a CPU limit, or a clock that jumps.
 
       - alert: PolluxBackupTooOld
         expr: "time() - (max by (job) (pollux_backup_last_success_seconds) > 0) > 3 * 3600"
@@ -272,8 +276,8 @@ groups:
         annotations:
           summary: "The newest scheduled backup is {{ $value | humanizeDuration }} old."
           description: >-
-            The log of the node that has `backups` in its configuration says why. `pollux tier backup FILE` takes one by
-            hand.
+            To find out why no newer backup was written, read the log of the node that has `backups` in its
+            configuration. To take a backup now, run `pollux tier backup FILE`.
 
       - alert: PolluxStateNearlyFull
         expr: 'max by (job, share) (pollux_state_bytes{share!="historyBytes"} / pollux_state_limit_bytes) > 0.8'
@@ -282,8 +286,8 @@ groups:
         annotations:
           summary: "The share {{ $labels.share }} of the replicated state is {{ $value | humanizePercentage }} full."
           description: >-
-            Additions are refused once it is full. Remove what is no longer used, or split the platform over two
-            tiers.
+            Once this share is full, the tier refuses changes that add data to it. Remove what is no longer used, or
+            split the platform over two tiers.
 
       - alert: PolluxListenerNearlyFull
         expr: "pollux_listener_connections / pollux_listener_connection_limit > 0.8"
@@ -291,6 +295,6 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: >-
-            The {{ $labels.listener }} listener of {{ $labels.instance }} has {{ $value | humanizePercentage }} of
-            its connections in use.
+            The {{ $labels.listener }} listener of {{ $labels.instance }} has reached {{ $value | humanizePercentage }}
+            of its connection limit.
           description: "Find the client that opens so many connections, or raise the node's limit of open files."
