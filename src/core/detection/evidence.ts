@@ -142,7 +142,7 @@ export const serverReportSchema = z.object({
   outOfMemoryErrors: countSchema.optional(),
   /** How often this process was told to change a setting or a user. Only some probes fill this field in. */
   changeCount: countSchema.optional(),
-  /** The server's version, clock and priority. Redis only. Nodes of 793f217 send none. */
+  /** The server's version, clock and priority. Redis only. Nodes of the first release send none. */
   traits: serverTraitsSchema.optional(),
   /** The epoch that the server itself claims, for kinds of broker that know one (HTTP). Null for Redis. */
   epoch: z.number().nullable(),
@@ -152,7 +152,7 @@ export const serverReportSchema = z.object({
   impossible: impossibilitySchema.optional(),
   /**
    * What the server holds, to help an operator choose between servers. Only from a slave that has no link to a master
-   * and is not loading. Nodes of 793f217 send none.
+   * and is not loading. Nodes of the first release send none.
    */
   holds: holdingsSchema.optional(),
   /** Redis only: the figures that are compared with the checkpoint after a restart. */

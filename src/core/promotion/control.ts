@@ -69,7 +69,7 @@ const accountsSchema: z.ZodType<ServerAccounts> = z.object({
 const controlTargetSchema = replicaRefSchema.extend({
   address: anyAddressSchema,
   /**
-   * The versions of pollux's ACL users on the server, and related facts. A leader of 793f217 leaves this out, which
+   * The versions of pollux's ACL users on the server, and related facts. A leader of the first release leaves this out, which
    * means version 1.
    */
   accounts: accountsSchema.optional(),

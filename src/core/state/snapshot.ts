@@ -21,7 +21,7 @@ import {
 import type { Pieces } from './state-field.ts';
 
 /**
- * The first byte of a snapshot. It differs once the feature level is raised, so that release 793f217 reports
+ * The first byte of a snapshot. It differs once the feature level is raised, so that the first release reports
  * an unknown format instead of a damaged snapshot.
  */
 const FORMATS = { original: 1, withLevel: 2 } as const;

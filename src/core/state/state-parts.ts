@@ -23,7 +23,7 @@ import {
 import { LIMITS } from '../primitives/limits.ts';
 
 /**
- * The highest feature level that this release supports; release 793f217 is level 0. A release that adds a
+ * The highest feature level that this release supports; the first release is level 0. A release that adds a
  * command, a field or a rule to the replicated state takes the next number. The tier uses a level's features
  * once `tier.raiseLevel` is committed.
  */

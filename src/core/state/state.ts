@@ -346,7 +346,7 @@ export const groupDeclarationShape = {
 export const restoredEpochsSchema = z.strictObject({
   rank: countSchema,
   lineages: z.array(lineageSchema).max(LIMITS.epochsPerGroup),
-  /** The servers whose files still held the accounts of release 793f217, with the same passwords on all servers. */
+  /** The servers whose files still held the accounts of the first release, with the same passwords on all servers. */
   withSharedAccounts: z.array(replicaIdSchema).max(LIMITS.replicasPerGroup).optional(),
   retained: replicaListSchema.optional(),
 });

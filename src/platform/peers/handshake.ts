@@ -29,9 +29,9 @@ export type Hello = {
   /** Whom the dialler means to reach; the acceptor repeats the name of the dialler. */
   readonly to: string;
   readonly tierId: string | null;
-  /** The sender's version of pollux; null for release 793f217, which does not send it. */
+  /** The sender's version of pollux; null for the first release, which does not send it. */
   readonly release: string | null;
-  /** The highest feature level that the sender supports; 0 for release 793f217. */
+  /** The highest feature level that the sender supports; 0 for the first release. */
   readonly featureLevel: number;
   /** The feature level that the tier uses, as far as the node knows. */
   readonly tierLevel: number;
@@ -114,7 +114,7 @@ export function proofOf(
 export const isProof = (payload: Buffer, expected: Buffer): boolean =>
   payload.length === 1 + PROOF_BYTES && timingSafeEqual(payload.subarray(1), expected);
 
-/** The code to send to the other side. Release 793f217 does not know `featureLevel`, so it gets `protocolVersion`. */
+/** The code to send to the other side. The first release does not know `featureLevel`, so it gets `protocolVersion`. */
 export const toldCode = (code: PeerRefusal, { featureLevel }: Hello): PeerRefusal =>
   code === 'featureLevel' && featureLevel === 0 ? 'protocolVersion' : code;
 

@@ -57,7 +57,7 @@ export const UPGRADE_COMMANDS = [commandRule(raiseLevelSchema, raiseLevel, 'noth
 /** A peer's release, as it stated in its last handshake. */
 export type PeerRelease = {
   readonly connected: boolean;
-  /** The peer's version. Null for release 793f217, whose handshake has none. */
+  /** The peer's version. Null for the first release, whose handshake has none. */
   readonly release: string | null;
   /** The highest feature level that the peer supports. Null before the first connection. */
   readonly featureLevel: number | null;
