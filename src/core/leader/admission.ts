@@ -30,7 +30,7 @@ const FAILOVER_SLOT_MS = 3_000;
  */
 export class FailoverSlots {
   /** When each slot was taken, oldest first. */
-  readonly #taken = new Map<GroupKey, number>();
+  readonly #taken = new Map<GroupKey, { readonly sinceMs: number; readonly isRepeat: boolean }>();
   /** The waiting groups by their rank, oldest first. A lower rank comes first. Each group waits at most once. */
   #queues: Set<GroupKey>[] = [];
   /** The group that `takeNext` has named last. */
@@ -57,7 +57,7 @@ export class FailoverSlots {
       this.#queues[rank]?.add(group);
       return false;
     }
-    this.#taken.set(group, nowMs);
+    this.#taken.set(group, { sinceMs: nowMs, isRepeat });
     return true;
   }
 
@@ -74,9 +74,17 @@ export class FailoverSlots {
     return this.#queues.some((queue) => queue.has(group));
   }
 
-  /** Whether failovers are waiting for a slot. Routine work then leaves the thread to them. */
+  /** Whether failovers are waiting for a slot. */
   isCongested(): boolean {
     return this.#queues.some(({ size }) => size > 0);
+  }
+
+  /** Whether some group is in its first attempt at a failover, or waits for it. Work that can wait is put off then. */
+  areUnderWay(nowMs: number): boolean {
+    if (this.isCongested()) return true;
+    for (const { sinceMs, isRepeat } of this.#taken.values())
+      if (!isRepeat && this.#elapsed(sinceMs, nowMs) < FAILOVER_SLOT_MS) return true;
+    return false;
   }
 
   release(group: GroupKey): void {
@@ -90,7 +98,7 @@ export class FailoverSlots {
   }
 
   #freeSlots(nowMs: number): number {
-    for (const [group, sinceMs] of this.#taken) {
+    for (const [group, { sinceMs }] of this.#taken) {
       if (this.#elapsed(sinceMs, nowMs) < FAILOVER_SLOT_MS) break;
       this.#taken.delete(group);
     }

@@ -226,7 +226,7 @@ export class Context {
     if ((run.retryAtMs.get(id) ?? 0) > now.monotonicMs) return false;
     if (this.lostSites.has(replica.site) && this.viaFor(group, id, now) === null) return false;
     const urgency = this.#urgencyOf(group, run, action);
-    if (urgency === 'routine' && this.failovers.isCongested()) return false;
+    if (urgency === 'routine' && this.failovers.areUnderWay(now.monotonicMs)) return false;
     if (this.dispatcher.justBegun(now.monotonicMs) >= ACTIONS_AT_ONCE[urgency]) {
       // The sweep visits only groups under close watch.
       if (urgency !== 'routine') this.closeWatch.doubt(group.key, now);

@@ -40,8 +40,17 @@ test('a slot goes to the group that has waited longest when its failover has end
 test('masters that are suspected again and again hold up neither new failures nor routine work', () => {
   const slots = new FailoverSlots(new Lateness().elapsed);
   assert.equal(admitted(slots, 'old', { isRepeat: true }), ALL / 2);
-  assert.equal(slots.isCongested(), false);
+  assert.equal(slots.areUnderWay(0), false);
   assert.equal(admitted(slots, 'new'), ALL / 2);
+});
+
+test('routine work waits for a failover until that has ended or is stalled', () => {
+  const slots = new FailoverSlots(new Lateness().elapsed);
+  admitted(slots, 'a', { count: 1 });
+  assert.equal(slots.areUnderWay(2_999), true);
+  assert.equal(slots.areUnderWay(3_000), false);
+  slots.release(parseGroupKey('main/a-0'));
+  assert.equal(slots.areUnderWay(0), false);
 });
 
 test('a free slot is left for a waiting group of a higher class', () => {
