@@ -57,12 +57,15 @@ export const WATCH_ADVICE = 'A managed service fails over by itself, and can be 
 export const unknownCommandIn = (error: string): string | null =>
   /ERR (?:unknown command|Command) ['`](\w{1,32})['`]/.exec(error)?.[1]?.toUpperCase() ?? null;
 
+const dryRun = (session: ControlConnection, command: Command) =>
+  session.ask(['ACL', 'DRYRUN', 'default', ...command]);
+
 /** The names of those `commands` that the server does not know. It uses dry runs, so none of them is run. */
 async function unknownAmong(
   session: ControlConnection,
   commands: readonly Command[],
 ): Promise<Step<string[]>> {
-  const answers = await Promise.all(commands.map((one) => session.ask(['ACL', 'DRYRUN', 'default', ...one])));
+  const answers = await Promise.all(commands.map((one) => dryRun(session, one)));
   const errors = answers.filter((answer) => !answer.ok);
   const unknown = [...new Set(errors.flatMap(({ detail }) => unknownCommandIn(detail) ?? []))];
   const other = errors.find(({ detail }) => unknownCommandIn(detail) === null);
@@ -161,6 +164,20 @@ export async function tryCommands(
 }
 
 /**
+ * For each control connection, whether the dry runs of all needed commands have succeeded. A server loses a command only
+ * by a restart, which ends the connection.
+ */
+const knowsNeeded = new WeakMap<ControlConnection, boolean>();
+
+/** Does the dry runs of {@link withCommandsTried} in advance, once for each connection, while no client waits for them. */
+export async function tryNeededCommands(session: ControlConnection): Promise<void> {
+  if (knowsNeeded.has(session)) return;
+  const answers = await Promise.all(NEEDED_COMMANDS.map((one) => dryRun(session, one)));
+  const areKnown = answers.every(({ ok }) => ok);
+  knowsNeeded.set(session, areKnown);
+}
+
+/**
  * Wraps `revoke` so that it fails on a server that lacks a needed command, after fencing the server as far as
  * possible. Every new process is revoked before it joins or is promoted, so such a server does neither. The
  * dry runs are pipelined with the revocation, and add no round trip to a failover.
@@ -174,7 +191,8 @@ export async function withCommandsTried(
     ...context,
     session: async () => {
       const session = await context.session();
-      if (session.ok) asked ??= unknownAmong(session.value, NEEDED_COMMANDS);
+      if (session.ok && knowsNeeded.get(session.value) !== true)
+        asked ??= unknownAmong(session.value, NEEDED_COMMANDS);
       return session;
     },
   });

@@ -29,6 +29,7 @@ import type { Command } from '../connections.ts';
 import { accountCommands, type ControlConnection } from '../control-connection.ts';
 import { changeCountOf, counterField } from '../info-report.ts';
 import { FENCED_SETTINGS, MANAGED_SETTINGS, setCommand, timeFenceSettings } from '../managed-settings.ts';
+import { tryNeededCommands } from '../needed-commands.ts';
 import { failed, type Step, type Stop, stop, taken } from '../outcome.ts';
 import { keptCommands, mayRun, readSettings } from '../prepare.ts';
 import { writeServerFile } from '../server-file.ts';
@@ -314,7 +315,7 @@ export async function check(context: ActionContext, action: Check): Promise<Cont
   const findings = [...renewed.value.findings, ...(await repair(session, deviations.value))];
   const latest = await withLateEvictions(session, action, profile.value, findings);
   if (!latest.ok) return failed(latest);
-  const before = await readCounters(session);
+  const [before] = await Promise.all([readCounters(session), tryNeededCommands(session)]);
   if (!before.ok) return failed(before);
   const found = {
     profile: latest.value,

@@ -142,11 +142,13 @@ test('rights that came back, users that were let in and replicas that attached b
 test('a check does not lock pollux out of a server whose users are replaced while it looks', async (t) => {
   const group = await managedGroup(t, { slaves: 1, config });
   const operator = group.master.client(OPERATOR);
+  let areReplaced = false;
   const replacingUsers: OpenConnection = async (settings) => {
     const opened = await openConnection(settings);
     if (!opened.ok) return opened;
     const call: typeof opened.value.call = async (command, timeoutMs) => {
-      if (command.join(' ') === 'ACL DRYRUN default CONFIG REWRITE') {
+      if (command.join(' ') === 'ACL DRYRUN default CONFIG REWRITE' && !areReplaced) {
+        areReplaced = true;
         await operator.call('ACL', 'SETUSER', 'default', '+@all');
         await operator.call('ACL', 'DELUSER', 'pollux-keeper', 'pollux-probe');
       }
