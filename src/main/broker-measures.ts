@@ -34,6 +34,7 @@ function measured(driver: DriverPort, observed: (observation: Observation) => vo
         handler(observation);
       }),
     probeFresh: (target, timeoutMs) => driver.probeFresh(target, timeoutMs),
+    probeEarly: (ref) => driver.probeEarly?.(ref),
     control: (request) => driver.control(request),
     close: () => driver.close(),
   };

@@ -295,6 +295,9 @@ export class Runtime {
       case 'probe':
         this.#probe(effect);
         return;
+      case 'probeEarly':
+        drivers.get('redis')?.probeEarly?.(effect.ref);
+        return;
       case 'steer':
         this.#control(effect);
         return;

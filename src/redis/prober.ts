@@ -78,6 +78,10 @@ export class Prober {
     this.#watchers.get(replicaKey(ref))?.changed(isAttached);
   }
 
+  probeEarly(ref: ReplicaRef): void {
+    this.#watchers.get(replicaKey(ref))?.askAtOnce();
+  }
+
   async probeFresh(target: ControlTarget, timeoutMs: number): Promise<Observation> {
     const watcher = this.#watchers.get(replicaKey(target));
     watcher?.prepareVerdict();

@@ -379,6 +379,7 @@ export function createRedisDriver(options: RedisDriverOptions, ports: RedisDrive
       target.readsGrant
         ? probeGrant(settingsFor(settings, target), access.openNew, target, timeoutMs)
         : access.observed(await prober.probeFresh(target, timeoutMs)),
+    probeEarly: (ref) => prober.probeEarly(ref),
     control: async (request): Promise<ControlResult> => {
       newestTerm = Math.max(newestTerm, request.term);
       const { group, replica } = request.target;

@@ -107,7 +107,7 @@ export class ServerWatcher {
     if (!isFirst && !this.#isSlow()) return;
     this.#stopTimer?.();
     this.#schedule(this.#nowMs());
-    if (isFirst || !this.#all.paces.isOverBudget()) this.#askAtOnce();
+    if (isFirst || !this.#all.paces.isOverBudget()) this.askAtOnce();
   }
 
   /** The server is a steady group's master from now on. Its first light probe must not wait for a timer of a slower pace. */
@@ -120,7 +120,7 @@ export class ServerWatcher {
 
   /** Probes ahead of schedule, unless the last answer already showed that the server has lost its master. */
   look(): void {
-    if (!this.#hasLostMaster) this.#askAtOnce();
+    if (!this.#hasLostMaster) this.askAtOnce();
   }
 
   /** A verdict on this server is due. It needs the state of its host, and news from its slaves, whatever their pace. */
@@ -149,12 +149,12 @@ export class ServerWatcher {
   changed(isAttached: boolean): void {
     if (!this.#isSlow()) return;
     if (isAttached) this.#awaitLink(this.#all.settings.probeIntervalMs);
-    else this.#askAtOnce();
+    else this.askAtOnce();
   }
 
   /** Probes with exponential backoff until the slave's link is up, or the periodic probes come sooner. */
   #awaitLink(pauseMs: number): void {
-    this.#askAtOnce();
+    this.askAtOnce();
     if (pauseMs >= this.#intervalMs) return;
     this.#all.ports.timers.after(pauseMs, () => {
       if (this.#hasLostMaster) this.#awaitLink(2 * pauseMs);
@@ -217,7 +217,8 @@ export class ServerWatcher {
       for (const slave of this.#all.othersOf(this)) slave.#ask(null);
   }
 
-  #askAtOnce(): void {
+  /** Sends a full probe now, or as soon as the probe in flight has ended. */
+  askAtOnce(): void {
     this.#asksAgainAtOnce = this.#isAsking;
     this.#ask(null);
   }
@@ -258,7 +259,7 @@ export class ServerWatcher {
     const news = this.#samples.read(String(answer.value), nowMs, this.#quickMs());
     if (news === 'changed') {
       this.#asksAgainAtOnce = true;
-      for (const slave of this.#all.othersOf(this)) slave.#askAtOnce();
+      for (const slave of this.#all.othersOf(this)) slave.askAtOnce();
     } else if (news === 'unacknowledged') this.#pingSlaves(nowMs);
   }
 
@@ -312,7 +313,7 @@ export class ServerWatcher {
     this.#connection = null;
     if (this.#all.paces.isLarge()) this.#all.ports.backgroundTimers?.suspend();
     this.#observe(false, { kind: 'disconnected', error });
-    this.#askAtOnce();
+    this.askAtOnce();
     for (const delayMs of LOOKS_AFTER_MS)
       this.#all.ports.timers.after(delayMs, () => {
         for (const other of this.#all.othersOf(this)) other.look();

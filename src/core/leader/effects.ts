@@ -4,6 +4,7 @@
  */
 
 import type { AlertChange } from '../alerts/board.ts';
+import type { ReplicaRef } from '../detection/evidence.ts';
 import type { GroupKey, NodeName, ReplicaId, SiteName } from '../primitives/identifiers.ts';
 import type { ControlRequest, ControlTarget } from '../promotion/control.ts';
 import type { Command } from '../state/command.ts';
@@ -75,6 +76,8 @@ export type CoordinatorEffect =
       readonly target: ControlTarget;
       readonly timeoutMs: number;
     }
+  /** Brings the next periodic probe of a Redis server forward. Unlike `probe`, it uses the open connection. */
+  | { readonly kind: 'probeEarly'; readonly ref: ReplicaRef }
   /** Asks a RocketMQ broker; the answer comes back as an input with the same id. */
   | {
       readonly kind: 'askBroker';

@@ -207,6 +207,7 @@ export class Coordinator {
     for (const feature of this.#features.all) feature.tick?.(now, isCurrent);
     if (now.monotonicMs - this.#lastSweepMs >= SWEEP_INTERVAL_MS) {
       this.#lastSweepMs = now.monotonicMs;
+      this.#confirmations.reviewDeferred(now);
       this.#sweepOn(now);
     }
     this.#beginQueuedFailovers(now);
@@ -344,7 +345,9 @@ export class Coordinator {
     const isDue = context.closeWatch.has(group.key)
       ? isChange || this.#isDue(group.key, now)
       : ref.replica === group.master;
-    if (isDue) this.#reconcile(group, now);
+    // A planned move waits for offsets, which do not count as a change, and writes may be paused meanwhile.
+    const isMoving = context.runs.get(group.key)?.move != null;
+    if (isDue || isMoving) this.#reconcile(group, now);
     // When many groups come into doubt together, the next tick tells the other nodes of them in one message.
     if (!this.#isCrowded()) this.#beginCloseWatch(now);
     return context.takeEffects();

@@ -3,7 +3,7 @@
  * time, effects come out. `src/platform` implements the effectful ports, and the simulator has its own.
  */
 
-import type { Observation } from '../detection/evidence.ts';
+import type { Observation, ReplicaRef } from '../detection/evidence.ts';
 import type { BrokerHeard } from '../failover/rocketmq/evidence.ts';
 import type { CoordinatorOptions } from '../leader/context.ts';
 import type { CoordinatorEffect, GroupPace, WatchTarget } from '../leader/effects.ts';
@@ -114,6 +114,8 @@ export type DriverPort = {
   onObservation(handler: (observation: Observation) => void): void;
   /** One probe on a new connection, answered within `timeoutMs`. */
   probeFresh(target: ControlTarget, timeoutMs: number): Promise<Observation>;
+  /** Redis only: probes the server now, on the connection of its periodic probes. The result is an ordinary observation. */
+  probeEarly?(ref: ReplicaRef): void;
   /** Performs one action; never rejects. */
   control(request: ControlRequest): Promise<ControlResult>;
   close(): Promise<void>;
@@ -150,7 +152,19 @@ export type NodeInput =
 /** The coordinator's effects that reach the ports unchanged. */
 type PassedOn = Extract<
   CoordinatorEffect,
-  { kind: 'steer' | 'probe' | 'askBroker' | 'watch' | 'watchMore' | 'pace' | 'lostSites' | 'publish' | 'log' }
+  {
+    kind:
+      | 'steer'
+      | 'probe'
+      | 'probeEarly'
+      | 'askBroker'
+      | 'watch'
+      | 'watchMore'
+      | 'pace'
+      | 'lostSites'
+      | 'publish'
+      | 'log';
+  }
 >;
 
 export type NodeEffect =

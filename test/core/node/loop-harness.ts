@@ -244,6 +244,11 @@ export class LoopHarness {
     });
   }
 
+  #probeEarly(node: NodeName, { group, replica }: Pick<WatchTarget, 'group' | 'replica'>): void {
+    const target = this.#watched.get(node)?.find((one) => one.group === group && one.replica === replica);
+    if (target !== undefined) this.#queue.push(() => this.#observe(node, target));
+  }
+
   #probe(address: string, node: NodeName): ProbeOutcome {
     return this.#options.probe?.(address, node) ?? { kind: 'silent', waitedMs: 100 };
   }
@@ -306,6 +311,9 @@ export class LoopHarness {
         );
         return;
       }
+      case 'probeEarly':
+        this.#probeEarly(node, effect.ref);
+        return;
       case 'steer': {
         const { request } = effect;
         this.controlled.push({ node, request });

@@ -51,6 +51,7 @@ function withTurns(driver: DriverPort, turns: Turns): DriverPort {
     loseSites: wanting((sites) => driver.loseSites?.(sites)),
     onObservation: (handler) => driver.onObservation(handler),
     probeFresh: wanting((target, timeoutMs) => driver.probeFresh(target, timeoutMs)),
+    probeEarly: wanting((ref) => driver.probeEarly?.(ref)),
     control: wanting((request) => driver.control(request)),
     close: () => driver.close(),
   };

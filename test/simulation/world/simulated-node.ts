@@ -415,6 +415,9 @@ export class SimulatedNode {
       case 'probe':
         this.#probe(life, effect);
         return;
+      case 'probeEarly':
+        life.drivers.get('redis')?.probeEarly?.(effect.ref);
+        return;
       case 'steer':
         this.#control(life, effect);
         return;

@@ -23,7 +23,7 @@ import type { ServerConfirmations } from './detection/confirmation.ts';
 import { confirmDeath } from './detection/suspicion.ts';
 import { hasDroppedOut, hasEnded } from './move-readiness.ts';
 
-/** The timeout of an extra probe. After it, the periodic probes take over. */
+/** How long the result of an extra probe is awaited. After that, the periodic probes take over. */
 export const PROBE_NOW_TIMEOUT_MS = 100;
 
 /**
@@ -31,6 +31,11 @@ export const PROBE_NOW_TIMEOUT_MS = 100;
  * downtime. The result is handled like that of a periodic probe.
  */
 export function probeNow(context: Context, group: BrokerGroup, id: ReplicaId): void {
+  // A new connection would cost two more round trips, and a TLS handshake.
+  if (group.kind === 'redis') {
+    context.emit({ kind: 'probeEarly', ref: { group: group.key, replica: id } });
+    return;
+  }
   const replica = must(findReplica(group, id), 'who is looked at is a replica of its group');
   context.emit({
     kind: 'probe',

@@ -16,7 +16,6 @@ import { reportProbe } from '../../../detection/probe-result.ts';
 import { isGone, lostByMs, type ObserverInput, silentLinkForMs } from '../../../detection/suspicion.ts';
 import type { Context } from '../../../leader/context.ts';
 import type { Suspect } from '../../../leader/group-run.ts';
-import type { SiteName } from '../../../primitives/identifiers.ts';
 import type { Instant } from '../../../primitives/instant.ts';
 import { LIMITS } from '../../../primitives/limits.ts';
 import { busyTimeoutOf } from '../../../state/groups/settings.ts';
@@ -25,12 +24,19 @@ import type { BrokerGroup } from '../../../state/state.ts';
 
 type OnObservation = (observation: Observation, now: Instant) => void;
 
+type Say = (testimony: ProbeResult, now: Instant) => void;
+
+/** A confirmation about a server at a lost site, to which this node has not given its result yet. */
+type Deferred = { readonly suspect: Suspect; readonly say: Say; readonly untilMs: number };
+
 export class ServerConfirmations extends Confirmations<Suspect> {
   /** The callbacks of the confirmation probes in flight, by probe id. */
-  readonly #probes: Map<number, OnObservation>;
+  readonly #probes = new Map<number, OnObservation>();
+  /** At most `LIMITS.confirmationProbes`, each for as long as its probe would have taken. */
+  readonly #deferred = new Set<Deferred>();
+  readonly #context: Context;
 
   constructor(context: Context, onProbeResult: (round: Round<Suspect>, now: Instant) => void) {
-    const probes = new Map<number, OnObservation>();
     super({
       node: context,
       roundsAtOnce: LIMITS.groups,
@@ -42,10 +48,10 @@ export class ServerConfirmations extends Confirmations<Suspect> {
           to,
           message: { type: 'confirmReply', term, confirmId, ref, testimony },
         }),
-      reportProbe: (suspect, now, say) => probeAndReport(context, probes, suspect, now, say),
+      reportProbe: (suspect, now, say) => this.#report(suspect, now, say),
       onProbeResult,
     });
-    this.#probes = probes;
+    this.#context = context;
   }
 
   /** Handles the result of a fresh probe. Probes that no confirmation has asked for are ignored. */
@@ -54,6 +60,41 @@ export class ServerConfirmations extends Confirmations<Suspect> {
     this.#probes.delete(probeId);
     onObservation?.(observation, now);
   }
+
+  /** Gives each deferred result that is `dead` by now, or whose time is up. If the site is back, the server is probed. */
+  reviewDeferred(now: Instant): void {
+    for (const deferred of [...this.#deferred]) {
+      const { suspect, say, untilMs } = deferred;
+      const result = resultAtLostSite(this.#context, suspect, now);
+      if (result !== null && result.verdict !== 'dead' && now.monotonicMs < untilMs) continue;
+      this.#deferred.delete(deferred);
+      if (result === null) probeAndReport(this.#context, this.#probes, suspect, now, say);
+      else say(result, now);
+    }
+  }
+
+  /**
+   * The leader asks shortly before the slaves can prove that their master has missed a ping. At a lost site a new probe
+   * would only pass that time, so the result is deferred without one.
+   */
+  #report(suspect: Suspect, now: Instant, say: Say): void {
+    const result = resultAtLostSite(this.#context, suspect, now);
+    if (result === null) probeAndReport(this.#context, this.#probes, suspect, now, say);
+    else if (result.verdict === 'dead' || this.#deferred.size >= LIMITS.confirmationProbes) say(result, now);
+    else {
+      this.#deferred.add({ suspect, say, untilMs: now.monotonicMs + CONFIRMATION_PROBE_MS });
+      probeSlowSlaves(this.#context, suspect);
+    }
+  }
+}
+
+/** The result depends on the slaves' reports. With many groups in doubt, their next periodic probes may be seconds away. */
+function probeSlowSlaves(context: Context, suspect: Suspect): void {
+  for (const { id } of findServer(context, suspect)?.group.replicas ?? []) {
+    const ref = { group: suspect.ref.group, replica: id };
+    if (awaitedIntervalMs(context.evidenceStore.of(ref)) > context.options.probeIntervalMs)
+      context.emit({ kind: 'probeEarly', ref });
+  }
 }
 
 function probeAndReport(
@@ -61,7 +102,7 @@ function probeAndReport(
   probes: Map<number, OnObservation>,
   suspect: Suspect,
   now: Instant,
-  say: (testimony: ProbeResult, now: Instant) => void,
+  say: Say,
   probedMs = 0,
 ): void {
   const { ref } = suspect;
@@ -73,11 +114,6 @@ function probeAndReport(
   }
   const { group, replica } = known;
   const observer = observerOf(context, group, suspect, now);
-  const shared = resultAtLostSite(context, observer, ref, replica.site);
-  if (shared !== null) {
-    say(shared, now);
-    return;
-  }
   const timeoutMs = probeTimeMs(observer);
   const isLast = probedMs + timeoutMs >= Math.min(CONFIRMATION_PROBE_MS, group.detectionMs);
   const probeId = context.takeId();
@@ -107,26 +143,26 @@ function probeAndReport(
 }
 
 /**
- * This node's result without a new probe, if the server's whole site is lost and the last periodic probe finds it dead.
+ * This node's result without a new probe, if the server's whole site is lost and its last periodic probe got no answer.
  * A new connection would only show once more that the site accepts none. Null in any other case.
  */
-function resultAtLostSite(
-  context: Context,
-  observer: ObserverInput,
-  ref: ReplicaRef,
-  site: SiteName,
-): ProbeResult | null {
+function resultAtLostSite(context: Context, suspect: Suspect, now: Instant): ProbeResult | null {
+  const known = findServer(context, suspect);
+  if (known === null || !context.lostSites.has(known.replica.site)) return null;
+  const { ref } = suspect;
+  const { site } = known.replica;
+  const observer = observerOf(context, known.group, suspect, now);
   const outcome = observer.master?.newest.outcome;
-  if (!context.lostSites.has(site) || outcome?.kind !== 'silent') return null;
+  if (outcome?.kind !== 'silent') return null;
   const result = reportProbe({
     ...observer,
     site: context.options.site,
     freshProbe: { ref, fresh: false, outcome },
-    brokerSiteHeard: context.hearsSite(site, observer.now),
+    brokerSiteHeard: context.hearsSite(site, now),
   });
   return result.verdict === 'dead'
     ? { ...result, detail: `${result.detail}; all of ${site} is unreachable` }
-    : null;
+    : result;
 }
 
 /** The timeout of a short probe is this time plus three round trips: to connect, to log in and to ask. */
