@@ -37,7 +37,8 @@ export class BackgroundTimers implements BackgroundTimerPort {
 
   suspend(): void {
     if (!this.#maySuspend) return;
-    [this.#isSuspended, this.#maySuspend] = [true, false];
+    this.#isSuspended = true;
+    this.#maySuspend = false;
     this.#timers.after(SUSPENSION.lastsMs, () => {
       this.#isSuspended = false;
       this.#schedule();

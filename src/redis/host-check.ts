@@ -87,7 +87,8 @@ export class HostChecks {
     let isSiteLost = false;
     const stop = (): void => {
       cancel?.();
-      [cancel, skipped] = [null, null];
+      cancel = null;
+      skipped = null;
     };
     const answered = (answerMs: number): void => {
       stop();
@@ -109,7 +110,8 @@ export class HostChecks {
       if (skipped !== null) this.#ports.timers.after(0, () => check(skipped));
     };
     const overdue = (probe: Probe, waitedMs: number): void => {
-      [cancel, skipped] = [null, probe];
+      cancel = null;
+      skipped = probe;
       found('overdue', waitedMs);
       if (isSiteLost || this.#running < CHECKS_AT_ONCE) check(skipped);
     };

@@ -24,7 +24,10 @@ export function upstreamEndpoint(
   return declared !== null && resolved?.isCurrent === true ? { ...declared, host: resolved.ip } : declared;
 }
 
-/** The report with the declared address of the server's upstream, if the server follows that upstream's IP address. */
+/**
+ * If the server follows its upstream by IP address, replaces that address in the report by the upstream's declared
+ * address.
+ */
 export function withDeclaredUpstream(known: KnownUpstreams | undefined, report: ServerReport): ServerReport {
   const { follows } = report;
   // An adoption records the address that a server was found with, so that a release can restore it.

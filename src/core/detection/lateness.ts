@@ -1,11 +1,12 @@
 /**
- * The time in which this node was late: overloaded, throttled or paused. A late node sends its probes late, and leaves
- * answers unread in its sockets. So silence, of a server or of a peer, is measured without that time.
+ * Tracks the periods in which this node was late, because it was overloaded, throttled or paused. A late node sends its
+ * probes late, and leaves answers unread in its sockets. So these periods are subtracted whenever the node measures how
+ * long a server or a peer has been silent.
  */
 
 /** A node is late once its last tick is older than this. It is about twice the longest interval between ticks. */
 const ON_TIME_MS = 100;
-/** The most periods of lateness that are remembered. They reach back for at least `ON_TIME_MS` each. */
+/** The most periods of lateness that are remembered. Two periods are at least `ON_TIME_MS` apart. */
 const PERIODS_KEPT = 1_024;
 
 /** `totalMs` is the lateness of this period and all earlier ones. */
@@ -18,7 +19,7 @@ export class Lateness {
   readonly #periods: Period[] = [];
   #lateFromMs = Infinity;
 
-  /** Call this for every input. Returns the lateness since the previous one. */
+  /** Call this for every input of the node's loop. Returns for how long the node was late since the previous input. */
   note(nowMs: number, isTick: boolean): number {
     const fromMs = this.#lateFromMs;
     if (isTick) this.#lateFromMs = nowMs + ON_TIME_MS;
@@ -32,7 +33,7 @@ export class Lateness {
     return lateMs;
   }
 
-  /** For how long this node has been late since that moment. */
+  /** Returns the total time for which this node has been late since `sinceMs`. */
   since(sinceMs: number): number {
     const last = this.#periods.at(-1);
     if (last === undefined || last.untilMs <= sinceMs) return 0;

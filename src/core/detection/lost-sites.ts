@@ -1,6 +1,6 @@
 /**
- * The sites that this node has lost as a whole. Hundreds of servers then fail for one reason, and dialling each of them
- * again and again would take the thread from their failovers. For a server at a lost site, this node:
+ * Tracks the sites that this node cannot reach at all. Hundreds of servers then fail for one reason, and dialling each of
+ * them again and again would delay their failovers. For a server at a lost site, this node:
  *
  *  - confirms its death from its last periodic probe, without a new one (`failover/redis/detection/confirmation.ts`);
  *  - sends it no action itself (`leader/context.ts`);
@@ -11,13 +11,21 @@
 import type { SiteName } from '../primitives/identifiers.ts';
 import { type Observation, replicaKey } from './evidence.ts';
 
-/** A site is lost if the hosts of this many servers are gone, and none of its servers has answered since the first. */
+/**
+ * A site counts as lost once the hosts of this many of its servers were found unreachable, provided that none of its
+ * servers has answered in the meantime.
+ */
 const GONE_SERVERS = 8;
-/** Its nodes must also have been silent for this long. Followers send each other a message twice a second. */
+/**
+ * A site counts as lost only if its nodes have also been silent for this long. Followers send each other a message
+ * twice a second.
+ */
 export const SITE_NODES_SILENT_MS = 600;
 
 export class LostSites {
-  /** For each site, the servers that were found gone since its last sign of life. At most `GONE_SERVERS` each. */
+  /**
+   * For each site, up to `GONE_SERVERS` servers whose hosts were found unreachable since the site's last sign of life.
+   */
   readonly #gone = new Map<SiteName, Set<string>>();
   #lost: readonly SiteName[] = [];
 

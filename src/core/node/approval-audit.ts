@@ -1,6 +1,7 @@
 /**
- * The audit line of a committed approval. The node that was asked logs a call only when it answers, and it may die before
- * that. So every node logs the approval when it applies the entry, and `index` identifies the copies of the line.
+ * Writes the audit log line of a committed approval. The node that received the HTTP request logs it only when it
+ * answers, and may die before then. So every node also logs the approval when it applies the Raft entry. The lines of
+ * one approval have the same `index`.
  */
 import type { Context } from '../leader/context.ts';
 import { consentText } from '../primitives/applications.ts';

@@ -34,7 +34,8 @@ export class GatewayAlerts {
     if (now.monotonicMs - this.#checkedMs < CHECK_EVERY_MS || !this.#context.leads(now)) return;
     this.#checkedMs = now.monotonicMs;
     const state = this.#context.state();
-    // A report keeps only the topics that its token may use, so a client cannot raise the alert for other people's brokers.
+    // A gateway's report is limited to the topics that its token may use, and only the brokers of those topics count
+    // here. So a client cannot raise the alert for other applications' brokers.
     const reports = this.#sessions.refusedLogins().flatMap(({ cluster, topic, gateway, group }) =>
       groupsOfTopic(state, cluster, topic)
         .filter((key) => key === `${cluster}/${group}`)

@@ -1,13 +1,14 @@
 /**
- * Exponential backoff between handovers for slow writes. When all nodes are short of processor time, each looks slow in
- * turn, and leadership would circle among them while nothing commits. The backoff holds for the whole tier: every node
- * repeats the count in its report, so that a successor knows why it leads.
+ * A leader whose disk writes are slow hands its leadership over. This file puts an exponential backoff between such
+ * handovers. When all nodes are short of processor time, each looks slow in turn, and leadership would circle among
+ * them while nothing commits. Every node reports the number of recent handovers to the others, so the next leader
+ * continues the same backoff.
  */
 import type { NodeReport } from '../leader/messages.ts';
 import { type Instant, pauseMs } from '../primitives/instant.ts';
 
 const BACKOFF_MS = { first: 120_000, longest: 960_000 } as const;
-/** After this long without such a handover, the count starts again. */
+/** The backoff is reset after this long without a handover for slow disk writes. */
 const FORGOTTEN_AFTER_MS = 2 * BACKOFF_MS.longest;
 
 export class HandoverBackoff {
@@ -18,7 +19,9 @@ export class HandoverBackoff {
     return now.monotonicMs - this.#lastMs >= pauseMs(BACKOFF_MS, this.#count);
   }
 
-  /** A transfer that fails counts too, because nothing commits while it is tried. */
+  /**
+   * Counts an attempt to hand leadership over. A failed attempt counts too, because nothing can be committed during it.
+   */
   handedOver(now: Instant): void {
     this.#count = this.#recentCount(now) + 1;
     this.#lastMs = now.monotonicMs;
@@ -29,7 +32,10 @@ export class HandoverBackoff {
     return count === 0 ? undefined : { count, lastMsAgo: Math.round(now.monotonicMs - this.#lastMs) };
   }
 
-  /** Only a higher count is news. Taking the time of an echoed report would prolong the backoff by each message's delay. */
+  /**
+   * Adopts another node's count of handovers, but only if it is higher. The nodes repeat each other's reports, so
+   * adopting the time of an equal count would prolong the backoff by the delay of each message.
+   */
   receive(reported: NodeReport['slowHandovers'], now: Instant): void {
     if (reported === undefined || reported.count <= this.#recentCount(now)) return;
     this.#count = reported.count;

@@ -1,6 +1,6 @@
 /**
- * Raises `idcLost` when neither a node nor a server of an IDC is heard, and marks the alerts that follow from that. It
- * only informs operators: every master's death is still confirmed by itself.
+ * Raises `idcLost` when neither a node nor a server of an IDC answers, and marks the other alerts that this loss has
+ * caused. The alert only informs operators: the death of each master is still confirmed separately.
  */
 import { type Alert, type AlertFinding, isCritical, isNamed } from '../alerts/board.ts';
 import { causeOf } from '../alerts/consequences.ts';
@@ -19,7 +19,10 @@ import type { GroupFigures, ServerFigures, ServerHealth } from './server-health.
 /** The nodes of an IDC must have been silent for this long, so that a short break of its uplink pages nobody. */
 const NODES_SILENT_MS = 3_000;
 const SURVEY_EVERY_MS = 1_000;
-/** A survey looks at this many groups in one tick, because their failovers need the same thread. */
+/**
+ * The search for lost IDCs (the survey) checks at most this many groups in one tick, because failovers run on the same
+ * thread.
+ */
 const GROUPS_PER_TICK = 32;
 /** How often the sites of routes-only brokers are noted, and for how long a broker that has left is remembered. */
 const REGISTERED = { everyMs: 10_000, keptMs: 30_000 } as const;
@@ -35,7 +38,10 @@ type Loss = {
   readonly idc: SiteName;
   /** The groups with a server in the IDC that is known to be gone. */
   readonly affected: Set<GroupKey>;
-  /** Those of them that have also lost a server elsewhere. That is a second failure, so their alerts stand alone. */
+  /**
+   * The affected groups that have also lost a server in another IDC. That is a second failure, so their alerts are not
+   * marked as consequences of the lost IDC.
+   */
   readonly failedElsewhere: Set<GroupKey>;
   readonly withoutMaster: Set<GroupKey>;
 };
@@ -139,7 +145,10 @@ export class LostIdcWatch {
     }
   }
 
-  /** Yields after each group. While some node of every IDC is heard, it looks at no group. */
+  /**
+   * Searches for lost IDCs, and yields after each group to spread the work over ticks. No group is checked while every
+   * IDC has a node that answers.
+   */
   *#surveyIdcs(): Generator<void, void> {
     const { state } = this.#context;
     const view = this.#views.nodeHealth(this.#now);
@@ -186,7 +195,8 @@ export class LostIdcWatch {
       yield { key, servers: healthOf(figures().ofBrokerSet(name)), hasLostRegistration: false };
     for (const [name, { key }] of this.#registered.get(idc) ?? []) {
       const brokers = healthOf(figures().ofBrokerSet(name));
-      // Such a broker counts as up until its registration expires, so only a contact after the nodes' last is a sign of life.
+      // A routes-only broker counts as up until its registration expires. So it shows that its IDC is alive only if it
+      // was heard after the IDC's nodes fell silent.
       const servers = brokers.filter(
         ({ site, heardMsAgo }) => site !== idc || (heardMsAgo ?? Infinity) < nodesSilentMs - SURVEY_EVERY_MS,
       );

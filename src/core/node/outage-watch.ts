@@ -15,14 +15,17 @@ import type { BrokerGroup } from '../state/state.ts';
 import { awaitsFirstProbes } from './watching.ts';
 
 const ALERT_AFTER_MS = 10_000;
-/** A new leader's rules, and a failover whose alert has just cleared, get this long before the alert is raised. */
+/**
+ * `takesNoWrites` is delayed by this time after a change of leader, and after another alert about the outage has
+ * cleared. The new leader or the failover may be about to end the outage.
+ */
 const GRACE_MS = 2_000;
 const SWEEP_EVERY_MS = 250;
 const GROUPS_AT_ONCE = 25;
 
 /**
- * `forMs` grows while the group takes no writes, and shrinks as fast while it seems to. So an outage is also found if
- * each attempt to repair it looks like a success for a moment.
+ * `forMs` grows while the group takes no writes, and shrinks at the same rate while the group seems writable. It is not
+ * reset, so an outage is also found if each attempt to repair it looks like a success for a moment.
  */
 type Outage = { forMs: number; checkedMs: number };
 

@@ -121,7 +121,10 @@ type Layout = {
 };
 
 type Case = { readonly layout: Layout; readonly policy: WritePolicy; readonly onShortage: OnShortage };
-/** `isUnimpaired`: the policy is still met after the failure, and no surviving slave is barred. */
+/**
+ * The predicted outcome of one failure. `isUnimpaired` is true if the write policy is still met afterwards, and no
+ * surviving slave is barred from promotion.
+ */
 type Judged = Omit<SurvivalRow, 'failure'> & { readonly isUnimpaired?: boolean };
 
 /** The outcomes, ordered from the mildest to the worst. */

@@ -1,4 +1,7 @@
-/** Reads the IP addresses of a server's replication links, and moves a slave from its master's name to its IP address. */
+/**
+ * Reads the IP addresses of a server's replication links, and makes a slave follow its master's IP address instead of
+ * the master's host name.
+ */
 
 import { isIP } from 'node:net';
 import { isReceiving } from '../../core/detection/suspicion.ts';
@@ -13,7 +16,10 @@ import { done, failed, stop } from '../outcome.ts';
 import { upstreamEndpoint } from '../upstream-addresses.ts';
 import { type ActionContext, expectIncarnation } from './context.ts';
 
-/** Long enough for the leader's next action and for the slave's handshake, at a round trip of up to about 20 ms. */
+/**
+ * How long the master pauses writes while a slave reconnects. At a round trip of up to about 20 ms, that covers the
+ * leader's command to the slave and the slave's handshake.
+ */
 const HOLD_WRITES_MS = 250;
 
 function peerIpOf(connection: ClientEntry | undefined): string | null {

@@ -1,4 +1,7 @@
-/** What the producers of a run got, and what the faults hide from the nodes, for the oracle of alerts. */
+/**
+ * Tells the oracle of alerts how many writes the producers got acknowledged, and which servers the faults hide from the
+ * nodes.
+ */
 import type { BrokerGroup } from '../../../src/core/state/state.ts';
 import type { Truth } from '../oracles/alerts.ts';
 import type { Traffic } from '../redis/network.ts';

@@ -13,7 +13,7 @@ import type { World } from '../world/world.ts';
 import type { Oracle } from './oracle.ts';
 
 const LOOK_EVERY_MS = 250;
-/** An outage of 10 s, and 10 s more. */
+/** An outage that lasts 10 s has to raise an alert within another 10 s. */
 const ALERTED_WITHIN_MS = 20_000;
 /** When the cause of an outage changes, one alert may clear this long before the next is raised. */
 const BETWEEN_ALERTS_MS = 5_000;
@@ -22,7 +22,7 @@ const ELECTION_MS = 2_000;
 const CLEARED_WITHIN_MS = 10_000;
 /** A new leader keeps some alerts of its predecessor for 15 s, to check them. */
 const ALL_CLEARED_WITHIN_MS = 20_000;
-/** A group serves its clients while their acknowledgements are no further apart. */
+/** A group counts as serving its clients while at most this time passes between two acknowledged writes. */
 const SERVED_GAP_MS = 2_000;
 const DRILL_ALERTED_WITHIN_MS = 35_000;
 const ONE_PAGE_WITHIN_MS = { ofGroup: 3_000, ofIdc: 12_000 } as const;
@@ -64,7 +64,7 @@ export class AlertOracle implements Oracle {
   /** A profile sets this while the loss of that IDC is the only failure. */
   lostIdc: string | null = null;
   readonly #truth: Truth;
-  /** Since when each condition has held in every look. */
+  /** For each named condition, the time since which every check has found it true. */
   readonly #since = new Map<string, number>();
   readonly #lastSeen = new Map<string, unknown>();
   #lookedMs = 0;
@@ -92,7 +92,7 @@ export class AlertOracle implements Oracle {
     this.#judgeLostIdc(alerts);
   }
 
-  /** Rule 3, once all faults are over and every group is whole. */
+  /** Checks that the alerts clear once all faults are over and every group is healthy (rule 3). */
   async demandAllClear(): Promise<void> {
     const world = this.#truth.world();
     const left = (): Alert[] =>
@@ -113,7 +113,7 @@ export class AlertOracle implements Oracle {
     return this.#heldMs(name, isUnchanged);
   }
 
-  /** Rule 1, at every node that is up to date. */
+  /** Checks that every node with an up-to-date state reports a lasting outage (rule 1). */
   #judgeOutage(leader: SimulatedNode, group: BrokerGroup, own: readonly Alert[], unservedMs: number): void {
     const outageMs = Math.min(unservedMs, this.#heldMs(`client ${group.key}`, this.#truth.hasClient(group)));
     for (const node of this.#truth.world().nodes) {
@@ -138,7 +138,7 @@ export class AlertOracle implements Oracle {
     demand(level === 'critical', 'the status is critical during an outage', () => `${level}: ${reasons}`);
   }
 
-  /** Rule 2, for a failover or a move. */
+  /** Checks that a stalled failover or move raises an alert (rule 2). */
   #judgeFailover({ key, phase }: BrokerGroup, own: readonly Alert[]): void {
     const underWayMs = this.#heldMs(`under way ${key}`, phase.kind !== 'active');
     const unadvisedMs = this.#heldMs(`unadvised ${key}`, !own.filter(isCritical).some(namesCommand));
@@ -149,7 +149,7 @@ export class AlertOracle implements Oracle {
     );
   }
 
-  /** Rule 2, for an evacuation or a return. */
+  /** Checks that a stalled evacuation or return raises an alert (rule 2). */
   #judgeDrill(leader: SimulatedNode, alerts: readonly Alert[]): void {
     const { drills, reports } = leader.loop().state();
     const drill = drills.at(-1);
@@ -166,7 +166,10 @@ export class AlertOracle implements Oracle {
     );
   }
 
-  /** Rule 3. Every critical alert about a whole group says that it takes no writes. */
+  /**
+   * Checks that no alert outlasts its cause (rule 3). Every critical alert about a whole group claims that the group
+   * takes no writes.
+   */
   #judgeCause(leader: SimulatedNode, group: BrokerGroup, own: readonly Alert[], unservedMs: number): void {
     const isServing = unservedMs < SERVED_GAP_MS && !this.#truth.isObscured(group, leader);
     const servingMs = this.#heldMs(`serving ${group.key}`, isServing);
@@ -180,14 +183,14 @@ export class AlertOracle implements Oracle {
     );
   }
 
-  /** Rule 4, for one group. */
+  /** Checks that the outage of one group pages the operator only once (rule 4). */
   #judgePagesOfGroup({ key }: BrokerGroup, own: readonly Alert[]): void {
     const pages = own.filter((alert) => isPage(alert) && alert.subject.kind === 'group');
     const repeatedMs = this.#heldMs(`pages ${key}`, pages.length > 1);
     demand(repeatedMs < ONE_PAGE_WITHIN_MS.ofGroup, 'one outage is one page', () => listed(pages));
   }
 
-  /** Rule 4, for a whole IDC. */
+  /** Checks that the loss of an IDC pages the operator only once (rule 4). */
   #judgeLostIdc(alerts: readonly Alert[]): void {
     const pages = alerts.filter(isPage);
     const isOnePage = pages.length === 1 && pages[0]?.id === `idcLost/idc/${this.lostIdc}`;

@@ -9,7 +9,10 @@ const MOST_IN_WINDOW = 12;
 
 export function repeatedCommands(): Oracle {
   let overview = BEFORE_ANYTHING;
-  /** Simulated operators insist on their commands at a pace of their own. */
+  /**
+   * The types of the commands that clients have proposed. They are not judged, because simulated operators retry
+   * without the leader's backoff.
+   */
   const typesOfClients = new Set<string>();
   const decidedMs = new Map<string, number[]>();
 

@@ -68,7 +68,7 @@ function drawLastingFaults(dice: Dice): PlannedStrike[] {
     const after = faults.length === 1 && dice.chance(0.25) ? { moment, delayMs: whole(dice.upTo(20)) } : null;
     return faults.map((brokers) => ({ atMs, after, strike: { brokers } }));
   });
-  // The alert is due no later under a new leader.
+  // A change of leader must not delay the alert.
   for (let atMs = 7_000; atMs < FAULTS_MS && dice.chance(0.5); atMs += 7_000)
     strikes.push({ atMs, after: null, strike: { world: { kind: 'handOver', node: 'leader' } } });
   return strikes;
@@ -109,7 +109,7 @@ async function stallMove(life: Life): Promise<void> {
   life.insist({ type: 'switchover', group: key, to: null, planOnly: false, by: 'operator' }, () => undefined);
   await life.world.runUntil(() => !isActive(), WAY_OUT_WORKS_MS);
   for (const server of servers.slice(0, -1)) server.kill();
-  // Under some policies one slave proves a promotion.
+  // Under some write policies the one remaining slave is provably complete, and the move then ends by itself.
   if (await life.world.runUntil(isActive, FAULTS_MS - 4_000)) return;
   demandAdvice(life, 'pollux group failover orders --unsafe');
   life.insist({ type: 'failover', group: key, to: null, unsafe: true, by: 'operator' }, () => undefined);
@@ -155,7 +155,7 @@ const EPISODES = {
 } satisfies Record<string, (life: Life, dice: Dice) => Promise<void>>;
 
 const NAMES = Object.keys(EPISODES) as (keyof typeof EPISODES)[];
-/** The seeds take these in turn. */
+/** Consecutive seeds run these episodes in turn. */
 const TURNS = [...NAMES, 'loseIdc', ...Array.from({ length: 7 }, () => 'lastingFaults')];
 const planSchema = failoverPlanSchema.extend({ episode: z.enum(NAMES) });
 type Plan = z.infer<typeof planSchema>;

@@ -16,7 +16,10 @@ import type { LifeReport, OnNote, Profile } from './profile.ts';
 
 const PROBE_INTERVAL_MS = 100;
 const LOADED_FOR_MS = 8_000;
-/** More than a node needs to find a site lost. */
+/**
+ * The number of masters in the lost IDC. It exceeds the number of unreachable servers at which a node counts a site as
+ * lost.
+ */
 const GROUPS_OF_LOST_IDC = 10;
 
 type Stage = { readonly life: Life; readonly dice: Dice; readonly preVotes: { count: number } };

@@ -191,7 +191,10 @@ export class ModelServer {
   lend(file: ServerFile, writes: readonly Write[]): () => void {
     this.kill();
     const own = [this.file, this.#logged, this.#saved, false] as const;
-    [this.file, this.#logged, this.#saved, this.isLent] = [file, writes, null, true];
+    this.file = file;
+    this.#logged = writes;
+    this.#saved = null;
+    this.isLent = true;
     this.start();
     return () => {
       this.kill();

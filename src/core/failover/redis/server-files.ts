@@ -83,8 +83,9 @@ function namingWritten(outcome: ControlOutcome, written: readonly ReplicaId[]): 
 }
 
 /**
- * Tests that each server can write its file, which only writing it can show. The servers write one at a time, the
- * master last, and the first failure ends the test. `prove` inspects the servers of the declaration that it is given.
+ * Has each server rewrite its redis.conf, to prove that the file is writable. The servers write one at a time, the
+ * master last, and the first failure ends the test. `prove` runs the test on the servers of the declaration that it is
+ * given.
  */
 export function proveFilesInTurn(
   declaration: GroupDeclaration,

@@ -1,4 +1,4 @@
-/** How far a master's messages have the copies that it waits for before it answers SEND_OK. */
+/** Finds the offset up to which enough slaves have copied a master's messages for the master to answer SEND_OK. */
 
 import type { Broker, BrokerSet } from '../../state/rocketmq/broker-set-state.ts';
 import type { SetContext } from './set-context.ts';

@@ -19,7 +19,10 @@ import type { Closure, SetContext, SetRun } from './set-context.ts';
 
 type PlannedSearch = NewSearch & { readonly wanted: number };
 
-/** The running master, if its release has to be closed before a planned election and the nodes can send it requests. */
+/**
+ * Returns the master if it has to be closed for sends before a planned election: its RocketMQ version does not step
+ * down safely, and the nodes can send it requests. Returns null otherwise.
+ */
 function masterToClose(sets: SetContext, set: BrokerSet, run: SetRun, now: Instant): Broker | null {
   const master = masterBrokerOf(set);
   if (master === null || stepsDownSafely(sets.context.state(), master)) return null;
@@ -44,7 +47,10 @@ function closureText(answer: BrokerAnswer): string {
   return `the master could not be closed for sends${answer.kind === 'refused' ? `: ${answer.error}` : ''}`;
 }
 
-/** Begins the search of a drill or an operator, after the master is closed. A master that cannot be closed moves anyway. */
+/**
+ * Closes the master for sends, and then begins the election that a drill or an operator has asked for. If the master
+ * cannot be closed, the election begins anyway.
+ */
 export function beginPlannedSearch(
   sets: SetContext,
   set: BrokerSet,

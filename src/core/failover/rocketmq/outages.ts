@@ -29,14 +29,20 @@ import type { SetContext } from './set-context.ts';
 
 const OUTAGE_MS = 10_000;
 /**
- * An outage is over when the master confirms a message, or when nothing has stood in the way for this long. One cause
- * often follows another, and the second shows only with the next heartbeats.
+ * An outage is over when the master confirms a message, or when no obstacle to writes was seen for this long. The wait
+ * is needed because one obstacle often follows another, and the second shows only in the next heartbeats.
  */
 const CALM_MS = 3_000;
-/** The nodes' copies of one heartbeat arrive within this time, so a later one is a further heartbeat. */
+/**
+ * A broker sends each heartbeat to every node, and all these copies arrive within this time. A heartbeat that arrives
+ * later is a new one.
+ */
 const SAME_HEARTBEAT_MS = 500;
 
-/** The first heartbeat with the master's present `confirmOffset`, or the first that showed messages beyond it. */
+/**
+ * The master's offsets from one heartbeat. While messages wait for slaves and `confirmOffset` does not advance, the
+ * first heartbeat that showed them waiting is kept.
+ */
 type Confirmation = {
   readonly epoch: number;
   readonly confirmOffset: bigint;
@@ -54,7 +60,10 @@ type Watch = {
 const isOwnAlert = (alert: Alert): boolean =>
   isNamed(alert, 'takesNoWrites') && alert.subject.kind === 'brokerSet';
 
-/** Every broker has a topic of its set's name, and registers it without the write bit if its `brokerPermission` lacks that. */
+/**
+ * Detects a master whose `brokerPermission` forbids writes. Every broker has a topic that is named after its broker
+ * set, and such a master registers that topic as read-only.
+ */
 function permissionObstacle({ namedSets, topicQueues }: MetadataState, name: GroupName): string | null {
   const set = namedSets.get(name);
   const address = set?.addresses.get(0);
@@ -64,7 +73,10 @@ function permissionObstacle({ namedSets, topicQueues }: MetadataState, name: Gro
   return `its master registers its topics as read-only. Allow writes with mqadmin updateBrokerConfig -b ${shellWord(address)} -k brokerPermission -v 6.`;
 }
 
-/** For a set whose master pollux does not elect. One without brokers counts as retired, unless a declared topic needs it. */
+/**
+ * Says why a routes-only broker set, whose master pollux does not elect, takes no writes. A set without any registered
+ * broker counts as retired, unless a topic is declared on it.
+ */
 function routesOnlyObstacle({ namedSets, declaredTopics }: MetadataState, name: GroupName): string | null {
   const set = namedSets.get(name);
   if (set !== undefined)
@@ -110,12 +122,13 @@ export class SetOutages {
         this.#watches.delete(key);
       if (outage === null) continue;
       const subject = aboutBrokerSet(key);
-      // The previous leader has already waited for an alert that is raised.
+      // If the alert is already raised, for example by the previous leader, it stays raised without another wait of
+      // `OUTAGE_MS`.
       if (outage.seenMs - outage.sinceMs < OUTAGE_MS && alerts.find('takesNoWrites', subject) === null)
         continue;
       if (alerts.about(subject).some((alert) => isCritical(alert) && !isOwnAlert(alert)))
         watch.explainedMs = now.monotonicMs;
-      // Writes resume a moment after the other alert has cleared, which is no reason for a second page.
+      // Writes resume a moment after the other critical alert has cleared. That moment must not raise a second alert.
       if (outage.seenMs - (watch.explainedMs ?? -Infinity) < CALM_MS) continue;
       const message = `Broker set ${name} takes no writes: ${outage.obstacle}`;
       findings.push({ name: 'takesNoWrites', subject, message });
@@ -123,7 +136,10 @@ export class SetOutages {
     alerts.setAll(isOwnAlert, findings, now);
   }
 
-  /** Only the previous leader's alerts still name a set that has left the state. */
+  /**
+   * Watches the broker sets for which the previous leader has raised the alert. A set whose brokers are all gone may no
+   * longer be in the state, so that only its alert names it.
+   */
   #inherit(): void {
     this.#isNewLeader = false;
     for (const { subject } of this.#sets.context.alerts.list().filter(isOwnAlert))

@@ -31,7 +31,8 @@ const heartbeatOf = (sets: SetContext, set: BrokerSet, broker: Broker | null) =>
   broker && (sets.evidenceStore.of(sets.refOf(set, broker))?.heartbeat ?? null);
 
 function lagBytes(sets: SetContext, set: BrokerSet, broker: Broker): bigint {
-  const [master, slave] = [masterBrokerOf(set), broker].map((one) => heartbeatOf(sets, set, one)?.maxOffset);
+  const master = heartbeatOf(sets, set, masterBrokerOf(set))?.maxOffset;
+  const slave = heartbeatOf(sets, set, broker)?.maxOffset;
   return master === undefined || slave === undefined || master < slave ? 0n : master - slave;
 }
 

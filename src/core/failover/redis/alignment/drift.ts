@@ -270,7 +270,8 @@ function snapshotText({ context, group, master, now }: Scope, { id }: Replica): 
   const isMember = activeSyncSet(group)?.members.some(({ replica }) => replica === id) === true;
   const isOfStream = own.lineage === model.lineage || own.lineage === model.secondLineage;
   if ((isMember && isOfStream) || canLoad(own.traits.version, model.traits.version)) return null;
-  const [found, needed] = [own.traits.version, model.traits.version].map(versionText);
+  const found = versionText(own.traits.version);
+  const needed = versionText(model.traits.version);
   return `its version, ${found}, cannot load the snapshot of master ${master}, so no full resync succeeds. Restart it as ${needed}.`;
 }
 

@@ -1,6 +1,7 @@
 /**
- * After a failover the new master is the model for its slaves, so a user or a setting that only the former master had would be
- * forgotten without a trace. This writes such differences into the failover's record.
+ * Writes the differences between the former and the new master into the failover's history record. After a failover the
+ * slaves are compared with the new master, so an ACL user or a setting that only the former master had would otherwise
+ * be forgotten without a trace.
  */
 import { aboutServer } from '../../../alerts/subject.ts';
 import type { Context } from '../../../leader/context.ts';
@@ -15,9 +16,12 @@ import type { BrokerGroup } from '../../../state/state.ts';
 import { addStep, recordOfFailover } from '../detection/records.ts';
 import { noteLostUsers } from './lost-users.ts';
 
-/** Ends the differences in the alert `settingsDiffer`. */
+/** In the message of the alert `settingsDiffer`, this advice follows the list of differences. */
 export const ALIGN_ADVICE = "Copy the master's settings to it";
-/** A record's steps are limited, so the remaining differences share one. */
+/**
+ * This many differences get a step of their own in the history record. The number of steps is limited, so all further
+ * differences share one step.
+ */
 const OWN_STEPS = 8;
 
 type Scope = {
@@ -27,14 +31,14 @@ type Scope = {
   readonly now: Instant;
 };
 
-/** What this leader has last read from a master of the group. */
+/** The settings and users that this leader has last read from a master of the group, with that master's epoch. */
 const lastMasterOf = featureState<{
   read: { readonly epoch: number; readonly profile: ServerProfile } | null;
 }>({ create: () => ({ read: null }) });
 
 function record({ context, group, run, now }: Scope, differences: readonly string[]): void {
   noteLostUsers(run, missingUsersIn(differences));
-  // What follows a colon is the consequence, for which the shared step has no room.
+  // The text of a difference names its consequence after a colon. The shared step has no room for the consequences.
   const rest = differences
     .slice(OWN_STEPS)
     .map((text) => text.split(': ')[0])
@@ -51,7 +55,10 @@ function record({ context, group, run, now }: Scope, differences: readonly strin
   }
 }
 
-/** Takes what each check of the master has read. */
+/**
+ * Call this with the result of each check of the master. The first check in a new epoch records how the new master
+ * differs from the former one.
+ */
 export function recordLostSettings(scope: Scope, profile: ServerProfile): void {
   const last = lastMasterOf(scope.run);
   const { epoch } = scope.group;
@@ -65,7 +72,11 @@ export function recordLostSettings(scope: Scope, profile: ServerProfile): void {
   last.read = { epoch, profile };
 }
 
-/** Clears the alert that the master had as a slave. It is all that a leader knows whose predecessor was lost together with the former master. */
+/**
+ * Clears the alert `settingsDiffer` that was raised while the master was still a slave. If the previous leader was lost
+ * together with the former master, this leader has never read that master's settings. The differences are then copied
+ * from the alert's message into the history record.
+ */
 export function recordInheritedDifferences(scope: Scope, master: ReplicaId): void {
   const { alerts } = scope.context;
   const subject = aboutServer(scope.group.key, master);

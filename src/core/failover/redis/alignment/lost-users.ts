@@ -14,7 +14,7 @@ import type { BrokerGroup } from '../../../state/state.ts';
 const PROPOSE_AGAIN_MS = 2_000;
 const USERS_NAMED = 8;
 
-/** `uncommitted` has the lost users that this leader has found, until the state has them. */
+/** `uncommitted` lists the lost ACL users that this leader has found, and that are not yet in the replicated state. */
 const lostUsersOf = featureState<{ uncommitted: readonly string[]; dueMs: number }>({
   create: () => ({ uncommitted: [], dueMs: 0 }),
 });
@@ -33,7 +33,10 @@ function lostMessage(group: BrokerGroup): string | null {
   );
 }
 
-/** `master` is what the last check has read from the present master, if there was one. */
+/**
+ * `master` holds the settings and users that the last check has read from the current master. It is undefined before
+ * the first check.
+ */
 export function watchLostUsers(
   context: Context,
   group: BrokerGroup,
@@ -51,6 +54,7 @@ export function watchLostUsers(
   if (context.state().featureLevel < LOST_USERS_LEVEL || now.monotonicMs < own.dueMs) return;
   own.dueMs = now.monotonicMs + PROPOSE_AGAIN_MS;
   const command = { type: 'group.noteLostUsers', key, lost: own.uncommitted, restored } as const;
-  // The names come from a server, so they are checked. Not through `context.propose`: a failover must not wait for a note.
+  // The command is validated because the users' names come from a server. It bypasses `context.propose`, which would
+  // make a failover wait for its commit.
   if (checkCommand(command).ok) context.emit({ kind: 'propose', command, requester: null });
 }

@@ -1,4 +1,7 @@
-/** Alerts about brokers whose heartbeats cannot be true. Their driver finds that out, and marks their reports. */
+/**
+ * Raises alerts about brokers whose heartbeats report something that cannot be true. The driver in `src/heartbeat`
+ * detects such reports, and marks them as `impossible`.
+ */
 
 import { aboutServer } from '../../../alerts/subject.ts';
 import type { Impossibility } from '../../../detection/evidence.ts';
@@ -12,7 +15,7 @@ import type { BrokerGroup, Replica } from '../../../state/state.ts';
 /** A former master that returns is fenced well within this time. */
 const FENCED_WITHIN_MS = 8_000;
 
-/** Since when each broker has called itself a master beside the group's master. */
+/** For each broker other than the group's master, the time since which it has reported that it is a master. */
 const rivalsOf = statePerReplica<number>();
 
 export function alertOnImpossibleReports(

@@ -1,6 +1,6 @@
 /**
- * Whether a group can take writes, judged from its committed phase and its servers' reports alone. It asks no rule what
- * it is waiting for, so it also finds an outage that no rule has foreseen.
+ * Judges whether a group can take writes, from its committed phase and its servers' reports. The judgement does not
+ * depend on the alerts of the failover rules, so it also finds an outage that none of those rules has foreseen.
  */
 
 import { type ServerReport, wasNotAsked } from '../../../detection/evidence.ts';
@@ -77,7 +77,7 @@ function faultOfSilentMaster({ context, group, master, now }: Subject): string |
     group.kind === 'http' && group.timeFenceSeconds > 0 && set !== null && acknowledgingCount(set) === 0;
   if (needsLease) return 'reaches no node, so its lease is not renewed';
   const outcome = context.evidenceStore.of({ group: group.key, replica: master.id })?.newest.outcome;
-  // The fault is the node's, and has an alert of its own.
+  // This node could not even send its probe. That says nothing about the master, and another alert reports it.
   if (wasNotAsked(outcome)) return null;
   const feedsSlave = group.replicas.some(({ id }) => {
     const report = context.freshReport(group, id, now);
@@ -94,7 +94,8 @@ function missingAcknowledgements(
 ): string | null {
   const { context, group, master, now } = subject;
   const needed = set.leaving?.k ?? acknowledgingCount(set);
-  // A slave that no node reaches may still acknowledge, which only the master can tell.
+  // A slave that no node reaches may still acknowledge writes. Only the master's count of good slaves shows whether it
+  // does.
   const counted = ofMaster?.goodSlaves;
   const absent = set.members.filter(({ replica }) => {
     const report = context.freshReport(group, replica, now);
@@ -111,10 +112,14 @@ function missingAcknowledgements(
   );
 }
 
-/** Producers log in under the newest sync set's version, which the master has to admit first. */
+/**
+ * Producers log in with an ACL user that is named after the newest sync set's version. They cannot write until that
+ * user exists on the master.
+ */
 function missingGrant({ context, group, master, now }: Subject, set: SyncSet): string | null {
   const run = context.runs.get(group.key);
-  // Older sync sets are dropped only after the grant.
+  // Older sync sets are dropped only after the master has the new user. So if only one sync set is left, the user
+  // exists.
   if (run === undefined || group.syncSets.length === 1 || run.granted?.version === set.version) return null;
   return `Master ${master.id} has not confirmed sync set ${set.version}, under which producers write. ${heldAdvice(context, group, now)}`;
 }

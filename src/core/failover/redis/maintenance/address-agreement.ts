@@ -19,7 +19,10 @@ function sightingsOf(id: ReplicaId, master: ReplicaId, readings: Readings): read
   return [...readings].filter(([reader]) => reader !== master).map(([, { upstreamIp }]) => upstreamIp);
 }
 
-/** The addresses stay on record, because running links still show them. But no slave is given them any more. */
+/**
+ * Marks the servers' recorded IP addresses as withdrawn, so that no slave is told to follow them any more. The
+ * addresses stay in the state, because slaves with a running link still report them.
+ */
 const withdrawnAddresses = (replicas: readonly Replica[]): NotedAddress[] =>
   replicas.flatMap((server) => {
     const ip = currentIpOf(server);
@@ -43,10 +46,12 @@ export function addressChanges(
     const sightings = sightingsOf(server.id, master, readings);
     const ip = sightings[0] ?? null;
     if (ip === null || sightings.includes(null) || incarnation !== server.incarnation) return null;
-    // An earlier leader's agreement still holds if this one, such as the witness, reaches the server through NAT.
+    // An IP address that an earlier leader has recorded stays valid even if this leader dials another one. The witness,
+    // for example, may reach the server through NAT.
     const isRecorded = ip === currentIpOf(server);
     const isAgreed = sightings.every((seen) => seen === ip) && (isRecorded || ip === dialledIp);
-    // After a failover any server may have to follow any other, so one disagreement decides for the whole group.
+    // After a failover any server may have to follow any other, so one mismatch withdraws the IP addresses of the whole
+    // group.
     if (!isAgreed) return withdrawnAddresses(replicas);
     if (!isRecorded && isHostName(server.endpoints.replication))
       changes.push({ replica: server.id, resolved: { ip, incarnation } });

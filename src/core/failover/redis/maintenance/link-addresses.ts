@@ -22,9 +22,12 @@ import { absencesOf } from './absence-state.ts';
 import { addressChanges } from './address-agreement.ts';
 import { hasMaintenance, issueMaintenance, pacedMs } from './tasks.ts';
 
-/** The links must be unchanged for this long before the first round, so that no round competes with a failover. */
+/**
+ * The replication links must be unchanged for this long before their addresses are first read, so that the reads do not
+ * compete with a failover.
+ */
 const FIRST_ROUND_AFTER_MS = 1_000;
-/** The pause after each round. It doubles for as long as the links stay the same. */
+/** The pause between two rounds of reading the links' addresses. It doubles for as long as the links stay the same. */
 const NEXT_ROUND_MS = { first: 1_000, longest: 600_000 } as const;
 
 type Rounds = {
@@ -39,7 +42,10 @@ const roundsOf = featureState<Rounds>({
   create: () => ({ links: '', count: 0, dueMs: 0, readings: new Map() }),
 });
 
-/** Nodes connect only to client addresses, so they know nothing about a separate host for replication. */
+/**
+ * Whether the group has host names that the nodes can replace by IP addresses. Nodes connect only to client addresses,
+ * so they do not know the IP address of a separate host name for replication.
+ */
 const hasResolvableNames = ({ replicas }: BrokerGroup): boolean =>
   replicas.some(({ endpoints }) => isHostName(endpoints.replication)) &&
   replicas.every(
@@ -89,7 +95,10 @@ function beginRound(
   }
 }
 
-/** Whether a slave that gives up a working link can be expected to get a new one. */
+/**
+ * Whether the master can be expected to accept a new replication link. A slave has to drop its working link to follow
+ * the IP address.
+ */
 function takesNewLinks(
   context: Context,
   group: BrokerGroup,
@@ -99,7 +108,7 @@ function takesNewLinks(
 ): boolean {
   const probed = context.evidenceStore.of({ group: group.key, replica: master.id })?.newest.outcome;
   if (probed?.kind !== 'answered' || probed.obstacle !== undefined) return false;
-  // A slave that answers but has no link may be kept out by something that would keep the next slave out too.
+  // If a running slave has no link, whatever keeps it from the master could also keep the next slave from reconnecting.
   return [...absencesOf(run).keys()].every((id) => {
     const report = context.freshReport(group, id, now);
     return report === null || isReceiving(report);

@@ -1,4 +1,7 @@
-/** The alert about a rotation that is paused, or whose next step does not begin. Each move has an alert of its own. */
+/**
+ * Raises `procedureStalled` for a rotation that stays paused, or whose next step does not begin. The stalled move of a
+ * single group is reported by `site-moves/stalled-rows.ts`.
+ */
 import { type AlertFinding, isNamed } from '../../../alerts/board.ts';
 import type { Context } from '../../../leader/context.ts';
 import type { Instant } from '../../../primitives/instant.ts';
@@ -14,7 +17,10 @@ const CHECK_EVERY_MS = 1_000;
 
 type Wait = { readonly sinceWallMs: number; readonly text: string };
 
-/** `finding` is what the guards report now. */
+/**
+ * Says what the rotation waits for, and since when. `finding` is the problem that the rotation's safety checks
+ * (`guards.ts`) report now, if any.
+ */
 function waitOf(rotation: Rotation, finding: string | null): Wait | null {
   const pause = lastingPause(rotation);
   if (pause !== null) {

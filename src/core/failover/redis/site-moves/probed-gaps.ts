@@ -1,4 +1,7 @@
-/** Keeps the nodes' newest reports of their probe writes, and derives each move's gap in each IDC from them. */
+/**
+ * During a drill, the nodes send probe writes to the groups that are moved. This file keeps each node's newest report
+ * of those writes, and derives for how long each move interrupted the writes from each IDC (the gap).
+ */
 import type { Context } from '../../../leader/context.ts';
 import { areMovesProbed, type Measurement, type MoveProbesReport } from '../../../leader/move-probes.ts';
 import { durationText } from '../../../primitives/figure-text.ts';
@@ -7,9 +10,9 @@ import type { Instant } from '../../../primitives/instant.ts';
 import { runningDrill } from '../../../state/site-moves/drill-queries.ts';
 import { type DrillMove, movableKey, type ProbedGap } from '../../../state/site-moves/drill-state.ts';
 
-/** An older report is ignored, because its node has stopped or is cut off. */
+/** A node's report is ignored once it is older than this, because the node has then stopped or is cut off. */
 const FRESH_MS = 3_000;
-/** A group takes writes only if it has acknowledged a probe within this time. */
+/** A group counts as writable only if it has acknowledged a probe write within this time. */
 const ACKNOWLEDGED_WITHIN_MS = 1_000;
 
 type NodeReport = {
@@ -29,7 +32,7 @@ const stallText = ({ idc, openMs, error }: IdcMeasurement): string =>
 
 export class ProbedGaps {
   readonly #context: Context;
-  /** At most one for each member of the tier. */
+  /** The newest report of each node of the tier. */
   readonly #reports = new Map<NodeName, NodeReport>();
 
   constructor(context: Context) {
@@ -58,7 +61,10 @@ export class ProbedGaps {
       .some(({ name }) => this.#freshReport(name, now)?.rows.has(movableKey(move)) !== true);
   }
 
-  /** The longest gap in each IDC that has measured the move. `epoch` is that of the new master. */
+  /**
+   * Returns the longest interruption of probe writes for each IDC that has measured the move. `epoch` is the new
+   * master's epoch.
+   */
   gapsOf(move: DrillMove, epoch: number, now: Instant): ProbedGap[] {
     const measurements = this.#measurements(move, now);
     const idcs = [...new Set(measurements.map(({ idc }) => idc))].sort();
@@ -72,13 +78,19 @@ export class ProbedGaps {
     });
   }
 
-  /** Why the master of `epoch` does not count as writable from every IDC. The text follows the group's name. Null if it does. */
+  /**
+   * Says why the master of `epoch` is not yet writable from every IDC, or returns null if it is. The caller puts the
+   * group's name in front of the text.
+   */
   whyNotWritable(move: DrillMove, epoch: number, now: Instant): string | null {
     const open = this.#measurements(move, now).find((one) => isOpenGap(one, epoch));
     return open === undefined ? null : stallText(open);
   }
 
-  /** The same for a gap that has lasted longer than `stallMs`, in whichever epoch. */
+  /**
+   * Like `whyNotWritable`, but reports only probe writes that have been interrupted for longer than `stallMs`, in any
+   * epoch.
+   */
   whyStalled(move: DrillMove, stallMs: number, now: Instant): string | null {
     const stalled = this.#measurements(move, now).find(({ openMs }) => openMs > stallMs);
     return stalled === undefined ? null : stallText(stalled);
@@ -93,7 +105,8 @@ export class ProbedGaps {
   #measurements(move: DrillMove, now: Instant): IdcMeasurement[] {
     return [...this.#reports].flatMap(([node, { idc }]) => {
       const measurement = this.#freshReport(node, now)?.rows.get(movableKey(move)) ?? null;
-      // A node whose first probe reached only the new master has missed the gap.
+      // If a node's first probe write already reached the new master, the node began too late to measure the
+      // interruption.
       return measurement === null || measurement.firstEpoch > move.epoch ? [] : { ...measurement, idc };
     });
   }

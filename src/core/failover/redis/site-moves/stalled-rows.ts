@@ -11,7 +11,10 @@ import { runningDrill } from '../../../state/site-moves/drill-queries.ts';
 import type { Drill, DrillMove } from '../../../state/site-moves/drill-state.ts';
 import type { MetadataState } from '../../../state/state.ts';
 
-/** Longer than the timeouts of one attempt together. A set also waits for its producers' routes, and for its brokers. */
+/**
+ * A move counts as stalled after this time, which exceeds the sum of the timeouts of one attempt. A broker set gets
+ * longer, because its move also waits for producers to fetch new routes, and for its brokers.
+ */
 const STALLED_AFTER_MS = { group: 30_000, brokerSet: 60_000 } as const;
 const CHECK_EVERY_MS = 1_000;
 
@@ -22,10 +25,13 @@ const isAboutRow = (alert: Alert): boolean =>
 export class StalledRows {
   readonly #context: Context;
   #checkedMs = Number.NEGATIVE_INFINITY;
-  /** The running drill's counts of rows, and since when they are unchanged. Followers track that too, as they may lead next. */
+  /**
+   * How many of the running drill's moves are in each state, and since when these counts are unchanged. Followers track
+   * the counts too, because they may become the leader.
+   */
   #progress = '';
   #progressMs = 0;
-  /** Whether the board may have alerts of this rule. It saves a scan of the board while no drill runs. */
+  /** Whether alerts of this class may still be raised. The flag saves a scan of all alerts while no drill runs. */
   #mayHaveAlerts = false;
 
   constructor(context: Context) {
@@ -51,7 +57,10 @@ export class StalledRows {
     this.#mayHaveAlerts = !hasProgressed;
   }
 
-  /** The running drill, unless it only waits for its paused rotation, which has an alert of its own. */
+  /**
+   * Returns the running drill. Returns null if the drill only waits because its rotation is paused, since
+   * `stalled-rotation.ts` reports that.
+   */
   #activeDrill({ wallMs }: Instant): Drill | null {
     const state = this.#context.state();
     const drill = runningDrill(state);
@@ -65,7 +74,7 @@ export class StalledRows {
     const { clientPollMs = 0 } = this.#context.options;
     const rows = [...state.drillMoves.values()];
     const moving = rows.filter((row) => row.state === 'moving');
-    // Only the first waiting row says what it waits for.
+    // Of the moves that have not begun, only the first records what it waits for.
     const awaited = moving.length > 0 ? moving : rows.filter((row) => row.state === 'waiting').slice(0, 1);
     const waitedMs = now.monotonicMs - this.#progressMs - (moving.length > 0 ? 0 : drill.healthyMs);
     return awaited
@@ -83,12 +92,13 @@ export class StalledRows {
 
 function wayOut(state: MetadataState, { kind, idc }: Drill, row: DrillMove): string {
   const group = row.isBrokerSet ? null : findGroup(state, row.group);
-  // An abort cannot end the row of a fenced group, because the group needs a master first.
+  // Aborting the drill cannot end the move of a fenced group, because the group needs a master first.
   if (row.state === 'moving' && group !== null && group.phase.kind !== 'active') {
     const force = commandFor(group, 'group failover', { unsafe: true, reason: 'why the loss is accepted' });
     return `It goes on once the group has a master, so follow the group's critical alert. The last resort is: ${force}`;
   }
-  // An aborted rotation still returns its masters, so only `--stay` ends its wait for a return.
+  // An aborted rotation still moves the masters back. So if that return is stalled, only an abort with `--stay` ends
+  // it.
   const abort =
     runningRotation(state) === null
       ? commandLine(kind === 'evacuation' ? 'idc evacuate' : 'idc return', [idc], { abort: true })
