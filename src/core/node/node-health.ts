@@ -233,7 +233,7 @@ export function nodeFindings(view: NodesView, problemOf: (node: NodeName) => str
       const next =
         state === 'silent'
           ? `If it runs, its log says why it cannot connect, often a certificate (from here: ${problemOf(node) ?? 'no error'}). Start it with an empty data directory and \`join: true\`, or run \`${commandLine('member remove', [node])}\``
-          : 'It is catching up, and then votes by itself';
+          : 'It is catching up, and then becomes a voter automatically';
       return [
         { node, name: 'nodeJoining', message: `Node ${node} (${site}) does not vote yet.${stake} ${next}` },
       ];

@@ -42,7 +42,7 @@ export function seekRestoredMaster(context: Context, group: BrokerGroup, run: Gr
   const first =
     unread.length === 0
       ? 'Name'
-      : `It waits for ${unread.join(', ')}: see 'pollux status'. Only if waiting cannot help, name`;
+      : `The group waits for ${unread.join(', ')}: see 'pollux status'. Only if waiting cannot help, name`;
   const message =
     `The group was restored, and its master is not known: ${found.detail}. Seen: ${seen}. ` +
     `${first} the server whose data the group keeps: ${force}`;

@@ -172,7 +172,7 @@ export function noteBoot(
   if (wasUnfenced === undefined || isKnownProcess) return;
   const message =
     `${server.id} (${server.endpoints.client}) booted without its fence, and pollux has fenced it. ` +
-    'An included file or a command-line argument overrides replicaof, or somebody changed its file. ' +
+    'An included file or a command-line argument overrides replicaof, or somebody changed the configuration file. ' +
     'Remove that replicaof, and restart the server while it is a slave';
   const subject = aboutServer(group.key, server.id);
   if (wasUnfenced) context.alerts.raise('bootsUnfenced', subject, message, now);

@@ -270,4 +270,4 @@ export const cooldownMessage = (set: BrokerSet, leftMs: number): string =>
 
 /** The last resort that alerts offer to an operator who cannot wait. */
 export const acceptLoss = ({ name }: Pick<BrokerSet, 'name'>): string =>
-  `Only if it cannot wait: ${commandLine('broker-set elect', [name], { to: 'ID', unsafe: true })} makes any of its brokers the master, and accepts the loss of the messages that this broker lacks.`;
+  `Only if writes cannot wait: ${commandLine('broker-set elect', [name], { to: 'ID', unsafe: true })} makes any broker of the set the master, and accepts the loss of the messages that this broker lacks.`;

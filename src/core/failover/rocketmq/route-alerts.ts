@@ -38,7 +38,7 @@ function leftOutMessage({ name }: NamedSet, { count, named }: LeftOut): string {
 
 const wipedMessage = ({ name }: NamedSet): string =>
   `An operator has wiped the write permission of broker set ${name}, so producers do not send to it. ` +
-  `New topics and failovers do not change that. Give it back with mqadmin addWritePerm -b ${shellWord(name)}.`;
+  `New topics and failovers do not change that. Restore the permission with mqadmin addWritePerm -b ${shellWord(name)}.`;
 
 function findingsOf(set: NamedSet): AlertFinding[] {
   const subject = aboutBrokerSet(groupKey(set.cluster, set.name));

@@ -47,7 +47,7 @@ export function alertOnImpossibleReports(
 }
 
 const rivalText = ({ master }: BrokerGroup, { id, endpoints }: Replica): string =>
-  `${id} (${endpoints.client}) keeps reporting that it is a master, although ${master} is. Writes that it takes are lost. Stop it, and correct its adapter.`;
+  `${id} (${endpoints.client}) keeps reporting that it is a master, although ${master} is the group's master. Writes that ${id} takes are lost. Stop that broker, and correct its adapter.`;
 
 function impossibleText(
   group: BrokerGroup,
@@ -60,6 +60,6 @@ function impossibleText(
     return `${finding} It may lack acknowledged writes. Correct its adapter, and replace it as the master. To compare the choices: ${plan}`;
   }
   return kind === 'ahead' || kind === 'frozen'
-    ? `${finding} Compare both offsets with the lengths of the logs. Correct the broker that is wrong, and restart it.`
+    ? `${finding} Compare the offsets that this broker and its master report with the real lengths of their logs. Correct the broker that is wrong, and restart it.`
     : `${finding} Correct its adapter, and restart it.`;
 }

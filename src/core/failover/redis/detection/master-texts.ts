@@ -36,7 +36,7 @@ export function heldAdvice(context: Context, group: BrokerGroup, now: Instant): 
     : `move the master, which is refused if writes could be lost: ${commandFor(group, 'group failover')}`;
   const report = context.freshReport(group, id, now);
   if (report !== null && report.incarnation !== group.reigns.at(-1)?.incarnation)
-    return `It was restarted. Check with 'pollux status' that all nodes are up, or ${move}`;
+    return `The master was restarted. Check with 'pollux status' that all nodes are up, or ${move}`;
   if (report?.role === 'slave') return `Stop what controls it, such as a Sentinel or a script. Then ${move}`;
   if (answersWithError(context, group, id)) return `It runs: see its log. If the error persists, ${move}`;
   const outcome = context.evidenceStore.of({ group: group.key, replica: id })?.newest.outcome;
@@ -47,6 +47,6 @@ export function heldAdvice(context: Context, group: BrokerGroup, now: Instant): 
     return said?.follows?.address === endpoints.replication && isReceiving(said);
   });
   return report !== null || feedsSlaves
-    ? `It seems to run: do not restart it. Check the network from the nodes to ${endpoints.client}. If its clients fail too, ${move}`
+    ? `The master seems to run: do not restart it. Check the network from the nodes to ${endpoints.client}. If its clients fail too, ${move}`
     : `Check its process, its host and the network to ${endpoints.client}. If it is gone, ${move}`;
 }

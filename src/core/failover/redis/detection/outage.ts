@@ -84,7 +84,7 @@ function faultOfSilentMaster({ context, group, master, now }: Subject): string |
     // The master of a watch-only group need not ping its slaves every second, and they may know it by another address.
     return group.watchOnly ? report?.follows?.linkUp === true : receivesFrom(master, report);
   });
-  return feedsSlave ? null : 'serves no node, and no slave is known to receive from it';
+  return feedsSlave ? null : 'answers no pollux node, and no slave is known to receive from it';
 }
 
 function missingAcknowledgements(

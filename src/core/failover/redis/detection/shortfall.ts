@@ -120,7 +120,7 @@ export function shortfallText(
   const worstBytes = worstCaseBytes(context, group, run, shortfall.bestOffset);
   const worst =
     worstBytes === null
-      ? 'unknown, as no server counts for a proof'
+      ? 'unknown, as no server has an offset that can be compared'
       : `${worstBytes} bytes as of the last probe, plus any later writes`;
   const silent = shortfall.missing.filter((id) => !reads.some(({ replica }) => replica === id));
   const unread =

@@ -229,7 +229,7 @@ function setAlert(
     context.alerts.raise(
       'secondMaster',
       server,
-      `${replica.id} (${replica.endpoints.client}) runs as a master without a fence, and pollux may not change it (${alert.name}). What it takes reaches no other server of the group.`,
+      `${replica.id} (${replica.endpoints.client}) runs as a master without a fence, and pollux may not change it (${alert.name}). The writes that it takes reach no other server of the group.`,
       now,
     );
   else context.alerts.clear('secondMaster', server);

@@ -121,7 +121,7 @@ function diagnoseResyncs(
     const wanted = megabytes(HEADROOM * Math.max(writtenBytes, last.backlogBytes));
     return {
       cause: 'backlog',
-      advice: `Its link comes up and breaks, and ${upstream.id} no longer has what it missed. Check the network, and raise the size: ${setCommand(group, `repl-backlog-size=${wanted}`)}`,
+      advice: `Its link comes up and breaks, and ${upstream.id} no longer has the missed writes in its backlog. Check the network, and raise the backlog's size: ${setCommand(group, `repl-backlog-size=${wanted}`)}`,
     };
   }
   const timeoutSeconds = Math.min(last.timeoutSeconds, (slave ?? last).timeoutSeconds);
@@ -143,7 +143,7 @@ function diagnoseFull(group: Group, { id }: Replica, { upstream, upstreamError }
   const tried =
     upstreamError === null
       ? 'pollux tries to make room by raising maxclients briefly'
-      : `pollux could make no room (${upstreamError})`;
+      : `pollux could not raise maxclients (${upstreamError})`;
   return {
     cause: 'upstreamFull',
     advice: `${tried}. Move clients away from ${id}, or raise its limit of open files and then: ${command}`,
@@ -171,7 +171,7 @@ export function diagnoseLink(
   if (findings.upstream.login !== 'valid') {
     return {
       cause: 'loginRefused',
-      advice: `Its user on ${upstream.id} is ${findings.upstream.login}. pollux restores it. Find out what changes the users there`,
+      advice: `Its user on ${upstream.id} is ${findings.upstream.login}. pollux restores that user. Find out what changes the users there`,
     };
   }
   return { cause: 'upstreamUnreachable', advice: `${route}, and tls-replication if the servers use TLS` };

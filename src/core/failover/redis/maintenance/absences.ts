@@ -160,5 +160,5 @@ export function absencesText(run: GroupRun, now: Instant): string {
 export function shortageText(group: BrokerGroup, run: GroupRun, now: Instant): string {
   if (group.onShortage !== 'block') return absencesText(run, now);
   const degrade = commandFor(group, 'group set', { 'on-shortage': 'degrade' });
-  return `${absencesText(run, now)}. Writes go on by themselves once enough slaves acknowledge. If they cannot wait, accept fewer copies: ${degrade}`;
+  return `${absencesText(run, now)}. Writes go on by themselves once enough slaves acknowledge. If the writes cannot wait, accept fewer copies: ${degrade}`;
 }

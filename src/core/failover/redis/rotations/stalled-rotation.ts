@@ -26,7 +26,7 @@ function waitOf(rotation: Rotation, finding: string | null): Wait | null {
   if (pause !== null) {
     const { sinceWallMs, cause, by, detail } = pause;
     const resumesByItself = cause !== 'operator' && rotation.terms.guards.resumeAfterMs !== null;
-    const awaited = resumesByItself ? 'until all is well' : 'for `pollux drill resume`';
+    const awaited = resumesByItself ? 'until its safety checks pass again' : 'for `pollux drill resume`';
     const why = cause === 'operator' ? detail : (finding ?? detail);
     return { sinceWallMs, text: `was paused by ${by}, and waits ${awaited}${why === '' ? '' : `: ${why}`}` };
   }
@@ -68,7 +68,7 @@ export class StalledRotation {
     if (wait === null || now.wallMs - wait.sinceWallMs < STALLED_AFTER_MS) return [];
     const message =
       `Rotation ${rotation.id} ${wait.text.replace(/\.$/, '')}. ` +
-      'End it with `pollux drill abort`, which brings the masters back, or with `pollux drill abort --stay`.';
+      'End the rotation with `pollux drill abort`, which brings the masters back, or with `pollux drill abort --stay`.';
     return [
       { name: 'procedureStalled', subject: { kind: 'node', node: this.#context.options.self }, message },
     ];

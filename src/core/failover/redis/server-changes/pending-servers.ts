@@ -77,7 +77,7 @@ function setAlert({ context, group, task: { pending }, now }: Scope, why: string
     pending.task.kind === 'prepare'
       ? [
           'notAdded',
-          `was not added: ${why}. Fix that, and run the same command again. To give it up, run: ${remove}`,
+          `was not added: ${why}. Fix that, and run the same command again. To cancel adding the server, run: ${remove}`,
         ]
       : [
           'notGivenBack',

@@ -95,7 +95,7 @@ function wayOut(state: MetadataState, { kind, idc }: Drill, row: DrillMove): str
   // Aborting the drill cannot end the move of a fenced group, because the group needs a master first.
   if (row.state === 'moving' && group !== null && group.phase.kind !== 'active') {
     const force = commandFor(group, 'group failover', { unsafe: true, reason: 'why the loss is accepted' });
-    return `It goes on once the group has a master, so follow the group's critical alert. The last resort is: ${force}`;
+    return `The ${kind} goes on once the group has a master, so follow the group's critical alert. The last resort is: ${force}`;
   }
   // An aborted rotation still moves the masters back. So if that return is stalled, only an abort with `--stay` ends
   // it.
@@ -103,5 +103,5 @@ function wayOut(state: MetadataState, { kind, idc }: Drill, row: DrillMove): str
     runningRotation(state) === null
       ? commandLine(kind === 'evacuation' ? 'idc evacuate' : 'idc return', [idc], { abort: true })
       : commandLine('drill abort', [], { stay: kind === 'return' });
-  return `Repair that, or end it with: ${abort}`;
+  return `Repair the cause, or end the ${kind} with: ${abort}`;
 }

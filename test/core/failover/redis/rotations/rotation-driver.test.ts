@@ -153,7 +153,7 @@ test('a pause of a minute raises an alert whose way out works, and a long hold r
   tier.tier.run(7_000);
   assert.match(
     stalled().join(),
-    /paused by eve, and waits for `pollux drill resume`: lunch\. End it with `pollux drill abort`/,
+    /paused by eve, and waits for `pollux drill resume`: lunch\. End the rotation with `pollux drill abort`/,
   );
   propose(tier, command('rotation.abort'));
   ends(tier, 'aborted');
