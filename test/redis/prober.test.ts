@@ -181,9 +181,10 @@ test('a probe that began with the account of the operator outlives the fence tha
   const ended = once(program, 'end', { signal: AbortSignal.timeout(10_000) });
   await controlDone(steering, target, { kind: 'revoke', killClients: true, prepare: false });
   await ended;
-  // Two more than have arrived: the second was asked after the fence.
+  // Two more than have arrived: the second was asked after the fence. On a slow machine a late answer also causes a
+  // check of the host, whose result says nothing about the probe's connection.
   for (let left = stream.seen.length + 2; left > 0; left -= 1) {
-    const { outcome, fresh } = await stream.next(() => true);
+    const { outcome, fresh } = await stream.next((seen) => !('host' in seen.outcome));
     assert.deepEqual([outcome.kind, fresh], ['answered', false]);
   }
 });
