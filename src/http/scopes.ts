@@ -168,7 +168,7 @@ const SCOPE_RULES: ReadonlyMap<string, ScopeRule> = new Map(
     serviceRulesSet: application,
     applicationApply: (question) =>
       listed('application', question, textAt(question.body, 'application', 'name')),
-    // The endpoint finds out which of the request's consents are the caller's to give.
+    // A request may need the approval of several owners, so the endpoint itself checks which approvals the caller may give.
     requestDecide: () => null,
     applicationRemove: application,
     webhookSecret: application,

@@ -436,7 +436,7 @@ export const METRICS = {
   },
   pollux_broker_requests_withheld_total: {
     kind: 'counter',
-    help: 'Requests to RocketMQ brokers for which this node opened no connection.',
+    help: 'Requests that this node did not send to a RocketMQ broker, because its address is not allowed or has never answered, or too many requests were open.',
     labels: ['reason'],
   },
   pollux_peer_connected: { kind: 'gauge', help: '1 while a peer is connected.', labels: ['peer'] },

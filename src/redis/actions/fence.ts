@@ -153,8 +153,9 @@ export async function resumeWrites(context: ActionContext): Promise<ControlOutco
 }
 
 /**
- * A planned move ends with its leader's term, so the next leader's first grant ends a leftover write pause.
- * The ping period distinguishes such a pause from an operator's own `CLIENT PAUSE`.
+ * Runs the action `grant` on a master, and ends a write pause that a former leader has left there in the middle of a
+ * planned move. pollux raises `repl-ping-replica-period` whenever it pauses writes, so that setting distinguishes its
+ * pause from an operator's own `CLIENT PAUSE`.
  */
 export async function endingLeftoverHold(
   context: ActionContext,

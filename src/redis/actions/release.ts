@@ -151,7 +151,8 @@ async function planRole(
   { role }: ReleaseOrder,
   { grants }: Accounts,
 ): Promise<Step<RoleChange>> {
-  // This report shows the IP address that a slave follows, so the slave gets its master's declared name back.
+  // Read the master's address as INFO has it, without translating an IP address into the declared host name. A slave that
+  // pollux has pointed at an IP address then differs from the declaration, and is pointed at the host name again.
   const fields = await session.reportFields();
   if (!fields.ok) return fields;
   const report = reportFrom(fields.value);

@@ -204,7 +204,8 @@ export class MasterReader implements QueueHost {
   }
 
   /**
-   * Hands the claims to the standby thread. Call it before `confirm`, as the first handler may block the event loop.
+   * Tells the standby thread which queues this consumer owns, so that the thread can renew their lease while a handler
+   * blocks the event loop. Call it before `confirm`, which lets the first handler start.
    */
   #coverLease(): void {
     const master = this.#connections?.master;

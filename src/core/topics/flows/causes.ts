@@ -17,7 +17,7 @@ export type FlowQueue = QueuePlace &
   Pick<PositionTrack, 'fault' | 'loss' | 'atCommit'> & {
     readonly readers: readonly Reader[] | null;
     readonly stalledMs: number;
-    /** Its master cannot be sampled. The backlog is the last one known. */
+    /** True if the master that holds this queue cannot be sampled. The queue's backlog is then the last one known. */
     readonly isMissing: boolean;
   };
 

@@ -46,7 +46,8 @@ type DrillView = {
 
 export function nextToBegin({ drill, moves, pending, syncing, isHeldUp }: DrillView): DrillMove[] {
   if (drill.outcome !== 'running' || drill.abort !== null || syncing >= drill.resyncs) return [];
-  // A row with a pending change may be about to move, so it counts as moving.
+  // If a change to a group's progress is proposed but not yet committed, its master may be about to move. Such a group
+  // therefore counts towards the limit of parallel moves.
   let room = drill.parallel - drill.counts.moving - pending.size;
   const chosen: DrillMove[] = [];
   for (const move of moves) {
