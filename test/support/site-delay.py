@@ -12,14 +12,21 @@ import sys
 import time
 
 TUNSETIFF = 0x400454CA
+TUNSETOFFLOAD = 0x400454D0
 IFF_TUN = 0x0001
 IFF_NO_PI = 0x1000
-READ_BYTES = 65536
+IFF_VNET_HDR = 0x4000
+TUN_F_CSUM = 0x01
+TUN_F_TSO4 = 0x02
+# The largest IP packet, and room for the header that describes its segmentation.
+READ_BYTES = 65536 + 64
 # Further packets are dropped, as by a router whose buffer is full.
 MOST_PACKETS = 20000
 
 device = os.open("/dev/net/tun", os.O_RDWR)
-fcntl.ioctl(device, TUNSETIFF, struct.pack("16sH22x", sys.argv[1].encode(), IFF_TUN | IFF_NO_PI))
+fcntl.ioctl(device, TUNSETIFF, struct.pack("16sH22x", sys.argv[1].encode(), IFF_TUN | IFF_NO_PI | IFF_VNET_HDR))
+# With segmentation offload, bulk traffic passes in packets of up to 64 KB instead of 1,500 bytes, which saves processor time.
+fcntl.ioctl(device, TUNSETOFFLOAD, TUN_F_CSUM | TUN_F_TSO4)
 print("ready", flush=True)
 
 control = sys.stdin.fileno()

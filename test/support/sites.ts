@@ -50,8 +50,6 @@ export type Sites = {
   /** One that was made before. */
   known(name: string): Host;
   addressesAt(site: string): readonly string[];
-  /** Of every host that is at another site. */
-  addressesOutside(site: string): readonly string[];
   cut(from: End, to: End, options?: CutOptions): Promise<Cut>;
   narrow(host: string, kilobits: number): Promise<Cut>;
   freeAddress(): string;
@@ -248,8 +246,6 @@ export async function createSites(): Promise<Sites> {
     known: (name) => plugged(name).host,
     addressesAt: (site) =>
       [...hosts.values()].filter(({ host }) => host.site === site).map(({ address }) => address),
-    addressesOutside: (site) =>
-      [...hosts.values()].filter(({ host }) => host.site !== site).map(({ address }) => address),
     cut: async (from, to, { oneWay = false, port, lossPercent } = {}) => {
       lastCut += 1;
       const table = `inet cut${lastCut}`;
