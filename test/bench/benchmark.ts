@@ -2,6 +2,9 @@
  * What every benchmark gives back: a figure of ours, the same of a peer that was measured in the same run, and
  * whether the goal holds. The goal is stated once, in the benchmark's own file, and printed with the result.
  */
+import type { ControllerKind } from '../interop/rocketmq/stock-tier.ts';
+import type { LayoutName } from './distance/layouts.ts';
+
 export type Progress = (line: string) => void;
 
 export type Outcome = {
@@ -25,17 +28,23 @@ export type Outcome = {
 /** `tiny` goes through the same motions within seconds, for the test that the motions work; its figures mean nothing. */
 export type Size = 'full' | 'tiny';
 
-/** What the command line asks of a benchmark with parts. Null leaves a size to the benchmark. */
+/** What the command line asks of a benchmark. Null leaves a size to the benchmark. */
 export type Selection = {
   readonly parts: readonly string[];
   /** The length of a window. */
   readonly seconds: number | null;
   /** How many windows or faults a median is taken of. */
   readonly rounds: number | null;
-  /** The number of model groups. */
+  /** The number of broker groups or broker sets. */
   readonly groups: number | null;
   /** Leaves the peer out, so the goals that compare with it are not met. */
   readonly alone: boolean;
+  /** The round trips between the sites. */
+  readonly layout: LayoutName;
+  /** The Raft library of RocketMQ's stock controllers. */
+  readonly controller: ControllerKind;
+  /** The SVG file to write the plot to. */
+  readonly plot: string | null;
 };
 
 export type Benchmark = {
@@ -44,6 +53,8 @@ export type Benchmark = {
   readonly needs?: readonly string[];
   /** The names that `--only` takes. */
   readonly parts?: readonly string[];
+  /** The other options of the command line that this benchmark takes. */
+  readonly options?: readonly Exclude<keyof Selection, 'parts'>[];
   /** `progress` takes lines for whoever waits; the result is the value. */
   readonly measure: (size: Size, progress: Progress, selection: Selection) => Promise<Outcome>;
 };

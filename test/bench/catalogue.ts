@@ -1,6 +1,7 @@
 /** Every benchmark by the name it is asked for. README.md of this folder has a row for each, which a test compares. */
 
 import type { Benchmark } from './benchmark.ts';
+import { delayProxy } from './delay-proxy.ts';
 import { election } from './election.ts';
 import { etcdCommits } from './etcd-commits.ts';
 import { failover } from './failover.ts';
@@ -9,10 +10,11 @@ import { gateway } from './gateway.ts';
 import { governance } from './governance.ts';
 import { idle } from './idle.ts';
 import { mass } from './mass.ts';
-import { partition } from './partition.ts';
+import { policies } from './policies.ts';
 import { protection } from './protection.ts';
 import { rocketmq } from './rocketmq.ts';
 import { rocketmqFailover } from './rocketmq-failover.ts';
+import { rocketmqMass } from './rocketmq-mass.ts';
 import { routes } from './routes.ts';
 import { sdk } from './sdk.ts';
 import { sentinel } from './sentinel.ts';
@@ -25,8 +27,9 @@ export const BENCHMARKS: Readonly<Record<string, Benchmark>> = {
   tls,
   etcd: etcdCommits,
   election,
+  'delay-proxy': delayProxy,
   failover,
-  partition,
+  policies,
   mass,
   watching,
   idle,
@@ -37,6 +40,7 @@ export const BENCHMARKS: Readonly<Record<string, Benchmark>> = {
   sentinel,
   rocketmq,
   'rocketmq-failover': rocketmqFailover,
+  'rocketmq-mass': rocketmqMass,
   governance,
   protection,
 };

@@ -1,189 +1,153 @@
 /**
- * A master that dies, and one that is moved: how long a writer stands still, under pollux and under Redis Sentinel, and
- * what of the acknowledged is gone afterwards. Both run over three servers (two in the master's IDC, one in the other)
- * on loopback; systems take turns, and each is whole again before its next turn.
+ * How long a Redis writer is stalled when its master is killed, falls silent, is moved, or is cut off with its IDC, and how many
+ * acknowledged writes are lost. pollux and Sentinel have servers of their own in the same layout, and take turns.
  */
-import { whyNoSites } from '../support/sites.ts';
-import type { Benchmark, Outcome, Progress, Size } from './benchmark.ts';
-import { GOAL_SILENT_RATIO, measureSilentHost } from './partition.ts';
-import { median, rounded } from './samples.ts';
-import { startPolluxSystem } from './writing/pollux-system.ts';
-import { NeverWroteAgain, type RoundResult, round } from './writing/round.ts';
-import { DOWN_AFTER_MS, startSentinelSystem } from './writing/sentinel-system.ts';
-import { REDIS_CONFIG, type System } from './writing/system.ts';
+import { setTimeout as pause } from 'node:timers/promises';
+import type { Idc } from '../support/ground.ts';
+import type { Benchmark, Outcome, Progress, Selection, Size } from './benchmark.ts';
+import { closing, type Defer } from './closing.ts';
+import { describeRound, type Gap, type GapRound, outcomeOfGaps } from './distance/gaps.ts';
+import { DISTANCE_NEEDS } from './distance/layouts.ts';
+import { leaderSiteOfRound } from './distance/leader.ts';
+import {
+  arrange,
+  leaderSiteOf,
+  type RedisSites,
+  SENTINELS,
+  type SystemName,
+  startRedisSites,
+  THREE_SERVERS,
+} from './distance/redis-sites.ts';
+import { NeverWroteAgain, startWriter, type Writer, writesAgain } from './writing/round.ts';
+import { type PlacedServer, readBack } from './writing/system.ts';
 
-const GOAL_RATIO = 0.15;
-const GOAL_SWITCHOVER_MS = 50;
-const LAYOUT = [{ name: 'orders', sites: ['idc-a', 'idc-a', 'idc-b'] }] as const;
-const LOAD = { lanesPerTarget: 8, pauseMs: 2 } as const;
+const GOALS = {
+  killed: { ratio: 0.15 },
+  silent: { ratio: 0.25 },
+  planned: { ratio: 0.75 },
+  idc: { longestMs: 2_000 },
+} as const;
+const GROUP = 'orders';
 const SIZES = {
-  full: { rounds: 7, trafficMs: 1_000, systems: ['pollux', 'sentinel', 'sentinelWait1'] },
-  tiny: { rounds: 1, trafficMs: 200, systems: ['pollux', 'sentinel'] },
+  full: { rounds: 6, peers: ['Sentinel', 'Sentinel, WAIT 1'], load: { lanesPerTarget: 8, pauseMs: 5 } },
+  tiny: { rounds: 1, peers: ['Sentinel'], load: { lanesPerTarget: 1, pauseMs: 50 } },
 } as const satisfies Record<Size, unknown>;
+const TRAFFIC_BEFORE_MS = 1_500;
+/** The shortest time for which an IDC stays cut off. It is longer than the time fence of the old master. */
+const IDC_CUT_MS = 6_000;
+/** Sentinel repeats a failover whose vote was split after 20 s, and this leaves time for that second attempt. */
+const RESUME_WITHIN_MS = 30_000;
 
-type SystemName = 'pollux' | 'sentinel' | 'sentinelWait1';
-type Results = {
-  readonly kills: RoundResult[];
-  readonly moves: RoundResult[];
-  /** Rounds after which the writer never wrote again, so that the system had to be started anew. */
-  stuck: number;
-  /** The very first turn, in which processes that were just started do everything for the first time. */
-  first: { readonly movedMs: number; readonly killedMs: number } | null;
+type Fault = {
+  readonly name: string;
+  /** The IDC of the preferred successor. */
+  readonly successorIn: Idc;
+  /** The IDCs with a writer. The gap is that of the first writer, and the writes of all are read back. */
+  readonly writersIn: readonly [Idc, ...Idc[]];
+  strike(redis: RedisSites, master: PlacedServer): Promise<unknown>;
 };
 
-const gapsOf = (results: readonly RoundResult[]): number[] =>
-  results.map(({ gapsMs }) => Math.max(...gapsMs));
-const lostOf = (results: readonly RoundResult[]): number =>
-  results.reduce((total, { lost }) => total + lost, 0);
-
-async function oneTurn(system: System, results: Results, size: Size): Promise<void> {
-  const [target = ''] = system.targets;
-  const { trafficMs } = SIZES[size];
-  const settings = { idc: 'idc-a', load: LOAD, trafficMs };
-  const moved = await round(
-    system,
-    settings,
-    () => system.move(target),
-    async () => undefined,
-  );
-  const { redis } = await system.masterOf(target);
-  const killed = await round(
-    system,
-    settings,
-    () => redis.kill(),
-    () => redis.start(),
-  );
-  results.moves.push(moved);
-  results.kills.push(killed);
-}
-
-function outcomeOf(all: Readonly<Record<SystemName, Results>>): Outcome {
-  const describe = (results: readonly RoundResult[]) => ({
-    medianMs: rounded(median(gapsOf(results))),
-    gapsMs: gapsOf(results).map(Math.round),
-    acknowledged: results.reduce((total, { acknowledged }) => total + acknowledged, 0),
-    lost: lostOf(results),
-  });
-  const stuck = all.pollux.stuck;
-  const figure = median(gapsOf(all.pollux.kills));
-  const peers = [all.sentinel, all.sentinelWait1].filter(({ kills }) => kills.length > 0);
-  const peer = Math.min(...peers.map(({ kills }) => median(gapsOf(kills))));
-  const moves = gapsOf(all.pollux.moves);
-  const moved = median(moves);
-  const lost = lostOf([...all.pollux.kills, ...all.pollux.moves]);
-  const ratio = figure / peer;
-  return {
-    figure,
-    peer,
-    ratio,
-    unit: 'ms',
-    met: ratio <= GOAL_RATIO && moved < GOAL_SWITCHOVER_MS && lost === 0 && stuck === 0,
-    goal:
-      `longest gap, medians of the rounds: after a SIGKILL at most ${GOAL_RATIO} of Sentinel's, in a planned ` +
-      `switchover under ${GOAL_SWITCHOVER_MS} ms; nothing lost`,
-    comparedWith: `Redis Sentinel, down-after ${DOWN_AFTER_MS} ms, the quicker of with and without WAIT 1`,
-    details: {
-      rounds: all.pollux.kills.length,
-      killed: {
-        pollux: describe(all.pollux.kills),
-        sentinel: describe(all.sentinel.kills),
-        sentinelWait1: describe(all.sentinelWait1.kills),
-      },
-      moved: {
-        pollux: describe(all.pollux.moves),
-        sentinel: describe(all.sentinel.moves),
-        sentinelWait1: describe(all.sentinelWait1.moves),
-      },
-      longestSwitchoverMs: rounded(Math.max(...moves)),
-      freshlyStarted: { pollux: all.pollux.first, sentinel: all.sentinel.first },
-      neverWroteAgain: {
-        pollux: stuck,
-        sentinel: all.sentinel.stuck,
-        sentinelWait1: all.sentinelWait1.stuck,
-      },
+const FAULTS: readonly Fault[] = [
+  { name: 'killed', successorIn: 'idc-a', writersIn: ['idc-a'], strike: (_, master) => master.redis.kill() },
+  {
+    name: 'silent',
+    successorIn: 'idc-a',
+    writersIn: ['idc-a'],
+    strike: ({ sites }, master) => sites.cut(master.id, ['idc-a', 'idc-b', 'witness']),
+  },
+  { name: 'planned', successorIn: 'idc-a', writersIn: ['idc-a'], strike: ({ system }) => system.move(GROUP) },
+  {
+    name: 'planned-across',
+    successorIn: 'idc-b',
+    writersIn: ['idc-a'],
+    strike: ({ system }) => system.move(GROUP),
+  },
+  {
+    name: 'idc',
+    // Only one slave is left to choose, so the priorities stay as they are between rounds.
+    successorIn: 'idc-a',
+    writersIn: ['idc-b', 'idc-a'],
+    strike: async ({ sites }) => {
+      await sites.cut('idc-a', ['idc-b', 'witness']);
+      await pause(IDC_CUT_MS);
     },
-  };
-}
+  },
+];
 
-const startSystem = (name: SystemName): Promise<System> => {
-  const common = { groups: LAYOUT, redisConfig: REDIS_CONFIG };
-  return name === 'pollux'
-    ? startPolluxSystem(common)
-    : startSentinelSystem({ ...common, waitCount: name === 'sentinel' ? 0 : 1 });
-};
-
-/** What the first turn came to; null where its writer never wrote again. */
-function firstOf({ kills, moves }: Results): Results['first'] {
-  const [killedMs] = gapsOf(kills);
-  const [movedMs] = gapsOf(moves);
-  return killedMs === undefined || movedMs === undefined
-    ? null
-    : { movedMs: rounded(movedMs), killedMs: rounded(killedMs) };
-}
-
-/** A writer that never comes back, which happens over Sentinels, ends its round and not the benchmark. */
-async function turnOrAnew(system: System, name: SystemName, results: Results, size: Size): Promise<System> {
+/** A writer that stays stalled is a result, for example with WAIT 1 at a master that has no slave left. */
+async function resumes(writer: Writer): Promise<boolean> {
   try {
-    await oneTurn(system, results, size);
-    return system;
+    await writesAgain(writer, RESUME_WITHIN_MS);
+    return true;
   } catch (error) {
-    if (!(error instanceof NeverWroteAgain)) throw error;
-    results.stuck += 1;
-    await system.close();
-    return startSystem(name);
+    if (error instanceof NeverWroteAgain) return false;
+    throw error;
   }
 }
 
-async function measureOnLoopback(size: Size, progress: Progress): Promise<Outcome> {
-  const systems = new Map<SystemName, System>();
-  const results: Record<SystemName, Results> = {
-    pollux: { kills: [], moves: [], stuck: 0, first: null },
-    sentinel: { kills: [], moves: [], stuck: 0, first: null },
-    sentinelWait1: { kills: [], moves: [], stuck: 0, first: null },
+async function measureGap(redis: RedisSites, fault: Fault, size: Size, defer: Defer): Promise<Gap> {
+  const { system, sites, clients } = redis;
+  const writerIn = async (idc: Idc): Promise<Writer> => {
+    const writer = await startWriter(system, idc, SIZES[size].load, clients[idc].command);
+    defer(writer.end);
+    return writer;
   };
-  try {
-    for (const name of SIZES[size].systems) systems.set(name, await startSystem(name));
-    progress(`${systems.size} systems of three servers each are whole`);
-    for (const [name, system] of systems) {
-      const first: Results = { kills: [], moves: [], stuck: 0, first: null };
-      systems.set(name, await turnOrAnew(system, name, first, size));
-      results[name].first = firstOf(first);
-      progress(`${name}, just started: ${JSON.stringify(results[name].first)}`);
-    }
-    for (let nth = 1; nth <= SIZES[size].rounds; nth += 1) {
-      for (const [name, system] of systems) {
-        const { kills, moves, stuck } = results[name];
-        systems.set(name, await turnOrAnew(system, name, results[name], size));
-        const [killed, moved] = [kills, moves].map((all) => Math.round(gapsOf(all).at(-1) ?? 0));
-        progress(
-          results[name].stuck > stuck
-            ? `round ${nth}, ${name}: the writer never wrote again; started anew`
-            : `round ${nth}, ${name}: killed ${killed} ms, moved ${moved} ms`,
-        );
-      }
-    }
-    return outcomeOf(results);
-  } finally {
-    await Promise.all([...systems.values()].map((system) => system.close()));
-  }
-}
-
-/** Only a host with a network of its own can fall silent. A stopped process on loopback is a busy one. */
-async function measure(size: Size, progress: Progress): Promise<Outcome> {
-  const outcome = await measureOnLoopback(size, progress);
-  const missing = await whyNoSites();
-  if (missing !== null)
-    return { ...outcome, details: { ...outcome.details, silentHost: `LEFT OUT: ${missing}` } };
-  const silentHost = await measureSilentHost(size, progress);
+  const [timedIdc, ...otherIdcs] = fault.writersIn;
+  const timed = await writerIn(timedIdc);
+  const others = await Promise.all(otherIdcs.map(writerIn));
+  const master = await system.masterOf(GROUP);
+  const leaderSite = await leaderSiteOf(redis);
+  await pause(TRAFFIC_BEFORE_MS);
+  await timed.mark();
+  await fault.strike(redis, master);
+  const hasResumed = await resumes(timed);
+  const { gapsMs } = await timed.gaps();
+  const acknowledged = (await Promise.all([timed, ...others].map((writer) => writer.stop()))).flat();
+  await sites.heal();
+  if (!master.redis.isRunning()) await master.redis.start();
+  await system.whole();
+  const kept = await readBack(system);
   return {
-    ...outcome,
-    met: outcome.met && silentHost.ratio <= GOAL_SILENT_RATIO && silentHost.pollux.lost === 0,
-    goal: `${outcome.goal}; a silent host costs at most ${GOAL_SILENT_RATIO} of Sentinel's`,
-    details: { ...outcome.details, silentHost },
+    leaderSite,
+    gapMs: Math.max(...gapsMs),
+    hasResumed,
+    acknowledged: acknowledged.length,
+    lost: acknowledged.filter((id) => !kept.has(id)).length,
   };
+}
+
+async function measure(size: Size, progress: Progress, selection: Selection): Promise<Outcome> {
+  const names: readonly SystemName[] = selection.alone ? ['pollux'] : ['pollux', ...SIZES[size].peers];
+  const plan = { size, layout: selection.layout, groups: [{ name: GROUP, sites: THREE_SERVERS }] };
+  const faults = FAULTS.filter(({ name }) => selection.parts.includes(name));
+  const results: GapRound[] = [];
+  await closing(async (defer) => {
+    const systems = new Map<SystemName, RedisSites>();
+    for (const name of names) systems.set(name, await startRedisSites(name, plan, defer));
+    for (let round = 1; round <= (selection.rounds ?? SIZES[size].rounds); round += 1)
+      for (const fault of faults) {
+        // Arranging is mostly a wait for Sentinel's timers, so all systems do it at once.
+        await Promise.all(
+          [...systems.values()].map(async (redis) => {
+            await arrange(redis, leaderSiteOfRound(round));
+            await redis.system.prefer(GROUP, fault.successorIn);
+          }),
+        );
+        for (const [system, redis] of systems) {
+          const gap = await closing((deferInRound) => measureGap(redis, fault, size, deferInRound));
+          const result = { fault: fault.name, system, ...gap };
+          results.push(result);
+          progress(`round ${round}, ${describeRound(result)}`);
+        }
+      }
+  });
+  return outcomeOfGaps(results, GOALS, `${SENTINELS}, the quicker of with and without WAIT 1`);
 }
 
 export const failover: Benchmark = {
-  summary: 'a master is killed, is moved, and falls silent, against Redis Sentinel',
+  summary: 'a Redis master is killed, falls silent, is moved, or is lost with its IDC, against Sentinel',
+  needs: DISTANCE_NEEDS,
+  parts: FAULTS.map(({ name }) => name),
+  options: ['layout', 'rounds', 'alone'],
   measure,
 };

@@ -218,5 +218,6 @@ export const fleet: Benchmark = {
   summary: 'a thousand groups at rest, with a killed master, with hidden slaves, and in the loss of an IDC',
   needs: ['ip', 'nft'],
   parts: PARTS,
+  options: ['seconds', 'rounds', 'groups', 'alone'],
   measure,
 };

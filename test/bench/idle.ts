@@ -118,5 +118,6 @@ export const idle: Benchmark = {
   summary: 'what a tier costs an idle broker of each kind, beside Sentinels, stock name servers, or no tier',
   needs: ['javac', 'mvn', 'ip', 'nft', 'openssl'],
   parts: Object.keys(TWINS),
+  options: ['seconds', 'alone'],
   measure,
 };

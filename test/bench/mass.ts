@@ -1,221 +1,203 @@
 /**
- * A hundred broker groups lose an IDC in the same second: packets between IDC A, where all masters stand with one node,
- * and everything else are dropped. How long until the last group takes writes again, compared with a tier of one group
- * and with Redis Sentinel over as many; and that, once the IDC is back, all groups are whole again with no more full
- * resyncs at once than the tier allows.
+ * The IDC with the masters of a hundred Redis groups is lost, together with its node or Sentinel. The benchmark asks each
+ * surviving slave directly for a write, so no client's delay counts. Every round starts new processes, as a real loss finds a
+ * tier that has never failed over so many groups.
  */
+import { writeFileSync } from 'node:fs';
+import { connect } from 'node:net';
+import { setTimeout as pause } from 'node:timers/promises';
 import { LIMITS } from '../../src/core/primitives/limits.ts';
-import { createSites, type Host, type Sites } from '../support/sites.ts';
-import type { Benchmark, Outcome, Progress, Size } from './benchmark.ts';
-import { median, percentile, rounded } from './samples.ts';
-import { inBatches } from './writing/batches.ts';
-import { type PolluxSystem, startPolluxSystem } from './writing/pollux-system.ts';
-import { NeverWroteAgain, startWriter, type Writer, writesAgain } from './writing/round.ts';
-import { DOWN_AFTER_MS, startSentinelSystem } from './writing/sentinel-system.ts';
-import { REDIS_CONFIG, readBack, type System } from './writing/system.ts';
+import type { RedisServer } from '../support/redis-server.ts';
+import type { Benchmark, Outcome, Progress, Selection, Size } from './benchmark.ts';
+import { closing } from './closing.ts';
+import { DISTANCE_NEEDS, describeLayout } from './distance/layouts.ts';
+import { leaderSiteOfRound } from './distance/leader.ts';
+import { recoveryPlot } from './distance/recovery-plot.ts';
+import {
+  arrange,
+  leaderSiteOf,
+  type RedisSites,
+  SENTINELS,
+  startRedisSites,
+} from './distance/redis-sites.ts';
+import { processorTimeMs } from './processes/processor-time.ts';
+import { median } from './samples.ts';
+import { tableOf } from './table.ts';
+import type { PolluxSystem } from './writing/pollux-system.ts';
+import { addressOf } from './writing/sentinel-system.ts';
 
-const GOAL_TIMES_ONE = 3;
-/** Two servers a group: three hundred servers that are probed ten times a second are more than a small machine carries. */
-const SITES_OF_GROUP = ['idc-a', 'idc-b'] as const;
-/** Three nodes share the machine with all servers, so that each probes a fifth of a second apart. */
-const PROBE_INTERVAL_MS = 200;
-const LEAN = [
-  'repl-backlog-size 256kb',
-  'hz 10',
-  'io-threads 1',
-  'client-output-buffer-limit replica 4mb 4mb 0',
-];
+const GOALS = { lastRatio: 0.4, firstMs: 1_000, processorMsPerGroup: 12 } as const;
 const SIZES = {
-  full: { groups: 100, halves: 2, rounds: 3, trafficMs: 2_000, pauseMs: 100 },
-  tiny: { groups: 4, halves: 1, rounds: 1, trafficMs: 500, pauseMs: 20 },
+  full: { groups: 100, rounds: 4, restMs: 20_000 },
+  tiny: { groups: 3, rounds: 1, restMs: 2_000 },
 } as const satisfies Record<Size, unknown>;
-const WATCH_EVERY_MS = 100;
+const WRITE_EVERY_MS = 100;
+const RECONNECT_MS = 20;
+const GIVE_UP_MS = 60_000;
+const STATUS_EVERY_MS = 250;
 
-const pause = (ms: number): Promise<void> => new Promise((done) => setTimeout(done, ms));
-
-type Sited = {
-  readonly system: System;
-  readonly pollux: PolluxSystem | null;
-  readonly sites: Sites;
-  readonly client: Host;
-  close(): Promise<void>;
+type Loss = {
+  readonly label: string;
+  /** When each group took its first write, in rising order. A group that never did has Infinity. */
+  readonly timesMs: readonly number[];
+  /** The processor time of the busier surviving node or Sentinel, until the last group took a write. */
+  readonly processorMsPerGroup: number;
+  readonly proxyMs: number;
+  /** The most full resyncs that ran at once after the IDC returned. NaN under Sentinel, which has no such limit. */
+  readonly resyncsAtOnce: number;
 };
 
-async function startSited(which: 'pollux' | 'sentinel', groups: number): Promise<Sited> {
-  const sites = await createSites();
-  try {
-    // One host an IDC: what is cut is the IDC.
-    const hosts = new Map<string, Host>();
-    const machineFor = async (site: string): Promise<Host> => {
-      const host = hosts.get(site) ?? (await sites.host(site, `host-${site}`));
-      hosts.set(site, host);
-      return host;
+/** Tries writes on one connection until it closes. A bare socket takes less of the shared processors than a client library. */
+function takesWrite(server: RedisServer, deadlineMs: number): Promise<boolean> {
+  return new Promise((resolve) => {
+    const socket = connect(addressOf(server));
+    const write = (): void => {
+      if (performance.now() > deadlineMs) socket.destroy();
+      else socket.write('SET written 1\r\n');
     };
-    for (const site of ['idc-a', 'idc-b', 'witness']) await machineFor(site);
-    const names = Array.from({ length: groups }, (_, nth) => `orders-${nth + 1}`);
-    const options = {
-      groups: names.map((name) => ({ name, sites: SITES_OF_GROUP })),
-      redisConfig: [...REDIS_CONFIG, ...LEAN],
-      machineFor,
-    };
-    const pollux =
-      which === 'pollux'
-        ? await startPolluxSystem({
-            ...options,
-            probeIntervalMs: PROBE_INTERVAL_MS,
-          })
-        : null;
-    const system = pollux ?? (await startSentinelSystem({ ...options, waitCount: 0 }));
-    const close = async (): Promise<void> => {
-      await system.close();
-      await sites.close();
-    };
-    return { system, pollux, sites, client: await sites.host('idc-b', 'client-b'), close };
-  } catch (error) {
-    await sites.close();
-    throw error;
-  }
+    const timer = setInterval(write, WRITE_EVERY_MS);
+    socket.once('connect', write);
+    socket.on('data', (reply) => {
+      if (!reply.includes('+OK')) return;
+      resolve(true);
+      socket.destroy();
+    });
+    // A promotion closes the connections of clients, and the caller then connects again.
+    socket.on('error', () => undefined);
+    socket.once('close', () => {
+      clearInterval(timer);
+      resolve(false);
+    });
+  });
 }
 
-type MassRound = {
-  /** Of each group, how long its writer stood still. */
-  readonly gapsMs: readonly number[];
-  readonly wholeAfterMs: number;
-  /** Most servers that were seen in a full resync at one time while the IDC came back. */
-  readonly resyncsAtOnce: number;
-  readonly acknowledged: number;
-  readonly lost: number;
-};
+async function firstWriteAfterMs(server: RedisServer, lostAtMs: number): Promise<number> {
+  const deadlineMs = lostAtMs + GIVE_UP_MS;
+  while (performance.now() < deadlineMs) {
+    if (await takesWrite(server, deadlineMs)) return Math.round(performance.now() - lostAtMs);
+    await pause(RECONNECT_MS);
+  }
+  return Number.POSITIVE_INFINITY;
+}
 
-/** Looks until `done`; what pollux says of its own recovery is what is asserted. */
-async function mostResyncs(pollux: PolluxSystem | null, isDone: () => boolean): Promise<number> {
+async function mostResyncsUntilWhole(pollux: PolluxSystem): Promise<number> {
   let most = 0;
-  while (pollux !== null && !isDone()) {
+  const timer = setInterval(async () => {
     const status = await pollux.admin.call('status', {});
     if (status.ok) most = Math.max(most, status.value.recovery.resyncing);
-    await pause(WATCH_EVERY_MS);
-  }
+  }, STATUS_EVERY_MS);
+  await pollux.whole().finally(() => clearInterval(timer));
   return most;
 }
 
-async function bringMastersToA({ system }: Sited): Promise<void> {
-  await inBatches(system.targets, async (target) => {
-    if ((await system.masterOf(target)).site !== 'idc-a') await system.move(target);
-  });
-  await system.whole();
+function labelOf(leaderSite: string | null): string {
+  if (leaderSite === null) return 'Sentinel';
+  return leaderSite === 'idc-a' ? 'pollux, leader lost too' : 'pollux, leader survives';
 }
 
-async function loseIdc(sited: Sited, size: Size): Promise<MassRound> {
-  const { system, sites, client, pollux } = sited;
-  await bringMastersToA(sited);
-  const load = { lanesPerTarget: 1, pauseMs: SIZES[size].pauseMs };
-  const writer: Writer = await startWriter(system, 'idc-b', load, client.command);
-  try {
-    await pause(SIZES[size].trafficMs);
-    await writer.mark();
-    const cut = await sites.cut('idc-a', ['idc-b', 'witness']);
-    await writesAgain(writer);
-    const { gapsMs } = await writer.gaps();
-    const acknowledged = await writer.stop();
-    const healedMs = performance.now();
-    await cut.heal();
-    let isDone = false;
-    const watching = mostResyncs(pollux, () => isDone);
-    await system.whole();
-    isDone = true;
-    const resyncsAtOnce = await watching;
-    const kept = await readBack(system);
-    return {
-      gapsMs,
-      wholeAfterMs: performance.now() - healedMs,
-      resyncsAtOnce,
-      acknowledged: acknowledged.length,
-      lost: acknowledged.filter((id) => !kept.has(id)).length,
-    };
-  } finally {
-    await writer.end();
-    await sites.heal();
-  }
+async function loseIdc(redis: RedisSites): Promise<Loss> {
+  const { system, pollux, sites, proxies } = redis;
+  const isLost = ({ site }: { readonly site: string }): boolean => site === 'idc-a';
+  for (const target of system.targets)
+    if (!isLost(await system.masterOf(target)))
+      throw new Error(`${target} has failed over before the IDC was lost`);
+  const label = labelOf(await leaderSiteOf(redis));
+  const lostProcesses = [
+    ...system.watchers.filter(isLost).map((watcher) => watcher.process),
+    ...system.servers.filter(isLost).map((server) => server.redis),
+  ];
+  const slaves = system.servers.filter((server) => !isLost(server));
+  const survivors = system.watchers
+    .filter((watcher) => !isLost(watcher))
+    .map((watcher) => watcher.process.pid())
+    .map((pid) => ({ pid, beforeMs: processorTimeMs(pid) }));
+  const proxyBeforeMs = proxies.processorMs();
+  const lostAtMs = performance.now();
+  const cut = await sites.cut('idc-a', ['idc-b', 'witness']);
+  // The processes of a lost IDC must not take processor time from the survivors.
+  for (const lost of lostProcesses) lost.signal('SIGSTOP');
+  const timesMs = await Promise.all(slaves.map((slave) => firstWriteAfterMs(slave.redis, lostAtMs)));
+  const processorMs = Math.max(...survivors.map(({ pid, beforeMs }) => processorTimeMs(pid) - beforeMs));
+  const proxyMs = proxies.processorMs() - proxyBeforeMs;
+  for (const lost of lostProcesses) lost.signal('SIGCONT');
+  await cut.heal();
+  return {
+    label,
+    timesMs: timesMs.toSorted((one, other) => one - other),
+    processorMsPerGroup: processorMs / slaves.length,
+    proxyMs,
+    resyncsAtOnce: pollux === null ? Number.NaN : await mostResyncsUntilWhole(pollux),
+  };
 }
 
-const lastOf = ({ gapsMs }: MassRound): number => Math.max(...gapsMs);
-
-const describe = (rounds: readonly MassRound[]) => ({
-  lastGroupMs: rounded(median(rounds.map(lastOf))),
-  lastGroupOfRoundsMs: rounds.map((one) => Math.round(lastOf(one))),
-  medianGroupMs: rounded(median(rounds.map(({ gapsMs }) => percentile(gapsMs, 0.5)))),
-  acknowledged: rounds.reduce((total, { acknowledged }) => total + acknowledged, 0),
-  lost: rounds.reduce((total, { lost }) => total + lost, 0),
-  wholeAfterMs: rounded(median(rounds.map(({ wholeAfterMs }) => wholeAfterMs))),
+const rowOf = ({ label, timesMs, ...costs }: Loss) => ({
+  system: label,
+  firstMs: Math.min(...timesMs),
+  medianMs: median(timesMs),
+  lastMs: Math.min(Math.max(...timesMs), GIVE_UP_MS),
+  stalledGroups: timesMs.filter((ms) => !Number.isFinite(ms)).length,
+  ...costs,
 });
 
-type Rounds = Readonly<Record<'one' | 'pollux' | 'sentinel', MassRound[]>>;
-
-function outcomeOf(results: Rounds, groups: number, unfinishedSentinelRounds: number): Outcome {
-  const figure = median(results.pollux.map(lastOf));
-  const peer = median(results.sentinel.map(lastOf));
-  const one = median(results.one.map(lastOf));
-  const resyncsAtOnce = Math.max(...results.pollux.map((round) => round.resyncsAtOnce));
-  const lost = [...results.one, ...results.pollux].reduce((total, round) => total + round.lost, 0);
+function outcomeOf(losses: readonly Loss[], groups: number): Outcome {
+  const rows = losses.map(rowOf);
+  const ours = rows.filter(({ system }) => system !== 'Sentinel');
+  const figure = median(ours.map(({ lastMs }) => lastMs));
+  const peer = median(rows.filter(({ system }) => system === 'Sentinel').map(({ lastMs }) => lastMs));
   return {
     figure,
     peer,
     ratio: figure / peer,
     unit: 'ms',
-    met: figure <= GOAL_TIMES_ONE * one && lost === 0 && resyncsAtOnce <= LIMITS.resyncsAtOnce,
+    met:
+      figure / peer <= GOALS.lastRatio &&
+      median(ours.map(({ firstMs }) => firstMs)) <= GOALS.firstMs &&
+      median(ours.map(({ processorMsPerGroup }) => processorMsPerGroup)) <= GOALS.processorMsPerGroup &&
+      ours.every(
+        ({ stalledGroups, resyncsAtOnce }) => stalledGroups === 0 && resyncsAtOnce <= LIMITS.resyncsAtOnce,
+      ),
     goal:
-      `the last of ${groups} groups takes writes again within ${GOAL_TIMES_ONE} times the time of one group; nothing ` +
-      `lost; at most ${LIMITS.resyncsAtOnce} full resyncs at once`,
-    comparedWith: `Redis Sentinel over as many groups, without WAIT, down-after ${DOWN_AFTER_MS} ms`,
-    details: {
-      groups,
-      serversPerGroup: SITES_OF_GROUP.length,
-      probeIntervalMs: PROBE_INTERVAL_MS,
-      timesOne: rounded(figure / one),
-      oneGroupMs: rounded(one),
-      resyncsAtOnce,
-      pollux: describe(results.pollux),
-      sentinel: { ...describe(results.sentinel), neverWroteAgain: unfinishedSentinelRounds },
-    },
+      `the last of ${groups} groups takes writes within ${GOALS.lastRatio} of Sentinel's time, and the first within ${GOALS.firstMs} ms; ` +
+      `at most ${GOALS.processorMsPerGroup} ms of processor time a group; at most ${LIMITS.resyncsAtOnce} full resyncs at once`,
+    comparedWith: SENTINELS,
+    details: { rows, timesMs: losses.map(({ timesMs }) => timesMs) },
+    table: tableOf(rows),
   };
 }
 
-async function measure(size: Size, progress: Progress): Promise<Outcome> {
-  const { groups, halves, rounds } = SIZES[size];
-  const results: Rounds = { one: [], pollux: [], sentinel: [] };
-  let unfinishedSentinelRounds = 0;
-  const block = async (name: keyof Rounds, count: number): Promise<void> => {
-    const sited = await startSited(name === 'sentinel' ? 'sentinel' : 'pollux', count);
-    try {
-      progress(`${name}: ${count} groups are whole`);
-      for (let nth = 1; nth <= rounds; nth += 1) {
-        const round = await loseIdc(sited, size);
-        results[name].push(round);
-        progress(
-          `${name} ${results[name].length}: last group after ${Math.round(lastOf(round))} ms, lost ${round.lost}, ` +
-            `whole ${Math.round(round.wholeAfterMs)} ms after the IDC was back`,
+async function measure(size: Size, progress: Progress, selection: Selection): Promise<Outcome> {
+  const { layout, plot, alone } = selection;
+  const groups = Array.from({ length: selection.groups ?? SIZES[size].groups }, (_, position) => ({
+    name: `orders-${position + 1}`,
+    sites: ['idc-a', 'idc-b'],
+  }));
+  const names = alone ? (['pollux'] as const) : (['pollux', 'Sentinel'] as const);
+  const losses: Loss[] = [];
+  for (let round = 1; round <= (selection.rounds ?? SIZES[size].rounds); round += 1)
+    for (const name of names)
+      await closing(async (defer) => {
+        const redis = await startRedisSites(
+          name,
+          { size, layout, groups, hasTopics: false, sharesHosts: true },
+          defer,
         );
-      }
-    } catch (error) {
-      // Under Sentinel a writer sometimes never resumes. That is a result, and it ends only this block.
-      if (name !== 'sentinel' || !(error instanceof NeverWroteAgain)) throw error;
-      unfinishedSentinelRounds += 1;
-      progress(`${name}: ${error.message}`);
-    } finally {
-      await sited.close();
-    }
-  };
-  // Hundreds of servers at a time are enough, so the systems take turns in blocks.
-  for (let half = 0; half < halves; half += 1) {
-    await block('one', 1);
-    await block('pollux', groups);
-    await block('sentinel', groups);
+        await arrange(redis, leaderSiteOfRound(round));
+        progress(`round ${round}, ${name}: ${groups.length} groups are in sync`);
+        await pause(SIZES[size].restMs);
+        const loss = await loseIdc(redis);
+        losses.push(loss);
+        progress(`round ${round}: ${JSON.stringify(rowOf(loss))}`);
+      });
+  if (plot !== null) {
+    const title = `${groups.length} Redis groups lose their masters' IDC (one line for each run)`;
+    writeFileSync(plot, recoveryPlot(title, `Layout: ${describeLayout(layout)}`, losses));
   }
-  return outcomeOf(results, groups, unfinishedSentinelRounds);
+  return outcomeOf(losses, groups.length);
 }
 
 export const mass: Benchmark = {
-  summary: 'a hundred groups lose an IDC in the same second, against Redis Sentinel',
-  needs: ['ip', 'nft'],
+  summary: 'a hundred Redis groups lose the IDC of their masters, against Sentinel',
+  needs: DISTANCE_NEEDS,
+  options: ['layout', 'rounds', 'groups', 'alone', 'plot'],
   measure,
 };

@@ -30,6 +30,7 @@ const SCRIPT_OPTIONS = [
   ...['-XX:InitiatingHeapOccupancyPercent=30', '-XX:SoftRefLRUPolicyMSPerMB=0'],
   ...['-XX:-OmitStackTraceInFastThrow', '-XX:-UseLargePages'],
 ];
+export const STOCK_JVM_OPTIONS = [...HEAP, ...SCRIPT_OPTIONS];
 const SAYS = 'boot success';
 const LOGGING = '<configuration><root level="OFF"/></configuration>\n';
 
@@ -61,8 +62,7 @@ async function startJava(jars: Jars, home: string, main: string, settings: objec
   );
   writeFileSync(join(home, 'conf', 'logback_namesrv.xml'), LOGGING);
   const line = [
-    ...HEAP,
-    ...SCRIPT_OPTIONS,
+    ...STOCK_JVM_OPTIONS,
     ...[`-Duser.home=${home}`, `-Drocketmq.home.dir=${home}`],
     ...['-cp', jars.classPath(VERSIONS.newest), main, '-c', file],
   ];

@@ -1,159 +1,126 @@
 /**
- * How long a RocketMQ producer stands still when its master dies, and when the master's host is cut off: brokers and
- * client with their defaults but for the settings that keep what was acknowledged, over our nodes and over stock name servers
- * and controllers. Both grounds stand side by side and take turns.
+ * How long a RocketMQ producer in idc-b is stalled when its master in idc-a is killed, falls silent, is moved, or is cut off
+ * with its IDC. Under both tiers, brokers and producer have the settings of `docs/concepts/two-datacentres.md`. The tiers run one
+ * after the other, because the idle JVMs of one would slow the other down.
  */
-
+import { setTimeout as pause } from 'node:timers/promises';
+import { must } from '../../src/core/primitives/assert.ts';
 import type { Broker } from '../interop/rocketmq/broker.ts';
-import { CLIENT_IDC, type RocketmqGround, type SetPlan } from '../interop/rocketmq/ground.ts';
-import { findJars, type Jars } from '../interop/rocketmq/jars.ts';
-import { startPolluxTier } from '../interop/rocketmq/pollux-tier.ts';
-import { prepareGround, type TierStarter } from '../interop/rocketmq/prepare.ts';
-import { startStockTier } from '../interop/rocketmq/stock-tier.ts';
+import { CLIENT_IDC, type RocketmqGround, type SetPlan, SITES } from '../interop/rocketmq/ground.ts';
+import { prepareGround } from '../interop/rocketmq/prepare.ts';
 import { copiedTopics, createTopics, topicOf } from '../interop/rocketmq/topics.ts';
 import { acknowledged, type Flow, longestGapMs } from '../interop/rocketmq/traffic.ts';
-import { eventually } from '../support/eventually.ts';
-import type { Benchmark, Outcome, Progress, Size } from './benchmark.ts';
-import { median, rounded } from './samples.ts';
+import { eventually, lookEvery } from '../support/eventually.ts';
+import type { Benchmark, Outcome, Progress, Selection, Size } from './benchmark.ts';
+import { closing } from './closing.ts';
+import { describeRound, type Gap, type GapRound, outcomeOfGaps } from './distance/gaps.ts';
+import { applyLayout, DISTANCE_NEEDS } from './distance/layouts.ts';
+import { leaderAmong, leaderSiteOfRound, placeLeader } from './distance/leader.ts';
+import { controllersOf, describeStock, needJars, tierStarters } from './distance/rocketmq-tiers.ts';
+import { holdsWithin } from './distance/within.ts';
 
-const GOAL_KILL_RATIO = 1.1;
-const GOAL_CUT_RATIO = 0.3;
+const GOALS = { killed: { ratio: 1.1 }, silent: { ratio: 0.3 } } as const;
+/** With `minInSyncReplicas=2`, a set needs two brokers in each IDC to take writes after the loss of one IDC. */
+const SET: SetPlan = {
+  name: 'set-a',
+  version: 'newest',
+  idcs: ['idc-a', 'idc-a', 'idc-b', 'idc-b'],
+  settings: { totalReplicas: 4 },
+};
+const PAIR: SetPlan = {
+  ...SET,
+  idcs: ['idc-a', 'idc-b'],
+  settings: { totalReplicas: 2, minInSyncReplicas: 1 },
+};
 const SIZES = {
-  full: { kills: 5, cuts: 3 },
-  tiny: { kills: 1, cuts: 0 },
+  full: { rounds: 4, sendIntervalMs: 10, set: SET, stockSites: SITES, placesLeader: true },
+  tiny: { rounds: 1, sendIntervalMs: 100, set: PAIR, stockSites: ['witness'], placesLeader: false },
 } as const satisfies Record<Size, unknown>;
-const SETS: readonly SetPlan[] = [{ name: 'set-a', version: 'newest', idcs: ['idc-a', 'idc-a', 'idc-b'] }];
-const SET = 'set-a';
-const TOPIC = topicOf(SET);
-const INTERVAL_MS = 10;
-const ENOUGH = 20;
-const START_TIMEOUT_MS = 60_000;
-/** A stock tier that loses the host of a master takes most of a minute. */
-const AGAIN_TIMEOUT_MS = 180_000;
+const TOPIC = topicOf(SET.name);
+/** So many acknowledged sends show that the producer is at work. */
+const ENOUGH_SENDS = 20;
+const RESUME_WITHIN_MS = 60_000;
+/** An old master acknowledges sends until it learns of the election, at the latest with its poll of each second. */
+const DEMOTION_MS = 2_000;
+const LOOK_EVERY_MS = 500;
 
-type Fault = 'kill' | 'cut';
-type Round = { readonly gapMs: number; readonly acknowledged: number; readonly lost: number };
-type SystemName = 'pollux' | 'stock';
-type System = { readonly ground: RocketmqGround; readonly rounds: Record<Fault, Round[]> };
+type Strike = (ground: RocketmqGround, master: Broker) => Promise<unknown>;
 
-async function cutOff({ sites, brokers, tier, agents }: RocketmqGround, { host }: Broker): Promise<void> {
-  const others = [
-    ...brokers.map((broker) => broker.host.name),
-    ...tier.nodes.map(({ name }) => name),
-    ...Object.values(agents).map((agent) => agent.host.name),
-  ];
-  await sites.cut(
-    host.name,
-    others.filter((name) => name !== host.name),
+/** `mqadmin electMaster` is the planned move that both tiers offer. */
+async function moveToOtherIdc(ground: RocketmqGround): Promise<void> {
+  const successor = must(
+    ground.brokers.find(({ place }) => place.idc === 'idc-b'),
+    'the set has a broker in idc-b',
   );
+  const printed = await ground.electMaster(successor);
+  await eventually(
+    `${successor.name} is the master (mqadmin printed: ${printed})`,
+    async () => (await ground.master(SET.name)) === successor,
+  );
+  await pause(DEMOTION_MS);
 }
 
-async function round(ground: RocketmqGround, fault: Fault, name: string): Promise<Round> {
-  await ground.settle();
+const FAULTS: Readonly<Record<string, Strike>> = {
+  killed: (_, master) => master.kill(),
+  silent: ({ sites }, master) => sites.cut(master.host.name, SITES),
+  planned: moveToOtherIdc,
+  idc: ({ sites }) => sites.cut('idc-a', ['idc-b', 'witness']),
+};
+
+async function measureGap(ground: RocketmqGround, strike: Strike, name: string, size: Size): Promise<Gap> {
   const agent = ground.agents[CLIENT_IDC];
   const flow: Flow = { name, topic: TOPIC, agent };
-  const sends = (fromMs: number) => () =>
-    acknowledged(flow).filter(({ atMs }) => atMs >= fromMs).length >= ENOUGH;
-  await agent.ask('produce', name, TOPIC, INTERVAL_MS);
-  await eventually('it sends', sends(0), START_TIMEOUT_MS);
-  const master = await ground.master(SET);
-  const fromMs = Date.now();
-  if (fault === 'kill') await master.kill();
-  else await cutOff(ground, master);
-  await eventually(
-    'another master reigns',
-    async () => {
-      const { master: currentMaster } = await ground.state(SET);
-      return currentMaster !== null && currentMaster.address !== master.address;
-    },
-    AGAIN_TIMEOUT_MS,
-  );
-  await eventually('it sends again', sends(Date.now()), AGAIN_TIMEOUT_MS);
-  const gapMs = longestGapMs(flow, fromMs, Date.now());
+  const sendsSince = (fromMs: number) => () =>
+    acknowledged(flow).filter(({ atMs }) => atMs >= fromMs).length >= ENOUGH_SENDS;
+  await agent.ask('produce', name, TOPIC, SIZES[size].sendIntervalMs);
+  await eventually('the producer sends', sendsSince(0));
+  const master = await ground.master(SET.name);
+  if (master.place.idc !== 'idc-a') throw new Error('the master has left idc-a before the fault');
+  const leader = await leaderAmong(controllersOf(ground.tier));
+  const struckAtMs = Date.now();
+  await strike(ground, master);
+  const hasResumed = await holdsWithin(RESUME_WITHIN_MS, sendsSince(Date.now()));
+  const gapMs = longestGapMs(flow, struckAtMs, Date.now());
+  await agent.ask('halt', name);
   await ground.repair();
   await ground.settle();
-  await agent.ask('halt', name);
-  const held = (await agent.read(TOPIC)).get(name) ?? new Set();
-  const taken = acknowledged(flow);
-  return { gapMs, acknowledged: taken.length, lost: taken.filter(({ n }) => !held.has(n)).length };
+  const kept = (await agent.read(TOPIC)).get(name) ?? new Set();
+  const sent = acknowledged(flow);
+  const lost = sent.filter(({ n }) => !kept.has(n)).length;
+  return { leaderSite: leader.site, gapMs, hasResumed, acknowledged: sent.length, lost };
 }
 
-const gaps = (rounds: readonly Round[]): readonly number[] => rounds.map(({ gapMs }) => gapMs);
-
-function outcomeOf(systems: Readonly<Record<SystemName, System>>): Outcome {
-  const { pollux, stock } = systems;
-  const describe = (rounds: readonly Round[]) => ({
-    medianMs: rounds.length === 0 ? null : rounded(median([...gaps(rounds)])),
-    gapsMs: gaps(rounds),
-    acknowledged: rounds.reduce((total, one) => total + one.acknowledged, 0),
-    lost: rounds.reduce((total, one) => total + one.lost, 0),
-  });
-  const ratioOf = (fault: Fault): number =>
-    median([...gaps(pollux.rounds[fault])]) / median([...gaps(stock.rounds[fault])]);
-  const figure = median([...gaps(pollux.rounds.kill)]);
-  const peer = median([...gaps(stock.rounds.kill)]);
-  const cutRatio = pollux.rounds.cut.length === 0 ? null : ratioOf('cut');
-  const lost = [...pollux.rounds.kill, ...pollux.rounds.cut].reduce((total, one) => total + one.lost, 0);
-  return {
-    figure,
-    peer,
-    ratio: figure / peer,
-    unit: 'ms',
-    met: figure / peer <= GOAL_KILL_RATIO && cutRatio !== null && cutRatio <= GOAL_CUT_RATIO && lost === 0,
-    goal:
-      `after a SIGKILL of the master at most ${GOAL_KILL_RATIO} of a stock tier's longest gap, after its host is cut ` +
-      `off at most ${GOAL_CUT_RATIO}; nothing lost`,
-    comparedWith: stock.ground.tier.what,
-    details: {
-      cutRatio: cutRatio === null ? null : rounded(cutRatio),
-      killed: { pollux: describe(pollux.rounds.kill), stock: describe(stock.rounds.kill) },
-      cutOff: { pollux: describe(pollux.rounds.cut), stock: describe(stock.rounds.cut) },
-    },
-  };
-}
-
-async function startSystem(jars: Jars, name: SystemName, progress: Progress): Promise<System> {
-  const starter: TierStarter =
-    name === 'pollux'
-      ? startPolluxTier
-      : (sites, directory) => startStockTier(sites, jars, directory, 'jRaft');
-  const ground = await prepareGround(jars, starter, progress, { sets: SETS, times: 'default' });
-  await createTopics(ground);
-  await copiedTopics(ground);
-  return { ground, rounds: { kill: [], cut: [] } };
-}
-
-async function measure(size: Size, progress: Progress): Promise<Outcome> {
-  const jars = await findJars(progress);
-  if ('why' in jars) throw new Error(jars.why);
-  const opened: System[] = [];
-  const open = async (name: SystemName): Promise<System> => {
-    const system = await startSystem(jars, name, progress);
-    opened.push(system);
-    return system;
-  };
-  try {
-    const systems = { pollux: await open('pollux'), stock: await open('stock') };
-    for (const [fault, count] of [
-      ['kill', SIZES[size].kills],
-      ['cut', SIZES[size].cuts],
-    ] as const)
-      for (let nth = 1; nth <= count; nth += 1)
-        for (const name of ['pollux', 'stock'] as const) {
-          const { ground, rounds } = systems[name];
-          const one = await round(ground, fault, `${fault}-${nth}`);
-          rounds[fault].push(one);
-          progress(`${fault} ${nth}, ${name}: ${one.gapMs} ms, ${one.lost} of ${one.acknowledged} lost`);
+async function measure(size: Size, progress: Progress, selection: Selection): Promise<Outcome> {
+  lookEvery(LOOK_EVERY_MS);
+  const { set, stockSites, placesLeader } = SIZES[size];
+  const jars = await needJars(progress);
+  const faults = Object.entries(FAULTS).filter(([fault]) => selection.parts.includes(fault));
+  const results: GapRound[] = [];
+  for (const [system, startTier] of tierStarters(jars, size, selection, { sites: stockSites }))
+    await closing(async (defer) => {
+      const ground = await prepareGround(jars, startTier, progress, { planner: () => ({ sets: [set] }) });
+      defer(ground.close);
+      await createTopics(ground);
+      await copiedTopics(ground);
+      await applyLayout(ground.sites, selection.layout, defer);
+      for (let round = 1; round <= (selection.rounds ?? SIZES[size].rounds); round += 1)
+        for (const [fault, strike] of faults) {
+          if (placesLeader)
+            await placeLeader(ground.sites, controllersOf(ground.tier), leaderSiteOfRound(round));
+          await ground.begin();
+          const result = { fault, system, ...(await measureGap(ground, strike, `${fault}-${round}`, size)) };
+          results.push(result);
+          progress(`round ${round}, ${describeRound(result)}`);
         }
-    return outcomeOf(systems);
-  } finally {
-    await Promise.all(opened.map(({ ground }) => ground.close()));
-  }
+    });
+  return outcomeOfGaps(results, GOALS, describeStock(selection.controller));
 }
 
 export const rocketmqFailover: Benchmark = {
   summary:
-    "a RocketMQ broker set's master is killed, and cut off, against stock name servers and controllers",
-  needs: ['javac', 'mvn', 'ip', 'nft'],
+    'a RocketMQ master is killed, falls silent, is moved, or is lost with its IDC, against stock controllers',
+  needs: ['javac', 'mvn', ...DISTANCE_NEEDS],
+  parts: Object.keys(FAULTS),
+  options: ['layout', 'rounds', 'alone', 'controller'],
   measure,
 };

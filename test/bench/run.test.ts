@@ -34,6 +34,8 @@ test('what is no benchmark ends with 2 and the names of those that are', async (
     ['routes', 'tls'],
     ['routes', '--jsno'],
     ['watching', '--only', '41'],
+    ['failover', '--layout', 'near'],
+    ['watching', '--layout', 'far'],
   ]) {
     const { code, stdout, stderr } = await run(...words);
     assert.equal(code, 2, words.join(' '));

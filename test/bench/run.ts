@@ -3,23 +3,42 @@
  * nothing could be measured, and with 2 for a name that is none. Progress goes to standard error; with `--json` one
  * object is the last line of standard output. It runs from compiled code, which is what is deployed.
  */
+
+import { existsSync } from 'node:fs';
 import { availableParallelism, cpus } from 'node:os';
+import { dirname } from 'node:path';
 import { parseArgs } from 'node:util';
+import { CONTROLLERS } from '../interop/rocketmq/stock-tier.ts';
 import type { Benchmark, Outcome, Selection, Size } from './benchmark.ts';
 import { BENCHMARKS } from './catalogue.ts';
+import { describeLayout, LAYOUT_NAMES } from './distance/layouts.ts';
 import { rounded } from './samples.ts';
 import { needPrograms } from './tools.ts';
 
 const EXIT_USAGE = 2;
-const SELECTING =
-  '       watching and fleet also take [--only PART,...] [--seconds N] [--rounds N] [--groups N] [--alone]\n' +
-  '       idle also takes [--only PART,...] [--seconds N] [--alone]';
+const NAME_WIDTH = 20;
+const OPTION_USAGE = {
+  only: '--only PART,...',
+  seconds: '--seconds N',
+  rounds: '--rounds N',
+  groups: '--groups N',
+  alone: '--alone',
+  layout: `--layout ${LAYOUT_NAMES.join('|')}`,
+  controller: `--controller ${CONTROLLERS.join('|')}`,
+  plot: '--plot FILE.svg',
+} as const;
+
+const optionsOf = ({ parts, options = [] }: Benchmark): readonly (keyof typeof OPTION_USAGE)[] =>
+  parts === undefined ? options : ['only', ...options];
 
 function usage(problem: string): never {
-  const names = Object.entries(BENCHMARKS).map(([name, { summary }]) => `  ${name.padEnd(18)}${summary}`);
-  process.stderr.write(
-    `${problem}\nusage: npm run -s bench -- NAME [--json] [--tiny]\n${SELECTING}\n${names.join('\n')}\n`,
-  );
+  const lines = [problem, 'usage: npm run -s bench -- NAME [--json] [--tiny]'];
+  for (const [name, benchmark] of Object.entries(BENCHMARKS)) {
+    lines.push(`  ${name.padEnd(NAME_WIDTH)}${benchmark.summary}`);
+    const options = optionsOf(benchmark).map((option) => `[${OPTION_USAGE[option]}]`);
+    if (options.length > 0) lines.push(`  ${' '.repeat(NAME_WIDTH)}${options.join(' ')}`);
+  }
+  process.stderr.write(`${lines.join('\n')}\n`);
   process.exit(EXIT_USAGE);
 }
 
@@ -38,6 +57,10 @@ function countOf(option: string, text: string | undefined): number | null {
     : usage(`--${option} takes a positive whole number, not '${text}'`);
 }
 
+const choiceOf = <Choice extends string>(option: string, text: string, choices: readonly Choice[]): Choice =>
+  choices.find((choice) => choice === text) ??
+  usage(`--${option} takes one of ${choices.join(', ')}, not '${text}'`);
+
 function parse(): Asked {
   try {
     const { values, positionals } = parseArgs({
@@ -50,6 +73,9 @@ function parse(): Asked {
         rounds: { type: 'string' },
         groups: { type: 'string' },
         alone: { type: 'boolean' },
+        layout: { type: 'string' },
+        controller: { type: 'string' },
+        plot: { type: 'string' },
       },
       allowPositionals: true,
     });
@@ -59,8 +85,11 @@ function parse(): Asked {
     if (benchmark === undefined) return usage(`there is no benchmark '${name}'`);
     const { json, tiny, ...selecting } = values;
     const { parts: known = [] } = benchmark;
-    const [option] = Object.keys(selecting);
-    if (known.length === 0 && option !== undefined) return usage(`${name} does not take --${option}`);
+    const taken: readonly string[] = optionsOf(benchmark);
+    const refused = Object.keys(selecting).find((option) => !taken.includes(option));
+    if (refused !== undefined) return usage(`${name} does not take --${refused}`);
+    if (values.plot !== undefined && !existsSync(dirname(values.plot)))
+      return usage(`--plot names a file in '${dirname(values.plot)}', and that folder does not exist`);
     const parts = values.only?.split(',') ?? known;
     const unknown = parts.find((part) => !known.includes(part));
     if (unknown !== undefined) return usage(`${name} has no part '${unknown}'; it has ${known.join(', ')}`);
@@ -70,6 +99,9 @@ function parse(): Asked {
       rounds: countOf('rounds', values.rounds),
       groups: countOf('groups', values.groups),
       alone: values.alone === true,
+      layout: choiceOf('layout', values.layout ?? 'usual', LAYOUT_NAMES),
+      controller: choiceOf('controller', values.controller ?? 'DLedger', CONTROLLERS),
+      plot: values.plot ?? null,
     };
     return { name, benchmark, json, size: tiny ? 'tiny' : 'full', selection };
   } catch (error) {
@@ -110,11 +142,13 @@ try {
 const outcome = await benchmark.measure(size, progress, selection);
 const machine = `${availableParallelism()} x ${cpus()[0]?.model.trim() ?? 'unknown processor'}, Node ${process.version}`;
 const { figure, peer, ratio, table: _forPeople, ...rest } = outcome;
+const layout = benchmark.options?.includes('layout') ? describeLayout(selection.layout) : undefined;
 if (json) {
   const numbers = { figure: rounded(figure), peer: rounded(peer), ratio: rounded(ratio) };
-  process.stdout.write(`${JSON.stringify({ name, size, ...numbers, ...rest, machine })}\n`);
+  process.stdout.write(`${JSON.stringify({ name, size, ...numbers, ...rest, layout, machine })}\n`);
 } else {
   print(name, outcome);
+  if (layout !== undefined) process.stdout.write(`  layout: ${layout}\n`);
   process.stdout.write(
     `  machine: ${machine}${size === 'tiny' ? '; tiny sizes, the figures mean nothing' : ''}\n`,
   );

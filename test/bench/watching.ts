@@ -209,5 +209,6 @@ async function measure(size: Size, progress: Progress, selection: Selection): Pr
 export const watching: Benchmark = {
   summary: 'processor time and memory of nodes that watch up to 1,000 groups, against Redis Sentinel',
   parts: PARTS,
+  options: ['seconds', 'rounds', 'groups', 'alone'],
   measure,
 };

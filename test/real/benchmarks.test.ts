@@ -24,13 +24,14 @@ const entry = path.join(repositoryRoot, 'dist/test/bench/run.js');
  */
 const BY_HAND_ONLY: readonly string[] = [
   'failover',
-  'partition',
+  'policies',
   'mass',
   'watching',
   'idle',
   'fleet',
   'rocketmq',
   'rocketmq-failover',
+  'rocketmq-mass',
 ];
 
 /** A few seconds on a quiet machine; this is for one that never ends. */

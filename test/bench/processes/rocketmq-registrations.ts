@@ -50,7 +50,7 @@ export type Step = {
 
 export const UNCHANGED: Step = { change: 'none', form: 'whole' };
 
-type Body = { readonly bytes: Buffer; readonly checksum: number };
+export type Body = { readonly bytes: Buffer; readonly checksum: number };
 
 const ANSWER_TIMEOUT_MS = 24_000;
 const PORTS_APART = 10;
@@ -60,7 +60,7 @@ const SPLIT_TOPICS = 800;
 /** A broker's table is a hash table, so a new topic may stand anywhere. This steps through all places evenly. */
 const GOLDEN_RATIO = 0.618_034;
 const SIGN_BIT = 0x7fff_ffff;
-const BOUNDS = {
+export const BOUNDS = {
   frameBytes: 16 * 1024 * 1024,
   outgoingBytes: 64 * 1024 * 1024,
   served: 16,
@@ -73,12 +73,17 @@ export const topicName = (cluster: string, number: number): string => `topic-of-
 const DIGITS = /^[0-9]+$/;
 
 /** As fastjson writes it, keys sorted. */
-const topicText = (name: string, queues: number = QUEUES): string =>
+export const topicText = (name: string, queues: number = QUEUES): string =>
   `"${name}":{"attributes":{},"order":false,"perm":6,"readQueueNums":${queues},"topicFilterType":"SINGLE_TAG",` +
   `"topicName":"${name}","topicSysFlag":0,"writeQueueNums":${queues}}`;
 
-function bodyOf(topics: readonly string[], startedAtMs: number, changes: number): Body {
-  const version = `{"counter":${changes},"stateVersion":0,"timestamp":${startedAtMs}}`;
+export function bodyOf(
+  topics: readonly string[],
+  startedAtMs: number,
+  changes: number,
+  masterEpoch = 0,
+): Body {
+  const version = `{"counter":${changes},"stateVersion":${masterEpoch},"timestamp":${startedAtMs}}`;
   const wrapper =
     `{"dataVersion":${version},"mappingDataVersion":{"counter":0,"stateVersion":0,"timestamp":${startedAtMs}},` +
     `"topicConfigTable":{${topics.join(',')}},"topicQueueMappingDetailMap":{},"topicQueueMappingInfoMap":{}}`;

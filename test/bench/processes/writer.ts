@@ -6,32 +6,16 @@
  */
 import { writeFileSync } from 'node:fs';
 import { z } from 'zod';
-import { clientThroughPollux } from '../writing/through-pollux.ts';
-import { clientThroughSentinel } from '../writing/through-sentinel.ts';
-import { clientThroughSwitches } from '../writing/through-switches.ts';
+import { clientThrough, throughSchema } from '../writing/through.ts';
 import type { WritingClient } from '../writing/writing-client.ts';
 import { answerQuestions } from './forked.ts';
-
-const through = z.discriminatedUnion('kind', [
-  z.strictObject({
-    kind: z.literal('pollux'),
-    nodes: z.array(z.url()),
-    idc: z.string(),
-    secured: z.strictObject({ caFile: z.string(), token: z.string() }).nullable(),
-  }),
-  z.strictObject({
-    kind: z.enum(['sentinel', 'switches']),
-    sentinels: z.array(z.strictObject({ host: z.string(), port: z.int() })),
-    waitCount: z.int().min(0),
-  }),
-]);
 
 const question = z.discriminatedUnion('ask', [
   /** Answered once every target has acknowledged something. */
   z.strictObject({
     ask: z.literal('start'),
     name: z.string(),
-    through,
+    through: throughSchema,
     targets: z.array(z.string()).min(1),
     lanesPerTarget: z.int().min(1),
     pauseMs: z.number(),
@@ -54,7 +38,6 @@ type Target = {
 
 /** A lane that got no acknowledgement does not try again in the same moment. */
 const AFTER_FAILURE_MS = 10;
-const SENTINEL_CLIENTS = { sentinel: clientThroughSentinel, switches: clientThroughSwitches } as const;
 const BODY = 'x'.repeat(100);
 
 const pause = (ms: number): Promise<void> => new Promise((done) => setTimeout(done, ms));
@@ -88,17 +71,8 @@ async function lane(client: WritingClient, target: Target, prefix: string, pause
   }
 }
 
-async function start({
-  name,
-  through: way,
-  targets: names,
-  lanesPerTarget,
-  pauseMs,
-}: Start): Promise<unknown> {
-  const client =
-    way.kind === 'pollux'
-      ? clientThroughPollux(way)
-      : SENTINEL_CLIENTS[way.kind](way.sentinels, way.waitCount);
+async function start({ name, through, targets: names, lanesPerTarget, pauseMs }: Start): Promise<unknown> {
+  const client = clientThrough(through);
   const targets = names.map((target) => ({
     name: target,
     acknowledged: [],

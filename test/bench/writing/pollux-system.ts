@@ -17,37 +17,41 @@ export type PolluxOptions = {
   readonly groups: readonly GroupLayout[];
   readonly redisConfig: readonly string[];
   readonly tier?: TierOptions;
-  readonly probeIntervalMs?: number;
+  /** False declares the groups without topics, for clients that do not use the SDK. */
+  readonly hasTopics?: boolean;
   /** Where each node and server runs, by its site and name; loopback without it. */
   readonly machineFor?: (site: string, name: string) => Promise<Machine>;
 };
 
 export type PolluxSystem = System & { readonly tier: Tier; readonly admin: AdminClient };
 
-type Group = { readonly name: string; readonly servers: readonly PlacedServer[] };
+type Group = GroupLayout & { readonly servers: readonly PlacedServer[] };
 
 async function startServers(
-  { name, sites }: GroupLayout,
+  layout: GroupLayout,
   { redisConfig, machineFor }: PolluxOptions,
   started: RedisServer[],
 ): Promise<Group> {
   const servers: PlacedServer[] = [];
-  for (const [position, site] of sites.entries()) {
-    const id = `${name}-${position + 1}`;
+  for (const [position, site] of layout.sites.entries()) {
+    const id = `${layout.name}-${position + 1}`;
     const machine = (await machineFor?.(site, id)) ?? LOOPBACK;
     const redis = await startRedis({ config: redisConfig, machine });
     started.push(redis);
     servers.push({ id, site, redis });
   }
-  return { name, servers };
+  return { ...layout, servers };
 }
 
-async function declare(admin: AdminClient, { name, servers }: Group): Promise<void> {
+async function declareGroup(
+  admin: AdminClient,
+  { name, servers, policy = 'cross-idc' }: Group,
+): Promise<void> {
   const body = {
     name,
     replicas: servers.map(({ id, site, redis }) => ({ id, site, endpoints: { client: redis.address } })),
     preferredMaster: servers[0]?.id ?? null,
-    policy: 'cross-idc',
+    policy,
     onShortage: 'degrade',
     // A master is lost again within the minute for which a group is left alone after a failover.
     cooldownMs: 0,
@@ -57,6 +61,9 @@ async function declare(admin: AdminClient, { name, servers }: Group): Promise<vo
     () => admin.call('groupAdd', { body }),
     () => admin.call('groupGet', { parameters: { group: name } }),
   );
+}
+
+async function declareTopic(admin: AdminClient, { name }: Group): Promise<void> {
   const queues = [{ group: name, readQueues: QUEUES, writeQueues: QUEUES }];
   await addOnce(
     `topic add ${name}`,
@@ -67,15 +74,12 @@ async function declare(admin: AdminClient, { name, servers }: Group): Promise<vo
 
 export async function startPolluxSystem(options: PolluxOptions): Promise<PolluxSystem> {
   const started: RedisServer[] = [];
-  const { probeIntervalMs, machineFor } = options;
+  const { hasTopics = true, machineFor } = options;
   const tier = await startTier({
     logLevel: 'info',
     timing: 'default',
     ...options.tier,
     ...(machineFor === undefined ? {} : { machineFor }),
-    ...(probeIntervalMs === undefined
-      ? {}
-      : { configuration: { redis: { steeringSecret: { file: 'steering-secret' }, probeIntervalMs } } }),
   });
   const close = async (): Promise<void> => {
     await tier.close();
@@ -89,7 +93,8 @@ export async function startPolluxSystem(options: PolluxOptions): Promise<PolluxS
       timeoutMs: 10_000,
     });
     const groups = await inBatches(options.groups, (layout) => startServers(layout, options, started));
-    await inBatches(groups, (group) => declare(admin, group));
+    await inBatches(groups, (group) => declareGroup(admin, group));
+    if (hasTopics) await inBatches(groups, (group) => declareTopic(admin, group));
     // A node that was cut off until a moment ago still shows the epoch before, and says that this may be old.
     const detailOf = (name: string): Promise<GroupDetail> =>
       eventually(`group ${name} as it is now`, async () => {
@@ -97,11 +102,17 @@ export async function startPolluxSystem(options: PolluxOptions): Promise<PolluxS
         return detail.stale ? null : detail;
       });
     const servers = groups.flatMap((group) => group.servers);
+    const preferredSites = new Map<string, string>();
     const system: PolluxSystem = {
       tier,
       admin,
       targets: groups.map(({ name }) => name),
       servers,
+      watchers: tier.nodes.map((node) => ({
+        site: node.site,
+        address: { host: new URL(node.httpUrl).hostname, port: node.sentinelPort },
+        process: node,
+      })),
       through: (idc) => ({
         kind: 'pollux',
         nodes: nearestFirst(tier.nodes, idc).map(({ httpUrl }) => httpUrl),
@@ -118,8 +129,15 @@ export async function startPolluxSystem(options: PolluxOptions): Promise<PolluxS
         for (const { name } of groups)
           await eventually(`${name} is whole`, async () => isWhole(await detailOf(name)), WHOLE_TIMEOUT_MS);
       },
-      move: async (target, site) => {
-        const to = groups.find(({ name }) => name === target)?.servers.find((one) => one.site === site);
+      // Only a planned move names its successor. After a failure the tier chooses one by itself.
+      prefer: async (target, site) => {
+        preferredSites.set(target, site);
+      },
+      move: async (target) => {
+        const master = await system.masterOf(target);
+        const to = groups
+          .find(({ name }) => name === target)
+          ?.servers.find((one) => one !== master && one.site === preferredSites.get(target));
         const body = to === undefined ? {} : { to: to.id };
         // Between two leaders nothing can be moved, and nothing was changed.
         const move = await eventually(`${target} is told to move`, async () => {

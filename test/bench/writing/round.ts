@@ -86,9 +86,9 @@ const BACK_TIMEOUT_MS = 60_000;
 
 export class NeverWroteAgain extends Error {}
 
-export async function writesAgain(writer: Writer): Promise<void> {
+export async function writesAgain(writer: Writer, timeoutMs = BACK_TIMEOUT_MS): Promise<void> {
   await pause(SHOWS_MS);
-  const deadlineMs = performance.now() + BACK_TIMEOUT_MS;
+  const deadlineMs = performance.now() + timeoutMs;
   for (let looks = 0; looks < LOOKS; await pause(LOOK_EVERY_MS)) {
     const { silentMs } = await writer.gaps();
     const longestMs = Math.max(...silentMs);

@@ -17,7 +17,9 @@ const PLACES = ['idc-a', 'idc-b', 'witness'] as const;
 /** Longer than the failover timeout of the Sentinels. */
 const ORDER_AGAIN_MS = 15_000;
 const WHOLE_TIMEOUT_MS = 120_000;
+/** Sentinel promotes the slave with the lowest number. */
 const DEFAULT_PRIORITY = 100;
+const LAST_PRIORITY = 200;
 /** `eventually` cannot end a look that hangs. */
 const BOUNDED = { commandTimeout: ANSWER_TIMEOUT_MS } as const;
 
@@ -97,12 +99,26 @@ async function isWhole(group: Group, sentinels: readonly PlacedServer[]): Promis
 
 /**
  * Among equal slaves Sentinel takes the lowest run id, so it can pass a mastership between two servers of one IDC for ever.
- * It learns of a priority with its next INFO, within 10 s.
+ * It learns of a priority with its next INFO, within 10 s, so this waits until every Sentinel has the priorities.
  */
-async function prefer(group: Group, site: string | null): Promise<void> {
+async function prefer(group: Group, site: string, sentinels: readonly PlacedServer[]): Promise<void> {
+  const priorities = new Map<string | undefined, number>();
   for (const server of group.servers) {
+    const priority = server.site === site ? DEFAULT_PRIORITY : LAST_PRIORITY;
+    priorities.set(server.redis.address, priority);
     const client = server.redis.client(BOUNDED);
-    await client.config('SET', 'replica-priority', server.site === site ? 1 : DEFAULT_PRIORITY);
+    await client.config('SET', 'replica-priority', priority);
+    client.disconnect();
+  }
+  const isKnown = (slave: ReadonlyMap<string, string>): boolean =>
+    slave.get('flags') === 'slave' &&
+    Number(slave.get('slave-priority')) === priorities.get(slave.get('name'));
+  for (const { id, redis } of sentinels) {
+    const client = redis.client(BOUNDED);
+    await eventually(`${id} knows the priorities of ${group.name}`, async () => {
+      const slaves = await client.call('SENTINEL', 'REPLICAS', group.name);
+      return Array.isArray(slaves) && slaves.map(pairs).every(isKnown);
+    });
     client.disconnect();
   }
 }
@@ -133,6 +149,7 @@ export async function startSentinelSystem(options: SentinelOptions): Promise<Sys
     const system: System = {
       targets: groups.map(({ name }) => name),
       servers: groups.flatMap(({ servers }) => servers),
+      watchers: sentinels.map(({ site, redis }) => ({ site, address: addressOf(redis), process: redis })),
       through: (idc) => ({
         kind: 'sentinel',
         sentinels: nearestFirst(sentinels, idc).map(({ redis }) => addressOf(redis)),
@@ -149,8 +166,8 @@ export async function startSentinelSystem(options: SentinelOptions): Promise<Sys
         for (const group of groups)
           await eventually(`${group.name} is whole`, () => isWhole(group, sentinels), WHOLE_TIMEOUT_MS);
       },
-      move: async (target, site) => {
-        if (site !== undefined) await prefer(groupOf(target), site);
+      prefer: (target, site) => prefer(groupOf(target), site, sentinels),
+      move: async (target) => {
         const before = await system.masterOf(target);
         let orderedMs = Number.NEGATIVE_INFINITY;
         // A failover that the Sentinels gave up, or had no time for, is asked for again.
@@ -167,7 +184,6 @@ export async function startSentinelSystem(options: SentinelOptions): Promise<Sys
           },
           WHOLE_TIMEOUT_MS,
         );
-        if (site !== undefined) await prefer(groupOf(target), null);
       },
       close,
     };

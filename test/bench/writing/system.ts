@@ -3,6 +3,7 @@
  * back. A benchmark does the same to both and knows of them no more than this.
  */
 import type { Redis } from 'ioredis';
+import type { WRITE_POLICIES } from '../../../src/contract/choices.ts';
 import { streamKey } from '../../../src/core/streams/keys.ts';
 import { ANSWER_TIMEOUT_MS } from '../../support/eventually.ts';
 import type { RedisServer } from '../../support/redis-server.ts';
@@ -15,7 +16,7 @@ export type ThroughPollux = {
   readonly secured: { readonly caFile: string; readonly token: string } | null;
 };
 
-/** How the writer is to find the master; what `processes/writer.ts` parses. */
+/** How the writer is to find the master; what `through.ts` parses. */
 export type Through =
   | ThroughPollux
   | {
@@ -26,21 +27,36 @@ export type Through =
     };
 
 /** One broker group by the sites of its servers, the first master's first. */
-export type GroupLayout = { readonly name: string; readonly sites: readonly string[] };
+export type GroupLayout = {
+  readonly name: string;
+  readonly sites: readonly string[];
+  /** The write policy under pollux; `cross-idc` without it. */
+  readonly policy?: (typeof WRITE_POLICIES)[number];
+};
 
 export type PlacedServer = { readonly id: string; readonly site: string; readonly redis: RedisServer };
+
+/** A node or a Sentinel, with the address at which it answers Sentinel clients. */
+export type Watcher = {
+  readonly site: string;
+  readonly address: { readonly host: string; readonly port: number };
+  readonly process: Pick<RedisServer, 'pid' | 'signal'>;
+};
 
 export type System = {
   /** What the writer writes to: one topic, or one master, for each broker group. */
   readonly targets: readonly string[];
   readonly servers: readonly PlacedServer[];
+  readonly watchers: readonly Watcher[];
   through(idc: string): Through;
   /** The master of a target as the system has it now. */
   masterOf(target: string): Promise<PlacedServer>;
   /** Waits until every group has its master and all its slaves, in sync. */
   whole(): Promise<void>;
-  /** Moves the mastership of a target in a planned way, preferably to `site`; resolves once it has moved. */
-  move(target: string, site?: string): Promise<void>;
+  /** Makes the slaves at `site` the preferred successors of the target's master. */
+  prefer(target: string, site: string): Promise<void>;
+  /** Moves the target's master to a preferred slave in a planned way, and resolves once it has moved. */
+  move(target: string): Promise<void>;
   close(): Promise<void>;
 };
 

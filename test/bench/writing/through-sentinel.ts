@@ -53,7 +53,8 @@ export function clientThroughSentinel(sentinels: readonly Address[], waitCount: 
   let turn = 0;
   const clientOf = (name: string): Redis => {
     const known = clients.get(name);
-    if (known !== undefined) return known;
+    // ioredis ends a client for good if a switch is announced while it looks the master up. That is not Sentinel's fault.
+    if (known !== undefined && known.status !== 'end') return known;
     const client = new Redis({
       sentinels: [...sentinels],
       name,

@@ -55,6 +55,7 @@ export type GroundPlan = {
     readonly sites?: readonly Site[];
     readonly nameServer?: Settings;
     readonly controller?: Settings;
+    readonly jvmOptions?: readonly string[];
     readonly properties?: Settings;
   };
   /** Without `hosts`, one client stands for both IDCs. */

@@ -33,6 +33,8 @@ export type JavaProgram = {
   readonly parameters?: readonly string[];
   /** Before the jars, where the program is not one of theirs. */
   readonly classes?: string;
+  /** Replaces the options that keep a test's JVM small. */
+  readonly jvmOptions?: readonly string[] | undefined;
   readonly properties?: Settings;
   /** What it takes for its home: files that it writes, logs among them. */
   readonly home: string;
@@ -47,7 +49,7 @@ export function javaLine(program: JavaProgram): readonly string[] {
     writeFileSync(join(home, 'conf', `logback_${name}.xml`), LOGGING);
   const set = { 'user.home': home, 'rocketmq.home.dir': home, ...properties };
   return [
-    ...['java', ...SMALL, ...OPENED],
+    ...['java', ...(program.jvmOptions ?? SMALL), ...OPENED],
     ...Object.entries(set).map(([key, value]) => `-D${key}=${value}`),
     ...['-cp', [classes, jars.classPath(version)].filter((path) => path !== undefined).join(':')],
     ...[main, ...parameters],

@@ -102,7 +102,13 @@ function stockNode(
     ...raft,
     ...extras.controller,
   });
-  const shared = { jars, version: VERSIONS.newest, home, properties: extras.properties ?? {} };
+  const shared = {
+    jars,
+    version: VERSIONS.newest,
+    home,
+    properties: extras.properties ?? {},
+    jvmOptions: extras.jvmOptions,
+  };
   const nameServer = new JavaProcess(host, {
     ...shared,
     main: 'org.apache.rocketmq.namesrv.NamesrvStartup',
