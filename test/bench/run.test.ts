@@ -46,6 +46,7 @@ test('what is no benchmark ends with 2 and the names of those that are', async (
 
 test('the README has a row for each benchmark and for nothing else', async () => {
   const text = await readFile(path.join(repositoryRoot, 'test/bench/README.md'), 'utf8');
-  const rows = [...text.matchAll(/^\| `([a-z-]+)` \|/gm)].map((match) => match[1]);
+  const [firstSection = ''] = text.split('\n## ');
+  const rows = [...firstSection.matchAll(/^\| `([a-z-]+)` \|/gm)].map((match) => match[1]);
   assert.deepEqual(rows.sort(), [...names].sort());
 });
