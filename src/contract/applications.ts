@@ -350,12 +350,10 @@ const planSchema = z.object({
   cluster: knownNameSchema,
   application: knownNameSchema,
   isPlan: z.boolean(),
-  changes: z
-    .array(changeSchema)
-    .meta({
-      description:
-        'The differences between the declaration and the cluster. Objects that already match the declaration are not listed.',
-    }),
+  changes: z.array(changeSchema).meta({
+    description:
+      'The differences between the declaration and the cluster. Objects that already match the declaration are not listed.',
+  }),
   warnings: z
     .array(z.string())
     .optional()
@@ -392,18 +390,14 @@ export type ApplicationSummary = z.infer<typeof summarySchema>;
 
 const unownedShape = {
   cluster: knownNameSchema,
-  source: z
-    .enum(['declared', 'brokers'])
-    .meta({
-      description:
-        '`brokers` means that the topic or consumer group exists on the brokers, but is not declared in pollux.',
-    }),
-  owner: z
-    .string()
-    .meta({
-      description:
-        'The owner that the declaration of the topic or consumer group names as free text, if it names one.',
-    }),
+  source: z.enum(['declared', 'brokers']).meta({
+    description:
+      '`brokers` means that the topic or consumer group exists on the brokers, but is not declared in pollux.',
+  }),
+  owner: z.string().meta({
+    description:
+      'The owner that the declaration of the topic or consumer group names as free text, if it names one.',
+  }),
 };
 
 const ofApplication = {
@@ -457,13 +451,10 @@ export const applicationEndpoints = {
     summary: "Show what applying an application's declaration would change",
     body: planRequestSchema,
     answer: planSchema.extend({
-      tierId: z
-        .string()
-        .optional()
-        .meta({
-          description:
-            'The id of the tier. Compare the ids of two plans to see whether their environments are on the same tier.',
-        }),
+      tierId: z.string().optional().meta({
+        description:
+          'The id of the tier. Compare the ids of two plans to see whether their environments are on the same tier.',
+      }),
     }),
   },
   applicationApply: {
@@ -505,12 +496,9 @@ export const applicationEndpoints = {
             description:
               'The applications that write to the topic through the SDK, and on RocketMQ the producer groups or hosts of sampled messages. The field is absent if no writer is known.',
           }),
-          readers: z
-            .array(z.string())
-            .optional()
-            .meta({
-              description: 'The consumer groups that read the topic. The field is absent if none is known.',
-            }),
+          readers: z.array(z.string()).optional().meta({
+            description: 'The consumer groups that read the topic. The field is absent if none is known.',
+          }),
         }),
       ),
       consumerGroups: z.array(z.object({ ...unownedShape, declaration: consumerGroupAnswerSchema })),

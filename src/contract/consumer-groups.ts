@@ -139,22 +139,18 @@ const queueRepositionSchema = z.object({
     description:
       'The number of messages that are delivered again or skipped, counted just before the position changes.',
   }),
-  isLowerBound: z
-    .boolean()
-    .meta({
-      description:
-        'True if there were too many messages to count in time, so that `messages` is only a lower bound.',
-    }),
+  isLowerBound: z.boolean().meta({
+    description:
+      'True if there were too many messages to count in time, so that `messages` is only a lower bound.',
+  }),
   isStartRemoved: z.boolean().meta({
     description:
       'True if a rewind may not reach the requested time: retention has removed messages, and none from before that time is left.',
   }),
-  oldestWallMs: wallMsSchema
-    .nullable()
-    .meta({
-      description:
-        "The time of the queue's oldest stored message. On RocketMQ it is given only if `isStartRemoved` is true.",
-    }),
+  oldestWallMs: wallMsSchema.nullable().meta({
+    description:
+      "The time of the queue's oldest stored message. On RocketMQ it is given only if `isStartRemoved` is true.",
+  }),
 });
 
 const repositioning = {
@@ -173,11 +169,9 @@ const repositioning = {
   }),
   answer: z.object({
     isPlan: z.boolean(),
-    toWallMs: wallMsSchema
-      .nullable()
-      .meta({
-        description: 'The time to which the consumer group moves, or null if `to` is `earliest` or `now`.',
-      }),
+    toWallMs: wallMsSchema.nullable().meta({
+      description: 'The time to which the consumer group moves, or null if `to` is `earliest` or `now`.',
+    }),
     queues: z.array(queueRepositionSchema),
     notes: z.array(z.string()),
   }),

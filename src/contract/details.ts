@@ -18,12 +18,10 @@ const groupSchema = knownNameSchema.meta({
 });
 
 const remarksShape = {
-  notes: z
-    .array(z.string())
-    .meta({
-      description:
-        'Notes on the details that this kind of broker cannot provide, and on those that the answer leaves out.',
-    }),
+  notes: z.array(z.string()).meta({
+    description:
+      'Notes on the details that this kind of broker cannot provide, and on those that the answer leaves out.',
+  }),
   problems: z
     .array(z.string())
     .meta({ description: 'The reasons why some of the details could not be read from the brokers.' }),
@@ -35,12 +33,10 @@ const producerSchema = z.object({
     .string()
     .nullable()
     .meta({ description: "The producer's client id on RocketMQ, or its producer id on Kafka." }),
-  names: z
-    .array(z.string())
-    .meta({
-      description:
-        "On RocketMQ, the producer groups that use the producer's connection. On Kafka, the producer's transactional id.",
-    }),
+  names: z.array(z.string()).meta({
+    description:
+      "On RocketMQ, the producer groups that use the producer's connection. On Kafka, the producer's transactional id.",
+  }),
   host: z.string().nullable(),
   idc: idcSchema,
   version: z.string().nullable(),
@@ -60,12 +56,10 @@ const transactionSchema = z.object({
   queue: countSchema,
   producerId: z.string(),
   transactionalId: z.string().nullable(),
-  firstOffset: z
-    .string()
-    .meta({
-      description:
-        'The first offset of the open transaction. Consumers that read only committed messages wait at this offset.',
-    }),
+  firstOffset: z.string().meta({
+    description:
+      'The first offset of the open transaction. Consumers that read only committed messages wait at this offset.',
+  }),
   lastWriteWallMs: z.number().nullable(),
 });
 
@@ -98,13 +92,10 @@ export const consumerDetailsSchema = z.object({
         description:
           "The consumer group's committed offset, or on Redis Streams the id of the last delivered entry. It is null if the group has no position in the queue.",
       }),
-      end: z
-        .string()
-        .nullable()
-        .meta({
-          description:
-            'The offset that the next message will get, or on Redis Streams the id of the last written entry.',
-        }),
+      end: z.string().nullable().meta({
+        description:
+          'The offset that the next message will get, or on Redis Streams the id of the last written entry.',
+      }),
     }),
   ),
   members: z.array(
@@ -125,12 +116,10 @@ export const consumerDetailsSchema = z.object({
   ...remarksShape,
 });
 
-const valuesSchema = z
-  .array(z.string().nullable())
-  .meta({
-    description:
-      'One value for each broker, in the order of `brokers`. A value is null if that broker did not report it.',
-  });
+const valuesSchema = z.array(z.string().nullable()).meta({
+  description:
+    'One value for each broker, in the order of `brokers`. A value is null if that broker did not report it.',
+});
 
 const brokerDetailsSchema = z.object({
   brokers: z.array(z.object({ address: z.string(), role: z.enum(['master', 'slave']) })),

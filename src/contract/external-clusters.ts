@@ -39,12 +39,10 @@ const answerSchema = z.object({
   brokerSet: knownNameSchema.nullable(),
   addresses: z.array(z.object({ idc: knownNameSchema, address: z.string() })),
   topics: countSchema,
-  problems: z
-    .array(z.string())
-    .meta({
-      description:
-        "The cluster's problems: addresses that do not answer this node, and partitions that lack replicas.",
-    }),
+  problems: z.array(z.string()).meta({
+    description:
+      "The cluster's problems: addresses that do not answer this node, and partitions that lack replicas.",
+  }),
 });
 
 export const externalClusterEndpoints = {

@@ -49,11 +49,9 @@ const figuresShape = {
   oldestAgeMs: millisecondsSchema.nullable(),
   writtenPerSecond: rateSchema,
   consumedPerSecond: rateSchema,
-  timeToZeroMs: millisecondsSchema
-    .nullable()
-    .meta({
-      description: 'The estimated time until the backlog is empty, or null if the backlog is not shrinking.',
-    }),
+  timeToZeroMs: millisecondsSchema.nullable().meta({
+    description: 'The estimated time until the backlog is empty, or null if the backlog is not shrinking.',
+  }),
   cause: causeSchema,
 };
 
@@ -84,12 +82,10 @@ const flowDetailSchema = flowSchema.extend({
       ...figuresShape,
     }),
   ),
-  idcs: z
-    .array(z.object({ idc: idcSchema, queues: countSchema, ...figuresShape }))
-    .meta({
-      description:
-        'The figures of the queues, combined for each IDC. A queue counts for the IDC of its master.',
-    }),
+  idcs: z.array(z.object({ idc: idcSchema, queues: countSchema, ...figuresShape })).meta({
+    description:
+      'The figures of the queues, combined for each IDC. A queue counts for the IDC of its master.',
+  }),
   members: z
     .array(readerSchema)
     .nullable()
@@ -108,12 +104,10 @@ const flowDetailSchema = flowSchema.extend({
     .meta({
       description: 'The backlog and the rates over the last hour, as this node recorded them, oldest first.',
     }),
-  details: consumerDetailsSchema
-    .optional()
-    .meta({
-      description:
-        "The consumer group's offsets and members, as the brokers report them. They are present only with `details=true`.",
-    }),
+  details: consumerDetailsSchema.optional().meta({
+    description:
+      "The consumer group's offsets and members, as the brokers report them. They are present only with `details=true`.",
+  }),
 });
 
 const topicRateSchema = z.object({
@@ -130,24 +124,16 @@ const topicRateSchema = z.object({
       queue: countSchema,
       idc: idcSchema,
       writtenPerSecond: rateSchema,
-      share: z
-        .number()
-        .min(0)
-        .max(1)
-        .nullable()
-        .meta({
-          description:
-            "The queue's share of the writes to the topic, or null while nothing is written to the topic.",
-        }),
+      share: z.number().min(0).max(1).nullable().meta({
+        description:
+          "The queue's share of the writes to the topic, or null while nothing is written to the topic.",
+      }),
     }),
   ),
-  hotKey: z
-    .object({ group: knownNameSchema, queue: countSchema, key: z.string() })
-    .nullable()
-    .meta({
-      description:
-        'The key that most new messages in the busiest queue have, or null if no such key can be seen.',
-    }),
+  hotKey: z.object({ group: knownNameSchema, queue: countSchema, key: z.string() }).nullable().meta({
+    description:
+      'The key that most new messages in the busiest queue have, or null if no such key can be seen.',
+  }),
   history: z
     .array(z.object({ agoMs: millisecondsSchema, writtenPerSecond: rateSchema }))
     .optional()
@@ -199,13 +185,9 @@ export const flowEndpoints = {
     query: clusterQuerySchema.extend({
       topic: rocketmqTopicSchema,
       consumerGroup: brokerNameSchema,
-      details: z
-        .enum(['true', 'false'])
-        .optional()
-        .meta({
-          description:
-            "If true, the node also asks the brokers for the consumer group's offsets and members.",
-        }),
+      details: z.enum(['true', 'false']).optional().meta({
+        description: "If true, the node also asks the brokers for the consumer group's offsets and members.",
+      }),
     }),
     answer: flowDetailSchema,
   },

@@ -25,11 +25,9 @@ const requestAnswerSchema = z.object({
   wallMs: wallMsSchema,
   expiresWallMs: wallMsSchema,
   consents: z.array(consentSchema).readonly(),
-  changes: z
-    .array(changeSchema)
-    .meta({
-      description: 'The planned changes of an open request, or the changes that its last approval has made.',
-    }),
+  changes: z.array(changeSchema).meta({
+    description: 'The planned changes of an open request, or the changes that its last approval has made.',
+  }),
   decision: z.object({ by: z.string(), reason: z.string(), wallMs: wallMsSchema }).nullable(),
 });
 export type RequestAnswer = z.infer<typeof requestAnswerSchema>;

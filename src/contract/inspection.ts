@@ -20,12 +20,10 @@ const probeSchema = z.object({
     .meta({ description: 'The time that it took to write the probe message and to read it back.' }),
   ageMs: millisecondsSchema.nullable(),
   error: z.string().nullable().meta({ description: 'The reason why `light` is `failed` or `unknown`.' }),
-  isDryRun: z
-    .boolean()
-    .meta({
-      description:
-        'True if the probe wrote no message, because a write would have made the snapshot of an idle master out of date.',
-    }),
+  isDryRun: z.boolean().meta({
+    description:
+      'True if the probe wrote no message, because a write would have made the snapshot of an idle master out of date.',
+  }),
 });
 
 const rateSchema = z.object({
@@ -50,12 +48,9 @@ const healthShape = {
   brokers: z.object({ present: countSchema, expected: countSchema }),
   written: rateSchema,
   consumed: rateSchema,
-  answerMs: z
-    .object({ median: z.number(), worst: z.number() })
-    .nullable()
-    .meta({
-      description: 'The median and the longest duration of the successful probes in the last five minutes.',
-    }),
+  answerMs: z.object({ median: z.number(), worst: z.number() }).nullable().meta({
+    description: 'The median and the longest duration of the successful probes in the last five minutes.',
+  }),
   slowShare: shareSchema.meta({
     description:
       "On RocketMQ, the share of the master's writes in its last minute that took over 500 ms. On Redis, the share of probes that were slow.",
@@ -64,13 +59,10 @@ const healthShape = {
     .object({ usedBytes: countSchema, limitBytes: countSchema.nullable() })
     .nullable()
     .meta({ description: 'The memory use that the master reports, or null if it reports none.' }),
-  disk: z
-    .object({ usedBytes: countSchema.nullable(), usedShare: shareSchema })
-    .nullable()
-    .meta({
-      description:
-        'On Redis, the size of the append-only file. On RocketMQ, how full the disk of the message store is.',
-    }),
+  disk: z.object({ usedBytes: countSchema.nullable(), usedShare: shareSchema }).nullable().meta({
+    description:
+      'On Redis, the size of the append-only file. On RocketMQ, how full the disk of the message store is.',
+  }),
 };
 
 const groupSchema = z.object({
@@ -92,11 +84,9 @@ const answerSchema = z.object({
     description:
       'The health of each cluster. Counts, rates and bytes are summed over its groups. Lights, times and shares are the worst among its groups.',
   }),
-  groups: z
-    .array(groupSchema)
-    .meta({
-      description: 'The health of each broker group or broker set, sorted by `light`, the worst first.',
-    }),
+  groups: z.array(groupSchema).meta({
+    description: 'The health of each broker group or broker set, sorted by `light`, the worst first.',
+  }),
   leftOff: countSchema.meta({
     description:
       'The number of groups that were left out because of `limit`. The figures in `clusters` still include them.',
@@ -113,11 +103,9 @@ export const inspectionEndpoints = {
       'Get the health of each broker group that carries topics, with the result of the last probe message from each IDC',
     parameters: none,
     query: z.strictObject({
-      cluster: nameSchema
-        .optional()
-        .meta({
-          description: 'Limits the answer to this cluster. By default, the answer covers all clusters.',
-        }),
+      cluster: nameSchema.optional().meta({
+        description: 'Limits the answer to this cluster. By default, the answer covers all clusters.',
+      }),
       limit: countText(1, ROWS.most).default(ROWS.usual),
     }),
     answer: answerSchema,

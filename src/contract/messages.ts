@@ -27,12 +27,10 @@ const unlessUnknown = <Value extends z.ZodType>(value: Value, description: strin
 
 const deliverySchema = z.object({
   consumerGroup: knownNameSchema,
-  state: z
-    .enum(DELIVERY_STATES)
-    .meta({
-      description:
-        'The state of the message in this consumer group. `held` means that a member has fetched the message. `skipped` means that the message was never meant for this group.',
-    }),
+  state: z.enum(DELIVERY_STATES).meta({
+    description:
+      'The state of the message in this consumer group. `held` means that a member has fetched the message. `skipped` means that the message was never meant for this group.',
+  }),
   member: unlessUnknown(z.string(), 'The member that holds the message, or that made the last attempt.'),
   failures: unlessUnknown(countSchema, 'The number of failed attempts.'),
   reason: unlessUnknown(z.string(), 'The reason why the last attempt failed, if the caller may read it.'),
@@ -82,12 +80,10 @@ const lifeSchema = z.object({
   delay: z
     .object({
       dueWallMs: wallMsSchema,
-      position: z
-        .string()
-        .meta({
-          description:
-            'The position of the message among the delayed messages. A request to cancel the message needs this position.',
-        }),
+      position: z.string().meta({
+        description:
+          'The position of the message among the delayed messages. A request to cancel the message needs this position.',
+      }),
     })
     .optional()
     .meta({
@@ -140,11 +136,9 @@ export const messageEndpoints = {
       "Read a topic's newest messages, or those that follow the positions in `after`. No consumer group's position moves",
     body: z.strictObject({
       last: z.int().min(0).max(SEARCH_LIMITS.messagesPerAnswer).default(10),
-      after: positionsSchema
-        .optional()
-        .meta({
-          description: 'The positions after which to read. Pass the `next` field of the previous answer.',
-        }),
+      after: positionsSchema.optional().meta({
+        description: 'The positions after which to read. Pass the `next` field of the previous answer.',
+      }),
     }),
     answer: z.object({
       messages: z.array(
@@ -170,12 +164,10 @@ export const messageEndpoints = {
     parameters: none,
     query: z.strictObject({ cluster: nameSchema.optional() }),
     body: z.strictObject({
-      text: textSchema
-        .optional()
-        .meta({
-          description:
-            'The message id, key or trace id to search for. If it is omitted, all messages in the time range match.',
-        }),
+      text: textSchema.optional().meta({
+        description:
+          'The message id, key or trace id to search for. If it is omitted, all messages in the time range match.',
+      }),
       inBodies: z.boolean().optional().meta({
         description:
           "If true, `text` also matches anywhere in a message's body, in the topics whose messages the caller may read.",
@@ -185,12 +177,9 @@ export const messageEndpoints = {
           'If true, only the delayed messages that still wait on Redis Streams are searched. The time range then applies to their due times, and is unlimited by default.',
       }),
       topic: rocketmqTopicSchema.optional(),
-      fromWallMs: wallMsSchema
-        .max(8.64e15)
-        .optional()
-        .meta({
-          description: 'The start of the time range. The default is one hour before the end of the range.',
-        }),
+      fromWallMs: wallMsSchema.max(8.64e15).optional().meta({
+        description: 'The start of the time range. The default is one hour before the end of the range.',
+      }),
       untilWallMs: wallMsSchema.max(8.64e15).optional(),
       limit: z.int().min(1).max(SEARCH_LIMITS.messagesPerAnswer).default(20),
       cursor: z.string().max(2_048).optional(),

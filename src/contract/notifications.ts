@@ -36,11 +36,9 @@ export const notificationEndpoints = {
     summary: 'List the active silences, sorted by the time at which they end',
     parameters: none,
     query: z.strictObject({
-      cluster: nameSchema
-        .optional()
-        .meta({
-          description: 'Limits the answer to this cluster. By default, the answer covers all clusters.',
-        }),
+      cluster: nameSchema.optional().meta({
+        description: 'Limits the answer to this cluster. By default, the answer covers all clusters.',
+      }),
       application: nameSchema.optional(),
     }),
     answer: z.object({ silences: z.array(silenceSchema) }),
@@ -95,22 +93,17 @@ export const notificationEndpoints = {
     path: '/v1/webhook-tests',
     summary: 'Send a test message to a webhook',
     body: z.strictObject({
-      application: nameSchema
-        .optional()
-        .meta({
-          description:
-            "The application whose webhook is tested. If it is omitted, the operators' webhook is tested.",
-        }),
+      application: nameSchema.optional().meta({
+        description:
+          "The application whose webhook is tested. If it is omitted, the operators' webhook is tested.",
+      }),
     }),
     answer: z.object({
       host: z.string(),
       format: z.string(),
-      failure: z
-        .string()
-        .nullable()
-        .meta({
-          description: 'The reason why the call failed, or null if the receiver accepted the message.',
-        }),
+      failure: z.string().nullable().meta({
+        description: 'The reason why the call failed, or null if the receiver accepted the message.',
+      }),
     }),
   },
 } as const satisfies Record<string, EndpointEntry>;

@@ -50,18 +50,14 @@ const planSchema = z.object({
   topic: knownNameSchema,
   from: layoutSchema,
   to: layoutSchema,
-  isBegun: z
-    .boolean()
-    .meta({
-      description:
-        'Whether a change has begun. It is false for a plan, and if the topic already has the requested queues.',
-    }),
-  notes: z
-    .array(z.string())
-    .meta({
-      description:
-        'Notes on how the change affects producers, consumers and the order of messages with the same key.',
-    }),
+  isBegun: z.boolean().meta({
+    description:
+      'Whether a change has begun. It is false for a plan, and if the topic already has the requested queues.',
+  }),
+  notes: z.array(z.string()).meta({
+    description:
+      'Notes on how the change affects producers, consumers and the order of messages with the same key.',
+  }),
   warnings: z.array(z.string()),
 });
 export type QueueChangePlan = z.infer<typeof planSchema>;
@@ -72,12 +68,10 @@ const progressSchema = z.object({
     .object({
       from: layoutSchema,
       to: layoutSchema,
-      phase: z
-        .string()
-        .meta({
-          description:
-            'The phase of the change: `preparing`, `sealing`, `draining` or `closing`. Only a change within RocketMQ has `closing`, and such a change has no `sealing`.',
-        }),
+      phase: z.string().meta({
+        description:
+          'The phase of the change: `preparing`, `sealing`, `draining` or `closing`. Only a change within RocketMQ has `closing`, and such a change has no `sealing`.',
+      }),
       isAborted: z.boolean(),
       waitsFor: z.array(z.string()),
     })

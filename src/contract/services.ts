@@ -30,12 +30,10 @@ const trafficSchema = z.object({
     z.object({
       address: z.string(),
       hostname: z.string(),
-      state: z
-        .enum(['current', 'outdated', 'unreachable'])
-        .meta({
-          description:
-            "The state of the host. `outdated` means that the host's rules differ from the declared rules.",
-        }),
+      state: z.enum(['current', 'outdated', 'unreachable']).meta({
+        description:
+          "The state of the host. `outdated` means that the host's rules differ from the declared rules.",
+      }),
       problem: z.string().nullable(),
     }),
   ),
@@ -45,13 +43,9 @@ const trafficSchema = z.object({
   plot: z
     .object({
       resource: z.string(),
-      limitPerSecond: z
-        .number()
-        .nullable()
-        .meta({
-          description:
-            "The limit of the resource's flow rule, multiplied by the number of hosts in the plot.",
-        }),
+      limitPerSecond: z.number().nullable().meta({
+        description: "The limit of the resource's flow rule, multiplied by the number of hosts in the plot.",
+      }),
       seconds: z.array(z.object({ wallMs: wallMsSchema, ...callsShape })),
     })
     .nullable(),
@@ -67,11 +61,9 @@ export const serviceEndpoints = {
     path: '/v1/services/:application',
     summary: "Get a service's addresses in the caller's lane, nearest first",
     query: clusterQuerySchema.extend({
-      caller: nameSchema
-        .optional()
-        .meta({
-          description: "The calling application. The default is the application in the token's scope.",
-        }),
+      caller: nameSchema.optional().meta({
+        description: "The calling application. The default is the application in the token's scope.",
+      }),
       idc: nameSchema
         .optional()
         .meta({ description: "The caller's IDC. By default, it is derived from the caller's address." }),

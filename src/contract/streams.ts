@@ -31,11 +31,9 @@ const consumerBacklogSchema = z.object({
     .nullable()
     .meta({ description: 'The owner of the consumer group, or null if the group is not declared.' }),
   unread: countSchema,
-  isEstimate: z
-    .boolean()
-    .meta({
-      description: 'True if `unread` is an estimate, because there were too many messages to count in time.',
-    }),
+  isEstimate: z.boolean().meta({
+    description: 'True if `unread` is an estimate, because there were too many messages to count in time.',
+  }),
   pending: countSchema.meta({
     description: 'The number of messages that the consumer group has read, but not yet acknowledged.',
   }),
@@ -46,12 +44,10 @@ const consumerBacklogSchema = z.object({
     description:
       'The number of dead letters. On RocketMQ and Kafka, it covers all topics of the consumer group on this broker set or cluster.',
   }),
-  holdsRetention: z
-    .boolean()
-    .meta({
-      description:
-        "True if the consumer group's oldest unacknowledged message keeps the topic from being trimmed.",
-    }),
+  holdsRetention: z.boolean().meta({
+    description:
+      "True if the consumer group's oldest unacknowledged message keeps the topic from being trimmed.",
+  }),
   readers: z.array(z.object({ session: z.string(), member: z.string(), renewal: z.string() })).meta({
     description:
       "The members that hold queues. A member's `renewal` keeps changing while that member is alive.",
@@ -62,13 +58,10 @@ const consumerBacklogSchema = z.object({
         queue: countSchema,
         unread: countSchema,
         oldestAgeMs: millisecondsSchema.nullable(),
-        readers: z
-          .array(z.string())
-          .nullable()
-          .meta({
-            description:
-              'The client ids of the members that read the queue, or null if a member has not reported its queues.',
-          }),
+        readers: z.array(z.string()).nullable().meta({
+          description:
+            'The client ids of the members that read the queue, or null if a member has not reported its queues.',
+        }),
       }),
     )
     .optional()
@@ -83,12 +76,10 @@ const backlogSchema = z.object({
     .optional()
     .meta({ description: 'The kind of broker that holds the topic. The field is absent on Kafka.' }),
   sampledMsAgo: millisecondsSchema.optional(),
-  heldQueues: countSchema
-    .optional()
-    .meta({
-      description:
-        'The number of queues that the brokers have for the topic. It is present only on RocketMQ and Kafka.',
-    }),
+  heldQueues: countSchema.optional().meta({
+    description:
+      'The number of queues that the brokers have for the topic. It is present only on RocketMQ and Kafka.',
+  }),
   messages: countSchema,
   bytes: countSchema.meta({
     description:
@@ -97,12 +88,10 @@ const backlogSchema = z.object({
   dropped: countSchema.meta({
     description: 'The number of unacknowledged messages that a retention limit has removed.',
   }),
-  vanished: countSchema
-    .optional()
-    .meta({
-      description:
-        'The number of messages that were lost because FLUSHALL, DEL or eviction deleted their queue. It is present only on Redis Streams.',
-    }),
+  vanished: countSchema.optional().meta({
+    description:
+      'The number of messages that were lost because FLUSHALL, DEL or eviction deleted their queue. It is present only on Redis Streams.',
+  }),
   undeclaredQueues: z.array(countSchema).optional().meta({
     description:
       'The queues that hold unread messages although no topic declares them. The other figures include these queues. The list is present only on Redis Streams.',

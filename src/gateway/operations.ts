@@ -36,14 +36,9 @@ const outgoingSchema = z
     key: keySchema.optional(),
     tag: tagSchema.optional(),
     properties: z.record(z.string(), z.string()).optional(),
-    id: z
-      .string()
-      .min(1)
-      .optional()
-      .meta({
-        description:
-          'The id of the message. Set it if you retry sends, so that consumers can drop duplicates.',
-      }),
+    id: z.string().min(1).optional().meta({
+      description: 'The id of the message. Set it if you retry sends, so that consumers can drop duplicates.',
+    }),
     delayMs: z.int().min(0).optional(),
   })
   .refine(({ body, bodyBase64 }) => (body === undefined) !== (bodyBase64 === undefined), {
@@ -58,11 +53,9 @@ export const sendSchemas = {
 };
 
 export const outcomeSchema = z.looseObject({
-  kind: z
-    .enum(['acknowledged', 'unknown', 'refused'])
-    .meta({
-      description: 'The outcome of the send. Only `acknowledged` guarantees that the message is stored.',
-    }),
+  kind: z.enum(['acknowledged', 'unknown', 'refused']).meta({
+    description: 'The outcome of the send. Only `acknowledged` guarantees that the message is stored.',
+  }),
   id: z.string(),
   code: z.string().optional().meta({ description: "The SDK's error code, if the message was refused." }),
   message: z.string().optional(),
@@ -71,21 +64,16 @@ export const outcomeSchema = z.looseObject({
 export const outcomesSchema = z.object({ outcomes: z.array(outcomeSchema) });
 
 export const receivedSchema = z.object({
-  receipt: z
-    .string()
-    .meta({
-      description:
-        'The handle with which you acknowledge the message, give it back, or extend its lease. Every gateway accepts it.',
-    }),
+  receipt: z.string().meta({
+    description:
+      'The handle with which you acknowledge the message, give it back, or extend its lease. Every gateway accepts it.',
+  }),
   id: z.string(),
   key: z.string().nullable(),
-  keyBase64: z
-    .string()
-    .optional()
-    .meta({
-      description:
-        'The key of the message as base64. It is present only on Kafka, if the key is not valid UTF-8.',
-    }),
+  keyBase64: z.string().optional().meta({
+    description:
+      'The key of the message as base64. It is present only on Kafka, if the key is not valid UTF-8.',
+  }),
   isTombstone: z
     .literal(true)
     .optional()
@@ -99,25 +87,17 @@ export const receivedSchema = z.object({
   properties: z.record(z.string(), z.string()),
   bornWallMs: z.number(),
   attempt: z.int(),
-  isResent: z
-    .literal(true)
-    .optional()
-    .meta({
-      description:
-        'Present if a person has resent the message on purpose. Do not drop such a message as a duplicate.',
-    }),
+  isResent: z.literal(true).optional().meta({
+    description:
+      'Present if a person has resent the message on purpose. Do not drop such a message as a duplicate.',
+  }),
 });
 export type Received = z.output<typeof receivedSchema>;
 
-const lease = z
-  .int()
-  .min(leaseMs.least)
-  .max(leaseMs.most)
-  .default(leaseMs.usual)
-  .meta({
-    description:
-      'The duration of the lease. If the lease expires before you acknowledge the message, the attempt counts as failed.',
-  });
+const lease = z.int().min(leaseMs.least).max(leaseMs.most).default(leaseMs.usual).meta({
+  description:
+    'The duration of the lease. If the lease expires before you acknowledge the message, the attempt counts as failed.',
+});
 const receipts = z.array(z.string().max(64)).min(1).max(messagesPerRequest);
 const counted = z.object({ count: z.int() });
 const ofGroup = '/v1/topics/:topic/consumer-groups/:consumerGroup';
