@@ -41,6 +41,7 @@ async function settleIn(code: string, nth: number): Promise<string> {
   const { httpUrl } = await ground.tier.leader();
   return code
     .replace(/(?<=\btimeoutMs: )[\d_]+/, String(ANSWER_TIMEOUT_MS))
+    .replace('new RouteClient({', `$& requestTimeoutMs: ${ANSWER_TIMEOUT_MS},`)
     .replace(/https?:\/\/[\w.:-]+/g, httpUrl)
     .replace(/\b(?:orders|refunds|billing)\b(?!-)/g, `$&${nth}`);
 }
