@@ -219,7 +219,25 @@ function isRepaired(
   return (sets.context.state().registrations.get(claimant)?.name ?? set.name) !== set.name;
 }
 
+/**
+ * Clears a former leader's `shortage` once every member has received a message that is newer than this leader's first
+ * look at the master. Otherwise that critical alert would stay for its whole recheck time.
+ */
+function reviewInheritedShortage(sets: SetContext, set: BrokerSet, run: SetRun, now: Instant): void {
+  const { alerts } = sets.context;
+  const subject = aboutBrokerSet(set.key);
+  const master = set.master === null ? undefined : set.brokers.get(set.master);
+  if (master === undefined || alerts.find('shortage', subject) === null) return;
+  const ref = sets.refOf(set, master);
+  const heartbeat = sets.heartbeatOf(ref);
+  // An old heartbeat may have an offset from before the shortage, which the slaves have long passed.
+  if (heartbeat == null || now.monotonicMs - heartbeat.atMs > sets.masterSilenceMs(set, ref)) return;
+  run.shortAt ??= { masterEpoch: set.masterEpoch, offset: heartbeat.maxOffset };
+  if (hasShortageEnded(sets, set, run.shortAt)) alerts.clear('shortage', subject);
+}
+
 export function clearExpiredAlerts(sets: SetContext, set: BrokerSet, run: SetRun, now: Instant): void {
+  if (!run.alertedMs.has('shortage')) reviewInheritedShortage(sets, set, run, now);
   for (const [code, keptMs] of KEPT_MS) {
     const atMs = run.alertedMs.get(code);
     if (atMs === undefined || (now.monotonicMs - atMs < keptMs && !isRepaired(sets, set, run, code)))

@@ -88,3 +88,22 @@ test('a master that waits for all its slaves is an alert until one of them is ba
   world.broker(2).state = 'up';
   world.until(() => !isRaised(), 'cleared');
 });
+
+test('a new leader keeps that alert while the master waits, and clears it soon after the slaves are back', () => {
+  const world = worldOf();
+  const isRaised = (): boolean =>
+    world.tier
+      .loop(world.leader)
+      .alerts()
+      .some(({ code }) => code === 'shortage');
+  for (const id of [2, 3]) world.broker(id).state = 'silent';
+  world.until(isRaised, 'raised');
+  world.run(1_500);
+  const former = world.leader;
+  world.tier.input(former, { kind: 'handOver' });
+  world.until(() => (world.tier.leader() ?? former) !== former, 'another node leads');
+  world.run(1_000);
+  assert.ok(isRaised());
+  for (const id of [2, 3]) world.broker(id).state = 'up';
+  world.until(() => !isRaised(), 'cleared', 8_000);
+});
