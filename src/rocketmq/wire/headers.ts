@@ -144,6 +144,13 @@ const CHECKSUM_DIGITS = new RegExp(String.raw`"${BODY_CHECKSUM}":"(\d+)"`);
 const ZERO_CHECKSUM = `"${BODY_CHECKSUM}":"0"`;
 
 /**
+ * Fields whose value changes with nearly every command, such as the offset in a broker's heartbeat. A header with one of
+ * them would never be found again: it would only take memory, and evict the headers that do repeat.
+ */
+const CHANGING_FIELDS = ['maxOffset', 'invokeTime', 'offset', 'msgId'];
+const isUnique = ({ fields }: Header): boolean => CHANGING_FIELDS.some((name) => fields.has(name));
+
+/**
  * Caches parsed headers, because clients send the same header again and again with another opaque, and brokers with another
  * checksum too. Invariant: the cache is bounded in number and bytes, and a hit needs the same bytes apart from those digits.
  */
@@ -169,9 +176,10 @@ export class KnownHeaders {
     const known = this.#find(key);
     if (known !== undefined) return withNumbers(known, Number(text.slice(begin, end)), checksum?.[1]);
     const header = decode(bytes);
+    if (header === null || isUnique(header)) return header;
     const isChecksumPlain =
-      checksum === null || (isOnce(text, BODY_CHECKSUM) && header?.fields.has(BODY_CHECKSUM) === true);
-    if (header !== null && isOnce(text, 'opaque') && isChecksumPlain) this.#add(key, header);
+      checksum === null || (isOnce(text, BODY_CHECKSUM) && header.fields.has(BODY_CHECKSUM));
+    if (isOnce(text, 'opaque') && isChecksumPlain) this.#add(key, header);
     return header;
   }
 

@@ -234,6 +234,15 @@ describe('known headers', () => {
       assert.equal(decoded(), 4);
     });
 
+    it('does not grow with the heartbeats of a broker that takes writes', () => {
+      const { read, known } = reader();
+      for (const offset of ['100', '200', '300']) {
+        const heartbeat = read(`{"code":904,"extFields":{"maxOffset":"${offset}"},"flag":2,"opaque":7}`);
+        assert.equal(heartbeat?.fields.get('maxOffset'), offset);
+      }
+      assert.equal(known.count, 0);
+    });
+
     const odd: readonly (readonly [what: string, texts: readonly string[], opaques: readonly unknown[]])[] = [
       ['a sign', [routeOf(5), routeOf(-5)], [5, -5]],
       ['an exponent', [routeOf('1e3'), routeOf('2e3')], [1_000, 2_000]],
