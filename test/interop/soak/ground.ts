@@ -30,7 +30,8 @@ const QUEUES = 2;
 const DETECTION_MS = 3_000;
 /** Longer periods than the defaults, to save processor time. No setting of an alert is changed. */
 const CONFIGURATION = {
-  consensus: { ...PATIENT_CONSENSUS, heartbeatIntervalMs: 300 },
+  // By default the first snapshot would come after hours. Until then no fault would meet one, and the log would only grow.
+  consensus: { ...PATIENT_CONSENSUS, heartbeatIntervalMs: 300, entriesBeforeSnapshot: 500 },
   redis: { steeringSecret: { file: 'steering-secret' }, probeIntervalMs: 400 },
   rocketmq: { clientPollMs: CLIENT_POLL_MS },
 };
