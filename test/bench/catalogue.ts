@@ -10,6 +10,7 @@ import { gateway } from './gateway.ts';
 import { governance } from './governance.ts';
 import { idle } from './idle.ts';
 import { mass } from './mass.ts';
+import { nearness } from './nearness.ts';
 import { policies } from './policies.ts';
 import { protection } from './protection.ts';
 import { rocketmq } from './rocketmq.ts';
@@ -18,6 +19,7 @@ import { rocketmqMass } from './rocketmq-mass.ts';
 import { routes } from './routes.ts';
 import { sdk } from './sdk.ts';
 import { sentinel } from './sentinel.ts';
+import { springRedis } from './spring-redis.ts';
 import { state } from './state.ts';
 import { tls } from './tls.ts';
 import { watching } from './watching.ts';
@@ -29,6 +31,7 @@ export const BENCHMARKS: Readonly<Record<string, Benchmark>> = {
   election,
   'delay-proxy': delayProxy,
   failover,
+  'spring-redis': springRedis,
   policies,
   mass,
   watching,
@@ -41,6 +44,7 @@ export const BENCHMARKS: Readonly<Record<string, Benchmark>> = {
   rocketmq,
   'rocketmq-failover': rocketmqFailover,
   'rocketmq-mass': rocketmqMass,
+  nearness,
   governance,
   protection,
 };

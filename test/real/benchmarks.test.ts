@@ -24,6 +24,7 @@ const entry = path.join(repositoryRoot, 'dist/test/bench/run.js');
  */
 const BY_HAND_ONLY: readonly string[] = [
   'failover',
+  'spring-redis',
   'policies',
   'mass',
   'watching',
@@ -32,6 +33,7 @@ const BY_HAND_ONLY: readonly string[] = [
   'rocketmq',
   'rocketmq-failover',
   'rocketmq-mass',
+  'nearness',
 ];
 
 /** A few seconds on a quiet machine; this is for one that never ends. */

@@ -170,6 +170,19 @@ export async function findSpringJars(): Promise<Jars> {
   return compileAgainst(SPRING.artifact, source('java-spring/Shop.java'), SPRING_PROGRAM);
 }
 
+/** The version is that of the parent in `java-spring/pom.xml`, which chooses the version of Lettuce. */
+export const SPRING_REDIS = { artifact: 'spring-boot-starter-data-redis', version: '3.5.16' } as const;
+
+/** The class path of the benchmark's Spring Boot application for Redis. */
+export async function findSpringRedisClassPath(): Promise<string> {
+  const { artifact, version } = SPRING_REDIS;
+  const classes = join(OUTPUT, 'spring-redis-classes');
+  mkdirSync(OUTPUT, { recursive: true });
+  await resolveVersion(version, artifact, 'org.springframework.boot', source('java-spring/pom.xml'));
+  await compileAgainst(artifact, source('../../bench/processes/SpringWriter.java'), classes);
+  return `${classes}:${classPath(artifact)}`;
+}
+
 /** Alibaba Sentinel's transport, which brings `sentinel-core` along. */
 export const SENTINEL = { artifact: 'sentinel-transport-simple-http', version: '1.8.9' } as const;
 export const SENTINEL_CLASSES = join(OUTPUT, 'sentinel-classes');

@@ -8,6 +8,8 @@ import org.apache.rocketmq.common.message.MessageQueue;
 /** A producer as it comes: it sends numbered messages one after the other, and tells what became of each. */
 final class Load implements Runnable {
   static final int POLL_NAME_SERVER_INTERVAL_MS = Integer.getInteger("agent.pollMs", 1_000);
+  /** Spaces at the end of each body, for a benchmark that counts bytes. */
+  private static final String PADDING = " ".repeat(Integer.getInteger("agent.paddingBytes", 0));
 
   private final DefaultMQProducer producer;
   private final String name;
@@ -40,7 +42,7 @@ final class Load implements Runnable {
   }
 
   static Message numbered(String name, String topic, long n) {
-    return new Message(topic, (name + " " + n).getBytes(StandardCharsets.UTF_8));
+    return new Message(topic, (name + " " + n + PADDING).getBytes(StandardCharsets.UTF_8));
   }
 
   @Override
