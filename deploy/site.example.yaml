@@ -117,7 +117,7 @@ addressRanges:
   - { range: 10.1.0.0/16, idc: idc-a }
   - { range: 10.2.0.0/16, idc: idc-b }
 
-# The same on all nodes. Raise the timeout where a message between the sites takes longer than 20 ms.
+# The same on all nodes. If a round trip between two sites takes longer than 60 ms, raise the timeout to ten such round trips.
 consensus:
   electionTimeoutMs: 500
   heartbeatIntervalMs: 50

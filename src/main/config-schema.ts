@@ -84,7 +84,7 @@ const consensus = z.strictObject({
     .max(60_000)
     .default(500)
     .describe(
-      'The election timeout. A follower starts an election when it has not heard from a leader for one to two times this long. Raise the timeout if a message between sites takes longer than 20 ms.',
+      'The election timeout. A follower starts an election when it has not heard from a leader for one to two times this long. If a round trip between two sites takes longer than 60 ms, raise the timeout to ten such round trips.',
     ),
   heartbeatIntervalMs: z
     .int()
