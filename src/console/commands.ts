@@ -65,6 +65,9 @@ export function commandsOfAlert(alert: AlertAnswer, isBrokerSet: boolean): strin
   if (named.length > 0) return named;
   if (application !== undefined) return [commandLine('application show', [application], { cluster })];
   if (alert.node !== undefined) return [commandLine('status')];
+  // This alert has the name of an external cluster in `group`, and `group show` does not know that name.
+  if (alert.name === 'externalClusterDegraded')
+    return [commandLine('external-cluster list', [], { cluster: alert.cluster })];
   if (isBrokerSet) return [commandLine('broker-set show', [alert.group])];
   return [commandLine('group show', [alert.group], { cluster: alert.cluster })];
 }

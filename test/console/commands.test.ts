@@ -10,6 +10,18 @@ describe('command lines', () => {
   });
 });
 
+it('the alert about an external cluster offers the command that checks that cluster', () => {
+  const alert = {
+    name: 'externalClusterDegraded',
+    cluster: 'eu',
+    group: 'kafka-1',
+    code: 'unprovable',
+    message: 'An address does not answer.',
+    sinceWallMs: 0,
+  } as const;
+  assert.deepEqual(commandsOfAlert(alert, false), ['pollux external-cluster list --cluster eu']);
+});
+
 describe("the commands of an owner's alert", () => {
   const commands = (message: string) =>
     commandsOfAlert(
