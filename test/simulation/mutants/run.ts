@@ -59,14 +59,24 @@ function chosen(only: readonly string[], shard: string): readonly Mutant[] {
   return named.filter((_, place) => place % count === position - 1);
 }
 
-async function timed(name: string, run: () => Promise<Hunt>): Promise<Row> {
+const mutantVerdict = (found: Hunt): string =>
+  found.caught ? `caught after ${found.seeds} runs: ${found.property}` : `NOT CAUGHT: ${found.why}`;
+
+/** A control that did not run at all proves nothing either. */
+const controlFailed = (found: Hunt): boolean => found.caught || found.seeds < CONTROL_SEEDS;
+
+const controlVerdict = (found: Hunt): string =>
+  controlFailed(found) ? `FAILED: ${found.caught ? found.property : found.why}` : 'passed';
+
+async function timed(
+  name: string,
+  verdictOf: (found: Hunt) => string,
+  run: () => Promise<Hunt>,
+): Promise<Row> {
   const startedMs = performance.now();
   const found = await run();
   const seconds = (performance.now() - startedMs) / 1_000;
-  const verdict = found.caught
-    ? `caught after ${found.seeds} runs: ${found.property}`
-    : `NOT CAUGHT: ${found.why}`;
-  process.stderr.write(`${name}: ${verdict} (${seconds.toFixed(1)} s)\n`);
+  process.stderr.write(`${name}: ${verdictOf(found)} (${seconds.toFixed(1)} s)\n`);
   return { name, seconds, hunt: found };
 }
 
@@ -95,11 +105,15 @@ async function huntAll(
 ): Promise<{ control: Row[]; rows: Row[] }> {
   const control: Row[] = [];
   for (const profile of new Set(mutants.map((mutant) => mutant.profile)))
-    control.push(await timed(`as it is, ${profile}`, () => hunt(copy.directory, profile, CONTROL_SEEDS)));
+    control.push(
+      await timed(`unchanged code, ${profile}`, controlVerdict, () =>
+        hunt(copy.directory, profile, CONTROL_SEEDS),
+      ),
+    );
   const rows: Row[] = [];
   for (const mutant of mutants) {
     const uproot = copy.plant(mutant);
-    rows.push(await timed(mutant.name, () => huntFor(copy, mutant)));
+    rows.push(await timed(mutant.name, mutantVerdict, () => huntFor(copy, mutant)));
     uproot();
   }
   return { control, rows };
@@ -134,8 +148,7 @@ async function main(): Promise<boolean> {
         await reseed(copy, scenario);
     const { control, rows } = await huntAll(copy, mutants);
     const survivors = rows.filter((row) => !row.hunt.caught).map(({ name }) => name);
-    // A control that did not run at all proves nothing either.
-    const accused = control.filter(({ hunt: found }) => found.caught || found.seeds < CONTROL_SEEDS);
+    const accused = control.filter(({ hunt: found }) => controlFailed(found));
     if (call.json) {
       const found = rows.map(({ name, hunt: { caught, seeds }, seconds }) => ({
         name,
