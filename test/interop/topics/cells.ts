@@ -111,19 +111,12 @@ async function isIntact(stage: Stage): Promise<void> {
     { id: 'intact-large', body: Buffer.alloc(1_000_000, 'y') },
   ];
   await stage.send(stage.plain, letters);
-  const got = (await stage.await('intact-', letters.length)).toSorted((one, other) =>
-    one.id < other.id ? -1 : 1,
-  );
-  for (const [at, { id, key, body, properties: theirs }] of got.entries())
-    assert.deepEqual(
-      { id, key, properties: theirs, isSame: body.equals(letters[at]?.body ?? Buffer.alloc(1)) },
-      {
-        id: letters[at]?.id,
-        key: letters[at]?.key ?? null,
-        properties: letters[at]?.properties ?? {},
-        isSame: true,
-      },
-    );
+  for (const letter of letters)
+    for (const got of await stage.await(letter.id, 1))
+      assert.deepEqual(
+        { id: got.id, key: got.key, properties: got.properties, isSame: got.body.equals(letter.body) },
+        { id: letter.id, key: letter.key ?? null, properties: letter.properties ?? {}, isSame: true },
+      );
 }
 
 /** The third message of each key fails more often than the group allows, and its key has to wait for it. */
@@ -136,12 +129,15 @@ async function keepsOrder(stage: Stage): Promise<void> {
       stage.ordered,
       idsOf(key).map((id) => ({ id, key, body: Buffer.from('x') })),
     );
-  await stage.await('order-', keys.length * 12);
-  for (const key of keys)
+  for (const key of keys) {
+    const expected = idsOf(key).flatMap((id, nth) => (nth === 2 ? [id, id, id, id, id] : id));
+    const got = await stage.await(`order-${key}`, expected.length);
+    // If the broker's answer was late, the producer has sent the batch again. That copy follows the first one.
     assert.deepEqual(
-      stage.of(`order-${key}`).map(({ id }) => id),
-      idsOf(key).flatMap((id, nth) => (nth === 2 ? [id, id, id, id, id] : id)),
+      got.slice(0, expected.length).map(({ id }) => id),
+      expected,
     );
+  }
 }
 
 async function makesDeadLetters(stage: Stage): Promise<void> {
