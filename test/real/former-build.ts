@@ -34,7 +34,10 @@ export function whyNoFormer(release: string): string | null {
   }
 }
 
-/** `release` is a commit. Its packages are those of this checkout. */
+/**
+ * `release` is a commit. Its packages are those of this checkout, so a package that only a release needs stays among
+ * the development dependencies: 0.3.0 imports `proxy-from-env`.
+ */
 function unpack(release: string, ...paths: readonly string[]): { readonly source: string; remove(): void } {
   const directory = mkdtempSync(path.join(tmpdir(), `pollux-${release}-`));
   const remove = (): void => rmSync(directory, { recursive: true, force: true });
