@@ -11,16 +11,25 @@ import { ConsumerAlerts, limited } from '../core/topics/consumer-alerts.ts';
 import { type JoinedGroup, joinGroups } from '../core/topics/consumer-groups.ts';
 import { LastingAlerts } from '../core/topics/lasting.ts';
 import { GOVERNANCE_LIMITS } from '../core/topics/limits.ts';
+import type { SetSample } from '../core/topics/samples.ts';
 import type { Feature, FeaturePorts } from './feature.ts';
 import type { RemoteNode } from './job-ports.ts';
 import type { AlertContext, WatchedSet } from './ports.ts';
 import type { SharedResults } from './shared-results.ts';
 
-/** Alerts are evaluated at most this often, and only after a new result. */
+/** The usual interval between two evaluations of the samples. An evaluation also needs a new result. */
 const JUDGE_EVERY_MS = 5_000;
 
 /** A broker set's master and topics at the last tick, when either last changed, and when this leader first saw the set. */
 type Seen = Pick<WatchedSet, 'master' | 'topics'> & { readonly changedMs: number; readonly firstMs: number };
+
+/** The consumer groups that have broadcasting members in these samples, each as `CLUSTER/NAME`. */
+const runningBroadcastGroups = (samples: readonly SetSample[]): string[] =>
+  samples.flatMap(({ cluster, groups }) =>
+    groups
+      .filter(({ isBroadcasting, members }) => isBroadcasting && members.length > 0)
+      .map(({ name }) => `${cluster}/${name}`),
+  );
 
 export class BrokerSets implements Feature {
   readonly #node: RemoteNode;
@@ -30,6 +39,7 @@ export class BrokerSets implements Feature {
   #seen = new Map<GroupName, Seen>();
   readonly #unapplied = new LastingAlerts();
   #judged = { atMs: Number.NEGATIVE_INFINITY, revision: -1, sets: 0 };
+  #judgedBroadcasting: ReadonlySet<string> = new Set();
 
   constructor({
     node,
@@ -58,11 +68,17 @@ export class BrokerSets implements Feature {
         this.#results.outcomeOf({ kind: 'rocketmq', set }) !== null ||
         this.#nowMs() - firstMs >= GOVERNANCE_LIMITS.firstSampleWithinMs,
     );
-    if (!isNews || !isComplete || this.#nowMs() - atMs < JUDGE_EVERY_MS) return;
-    this.#judged = { atMs: this.#nowMs(), revision: this.#results.revision, sets: sets.length };
-    const context = await this.#node.alertContext();
+    if (!isNews || !isComplete) return;
     // Keep the last good sample of a set whose sampling fails now, so that the failure does not clear its alerts.
     const samples = sets.flatMap(({ set }) => this.#results.lastFinding({ kind: 'rocketmq', set }) ?? []);
+    // A reader's request can replace a sample before the next evaluation, and a short-lived broadcasting member may be
+    // in no other sample. So a sample with a new broadcasting group is evaluated at once.
+    const broadcasting = runningBroadcastGroups(samples.map(({ value }) => value));
+    const hasNewBroadcast = broadcasting.some((key) => !this.#judgedBroadcasting.has(key));
+    if (!hasNewBroadcast && this.#nowMs() - atMs < JUDGE_EVERY_MS) return;
+    this.#judged = { atMs: this.#nowMs(), revision: this.#results.revision, sets: sets.length };
+    this.#judgedBroadcasting = new Set(broadcasting);
+    const context = await this.#node.alertContext();
     const groups = joinGroups(samples, context.declarations);
     await this.#node.setAlerts(SAMPLED_ALERTS, this.#alerts(sets, groups, context));
     for (const rule of SETTING_ALERTS) await this.#node.setAlerts([rule.name], this.#withSetting(sets, rule));

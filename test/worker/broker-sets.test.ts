@@ -1,0 +1,68 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { nodeName, siteName } from '../../src/core/primitives/identifiers.ts';
+import { accepted } from '../../src/core/primitives/refusal.ts';
+import type { SetSample } from '../../src/core/topics/samples.ts';
+import { BrokerSets } from '../../src/worker/broker-sets.ts';
+import type { FeaturePorts } from '../../src/worker/feature.ts';
+import { SharedResults } from '../../src/worker/shared-results.ts';
+import { member, type Scene, samplesOf } from '../core/topics/sample-fixture.ts';
+
+const SELF = nodeName('pollux-a');
+const RECONCILED = {
+  kind: 'reconcile' as const,
+  masterEpoch: 1,
+  deletedTopics: [],
+  restoredTopics: [],
+  traits: [],
+  problems: [],
+};
+
+const sampleOf = (scene: Scene): SetSample => samplesOf(scene)[0]?.value ?? assert.fail('no sample');
+
+test('a group that broadcasts only between two evaluations is noted, and noted once', async () => {
+  const stopped = sampleOf({ members: [] });
+  const { cluster, set } = stopped;
+  const running = sampleOf({ isBroadcasting: true, members: [member('shop@1', siteName('idc-a'), [set])] });
+  let nowMs = 0;
+  let current = stopped;
+  const results = new SharedResults({
+    self: SELF,
+    run: async ({ kind }) => ({
+      finding: accepted(kind === 'rocketmq' ? current : RECONCILED),
+      restMs: 0,
+      ageMs: 0,
+    }),
+    peers: { run: () => assert.fail('the node has no peers'), share: () => undefined },
+    nowMs: () => nowMs,
+  });
+  const proposed: unknown[] = [];
+  const declaration = { cluster, name: 'billing', owner: '', pauses: [], topics: ['orders'] };
+  const node = {
+    watchedSets: async () => [{ cluster, set, nodes: [SELF], master: '10.1.0.7:10911', topics: '' }],
+    alertContext: async () => ({
+      declarations: [declaration],
+      raisedIds: new Set(),
+      declaredSets: new Set(),
+    }),
+    setAlerts: async () => undefined,
+    propose: async (command: unknown) => accepted(proposed.push(command)),
+  };
+  const feature = new BrokerSets({
+    node,
+    results,
+    brokers: { clock: { now: () => ({ monotonicMs: nowMs }) } },
+    applications: () => ({ ofConsumerGroup: () => null }),
+  } as unknown as FeaturePorts);
+
+  for (const sample of [stopped, running, running, stopped]) {
+    current = sample;
+    nowMs += 1_000;
+    await results.refresh({ job: { kind: 'rocketmq', set }, nodes: [SELF] }, true);
+    await feature.tick(true);
+  }
+
+  assert.deepEqual(proposed, [
+    { type: 'consumerGroup.noteBroadcasting', cluster, name: 'billing', isBroadcasting: true },
+  ]);
+});
