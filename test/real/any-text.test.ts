@@ -82,6 +82,14 @@ const NOT_SHOWN: readonly RegExp[] = [
   /^member\w+\.body\.httpUrl$/,
   // No Sentinel runs here. Owner and labels go the way of `groupAdd`.
   /^groupAdopt\./,
+  // A check stores nothing. The same fields are tried in `groupChange`.
+  /^groupChangeCheck\./,
+  // A plan only assumes these other applications. The same fields are tried for the planned application.
+  /^applicationPlan\.body\.after\./,
+  // These need a second team. `http/endpoints/requests.test.ts` shows such texts in a request and its decision.
+  /^application(Plan|Apply)\.body\.request$|^requestDecide\.body\.reason$/,
+  // Only other gateways use it, when they forward a receipt.
+  /^clientSession\.body\.gateway\.certificate$/,
   // Kept only where it ends a cool-down, and then as the reason of a stop is.
   /^groupAcknowledge\.body\.note$/,
   // Compared, and forgotten.
@@ -225,7 +233,7 @@ async function allPages(added: string): Promise<string> {
     send(ENDPOINTS.historyList, {}),
     send(ENDPOINTS.clientList, {}),
     send(ENDPOINTS.applicationGet, { parameters: { application: added } }),
-    ...[added, HTTP_GROUP].map((name) => send(ENDPOINTS.groupGet, { parameters: { group: name } })),
+    ...[added, GROUP, HTTP_GROUP].map((name) => send(ENDPOINTS.groupGet, { parameters: { group: name } })),
   ]);
   return pages.map(({ json }) => json).join('\n') + (await storedPages());
 }
@@ -352,6 +360,7 @@ test('every text field of the HTTP contract', async (t) => {
       const added = String(examples['name']);
       await eventually(`${path} is shown unchanged`, async () => holds(await allPages(added), sent));
       if (name === 'heartbeat') await printed('group', 'show', HTTP_GROUP);
+      if (name === 'groupChange') await printed('group', 'show', GROUP);
       if (name === 'groupAdd') await printed('group', 'show', added);
       if (name === 'clientSession') await printed('clients');
       if (name.startsWith('consumerGroup')) await printed('consumer-group', 'show', CONSUMER_GROUP);

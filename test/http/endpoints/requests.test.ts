@@ -47,6 +47,20 @@ test('the owner or the requester declines a request, and a third team cannot', a
   assert.equal(node.store.applications.has('default/shop'), false);
 });
 
+test('the reasons for a request and for its decision stay text on the command line', async () => {
+  const { shop, pay } = await openTeams();
+  const text = '\u001b[31m\r\nFORGED\u202e';
+  const escaped = String.raw`\u001b[31m\r\nFORGED\u202e`;
+  const id = await shop.request(SHOP, `asked${text}`);
+  const open = await succeeded(pay.pollux('application', 'requests'));
+  assert.ok(open.includes(`asked${escaped}`), open);
+  await succeeded(pay.pollux('application', 'requests', 'decline', id, '--reason', `declined${text}`));
+  const decided = await succeeded(shop.pollux('application', 'requests'));
+  assert.ok(decided.includes(`declined${escaped}`), decided);
+  const refusal = await refusalOf(pay.approve(id));
+  assert.ok(refusal.includes(`declined${escaped}`), refusal);
+});
+
 test("after `application require --approval`, an owner's new topic waits for an operator", async () => {
   const { node, admin, shop, user } = await openTeams();
   await succeeded(admin.pollux('application', 'require', '--approval', '--force'));
