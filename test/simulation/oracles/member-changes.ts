@@ -53,6 +53,13 @@ export function memberChanges(): Oracle {
 
   const onSent = (node: SimulatedNode, to: NodeName, message: RaftMessage): void => {
     if (message.type === 'append') met(node, message.entries);
+    // While a write is under way, the disk may still lack the entry that has promoted the node.
+    if ((message.type === 'preVote' || message.type === 'vote') && !node.awaitsDisk)
+      demand(
+        overview.members.votersOn(node.disk).includes(node.name),
+        'only a voter campaigns',
+        () => `${node.name} asks ${to} for its vote in ${message.term}`,
+      );
     if ((message.type !== 'voteReply' && message.type !== 'preVoteReply') || !message.granted) return;
     const key = `${to} ${message.term}`;
     if (message.type === 'voteReply') electors.set(key, [...(electors.get(key) ?? []), node.name]);
