@@ -80,7 +80,7 @@ describe('a slave outside of the sync set', { concurrency: true }, () => {
     const [, name = '', value = ''] = /--set "(.+)=(.+)"/.exec(await alertOf('buffer', 'outputBuffer')) ?? [];
     await eventually('the alert of the group names the slave', async () =>
       (await ground.group('buffer')).alerts.some(({ message }) =>
-        /master alone. buffer-2 resyncs/.test(message),
+        /master alone\..* buffer-2 resyncs/.test(message),
       ),
     );
     await admin.config('SET', name, value);

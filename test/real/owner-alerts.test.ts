@@ -13,6 +13,12 @@ import { isSigned, startReceiver } from '../support/webhook-receiver.ts';
 
 longFile('operations');
 
+/** An alert for the operators may have used the webhook's turn a moment before the test message. */
+const WEBHOOK_JUST_CALLED: Condition = {
+  because: 'a test message came too soon after another call of its webhook',
+  pattern: /has just been called/,
+};
+
 const STREAM = streamKey('default', 'invoices', 0);
 /** Nobody consumes in this test, which would raise these alerts too. */
 const QUIET = { ageMs: null, productionIdleMs: null, consumptionIdleMs: null, consumerGoneMs: null };
@@ -143,7 +149,7 @@ test("a master that stays down reaches the operators' chat, and then the owner's
   await assert.rejects(operate(ground, 'application webhook-test billing'), /sign not match/);
   await apply(owners.url);
   assert.match(
-    await operate(ground, 'application webhook-test'),
+    await repeatOn([WEBHOOK_JUST_CALLED], () => operate(ground, 'application webhook-test')),
     /has accepted a test message in the format slack/,
   );
 

@@ -162,7 +162,7 @@ export class Notifier implements Feature {
     if (!this.#takeTurn(target.value))
       return refused(
         'limitReached',
-        `${url.host} takes one message in ${durationText(pace.gapMs)}. Try again then.`,
+        `${url.host} has just been called, and calls have to be ${durationText(pace.gapMs)} apart. Repeat the test after that time.`,
       );
     const { wallMs } = clock.now();
     const settings = { ...webhooks, timeoutMs: Math.min(webhooks.timeoutMs, WEBHOOK_LIMITS.testTimeoutMs) };
