@@ -8,7 +8,7 @@ import { startChat } from '../support/chat-services.ts';
 import { ANSWER_TIMEOUT_MS, eventually } from '../support/eventually.ts';
 import { operate, prepareGround, taken } from '../support/ground.ts';
 import { longFile } from '../support/long.ts';
-import { ELECTION, repeatOn } from '../support/repeat-on.ts';
+import { type Condition, ELECTION, repeatOn } from '../support/repeat-on.ts';
 import { isSigned, startReceiver } from '../support/webhook-receiver.ts';
 
 longFile('operations');
