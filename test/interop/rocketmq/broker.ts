@@ -46,11 +46,6 @@ const SHORT = {
   haHousekeepingInterval: 4_000,
   registerNameServerPeriod: 10_000,
 } as const;
-/**
- * A broker cannot change its role while it waits for the answer to a registration. With the default timeout, a node that
- * is lost with its IDC delays a failover by up to 24 s.
- */
-const SHORT_REGISTRATION_TIMEOUT = { registerBrokerTimeoutMills: 3_000 } as const;
 const SMALL = {
   mappedFileSizeCommitLog: 16_777_216,
   mappedFileSizeConsumeQueue: 200_000,
@@ -101,7 +96,6 @@ export class Broker {
             enableControllerMode: true,
             controllerAddr: place.controllers,
             ...SAFE,
-            ...(place.times === 'short' ? SHORT_REGISTRATION_TIMEOUT : {}),
           };
     const settings = {
       brokerClusterName: CLUSTER,
