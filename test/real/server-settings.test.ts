@@ -10,6 +10,7 @@ import { longFile } from '../support/long.ts';
 import { runPollux } from '../support/pollux-process.ts';
 import { serverFor } from '../support/redis-group.ts';
 import type { RedisServer } from '../support/redis-server.ts';
+import { ELECTION, repeatOn } from '../support/repeat-on.ts';
 import { startTier, type Tier, type TierNode } from '../support/tier.ts';
 
 longFile('operations');
@@ -29,14 +30,15 @@ before(async () => {
 });
 after(() => tier.close());
 
-async function pollux(line: string, exitCode = 0): Promise<string> {
-  const { code, stdout, stderr } = await runPollux(line.split(' '), {
-    POLLUX_NODES: asked.httpUrl,
-    POLLUX_TOKEN: tier.token,
+const pollux = (line: string, exitCode = 0): Promise<string> =>
+  repeatOn([ELECTION], async () => {
+    const { code, stdout, stderr } = await runPollux(line.split(' '), {
+      POLLUX_NODES: asked.httpUrl,
+      POLLUX_TOKEN: tier.token,
+    });
+    assert.equal(code, exitCode, stdout + stderr);
+    return stdout + stderr;
   });
-  assert.equal(code, exitCode, stdout + stderr);
-  return stdout + stderr;
-}
 
 const asOwner = (server: RedisServer): Redis => server.client({ username: 'owner', password: 'any' });
 const settingOf = async (server: RedisServer, name: string): Promise<string | undefined> =>
