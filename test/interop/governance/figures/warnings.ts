@@ -123,6 +123,8 @@ export async function idleGroupIsItsTeams(ground: Ground, brokers: Brokers): Pro
     await eventually('the operators hear of the group without a team', async () =>
       (await alertsAbout(unowned)).some(({ name }) => name === 'queueWithoutReader'),
     );
+  // The leader calls the webhook at once, and the node that answers may be a follower, which gets the alert later.
+  await eventually("the team's alert is listed", async () => (await alertsAbout(strict.name)).length > 0);
   const subjects = new Set((await alertsAbout(strict.name)).map(({ subject }) => subject?.kind));
   assert.deepEqual([...subjects], ['application']);
   assert.deepEqual(await alertsAbout(lax.name), [], 'class S4 has no bounds');
