@@ -17,7 +17,7 @@ import {
 } from '../../core/promotion/server-settings.ts';
 import type { SettingValues } from '../../core/state/groups/server-notes-state.ts';
 import type { ControlConnection } from '../control-connection.ts';
-import { type InfoFields, integerField, parseInfo, versionOf } from '../info-report.ts';
+import { changeCountOf, type InfoFields, integerField, parseInfo, versionOf } from '../info-report.ts';
 import { setCommand } from '../managed-settings.ts';
 import { readRenamedWrites } from '../needed-commands.ts';
 import { failed, type Step, taken } from '../outcome.ts';
@@ -62,6 +62,12 @@ const modulesIn = (info: string): ServerProfile['modules'] =>
     .filter(({ name }) => !BUILT_IN_MODULES.includes(name))
     .slice(0, LIMITS.modulesPerServer);
 
+type ProfileReading = {
+  readonly profile: ServerProfile;
+  /** The server's count of changed settings and users. The profile reflects at least that many changes. */
+  readonly changeCount: number;
+};
+
 /**
  * Reads a server's version, settings, users and modules. `further` names settings to read beyond those that pollux
  * always compares within a group.
@@ -70,10 +76,12 @@ export async function readProfile(
   context: ActionContext,
   session: ControlConnection,
   further: readonly string[] = [],
-): Promise<Step<ServerProfile>> {
-  const [entries, info, settings, renamedWrites] = await Promise.all([
+): Promise<Step<ProfileReading>> {
+  // INFO goes first, so that a change which the profile misses is not counted either. A probe then shows a higher
+  // count, and the leader checks the server again.
+  const [info, entries, settings, renamedWrites] = await Promise.all([
+    session.ask(['INFO', 'server', 'memory', 'stats', 'replication', 'modules', 'keyspace', 'commandstats']),
     readAccessList(session),
-    session.ask(['INFO', 'server', 'memory', 'stats', 'replication', 'modules', 'keyspace']),
     readValues(session, [...new Set([...PROFILE_NAMES, ...further])]),
     readRenamedWrites(session),
   ]);
@@ -83,7 +91,7 @@ export async function readProfile(
   const fields = parseInfo(String(info.value));
   const databases = [...fields.keys()].flatMap((name) => /^db(\d{1,10})$/.exec(name)?.[1] ?? []);
   const evictsAlone = fields.get('role') === 'slave' && settings.value['replica-ignore-maxmemory'] === 'no';
-  return taken({
+  const profile: ServerProfile = {
     version: versionOf(fields),
     settings: settings.value,
     users: serverUsers(context, entries.value),
@@ -93,7 +101,8 @@ export async function readProfile(
     highestDatabase: Number(databases.at(-1) ?? 0),
     hasEvictedAlone: evictsAlone && hasEvicted(fields),
     failedCommands: countField(fields, 'unexpected_error_replies'),
-  });
+  };
+  return taken({ profile, changeCount: changeCountOf(fields) });
 }
 
 /** Sets all values with one `CONFIG SET`, so that the server accepts all of them or none. */
@@ -123,7 +132,7 @@ export async function lookAtProfile(
   context: ActionContext,
   session: ControlConnection,
   { alignment }: Extract<ControlAction, { kind: 'check' }>,
-): Promise<Step<ServerProfile>> {
+): Promise<Step<ProfileReading>> {
   const caughtUp = await setEach(session, alignment?.missed ?? {});
   return caughtUp.ok ? readProfile(context, session) : caughtUp;
 }
@@ -138,8 +147,8 @@ export async function align(
   if (!expected.ok) return failed(expected);
   const applied = carry === null ? taken(null) : await applyCarry(context, session.value, carry);
   if (!applied.ok) return failed(applied);
-  const profile = await readProfile(context, session.value, names);
-  return profile.ok ? { kind: 'profiled', profile: profile.value } : failed(profile);
+  const reading = await readProfile(context, session.value, names);
+  return reading.ok ? { kind: 'profiled', profile: reading.value.profile } : failed(reading);
 }
 
 /**

@@ -27,7 +27,7 @@ import {
 } from '../access-rules.ts';
 import type { Command } from '../connections.ts';
 import { accountCommands, type ControlConnection } from '../control-connection.ts';
-import { changeCountOf, counterField } from '../info-report.ts';
+import { counterField } from '../info-report.ts';
 import { FENCED_SETTINGS, MANAGED_SETTINGS, setCommand, timeFenceSettings } from '../managed-settings.ts';
 import { tryNeededCommands } from '../needed-commands.ts';
 import { failed, type Step, type Stop, stop, taken } from '../outcome.ts';
@@ -46,10 +46,10 @@ import { closeRoomLeftOpen } from './room.ts';
  */
 const WRITES_FILE = ['cmdstat_config|rewrite', 'cmdstat_acl|save'] as const;
 
-/** Reads the server's counts of file rewrites, OOM errors and changes. `CONFIG RESETSTAT` resets them to 0. */
+/** Reads the server's counts of file rewrites and OOM errors. `CONFIG RESETSTAT` resets them to 0. */
 async function readCounters(
   session: ControlConnection,
-): Promise<Step<Pick<ServerCheck, 'fileWrites' | 'outOfMemoryErrors' | 'changeCount'>>> {
+): Promise<Step<Pick<ServerCheck, 'fileWrites' | 'outOfMemoryErrors'>>> {
   const fields = await session.info(['commandstats', 'errorstats']);
   if (!fields.ok) return fields;
   const counter = (name: string): number => counterField(fields.value, name);
@@ -57,7 +57,6 @@ async function readCounters(
   return taken({
     fileWrites,
     outOfMemoryErrors: counter('errorstat_OOM'),
-    changeCount: changeCountOf(fields.value),
   });
 }
 
@@ -300,8 +299,8 @@ export async function check(context: ActionContext, action: Check): Promise<Cont
     return failed(stop('mismatch', 'notVerified', `it is a ${report.value.role}`));
   const renewed = await renewUsers(context, session, action.expectedIncarnation);
   if (!renewed.ok) return failed(renewed);
-  const profile = await lookAtProfile(context, session, action);
-  if (!profile.ok) return failed(profile);
+  const reading = await lookAtProfile(context, session, action);
+  if (!reading.ok) return failed(reading);
   const lines = await session.askForStrings(['ACL', 'LIST']);
   if (!lines.ok) return failed(lines);
   const entries = lines.value.flatMap((line) => parseAccessEntry(line) ?? []);
@@ -313,12 +312,13 @@ export async function check(context: ActionContext, action: Check): Promise<Cont
   const deviations = await lookAround(context, session, action, entries);
   if (!deviations.ok) return failed(deviations);
   const findings = [...renewed.value.findings, ...(await repair(session, deviations.value))];
-  const latest = await withLateEvictions(session, action, profile.value, findings);
+  const latest = await withLateEvictions(session, action, reading.value.profile, findings);
   if (!latest.ok) return failed(latest);
   const [before] = await Promise.all([readCounters(session), tryNeededCommands(session)]);
   if (!before.ok) return failed(before);
   const found = {
     profile: latest.value,
+    changeCount: reading.value.changeCount,
     usersRevision: renewed.value.revision ?? undefined,
     findings,
     administrators: administrators.value,

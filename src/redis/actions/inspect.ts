@@ -174,7 +174,7 @@ async function lookCloser(
   known: Inspection,
 ): Promise<Step<Inspection>> {
   const problems = [...known.problems];
-  const [preparation, users, settings, profile, audience, watched] = await Promise.all([
+  const [preparation, users, settings, reading, audience, watched] = await Promise.all([
     readPreparation(session, context),
     session.askForStrings(['ACL', 'USERS']),
     readSettings(session, ['save', 'appendonly', 'aclfile']),
@@ -185,7 +185,7 @@ async function lookCloser(
   if (!preparation.ok) return preparation;
   if (!users.ok) return users;
   if (!settings.ok) return settings;
-  if (!profile.ok) return profile;
+  if (!reading.ok) return reading;
   if (!audience.ok) return audience;
   if (!watched.ok) return watched;
   const foreign = preparation.value.knowsKeeper ? null : foreignUsers(users.value);
@@ -204,7 +204,7 @@ async function lookCloser(
   );
   return taken({
     ...known,
-    profile: profile.value,
+    profile: reading.value.profile,
     prepared: preparation.value.prepared,
     audience: audience.value,
     persistence: persistenceOf(settings.value),

@@ -6,6 +6,7 @@ import { incarnation } from '../../../src/core/primitives/identifiers.ts';
 import { LIMITS } from '../../../src/core/primitives/limits.ts';
 import type { ControlAction, ControlTarget, ServerCheck } from '../../../src/core/promotion/control.ts';
 import { type OpenConnection, openConnection } from '../../../src/redis/connections.ts';
+import { changeCountOf, parseInfo } from '../../../src/redis/info-report.ts';
 import { eventually } from '../../support/eventually.ts';
 import {
   control,
@@ -36,6 +37,19 @@ async function look(
   assert.equal(outcome.kind, 'checked', inspect(outcome));
   if (outcome.kind !== 'checked') throw new Error('a look that succeeds says what it found');
   return outcome.check;
+}
+
+/** Connections on which `disturb` runs after a check has read the profile, and before it compares the settings. */
+function afterProfileIsRead(disturb: () => Promise<unknown>): OpenConnection {
+  return async (settings) => {
+    const opened = await openConnection(settings);
+    if (!opened.ok) return opened;
+    const call: typeof opened.value.call = async (command, timeoutMs) => {
+      if (command.join(' ') === 'ACL DRYRUN operator CONFIG REWRITE') await disturb();
+      return opened.value.call(command, timeoutMs);
+    };
+    return { ...opened, value: { ...opened.value, call } };
+  };
 }
 
 const pairsOf = (answer: unknown): readonly string[] => {
@@ -92,24 +106,32 @@ test('a slave that evicts keys in the middle of a check is reported, although th
   const atSlave = slave.client(OPERATOR);
   await atMaster.set('key', 'value');
   await atMaster.wait(1, 0);
-  const evicting: OpenConnection = async (settings) => {
-    const opened = await openConnection(settings);
-    if (!opened.ok) return opened;
-    const call: typeof opened.value.call = async (command, timeoutMs) => {
-      // The check sends this after it has read the profile, and before it compares the settings.
-      if (command.join(' ') === 'ACL DRYRUN operator CONFIG REWRITE') {
-        const limit = ['maxmemory', '1', 'maxmemory-policy', 'allkeys-lru'];
-        await atSlave.call('CONFIG', 'SET', 'replica-ignore-maxmemory', 'no', ...limit);
-        await eventually('the slave has evicted its keys', async () => (await atSlave.dbsize()) === 0);
-        await atSlave.config('SET', 'maxmemory', '0');
-      }
-      return opened.value.call(command, timeoutMs);
-    };
-    return { ...opened, value: { ...opened.value, call } };
-  };
+  const evicting = afterProfileIsRead(async () => {
+    const limit = ['maxmemory', '1', 'maxmemory-policy', 'allkeys-lru'];
+    await atSlave.call('CONFIG', 'SET', 'replica-ignore-maxmemory', 'no', ...limit);
+    await eventually('the slave has evicted its keys', async () => (await atSlave.dbsize()) === 0);
+    await atSlave.config('SET', 'maxmemory', '0');
+  });
   const found = await look({ ...group, driver: createTestDriver(t, {}, undefined, evicting) }, target);
   assert.deepEqual(whatOf(found), ['replica-ignore-maxmemory true']);
   assert.equal(found.profile?.hasEvictedAlone, true);
+});
+
+test('a check counts only the changes that it has seen, so that a later one makes the next check due', async (t) => {
+  const group = await managedGroup(t, { slaves: 1, config });
+  const operator = group.master.client(OPERATOR);
+  const countedByServer = async () => changeCountOf(parseInfo(await operator.info('commandstats')));
+  const hasLateUser = ({ profile }: ServerCheck) => profile?.users.some(({ name }) => name === 'late');
+  const disturbed = afterProfileIsRead(() => operator.call('ACL', 'SETUSER', 'late', 'on', '>secret'));
+
+  const driver = createTestDriver(t, {}, undefined, disturbed);
+  const first = await look({ ...group, driver }, group.masterTarget);
+  assert.equal(hasLateUser(first), false);
+  assert.equal(first.changeCount, (await countedByServer()) - 1);
+
+  const second = await look(group, group.masterTarget);
+  assert.equal(hasLateUser(second), true);
+  assert.equal(second.changeCount, await countedByServer());
 });
 
 test('rights that came back, users that were let in and replicas that attached by hand are taken away', async (t) => {
