@@ -28,10 +28,16 @@ export function truthOf(run: { readonly tier: BrokerTier; readonly producers: Pr
       );
   }
 
+  function hasDeadSlave({ key, master }: BrokerGroup): boolean {
+    const servers = run.tier.groups.find((group) => group.key === key)?.byReplica ?? [];
+    return [...servers].some(([id, { process }]) => id !== master && process === null);
+  }
+
   return {
     world: () => run.tier.world,
     acknowledged: (key) => run.producers.acknowledged.get(key) ?? 0,
     hasClient,
+    hasDeadSlave,
     isObscured: ({ replicas }, leader) => replicas.some(({ site }) => isCut(leader.name, site, 'steering')),
   };
 }

@@ -36,6 +36,8 @@ export type Truth = {
   readonly hasClient: (group: BrokerGroup) => boolean;
   /** Whether a fault hides a running server from the leader, or falsifies its reports. The tier then cannot tell. */
   readonly isObscured: (group: BrokerGroup, leader: SimulatedNode) => boolean;
+  /** Whether the process of one of the group's slaves has ended. Only profiles with Redis servers tell. */
+  readonly hasDeadSlave?: (group: BrokerGroup) => boolean;
 };
 
 const isCritical = ({ severity }: Alert): boolean => severity === 'critical';
@@ -184,9 +186,12 @@ export class AlertOracle implements Oracle {
   }
 
   /** Checks that the outage of one group pages the operator only once (rule 4). */
-  #judgePagesOfGroup({ key }: BrokerGroup, own: readonly Alert[]): void {
+  #judgePagesOfGroup(group: BrokerGroup, own: readonly Alert[]): void {
     const pages = own.filter((alert) => isPage(alert) && alert.subject.kind === 'group');
-    const repeatedMs = this.#heldMs(`pages ${key}`, pages.length > 1);
+    const isPaged = (name: string): boolean => pages.some((alert) => alert.name === name);
+    // A dead slave and a frozen master are independent failures, and the operator has to hear of both.
+    const areTwoFailures = isPaged('shortage') && isPaged('masterBusy') && this.#truth.hasDeadSlave?.(group);
+    const repeatedMs = this.#heldMs(`pages ${group.key}`, pages.length > (areTwoFailures ? 2 : 1));
     demand(repeatedMs < ONE_PAGE_WITHIN_MS.ofGroup, 'one outage is one page', () => listed(pages));
   }
 
