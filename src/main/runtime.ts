@@ -25,6 +25,7 @@ import type { ShareBytes } from '../core/state/budget.ts';
 import type { BrokerKind } from '../core/state/state.ts';
 import { createStallDetector, STALL_LIMITS } from '../platform/clock.ts';
 import { freeSoon } from '../platform/garbage-collection.ts';
+import { HeldReplies } from './held-replies.ts';
 
 const LATE_TICK_MS = 40;
 
@@ -61,6 +62,7 @@ export class Runtime {
   #loop: RunnableLoop;
   readonly #ports: RuntimePorts;
   readonly #replies = new Map<number, (reply: ClientReply) => void>();
+  readonly #heldReplies = new HeldReplies();
   readonly #listeners = new Set<(event: TierEvent) => void>();
   readonly #appliedListeners = new Set<() => void>();
   #nextRequestId = 1;
@@ -100,6 +102,7 @@ export class Runtime {
     const unknown = refused('timedOut', 'This node is stopping; ask another one what became of the request.');
     for (const resolve of this.#replies.values()) resolve(unknown);
     this.#replies.clear();
+    this.#heldReplies.sendAll();
   }
 
   /**
@@ -152,6 +155,7 @@ export class Runtime {
       for (const effect of effects) this.#perform(effect);
       if (this.#loop.state().appliedIndex !== appliedIndex)
         for (const listener of this.#appliedListeners) listener();
+      this.#heldReplies.sendDue(this.#loop.state().appliedIndex, now.monotonicMs);
     } catch (error) {
       this.#fail(error);
     }
@@ -267,12 +271,9 @@ export class Runtime {
       case 'send':
         transport.send(effect.to, effect.message);
         return;
-      case 'reply': {
-        const resolve = this.#replies.get(effect.requestId);
-        this.#replies.delete(effect.requestId);
-        resolve?.(effect.reply);
+      case 'reply':
+        this.#reply(effect);
         return;
-      }
       case 'publish':
         this.#publish(effect.event);
         return;
@@ -310,6 +311,19 @@ export class Runtime {
       default:
         unreachable(effect);
     }
+  }
+
+  #reply({ requestId, reply }: Extract<NodeEffect, { kind: 'reply' }>): void {
+    const resolve = this.#replies.get(requestId);
+    if (resolve === undefined) return;
+    this.#replies.delete(requestId);
+    if (reply.ok && reply.value.kind === 'committed' && reply.value.index > this.#loop.state().appliedIndex)
+      this.#heldReplies.hold({
+        index: reply.value.index,
+        sinceMs: this.#steppedMs,
+        send: () => resolve(reply),
+      });
+    else resolve(reply);
   }
 
   #afterWrite(write: Promise<void>, done: NodeInput): void {
