@@ -18,7 +18,9 @@ export type AnswerSchema<Answer> = {
     | { readonly success: true; readonly data: Answer }
     | {
         readonly success: false;
-        readonly error: { readonly issues: readonly { readonly message: string }[] };
+        readonly error: {
+          readonly issues: readonly { readonly message: string; readonly path?: readonly PropertyKey[] }[];
+        };
       };
 };
 
@@ -129,7 +131,9 @@ export async function askNode<Answer>(
     }
     const answer = answerSchema.safeParse(value);
     if (answer.success) return { kind: 'answered', answer: answer.data };
-    return unreachable(`unexpected answer, ${answer.error.issues[0]?.message ?? 'no detail'}`);
+    const [issue] = answer.error.issues;
+    const field = issue?.path?.join('.');
+    return unreachable(`unexpected answer, ${field ? `${field}: ` : ''}${issue?.message ?? 'no detail'}`);
   } catch (error) {
     if (describe(error) === 'bad port')
       return unreachable(blockedPortMessage(Number(new URL(node).port)), false);

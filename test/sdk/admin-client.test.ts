@@ -93,7 +93,7 @@ describe('a question', () => {
     const node = await nodeAnswering(json({ groups: 'none' }));
     const asked = await clientOf(node.url).call('groupList', {});
     assert.ok(!asked.ok && asked.failure.kind === 'unreachable');
-    assert.match(asked.failure.details[0] ?? '', /unexpected answer/);
+    assert.match(asked.failure.details[0] ?? '', /unexpected answer, groups: .*expected array/);
   });
 });
 
