@@ -121,7 +121,7 @@ test('a check counts only the changes that it has seen, so that a later one make
   const group = await managedGroup(t, { slaves: 1, config });
   const operator = group.master.client(OPERATOR);
   const countedByServer = async () => changeCountOf(parseInfo(await operator.info('commandstats')));
-  const hasLateUser = ({ profile }: ServerCheck) => profile?.users.some(({ name }) => name === 'late');
+  const hasLateUser = ({ profile }: ServerCheck) => profile?.users?.some(({ name }) => name === 'late');
   const disturbed = afterProfileIsRead(() => operator.call('ACL', 'SETUSER', 'late', 'on', '>secret'));
 
   const driver = createTestDriver(t, {}, undefined, disturbed);
