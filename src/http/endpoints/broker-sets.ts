@@ -85,6 +85,9 @@ function whereNow(set: BrokerSet): string {
   return '; now none of them is known to be in another IDC, so the loss of one IDC can destroy all copies';
 }
 
+/** A broker whose log has no epoch yet reports -1. Answers say 0 instead, because clients refuse a negative epoch. */
+const shownEpoch = (reported: number): number => Math.max(0, reported);
+
 /** Converts a history record (an election, or the loss of a master without a successor) to its HTTP form. */
 export const brokerSetRecordView = ({ name, ...record }: BrokerSetRecord): BrokerSetRecordAnswer => ({
   ...record,
@@ -92,6 +95,7 @@ export const brokerSetRecordView = ({ name, ...record }: BrokerSetRecord): Broke
   evidence: [...record.evidence],
   candidates: record.candidates.map((candidate) => ({
     ...candidate,
+    epoch: candidate.epoch === null ? null : shownEpoch(candidate.epoch),
     maxOffset: candidate.maxOffset?.toString() ?? null,
   })),
   predictedLossBytes: record.predictedLossBytes?.toString() ?? null,
@@ -256,6 +260,7 @@ function seenOf(
         ? null
         : {
             ...said,
+            epoch: shownEpoch(said.epoch),
             maxOffset: said.maxOffset.toString(),
             confirmOffset: said.confirmOffset.toString(),
           },

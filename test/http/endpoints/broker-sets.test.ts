@@ -75,6 +75,23 @@ describe('broker sets', () => {
       ]);
     });
 
+    it('shows a new broker, which reports the epoch -1, in a form that clients accept', async () => {
+      const fake = node();
+      const ref = { cluster: CLUSTER, name: BROKER_A, address: addressOf(2) };
+      const heartbeat = { epoch: -1, maxOffset: 0n, confirmOffset: -1n, ageMs: 400 };
+      fake.brokerEvidenceRows = [
+        { ref, observer: nodeName('node-a'), ageMs: 400, isClosed: false, heartbeat },
+      ];
+      fake.store.brokerSetHistory = fake.store.brokerSetHistory.map((record) => ({
+        ...record,
+        candidates: record.candidates.map((candidate) => ({ ...candidate, epoch: -1 })),
+      }));
+      const { ask } = await openListener(fake);
+      const set = await ask(ENDPOINTS.brokerSetGet, `${path}/broker-a`);
+      assert.equal(set.brokers[1]?.heartbeat?.epoch, 0);
+      assert.equal(set.elections[0]?.candidates[0]?.epoch, 0);
+    });
+
     it('shows brokers, registrations, elections and alerts of one set, and what its clients get', async () => {
       const fake = node();
       fake.alertRows = [
