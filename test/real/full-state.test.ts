@@ -24,6 +24,8 @@ longFile('limits');
 const ELECTION_TIMEOUT_MS = 3_000;
 const MEGABYTE = 1024 * 1024;
 const GIGABYTE = 1024 * MEGABYTE;
+/** The leader also runs the governance worker, whose heap docs/reference/limits.md counts on top of the gigabyte. */
+const MOST_BYTES = { follower: GIGABYTE, leader: GIGABYTE + 300 * MEGABYTE } as const;
 
 let tier: Tier;
 let leader: TierNode;
@@ -34,7 +36,7 @@ before(async () => {
 });
 after(() => tier?.close());
 
-test('a node restarts, takes a snapshot and sends it to an empty peer, under 1 GB and without an election', async (t) => {
+test('a node restarts, takes a snapshot and sends it to an empty peer, within its memory and without an election', async (t) => {
   const follower = tier.nodes.find((node) => node !== leader) ?? assert.fail();
   const elections = await eventually('the election is logged', () => countElections(tier) || null);
   await restart(tier, follower);
@@ -44,7 +46,10 @@ test('a node restarts, takes a snapshot and sends it to an empty peer, under 1 G
   const peaks = tier.nodes.map(peakBytes);
   t.diagnostic(`most memory: ${peaks.map((bytes) => Math.round(bytes / MEGABYTE)).join(', ')} MB`);
   assert.equal(countElections(tier), elections);
-  assert.ok(Math.max(...peaks) < GIGABYTE);
+  for (const node of tier.nodes) {
+    const role = node === leader ? 'leader' : 'follower';
+    assert.ok(peakBytes(node) < MOST_BYTES[role], `the ${role} ${node.name} took ${peakBytes(node)} bytes`);
+  }
 });
 
 /** By share. */
