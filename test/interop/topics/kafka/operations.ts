@@ -114,6 +114,12 @@ const plainMember =
   async ({ admin, topic, java, reposition }: Stage): Promise<void> => {
     await java('send', ...keys(2));
     await java('commit', 1);
+    // If one sample showed both the commit and the member, the commit would count as the member's. The group would
+    // then be keeping up until its next commit is overdue, which takes five minutes.
+    await eventually('a sample shows the commit', async () => {
+      const flow = await admin.call('flowGet', { query: { topic, consumerGroup: topic } });
+      return taken(flow, 'the flow').backlog === 1;
+    });
     const running = java('join', protocol).catch(String);
     await eventually('the flow has the member', async () => {
       const flow = await admin.call('flowGet', { query: { topic, consumerGroup: topic } });
