@@ -1,6 +1,8 @@
 /**
  * Gives clients read-your-writes consistency on one node. The leader can confirm a forwarded change before this
  * follower has written and applied it, and the client's next read would then show the state before the change.
+ *
+ * A caller that must not go on without the applied change sets `untilApplied` instead, and gets a refusal on a timeout.
  */
 
 /**
