@@ -6,7 +6,7 @@
   <parent>
     <groupId>pollux</groupId>
     <artifactId>pollux-rocketmq-parent</artifactId>
-    <version>0.4.0</version>
+    <version>0.5.0</version>
   </parent>
   <artifactId>pollux-rocketmq-broker</artifactId>
   <description>Makes a RocketMQ broker refuse the sends beyond a topic's rate limit.</description>
