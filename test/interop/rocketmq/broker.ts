@@ -24,18 +24,16 @@ export type BrokerPlace = BrokerExtras & {
   readonly times: BrokerTimes;
 };
 
-/**
- * What an operator sets for brokers that must not lose what they acknowledged, and shorter times than they come with: of
- * rows that last seconds, none should wait for a timer of fifteen.
- */
-const SAFE = { allAckInSyncStateSet: true, minInSyncReplicas: 2, totalReplicas: 3 } as const;
-/**
- * From 5.4.0 on a master that gives up the connection to a slave takes it out of its own sync state set whatever its
- * controller says. One that is cut off together with another broker would then acknowledge what these two alone have, and
- * what is gone once they learn of their successor. So silence is no reason to give a connection up; a slave that lags is
- * taken out by haMaxTimeSlaveNotCatchup, which the controller has to agree to.
- */
-const KEEPS_CONNECTIONS = { haHousekeepingInterval: 86_400_000 } as const;
+/** The manual's settings for brokers with our store plug-in. */
+const WITH_PLUG_IN = {
+  messageStorePlugIn: 'pollux.rocketmq.LosslessPlugIn',
+  allAckInSyncStateSet: true,
+  minInSyncReplicas: 1,
+  registerBrokerTimeoutMills: 3_000,
+  connectTimeoutMillis: 1_000,
+} as const;
+const WITHOUT_PLUG_IN = { allAckInSyncStateSet: true, minInSyncReplicas: 2 } as const;
+/** Shorter periods than the defaults, so that a row of a few seconds waits for no timer of fifteen. */
 const SHORT = {
   controllerHeartBeatTimeoutMills: 3_000,
   syncBrokerMetadataPeriod: 1_000,
@@ -43,7 +41,6 @@ const SHORT = {
   checkSyncStateSetPeriod: 1_000,
   haMaxTimeSlaveNotCatchup: 3_000,
   haSendHeartbeatInterval: 1_000,
-  haHousekeepingInterval: 4_000,
   registerNameServerPeriod: 10_000,
 } as const;
 const SMALL = {
@@ -63,6 +60,16 @@ const SMALL = {
   enableCompaction: false,
   diskMaxUsedSpaceRatio: 98,
 } as const;
+
+/**
+ * From 5.4.0 on, a master without the plug-in drops a slave whose connection closes, without its controller's consent. Such a
+ * master must therefore keep a silent connection open.
+ */
+function housekeepingOf({ hasPlugIn, version, times }: BrokerPlace): Settings {
+  if (hasPlugIn) return {};
+  if (version === 'newest') return { haHousekeepingInterval: 86_400_000 };
+  return times === 'short' ? { haHousekeepingInterval: 4_000 } : {};
+}
 
 /** By default a broker also accepts TLS, and making a certificate for that takes more than half of its start. */
 function tlsModeFor(properties: Settings = {}): Settings {
@@ -95,7 +102,8 @@ export class Broker {
             brokerRole: 'SLAVE',
             enableControllerMode: true,
             controllerAddr: place.controllers,
-            ...SAFE,
+            totalReplicas: 3,
+            ...(place.hasPlugIn ? WITH_PLUG_IN : WITHOUT_PLUG_IN),
           };
     const settings = {
       brokerClusterName: CLUSTER,
@@ -111,7 +119,7 @@ export class Broker {
       storePathRootDir: this.#directory,
       storePathCommitLog: join(this.#directory, 'commitlog'),
       ...(place.times === 'short' ? SHORT : {}),
-      ...(place.version === 'newest' ? KEEPS_CONNECTIONS : {}),
+      ...housekeepingOf(place),
       ...SMALL,
       ...(typeof further === 'function' ? further(position) : further),
     };
@@ -125,7 +133,7 @@ export class Broker {
       version: VERSIONS[place.version],
       main: 'org.apache.rocketmq.broker.BrokerStartup',
       parameters: ['-c', configFile],
-      ...(place.hasHook && { classes: BROKER_HOOK }),
+      ...((place.hasHook || place.hasPlugIn) && { classes: BROKER_HOOK }),
       properties: { 'rocketmq.zone': place.idc, ...tlsModeFor(place.properties), ...place.properties },
       home: this.home,
       says: 'boot success',

@@ -25,6 +25,8 @@ export type BrokerExtras = {
   readonly files?: Readonly<Record<string, string>>;
   /** Our hook for rate limits is on the broker's class path. */
   readonly hasHook?: boolean;
+  /** The broker has our store plug-in and the settings that go with it. The plug-in's jar also brings the hook. */
+  readonly hasPlugIn?: boolean;
   /** No controller mode: the first broker is the master with id 0, and the others are its slaves. */
   readonly fixedRoles?: boolean;
 };
