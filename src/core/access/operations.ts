@@ -88,6 +88,7 @@ export const ROCKETMQ_OPERATIONS = {
   getControllerConfig: 'discover',
   assignQueues: 'discover',
   shareRates: 'discover',
+  getReplicationState: 'register',
   registerBroker: 'register',
   unregisterBroker: 'register',
   registerTopicInNamesrv: 'register',

@@ -374,7 +374,7 @@ export const ALERTS = {
       'In this RocketMQ release, a master that is cut off and replaced can lose messages that got SEND_OK',
     remedy:
       'Configure the master to acknowledge a message only when every broker of its set has it, or run RocketMQ 5.3.4. The alert names the settings and their drawback.',
-    page: 'guides/rocketmq-failover.md#a-replaced-master-that-acknowledges',
+    page: 'guides/rocketmq-without-plug-in.md#what-such-a-set-can-lose',
     recheckMs: SAMPLING_MS,
   },
   brokerCreatesTopics: {

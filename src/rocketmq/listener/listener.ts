@@ -47,6 +47,7 @@ import {
   getReplicaInfo,
   getSyncStateData,
 } from './commands/controller.ts';
+import { getReplicationState } from './commands/plug-in.ts';
 import { shareRates } from './commands/rates.ts';
 import { queryDataVersion, registerBroker, unregisterBroker } from './commands/registration.ts';
 import {
@@ -70,6 +71,7 @@ export const COMMANDS: ReadonlyMap<number, ListenerCommand> = new Map(
     applyBrokerId,
     assignQueues,
     shareRates,
+    getReplicationState,
     brokerHeartbeat,
     cleanBrokerData,
     deleteKeyValue,

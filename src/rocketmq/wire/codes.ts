@@ -42,9 +42,10 @@ export const REQUEST = {
   cleanBrokerData: 1011,
   controllerGetNextBrokerId: 1012,
   controllerApplyBrokerId: 1013,
-  /** The request codes that pollux adds. Its Java library sends them. */
+  /** The request codes that pollux adds. Its jars send them. */
   assignQueues: 29_001,
   shareRates: 29_002,
+  getReplicationState: 29_003,
 } as const;
 
 /** Requests of the governance worker to brokers. */

@@ -183,6 +183,13 @@ export const everyBrokerSetCommand: {
     name: BROKER_A,
     leftOut: { count: 1, named: [{ topic: 'TopicZ', why: 'noRoom' }] },
   },
+  'brokerSet.noteBroker': {
+    type: 'brokerSet.noteBroker',
+    name: BROKER_A,
+    brokerId: 1,
+    hasPlugIn: true,
+    minInSyncReplicas: 1,
+  },
   'brokerSet.noteWrites': {
     type: 'brokerSet.noteWrites',
     name: BROKER_A,

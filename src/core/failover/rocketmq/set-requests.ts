@@ -9,7 +9,11 @@ import { proposeForClient } from '../../leader/rules.ts';
 import type { Instant } from '../../primitives/instant.ts';
 import { LIMITS } from '../../primitives/limits.ts';
 import { accepted, type RefusalCode, refused } from '../../primitives/refusal.ts';
-import { stopOfBrokerSet, wasNeverMastered } from '../../state/rocketmq/broker-set-queries.ts';
+import {
+  masterBrokerOf,
+  stopOfBrokerSet,
+  wasNeverMastered,
+} from '../../state/rocketmq/broker-set-queries.ts';
 import type { BrokerSet } from '../../state/rocketmq/broker-set-state.ts';
 import { firstMaster } from './choose-master.ts';
 import { beginPlannedSearch } from './master-closure.ts';
@@ -54,7 +58,7 @@ export function brokerSetRequest(
  * Detects a race in the master's reports. When two slaves catch up together, the master reports each as an addition to
  * the set that it knew then. The second report carries the epoch that the first one produced, and would remove the
  * first slave again, although the master keeps acknowledging messages that only this slave has confirmed. In no other
- * case does a master add and drop members in one report.
+ * case does a master without the plug-in add and drop members in one report.
  */
 function dropsByMistake(
   sets: SetContext,
@@ -105,7 +109,7 @@ function alterSyncStateSet(
     refuse('brokerNotAlive', `Broker ${dead} of ${name} has not contacted any node lately.`);
     return;
   }
-  if (dropsByMistake(sets, set, request, now)) {
+  if (!masterBrokerOf(set)?.hasPlugIn && dropsByMistake(sets, set, request, now)) {
     const why = `A report about ${name} would take out a living member that was added while it was under way.`;
     refuse('fencedSyncStateSetEpoch', why);
     return;

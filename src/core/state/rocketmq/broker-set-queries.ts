@@ -64,7 +64,8 @@ export function brokerByAddress(set: BrokerSet, address: string): Broker | null 
 export const wasNeverMastered = (set: BrokerSet): boolean =>
   set.master === null && set.syncStateSet.length === 0 && !set.unproven;
 
-const isRemote = (master: Broker, broker: Broker | undefined): boolean =>
+/** Whether `broker` is known to be outside the IDC of `master`. */
+export const isRemote = (master: Broker, broker: Broker | undefined): boolean =>
   master.site !== null && broker !== undefined && broker.site !== null && broker.site !== master.site;
 
 /** Whether any member of the sync state set is known to be outside the master's IDC. */
@@ -173,8 +174,9 @@ const FIRST_RELEASE_THAT_DROPS_SLAVES = 493;
 /**
  * Whether this broker, as a master, is known to take a slave whose connection closes out of its sync state set without the
  * controller's consent. It then acknowledges the sends that were waiting for that slave, even if the slave has replaced it.
+ * The plug-in prevents that.
  */
 export const dropsSlavesUnasked = (
   { registrations }: Pick<MetadataState, 'registrations'>,
-  { address }: Broker,
-): boolean => (registrations.get(address)?.version ?? 0) >= FIRST_RELEASE_THAT_DROPS_SLAVES;
+  { address, hasPlugIn }: Broker,
+): boolean => !hasPlugIn && (registrations.get(address)?.version ?? 0) >= FIRST_RELEASE_THAT_DROPS_SLAVES;

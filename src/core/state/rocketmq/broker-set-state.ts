@@ -32,6 +32,9 @@ import {
  */
 export const REGISTRATIONS_LEVEL = 6;
 
+/** The feature level from which the tier records each broker's plug-in and settings. */
+export const PLUG_IN_LEVEL = 10;
+
 /** The limits of the releases below {@link REGISTRATIONS_LEVEL}. */
 export const EARLIER_LIMITS = {
   topicCharacters: 300,
@@ -81,6 +84,10 @@ const brokerSchema = z.strictObject({
    * Controller.
    */
   registerCheckCode: z.string().nullable(),
+  /** Set if the broker's last heartbeat showed that pollux's plug-in runs in it, and guards its acknowledgements. */
+  hasPlugIn: z.literal(true).optional(),
+  /** The broker's own `minInSyncReplicas` setting, if it is known. */
+  minInSyncReplicas: countSchema.optional(),
 });
 export type Broker = Replicated<typeof brokerSchema>;
 

@@ -7,12 +7,14 @@ import type { MutableMetadata } from '../state.ts';
 import {
   BROKER_SETS_LEVEL,
   clusterNameSchema,
+  countSchema,
   groupNameSchema,
   type Replicated,
   textSchema,
   wallMsSchema,
 } from '../state-parts.ts';
 import { addChange } from '../tier/history.ts';
+import { patched } from '../tier/patches.ts';
 import {
   changeBrokerSet,
   checkClaim,
@@ -27,6 +29,7 @@ import {
   type BrokerSet,
   brokerAddressSchema,
   controllerIdSchema,
+  PLUG_IN_LEVEL,
   registerCheckCodeSchema,
   siteOrNoneSchema,
 } from './broker-set-state.ts';
@@ -167,7 +170,32 @@ function without(set: BrokerSet, brokers: BrokerSet['brokers']): BrokerSet {
   return { ...left, degraded: isDegraded(left) };
 }
 
+/** Records whether a broker runs the plug-in, and its settings. A field that is left out stays, and null removes it. */
+const brokerSetNoteBrokerSchema = z.strictObject({
+  type: z.literal('brokerSet.noteBroker'),
+  name: groupNameSchema,
+  brokerId: controllerIdSchema,
+  hasPlugIn: z.literal(true).nullish(),
+  minInSyncReplicas: countSchema.nullish(),
+});
+
+function brokerSetNoteBroker(
+  store: MutableMetadata,
+  { name, brokerId, hasPlugIn, minInSyncReplicas }: Replicated<typeof brokerSetNoteBrokerSchema>,
+): Result<null> {
+  const found = requireBrokerSet(store, name);
+  if (!found.ok) return found;
+  const set = found.value;
+  const broker = set.brokers.get(brokerId);
+  if (broker === undefined)
+    return refused('invalidReplicas', `${name} has no broker ${brokerId}.`, { field: 'brokerId' });
+  const noted = patched(broker, { hasPlugIn, minInSyncReplicas });
+  changeBrokerSet(store, { ...set, brokers: new Map(set.brokers).set(brokerId, noted) });
+  return accepted(null);
+}
+
 export const BROKER_COMMANDS = [
+  commandRule(brokerSetNoteBrokerSchema, brokerSetNoteBroker, 'nothing', { command: PLUG_IN_LEVEL }),
   commandRule(brokerSetRegisterBrokerSchema, brokerSetRegisterBroker, 'nothing'),
   commandRule(brokerSetApplyIdSchema, brokerSetApplyId, 'nothing'),
   commandRule(brokerSetCleanSchema, brokerSetClean, 'nothing', {

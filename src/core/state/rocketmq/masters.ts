@@ -274,13 +274,17 @@ function brokerSetAlterSyncStateSet(
 /**
  * Validates a proposed sync state set, and returns it in ascending order. The checks and their order follow
  * RocketMQ's Controller protocol.
+ *
+ * A master with the plug-in may propose the set that is in force. It does so to withdraw an earlier proposal whose
+ * outcome it does not know: once the epoch has risen, that proposal can no longer be committed.
  */
 function judgeSyncStateSet(set: BrokerSet, command: BrokerSetAlterSyncStateSet): Result<readonly number[]> {
   const { masterBrokerId, masterEpoch, syncStateSetEpoch } = command;
   const wanted = [...new Set(command.syncStateSet)].sort((one, other) => one - other);
   const isInForce =
     wanted.length === set.syncStateSet.length && wanted.every((id, at) => id === set.syncStateSet[at]);
-  if (isInForce) return refused('invalidSyncStateSet', `The sync state set of ${set.name} is unchanged.`);
+  if (isInForce && !masterBrokerOf(set)?.hasPlugIn)
+    return refused('invalidSyncStateSet', `The sync state set of ${set.name} is unchanged.`);
   if (masterBrokerId !== set.master)
     return refused('notTheMaster', `The master of ${set.name} is ${set.master ?? 'nobody'}.`);
   if (masterEpoch !== set.masterEpoch)

@@ -21,6 +21,7 @@ import {
   zoneIn,
 } from '../names.ts';
 import { masterAndEpochs } from './controller.ts';
+import { notePlugIn } from './plug-in.ts';
 
 type Claim = SetNames & Pick<Broker, 'address'> & { readonly brokerId: number };
 
@@ -194,8 +195,8 @@ function heartbeat(call: Call): NowOrLater<Answer> {
     if (livingHolder(listener, claim) === null)
       return propose(listener, { type: 'brokerSet.registerBroker', ...claim }).then(() => HEARD);
   }
-  if (set?.cluster !== names.value.cluster || set.brokers.get(brokerId)?.address !== address.value)
-    return HEARD;
+  const member = set?.brokers.get(brokerId);
+  if (set?.cluster !== names.value.cluster || member?.address !== address.value) return HEARD;
   listener.knownBrokers.heard({
     ...broker,
     what: 'heartbeat',
@@ -207,7 +208,7 @@ function heartbeat(call: Call): NowOrLater<Answer> {
     priority: wholeIn(fields, 'electionPriority') ?? PRIORITY,
     zone: zoneIn(fields).name,
   });
-  return HEARD;
+  return notePlugIn(call, set, member)?.then(() => HEARD) ?? HEARD;
 }
 
 export const brokerHeartbeat: ListenerCommand = { code: REQUEST.brokerHeartbeat, run: heartbeat };

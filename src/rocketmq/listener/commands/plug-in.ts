@@ -1,0 +1,56 @@
+/** What the nodes exchange with the plug-in of a broker (`sdk/java/broker`): its mark in heartbeats, and request 29003. */
+import { groupName } from '../../../core/primitives/identifiers.ts';
+import { requiredMembersOf } from '../../../core/state/rocketmq/acknowledgements.ts';
+import { masterAddressesOf } from '../../../core/state/rocketmq/broker-set-queries.ts';
+import { type Broker, type BrokerSet, PLUG_IN_LEVEL } from '../../../core/state/rocketmq/broker-set-state.ts';
+import { REQUEST, RESPONSE } from '../../wire/codes.ts';
+import { encodeSyncStateSet } from '../../wire/messages/broker.ts';
+import { failure, success } from '../answer.ts';
+import { propose, whileCurrent } from '../asking.ts';
+import type { Call, ListenerCommand } from '../command.ts';
+import { flagIn, textIn, wholeIn } from '../names.ts';
+
+/**
+ * Commits what a heartbeat says about the broker's plug-in, and returns null if there is nothing to commit. The running
+ * plug-in marks every heartbeat, so the first heartbeat after a restart also shows that the plug-in is gone. If the
+ * proposal fails, the next heartbeat repeats it.
+ */
+export function notePlugIn(call: Call, { name }: BrokerSet, broker: Broker): Promise<unknown> | null {
+  const { listener, request } = call;
+  if (listener.nodeApi.state().featureLevel < PLUG_IN_LEVEL) return null;
+  const hasPlugIn = flagIn(request.fields, 'polluxPlugIn') === true;
+  const minInSyncReplicas = Math.max(0, wholeIn(request.fields, 'minInSyncReplicas') ?? 0);
+  const isKnown = hasPlugIn
+    ? broker.hasPlugIn === true && broker.minInSyncReplicas === minInSyncReplicas
+    : broker.hasPlugIn === undefined;
+  if (isKnown || !listener.gate.isCurrent()) return null;
+  const facts = hasPlugIn ? { hasPlugIn, minInSyncReplicas } : { hasPlugIn: null, minInSyncReplicas: null };
+  return propose(listener, { type: 'brokerSet.noteBroker', name, brokerId: broker.id, ...facts });
+}
+
+/**
+ * 29003, once a second from each plug-in to every node: the committed sync state set, the master's replication address,
+ * and the members that the policy requires. Unlike the answer to a registration, it names the epoch of that address.
+ */
+export const getReplicationState: ListenerCommand = {
+  code: REQUEST.getReplicationState,
+  run: whileCurrent(({ listener, request: { fields } }) => {
+    const state = listener.nodeApi.state();
+    const set = state.brokerSets.get(groupName(textIn(fields, 'brokerName')));
+    const broker = set?.brokers.get(wholeIn(fields, 'brokerId') ?? 0);
+    if (set === undefined || broker === undefined)
+      return failure(
+        RESPONSE.controllerBrokerMetadataNotExist,
+        'no broker with that brokerName and brokerId is known',
+      );
+    const isSlave = set.master !== null && set.master !== broker.id;
+    const master = isSlave ? masterAddressesOf(state, set.name) : null;
+    const answer = {
+      masterEpoch: set.masterEpoch,
+      masterBrokerId: set.master,
+      haServerAddr: master?.haAddress ?? null,
+      requiredMembers: requiredMembersOf(set, broker).join(','),
+    };
+    return success(answer, encodeSyncStateSet(set));
+  }),
+};
