@@ -20,6 +20,7 @@ final class Receiver {
     consumer = new DefaultMQPushConsumer(group, Account.hook(), new AllocateMessageQueueAveragely());
     consumer.setNamesrvAddr(nameServers);
     consumer.setPollNameServerInterval(Load.POLL_NAME_SERVER_INTERVAL_MS);
+    consumer.setHeartbeatBrokerInterval(Integer.getInteger("agent.heartbeatMs", consumer.getHeartbeatBrokerInterval()));
     consumer.setConsumeFromWhere(ConsumeFromWhere.CONSUME_FROM_FIRST_OFFSET);
     consumer.subscribe(topic, "*");
     if (style.equals("pop")) consumer.setClientRebalance(false);
