@@ -15,7 +15,7 @@ final class Batching {
   private Batching(String nameServers, String group, String topic, long commitEveryMs) throws Exception {
     consumer = new DefaultLitePullConsumer(group);
     consumer.setNamesrvAddr(nameServers);
-    consumer.setPollNameServerInterval(Load.POLL_NAME_SERVER_INTERVAL_MS);
+    Periods.applyTo(consumer);
     consumer.setConsumeFromWhere(ConsumeFromWhere.CONSUME_FROM_FIRST_OFFSET);
     consumer.setAutoCommit(false);
     consumer.subscribe(topic, "*");

@@ -7,7 +7,6 @@ import org.apache.rocketmq.common.message.MessageQueue;
 
 /** A producer as it comes: it sends numbered messages one after the other, and tells what became of each. */
 final class Load implements Runnable {
-  static final int POLL_NAME_SERVER_INTERVAL_MS = Integer.getInteger("agent.pollMs", 1_000);
   /** Spaces at the end of each body, for a benchmark that counts bytes. */
   private static final String PADDING = " ".repeat(Integer.getInteger("agent.paddingBytes", 0));
 
@@ -33,7 +32,7 @@ final class Load implements Runnable {
   private static DefaultMQProducer started(String nameServers, String name) throws Exception {
     DefaultMQProducer producer = new DefaultMQProducer("sends-" + name, Account.hook());
     producer.setNamesrvAddr(nameServers);
-    producer.setPollNameServerInterval(POLL_NAME_SERVER_INTERVAL_MS);
+    Periods.applyTo(producer);
     producer.setSendMsgTimeout(Integer.getInteger("agent.sendTimeoutMs", producer.getSendMsgTimeout()));
     synchronized (Receiver.class) {
       producer.start();

@@ -19,8 +19,7 @@ final class Receiver {
       throws Exception {
     consumer = new DefaultMQPushConsumer(group, Account.hook(), new AllocateMessageQueueAveragely());
     consumer.setNamesrvAddr(nameServers);
-    consumer.setPollNameServerInterval(Load.POLL_NAME_SERVER_INTERVAL_MS);
-    consumer.setHeartbeatBrokerInterval(Integer.getInteger("agent.heartbeatMs", consumer.getHeartbeatBrokerInterval()));
+    Periods.applyTo(consumer);
     consumer.setConsumeFromWhere(ConsumeFromWhere.CONSUME_FROM_FIRST_OFFSET);
     consumer.subscribe(topic, "*");
     if (style.equals("pop")) consumer.setClientRebalance(false);

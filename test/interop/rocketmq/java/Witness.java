@@ -46,7 +46,7 @@ final class Witness implements Runnable {
     if (producer != null) return;
     producer = new TransactionMQProducer("witnesses");
     producer.setNamesrvAddr(nameServers);
-    producer.setPollNameServerInterval(Load.POLL_NAME_SERVER_INTERVAL_MS);
+    Periods.applyTo(producer);
     producer.setHeartbeatBrokerInterval(HEARTBEAT_INTERVAL_MS);
     producer.setTransactionListener(new Decisions());
     producer.start();

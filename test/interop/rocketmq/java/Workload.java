@@ -25,7 +25,7 @@ final class Workload {
   private Workload(String nameServers, String name, String group, String topic) throws Exception {
     consumer = new DefaultMQPushConsumer(group);
     consumer.setNamesrvAddr(nameServers);
-    consumer.setPollNameServerInterval(Load.POLL_NAME_SERVER_INTERVAL_MS);
+    Periods.applyTo(consumer);
     consumer.setConsumeFromWhere(ConsumeFromWhere.CONSUME_FROM_FIRST_OFFSET);
     consumer.setConsumeThreadMin(1);
     consumer.setConsumeThreadMax(1);
@@ -60,7 +60,7 @@ final class Workload {
     if (producer != null) return producer;
     DefaultMQProducer started = new DefaultMQProducer("workload");
     started.setNamesrvAddr(nameServers);
-    started.setPollNameServerInterval(Load.POLL_NAME_SERVER_INTERVAL_MS);
+    Periods.applyTo(started);
     // A message has the same size at the broker as here.
     started.setCompressMsgBodyOverHowmuch(Integer.MAX_VALUE);
     started.start();
