@@ -9,7 +9,7 @@
     <version>0.5.0</version>
   </parent>
   <artifactId>pollux-rocketmq-broker</artifactId>
-  <description>Makes a RocketMQ broker refuse the sends beyond a topic's rate limit.</description>
+  <description>Makes a RocketMQ broker fail over without loss, and refuse the sends beyond a topic's rate limit.</description>
   <dependencies>
     <dependency>
       <groupId>org.apache.rocketmq</groupId>

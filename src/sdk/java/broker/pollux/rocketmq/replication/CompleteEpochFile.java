@@ -1,0 +1,37 @@
+package pollux.rocketmq.replication;
+
+import java.util.ArrayList;
+import java.util.List;
+import java.util.function.LongSupplier;
+import org.apache.rocketmq.remoting.protocol.EpochEntry;
+import org.apache.rocketmq.store.ha.autoswitch.EpochFileCache;
+
+/**
+ * An epoch file that also records an epoch whose predecessor has no messages. The file's format stays the same.
+ *
+ * <p>RocketMQ refuses such an epoch, and the new master then writes under the number of the old one. Slaves find the
+ * offset at which to truncate by these numbers, so a returning master would keep messages that its successor never had.
+ */
+final class CompleteEpochFile extends EpochFileCache {
+  private final LongSupplier logEnd;
+
+  CompleteEpochFile(String path, LongSupplier logEnd) {
+    super(path);
+    this.logEnd = logEnd;
+  }
+
+  /** A master calls this method when it is promoted, and a slave when its master begins to send another epoch. */
+  @Override
+  public synchronized boolean appendEntry(EpochEntry added) {
+    List<EpochEntry> kept = new ArrayList<>();
+    for (EpochEntry entry : getAllEntries()) {
+      // Never relabel stored messages with an older epoch.
+      if (entry.getEpoch() > added.getEpoch() && entry.getStartOffset() < logEnd.getAsLong()) return false;
+      // Entries that do not precede the new one are left over from a tail that this slave has truncated.
+      if (entry.getEpoch() < added.getEpoch() && entry.getStartOffset() <= added.getStartOffset()) kept.add(entry);
+    }
+    kept.add(new EpochEntry(added.getEpoch(), added.getStartOffset()));
+    initCacheFromEntries(kept);
+    return true;
+  }
+}

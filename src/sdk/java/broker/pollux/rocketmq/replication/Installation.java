@@ -1,0 +1,98 @@
+package pollux.rocketmq.replication;
+
+import java.util.List;
+import java.util.Map;
+import org.apache.rocketmq.broker.BrokerController;
+import org.apache.rocketmq.broker.plugin.BrokerAttachedPlugin;
+import org.apache.rocketmq.common.constant.LoggerName;
+import org.apache.rocketmq.logging.org.slf4j.Logger;
+import org.apache.rocketmq.logging.org.slf4j.LoggerFactory;
+import org.apache.rocketmq.remoting.RPCHook;
+import org.apache.rocketmq.remoting.netty.NettyRemotingClient;
+import org.apache.rocketmq.store.MessageStore;
+import org.apache.rocketmq.store.hook.PutMessageHook;
+import org.apache.rocketmq.store.plugin.MessageStorePluginContext;
+
+/**
+ * Puts the classes of this package into a starting broker, and starts and stops them with it.
+ *
+ * <p>Invariant: a broker that names the plug-in runs with all of it, or does not start.
+ */
+public final class Installation implements BrokerAttachedPlugin {
+  static final Logger LOG = LoggerFactory.getLogger(LoggerName.BROKER_LOGGER_NAME);
+
+  private final BrokerController broker;
+  private final MessageStore store;
+  private final WriteGate gate = new WriteGate();
+  private final ConsentHAService replication;
+  private ControllerLink link;
+
+  private Installation(BrokerController broker, MessageStore store) {
+    this.broker = broker;
+    this.store = store;
+    replication = new ConsentHAService(broker, gate);
+  }
+
+  /** The first step, while the broker builds its store. Returns that broker. */
+  public static BrokerController begin(MessageStorePluginContext context, MessageStore store, Class<?> plugIn) {
+    try {
+      Requirements.checkRelease();
+      BrokerController broker = PrivateFields.brokerOf(context);
+      Requirements.checkSettings(broker, plugIn);
+      Installation installation = new Installation(broker, store);
+      PrivateFields.setHaService(store.getCommitLog().getMessageStore(), installation.replication);
+      broker.getBrokerAttachedPlugins().add(installation);
+      return broker;
+    } catch (LinkageError missing) {
+      throw Requirements.unfitRelease(missing.toString());
+    }
+  }
+
+  /** The second step, once the broker has created its replicas manager and its hooks, and before it opens any port. */
+  @Override
+  public boolean load() {
+    if (broker.getMessageStore() != store || store.getHaService() != replication) {
+      throw Requirements.unfitRelease("the broker builds its store in another order");
+    }
+    broker.getReplicasManager().shutdown();
+    PrivateFields.setReplicasManager(broker, new FencingReplicasManager(broker, replication));
+
+    List<PutMessageHook> putHooks = store.getPutMessageHookList();
+    putHooks.add(0, new TransactionCheckAbort(gate));
+    putHooks.add(gate);
+
+    List<RPCHook> requestHooks = ((NettyRemotingClient) broker.getBrokerOuterAPI().getRemotingClient()).getRPCHook();
+    link = new ControllerLink(broker, replication, requestHooks);
+    // The mark comes first, because a later hook signs the request with all its fields.
+    requestHooks.add(0, new HeartbeatMark(broker.getMessageStoreConfig()));
+    return true;
+  }
+
+  @Override
+  public void start() {
+    link.start();
+    LOG.info("pollux: the plug-in runs. As a master, this broker drops a slave only with the controller's consent.");
+  }
+
+  @Override
+  public void shutdown() {
+    if (link != null) link.shutdown();
+  }
+
+  @Override
+  public String pluginName() {
+    return "pollux";
+  }
+
+  @Override
+  public void syncMetadata() {}
+
+  @Override
+  public void syncMetadataReverse(String brokerAddress) {}
+
+  @Override
+  public void buildRuntimeInfo(Map<String, String> runtimeInfo) {}
+
+  @Override
+  public void statusChanged(boolean isMaster) {}
+}

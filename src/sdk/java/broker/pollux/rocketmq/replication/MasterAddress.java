@@ -1,0 +1,55 @@
+package pollux.rocketmq.replication;
+
+import org.apache.rocketmq.store.ha.HAClient;
+import org.apache.rocketmq.store.ha.HAConnectionState;
+
+/**
+ * Gives a slave the replication address of its master. RocketMQ takes that address from the answer to a registration,
+ * which waits for every name server, and does not say to which epoch the address belongs.
+ */
+final class MasterAddress {
+  /** For this long after a node's answer, addresses from other sources are ignored. */
+  private static final long ANSWER_VALID_MS = 5_000;
+  /**
+   * A slave can be faster than its new master, which then refuses the connection. So the slave retries at once for this
+   * long after its role change. Later it keeps RocketMQ's pause of 5 s, because connecting to a lost host would delay
+   * the slave's own promotion.
+   */
+  private static final long PROMPT_RETRIES_MS = 5_000;
+
+  /** Null while the broker is no slave, or changes its role. */
+  private HAClient client;
+  private int masterEpoch;
+  private long promptUntilMs;
+  private long answerValidUntilMs = Long.MIN_VALUE;
+
+  synchronized void follow(HAClient client, int masterEpoch) {
+    this.client = client;
+    this.masterEpoch = masterEpoch;
+    promptUntilMs = MasterEpoch.monotonicMs() + PROMPT_RETRIES_MS;
+  }
+
+  synchronized void stopFollowing() {
+    client = null;
+  }
+
+  /** Whether the broker has just become a slave, and does not replicate yet. */
+  synchronized boolean isConnecting() {
+    if (client == null) return false;
+    if (client.getCurrentState() == HAConnectionState.TRANSFER) promptUntilMs = Long.MIN_VALUE;
+    return MasterEpoch.monotonicMs() < promptUntilMs;
+  }
+
+  /** Takes a node's answer. {@code address} is null if the node does not know the address, or withholds it. */
+  synchronized void answered(int epoch, String address) {
+    answerValidUntilMs = MasterEpoch.monotonicMs() + ANSWER_VALID_MS;
+    if (client == null || epoch != masterEpoch || address == null) return;
+    client.updateHaMasterAddress(address);
+    if (isConnecting() && client.getCurrentState() == HAConnectionState.READY) client.wakeup();
+  }
+
+  /** Takes an address without an epoch. A broker needs it under controllers that do not know the plug-in. */
+  synchronized void offered(String address) {
+    if (client != null && MasterEpoch.monotonicMs() >= answerValidUntilMs) client.updateHaMasterAddress(address);
+  }
+}

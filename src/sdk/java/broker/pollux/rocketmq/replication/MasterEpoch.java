@@ -1,0 +1,61 @@
+package pollux.rocketmq.replication;
+
+import java.util.concurrent.TimeUnit;
+import org.apache.rocketmq.remoting.protocol.body.SyncStateSet;
+import org.apache.rocketmq.store.CommitLog.GroupCommitRequest;
+import org.apache.rocketmq.store.MessageStore;
+
+/** One epoch in which this broker is the master. It passes each event to the membership, and then answers the sends. */
+final class MasterEpoch {
+  final int number;
+  final Membership membership;
+  private final MessageStore store;
+  private final WaitingSends sends = new WaitingSends();
+
+  MasterEpoch(int number, long brokerId, MessageStore store) {
+    this.number = number;
+    this.store = store;
+    membership = new Membership(brokerId, store::getMaxPhyOffset, store::setConfirmOffset);
+  }
+
+  static long monotonicMs() {
+    return TimeUnit.NANOSECONDS.toMillis(System.nanoTime());
+  }
+
+  void commit(SyncStateSet set) {
+    if (!membership.commit(set.getSyncStateSet(), set.getSyncStateSetEpoch(), monotonicMs())) return;
+    answerSends();
+    Installation.LOG.info("pollux: in master epoch {}, the controller has committed {}.", number, set);
+  }
+
+  void await(GroupCommitRequest send) {
+    sends.add(send);
+    membership.appended(send.getNextOffset());
+    answerSends();
+  }
+
+  void acknowledged(long slaveId, long offset) {
+    membership.acknowledged(slaveId, offset, monotonicMs());
+    answerSends();
+  }
+
+  void disconnected(long slaveId) {
+    membership.disconnected(slaveId);
+    answerSends();
+  }
+
+  void checkTimeouts() {
+    membership.checkLag(monotonicMs(), store.getMessageStoreConfig().getHaMaxTimeSlaveNotCatchup());
+    answerSends();
+  }
+
+  void end() {
+    membership.end();
+    sends.end();
+    answerSends();
+  }
+
+  private void answerSends() {
+    sends.answer(membership.confirmOffset());
+  }
+}

@@ -1,0 +1,201 @@
+package pollux.rocketmq.replication;
+
+import java.util.Collections;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.Map;
+import java.util.Set;
+import java.util.TreeSet;
+import java.util.function.LongConsumer;
+import java.util.function.LongSupplier;
+
+/**
+ * A master's sync state set and confirm offset, during one master epoch. It does no I/O, and takes the time as input.
+ *
+ * <p>Invariant: every broker that the controller may regard as a member has the log up to the confirm offset. So the
+ * master waits for the committed members, and also for each slave of a proposal that may still be committed.
+ *
+ * <p>A slave joins in two steps. The master first begins to wait for it, which holds the confirm offset still, and
+ * proposes it once it has reached that offset. Without the first step, a distant slave would never catch up with a busy
+ * master that is alone.
+ */
+final class Membership {
+  /** The master begins to wait for a slave that lags by at most this time. Sends can stall for about as long. */
+  private static final long JOINING_LAG_MS = 500;
+
+  /** A change of the sync state set. The controller commits it only while the set's epoch is {@code baseEpoch}. */
+  static final class Proposal {
+    final Set<Long> members;
+    final int baseEpoch;
+
+    Proposal(Set<Long> members, int baseEpoch) {
+      this.members = members;
+      this.baseEpoch = baseEpoch;
+    }
+  }
+
+  private static final class Slave {
+    long ackOffset = -1;
+    /** The end of the master's log at {@code targetAtMs}. The slave's lag is the time that it takes to get there. */
+    long targetOffset;
+    long targetAtMs;
+    /** The slave's connection has closed, or the slave lags too much. */
+    boolean hasFailed;
+    boolean isJoining;
+    /** The slave is in a proposal that is based on the current epoch of the set. */
+    boolean isProposed;
+  }
+
+  private final long self;
+  private final LongSupplier logEnd;
+  private final LongConsumer onConfirm;
+  /** One entry for each broker of the set that was a member or has replicated in this master epoch. */
+  private final Map<Long, Slave> slaves = new HashMap<>();
+  private int setEpoch = -1;
+  private boolean hasEnded;
+  private volatile Set<Long> committed = Collections.emptySet();
+  private volatile Set<Long> awaited = Collections.emptySet();
+  private volatile long confirmOffset;
+
+  /** Nothing further is confirmed until {@link #commit} has named the members. */
+  Membership(long self, LongSupplier logEnd, LongConsumer onConfirm) {
+    this.self = self;
+    this.logEnd = logEnd;
+    this.onConfirm = onConfirm;
+    confirmOffset = logEnd.getAsLong();
+  }
+
+  Set<Long> committed() {
+    return committed;
+  }
+
+  /** The brokers that must have a message before it is confirmed, including the master. */
+  Set<Long> awaited() {
+    return awaited;
+  }
+
+  long confirmOffset() {
+    return confirmOffset;
+  }
+
+  /** Adopts a set that the controller has committed in this master epoch. Returns false if it is not newer. */
+  synchronized boolean commit(Set<Long> members, int epoch, long nowMs) {
+    if (epoch <= setEpoch) return false;
+    setEpoch = epoch;
+    committed = Collections.unmodifiableSet(new TreeSet<>(members));
+    for (long id : members) {
+      if (id != self) slaveOf(id, nowMs).isJoining = false;
+    }
+    for (Slave slave : slaves.values()) slave.isProposed = false;
+    updateAwaited();
+    return true;
+  }
+
+  /** The master has stored a message that ends at this offset. With a transient store pool, the log may end before it. */
+  synchronized void appended(long offset) {
+    confirmUpTo(offset);
+  }
+
+  synchronized void acknowledged(long id, long offset, long nowMs) {
+    Slave slave = slaveOf(id, nowMs);
+    slave.ackOffset = offset;
+    long end = logEnd.getAsLong();
+    if (offset >= slave.targetOffset) {
+      boolean isClose = offset >= end || nowMs - slave.targetAtMs <= JOINING_LAG_MS;
+      setTarget(slave, nowMs);
+      if (isClose) slave.hasFailed = false;
+      if (isClose && !slave.isJoining && !committed.contains(id)) {
+        slave.isJoining = true;
+        updateAwaited();
+      }
+    }
+    confirmUpTo(end);
+  }
+
+  synchronized void disconnected(long id) {
+    Slave slave = slaves.get(id);
+    if (slave != null) fail(slave);
+  }
+
+  /** Finds the slaves that lag by more than {@code maxLagMs}. */
+  synchronized void checkLag(long nowMs, long maxLagMs) {
+    for (Slave slave : slaves.values()) {
+      if (slave.ackOffset >= slave.targetOffset) setTarget(slave, nowMs);
+      else if (!slave.hasFailed && nowMs - slave.targetAtMs > maxLagMs) fail(slave);
+    }
+    confirmUpTo(logEnd.getAsLong());
+  }
+
+  /**
+   * Returns the change to send to the controller, or null if none is needed. The change may name the committed members
+   * again: that raises the set's epoch, and so withdraws the proposal of a slave that has failed since.
+   *
+   * @param dropsFirst whether to leave joining slaves out of a change that drops a slave
+   */
+  synchronized Proposal propose(boolean dropsFirst) {
+    if (hasEnded) return null;
+    boolean drops = awaited.stream().anyMatch(id -> id != self && slaves.get(id).hasFailed);
+    boolean mayAdd = !(drops && dropsFirst);
+    Set<Long> members = new TreeSet<>();
+    members.add(self);
+    slaves.forEach((id, slave) -> {
+      boolean joins = mayAdd && slave.isJoining && slave.ackOffset >= confirmOffset;
+      if (joins) slave.isProposed = true;
+      if (joins || (committed.contains(id) && !slave.hasFailed)) members.add(id);
+    });
+    return drops || !members.equals(committed) ? new Proposal(members, setEpoch) : null;
+  }
+
+  /** The master epoch is over, so nothing more is confirmed or proposed. */
+  synchronized void end() {
+    hasEnded = true;
+  }
+
+  private Slave slaveOf(long id, long nowMs) {
+    Slave slave = slaves.get(id);
+    if (slave == null) {
+      slave = new Slave();
+      setTarget(slave, nowMs);
+      slaves.put(id, slave);
+    }
+    return slave;
+  }
+
+  private void setTarget(Slave slave, long nowMs) {
+    slave.targetOffset = logEnd.getAsLong();
+    slave.targetAtMs = nowMs;
+  }
+
+  private void fail(Slave slave) {
+    slave.hasFailed = true;
+    slave.isJoining = false;
+    updateAwaited();
+  }
+
+  private void updateAwaited() {
+    boolean wasAlone = awaited.size() == 1;
+    Set<Long> ids = new HashSet<>(committed);
+    slaves.forEach((id, slave) -> {
+      if (slave.isJoining || slave.isProposed) ids.add(id);
+    });
+    awaited = Collections.unmodifiableSet(ids);
+    // While the master was alone, the store has shown its whole log to consumers without asking for the confirm offset.
+    if (wasAlone) raiseConfirmOffset(logEnd.getAsLong());
+    else confirmUpTo(logEnd.getAsLong());
+  }
+
+  private void confirmUpTo(long ownOffset) {
+    if (!awaited.contains(self)) return;
+    long offset = ownOffset;
+    for (long id : awaited) {
+      if (id != self) offset = Math.min(offset, slaves.get(id).ackOffset);
+    }
+    raiseConfirmOffset(offset);
+  }
+
+  private void raiseConfirmOffset(long offset) {
+    if (hasEnded) return;
+    confirmOffset = Math.max(confirmOffset, offset);
+    onConfirm.accept(Math.min(confirmOffset, logEnd.getAsLong()));
+  }
+}

@@ -1,0 +1,81 @@
+package pollux.rocketmq.replication;
+
+import java.lang.reflect.Method;
+import java.lang.reflect.Modifier;
+import java.util.Properties;
+import java.util.regex.Pattern;
+import org.apache.rocketmq.broker.BrokerController;
+import org.apache.rocketmq.common.MQVersion;
+import org.apache.rocketmq.common.MixAll;
+
+/** Stops a starting broker whose release or settings would keep the plug-in from protecting messages. */
+final class Requirements {
+  /** The plug-in relies on the order of calls inside the broker, so each new minor release has to be read and tested. */
+  private static final Pattern RELEASES = Pattern.compile("5\\.1\\.4|5\\.[2-5]\\.\\d+");
+  private static final String RELEASES_TEXT = "5.1.4 to 5.5";
+
+  private Requirements() {}
+
+  static void checkRelease() {
+    if (!RELEASES.matcher(release()).matches()) throw unfitRelease("this jar is made for " + RELEASES_TEXT);
+    checkOverrides(ConsentHAService.class);
+    checkOverrides(CompleteEpochFile.class);
+    checkOverrides(FencingReplicasManager.class);
+  }
+
+  /** If a release had changed the signature of a method, the broker would call its own method without any error. */
+  private static void checkOverrides(Class<?> subclass) {
+    for (Method method : subclass.getDeclaredMethods()) {
+      if (Modifier.isPublic(method.getModifiers()) && !hasMethod(subclass.getSuperclass(), method)) {
+        throw unfitRelease(subclass.getSuperclass().getSimpleName() + "." + method.getName() + " has changed");
+      }
+    }
+  }
+
+  private static boolean hasMethod(Class<?> owner, Method method) {
+    try {
+      return owner.getMethod(method.getName(), method.getParameterTypes()).getReturnType() == method.getReturnType();
+    } catch (NoSuchMethodException missing) {
+      return false;
+    }
+  }
+
+  static void checkSettings(BrokerController broker, Class<?> plugIn) {
+    if (!broker.getBrokerConfig().getMessageStorePlugIn().startsWith(plugIn.getName())) {
+      throw refusal("has to come first in messageStorePlugIn. Move " + plugIn.getName() + " to the front of that list.");
+    }
+    if (broker.getBrokerConfig().isInBrokerContainer()) {
+      throw refusal("does not run in a BrokerContainer. Give this broker a process of its own.");
+    }
+    Properties settings = MixAll.object2Properties(broker.getBrokerConfig());
+    settings.putAll(MixAll.object2Properties(broker.getMessageStoreConfig()));
+    require(settings, "enableControllerMode", "true");
+    require(settings, "allAckInSyncStateSet", "true");
+    require(settings, "duplicationEnable", "false");
+    require(settings, "readUnCommitted", "false");
+  }
+
+  /** A setting that this release does not have is accepted. */
+  private static void require(Properties settings, String name, String value) {
+    if (settings.getProperty(name, value).equals(value)) return;
+    throw refusal("needs " + name + "=" + value + ". Set that in broker.conf.");
+  }
+
+  static IllegalStateException unfitRelease(String cause) {
+    return refusal(
+        "does not fit RocketMQ " + release() + ": " + cause + ". Use a jar of pollux that supports this release, "
+            + "or remove the plug-in from messageStorePlugIn and do without its protection.");
+  }
+
+  /** Prints the message too, because the broker reports any failure of a store plug-in only as "not found". */
+  private static IllegalStateException refusal(String reason) {
+    String message = "The broker does not start, because pollux's plug-in " + reason;
+    System.err.println(message);
+    return new IllegalStateException(message);
+  }
+
+  /** The broker's release, such as {@code 5.5.0}. */
+  private static String release() {
+    return MQVersion.getVersionDesc(MQVersion.CURRENT_VERSION).replaceFirst("^V", "").replace('_', '.');
+  }
+}
