@@ -130,7 +130,7 @@ export class Broker {
     writeFileSync(configFile, propertiesOf(settings));
     this.#process = new JavaProcess(host, {
       jars,
-      version: VERSIONS[place.version],
+      version: place.release ?? VERSIONS[place.version],
       main: 'org.apache.rocketmq.broker.BrokerStartup',
       parameters: ['-c', configFile],
       ...((place.hasHook || place.hasPlugIn) && { classes: BROKER_HOOK }),

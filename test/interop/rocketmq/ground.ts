@@ -18,6 +18,8 @@ export type SetName = 'set-a' | 'set-b';
 export type Settings = Readonly<Record<string, string | number | boolean>>;
 /** What brokers have beside or instead of what `broker.ts` gives them. */
 export type BrokerExtras = {
+  /** Runs this release instead of `version`. The row fetches its jars. */
+  readonly release?: string;
   /** Lines of broker.conf. A function gets the broker's position in its set, from 0. */
   readonly settings?: Settings | ((position: number) => Settings);
   readonly properties?: Settings;

@@ -58,7 +58,7 @@ const classPathFile = (version: string): string => join(OUTPUT, `${version}.clas
 const classPath = (version: string): string => readFileSync(classPathFile(version), 'utf8').trim();
 
 /** The class path gets the name of the artifact, if one is named, and else that of the version. */
-async function resolveVersion(
+export async function resolveVersion(
   version: string,
   artifact?: string,
   group = 'org.apache.rocketmq',

@@ -80,6 +80,8 @@ public final class Agent {
         return Tracked.perform(nameServers, of);
       case "features":
         return Features.perform(nameServers, of);
+      case "mixture":
+        return Mixture.perform(nameServers, of);
       case "flood":
         return Flood.perform(nameServers, of);
       case "witness":

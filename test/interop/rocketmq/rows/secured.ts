@@ -151,6 +151,18 @@ const signaturesIn = (directory: string, requiredFor: readonly string[]) => ({
   accounts: [{ ...accountIn(directory, ADMIN), role: 'admin' }],
 });
 
+/** The settings of brokers, nodes and clients under ACL 2.0, where all three sign with the administrator's account. */
+export const everythingSigned = (directory: string) => ({
+  broker: { ...SECOND_ACL, authenticationWhitelist: '', authorizationWhitelist: '' },
+  nodes: {
+    rocketmq: {
+      brokers: { account: accountIn(directory, ADMIN) },
+      signatures: signaturesIn(directory, ['operators', 'brokers']),
+    },
+  },
+  client: { 'rocketmq.zone': '', 'agent.account': `${ADMIN.accessKey}:${ADMIN.secretKey}` },
+});
+
 const secondAclGround = (directory: string): GroundPlan => ({
   sets: [pair('set-a', 'newest', SECOND_ACL), pair('set-b', 'middle', SECOND_ACL)].map(withHook),
   startsBrokers: true,

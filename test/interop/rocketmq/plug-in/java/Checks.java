@@ -1,0 +1,88 @@
+package pollux.rocketmq.replication;
+
+import java.nio.file.Path;
+import java.util.Objects;
+import java.util.stream.Collectors;
+import org.apache.rocketmq.common.message.MessageExt;
+import org.apache.rocketmq.remoting.protocol.EpochEntry;
+import org.apache.rocketmq.store.CommitLog.GroupCommitRequest;
+import org.apache.rocketmq.store.PutMessageStatus;
+import org.apache.rocketmq.store.ha.autoswitch.EpochFileCache;
+
+/** Checks of the plug-in's classes that need no broker. The parameters are the name of a check and a scratch folder. */
+public final class Checks {
+  private static final int SEEDS = 3_000;
+
+  public static void main(String[] parameters) throws Exception {
+    switch (parameters[0]) {
+      case "membership" -> {
+        for (int seed = 1; seed <= SEEDS; seed++) new MembershipWalk(seed).run();
+      }
+      case "epochs" -> epochs(Path.of(parameters[1]));
+      case "sends" -> sends();
+      case "gate" -> gate();
+      default -> throw new IllegalArgumentException(parameters[0]);
+    }
+    System.out.println("passed");
+  }
+
+  private static void epochs(Path folder) {
+    String path = folder.resolve("successor").toString();
+    EpochFileCache successor = new CompleteEpochFile(path, () -> 100);
+    EpochFileCache former = new CompleteEpochFile(folder.resolve("former").toString(), () -> 100);
+    for (EpochFileCache file : new EpochFileCache[] {successor, former}) {
+      file.appendEntry(new EpochEntry(1, 0));
+      file.appendEntry(new EpochEntry(2, 100));
+    }
+    successor.appendEntry(new EpochEntry(3, 100));
+    expect(100L, former.findConsistentPoint(successor));
+    expect(3, successor.findEpochEntryByOffset(100).getEpoch());
+
+    EpochFileCache withoutPlugIn = new EpochFileCache(path);
+    withoutPlugIn.initCacheFromFile();
+    expect("1@0 2@100 3@100", textOf(withoutPlugIn));
+
+    // A slave that has truncated to 90 forgets epoch 2, and keeps the epoch of the messages that it holds.
+    former.appendEntry(new EpochEntry(4, 90));
+    former.appendEntry(new EpochEntry(1, 0));
+    expect("1@0 4@90", textOf(former));
+  }
+
+  private static String textOf(EpochFileCache file) {
+    return file.getAllEntries().stream()
+        .map(entry -> entry.getEpoch() + "@" + entry.getStartOffset())
+        .collect(Collectors.joining(" "));
+  }
+
+  private static void sends() {
+    WaitingSends sends = new WaitingSends();
+    GroupCommitRequest confirmed = new GroupCommitRequest(10, 3_600_000);
+    GroupCommitRequest timedOut = new GroupCommitRequest(20, 0);
+    GroupCommitRequest waiting = new GroupCommitRequest(30, 3_600_000);
+    sends.add(waiting);
+    sends.add(timedOut);
+    sends.add(confirmed);
+    sends.answer(19);
+    expect(PutMessageStatus.PUT_OK, confirmed.future().getNow(null));
+    expect(PutMessageStatus.FLUSH_SLAVE_TIMEOUT, timedOut.future().getNow(null));
+    expect(null, waiting.future().getNow(null));
+    sends.end();
+    sends.answer(19);
+    expect(PutMessageStatus.FLUSH_SLAVE_TIMEOUT, waiting.future().getNow(null));
+  }
+
+  private static void gate() {
+    WriteGate gate = new WriteGate();
+    gate.open();
+    expect(null, gate.executeBeforePutMessage(new MessageExt()));
+    // The admitted send never leaves, so closing takes the whole timeout.
+    long beganMs = MasterEpoch.monotonicMs();
+    gate.close();
+    expect(true, MasterEpoch.monotonicMs() - beganMs >= 500);
+    expect(PutMessageStatus.SERVICE_NOT_AVAILABLE, gate.executeBeforePutMessage(new MessageExt()).getPutMessageStatus());
+  }
+
+  private static void expect(Object expected, Object actual) {
+    if (!Objects.equals(expected, actual)) throw new AssertionError("expected " + expected + ", but got " + actual);
+  }
+}

@@ -1,0 +1,128 @@
+/** The plug-in on each release of RocketMQ, under every kind of message; and the brokers in which it refuses to run. */
+import { z } from 'zod';
+import { must } from '../../../../src/core/primitives/assert.ts';
+import { eventually } from '../../../support/eventually.ts';
+import { long } from '../../../support/long.ts';
+import { CLIENT_IDC, type GroundPlan, type RocketmqGround, type SetPlan, type Settings } from '../ground.ts';
+import { resolveVersion } from '../jars.ts';
+import type { Findings, Row } from '../row.ts';
+import { testRows } from '../row-tests.ts';
+import { everythingSigned } from '../rows/secured.ts';
+
+/** Every broker has a topic with the name of its set. */
+const SET = 'set-a';
+/** How many messages of each kind get SEND_OK between two faults. */
+const MESSAGES_PER_STEP = 20;
+const countsSchema = z.record(z.string(), z.int());
+
+const FEATURES = {
+  timerWheelEnable: true,
+  defaultMessageRequestMode: 'POP',
+  transactionCheckInterval: 2_000,
+  transactionTimeOut: 1_000,
+  // With so short an interval, the default of 15 checks would discard a transaction during one failover.
+  transactionCheckMax: 1_000,
+  maxIndexNum: 200_000,
+} as const;
+
+const pairOf = (release: string, settings: Settings): SetPlan => ({
+  name: SET,
+  version: 'newest',
+  release,
+  idcs: ['idc-a', 'idc-b'],
+  hasPlugIn: true,
+  settings,
+});
+
+type Variant = 'plain' | 'acl' | 'rocksdb';
+
+async function planOf(release: string, variant: Variant, directory: string): Promise<GroundPlan> {
+  await resolveVersion(release);
+  const signed = variant === 'acl' ? everythingSigned(directory) : undefined;
+  const store = variant === 'rocksdb' ? { storeType: 'defaultRocksDB' } : {};
+  return {
+    sets: [pairOf(release, { ...FEATURES, ...store, ...signed?.broker })],
+    configuration: signed?.nodes ?? {},
+    client: { properties: { 'agent.heartbeatMs': 2_000, ...signed?.client } },
+  };
+}
+
+async function mixedFaults(ground: RocketmqGround, findings: Findings): Promise<void> {
+  const agent = ground.agents[CLIENT_IDC];
+  const first = must(ground.brokers[0], 'the set has two brokers');
+  const second = must(ground.brokers[1], 'the set has two brokers');
+  const counts = async () => countsSchema.parse(await agent.ask('mixture', 'counts'));
+  const sendsGoOn = async (when: string): Promise<void> => {
+    const before = await counts();
+    await eventually(`every kind of message gets SEND_OK ${when}`, async () =>
+      Object.entries(await counts()).every(
+        ([kind, count]) => count >= (before[kind] ?? 0) + MESSAGES_PER_STEP,
+      ),
+    );
+    findings.progress(`${first.place.release} takes every kind of message ${when}`);
+  };
+  await agent.ask('mixture', 'start', SET);
+  await sendsGoOn('at the start');
+
+  // The clients still reach the old master, which thus gets a tail to truncate.
+  await ground.sites.cut(
+    first.name,
+    [second, ...ground.tier.nodes].map(({ name }) => name),
+  );
+  await eventually('the slave is elected', async () => (await ground.master(SET)) === second);
+  await sendsGoOn('while the old master is cut off');
+  const healedMs = Date.now();
+  await ground.sites.heal();
+  await ground.whole();
+  findings.figure('the old master rejoined after', Date.now() - healedMs, 'ms');
+  await sendsGoOn('after the cut');
+
+  await ground.whole();
+  await second.kill();
+  await sendsGoOn('after a kill');
+  await agent.ask('mixture', 'stop');
+  let missing: string[] = [];
+  await eventually('both groups have handled every message with SEND_OK', async () => {
+    missing = z.array(z.string()).parse(await agent.ask('mixture', 'missing'));
+    return missing.length === 0;
+  }).catch((error: unknown) => findings.wrong.push(String(error), ...missing));
+  for (const [kind, count] of Object.entries(await counts())) findings.figure(kind, count);
+}
+
+const mixtureRow = (release: string, variant: Variant): Row => ({
+  name: `plug-in-${release}-${variant}`,
+  what: 'a flood, batches, transactions, timers and delays all reach push and POP consumers through two failovers',
+  at: 'pollux',
+  alone: true,
+  ground: (directory) => planOf(release, variant, directory),
+  run: mixedFaults,
+});
+
+const refusalRow = (name: string, release: string, settings: Settings, message: string): Row => ({
+  name: `plug-in-refuses-${name}`,
+  what: 'the broker does not start, and says why',
+  at: 'pollux',
+  ground: async () => {
+    await resolveVersion(release);
+    return { sets: [pairOf(release, settings)], startsBrokers: true };
+  },
+  run: async ({ brokers }, findings) => {
+    const outcome = await must(brokers[0], 'the set has a broker')
+      .start()
+      .then(() => 'it started', String);
+    findings.expect(outcome.includes('ended with') && outcome.includes(message), outcome);
+  },
+});
+
+testRows(
+  [
+    ...['5.4.0', '5.5.0', '5.5.1'].flatMap((release) => [
+      mixtureRow(release, 'acl'),
+      mixtureRow(release, 'rocksdb'),
+    ]),
+    ...['5.1.4', '5.2.0', '5.3.3'].map((release) => mixtureRow(release, 'plain')),
+    refusalRow('release', '5.1.3', {}, 'does not fit RocketMQ 5.1.3'),
+    refusalRow('setting', '5.5.0', { allAckInSyncStateSet: false }, 'needs allAckInSyncStateSet=true'),
+  ],
+  () => long('rocketmq'),
+);
