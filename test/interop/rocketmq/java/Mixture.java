@@ -29,7 +29,7 @@ final class Mixture implements TransactionListener {
   private static Mixture running;
 
   private final String topic;
-  private final TransactionMQProducer producer = new TransactionMQProducer(null, "mixture", Account.hook());
+  private final TransactionMQProducer producer = new TransactionMQProducer("mixture", Account.hook());
   private final List<Thread> senders = new ArrayList<>();
   private final AtomicLong serial = new AtomicLong();
   /** The numbers of the messages with SEND_OK, by kind. */
