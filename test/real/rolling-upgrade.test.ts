@@ -226,6 +226,10 @@ async function upgradeWithFormerClients(
   }
 }
 
+testUpgrade('3d037122', 'a tier is upgraded, rolled back and upgraded again', (t, tier, former) =>
+  upgradeWithFormerClients(t, tier, former, { version: '0.4.0', level: 9 }),
+);
+
 testUpgrade('fe927475', 'a tier is upgraded, rolled back and upgraded again', async (t, tier, former) => {
   // Topics that never had an owner have to stay open even where grants are enforced.
   const enforced = await tier.pollux('secure', 'enforce-grants');

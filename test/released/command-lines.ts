@@ -61,6 +61,14 @@ groups:
     usersIn: main-file
 `;
 
+const WHOLE_GROUPS = `
+groups:
+  orders-a:
+    kind: redis
+    servers: [10.1.0.11:6379@idc-a, 10.2.0.11:6379@idc-b]
+    redis: { maxmemory: 2gb, maxmemory-policy: noeviction, appendfsync: everysec }
+`;
+
 /** The files that words in capitals stand for. `--ca-file` replaces the injected `fetch`, so only a line that asks nothing may have it. */
 const CONTENTS = new Map([
   ['TOKEN_FILE', () => 'sesame\n'],
@@ -68,6 +76,7 @@ const CONTENTS = new Map([
   ['PEM_FILE', selfSignedPem],
   ['APPLICATION_FILE', () => APPLICATION],
   ['GROUPS_FILE', () => GROUPS],
+  ['WHOLE_GROUPS_FILE', () => WHOLE_GROUPS],
   ['SENTINEL_FILE', () => 'sentinel monitor orders 10.1.0.5 6379 2\nsentinel auth-pass orders sesame\n'],
 ]);
 

@@ -3,6 +3,8 @@
  * Each step names a type, and the fields that differ from the example. A step that removes something is followed by one that
  * adds it again, so that the last state has something in every field. `releasedLog` fills in `sinceIndex`.
  */
+import { ACCEPTED_TRANSACTION } from './example-transactions.ts';
+
 type Step = readonly [type: string, changes?: object];
 
 const by = { id: 'first', sha256: 'a'.repeat(64) };
@@ -37,6 +39,11 @@ const SERVERS: readonly Step[] = [
   ['group.changePassword', { user: 'shop' }],
   ['group.noteUsers', { expectedRevision: 2 }],
   ['group.finishPassword', { user: 'shop' }],
+  ['group.noteLostUsers'],
+  [
+    'group.noteAddresses',
+    { servers: [{ replica: 'orders-1', resolved: { ip: '10.0.0.1', incarnation: 'run-1' } }] },
+  ],
   ['group.noteAccounts'],
   ['group.noteIncludes'],
   ['group.noteServers'],
@@ -71,6 +78,7 @@ const GROUP: readonly Step[] = [
   ['group.changeSyncSet'],
   ['group.settleRules'],
   ['group.set'],
+  ['group.set', { owner: 'shop', labels: { class: 'gold' } }],
   ['history.note'],
   ['history.addStep', { recordId }],
   ['history.keepTail', { recordId }],
@@ -113,6 +121,7 @@ const RESTORE: readonly Step[] = [
   ['release.noteServer', { key, replica: 'stock-1' }],
   ['release.retry', { key }],
   ['restore.brokerSet', { name: 'broker-c' }],
+  ['restore.orphan'],
   ['restore.closedIdc'],
   ['restore.evacuatedGroup'],
   ['restore.evacuatedSet', { key: 'main/broker-c' }],
@@ -127,6 +136,7 @@ const TOPICS: readonly Step[] = [
   ['consumerGroup.remove'],
   ['consumerGroup.add', { topics: ['created'], retry: { maxAttempts: 3 }, maxInFlight: 8 }],
   ['consumerGroup.set'],
+  ['consumerGroup.set', { declaresBroadcasting: true }],
   ['consumerGroup.pause'],
   ['consumerGroup.resume'],
   ['consumerGroup.pause'],
@@ -195,6 +205,8 @@ const QUEUE_CHANGES: readonly Step[] = [
   ...changing('to-rocket', KAFKA, PROXY, ['sealing']),
   ...changing('from-rocket', PROXY, STREAMS, MOVED),
   ...changing('from-kafka', KAFKA, STREAMS, ['draining'], { isUnsafe: true }),
+  ['topic.noteOnKafka', { name: 'on-kafka' }],
+  ['externalCluster.noteSettled', { former: [] }],
 ];
 
 const alert = {
@@ -205,6 +217,19 @@ const alert = {
   sinceWallMs: 1,
 };
 const raised = ['paid', 'sent'].map((topic) => ({ ...alert, alertId: topic, subject: { topic } }));
+const caller = { token: by, role: 'operator', address: '10.0.0.7' };
+const requestToWrite = {
+  cluster: 'main',
+  name: 'mail',
+  id: 'r2',
+  reason: 'receipts',
+  by: 'ci',
+  wallMs: 1,
+  expiresWallMs: 9,
+  consents: [{ kind: 'write', name: 'paid', approver: 'main/shop' }],
+  apply: '{}',
+  decision: null,
+};
 const APPLICATIONS: readonly Step[] = [
   ['application.set'],
   ['application.remove', { name: 'shop' }],
@@ -213,8 +238,14 @@ const APPLICATIONS: readonly Step[] = [
   ['application.setPolicy', { requiresApproval: true }],
   ['application.enforceGrants'],
   ['request.add'],
-  ['request.decide'],
+  ['request.decide', { caller }],
   ['request.add'],
+  ['request.add', { request: requestToWrite, caller }],
+  // Rotating the token `ci` declines its request.
+  ['token.rotate', { by }],
+  ['request.add', { request: requestToWrite }],
+  ['application.set', { keepApprovedGrants: { except: [] } }],
+  ['application.transaction', ACCEPTED_TRANSACTION],
   ['consumerGroup.noteReposition'],
   ['lane.set'],
   ['serviceHost.add'],
@@ -239,6 +270,7 @@ const ROCKETMQ: readonly Step[] = [
   ['brokerSet.alterSyncStateSet'],
   ['brokerSet.setPolicy', { uncleanElection: true }],
   ['brokerSet.noteWrites'],
+  ['brokerSet.noteWrites', { fixedCopies: 2 }],
   ['registration.set', { complete: false, dataVersion: { stateVersion: 0, timestamp: 1_002, counter: 2 } }],
   ['registration.putTopics'],
   ['registration.noteLeftOut'],
@@ -311,6 +343,15 @@ const DRILLS: readonly Step[] = [
   ['drill.begin'],
   ['drill.note', { epoch: 2 }],
   ['drill.abort'],
+  [
+    'drill.note',
+    {
+      epoch: 2,
+      expected: { state: 'moving', attempts: 1 },
+      state: 'failed',
+      gaps: [{ idc: 'idc-a', longestMs: 40, isOpen: true }],
+    },
+  ],
   ['return.setRule'],
   ['automatic.stop'],
   ['automatic.expire'],

@@ -7,7 +7,7 @@ import { walkFiles } from '../support/repository.ts';
 export async function exportOf<Value>(checkout: string, name: string): Promise<Value> {
   const dist = path.join(checkout, 'dist');
   const files = [...(await walkFiles(dist, 'src')), ...(await walkFiles(dist, 'test'))];
-  const declared = new RegExp(`^export (?:async )?(?:function|const) ${name}\\b`, 'm');
+  const declared = new RegExp(`^export (?:async )?(?:function|const|class) ${name}\\b`, 'm');
   for (const file of files.filter((one) => one.endsWith('.js') && !one.endsWith('.test.js'))) {
     const full = path.join(dist, file);
     if (!declared.test(await readFile(full, 'utf8'))) continue;

@@ -7,7 +7,7 @@ import { commitStep, type OneNode, taken } from './one-node.ts';
 export const GRANTED_TOPIC = 'prices';
 export const STOPPED_TOPICS = ['streams-stopped', 'kafka-stopped'] as const;
 
-const applicationNamed = (name: string) => ({
+export const applicationNamed = (name: string) => ({
   name,
   owner: `team-${name}`,
   contact: `${name}@example.com`,
@@ -50,9 +50,13 @@ export async function addStoppedTopics(node: OneNode): Promise<void> {
     labels: {},
     writeStop: { untilWallMs: Date.now() + CENTURY_MS, by: 'ann', sinceIndex: 1 },
   };
+  const formerSettings = { batchBytes: '2000000', compression: null };
+  const kafkaNotes = [
+    { external: 'default/events', createdId: 'id-of-topic', formerSettings, isLimited: true },
+  ];
   for (const topic of [
     { ...stopped, name: onStreams, queues: queuesOn('default/orders-a', 2) },
-    { ...stopped, name: onKafka, queues: queuesOn('default/events', 2), batchBytes: 2_000_000 },
+    { ...stopped, name: onKafka, queues: queuesOn('default/events', 2), batchBytes: 2_000_000, kafkaNotes },
   ])
     await commitStep(node, { type: 'topic.add', topic });
 }

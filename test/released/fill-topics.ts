@@ -73,6 +73,7 @@ export const SCOPED_TOKENS = [
   { name: 'checkout-client', role: 'client', scope: ['default/checkout'] },
   { name: 'queues-broker', role: 'broker', scope: ['default/queues-a'] },
   { name: 'pricing-owner', role: 'owner', scope: ['default/pricing'] },
+  { name: 'shipping-owner', role: 'owner', scope: ['default/shipping'] },
   {
     name: 'night-shift',
     role: 'operator',
@@ -118,6 +119,10 @@ export async function fillTopics(node: OneNode): Promise<readonly MockSet[]> {
 export async function declareKafka(node: OneNode): Promise<void> {
   const addresses = KAFKA_BROKERS.map((address, at) => ({ address, idc: at === 0 ? 'idc-a' : 'idc-b' }));
   await taken(node, 'POST', '/v1/external-clusters', { name: 'events', kind: 'kafka', addresses });
+  // Only a restore can settle dead letters at a cluster that does not answer.
+  const settledLetters = [{ consumerGroup: CONSUMER_GROUP, topicId: 'id-of-letters', ranges: [[0, 3]] }];
+  const external = { key: 'default/events', kind: 'kafka', addresses, settledLetters };
+  await commitStep(node, { type: 'externalCluster.set', external, by: '', wallMs: Date.now() });
 }
 
 /** The node keeps RocketMQ's topics through the set's master, and never needs the proxy. */
@@ -228,7 +233,7 @@ async function applyApplication(node: OneNode): Promise<void> {
         limits: { stopWritesForMs: 60_000, perSecond: 900 },
       },
     ],
-    consumerGroups: [{ name: 'printer' }],
+    consumerGroups: [{ name: 'printer' }, { name: 'displays', broadcasting: true }],
   };
   await taken(node, 'POST', '/v1/applications?cluster=DefaultCluster', { application: onSets });
 }

@@ -13,6 +13,7 @@ import { type RedisServer, startRedis } from '../support/redis-server.ts';
 import { type RemotingClient, remotingClient } from '../support/remoting-client.ts';
 import { HELD_PORT, HTTP_BROKERS, REDIS_READER, REDIS_SERVERS, ROCKETMQ_BROKERS } from './answers.ts';
 import { untilFinished } from './backup.ts';
+import { fillApplies } from './fill-applies.ts';
 import { addStoppedTopics, enforceGrants, leaveOpenRequest } from './fill-grants.ts';
 import {
   addExpiring,
@@ -37,6 +38,7 @@ async function found(place: OneNodeOptions): Promise<void> {
   const ahead = await startOneNode({ ...place, aheadMs: CENTURY_MS });
   await addExpiring(ahead);
   await leaveOpenRequest(ahead);
+  await fillApplies(ahead);
   assert.equal(await ahead.stop(), 0);
 }
 
@@ -203,6 +205,7 @@ const SCHEDULE = scheduleRule({
 async function commitRestoreSteps(node: OneNode): Promise<void> {
   for (const step of [
     { type: 'restore.evacuatedSet', key: 'DefaultCluster/broker-a', idc: 'idc-a' },
+    { type: 'group.noteLostUsers', key: 'default/orders-a', lost: ['reports'], restored: [] },
     { type: 'schedule.set', rule: SCHEDULE, by: '', wallMs: Date.now() },
     { type: 'restore.begin', epoch: 100, detail: 'restored', by: '', wallMs: Date.now() },
   ])

@@ -36,6 +36,7 @@ import { askedBy, type RunCli } from './command-lines.ts';
 import { common, isFields } from './compare.ts';
 import { exportOf } from './exports.ts';
 import { fillTier } from './fill.ts';
+import { APPLY_PATHS } from './fill-applies.ts';
 import { GRANTED_TOPIC, STOPPED_TOPICS } from './fill-grants.ts';
 import { SCOPED_TOKENS, SDK_TOPICS, SET_TOPICS, scopedToken } from './fill-topics.ts';
 import { type OneNode, startOneNode, taken } from './one-node.ts';
@@ -139,6 +140,7 @@ const DECLARED = [
   '/v1/consumer-groups/ledger',
   '/v1/requests',
   '/v1/applications/catalogue',
+  ...APPLY_PATHS,
   ...[GRANTED_TOPIC, ...STOPPED_TOPICS].map((one) => `/v1/topics/${one}`),
   // Only pages have the same order after a snapshot.
   '/v1/topics?limit=100',

@@ -2,11 +2,14 @@
 import assert from 'node:assert/strict';
 import { createHash } from 'node:crypto';
 import { EXAMPLE_STEPS } from './example-steps.ts';
+import { REFUSED_TRANSACTIONS } from './example-transactions.ts';
 import { exportOf, privateConstantOf } from './exports.ts';
 
 type Command = { readonly type: string; readonly name?: string };
 type Store = Readonly<Record<string, unknown>>;
 type Result = { readonly ok: true } | { readonly ok: false; readonly refusal: { readonly code: string } };
+/** The class with which the release's nodes apply their log. */
+type AppliedState = { state(): Store; apply(entry: object): { readonly result: Result } };
 
 /** A command's bytes as text, the code with which it was refused, or null, and the state that it left behind. */
 export type LogLine = readonly [encoded: string, refused: string | null, stateMark: string];
@@ -52,20 +55,17 @@ function phaseIndex(store: Store, { name = '' }: Command): number | undefined {
 export async function releasedLog(checkout: string): Promise<{ log: LogLine[]; state: string }> {
   const load = <Value>(name: string): Promise<Value> => exportOf<Value>(checkout, name);
   const encodeCommand = await load<(command: Command) => Uint8Array>('encodeCommand');
-  const applyEncoded =
-    await load<(store: Store, encoded: Uint8Array, at: { index: number; term: number }) => Result>(
-      'applyEncoded',
-    );
+  const applied = new (await load<new (snapshot: null) => AppliedState>('AppliedState'))(null);
   const encodeSnapshot = await load<(store: Store) => Uint8Array>('encodeSnapshot');
   const commandOf = await load<(store: Store, intent: object, step: number) => Command>('commandOf');
   const level = await load<number>('FEATURE_LEVEL');
   const examples = await privateConstantOf<Record<string, Command>>(checkout, 'everyCommand');
 
-  const store = (await load<() => Store>('createMetadata'))();
+  const store = applied.state();
   const log: LogLine[] = [];
   const apply = (command: Command): Result => {
     const encoded = encodeCommand(command);
-    const result = applyEncoded(store, encoded, { index: log.length + 1, term: 1 });
+    const { result } = applied.apply({ kind: 'command', data: encoded, index: log.length + 1, term: 1 });
     log.push([textOf(encoded), result.ok ? null : result.refusal.code, markOf(encodeSnapshot(store))]);
     return result;
   };
@@ -81,6 +81,8 @@ export async function releasedLog(checkout: string): Promise<{ log: LogLine[]; s
   const missing = Object.keys(examples).filter((type) => !EXAMPLE_STEPS.some(([one]) => one === type));
   assert.deepEqual(missing, [], 'types of commands that example-steps.ts lacks');
   assert.deepEqual(await emptyFields(checkout, store), [], 'fields that example-steps.ts leaves empty');
+  for (const transaction of REFUSED_TRANSACTIONS)
+    assert.match(JSON.stringify(apply(transaction)), /counting exists already/);
   const state = textOf(encodeSnapshot(store));
 
   const next = numbersFrom(1);
