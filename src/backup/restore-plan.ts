@@ -13,8 +13,8 @@ import { ORPHANS_LEVEL } from '../core/state/applications/orphan.ts';
 import { orphansOf } from '../core/state/applications/orphan-rules.ts';
 import { ownershipOf } from '../core/state/applications/ownership.ts';
 import { isOpen } from '../core/state/applications/request.ts';
-import { applyCommand } from '../core/state/apply.ts';
-import { type Command, type CommandType, checkLevel } from '../core/state/command.ts';
+import { markApplied } from '../core/state/apply.ts';
+import { applyRule, type Command, type CommandType, checkLevel } from '../core/state/command.ts';
 import { fileVersionOf, SHARED_ACCOUNTS } from '../core/state/groups/accounts.ts';
 import { notGivenBack } from '../core/state/groups/releases.ts';
 import { settingsOf } from '../core/state/groups/settings.ts';
@@ -627,9 +627,9 @@ const ITEM_SOURCES = [
 
 function tryOn(copy: MutableMetadata, command: RestoreCommand): Result<null> {
   const known = checkLevel(command, copy.featureLevel);
-  return known.ok
-    ? applyCommand(copy, command, { index: copy.appliedIndex + 1, term: copy.appliedTerm })
-    : known;
+  if (!known.ok) return known;
+  markApplied(copy, { index: copy.appliedIndex + 1, term: copy.appliedTerm });
+  return applyRule(copy, command);
 }
 
 function stepFor(item: Item, copy: MutableMetadata, { overwrite }: RestoreOptions): RestoreStep {

@@ -32,9 +32,10 @@ import {
   topicName,
 } from '../../src/core/primitives/identifiers.ts';
 import { accepted } from '../../src/core/primitives/refusal.ts';
-import { applyCommand, createMetadata } from '../../src/core/state/apply.ts';
+import { createMetadata } from '../../src/core/state/apply.ts';
 import { announcedBy, type Command } from '../../src/core/state/command.ts';
 import type { PeerRelease } from '../../src/core/state/tier/upgrade.ts';
+import { applyCommand } from '../core/state/apply-command.ts';
 
 export const TOKEN = 'open-sesame';
 

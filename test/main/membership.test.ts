@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { type NodeName, nodeName, siteName } from '../../src/core/primitives/identifiers.ts';
 import type { RaftEntry, RestoredLog } from '../../src/core/raft/types.ts';
-import { applyCommand, createMetadata } from '../../src/core/state/apply.ts';
+import { createMetadata } from '../../src/core/state/apply.ts';
 import type { Command } from '../../src/core/state/command.ts';
 import { encodeCommand } from '../../src/core/state/command-codec.ts';
 import {
@@ -12,6 +12,7 @@ import {
   otherNodesMessage,
   type Voter,
 } from '../../src/main/membership.ts';
+import { applyCommand } from '../core/state/apply-command.ts';
 import { encodeSnapshot } from '../core/state/encoded-state.ts';
 
 const SITES = { 'node-a': 'idc-a', 'node-b': 'idc-b', 'node-w': 'witness' } as const;

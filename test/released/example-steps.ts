@@ -1,5 +1,5 @@
 /**
- * The release's own examples of commands (`everyCommand` of its codec test), in an order in which it accepts all of them.
+ * The release's own examples of commands (`everyCommand` of its tests), in an order in which it accepts all of them.
  * Each step names a type, and the fields that differ from the example. A step that removes something is followed by one that
  * adds it again, so that the last state has something in every field. `releasedLog` fills in `sinceIndex`.
  */

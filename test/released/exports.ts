@@ -17,18 +17,3 @@ export async function exportOf<Value>(checkout: string, name: string): Promise<V
   }
   throw new Error(`nothing below ${dist} exports ${name}`);
 }
-
-/** A constant that a test of the checkout does not export. Its file is run up to the first test, without being changed. */
-export async function privateConstantOf<Value>(checkout: string, name: string): Promise<Value> {
-  const dist = path.join(checkout, 'dist');
-  for (const file of (await walkFiles(dist, 'test')).filter((one) => one.endsWith('.test.js'))) {
-    const full = path.join(dist, file);
-    const [head = ''] = (await readFile(full, 'utf8')).split(/^(?:test|it|describe)\(/m);
-    if (!head.includes(`\nconst ${name} = `)) continue;
-    const source = head.replace(/(?<=from ["'])\.[^"']+/g, (one) => new URL(one, pathToFileURL(full)).href);
-    const text = encodeURIComponent(`${source}\nexport default ${name};`);
-    const loaded: { default: Value } = await import(`data:text/javascript,${text}`);
-    return loaded.default;
-  }
-  throw new Error(`no test below ${dist} declares ${name}`);
-}

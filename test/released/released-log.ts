@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { createHash } from 'node:crypto';
 import { EXAMPLE_STEPS } from './example-steps.ts';
 import { REFUSED_TRANSACTIONS } from './example-transactions.ts';
-import { exportOf, privateConstantOf } from './exports.ts';
+import { exportOf } from './exports.ts';
 
 type Command = { readonly type: string; readonly name?: string };
 type Store = Readonly<Record<string, unknown>>;
@@ -59,7 +59,7 @@ export async function releasedLog(checkout: string): Promise<{ log: LogLine[]; s
   const encodeSnapshot = await load<(store: Store) => Uint8Array>('encodeSnapshot');
   const commandOf = await load<(store: Store, intent: object, step: number) => Command>('commandOf');
   const level = await load<number>('FEATURE_LEVEL');
-  const examples = await privateConstantOf<Record<string, Command>>(checkout, 'everyCommand');
+  const examples = await load<Record<string, Command>>('everyCommand');
 
   const store = applied.state();
   const log: LogLine[] = [];

@@ -1,23 +1,12 @@
-/**
- * Applies committed commands, in log order, each exactly once. Every node comes to the same state and the same
- * answer, since time, ids and randomness are in the command.
- */
+/** The empty state, and its position in the log. Entries are applied in log order, each exactly once. */
 import { assert } from '../primitives/assert.ts';
 import { term } from '../primitives/identifiers.ts';
 import type { Result } from '../primitives/refusal.ts';
-import { applyRule, type Command } from './command.ts';
+import type { Command } from './command.ts';
 import { type BrokerGroup, type MutableMetadata, STATE_FIELDS } from './state.ts';
 
 /** The position of an entry in the Raft log. */
-type LogPlace = { readonly index: number; readonly term: number };
-
-/**
- * Applies one committed command to the store in place, because a store of 100,000 topics cannot be copied for
- * each command. A refusal changes nothing but the applied index and term. Values inside the maps are
- * replaced, never mutated, so a reader may keep one. This does not check the byte budget: a node applies its
- * commands through `budget.ts`.
- */
-type ApplyCommand = (store: MutableMetadata, command: Command, at: LogPlace) => Result<null>;
+export type LogPlace = { readonly index: number; readonly term: number };
 
 /** The state before the first command. */
 export const createMetadata = (): MutableMetadata =>
@@ -25,7 +14,7 @@ export const createMetadata = (): MutableMetadata =>
     Object.entries(STATE_FIELDS).map(([name, field]) => [name, field.empty()]),
   ) as MutableMetadata;
 
-/** For a log entry without a command: advances only the applied index and term. */
+/** Advances the applied index and term. `StateBudget.apply` then applies the entry's command, if it has one. */
 export function markApplied(store: MutableMetadata, at: LogPlace): void {
   assert(at.index > store.appliedIndex, `entry ${at.index} is applied after entry ${store.appliedIndex}`);
   assert(
@@ -41,9 +30,4 @@ export type AppliedCommand = {
   readonly command: Command;
   readonly result: Result<null>;
   readonly removed: BrokerGroup | null;
-};
-
-export const applyCommand: ApplyCommand = (store, command, at) => {
-  markApplied(store, at);
-  return applyRule(store, command);
 };

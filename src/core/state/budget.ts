@@ -2,11 +2,12 @@
  * Limits the size of the replicated state, in encoded bytes. Each kind of data has its own share of this budget, so
  * that none can starve another. A command that adds data is applied, measured, and rolled back if it grew a share
  * beyond its limit. Every node does so at the same log index and gets the same result, because the count depends
- * only on the content.
+ * only on the content. The same journal rolls back a refused transaction.
  */
 import { LIMITS, STATE_SHARES, type StateShare } from '../primitives/limits.ts';
 import { accepted, type Result, refused } from '../primitives/refusal.ts';
 import { type Steps, VALUE_WORK_BYTES } from '../primitives/steps.ts';
+import { isRolledBack } from './applications/transaction.ts';
 import { applyRule, type Command, type CommandType } from './command.ts';
 import { checkCommand } from './command-codec.ts';
 import { type Change, recordingStore } from './journal.ts';
@@ -102,6 +103,7 @@ const ADDING: ReadonlySet<CommandType> = new Set([
   'consumerGroup.set',
   'consumerGroup.pause',
   'application.set',
+  // A transaction also has to be listed for its rollback, because only these commands are journaled.
   'application.transaction',
   'silence.add',
   'notice.queue',
@@ -245,16 +247,25 @@ export class StateBudget {
    */
   #try(command: Command): { result: Result<null>; growth: readonly Growth[]; changes: readonly Change[] } {
     const before = { ...this.#used };
-    const changes: Change[] = [];
-    this.#changes = changes;
-    const result = applyRule(this.#recording, command);
-    this.#changes = null;
+    const { result, changes } = this.#applyJournaled(command);
     const growth: Growth[] = [];
     for (const share of STATE_SHARES) {
       const bytes = this.#used[share] - before[share];
       if (bytes > 0 && share !== 'historyBytes') growth.push({ share, bytes });
     }
     return { result, growth, changes };
+  }
+
+  /** Applies the command, and rolls it back if it is a refused transaction. Returns the changes that remain. */
+  #applyJournaled(command: Command): { result: Result<null>; changes: readonly Change[] } {
+    const changes: Change[] = [];
+    this.#changes = changes;
+    const result = applyRule(this.#recording, command);
+    this.#changes = null;
+    if (result.ok || command.type !== 'application.transaction') return { result, changes };
+    const { featureLevel } = this.#store;
+    this.#undo(changes.filter((change) => isRolledBack(change, featureLevel)));
+    return { result, changes: changes.filter((change) => !isRolledBack(change, featureLevel)) };
   }
 
   #refusal({ share, bytes }: Growth, takenBytes: number): Result<null> {

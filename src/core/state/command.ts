@@ -109,7 +109,7 @@ const ROWS: ReadonlyMap<string, Row> = new Map(
 
 const rowOf = (type: CommandType): Row => must(ROWS.get(type), `${type} is no command`);
 
-/** Applies the command by the rule of its type. */
+/** Applies the command by the rule of its type. Nodes call `StateBudget.apply`, which adds the budget and the rollback. */
 export const applyRule = (store: MutableMetadata, command: Command): Result<null> =>
   rowOf(command.type).apply(store, command);
 

@@ -3,6 +3,7 @@
  * unaware of it: they get a wrapper around the store. Values are immutable, so keeping the former value is
  * enough.
  */
+import { assert } from '../primitives/assert.ts';
 import { FIELD_NAMES, type FieldName, type MutableMetadata } from './state.ts';
 
 type AnyMap = Map<unknown, unknown>;
@@ -12,6 +13,7 @@ type AnyMap = Map<unknown, unknown>;
  * are maps with only that key, or undefined where it is absent.
  */
 export type Change = {
+  readonly kind: 'field' | 'key';
   readonly field: FieldName;
   readonly before: unknown;
   readonly after: unknown;
@@ -31,6 +33,7 @@ function recordingMap(map: AnyMap, field: FieldName, record: (change: Change) =>
     const former = map.get(key);
     put(map, key, value);
     record({
+      kind: 'key',
       field,
       before: alone(key, former),
       after: alone(key, value),
@@ -79,13 +82,17 @@ function recordingField(
     set: (after: unknown) => {
       const before = store[field];
       Reflect.set(store, field, after);
-      record({ field, before, after, undo: () => Reflect.set(store, field, before) });
+      record({ kind: 'field', field, before, after, undo: () => Reflect.set(store, field, before) });
     },
   };
 }
 
-/** Wraps the store. `record` is called right after each change. */
+/**
+ * Wraps the store. `record` is called right after each change. A wrapper cannot be wrapped again: its maps are no
+ * instances of `Map`, so the second wrapper would miss their changes.
+ */
 export function recordingStore(store: MutableMetadata, record: (change: Change) => void): MutableMetadata {
+  assert(store.sites instanceof Map, 'the store is being recorded already');
   const fields = FIELD_NAMES.map((field) => [field, recordingField(store, field, record)]);
   return Object.create(Object.prototype, Object.fromEntries(fields));
 }

@@ -2,7 +2,8 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { inspect } from 'node:util';
 import { InvariantError } from '../../../src/core/primitives/assert.ts';
-import { applyCommand, createMetadata, markApplied } from '../../../src/core/state/apply.ts';
+import { createMetadata, markApplied } from '../../../src/core/state/apply.ts';
+import { applyCommand } from './apply-command.ts';
 import { applyEncoded } from './encoded-state.ts';
 import { activate, bootstrap, contentOf, currentMaster, fence } from './ledger.ts';
 

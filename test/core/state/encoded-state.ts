@@ -1,10 +1,10 @@
-/** The state to and from bytes in one call. A node does both in steps, and within the budget of its state. */
+/** The state to and from bytes in one call. A node does both in steps. */
 import type { Result } from '../../../src/core/primitives/refusal.ts';
 import { finish } from '../../../src/core/primitives/steps.ts';
-import { applyCommand } from '../../../src/core/state/apply.ts';
 import { decodeCommand } from '../../../src/core/state/command-codec.ts';
 import { writeSnapshot } from '../../../src/core/state/snapshot.ts';
 import type { MetadataState, MutableMetadata } from '../../../src/core/state/state.ts';
+import { applyCommand } from './apply-command.ts';
 
 export const encodeSnapshot = (state: MetadataState): Uint8Array => finish(writeSnapshot(state, 0));
 

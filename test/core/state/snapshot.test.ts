@@ -6,7 +6,7 @@ import fc from 'fast-check';
 import { InvariantError } from '../../../src/core/primitives/assert.ts';
 import { epoch, groupKey, groupName } from '../../../src/core/primitives/identifiers.ts';
 import { LIMITS } from '../../../src/core/primitives/limits.ts';
-import { applyCommand, createMetadata } from '../../../src/core/state/apply.ts';
+import { createMetadata } from '../../../src/core/state/apply.ts';
 import type { Command } from '../../../src/core/state/command.ts';
 import { decodeCommand, encodeCommand } from '../../../src/core/state/command-codec.ts';
 import { highestEpoch } from '../../../src/core/state/queries.ts';
@@ -14,6 +14,7 @@ import { restoreSnapshot, snapshotSlices } from '../../../src/core/state/snapsho
 import type { BrokerGroup, MutableMetadata } from '../../../src/core/state/state.ts';
 import { FEATURE_LEVEL } from '../../../src/core/state/state-parts.ts';
 import { processorMs } from '../../support/processor-time.ts';
+import { applyCommand } from './apply-command.ts';
 import { assertBudgetHolds } from './budget-walk.ts';
 import { encodeSnapshot } from './encoded-state.ts';
 import { addGroup, addTopic, bootstrap, contentOf, currentMaster, Ledger, MAIN } from './ledger.ts';

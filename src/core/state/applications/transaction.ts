@@ -7,7 +7,7 @@ import { z } from 'zod';
 import { must } from '../../primitives/assert.ts';
 import { accepted, type Result } from '../../primitives/refusal.ts';
 import { commandRule } from '../command-rule.ts';
-import { type Change, recordingStore } from '../journal.ts';
+import type { Change } from '../journal.ts';
 import { BROKER_SET_COMMANDS } from '../rocketmq/broker-set-command.ts';
 import type { MutableMetadata } from '../state.ts';
 import type { Replicated } from '../state-parts.ts';
@@ -76,17 +76,24 @@ const transactionSchema = z.strictObject({
   commands: z.array(applyCommandSchema as z.ZodType<ApplyCommand>),
 });
 
+/** Stops at the first refusal. `StateBudget`, which keeps the journal, then rolls back the commands before it. */
 function transact(store: MutableMetadata, { commands }: Replicated<typeof transactionSchema>): Result<null> {
-  const changes: Change[] = [];
-  const recording = recordingStore(store, (change) => changes.push(change));
   for (const command of commands) {
-    const result = rowOf(command.type).apply(recording, command);
-    if (result.ok) continue;
-    for (const change of changes.toReversed()) change.undo();
-    return result;
+    const result = rowOf(command.type).apply(store, command);
+    if (!result.ok) return result;
   }
   return accepted(null);
 }
+
+const FULL_ROLLBACK_LEVEL = 10;
+
+/**
+ * Whether a refused transaction's change is rolled back. Nodes of 0.4.0 restore assigned fields, such as the history,
+ * but keep the changes to the keys of maps. Below {@link FULL_ROLLBACK_LEVEL} this release has to do the same, or it
+ * would diverge from those nodes, and replay their logs to another state.
+ */
+export const isRolledBack = ({ kind }: Change, featureLevel: number): boolean =>
+  featureLevel >= FULL_ROLLBACK_LEVEL || kind === 'field';
 
 export const TRANSACTION_COMMANDS = [
   commandRule(transactionSchema, transact, 'routes', { command: APPLY_LEVEL }),

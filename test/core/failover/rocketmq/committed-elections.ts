@@ -5,8 +5,9 @@
 import assert from 'node:assert/strict';
 import type { NodeName } from '../../../../src/core/primitives/identifiers.ts';
 import type { RaftEntry } from '../../../../src/core/raft/types.ts';
-import { applyCommand, createMetadata } from '../../../../src/core/state/apply.ts';
+import { createMetadata } from '../../../../src/core/state/apply.ts';
 import { decodeCommand } from '../../../../src/core/state/command-codec.ts';
+import { applyCommand } from '../../state/apply-command.ts';
 import { NAME } from './broker-signs.ts';
 
 export class CommittedElections {

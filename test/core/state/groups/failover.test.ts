@@ -12,8 +12,8 @@ import {
   siteName,
 } from '../../../../src/core/primitives/identifiers.ts';
 import { LIMITS } from '../../../../src/core/primitives/limits.ts';
-import { applyCommand } from '../../../../src/core/state/apply.ts';
 import { encodeCommand } from '../../../../src/core/state/command-codec.ts';
+import { applyCommand } from '../apply-command.ts';
 import {
   activate,
   changeSyncSet,

@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import { groupName } from '../../../../src/core/primitives/identifiers.ts';
-import { applyCommand, createMetadata } from '../../../../src/core/state/apply.ts';
+import { createMetadata } from '../../../../src/core/state/apply.ts';
 import { checkCommand, encodeCommand } from '../../../../src/core/state/command-codec.ts';
 import {
   planRegistration,
@@ -12,6 +12,7 @@ import {
 } from '../../../../src/core/state/rocketmq/registration-plan.ts';
 import { restoreSnapshot } from '../../../../src/core/state/snapshot.ts';
 import type { MutableMetadata } from '../../../../src/core/state/state.ts';
+import { applyCommand } from '../apply-command.ts';
 import { registration, version } from '../broker-set-fixture.ts';
 import { applyEncoded, encodeSnapshot } from '../encoded-state.ts';
 import { Ledger } from '../ledger.ts';

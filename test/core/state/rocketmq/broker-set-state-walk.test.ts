@@ -2,13 +2,14 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
 import { clusterName, type GroupName, MAX_EPOCH } from '../../../../src/core/primitives/identifiers.ts';
-import { applyCommand, createMetadata } from '../../../../src/core/state/apply.ts';
+import { createMetadata } from '../../../../src/core/state/apply.ts';
 import { decodeCommand, encodeCommand } from '../../../../src/core/state/command-codec.ts';
 import type { BrokerSetCommand } from '../../../../src/core/state/rocketmq/broker-set-command.ts';
 import type { BrokerSet } from '../../../../src/core/state/rocketmq/broker-set-state.ts';
 import { restoreSnapshot } from '../../../../src/core/state/snapshot.ts';
 import type { MetadataState, MutableMetadata } from '../../../../src/core/state/state.ts';
 import { FEATURE_LEVEL } from '../../../../src/core/state/state-parts.ts';
+import { applyCommand } from '../apply-command.ts';
 import {
   addressOf,
   alike,
