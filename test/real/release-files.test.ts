@@ -39,7 +39,8 @@ after(() => rmSync(directory, { recursive: true, force: true }));
 async function installAsPrinted(folder: string, page: string): Promise<void> {
   const [commands] =
     /^ {4}npm init.*\n(?: {4}.*\n)*/m.exec(readText(page)) ?? assert.fail(`${page} installs nothing`);
-  cpSync(join(release, PACKAGE), join(folder, PACKAGE));
+  for (const file of [PACKAGE, `pollux-rocketmq-broker-${version}.jar`])
+    cpSync(join(release, file), join(folder, file));
   const printed = await run(folder, 'bash', '-ec', `${commands}command -v pollux`);
   assert.ok(printed.endsWith(`${folder}/node_modules/.bin/pollux\n`), printed);
 }

@@ -8,6 +8,8 @@
  */
 import assert from 'node:assert/strict';
 import {
+  copyFileSync,
+  existsSync,
   mkdirSync,
   mkdtempSync,
   readdirSync,
@@ -19,7 +21,7 @@ import {
 import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
 import { type TestContext, test } from 'node:test';
-import { findJars, VERSIONS } from '../interop/rocketmq/jars.ts';
+import { BROKER_HOOK, findJars, VERSIONS } from '../interop/rocketmq/jars.ts';
 import { codeBlocksOf, readText } from '../manual/markdown.ts';
 import { eventually, WAIT_LIMIT_MS } from '../support/eventually.ts';
 import { LEFT_OUT, leftOutIf } from '../support/left-out.ts';
@@ -86,6 +88,9 @@ async function follow(
   const home = join(folder, 'rocketmq');
   mkdirSync(join(home, 'lib'), { recursive: true });
   for (const [nth, jar] of jars.entries()) symlinkSync(jar, join(home, 'lib', `${nth}-${basename(jar)}`));
+  // The installation of a release brings its own jar.
+  const brokerJar = join(folder, basename(BROKER_HOOK));
+  if (jars.length > 0 && !existsSync(brokerJar)) copyFileSync(BROKER_HOOK, brokerJar);
   const blocks = unpack(page, folder);
   assert.ok(blocks.length > 2, `${page} has only ${blocks.length} shell blocks`);
   const steps = [...blocks, END];
