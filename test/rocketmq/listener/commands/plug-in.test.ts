@@ -1,0 +1,94 @@
+import assert from 'node:assert/strict';
+import { type TestContext, test } from 'node:test';
+import { groupName } from '../../../../src/core/primitives/identifiers.ts';
+import { writeRefusalOf } from '../../../../src/core/state/rocketmq/acknowledgements.ts';
+import { PLUG_IN_LEVEL } from '../../../../src/core/state/rocketmq/broker-set-state.ts';
+import { REQUEST, RESPONSE } from '../../../../src/rocketmq/wire/codes.ts';
+import { must } from '../../../http/fake-node.ts';
+import { BrokerCaller } from '../../../support/broker-caller.ts';
+import { bodyOf } from '../../../support/remoting-client.ts';
+import { elect } from '../elect.ts';
+import { openListener } from '../open-listener.ts';
+
+const NAME = groupName('broker-a');
+const ADDRESSES = ['10.1.0.7:10911', '10.1.0.8:10911', '10.2.0.7:10911'];
+const MARK = { polluxPlugIn: 'true', minInSyncReplicas: 1 };
+
+/** Broker 1 is the master, broker 2 is in its IDC, and broker 3 is in the other one. */
+async function setOfThree(t: TestContext, level = PLUG_IN_LEVEL) {
+  const listener = await openListener(t);
+  const { node } = listener;
+  must(node.apply({ type: 'tier.raiseLevel', level }));
+  const client = await listener.client();
+  for (const address of ADDRESSES)
+    await new BrokerCaller(client, { cluster: 'C', name: NAME, address }).applyForId();
+  elect(node, NAME, 1, 1);
+  const set = () => node.state().brokerSets.get(NAME) ?? assert.fail('the set is unknown');
+  return {
+    node,
+    set,
+    heartbeat: (more: Readonly<Record<string, string | number>>) =>
+      client.ask(REQUEST.brokerHeartbeat, {
+        fields: { clusterName: 'C', brokerName: NAME, brokerAddr: '10.1.0.7:10911', brokerId: 1, ...more },
+      }),
+    poll: (brokerId: number) =>
+      client.ask(REQUEST.getReplicationState, { fields: { brokerName: NAME, brokerId } }),
+    alter: (syncStateSet: readonly number[], syncStateSetEpoch = set().syncStateSetEpoch) =>
+      node.apply({
+        type: 'brokerSet.alterSyncStateSet',
+        name: NAME,
+        masterBrokerId: 1,
+        masterEpoch: 1,
+        syncStateSet,
+        syncStateSetEpoch,
+      }),
+  };
+}
+
+test("the tier follows the plug-in's mark in heartbeats, and commits only changes", async (t) => {
+  const { node, set, heartbeat } = await setOfThree(t);
+  await heartbeat(MARK);
+  assert.equal(set().brokers.get(1)?.hasPlugIn, true);
+  const { appliedIndex } = node.state();
+  await heartbeat(MARK);
+  assert.equal(node.state().appliedIndex, appliedIndex);
+  await heartbeat({ ...MARK, minInSyncReplicas: 2 });
+  assert.equal(writeRefusalOf(set()), 'tooFewInSync');
+  await heartbeat({});
+  assert.equal(set().brokers.get(1)?.hasPlugIn, undefined);
+});
+
+test('a mark counts neither from another address nor below its feature level', async (t) => {
+  const current = await setOfThree(t);
+  await current.heartbeat({ ...MARK, brokerAddr: '10.1.0.99:10911' });
+  const older = await setOfThree(t, PLUG_IN_LEVEL - 1);
+  assert.equal((await older.heartbeat(MARK)).code, RESPONSE.success);
+  for (const { set } of [current, older]) assert.equal(set().brokers.get(1)?.hasPlugIn, undefined);
+});
+
+test('under block, each plug-in learns which members it would need as the master', async (t) => {
+  const { node, set, heartbeat, poll, alter } = await setOfThree(t);
+  await heartbeat(MARK);
+  const required = async (id: number) => (await poll(id)).fields.get('requiredMembers') ?? '';
+  assert.equal(await required(1), '');
+  assert.equal(writeRefusalOf(set()), null);
+  const policy = { policy: null, onShortage: 'block', detectionMs: null } as const;
+  must(node.apply({ type: 'brokerSet.setPolicy', name: NAME, ...policy, by: 'test', wallMs: 1 }));
+  assert.equal(await required(1), '3');
+  assert.equal(await required(3), '1,2');
+  must(alter([1, 2]));
+  assert.equal(writeRefusalOf(set()), 'noRemoteMember');
+  must(alter([1, 3]));
+  assert.equal(writeRefusalOf(set()), null);
+  assert.deepEqual(bodyOf(await poll(1)), { syncStateSet: [1, 3], syncStateSetEpoch: 3 });
+  assert.equal((await poll(4)).code, RESPONSE.controllerBrokerMetadataNotExist);
+});
+
+test('only a master with the plug-in withdraws a proposal by naming the set that is in force', async (t) => {
+  const { set, heartbeat, alter } = await setOfThree(t);
+  const { syncStateSetEpoch } = set();
+  assert.equal(alter([1]).ok, false);
+  await heartbeat(MARK);
+  must(alter([1]));
+  assert.equal(alter([1, 2], syncStateSetEpoch).ok, false);
+});
