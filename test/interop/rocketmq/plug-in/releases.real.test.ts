@@ -22,6 +22,8 @@ const FEATURES = {
   transactionTimeOut: 1_000,
   // With so short an interval, the default of 15 checks would discard a transaction during one failover.
   transactionCheckMax: 1_000,
+  // Each thread that stores messages keeps a buffer of this size, and the tests' brokers have little direct memory.
+  maxMessageSize: 65_536,
   maxIndexNum: 200_000,
 } as const;
 

@@ -71,7 +71,8 @@ final class MembershipWalk {
       for (long slave : living) copy(slave, logEnd - 1);
       passTime(100);
       propose();
-      inFlight.forEach(this::decide);
+      // The first proposals are lost, until the master has given up on the silent slaves.
+      if (round >= 50) inFlight.forEach(this::decide);
       learn(epoch());
       checkMembers();
     }

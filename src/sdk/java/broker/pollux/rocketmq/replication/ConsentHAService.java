@@ -1,6 +1,7 @@
 package pollux.rocketmq.replication;
 
 import java.io.IOException;
+import java.nio.channels.SocketChannel;
 import java.util.Collections;
 import java.util.List;
 import java.util.Set;
@@ -28,8 +29,10 @@ final class ConsentHAService extends AutoSwitchHAService {
   final MasterAddress masterAddress = new MasterAddress();
   private final BrokerController broker;
   private final WriteGate gate;
+  private final LastDispatch lastDispatch = new LastDispatch();
   /** The slaves' connections, oldest first. Unlike RocketMQ's list, this one can be read without a lock. */
   private final List<AutoSwitchHAConnection> connections = new CopyOnWriteArrayList<>();
+  private EpochFileCache epochFile;
   /** Null while this broker is not the master. */
   private volatile MasterEpoch epoch;
   /** Writes need one of these brokers as a member, unless the set is empty. Null until a controller has answered. */
@@ -55,9 +58,11 @@ final class ConsentHAService extends AutoSwitchHAService {
   @Override
   public void init(DefaultMessageStore store) throws IOException {
     super.init(store);
-    EpochFileCache epochs = new CompleteEpochFile(store.getMessageStoreConfig().getStorePathEpochFile(), store::getMaxPhyOffset);
-    epochs.initCacheFromFile();
-    PrivateFields.setEpochFile(this, epochs);
+    epochFile = new CompleteEpochFile(store.getMessageStoreConfig().getStorePathEpochFile(), store::getMaxPhyOffset);
+    epochFile.initCacheFromFile();
+    PrivateFields.setEpochFile(this, epochFile);
+    acceptSocketService = new MasterAcceptService();
+    store.getDispatcherList().addLast(lastDispatch);
   }
 
   /** The epoch ends first. Otherwise the master would propose to drop its successors when it closes their connections. */
@@ -71,12 +76,12 @@ final class ConsentHAService extends AutoSwitchHAService {
 
   @Override
   public boolean changeToMaster(int masterEpoch) {
-    masterAddress.stopFollowing();
     // RocketMQ truncates an incomplete last message only if the confirm offset lies beyond the dispatched messages.
     // The old master lowers that offset with each transfer, so replication has to stop before the offset is set.
-    if (getHAClient() != null) getHAClient().shutdown();
+    stopReplicating();
     defaultMessageStore.setConfirmOffset(defaultMessageStore.getMaxPhyOffset());
     if (!super.changeToMaster(masterEpoch)) return false;
+    lastDispatch.awaitQueued(defaultMessageStore);
     begin(masterEpoch);
     return true;
   }
@@ -86,6 +91,11 @@ final class ConsentHAService extends AutoSwitchHAService {
     if (!super.changeToMasterWhenLastRoleIsMaster(masterEpoch)) return false;
     begin(masterEpoch);
     return true;
+  }
+
+  private void stopReplicating() {
+    masterAddress.stopFollowing();
+    if (getHAClient() != null) getHAClient().shutdown();
   }
 
   private void begin(int masterEpoch) {
@@ -105,7 +115,9 @@ final class ConsentHAService extends AutoSwitchHAService {
 
   @Override
   public boolean changeToSlave(String address, int masterEpoch, Long slaveId) {
-    masterAddress.stopFollowing();
+    stopReplicating();
+    // The brokers of a set without any message may have no epoch in common. Only a slave without epochs can join then.
+    if (defaultMessageStore.getMaxPhyOffset() <= 0) epochFile.initCacheFromEntries(Collections.emptyList());
     if (!super.changeToSlave(address, masterEpoch, slaveId)) return false;
     masterAddress.follow(getHAClient(), masterEpoch);
     return true;
@@ -126,12 +138,30 @@ final class ConsentHAService extends AutoSwitchHAService {
   // The slaves' connections.
 
   /** Only a master serves slaves, because a slave truncates its log to match the broker that it connects to. */
+  private final class MasterAcceptService extends AcceptSocketService {
+    MasterAcceptService() {
+      super(defaultMessageStore.getMessageStoreConfig());
+    }
+
+    @Override
+    public String getServiceName() {
+      return MasterAcceptService.class.getSimpleName();
+    }
+
+    @Override
+    protected HAConnection createConnection(SocketChannel socket) throws IOException {
+      if (epoch == null) throw new IOException("pollux: a slave has to try again, because this broker is not the master.");
+      return new AutoSwitchHAConnection(ConsentHAService.this, socket, epochFile);
+    }
+  }
+
   @Override
   public void addConnection(HAConnection connection) {
     connections.add((AutoSwitchHAConnection) connection);
     super.addConnection(connection);
+    // The master may have stepped down since it accepted the connection.
     if (epoch == null) connection.shutdown();
-    // The connection's threads run already, and may have ended before it was added.
+    // In some releases the connection's threads run already, and may have ended before it was added.
     if (connection.getCurrentState() == HAConnectionState.SHUTDOWN) removeConnection(connection);
   }
 

@@ -63,13 +63,15 @@ public final class Installation implements BrokerAttachedPlugin {
 
     List<RPCHook> requestHooks = ((NettyRemotingClient) broker.getBrokerOuterAPI().getRemotingClient()).getRPCHook();
     link = new ControllerLink(broker, replication, requestHooks);
-    // The mark comes first, because a later hook signs the request with all its fields.
-    requestHooks.add(0, new HeartbeatMark(broker.getMessageStoreConfig()));
+    // The marks come first, because a later hook signs the request with all its fields.
+    requestHooks.add(0, new RequestMarks(broker.getMessageStoreConfig()));
     return true;
   }
 
   @Override
   public void start() {
+    ConfirmedAnswers.installIn(broker.getRemotingServer(), replication);
+    ConfirmedAnswers.installIn(broker.getFastRemotingServer(), replication);
     link.start();
     LOG.info("pollux: the plug-in runs. As a master, this broker drops a slave only with the controller's consent.");
   }

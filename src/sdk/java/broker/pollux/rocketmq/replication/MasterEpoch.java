@@ -1,9 +1,11 @@
 package pollux.rocketmq.replication;
 
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import org.apache.rocketmq.remoting.protocol.body.SyncStateSet;
 import org.apache.rocketmq.store.CommitLog.GroupCommitRequest;
 import org.apache.rocketmq.store.MessageStore;
+import org.apache.rocketmq.store.PutMessageStatus;
 
 /** One epoch in which this broker is the master. It passes each event to the membership, and then answers the sends. */
 final class MasterEpoch {
@@ -32,6 +34,15 @@ final class MasterEpoch {
     sends.add(send);
     membership.appended(send.getNextOffset());
     answerSends();
+  }
+
+  /** Waits like a send, for everything that has been stored so far. */
+  CompletableFuture<PutMessageStatus> awaitWholeLog() {
+    long end = store.getCommitLog().getMappedFileQueue().getMaxWrotePosition();
+    GroupCommitRequest request = new GroupCommitRequest(end, store.getMessageStoreConfig().getSlaveTimeout());
+    await(request);
+    store.getHaService().getWaitNotifyObject().wakeupAll();
+    return request.future();
   }
 
   void acknowledged(long slaveId, long offset) {

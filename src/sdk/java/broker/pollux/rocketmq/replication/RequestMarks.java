@@ -5,19 +5,29 @@ import org.apache.rocketmq.remoting.protocol.RemotingCommand;
 import org.apache.rocketmq.remoting.protocol.RequestCode;
 import org.apache.rocketmq.store.config.MessageStoreConfig;
 
-/** Tells the nodes, in each heartbeat of the broker, that the plug-in guards its acknowledgements. */
-final class HeartbeatMark implements RPCHook {
+/**
+ * Marks requests that this broker sends. In a heartbeat, the mark tells the nodes that the plug-in guards the broker's
+ * acknowledgements. In a slave's request to its master, the mark asks for {@link ConfirmedAnswers}.
+ */
+final class RequestMarks implements RPCHook {
+  private static final String MARK = "polluxPlugIn";
+
   private final MessageStoreConfig settings;
 
-  HeartbeatMark(MessageStoreConfig settings) {
+  RequestMarks(MessageStoreConfig settings) {
     this.settings = settings;
+  }
+
+  static boolean isMarked(RemotingCommand request) {
+    return request.getExtFields() != null && request.getExtFields().containsKey(MARK);
   }
 
   @Override
   public void doBeforeRequest(String address, RemotingCommand request) {
+    if (ConfirmedAnswers.PROGRESS_REQUESTS.contains(request.getCode())) request.addExtField(MARK, "true");
     // An operator can turn allAckInSyncStateSet off in a running broker, and sends then bypass the plug-in.
     if (request.getCode() != RequestCode.BROKER_HEARTBEAT || !settings.isAllAckInSyncStateSet()) return;
-    request.addExtField("polluxPlugIn", "true");
+    request.addExtField(MARK, "true");
     request.addExtField("minInSyncReplicas", String.valueOf(settings.getMinInSyncReplicas()));
   }
 
