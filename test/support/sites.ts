@@ -54,8 +54,8 @@ export type Sites = {
   narrow(host: string, kilobits: number): Promise<Cut>;
   freeAddress(): string;
   moveTo(host: string, address: string): Promise<void>;
-  /** Everything that is cut or narrowed, apart from `except`. */
-  heal(options?: { readonly except?: Cut }): Promise<void>;
+  /** Everything that is cut or narrowed. */
+  heal(): Promise<void>;
   /** A command line that runs in the router, where all traffic between hosts passes. */
   inRouter(line: readonly string[]): readonly string[];
   close(): Promise<void>;
@@ -283,8 +283,8 @@ export async function createSites(): Promise<Sites> {
       ]);
       host.address = address;
     },
-    heal: async ({ except } = {}) => {
-      for (const cut of [...cuts]) if (cut !== except) await cut.heal();
+    heal: async () => {
+      for (const cut of [...cuts]) await cut.heal();
     },
     inRouter: (line) => within(router, line),
     close: async () => {

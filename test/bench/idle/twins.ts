@@ -76,6 +76,8 @@ const ROCKETMQ_PLAN: GroundPlan = {
       name: 'set-a',
       version: 'newest',
       idcs: ['idc-a', 'idc-b'],
+      // The brokers have to be alike under both tiers.
+      hasPlugIn: false,
       settings: (position) => ({
         totalReplicas: 2,
         timerWheelEnable: position === 0,

@@ -25,13 +25,13 @@ export type BrokerPlace = BrokerExtras & {
 };
 
 /** The manual's settings for brokers with our store plug-in. */
-const WITH_PLUG_IN = {
-  messageStorePlugIn: 'pollux.rocketmq.LosslessPlugIn',
+export const ADVISED_BROKER = {
   allAckInSyncStateSet: true,
   minInSyncReplicas: 1,
   registerBrokerTimeoutMills: 3_000,
   connectTimeoutMillis: 1_000,
 } as const;
+const WITH_PLUG_IN = { messageStorePlugIn: 'pollux.rocketmq.LosslessPlugIn', ...ADVISED_BROKER } as const;
 const WITHOUT_PLUG_IN = { allAckInSyncStateSet: true, minInSyncReplicas: 2 } as const;
 /** Shorter periods than the defaults, so that a row of a few seconds waits for no timer of fifteen. */
 const SHORT = {
@@ -75,6 +75,16 @@ function housekeepingOf({ hasPlugIn, version, times }: BrokerPlace): Settings {
 function tlsModeFor(properties: Settings = {}): Settings {
   const usesTls = Object.keys(properties).some((name) => name.startsWith('tls.'));
   return usesTls ? {} : { 'tls.server.mode': 'disabled' };
+}
+
+/** Writes the broker's table of topics, because thousands of requests would each cause a registration. */
+function storeIdleTopics(storeDirectory: string, count: number): void {
+  const names = Array.from({ length: count }, (_, index) => `idle-topic-${index}`);
+  const topicConfigTable = Object.fromEntries(
+    names.map((topicName) => [topicName, { topicName, readQueueNums: 4, writeQueueNums: 4 }]),
+  );
+  mkdirSync(join(storeDirectory, 'config'), { recursive: true });
+  writeFileSync(join(storeDirectory, 'config', 'topics.json'), JSON.stringify({ topicConfigTable }));
 }
 
 export class Broker {
@@ -127,6 +137,7 @@ export class Broker {
       mkdirSync(dirname(join(this.home, path)), { recursive: true });
       writeFileSync(join(this.home, path), text);
     }
+    if (place.idleTopics) storeIdleTopics(this.#directory, place.idleTopics);
     writeFileSync(configFile, propertiesOf(settings));
     this.#process = new JavaProcess(host, {
       jars,

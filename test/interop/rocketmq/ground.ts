@@ -27,8 +27,13 @@ export type BrokerExtras = {
   readonly files?: Readonly<Record<string, string>>;
   /** Our hook for rate limits is on the broker's class path. */
   readonly hasHook?: boolean;
-  /** The broker has our store plug-in and the settings that go with it. The plug-in's jar also brings the hook. */
+  /**
+   * The broker has our store plug-in and the settings that go with it. The plug-in's jar also brings the hook. In a ground, this is
+   * the default for the newest release in controller mode under our nodes.
+   */
   readonly hasPlugIn?: boolean;
+  /** The broker starts with this many topics that nobody uses, which lengthen its registrations. */
+  readonly idleTopics?: number;
   /** No controller mode: the first broker is the master with id 0, and the others are its slaves. */
   readonly fixedRoles?: boolean;
 };

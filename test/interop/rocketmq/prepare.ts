@@ -114,7 +114,8 @@ async function placeBrokers(
   for (const { name: set, idcs, ...plan } of sets)
     for (const [position, idc] of idcs.entries()) {
       const host = await sites.host(idc, `${set}-${position + 1}`);
-      const place = { ...plan, set, position, idc, nameServers, controllers, times };
+      const hasPlugIn = tier.kind === 'pollux' && plan.version === 'newest' && plan.fixedRoles !== true;
+      const place = { hasPlugIn, ...plan, set, position, idc, nameServers, controllers, times };
       brokers.push(new Broker(host, place, jars, directory));
     }
   return brokers;

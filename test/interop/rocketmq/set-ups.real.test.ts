@@ -1,10 +1,11 @@
-/** Other ways to run brokers and clients: with our hook and Spring Boot, with ACL or TLS, behind NAT or a proxy, and older releases. */
+/** A lost IDC, and other ways to run brokers and clients: with our hook and Spring Boot, with ACL or TLS, behind NAT or a proxy, and older releases. */
 import { long } from '../../support/long.ts';
 import { named } from '../../support/named.ts';
 import { testRows } from './row-tests.ts';
 import { CONTROLLER_ROWS } from './rows/controller.ts';
 import { GRPC_PROXY_ROWS } from './rows/grpc-proxy.ts';
 import { LIMIT_ROWS } from './rows/limits.ts';
+import { LOST_IDC_ROWS } from './rows/lost-idc.ts';
 import { NEAR_SHORT_ROW } from './rows/near.ts';
 import { NEW_TIER_ROW } from './rows/new-tier.ts';
 import { PROBED_GAPS_ROW } from './rows/probed-gaps.ts';
@@ -17,6 +18,7 @@ import { SECURED_ROWS } from './rows/secured.ts';
 import { SPRING_ROWS } from './rows/spring.ts';
 
 const rows = [
+  ...LOST_IDC_ROWS,
   ...SPRING_ROWS,
   ...LIMIT_ROWS,
   NEAR_SHORT_ROW,
@@ -34,6 +36,7 @@ const rows = [
 
 /** The cases that run without `--long`: one for each way of running RocketMQ that the README names. */
 const essential = named(rows, [
+  'lost-idc',
   'spring-starter',
   'limit-stock',
   'near-short',

@@ -73,8 +73,8 @@ export class Traffic {
   }
 
   /**
-   * While masters are moved by hand: brokers newer than 5.3.3 answer SEND_OK to what is under way when a master that runs
-   * follows another one, whether or not anybody has it. No controller can keep them from that.
+   * Pauses the producers while masters are moved by hand. Under stock controllers, a master newer than 5.3.3 that steps down
+   * acknowledges its waiting sends, whether or not a slave has them.
    */
   async rests(meanwhile: () => Promise<void>): Promise<void> {
     const all = (command: string): Promise<unknown> =>

@@ -2,7 +2,6 @@
 import { eventually, WAIT_LIMIT_MS } from '../../../support/eventually.ts';
 import type { Broker } from '../broker.ts';
 import { type RocketmqGround, SETS, type SetName, SITES, type Site, type TierNode } from '../ground.ts';
-import { healReplicationLast } from '../replication.ts';
 import type { Findings, Row } from '../row.ts';
 import { lastStatus, type Traffic, trafficOn, unacknowledged } from '../traffic.ts';
 
@@ -34,8 +33,6 @@ type FaultPlan = {
   readonly goOn: readonly SetName[];
   /** After the rest has gone on, until it is repaired. */
   readonly lasts?: (scene: Scene, fromMs: number) => Promise<void>;
-  /** The first set's master is replaced behind a cut, which therefore has to heal in a fixed order. */
-  readonly cutsOffMaster?: boolean;
 };
 
 function fault(name: string, what: string, plan: FaultPlan): Row {
@@ -74,7 +71,6 @@ async function tryFault(
       );
     told('messages go on');
     await plan.lasts?.(scene, fromMs);
-    if (plan.cutsOffMaster === true) await healReplicationLast(ground, scene.masters['set-a']);
     await ground.repair();
     const byHand = await ground.settle();
     if (byHand.length > 0) findings.figure('restarted by hand', byHand.length);
@@ -207,7 +203,6 @@ export const FAULT_ROWS: readonly Row[] = [
       await failsOver(scene, 'set-a', fromMs);
     },
     goOn: allSets,
-    cutsOffMaster: true,
   }),
   fault('kill-leading', 'the leading node is ended with SIGKILL', {
     act: async ({ ground }) => (await ground.leading()).kill(),
@@ -237,8 +232,7 @@ export const FAULT_ROWS: readonly Row[] = [
         await killIdc(scene);
         await failsOver(scene, 'set-a', fromMs);
       },
-      // The first set has one broker left, and messages that need two copies wait for the others.
-      goOn: ['set-b'],
+      goOn: allSets,
     },
   ),
   fault(
@@ -248,9 +242,8 @@ export const FAULT_ROWS: readonly Row[] = [
       fromHome: true,
       before: (scene) => leadFrom(scene, (site) => site !== scene.masters['set-a'].place.idc),
       act: cutIdc,
-      goOn: ['set-b'],
+      goOn: allSets,
       lasts: cutLasts,
-      cutsOffMaster: true,
     },
   ),
   fault(
@@ -261,9 +254,8 @@ export const FAULT_ROWS: readonly Row[] = [
       before: (scene) => leadFrom(scene, (site) => site === scene.masters['set-a'].place.idc),
       justBefore: rejoin,
       act: cutIdc,
-      goOn: ['set-b'],
+      goOn: allSets,
       lasts: cutLasts,
-      cutsOffMaster: true,
     },
   ),
   fault(

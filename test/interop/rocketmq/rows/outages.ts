@@ -83,7 +83,7 @@ const OUTAGES: readonly Outage[] = [
         ...tier.nodes.filter(({ site }) => site === 'idc-a').map((node) => node.kill()),
       ]);
     },
-    goOn: ['both'],
+    goOn: ['both', 'remote'],
   },
 ];
 

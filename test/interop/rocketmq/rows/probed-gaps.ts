@@ -32,6 +32,8 @@ const pairWithQuickClient = (): GroundPlan => ({
       name: 'set-a',
       version: 'newest',
       idcs: ['idc-a', 'idc-b'],
+      // The plug-in would end the transaction check itself. This row tests how the tier suspends it.
+      hasPlugIn: false,
       settings: { totalReplicas: 2, transactionTimeOut: TRANSACTION_TIMEOUT_MS },
     },
   ],

@@ -1,14 +1,12 @@
 /**
  * A master is cut off together with a producer, and is replaced. It then reaches its former slave before any node, and finds
- * their connection closed. Its settings decide whether it acknowledges the send that was waiting for that slave.
+ * their connection closed. Without the store plug-in, it then acknowledges the send that was waiting for that slave.
  */
 import assert from 'node:assert/strict';
 import { brokerSetDetailSchema } from '../../../../src/contract/broker-sets.ts';
 import { must } from '../../../../src/core/primitives/assert.ts';
-import { ADMIN_REQUEST } from '../../../../src/rocketmq/wire/codes.ts';
 import { eventually } from '../../../support/eventually.ts';
-import { connectToBroker, propertiesOf } from '../broker.ts';
-import { CLIENT_IDC, type GroundPlan, type RocketmqGround, type Settings } from '../ground.ts';
+import { CLIENT_IDC, type GroundPlan, type RocketmqGround } from '../ground.ts';
 import { polluxOf } from '../near/ground.ts';
 import { replicationOf } from '../replication.ts';
 import type { Findings, Row } from '../row.ts';
@@ -24,25 +22,18 @@ const SET = 'set-a';
 const SEND_WAITS_MS = 3_600_000;
 const SETTING_ALERTS = ['brokerCreatesTopics', 'brokerAcknowledgesEarly', 'brokerDropsSlaves'];
 
-const patientPair = (): GroundPlan => ({
+const patientPair = (hasPlugIn: boolean) => (): GroundPlan => ({
   sets: [
     {
       name: SET,
       version: 'newest',
       idcs: ['idc-a', 'idc-b'],
+      hasPlugIn,
       settings: { totalReplicas: 2, slaveTimeout: SEND_WAITS_MS },
     },
   ],
   client: { properties: { 'agent.sendTimeoutMs': SEND_WAITS_MS } },
 });
-
-async function configureBrokers({ brokers }: RocketmqGround, settings: Settings): Promise<void> {
-  const request = { code: ADMIN_REQUEST.updateBrokerConfig, body: Buffer.from(propertiesOf(settings)) };
-  for (const { address } of brokers) {
-    const answer = await connectToBroker(address, (broker) => broker.ask(request));
-    if (!answer.ok) throw new Error(answer.refusal.message);
-  }
-}
 
 const hasOnlyAlert = (ground: RocketmqGround, wanted: string) =>
   eventually(`${wanted} is the only alert about the settings of ${SET}`, async () => {
@@ -107,7 +98,7 @@ async function countLost(flow: Flow, findings: Findings): Promise<number> {
   return lost;
 }
 
-async function withAllAck(ground: RocketmqGround, findings: Findings): Promise<void> {
+async function withoutPlugIn(ground: RocketmqGround, findings: Findings): Promise<void> {
   const flow = await startProducer(ground, 'all-ack');
   await replaceMaster(ground, flow);
   const ifFixed = 'If this release of RocketMQ has fixed the fault, exempt it in the alert and the manual';
@@ -119,35 +110,28 @@ async function withAllAck(ground: RocketmqGround, findings: Findings): Promise<v
   await doctorSays(ground, /advice +alerts +The master of broker set set-a has allAckInSyncStateSet=true/);
 }
 
-/** The waiting send is never answered, so no other case can use these brokers afterwards. */
-async function withCountedBrokers(ground: RocketmqGround, findings: Findings): Promise<void> {
-  // `autoCreateTopicEnable` is set only for its alert, which proves that the tier has read the new settings.
-  await configureBrokers(ground, {
-    inSyncReplicas: 2,
-    allAckInSyncStateSet: false,
-    autoCreateTopicEnable: true,
-  });
-  const flow = await startProducer(ground, 'counted');
+async function withPlugIn(ground: RocketmqGround, findings: Findings): Promise<void> {
+  const flow = await startProducer(ground, 'plug-in');
   await replaceMaster(ground, flow);
-  const { taken, last } = await flow.agent.send('afterwards', flow.topic, { count: 1 });
-  findings.expect(taken === 1, `the new master answers ${last}`);
+  // The producer goes on only if the old master has answered the waiting send.
+  await allSend([flow]);
+  await flow.agent.ask('halt', flow.name);
   findings.expect((await countLost(flow, findings)) === 0, 'a message with SEND_OK is gone');
-  await hasOnlyAlert(ground, 'brokerCreatesTopics');
 }
 
 export const REPLACED_MASTER_ROWS: readonly Row[] = [
   {
     name: 'replaced-master-loses',
-    what: 'with allAckInSyncStateSet it acknowledges a message that is then lost, and a notice names the risk',
+    what: 'without the plug-in it acknowledges a message that is then lost, and a notice names the risk',
     at: 'pollux',
-    ground: patientPair,
-    run: withAllAck,
+    ground: patientPair(false),
+    run: withoutPlugIn,
   },
   {
-    name: 'replaced-master-waits',
-    what: 'with inSyncReplicas of all brokers it loses nothing, and no alert objects to that setting',
+    name: 'replaced-master-refuses',
+    what: 'with the plug-in it fails the waiting send, and loses nothing',
     at: 'pollux',
-    ground: patientPair,
-    run: withCountedBrokers,
+    ground: patientPair(true),
+    run: withPlugIn,
   },
 ];
