@@ -1,4 +1,4 @@
-/** The groups and sets of a soak run. Each JVM costs processor time even when idle, so a set has only two brokers. */
+/** The groups and sets of a soak run. Each JVM costs processor time even when idle, so only one set has three brokers. */
 import type { Layout } from '../../support/ground.ts';
 import type { Latency } from '../../support/site-delay.ts';
 import type { SetPlan } from '../rocketmq/ground.ts';
@@ -16,29 +16,25 @@ export const redisWitnessOf = (group: string, idc: string): string => `${group}/
 export const keyOf = (witness: string): string => `written:${witness}`;
 
 const BROKER_SETTINGS = {
-  totalReplicas: 2,
   // A commit that a failover has swallowed is repeated at the next check, and the read-back waits for that.
   transactionCheckInterval: 10_000,
   // By default the broker gives the open transaction up after 15 checks.
   transactionCheckMax: 1_000_000,
 };
 
-/** The manual's settings for two brokers newer than 5.3.3, which can lose messages with `allAckInSyncStateSet`. */
-const WAITS_FOR_BOTH = { allAckInSyncStateSet: false, inSyncReplicas: 2 };
-
-/** `set-a` refuses writes while a broker is missing, and `set-b` goes on with one. */
+/** `set-a` has the store plug-in, and goes on with one broker. `set-b` has none, and refuses writes while a broker is missing. */
 export const SETS: readonly SetPlan[] = [
   {
     name: 'set-a',
     version: 'newest',
-    idcs: ['idc-a', 'idc-b'],
-    settings: { ...BROKER_SETTINGS, ...WAITS_FOR_BOTH },
+    idcs: ['idc-a', 'idc-a', 'idc-b'],
+    settings: BROKER_SETTINGS,
   },
   {
     name: 'set-b',
     version: 'older',
     idcs: ['idc-b', 'idc-a'],
-    settings: { ...BROKER_SETTINGS, minInSyncReplicas: 1 },
+    settings: { ...BROKER_SETTINGS, totalReplicas: 2 },
   },
 ];
 

@@ -1,6 +1,11 @@
-/** RocketMQ's Java producer in each of its styles, on a topic that only one set has. */
+/**
+ * RocketMQ's Java producer in each of its styles, on a topic that only one set has, and a consumer group in each IDC. A message
+ * counts as kept if the set has it and the handlers of both groups have got it.
+ */
+
 import { eventually } from '../../../support/eventually.ts';
-import { CLIENT_IDC } from '../../rocketmq/ground.ts';
+import { IDCS } from '../../../support/ground.ts';
+import { CLIENT_IDC, type RocketmqGround } from '../../rocketmq/ground.ts';
 import { topicOf } from '../../rocketmq/topics.ts';
 import type { SoakGround } from '../ground.ts';
 import { SET_NAMES } from '../layout.ts';
@@ -17,6 +22,21 @@ const PRODUCERS = [
   { style: 'transactional', idc: 'idc-b', pauseMs: 1_500 },
 ] as const;
 
+const consumerOf = (set: string, idc: string): string => `${set}-in-${idc}`;
+
+async function readBack({ agents }: RocketmqGround): Promise<Record<string, number[]>> {
+  const found: Record<string, number[]> = {};
+  for (const set of SET_NAMES)
+    for (const [witness, stored] of await agents[CLIENT_IDC].read(topicOf(set))) {
+      const handled = IDCS.map((idc) => {
+        const got = agents[idc].gotBy(consumerOf(set, idc));
+        return new Set(got.filter(({ of }) => of === witness).map(({ n }) => n));
+      });
+      found[witness] = [...stored].filter((n) => handled.every((numbers) => numbers.has(n)));
+    }
+  return found;
+}
+
 export async function startRocketmqWitnesses(
   { rocketmq }: SoakGround,
   recorder: Recorder,
@@ -24,6 +44,8 @@ export async function startRocketmqWitnesses(
   const { agents } = rocketmq;
   const names: string[] = [];
   for (const holder of SET_NAMES) {
+    for (const idc of IDCS)
+      await agents[idc].ask('consume', consumerOf(holder, idc), topicOf(holder), 'together');
     for (const { style, idc, pauseMs } of PRODUCERS) {
       const witness = `${holder}/${idc}/${style}`;
       names.push(witness);
@@ -49,14 +71,5 @@ export async function startRocketmqWitnesses(
       async () => (await agents[CLIENT_IDC].ask('witness', 'open', topicOf(holder))) === 'SEND_OK',
     );
   }
-  return {
-    names,
-    readBack: async () => {
-      const found: Record<string, number[]> = {};
-      for (const set of SET_NAMES)
-        for (const [witness, numbers] of await agents[CLIENT_IDC].read(topicOf(set)))
-          found[witness] = [...numbers];
-      return found;
-    },
-  };
+  return { names, readBack: () => readBack(rocketmq) };
 }
