@@ -37,6 +37,8 @@ export type Selection = {
   readonly rounds: number | null;
   /** The number of broker groups or broker sets. */
   readonly groups: number | null;
+  /** The number of idle topics on each broker. */
+  readonly topics: number | null;
   /** Leaves the peer out, so the goals that compare with it are not met. */
   readonly alone: boolean;
   /** The round trips between the sites. */

@@ -5,8 +5,15 @@
  */
 import { setTimeout as pause } from 'node:timers/promises';
 import { must } from '../../src/core/primitives/assert.ts';
-import type { Broker } from '../interop/rocketmq/broker.ts';
-import { CLIENT_IDC, type RocketmqGround, type SetPlan, SITES } from '../interop/rocketmq/ground.ts';
+import { ADVISED_BROKER, type Broker } from '../interop/rocketmq/broker.ts';
+import {
+  CLIENT_IDC,
+  type GroundPlan,
+  type RocketmqGround,
+  type SetPlan,
+  SITES,
+} from '../interop/rocketmq/ground.ts';
+import { ADVISED_CLIENT, ADVISED_POLL_MS, SET_OF_THREE } from '../interop/rocketmq/lost-idc/ground.ts';
 import { prepareGround } from '../interop/rocketmq/prepare.ts';
 import { copiedTopics, createTopics, topicOf } from '../interop/rocketmq/topics.ts';
 import { acknowledged, type Flow, longestGapMs } from '../interop/rocketmq/traffic.ts';
@@ -19,19 +26,14 @@ import { leaderAmong, leaderSiteOfRound, placeLeader } from './distance/leader.t
 import { controllersOf, describeStock, needJars, tierStarters } from './distance/rocketmq-tiers.ts';
 import { holdsWithin } from './distance/within.ts';
 
-const GOALS = { killed: { ratio: 1.1 }, silent: { ratio: 0.3 } } as const;
-/** With `minInSyncReplicas=2`, a set needs two brokers in each IDC to take writes after the loss of one IDC. */
-const SET: SetPlan = {
-  name: 'set-a',
-  version: 'newest',
-  idcs: ['idc-a', 'idc-a', 'idc-b', 'idc-b'],
-  settings: { totalReplicas: 4 },
-};
-const PAIR: SetPlan = {
-  ...SET,
-  idcs: ['idc-a', 'idc-b'],
-  settings: { totalReplicas: 2, minInSyncReplicas: 1 },
-};
+const GOALS = {
+  killed: { longestMs: 1_500 },
+  silent: { longestMs: 7_000 },
+  idc: { longestMs: 7_000 },
+} as const;
+/** Only the brokers under our nodes also get the store plug-in, which stock controllers do not serve. */
+const SET: SetPlan = { ...SET_OF_THREE, settings: ADVISED_BROKER };
+const PAIR: SetPlan = { ...SET, idcs: ['idc-a', 'idc-b'] };
 const SIZES = {
   full: { rounds: 4, sendIntervalMs: 10, set: SET, stockSites: SITES, placesLeader: true },
   tiny: { rounds: 1, sendIntervalMs: 100, set: PAIR, stockSites: ['witness'], placesLeader: false },
@@ -95,10 +97,15 @@ async function measure(size: Size, progress: Progress, selection: Selection): Pr
   const { set, stockSites, placesLeader } = SIZES[size];
   const jars = await needJars(progress);
   const faults = Object.entries(FAULTS).filter(([fault]) => selection.parts.includes(fault));
+  const planner = (): GroundPlan => ({
+    sets: [{ ...set, idleTopics: selection.topics ?? 0 }],
+    client: { properties: ADVISED_CLIENT },
+    configuration: { rocketmq: { clientPollMs: ADVISED_POLL_MS } },
+  });
   const results: GapRound[] = [];
   for (const [system, startTier] of tierStarters(jars, size, selection, { sites: stockSites }))
     await closing(async (defer) => {
-      const ground = await prepareGround(jars, startTier, progress, { planner: () => ({ sets: [set] }) });
+      const ground = await prepareGround(jars, startTier, progress, { planner });
       defer(ground.close);
       await createTopics(ground);
       await copiedTopics(ground);
@@ -121,6 +128,6 @@ export const rocketmqFailover: Benchmark = {
     'a RocketMQ master is killed, falls silent, is moved, or is lost with its IDC, against stock controllers',
   needs: ['javac', 'mvn', ...DISTANCE_NEEDS],
   parts: Object.keys(FAULTS),
-  options: ['layout', 'rounds', 'alone', 'controller'],
+  options: ['layout', 'rounds', 'topics', 'alone', 'controller'],
   measure,
 };
