@@ -8,7 +8,7 @@ set -euo pipefail
 need_node
 need_packages
 need_redis
-case " $* " in *' --move '*)
+case " $* " in *' --move '* | *' --rocketmq '*)
   need_tool ip iproute2
   need_tool nft nftables
   need_tool javac default-jdk-headless

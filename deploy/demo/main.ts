@@ -16,7 +16,7 @@ import { ORDERS, PARCELS, startLightTraffic } from './light-traffic.ts';
 import { startLiveView } from './live-view.ts';
 import { runMove } from './move.ts';
 import { describe, makeReport, type Report, succeeded } from './report.ts';
-import { describeNear, prepareBrokers, runNear } from './rocketmq.ts';
+import { describeRocketmq, prepareBrokers, runRocketmq } from './rocketmq.ts';
 import { describeRotation, hasRotated, runRotation } from './rotation.ts';
 import { type Cleanups, consoleUrl, findBrokers, prepareStage } from './stage.ts';
 import { killAndRecover } from './story.ts';
@@ -28,8 +28,8 @@ const USAGE = `deploy/demo.sh [--drill rotation | --rocketmq | --move] [--once] 
   also paused consumers, typed and delayed messages, a dead letter, trimming, and a backlog with its cause
   --drill rotation  instead: empty each IDC in turn under traffic, and return into it
   --no-rocketmq     without real RocketMQ brokers; they take part in the drill where a JDK, Maven and root allow it
-  --rocketmq        instead: Java producers and consumers on real RocketMQ brokers write and read in their IDC,
-                    through failures and an evacuation; it needs a JDK, Maven and root
+  --rocketmq        instead: Java producers and consumers on real RocketMQ brokers write and read in their IDC;
+                    then a master's IDC is cut off, and returns; it needs a JDK, Maven and root
   --move            instead: one program's topic moves from Redis to RocketMQ and on to Kafka, with a broker
                     killed in each step; it needs a JDK, Maven and root, and always ends by itself
   --once            wait for nobody, and end after the report; exit code 0 only if all went well and nothing was lost
@@ -155,9 +155,9 @@ async function demonstrate(
   if (options.rocketmq) {
     const brokers = await prepareBrokers(cleanups);
     if (!options.once) await waitForViewer(polluxOf(brokers), 'the traffic begins');
-    const json = await runNear(brokers);
+    const json = await runRocketmq(brokers);
     const toTry = stayingUp(polluxOf(brokers)) + TO_TRY_ON_ROCKETMQ;
-    return { toTry, json, text: describeNear(paint, json), isGood: json.lost + json.unread === 0 };
+    return { toTry, json, text: describeRocketmq(paint, json), isGood: json.lost + json.unread === 0 };
   }
   const isDrill = options.drill !== undefined;
   const brokers =
