@@ -130,10 +130,9 @@ function recentFailover(frame: PulseFrame, stories: readonly Story[], rest: Head
   if (told === undefined) return null;
   const groups = new Set(recent.map(({ groupKey }) => groupKey)).size;
   const isLossless = told.conclusion.tone === 'ok';
+  const outcome = told.tookMs === null ? 'has a new master' : `failed over in ${spanText(told.tookMs)}`;
   const subject =
-    groups > 1 && isLossless
-      ? `${numberText(groups)} groups failed over.`
-      : `${told.group} failed over in ${spanText(told.tookMs)}.`;
+    groups > 1 && isLossless ? `${numberText(groups)} groups failed over.` : `${told.group} ${outcome}.`;
   return {
     tone: isLossless ? rest.tone : 'warning',
     text: `${subject} ${told.conclusion.text}`,

@@ -5,7 +5,7 @@
 import type { BrokerSetRecordAnswer } from '../contract/broker-set-history.ts';
 import type { HistoryRecordAnswer } from '../contract/history.ts';
 import { unreachable } from '../core/primitives/assert.ts';
-import { isRoleStepOf, PROOF_NOTES } from '../core/primitives/stored-details.ts';
+import { isRoleStepOf, PROOF_NOTES, TAKES_WRITES } from '../core/primitives/stored-details.ts';
 import { groupKeyOf } from './groups.ts';
 import { bytesText, capitalized, spaced, type Tone } from './words.ts';
 
@@ -54,7 +54,7 @@ export type Story = {
   /** The steps until the new master took writes, or as far as the move got. `afterwards` has the later ones. */
   readonly steps: readonly Step[];
   readonly afterwards: readonly Step[];
-  /** The time from the first event until the new master took over, or null if no master was moved. */
+  /** The time from the first event until the new master took writes. Null if the record does not show that. */
   readonly tookMs: number | null;
   readonly candidates: readonly Candidate[];
   readonly conclusion: Conclusion;
@@ -249,9 +249,11 @@ export function storyOfElection(record: BrokerSetRecordAnswer): Story {
   const { id, cluster, brokerSet: group, by, steps } = record;
   const nameOf = (broker: number): string => `${group}#${broker}`;
   const [cause, title] = REASONS[record.reason];
-  // The election is over when the new master has taken its role.
-  const takenAt = steps.findIndex((step) => record.to !== null && isRoleStepOf(step, record.to));
-  const times = timesOf(record, Math.max(takenAt, 0));
+  const writesAt = steps.findIndex(({ step }) => step === TAKES_WRITES);
+  const roleAt = steps.findIndex((step) => record.to !== null && isRoleStepOf(step, record.to));
+  const times = timesOf(record, writesAt === -1 ? Math.max(roleAt, 0) : writesAt);
+  // The outage of a set that had no master began in an earlier record.
+  const isTimed = writesAt !== -1 && record.reason !== 'masterBack';
   return {
     key: `rocketmq/${id}`,
     id,
@@ -266,7 +268,7 @@ export function storyOfElection(record: BrokerSetRecordAnswer): Story {
     state: record.to === null ? 'standing' : 'moved',
     from: record.from === null ? null : nameOf(record.from),
     to: record.to === null ? null : nameOf(record.to),
-    tookMs: record.to === null ? null : (times.steps.at(-1)?.atMs ?? null),
+    tookMs: isTimed ? (times.steps.at(-1)?.atMs ?? null) : null,
     candidates: record.candidates.map((one) => ({
       id: nameOf(one.id),
       site: one.site,

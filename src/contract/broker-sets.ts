@@ -97,6 +97,13 @@ const brokerSchema = z.object({
   haAddress: z.string().nullable(),
   site: knownNameSchema.nullable(),
   role: z.enum(['master', 'inSync', 'outside', 'registered']),
+  /**
+   * Whether the broker's heartbeats show the running plug-in. Omitted if the tier cannot record that: below feature level
+   * 10, and for a broker without an id.
+   */
+  hasPlugIn: z.boolean().optional(),
+  /** The broker's own setting. Omitted while it is unknown. */
+  minInSyncReplicas: countSchema.optional(),
   /** The broker's registration with the NameServer; null if it is not registered. */
   registration: z
     .object({

@@ -126,13 +126,12 @@ export function brokerSetMeasures(
     measures.add('pollux_broker_set_suspicions_total', { outcome: 'carriedOut' }, 1);
     if (outcome === 'elected') observe('electing', evidence[0]?.wallMs, record.wallMs);
   };
-  /** Called when the new master first confirms its role. */
-  const masterConfirmed = (set: unknown, epoch: unknown): void => {
+  const writesResumed = (set: unknown, epoch: unknown): void => {
     const record = records().findLast(({ name, masterEpoch }) => name === set && masterEpoch === epoch);
     if (record !== undefined) observe('promoting', record.wallMs, wallMs());
   };
   return {
-    logged(event, { outcome, verdict, recordId, code, cause, set, role, masterEpoch }) {
+    logged(event, { outcome, verdict, recordId, code, cause, set, masterEpoch }) {
       switch (event) {
         case 'brokerSet.elected':
           ended(recordId, 'elected');
@@ -148,7 +147,9 @@ export function brokerSetMeasures(
           return;
         case 'brokerSet.roleTold':
           measures.add('pollux_broker_role_changes_total', { outcome: 'acknowledged' }, 1);
-          if (role === 'master') masterConfirmed(set, masterEpoch);
+          return;
+        case 'brokerSet.takesWrites':
+          writesResumed(set, masterEpoch);
           return;
         case 'brokerSet.roleRefused':
           measures.add('pollux_broker_role_changes_total', { outcome: 'refused' }, 1);

@@ -354,7 +354,7 @@ export const METRICS = {
   },
   pollux_broker_set_phase_seconds: {
     kind: 'histogram',
-    help: 'Time from suspicion to election, and from election until the new master serves; on the leader.',
+    help: 'Time from suspicion to election, and from election until the set takes writes; on the leader.',
     labels: ['phase'],
     buckets: [0.01, 0.03, 0.1, 0.3, 1, 3, 10, 60],
   },

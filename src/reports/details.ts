@@ -1,7 +1,10 @@
 /** The details of topics, consumer groups and brokers as tables, for the command line and the console. */
+
+import type { BrokerSetDetail } from '../contract/broker-sets.ts';
 import type { BrokerDetails, ConsumerDetails, TopicDetails } from '../contract/details.ts';
 import type { FlowDetailAnswer } from '../contract/flows.ts';
-import { sortedBy } from '../core/primitives/lists.ts';
+import { brokersText } from '../core/primitives/figure-text.ts';
+import { groupBy, sortedBy } from '../core/primitives/lists.ts';
 
 /**
  * One cell of a table. Null means that the value is unknown. A time is formatted by the command line or the
@@ -178,4 +181,18 @@ export function brokerTables({
       ),
     }),
   ];
+}
+
+/** One recorded fact of a set's brokers, such as `yes (brokers 1, 2); no (broker 3)`. */
+export function brokerFactText(
+  { brokers }: BrokerSetDetail,
+  fact: 'hasPlugIn' | 'minInSyncReplicas',
+): string {
+  const controlled = brokers.filter(({ id }) => id !== null);
+  const byValue = groupBy(controlled, ({ [fact]: value = 'unknown' }) =>
+    typeof value === 'boolean' ? (value ? 'yes' : 'no') : value,
+  );
+  return [...byValue]
+    .map(([value, alike]) => `${value} (${brokersText(alike.flatMap(({ id }) => id ?? []))})`)
+    .join('; ');
 }

@@ -20,8 +20,11 @@ import type { SharedResults } from './shared-results.ts';
 /** The usual interval between two evaluations of the samples. An evaluation also needs a new result. */
 const JUDGE_EVERY_MS = 5_000;
 
-/** A broker set's master and topics at the last tick, when either last changed, and when this leader first saw the set. */
-type Seen = Pick<WatchedSet, 'master' | 'topics'> & { readonly changedMs: number; readonly firstMs: number };
+/** A broker set at the last tick, when it last changed, and when this leader first saw the set. */
+type Seen = Pick<WatchedSet, 'master' | 'topics' | 'brokerIds'> & {
+  readonly changedMs: number;
+  readonly firstMs: number;
+};
 
 /** The consumer groups that have broadcasting members in these samples, each as `CLUSTER/NAME`. */
 const runningBroadcastGroups = (samples: readonly SetSample[]): string[] =>
@@ -117,11 +120,13 @@ export class BrokerSets implements Feature {
   }
 
   /** Begins the reconciliation of one set if it is due. */
-  #order({ set, nodes, master, topics }: WatchedSet): Seen {
+  #order({ set, nodes, master, topics, brokerIds }: WatchedSet): Seen {
     const { samplePeriodMs, reconcilePeriodMs } = GOVERNANCE_LIMITS;
     const before = this.#seen.get(set);
     const hasNewMaster = before?.master !== master;
-    const changedMs = hasNewMaster || before?.topics !== topics ? this.#nowMs() : before.changedMs;
+    const hasNewBroker = brokerIds.some((id) => !before?.brokerIds.includes(id));
+    const changedMs =
+      hasNewMaster || hasNewBroker || before?.topics !== topics ? this.#nowMs() : before.changedMs;
     const reconcile = { kind: 'reconcile', set } as const;
     const last = this.#results.outcomeOf(reconcile);
     const found = last?.finding.ok && last.finding.value.kind === 'reconcile' ? last.finding.value : null;
@@ -133,7 +138,7 @@ export class BrokerSets implements Feature {
     if ((last?.ageMs ?? periodMs) >= periodMs)
       void this.#results.refresh({ job: reconcile, nodes }, hasNewMaster && before !== undefined);
 
-    return { master, topics, changedMs, firstMs: before?.firstMs ?? this.#nowMs() };
+    return { master, topics, brokerIds, changedMs, firstMs: before?.firstMs ?? this.#nowMs() };
   }
 
   #alerts(

@@ -43,7 +43,13 @@ export type SetPlace = {
  * A RocketMQ broker set that has a master. `master` and `topics` are fingerprints that change when the master or its
  * topics do.
  */
-export type WatchedSet = SetPlace & SetTraits & { readonly master: string; readonly topics: string };
+export type WatchedSet = SetPlace &
+  SetTraits & {
+    readonly master: string;
+    readonly topics: string;
+    /** The ids of the registered brokers whose settings are recorded. One that registers anew may have others. */
+    readonly brokerIds: readonly number[];
+  };
 
 export type ControlledBroker = { readonly cluster: string; readonly address: string };
 

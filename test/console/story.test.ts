@@ -97,26 +97,28 @@ describe('the story of an election', () => {
       step('elected', 30),
       step('roleAcknowledged', 40, 'broker 3 has acknowledged its role'),
       step('roleAcknowledged', 90, 'broker 2 has acknowledged its role'),
+      step('takesWrites', 50_000),
       step('refuted', 60_000),
     ],
   };
 
-  it('ends when the new master has taken its role', () => {
+  it('ends when the set takes writes, and not when the new master has taken its role', () => {
     const { from, to, tookMs, candidates, conclusion } = storyOfElection(election);
     assert.deepEqual(
       [from, to, tookMs, candidates[0]?.id, conclusion.tone],
-      ['broker-a#1', 'broker-a#2', 90, 'broker-a#2', 'ok'],
+      ['broker-a#1', 'broker-a#2', 50_000, 'broker-a#2', 'ok'],
     );
   });
 
-  it('finds the step of the new master, however the acknowledgement is worded', () => {
+  it('has no time while the set takes no writes, and shows the steps up to the role of the new master', () => {
     const steps = [
       step('elected', 30),
       step('refuted', 35, 'broker 2 has acknowledged a probe'),
       step('roleAcknowledged', 40, 'broker 21 is a slave now'),
       step('roleAcknowledged', 90, 'broker 2 could not be told, and has fetched its role'),
     ];
-    assert.equal(storyOfElection({ ...election, steps }).tookMs, 90);
+    const story = storyOfElection({ ...election, steps });
+    assert.deepEqual([story.tookMs, story.steps.at(-1)?.atMs], [null, 90]);
   });
 
   it('promises nothing for an unsafe one, and stands without a master', () => {

@@ -358,6 +358,7 @@ describe('node metrics', () => {
       ['brokerSet.suspicionEnded', { outcome: 'refuted' }],
       ['brokerSet.elected', { recordId }],
       ['brokerSet.roleTold', told],
+      ['brokerSet.takesWrites', told],
       ['brokerSet.inSync', {}],
       ['registration.taken', {}],
       ['registration.expired', { cause: 'unheard' }],
@@ -495,7 +496,7 @@ describe('broker set measures', () => {
     );
   });
 
-  test('an election is counted with the time from the suspicion, and until the new master reigns', async () => {
+  test('an election is counted with the time from the suspicion, and until the set takes writes', async () => {
     const { of, sets, shows, at } = scenery();
     const suspected = {
       node: nodeName('node-a'),
@@ -512,6 +513,8 @@ describe('broker set measures', () => {
     at(1_500);
     sets.logged('brokerSet.roleTold', { set: BROKER_A, broker: 1, masterEpoch: 2, role: 'slave' });
     sets.logged('brokerSet.roleTold', { set: BROKER_A, broker: 2, masterEpoch: 2, role: 'master' });
+    at(51_200);
+    sets.logged('brokerSet.takesWrites', { set: BROKER_A, masterEpoch: 2 });
     of.accept(loseMaster(2, { recordId: 'lost-1' }));
     sets.logged('brokerSet.masterless', { set: BROKER_A, recordId: 'lost-1' });
     await shows(
@@ -521,7 +524,7 @@ describe('broker set measures', () => {
       'pollux_broker_set_suspicions_total{outcome="carriedOut"} 2',
       'pollux_broker_set_phase_seconds_sum{phase="electing"} 0.2',
       'pollux_broker_set_phase_seconds_count{phase="electing"} 1',
-      'pollux_broker_set_phase_seconds_sum{phase="promoting"} 0.3',
+      'pollux_broker_set_phase_seconds_sum{phase="promoting"} 50',
       'pollux_broker_role_changes_total{outcome="acknowledged"} 2',
     );
   });

@@ -39,7 +39,9 @@ test('a group that broadcasts only between two evaluations is noted, and noted o
   const proposed: unknown[] = [];
   const declaration = { cluster, name: 'billing', owner: '', pauses: [], topics: ['orders'] };
   const node = {
-    watchedSets: async () => [{ cluster, set, nodes: [SELF], master: '10.1.0.7:10911', topics: '' }],
+    watchedSets: async () => [
+      { cluster, set, nodes: [SELF], master: '10.1.0.7:10911', topics: '', brokerIds: [] },
+    ],
     alertContext: async () => ({
       declarations: [declaration],
       raisedIds: new Set(),

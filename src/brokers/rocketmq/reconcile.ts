@@ -18,6 +18,7 @@ import type { AdminConnection, AdminRequest } from '../../rocketmq/client/admin-
 import { ADMIN_REQUEST } from '../../rocketmq/wire/codes.ts';
 import type { GroupConfig, TopicConfig } from '../../rocketmq/wire/messages/admin.ts';
 import { reconcileSdkTopics, type SdkPorts } from './reconcile-sdk.ts';
+import { recordSettings } from './record-settings.ts';
 import { askEach, type Connect, readGroups, readTopics, updateGroup, updateTopic } from './requests.ts';
 import { copyOffsetsForSlaves } from './slave-copy.ts';
 import { declaredChange, PLAIN_TOPIC, withMixedType } from './topic-config.ts';
@@ -105,9 +106,11 @@ class Reconciler {
     const sdk = await reconcileSdkTopics(this.#master, this.#task, this.#ports.sdk, adoptedGroups);
     const traits = traitsOf(this.#task, held.value, earlier);
     await this.#noteOrdered(traits);
-    await this.#noteMinInSync(settings);
-    await this.#noteFixedCopies(settings);
-    await copyOffsetsForSlaves(this.#ports.connect, this.#master, this.#task.slaveAddresses);
+    // Both steps ask the slaves. They run together, so that a silent slave costs one timeout.
+    await Promise.all([
+      recordSettings(this.#task, settings, this.#ports),
+      copyOffsetsForSlaves(this.#ports.connect, this.#master, this.#task.slaveAddresses),
+    ]);
     return accepted({
       kind: 'reconcile',
       masterEpoch: election?.masterEpoch ?? null,
@@ -235,25 +238,6 @@ class Reconciler {
         ? await this.#master.ask({ code: ADMIN_REQUEST.getBrokerConfig })
         : null;
     return config?.ok ? config.value.toString() : '';
-  }
-
-  /** Records the master's `minInSyncReplicas`. */
-  async #noteMinInSync(settings: string): Promise<void> {
-    const { set: name, election } = this.#task;
-    const [, digits] = (election && /^minInSyncReplicas=(\d{1,4})$/m.exec(settings)) || [];
-    // An unrecorded value counts as 1, the broker's default, which every sync state set satisfies.
-    if (digits === undefined || Number(digits) === (election?.minInSyncReplicas ?? 1)) return;
-    await this.#ports.propose({ type: 'brokerSet.noteWrites', name, minInSyncReplicas: Number(digits) });
-  }
-
-  /** Records whether the master waits for a fixed number of copies. A tier below feature level 9 refuses the note. */
-  async #noteFixedCopies(settings: string): Promise<void> {
-    const { set: name, election } = this.#task;
-    const copies = Number(/^inSyncReplicas=(\d{1,4})$/m.exec(settings)?.[1]);
-    if (election === null || Number.isNaN(copies)) return;
-    const fixedCopies = copies > 1 && /^allAckInSyncStateSet=false$/m.test(settings) ? copies : null;
-    if (fixedCopies !== election.fixedCopies)
-      await this.#ports.propose({ type: 'brokerSet.noteWrites', name, fixedCopies });
   }
 }
 

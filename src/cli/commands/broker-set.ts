@@ -7,7 +7,7 @@ import { BROKER_SET_POLICIES, ON_SHORTAGE } from '../../contract/choices.ts';
 import { commandLine } from '../../core/primitives/command-line.ts';
 import { durationText } from '../../core/primitives/figure-text.ts';
 import { LIMITS } from '../../core/primitives/limits.ts';
-import { brokerTables } from '../../reports/details.ts';
+import { brokerFactText, brokerTables } from '../../reports/details.ts';
 import { AdminClient } from '../../sdk/admin-client.ts';
 import { orFail } from '../ask.ts';
 import { withDetails } from '../details.ts';
@@ -342,6 +342,8 @@ function headText(paint: Paint, set: BrokerSetDetail): string {
             'degraded',
             controlled.degraded ? paint.warning('yes: no member outside the IDC of its master') : 'no',
           ],
+          ['plug-in', brokerFactText(set, 'hasPlugIn')],
+          ['minimum in sync', brokerFactText(set, 'minInSyncReplicas')],
           ['detection', detectionText(set, controlled.detectionMs)],
           ...(controlled.uncleanElection === true
             ? [['unclean election', paint.warning('on')] as const]

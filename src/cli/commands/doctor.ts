@@ -41,6 +41,8 @@ const ALERTS_OF: Readonly<Record<string, readonly string[]>> = {
     'incompleteCopy',
     'evictsQueues',
     'brokerAcknowledgesEarly',
+    'brokerCountsCopies',
+    'brokerDropsSlaves',
     'knownFault',
   ],
 };

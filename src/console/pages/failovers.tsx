@@ -42,6 +42,8 @@ const PHASES: ReadonlyMap<string, string> = new Map([
   ['Fencing', 'fencing'],
   ['Promoting', 'promoting'],
   ['Elected', 'promoting'],
+  ['Role acknowledged', 'promoting'],
+  ['Awaits slaves', 'promoting'],
 ]);
 
 function Phases({ story, longestMs }: { readonly story: Story; readonly longestMs: number }) {

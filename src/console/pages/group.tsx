@@ -11,6 +11,7 @@ import type { PulseFrame, PulseGroup, PulseServer } from '../../contract/pulse.t
 import { commandLine } from '../../core/primitives/command-line.ts';
 import { counted } from '../../core/primitives/figure-text.ts';
 import { KIND_NAMES } from '../../reports/content.ts';
+import { brokerFactText } from '../../reports/details.ts';
 import { linkTo, whatIfLink } from '../../reports/places.ts';
 import {
   type GroupName,
@@ -195,7 +196,13 @@ function settingsOf(detail: Detail): (readonly [string, ComponentChildren])[] {
     ['Suspected after', `${spanText(own.detectionMs)} of silence`],
     ['Automatic failover', own.automaticStopped ? <State tone="warning">Stopped</State> : 'On'],
   ] as const;
-  if (!('replicas' in detail)) return [...shared, ['Topics', detail.topics]];
+  if (!('replicas' in detail))
+    return [
+      ...shared,
+      ['Plug-in', brokerFactText(detail, 'hasPlugIn')],
+      ['minInSyncReplicas', brokerFactText(detail, 'minInSyncReplicas')],
+      ['Topics', detail.topics],
+    ];
   const labels = Object.entries(detail.labels).map(([name, value]) => [`Label ${name}`, value] as const);
   const cooldown =
     detail.cooldown === null ? (

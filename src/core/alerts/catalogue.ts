@@ -111,6 +111,15 @@ export const ALERTS = {
       'Start the slaves of the broker set. After an election, running slaves join the sync state set by themselves within seconds.',
     page: 'guides/rocketmq-near.md#producers',
   },
+  noRemoteMember: {
+    severity: 'critical',
+    subjects: ['brokerSet'],
+    meaning:
+      'The master refuses writes, because no broker of another IDC is in sync and the set blocks on shortage',
+    remedy:
+      'Bring back a broker of the other IDC. To accept writes with copies in one IDC only, set `--on-shortage degrade`.',
+    page: 'guides/rocketmq-failover.md#a-set-that-takes-no-writes',
+  },
   masterRefuses: {
     severity: 'critical',
     subjects: ['group', 'brokerSet'],
@@ -213,6 +222,38 @@ export const ALERTS = {
   ...SERVER_ALERTS,
 
   // RocketMQ.
+  brokerDown: {
+    severity: 'warning',
+    subjects: ['brokerSet'],
+    meaning: 'No node hears a slave or a former master of the broker set',
+    remedy:
+      'Start the broker, or repair its host or network. If it is gone for good, remove it with `mqadmin cleanBrokerMetadata`.',
+    page: 'guides/failures.md#a-slave-is-missing',
+  },
+  singleCopy: {
+    severity: 'warning',
+    subjects: ['brokerSet'],
+    meaning: 'The master has no slave in sync, so each new message has only one copy',
+    remedy: 'Bring back a slave of the broker set. Until one is in sync, do not stop the master.',
+    page: 'guides/failures.md#a-slave-is-missing',
+  },
+  brokerDropsSlaves: {
+    severity: 'warning',
+    subjects: ['brokerSet'],
+    meaning:
+      'A broker of RocketMQ 5.4.0 or newer lacks the plug-in, so a failover can lose messages that got SEND_OK',
+    remedy:
+      'Install the plug-in on the brokers that the alert names, and restart them one at a time. No setting of RocketMQ prevents this loss.',
+    page: 'guides/rocketmq-plug-in.md',
+  },
+  brokerCountsCopies: {
+    severity: 'warning',
+    subjects: ['brokerSet'],
+    meaning: 'A broker counts acknowledgements, so consumers can skip messages after a failover',
+    remedy:
+      'Set `allAckInSyncStateSet=true` on the brokers that the alert names. From RocketMQ 5.4.0 on, install the plug-in too.',
+    page: 'guides/rocketmq-without-plug-in.md#what-such-a-set-can-lose',
+  },
   duplicateName: {
     severity: 'warning',
     subjects: ['brokerSet'],
@@ -363,18 +404,8 @@ export const ALERTS = {
     meaning:
       'A master answers SEND_OK before its whole sync state set has a message, so a failover can lose that message',
     remedy:
-      'Set `allAckInSyncStateSet=true` in the configuration file of each broker, and restart the brokers. Alternatively set `inSyncReplicas` to the number of brokers in the set.',
+      'Set `allAckInSyncStateSet=true` in the configuration file of each broker, and restart the brokers.',
     page: 'guides/from-rocketmq.md',
-    recheckMs: SAMPLING_MS,
-  },
-  brokerDropsSlaves: {
-    severity: 'notice',
-    subjects: ['brokerSet'],
-    meaning:
-      'In this RocketMQ release, a master that is cut off and replaced can lose messages that got SEND_OK',
-    remedy:
-      'Configure the master to acknowledge a message only when every broker of its set has it, or run RocketMQ 5.3.4. The alert names the settings and their drawback.',
-    page: 'guides/rocketmq-without-plug-in.md#what-such-a-set-can-lose',
     recheckMs: SAMPLING_MS,
   },
   brokerCreatesTopics: {

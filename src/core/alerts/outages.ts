@@ -10,6 +10,7 @@ const OUTAGES: readonly AlertName[] = [
   'wouldHave',
   'shortage',
   'tooFewInSync',
+  'noRemoteMember',
   'masterBusy',
   'scriptRuns',
   'cannotPersist',

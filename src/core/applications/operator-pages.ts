@@ -15,7 +15,7 @@ const NODE_SILENT_MS = 2_000;
 /** If the IDC of a silent node is lost, `idcLost` is raised within this time. */
 const IDC_JUDGED_MS = 10_000;
 /**
- * The time that a slave gets to join a new master before `tooFewInSync` pages the operators. After every election, even
+ * The time that a slave gets to join a new master before its refusal pages the operators. After every election, even
  * a planned one, the new master is at first the only broker in sync.
  */
 const SLAVE_FOLLOWS_MS = 12_000;
@@ -69,7 +69,9 @@ function waitMsOf(alert: Alert, isIdcInDoubt: boolean): number {
   if (isNamed(alert, 'idcLost')) return FAILOVERS_MS;
   if (!mayFollowLostIdc(alert)) return 0;
   const causeKnownMs = isIdcInDoubt ? NODE_SILENT_MS + IDC_JUDGED_MS : NODE_SILENT_MS;
-  return isNamed(alert, 'tooFewInSync') ? Math.max(causeKnownMs, SLAVE_FOLLOWS_MS) : causeKnownMs;
+  return isNamed(alert, 'tooFewInSync', 'noRemoteMember')
+    ? Math.max(causeKnownMs, SLAVE_FOLLOWS_MS)
+    : causeKnownMs;
 }
 
 /** One line for each kind of alert that follows from the alert `id`, the most severe first. */

@@ -12,7 +12,11 @@ import type { Instant } from '../primitives/instant.ts';
 import { firstNames } from '../primitives/lists.ts';
 import { majorityOf } from '../raft/quorum.ts';
 import { findGroup, findReplica } from '../state/queries.ts';
+import { masterBrokerOf } from '../state/rocketmq/broker-set-queries.ts';
+import type { Broker } from '../state/rocketmq/broker-set-state.ts';
+import { consumerWaitSentences } from '../state/rocketmq/predictions.ts';
 import { stateOfIdc } from '../state/site-moves/drill-queries.ts';
+import type { MetadataState } from '../state/state.ts';
 import type { NodeHealth, NodesView } from './node-health.ts';
 import type { GroupFigures, ServerFigures, ServerHealth } from './server-health.ts';
 
@@ -67,14 +71,28 @@ function groupsSentence(what: string, groups: readonly GroupKey[]): string[] {
   return groups.length === 0 ? [] : [`${what}: ${firstNames(groups, GROUPS_NAMED)}.`];
 }
 
-function lossMessage(loss: Loss, alerts: readonly Alert[], { nodes }: NodesView): string {
+/** The masters of all RocketMQ sets, because consumers in a lost IDC also hold queues of sets without a broker there. */
+function rocketmqMasters({ namedSets, brokerSets }: MetadataState): (Broker | null)[] {
+  const mastered = [...namedSets.values()].filter(({ addresses }) => addresses.has(0));
+  return mastered.map(({ name }) => {
+    const set = brokerSets.get(name);
+    return set === undefined ? null : masterBrokerOf(set);
+  });
+}
+
+function lossMessage(
+  state: MetadataState,
+  loss: Loss,
+  alerts: readonly Alert[],
+  { nodes }: NodesView,
+): string {
   const stopped = new Set(loss.withoutMaster);
   const degraded = new Set<GroupKey>();
   for (const alert of alerts) {
     const { kind, group } = alert.subject;
     if (kind !== 'group' && kind !== 'brokerSet') continue;
     if (isCritical(alert)) stopped.add(group);
-    else if (isNamed(alert, 'degraded')) degraded.add(group);
+    else if (isNamed(alert, 'degraded', 'singleCopy')) degraded.add(group);
   }
   const affected = [...loss.affected];
   const voters = nodes.filter(({ isLearner }) => !isLearner);
@@ -89,6 +107,7 @@ function lossMessage(loss: Loss, alerts: readonly Alert[], { nodes }: NodesView)
       'Writing with fewer copies than the policy asks for',
       affected.filter((key) => degraded.has(key) && !stopped.has(key)),
     ),
+    ...consumerWaitSentences(rocketmqMasters(state)),
     ...(isLastMajority ? ['The remaining nodes are the last majority: stop no other node.'] : []),
     '`pollux alerts` lists the consequences, each with the command that helps.',
   ].join(' ');
@@ -210,7 +229,7 @@ export class LostIdcWatch {
       (loss): AlertFinding => ({
         name: 'idcLost',
         subject: aboutIdc(loss.idc),
-        message: lossMessage(loss, alerts.list(), view),
+        message: lossMessage(this.#context.state(), loss, alerts.list(), view),
       }),
     );
     alerts.setAll((alert) => isNamed(alert, 'idcLost'), findings, this.#now);

@@ -3,6 +3,8 @@
 import { periodsOfRows } from '../failover/rocketmq/evidence.ts';
 import { type GroupName, groupKey, replicaId } from '../primitives/identifiers.ts';
 import { type Steps, VALUE_WORK_BYTES } from '../primitives/steps.ts';
+import { masterBrokerOf } from '../state/rocketmq/broker-set-queries.ts';
+import { lossRisksOf } from '../state/rocketmq/predictions.ts';
 import type { BrokerGroup, MetadataState } from '../state/state.ts';
 import type { ServerView, View } from '../what-if/present.ts';
 import type { NodeApi } from './node-api.ts';
@@ -56,23 +58,25 @@ function brokerView(figures: GroupFigures, { health }: ServerFigures): ServerVie
 /** The view of a RocketMQ broker set. Null if the state has no set of that name. */
 export function viewOfBrokerSet(
   figures: GroupFigures,
-  { brokerSets, namedSets }: Pick<MetadataState, 'brokerSets' | 'namedSets'>,
+  state: Pick<MetadataState, 'brokerSets' | 'namedSets' | 'registrations'>,
   name: GroupName,
   brokers = figures.ofBrokerSet(name),
 ): View | null {
   const servers = brokers.map((broker) => brokerView(figures, broker));
-  const set = brokerSets.get(name);
+  const set = state.brokerSets.get(name);
   if (set !== undefined) {
     const bytesPerSecond = figures.bytesPerSecond(set.key, LOAD_OVER_MS);
+    const elected = masterBrokerOf(set);
     return {
       kind: 'brokerSet',
       set,
       servers,
       bytesPerSecond,
       isUnaskable: figures.hasUnaskableBrokers(set.key),
+      lossRisks: elected === null ? [] : lossRisksOf(state, set, elected),
     };
   }
-  const cluster = namedSets.get(name)?.cluster;
+  const cluster = state.namedSets.get(name)?.cluster;
   if (cluster === undefined) return null;
   const master = brokers.find(({ health }) => health.role === 'master')?.health.id ?? null;
   return { kind: 'routesOnly', set: { key: groupKey(cluster, name), cluster, name }, servers, master };

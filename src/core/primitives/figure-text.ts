@@ -21,3 +21,7 @@ export function runsText(numbers: readonly number[]): string {
   }
   return runs.map(({ first, last }) => (first === last ? String(first) : `${first}-${last}`)).join(' ');
 }
+
+/** Names RocketMQ brokers by their ids, such as `broker 2` or `brokers 2, 3`. */
+export const brokersText = (ids: readonly number[]): string =>
+  `${ids.length === 1 ? 'broker' : 'brokers'} ${ids.join(', ')}`;

@@ -33,6 +33,9 @@ export const isRoleStepOf = (
 /** The step of an election's record which says that the old master had no send in flight when it stepped down. */
 export const STEPPED_DOWN_CLOSED = 'steppedDownClosed';
 
+/** The step of an election's record from which the set takes writes again. The time of a failover ends there. */
+export const TAKES_WRITES = 'takesWrites';
+
 /** The `detail` of a rewind or skip in the history of changes. It must begin with `CLUSTER/CONSUMER-GROUP`. */
 export const repositionDetail = (cluster: string, consumerGroup: string, text: string): string =>
   `${cluster}/${consumerGroup}: ${text}`;

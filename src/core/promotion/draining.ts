@@ -1,10 +1,21 @@
 /** Whether a group can do without some of its slaves, and what still needs a server or an IDC that is to be switched off. */
 import type { ServerReport } from '../detection/evidence.ts';
 import { commandFor, commandLine } from '../primitives/command-line.ts';
-import type { GroupKey, Incarnation, NodeName, ReplicaId, SiteName } from '../primitives/identifiers.ts';
+import { brokersText } from '../primitives/figure-text.ts';
+import {
+  type GroupKey,
+  groupKey,
+  type Incarnation,
+  type NodeName,
+  type ReplicaId,
+  type SiteName,
+} from '../primitives/identifiers.ts';
 import { SERVER_CHANGES_LEVEL } from '../state/groups/server-change-state.ts';
 import { whyIrremovable } from '../state/groups/server-changes.ts';
 import { activeSyncSet, findReplica, isNamedByRules, masterOf } from '../state/queries.ts';
+import { masterBrokerOf, wasNeverMastered } from '../state/rocketmq/broker-set-queries.ts';
+import type { Broker, BrokerSet } from '../state/rocketmq/broker-set-state.ts';
+import { predictWrites } from '../state/rocketmq/predictions.ts';
 import type { BrokerGroup, MetadataState, Replica, SyncSetMember } from '../state/state.ts';
 import { publishedWaitCount, ruleOfMembers } from './write-rule.ts';
 
@@ -69,6 +80,7 @@ type Seen = {
   readonly leader: NodeName | null;
   readonly isConnected: (node: NodeName) => boolean;
   readonly reportOf: (group: GroupKey, replica: ReplicaId) => ServerReport | null;
+  readonly isBrokerUp: (set: BrokerSet, broker: Broker) => boolean;
 };
 
 function* needsOfNodes(
@@ -103,6 +115,33 @@ function needInIdc(
   );
 }
 
+/** Advises to shut the set's brokers in the IDC down only if the set is predicted to take writes without them. */
+function needOfBrokerSet(set: BrokerSet, idc: SiteName, { isBrokerUp }: Seen): Need | null {
+  if (wasNeverMastered(set) || ![...set.brokers.values()].some(({ site }) => site === idc)) return null;
+  const master = masterBrokerOf(set);
+  if (master?.site === idc) {
+    const elect = commandLine('broker-set elect', [set.name], { to: 'ID' });
+    return lastingNeed(`RocketMQ broker ${master.id} is the master. Run: ${elect}`);
+  }
+  if (master === null || !isBrokerUp(set, master))
+    return passingNeed(`the set has no master that answers, and may need its brokers in ${idc}`);
+  const members = set.syncStateSet.flatMap((id) => set.brokers.get(id) ?? []);
+  const inside = members.filter(({ site }) => site === idc).map(({ id }) => id);
+  const staying = members.filter((one) => one.site !== idc && isBrokerUp(set, one)).map(({ id }) => id);
+  const { state, detail, command } = predictWrites(set, master, staying);
+  if (state === 'blocked' || state === 'unknown') {
+    const verdict = state === 'blocked' ? 'takes no writes' : 'may take no writes';
+    const lastResort = command === null ? '' : `, or accept fewer copies with: ${command}`;
+    return lastingNeed(
+      `without ${idc} the set ${verdict}, because ${detail}. Have its brokers in ${idc} running${lastResort}`,
+    );
+  }
+  if (inside.length === 0) return null;
+  return lastingNeed(
+    `the master still waits for RocketMQ ${brokersText(inside)}. Shut ${inside.length === 1 ? 'that broker' : 'those brokers'} down first. Writes then go on: ${detail}`,
+  );
+}
+
 /**
  * Every reason why an evacuated IDC cannot be switched off yet. Yields null after each group, so that the caller can
  * pause.
@@ -116,14 +155,17 @@ export function* needsOfIdc(state: MetadataState, idc: SiteName, seen: Seen): Ge
     }
     yield null;
   }
-  for (const { key, name, master, syncStateSet, brokers } of state.brokerSets.values()) {
-    for (const id of syncStateSet.filter((member) => brokers.get(member)?.site === idc)) {
-      yield lastingNeed(
-        id === master
-          ? `${key}: RocketMQ broker ${id} is the master. Run: ${commandLine('broker-set elect', [name], { to: 'ID' })}`
-          : `${key}: RocketMQ broker ${id} is in the sync state set, which its master keeps. Shut that broker down first`,
-      );
-    }
+  for (const set of state.brokerSets.values()) {
+    const need = needOfBrokerSet(set, idc, seen);
+    yield need && { ...need, message: `${set.key}: ${need.message}` };
+  }
+  // No evacuation moves the master of a set that uses pollux only as its name server.
+  for (const { cluster, name, addresses } of state.namedSets.values()) {
+    const master = state.registrations.get(addresses.get(0) ?? '');
+    if (master?.site !== idc || state.brokerSets.has(name)) continue;
+    yield lastingNeed(
+      `${groupKey(cluster, name)}: its master ${master.address} is in ${idc}, and pollux is not its controller. Move that master, or stop it if producers and consumers can do without the set`,
+    );
   }
 }
 

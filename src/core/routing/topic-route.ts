@@ -10,7 +10,8 @@
 import { unreachable } from '../primitives/assert.ts';
 import type { ClusterName, GroupName, SiteName } from '../primitives/identifiers.ts';
 import { accepted, type Result, refused } from '../primitives/refusal.ts';
-import { hasTooFewInSync, isBeingMoved } from '../state/rocketmq/broker-set-queries.ts';
+import { writeRefusalOf } from '../state/rocketmq/acknowledgements.ts';
+import { isBeingMoved } from '../state/rocketmq/broker-set-queries.ts';
 import {
   type NamedSet,
   PERMISSION_BITS,
@@ -116,7 +117,7 @@ export function routeOfTopic(state: MetadataState, topic: string, viewer: RouteV
 
 function lacksSlaves({ brokerSets }: MetadataState, { set }: Place): boolean {
   const controlled = brokerSets.get(set.name);
-  return controlled !== undefined && (hasTooFewInSync(controlled) || controlled.isBlocked === true);
+  return controlled !== undefined && (writeRefusalOf(controlled) !== null || controlled.isBlocked === true);
 }
 
 /**

@@ -1,6 +1,5 @@
 /** Finds the unsafe settings in the sample of a RocketMQ master, and gives the text of the alert for each. */
 import type { GroupName } from '../primitives/identifiers.ts';
-import { dropsSlavesUnasked, masterBrokerOf } from '../state/rocketmq/broker-set-queries.ts';
 import type { MetadataState } from '../state/state.ts';
 import type { SetSample } from './samples.ts';
 
@@ -11,31 +10,20 @@ export type SetTraits = {
    * registered brokers are counted.
    */
   readonly brokerCount: number;
-  /**
-   * True if the tier elects the set's master, and that master runs a RocketMQ release which drops slaves from the sync
-   * state set without the tier's consent.
-   */
-  readonly masterDropsSlaves: boolean;
 };
 
 export function setTraitsOf(
-  state: Pick<MetadataState, 'brokerSets' | 'namedSets' | 'registrations'>,
+  state: Pick<MetadataState, 'brokerSets' | 'namedSets'>,
   name: GroupName,
 ): SetTraits {
-  const set = state.brokerSets.get(name);
-  if (set === undefined)
-    return { brokerCount: state.namedSets.get(name)?.addresses.size ?? 0, masterDropsSlaves: false };
-  const master = masterBrokerOf(set);
-  return {
-    brokerCount: set.brokers.size,
-    masterDropsSlaves: master !== null && dropsSlavesUnasked(state, master),
-  };
+  const brokers = state.brokerSets.get(name)?.brokers ?? state.namedSets.get(name)?.addresses;
+  return { brokerCount: brokers?.size ?? 0 };
 }
 
 export type MasterSettings = Pick<SetSample, 'createsTopics' | 'acknowledgesEarly' | 'inSyncReplicas'>;
 
 export type SettingAlert = {
-  readonly name: 'brokerCreatesTopics' | 'brokerAcknowledgesEarly' | 'brokerDropsSlaves';
+  readonly name: 'brokerCreatesTopics' | 'brokerAcknowledgesEarly';
   /**
    * Describes the unsafe setting, in words that complete the sentence "The master has …". Returns null if the settings
    * are safe or unknown.
@@ -53,21 +41,7 @@ export const SETTING_ALERTS: readonly SettingAlert[] = [
     name: 'brokerAcknowledgesEarly',
     faultOf: ({ acknowledgesEarly, inSyncReplicas = 1 }, { brokerCount }) => {
       if (!acknowledgesEarly || inSyncReplicas >= Math.max(2, brokerCount)) return null;
-      const alternative = brokerCount > 1 ? `, or set inSyncReplicas=${brokerCount} there` : '';
-      return `allAckInSyncStateSet=false, so a failover can lose messages that got SEND_OK. Set that option to true on all brokers of the set${alternative}`;
-    },
-  },
-  {
-    name: 'brokerDropsSlaves',
-    faultOf: ({ acknowledgesEarly }, { brokerCount, masterDropsSlaves }) => {
-      // With `allAckInSyncStateSet` a broker ignores `inSyncReplicas`.
-      if (acknowledgesEarly !== false || !masterDropsSlaves || brokerCount < 2) return null;
-      return (
-        'allAckInSyncStateSet=true, which is not enough in RocketMQ 5.4.0 and newer: a master that was cut off and replaced ' +
-        'can answer SEND_OK to messages that are then lost. To prevent that, run RocketMQ 5.3.4, or set allAckInSyncStateSet=false, ' +
-        `inSyncReplicas=${brokerCount} and minInSyncReplicas=${brokerCount} on all brokers of the set. ` +
-        'With those settings the set takes no writes while a broker is missing'
-      );
+      return 'allAckInSyncStateSet=false, so a failover can lose messages that got SEND_OK. Set that option to true on all brokers of the set';
     },
   },
 ];

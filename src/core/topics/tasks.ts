@@ -7,11 +7,13 @@ import { countsOn, groupsOf } from '../primitives/queue-counts.ts';
 import { accepted, type Result, refused } from '../primitives/refusal.ts';
 import { type Steps, VALUE_WORK_BYTES } from '../primitives/steps.ts';
 import { hasNewMaster, idcOfSet, setsOfCluster } from '../state/rocketmq/broker-set-queries.ts';
-import type {
-  DeclaredTopic,
-  RocketmqQueueChange,
-  SetQueues,
-  SettledLetters,
+import {
+  type Broker,
+  type DeclaredTopic,
+  PLUG_IN_LEVEL,
+  type RocketmqQueueChange,
+  type SetQueues,
+  type SettledLetters,
 } from '../state/rocketmq/broker-set-state.ts';
 import { proxiesOf } from '../state/rocketmq/proxies.ts';
 import { declarationInForce } from '../state/rocketmq/queue-changes.ts';
@@ -46,6 +48,8 @@ export type SetTask = {
     readonly isRecent: boolean;
     readonly minInSyncReplicas: number | null;
     readonly fixedCopies: number | null;
+    /** The registered brokers, with their recorded settings. Empty while the tier cannot record those. */
+    readonly brokers: readonly Broker[];
   } | null;
   /** The set's topics according to the routes: those of applications, with their retry and dead-letter topics. */
   readonly topics: ReadonlyMap<string, SetQueues>;
@@ -106,6 +110,13 @@ function* topicsOfSet(state: MetadataState, name: GroupName) {
   return { topics, reportedElsewhere };
 }
 
+/** The brokers of a set whose settings the worker reads and records. */
+export function recordedBrokersOf(state: MetadataState, name: GroupName): Broker[] {
+  if (state.featureLevel < PLUG_IN_LEVEL) return [];
+  const brokers = [...(state.brokerSets.get(name)?.brokers.values() ?? [])];
+  return brokers.filter(({ address }) => state.registrations.get(address)?.name === name);
+}
+
 function electionOf(state: MetadataState, name: GroupName, wallMs: number): SetTask['election'] {
   const set = state.brokerSets.get(name);
   if (set === undefined) return null;
@@ -115,6 +126,7 @@ function electionOf(state: MetadataState, name: GroupName, wallMs: number): SetT
     isRecent: hasNewMaster(state, name, wallMs, GOVERNANCE_LIMITS.restoreWithinMs),
     minInSyncReplicas: set.minInSyncReplicas ?? null,
     fixedCopies: set.fixedCopies ?? null,
+    brokers: recordedBrokersOf(state, name),
   };
 }
 

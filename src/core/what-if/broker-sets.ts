@@ -1,7 +1,7 @@
 /**
  * Forecasts the outcome for a RocketMQ broker set, given one leader, by the rules of `core/failover/rocketmq`. The master
- * maintains the sync state set, and its own settings decide what it acknowledges. pollux cannot see those settings, so
- * the forecast assumes the ones that `docs/guides/from-rocketmq.md` recommends.
+ * maintains the sync state set, and its own settings decide what it acknowledges. Their effect comes from
+ * `core/state/rocketmq/predictions.ts`.
  */
 
 import type { DeathKind } from '../detection/confirmation.ts';
@@ -10,11 +10,13 @@ import { DEFAULT_HEARTBEAT_MS, DEFAULT_ROLE_POLL_MS, detectionTimeMs } from '../
 import { closedIdcs, cooldownLeftMs } from '../failover/rocketmq/records.ts';
 import { authorOf, lifting } from '../leader/brakes.ts';
 import { type CommandOptions, commandLine } from '../primitives/command-line.ts';
-import { isDegraded, losesLastRemoteMember, stopOfBrokerSet } from '../state/rocketmq/broker-set-queries.ts';
-import type { BrokerSet } from '../state/rocketmq/broker-set-state.ts';
+import { stopOfBrokerSet } from '../state/rocketmq/broker-set-queries.ts';
+import type { BrokerSet, Broker as StoredBroker } from '../state/rocketmq/broker-set-state.ts';
+import { LOSS_RISKS, type LossRisk, predictWrites, withElected } from '../state/rocketmq/predictions.ts';
 import type { AutomaticStop } from '../state/state.ts';
 import { type Aftermath, type Fate, isGone } from './aftermath.ts';
 import {
+  type Course,
   idsText,
   NO_LOSS,
   NO_MAJORITY,
@@ -33,19 +35,21 @@ import {
   serverOf,
 } from './present.ts';
 
-export const BROKER_SETTINGS_ASSUMED =
-  'RocketMQ brokers are assumed to run with allAckInSyncStateSet=true, which pollux doctor checks. Without it a failover may lose messages, unless inSyncReplicas counts all brokers; such a set takes no writes while one is missing. ' +
-  'With it, a master of 5.4.0 or newer that is cut off and replaced may lose messages too, which this forecast does not count (pollux alerts explain brokerDropsSlaves).';
-
 /** Estimated durations of the brokers' own steps, with their default settings. */
 const ESTIMATES_MS = {
   /** The time from the confirmed death until a slave has joined the new master, so that the master takes messages. */
   election: 5_000,
+  /** The same with the plug-in, which waits for no registration. */
+  electionWithPlugIn: 2_000,
+  /** The time that a master with the plug-in needs to drop a slave whose process has ended. */
+  closedSlaveDropped: 500,
+  /** How often the plug-in asks the nodes for the committed sync state set. */
+  plugInPoll: 1_000,
   /** `haMaxTimeSlaveNotCatchup`: how long a master waits before it drops a lagging slave. */
   slaveDropped: 15_000,
 } as const;
 
-type Broker = { readonly id: number; readonly server: ServerView; readonly fate: Fate };
+type Broker = StoredBroker & { readonly server: ServerView; readonly fate: Fate };
 
 type Scene = {
   readonly after: Aftermath;
@@ -54,6 +58,7 @@ type Scene = {
   readonly slaves: readonly Broker[];
   readonly leader: NodeView | null;
   readonly isUnaskable: boolean;
+  readonly lossRisks: readonly LossRisk[];
 };
 
 const electing = ({ name }: BrokerSet, options: CommandOptions): string =>
@@ -61,9 +66,9 @@ const electing = ({ name }: BrokerSet, options: CommandOptions): string =>
 
 export function forecastBrokerSet(after: Aftermath, view: BrokerSetView, leader: NodeView | null): Outlook {
   const { set } = view;
-  const brokers = [...set.brokers.keys()].flatMap((id): Broker[] => {
-    const server = serverOf(view, brokerIdText(set, id));
-    return server === null ? [] : [{ id, server, fate: after.fateOf(set.key, server) }];
+  const brokers = [...set.brokers.values()].flatMap((broker): Broker[] => {
+    const server = serverOf(view, brokerIdText(set, broker.id));
+    return server === null ? [] : [{ ...broker, server, fate: after.fateOf(set.key, server) }];
   });
   const master = brokers.find(({ server }) => server === masterIn(view));
   if (master === undefined) {
@@ -71,7 +76,15 @@ export function forecastBrokerSet(after: Aftermath, view: BrokerSetView, leader:
     return outlook('staysDown', 'noMaster', 'The broker set has no master.', { command });
   }
   const slaves = brokers.filter((broker) => broker !== master);
-  const scene = { after, set, master, slaves, leader, isUnaskable: view.isUnaskable ?? false };
+  const scene = {
+    after,
+    set,
+    master,
+    slaves,
+    leader,
+    isUnaskable: view.isUnaskable ?? false,
+    lossRisks: view.lossRisks,
+  };
   const { server, fate } = master;
   if (fate === 'diskFull') {
     const detail = `${server.id} refuses messages and still sends heartbeats, so no election starts. Free its disk, or elect another master.`;
@@ -98,27 +111,33 @@ const stopped = (set: BrokerSet, stop: AutomaticStop): Outlook =>
   });
 
 /**
- * The outlook for a master that is left without a slave. Whether it accepts messages depends on its
- * `minInSyncReplicas`, so both cases are shown.
+ * Completes the outlook `writing` by what the master of `set` does with these members. If that depends on a setting
+ * which pollux has not read, both cases are shown.
  */
-function alone(master: ServerView, otherwise: Outlook): Outlook {
-  const detail = `${master.id} is left without a slave. With minInSyncReplicas=2 it refuses messages until one is back.`;
-  const blocked = outlook('blocked', 'masterAlone', detail, { nextMaster: master });
-  return worstOf({ condition: 'the brokers have minInSyncReplicas=2', outlook: blocked }, [
-    { condition: 'they have 1', outlook: otherwise },
+function withMembers(set: BrokerSet, master: Broker, members: readonly number[], writing: Outlook): Outlook {
+  const { state, detail, command } = predictWrites(set, master, members);
+  if (state === 'met') return writing;
+  const degraded = { ...writing, degraded: true, detail: `${writing.detail} Afterwards ${detail}.` };
+  if (state === 'degraded') return degraded;
+  const verdict = state === 'blocked' ? 'takes no writes' : 'may take no writes';
+  const cause = members.length === 1 ? 'masterAlone' : 'shortage';
+  const blocked = outlook('blocked', cause, `The set ${verdict} until a slave is back, because ${detail}.`, {
+    nextMaster: master.server,
+    loss: writing.loss,
+    command,
+  });
+  if (state === 'blocked') return blocked;
+  return worstOf({ condition: 'it has minInSyncReplicas=2', outlook: blocked }, [
+    { condition: 'it has 1', outlook: degraded },
   ]);
 }
 
-/** The outlook for a master that is left with this many brokers in sync, including itself. */
-function withCopies(
-  { fixedCopies = 1 }: BrokerSet,
-  copies: number,
-  master: ServerView,
-  otherwise: Outlook,
-): Outlook {
-  if (copies >= fixedCopies) return copies === 1 ? alone(master, otherwise) : otherwise;
-  const detail = `${master.id} waits for ${fixedCopies} copies of each message (inSyncReplicas), and gets ${copies}. Bring the missing brokers back.`;
-  return outlook('blocked', 'shortage', detail, { nextMaster: master });
+/** Adds what the replaced master can lose. A master whose process has ended sends no further acknowledgement. */
+function withLoss({ master, lossRisks }: Scene, replaced: Outlook): Outlook {
+  const risk = lossRisks.find((one) => one !== 'dropsSlaves' || master.fate !== 'lost');
+  if (risk === undefined) return replaced;
+  const detail = `${replaced.detail} Broker ${master.id} ${LOSS_RISKS[risk]}.`;
+  return { ...replaced, detail, loss: UNKNOWN_LOSS };
 }
 
 /**
@@ -178,7 +197,7 @@ const untoldMs = ({ server: { periods } }: Broker): number =>
   (periods?.heartbeatMs ?? DEFAULT_HEARTBEAT_MS) + (periods?.rolePollMs ?? DEFAULT_ROLE_POLL_MS);
 
 function replace(scene: Scene, leader: NodeView, death: DeathKind): Outlook {
-  const { after, set, master, slaves } = scene;
+  const { after, set, slaves } = scene;
   const { present } = after;
   const stop = stopOfBrokerSet(present, set);
   if (stop !== null) return stopped(set, stop);
@@ -198,7 +217,19 @@ function replace(scene: Scene, leader: NodeView, death: DeathKind): Outlook {
     );
     return closing === undefined ? withoutSuccessor(scene, left) : stopped(set, closing);
   }
-  const joining = left.filter((one) => one !== next && !after.isCut(one.server.site, next.server.site));
+  // Any candidate may be ahead at the last moment, and each has settings of its own.
+  const courseOf = (successor: Broker): Course => ({
+    condition: `${successor.server.id} is elected`,
+    outlook: elect(scene, successor, left, death),
+  });
+  return withLoss(scene, worstOf(courseOf(next), open.filter((one) => one !== next).map(courseOf)));
+}
+
+/** The outlook if `next` is elected, and the other brokers of `left` follow it. */
+function elect(scene: Scene, next: Broker, left: readonly Broker[], death: DeathKind): Outlook {
+  const { after, set, master } = scene;
+  const isUnclean = !set.syncStateSet.includes(next.id);
+  const members = left.filter(({ site }) => !after.isCut(site, next.site)).map(({ id }) => id);
   const isRefused = (master.fate === 'lost' || master.fate === 'down') && !scene.isUnaskable;
   const detectionMs = isRefused ? 0 : detectionTimeMs(set.detectionMs, master.server.periods ?? null);
   const waitsMs = coolingMs(scene, death);
@@ -216,43 +247,55 @@ function replace(scene: Scene, leader: NodeView, death: DeathKind): Outlook {
   const elected = outlook('failsOver', isCooling ? 'coolingDown' : 'masterLost', detail, {
     command: isCooling ? electing(set, { to: next.id }) : null,
     nextMaster: next.server,
-    otherCandidates: open.filter((one) => one !== next).map(({ server }) => server),
     pauseMs:
       Math.max(detectionMs, waitsMs, after.leaderlessMs) +
-      ESTIMATES_MS.election +
+      (next.hasPlugIn ? ESTIMATES_MS.electionWithPlugIn : ESTIMATES_MS.election) +
       (scene.isUnaskable ? untoldMs(next) : 0),
     loss: isUnclean ? UNKNOWN_LOSS : NO_LOSS,
-    degraded: isDegraded({ ...set, master: next.id, syncStateSet: [next, ...joining].map(({ id }) => id) }),
   });
-  return withCopies(set, 1 + joining.length, next.server, elected);
+  return withMembers(withElected(set, next), next, members, elected);
 }
 
-function keep({ after, set, master, slaves, leader }: Scene): Outlook {
+/** How long messages wait until the sync state set has dropped these members. */
+function droppedMs({ set, master }: Scene, absent: readonly Broker[]): number {
+  if (absent.some(({ fate }) => fate === 'lagging')) return ESTIMATES_MS.slaveDropped;
+  const periods = master.server.periods ?? null;
+  const detectionMs = detectionTimeMs(set.detectionMs, periods);
+  if (!master.hasPlugIn) return detectionMs + untoldMs(master);
+  if (absent.every(({ fate }) => fate === 'lost')) return ESTIMATES_MS.closedSlaveDropped;
+  return detectionMs + (periods?.heartbeatMs ?? DEFAULT_HEARTBEAT_MS) + ESTIMATES_MS.plugInPoll;
+}
+
+function keep(scene: Scene): Outlook {
+  const { after, set, master, slaves, leader, lossRisks } = scene;
   const nextMaster = master.server;
   const members = slaves.filter(({ id }) => set.syncStateSet.includes(id));
   // A slave that lags or cannot write falls behind, and is dropped like one that is gone.
   const absent = members.filter(
     ({ server, fate }) => fate !== 'well' || after.isCut(server.site, nextMaster.site),
   );
-  if (absent.length === 0) return untouched(nextMaster, set.degraded);
+  if (absent.length === 0) {
+    const unchanged = untouched(nextMaster, set.degraded);
+    const isBlocked = predictWrites(set, master, set.syncStateSet).state === 'blocked';
+    return isBlocked ? withMembers(set, master, set.syncStateSet, unchanged) : unchanged;
+  }
   const names = idsText(absent.map(({ server }) => server));
-  const blocked = (cause: string, why: string, command: string | null = null): Outlook =>
-    outlook('blocked', cause, `Messages wait for ${names}. ${why}`, { nextMaster, command });
+  const blocked = (cause: string, why: string): Outlook =>
+    outlook('blocked', cause, `Messages wait for ${names}. ${why}`, { nextMaster });
   if (leader === null)
     return blocked('noMajority', `${NO_MAJORITY}, so the sync state set cannot change. Bring a node back.`);
   if (!after.controls(leader, nextMaster))
     return blocked('masterInDoubt', `${nextMaster.id} reaches no node that could shrink its sync state set.`);
   const syncStateSet = set.syncStateSet.filter((id) => !absent.some((broker) => broker.id === id));
-  if (losesLastRemoteMember(set, syncStateSet)) {
-    const why = `No other member is outside the master's IDC, and the set blocks writes in that case.`;
-    return blocked('shortage', why, commandLine('broker-set set', [set.name], { 'on-shortage': 'degrade' }));
-  }
-  const isStuck = syncStateSet.length > 1 && absent.every(({ fate }) => fate !== 'lagging');
-  const stuckMs = detectionTimeMs(set.detectionMs, nextMaster.periods ?? null) + untoldMs(master);
   const goesOn = outlook('goesOn', 'slaveLost', `Messages wait until the sync state set drops ${names}.`, {
     nextMaster,
-    pauseMs: isStuck ? Math.max(stuckMs, after.leaderlessMs) : ESTIMATES_MS.slaveDropped,
-    degraded: isDegraded({ ...set, syncStateSet }),
+    pauseMs: Math.max(droppedMs(scene, absent), after.leaderlessMs),
   });
-  return withCopies(set, syncStateSet.length, nextMaster, goesOn);
+  const shrunk = withMembers(set, master, syncStateSet, goesOn);
+  const isSilent = absent.some(({ fate }) => fate !== 'lost' && fate !== 'lagging');
+  // The nodes drop the last slave only for a master that waits for their consent (`stuck-members.ts`).
+  const keepsLastSlave = syncStateSet.length === 1 && isSilent && lossRisks[0] === 'dropsSlaves';
+  return keepsLastSlave && shrunk.outcome === 'goesOn'
+    ? blocked('shortage', 'Without the plug-in, the last slave is dropped only once its connection closes.')
+    : shrunk;
 }

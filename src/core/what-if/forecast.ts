@@ -9,8 +9,10 @@ import type { NodeName, SiteName } from '../primitives/identifiers.ts';
 import { sizeText } from '../primitives/size-text.ts';
 import type { Steps } from '../primitives/steps.ts';
 import { WITHOUT_MAJORITY } from '../primitives/without-majority.ts';
+import { brokerByAddress } from '../state/rocketmq/broker-set-queries.ts';
+import { consumerWaitSentences } from '../state/rocketmq/predictions.ts';
 import { Aftermath, type Failure, isGone } from './aftermath.ts';
-import { BROKER_SETTINGS_ASSUMED, forecastBrokerSet } from './broker-sets.ts';
+import { forecastBrokerSet } from './broker-sets.ts';
 import { type Capacity, type IdcLoad, idcLoad, type Load } from './capacity.ts';
 import { forecastGroup, NAMES_IN_USE } from './groups.ts';
 import {
@@ -199,12 +201,23 @@ function lossText({ loss, rows }: Sums): string {
   return `${counted(loss.groups, 'group')} may lose acknowledged writes${amount}.`;
 }
 
-function verdictOf(question: string, sums: Sums): Pick<Forecast, 'level' | 'verdict'> {
+/** How long RocketMQ's consumers wait after the loss of an IDC. That also concerns sets whose writes never pause. */
+function consumerSentences({ failure, present }: Aftermath, rows: readonly Row[]): string[] {
+  if (failure.kind !== 'siteLost' || present.sites.get(failure.site)?.kind !== 'idc') return [];
+  const masters = rows.flatMap(({ view, nextMaster }) => {
+    if (view.kind === 'group' || nextMaster === null) return [];
+    return [view.kind === 'brokerSet' ? brokerByAddress(view.set, nextMaster.address) : null];
+  });
+  return consumerWaitSentences(masters);
+}
+
+function verdictOf(after: Aftermath, question: string, sums: Sums): Pick<Forecast, 'level' | 'verdict'> {
   const { counts, tier, idcs, loss, rows } = sums;
   const overloaded = idcs.filter(({ carries }) => carries === 'no').map(({ idc }) => idc);
   const verdict = [
     `If ${question}, ${groupsText(sums)}.`,
     lossText(sums),
+    ...consumerSentences(after, rows),
     ...(tier.keepsMajority ? [] : ['The tier loses its majority.']),
     ...(overloaded.length === 0 ? [] : [`${listText(overloaded)} cannot carry the load.`]),
   ].join(' ');
@@ -230,7 +243,6 @@ function notesOf({ present, failure }: Aftermath, views: readonly View[]): strin
       failure.kind === 'dnsGone',
       'A node or application that starts during the outage cannot resolve any host name.',
     ],
-    [views.some(({ kind }) => kind === 'brokerSet'), BROKER_SETTINGS_ASSUMED],
   ] as const;
   return notes.filter(([applies]) => applies).map(([, note]) => note);
 }
@@ -280,5 +292,5 @@ export function* forecast(
     tier: tierForecast(after),
     idcs: yield* idcLoads(after, rows, capacityOf),
   };
-  return { ...sums, ...verdictOf(text, sums), notes: notesOf(after, views) };
+  return { ...sums, ...verdictOf(after, text, sums), notes: notesOf(after, views) };
 }

@@ -4,6 +4,7 @@ import type { ServerReport } from '../detection/evidence.ts';
 import type { BrokerPeriods } from '../leader/messages.ts';
 import type { ClusterName, GroupKey, GroupName, NodeName, SiteName } from '../primitives/identifiers.ts';
 import type { BrokerSet } from '../state/rocketmq/broker-set-state.ts';
+import type { LossRisk } from '../state/rocketmq/predictions.ts';
 import type { BrokerGroup, MetadataState } from '../state/state.ts';
 
 export type Timing = { readonly electionTimeoutMs: number; readonly probeIntervalMs: number };
@@ -91,6 +92,8 @@ export type BrokerSetView = Seen & {
   readonly set: BrokerSet;
   /** Some of the set's brokers refuse pollux's requests, or no node reaches them. */
   readonly isUnaskable?: boolean;
+  /** Why the replacement of the present master can lose messages. */
+  readonly lossRisks: readonly LossRisk[];
 };
 /** A RocketMQ broker set for which pollux is only the name server, and not the controller. */
 type RoutesOnlyView = Seen & {

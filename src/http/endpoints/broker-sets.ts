@@ -11,79 +11,21 @@ import { clusterName, type GroupName, groupKey, groupName } from '../../core/pri
 import { byText } from '../../core/primitives/lists.ts';
 import { pageOf } from '../../core/primitives/pages.ts';
 import { accepted, type Result, refused } from '../../core/primitives/refusal.ts';
+import { masterBrokerOf, stopOfBrokerSet } from '../../core/state/rocketmq/broker-set-queries.ts';
 import {
-  hasRemoteMember,
-  masterBrokerOf,
-  stopOfBrokerSet,
-} from '../../core/state/rocketmq/broker-set-queries.ts';
-import {
+  type Broker,
   type BrokerSet,
   type BrokerSetRecord,
   type NamedSet,
   NO_ROLE_ID,
+  PLUG_IN_LEVEL,
   type Registration,
 } from '../../core/state/rocketmq/broker-set-state.ts';
 import type { MetadataState } from '../../core/state/state.ts';
 import { inSlices, mapInSteps } from '../../platform/turns.ts';
 import { propose, serve, serveBody, unexpectedReply, withFieldNamed } from '../endpoint.ts';
 import { alertAnswer } from './alerts.ts';
-import type { ProtectionLine } from './groups.ts';
-
-/**
- * Which clients of a RocketMQ broker set are protected against loss. An unmodified broker acknowledges by its own settings,
- * which pollux cannot enforce. So these lines name the settings that are needed, and never claim that they are set.
- */
-function brokerSetProtection(set: BrokerSet | null): ProtectionLine[] {
-  if (set === null) {
-    return [
-      {
-        client: 'all clients',
-        protection:
-          'nothing: pollux is not its Controller (that takes enableControllerMode=true and controllerAddr on its brokers), so it lists them in routes but elects no master',
-      },
-    ];
-  }
-  return [
-    {
-      client:
-        'producers that got SEND_OK, all brokers with allAckInSyncStateSet=true and minInSyncReplicas=2, and, from 5.4.0 on, haHousekeepingInterval=86400000; or all with allAckInSyncStateSet=false and an inSyncReplicas of all brokers',
-      protection: `every member of the sync state set has the message, ${whoFollows(set)}${whereNow(set)}`,
-    },
-    {
-      client:
-        'producers that are cut off together with a master of 5.4.0 or newer that has allAckInSyncStateSet=true',
-      protection:
-        'nothing: if that master is replaced, it can answer SEND_OK when the cut heals, and those messages are lost (pollux alerts explain brokerDropsSlaves)',
-    },
-    {
-      client: 'producers that got any other status, such as FLUSH_SLAVE_TIMEOUT',
-      protection: 'nothing: the message may or may not have been stored; send it again',
-    },
-    {
-      client: 'all producers, where a broker lacks one of these settings',
-      protection:
-        'nothing: its master acknowledges what nobody else has. pollux cannot enforce the settings, and cannot fence an unmodified broker: an isolated master takes writes until pollux reaches it again',
-    },
-    {
-      client: 'consumers',
-      protection:
-        'at least once, as with stock servers; they see a new master when they poll their route (pollNameServerInterval, 30 s unless set)',
-    },
-  ];
-}
-
-const whoFollows = ({ uncleanElection }: BrokerSet): string =>
-  uncleanElection === true
-    ? 'but unclean election is on: while no member is alive, a broker that may lack it becomes master'
-    : 'and only a member becomes master without --unsafe';
-
-function whereNow(set: BrokerSet): string {
-  if (set.master === null) return '; it has no master now, so nothing is acknowledged';
-  if (set.syncStateSet.length < 2)
-    return '; now the master is its only member, so nothing is acknowledged until a slave is back';
-  if (hasRemoteMember(set)) return '; now one of them is in another IDC';
-  return '; now none of them is known to be in another IDC, so the loss of one IDC can destroy all copies';
-}
+import { brokerSetProtection } from './broker-set-protection.ts';
 
 /** A broker whose log has no epoch yet reports -1. Answers say 0 instead, because clients refuse a negative epoch. */
 const shownEpoch = (reported: number): number => Math.max(0, reported);
@@ -207,6 +149,16 @@ function brokersOf({ controlled, registrations }: KnownSet): BrokerRow[] {
   return rows;
 }
 
+/** What the tier has recorded about a broker's plug-in and settings. */
+function recordedOf(
+  state: MetadataState,
+  broker: Broker | undefined,
+): Pick<BrokerRow, 'hasPlugIn' | 'minInSyncReplicas'> {
+  if (broker === undefined || state.featureLevel < PLUG_IN_LEVEL) return {};
+  const { hasPlugIn = false, minInSyncReplicas } = broker;
+  return { hasPlugIn, ...(minInSyncReplicas !== undefined && { minInSyncReplicas }) };
+}
+
 function brokerSetDetailView(
   state: MetadataState,
   set: KnownSet,
@@ -222,12 +174,13 @@ function brokerSetDetailView(
     ...brokerSetSummaryView(state, set),
     brokers: brokersOf(set).map((broker) => ({
       ...broker,
+      ...recordedOf(state, controlled?.brokers.get(broker.id ?? 0)),
       ...seenOf(broker.address, controlled, seen.evidence),
     })),
     writePermission: named?.writePermission ?? null,
     topics: named?.topics ?? 0,
     elections: elections.map(brokerSetRecordView),
-    protection: brokerSetProtection(controlled),
+    protection: brokerSetProtection(state, controlled),
     alerts: seen.alerts
       .filter(({ subject }) => subject.group === groupKey(clusterName(set.cluster), name))
       .map(alertAnswer),

@@ -2,8 +2,9 @@
 import type { DrillPlanRow } from '../../core/leader/requests.ts';
 import { counted } from '../../core/primitives/figure-text.ts';
 import { stepsDownSafely } from '../../core/state/rocketmq/broker-set-queries.ts';
-import type { BrokerSet } from '../../core/state/rocketmq/broker-set-state.ts';
+import type { Broker, BrokerSet } from '../../core/state/rocketmq/broker-set-state.ts';
 import { needsOldMaster, suspendsTransactionChecks } from '../../core/state/rocketmq/open-transactions.ts';
+import { brokersAtRisk } from '../../core/state/rocketmq/predictions.ts';
 import { movableSet } from '../../core/state/site-moves/drill-queries.ts';
 import type { MetadataState } from '../../core/state/state.ts';
 
@@ -16,15 +17,24 @@ export function warningOf(rows: readonly DrillPlanRow[], what: string): string[]
   return rows.length === 0 ? [] : [`${what}: ${names.join(', ')}${more}.`];
 }
 
+/** Warns of the groups and broker sets that need the evacuated IDC for their writes, with the reason of the first. */
+export function switchOffWarnings(rows: readonly DrillPlanRow[]): string[] {
+  const blocked = rows.filter(({ move }) => move?.withoutOldIdc?.state === 'blocked');
+  const [first] = blocked;
+  return warningOf(blocked, 'These groups acknowledge no writes if the evacuated IDC is switched off').map(
+    (warning) => `${warning} In ${first?.group}, ${first?.move?.withoutOldIdc?.detail}.`,
+  );
+}
+
 /**
  * Warns of the effects that moving the masters of the plan's RocketMQ broker sets has on producers and
  * brokers.
  */
 export function brokerSetWarnings(state: MetadataState, rows: readonly DrillPlanRow[]): string[] {
-  const setsWhere = (isConcerned: (set: BrokerSet) => boolean): DrillPlanRow[] =>
-    rows.filter(({ group, isBrokerSet }) => {
+  const setsWhere = (isConcerned: (set: BrokerSet, successor?: Broker) => boolean): DrillPlanRow[] =>
+    rows.filter(({ group, isBrokerSet, move }) => {
       const set = isBrokerSet ? movableSet(state, group) : null;
-      return set !== null && isConcerned(set);
+      return set !== null && isConcerned(set, set.brokers.get(Number(move?.to.replica)));
     });
   const all = setsWhere(() => true);
   const prevention = suspendsTransactionChecks(state)
@@ -32,16 +42,20 @@ export function brokerSetWarnings(state: MetadataState, rows: readonly DrillPlan
     : 'pollux prevents that only after `pollux tier upgrade finish`';
   return [
     ...warningOf(
-      all,
-      'RocketMQ moves without loss only with allAckInSyncStateSet=true or an inSyncReplicas of all brokers, which pollux doctor checks',
+      setsWhere((set) => brokersAtRisk(state, set, 'countsCopies').length > 0),
+      'A move can lose messages, or make consumers skip some, because brokers have allAckInSyncStateSet=false in',
+    ),
+    ...warningOf(
+      setsWhere((set) => brokersAtRisk(state, set, 'unread').length > 0),
+      'RocketMQ moves without loss only with allAckInSyncStateSet=true, and pollux has not read that setting from all brokers of',
     ),
     ...warningOf(
       all,
       'A moving set refuses sends for some seconds. Synchronous and transactional sends are retried on another set, if their topic has one. Asynchronous and ordered sends are not retried and fail, and one-way sends vanish without an error. This concerns producers that still send to',
     ),
     ...warningOf(
-      setsWhere(needsOldMaster),
-      `An open transaction can keep an old master busy for 60 s. ${prevention}. These sets would take no writes for that time, because their minInSyncReplicas needs the old master`,
+      setsWhere((set, successor) => successor !== undefined && needsOldMaster(set, successor)),
+      `An open transaction can keep an old master busy for 60 s. ${prevention}. These sets would take no writes for that time, because their new master needs the old one as its slave`,
     ),
     ...warningOf(
       setsWhere(({ brokers }) => [...brokers.values()].some((broker) => !stepsDownSafely(state, broker))),

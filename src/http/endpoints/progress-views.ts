@@ -4,17 +4,33 @@ import type { IdcAnswer } from '../../contract/drills.ts';
 import type { GroupDetail, ServerChange } from '../../contract/groups.ts';
 import type { Alert } from '../../core/alerts/board.ts';
 import { type EvidenceRow, replicaKey, type ServerReport } from '../../core/detection/evidence.ts';
+import { viewOfGroup } from '../../core/node/views.ts';
 import { commandFor } from '../../core/primitives/command-line.ts';
-import { type GroupKey, type NodeName, type ReplicaId, siteName } from '../../core/primitives/identifiers.ts';
+import {
+  type GroupKey,
+  type NodeName,
+  type ReplicaId,
+  type SiteName,
+  siteName,
+} from '../../core/primitives/identifiers.ts';
 import { type Steps, VALUE_WORK_BYTES } from '../../core/primitives/steps.ts';
 import { lastingNeed, needOfReplica, needsOfIdc, passingNeed } from '../../core/promotion/draining.ts';
 import { pendingOf } from '../../core/state/groups/server-changes.ts';
+import type { Broker, BrokerSet } from '../../core/state/rocketmq/broker-set-state.ts';
 import type { BrokerGroup, PendingServer, Replica } from '../../core/state/state.ts';
+import { Aftermath } from '../../core/what-if/aftermath.ts';
+import { outlookOf } from '../../core/what-if/forecast.ts';
+import { takesWrites } from '../../core/what-if/outlook.ts';
+import { presentOf } from '../../core/what-if/present.ts';
 import type { HttpListenerPorts } from '../endpoint.ts';
 
 /** The most dependencies listed for one IDC. One more line counts the rest. */
 const NEEDS_SHOWN = 20;
 
+/** The work of one group's forecast, in the unit by which steps are sliced. */
+const FORECAST_WORK_BYTES = 4 * VALUE_WORK_BYTES;
+
+type Needs = NonNullable<IdcAnswer['neededBy']>;
 type ReportOf = (group: GroupKey, replica: ReplicaId) => ServerReport | null;
 type Progress = Omit<ServerChange, 'replica' | 'address'>;
 
@@ -94,22 +110,46 @@ export function serverChangesView(
   return serverChanges.length === 0 ? {} : { serverChanges };
 }
 
+/**
+ * The groups with a server in the IDC that `what-if` does not expect to take writes without it. A drained server is in no
+ * sync set, and yet its group needs it when the servers in the other IDC have failed since.
+ */
+function* forecastNeeds({ nodeApi, clock }: HttpListenerPorts, site: SiteName): Steps<Needs> {
+  const { leader } = nodeApi.status();
+  const { timing } = nodeApi.figures();
+  const present = presentOf(nodeApi.state(), nodeApi.nodeHealth(), leader, timing, clock.now().wallMs);
+  const after = new Aftermath(present, { kind: 'siteLost', site });
+  const needs: Needs = [];
+  for (const group of nodeApi.state().groups.values()) {
+    if (!group.replicas.some((replica) => replica.site === site)) continue;
+    const { outcome, detail } = outlookOf(after, viewOfGroup(nodeApi.figures(), group));
+    if (!takesWrites(outcome))
+      needs.push(passingNeed(`${group.key}: without ${site} the group may take no writes. ${detail}`));
+    yield FORECAST_WORK_BYTES;
+  }
+  return needs;
+}
+
 /** Lists what still depends on an evacuated IDC. The IDC is shown as `drained` only if that list is empty. */
-export function* findNeeds(
-  { nodeApi, peers }: HttpListenerPorts,
-  idc: IdcAnswer,
-  reportOf: ReportOf,
-): Steps<IdcAnswer> {
+export function* findNeeds(ports: HttpListenerPorts, idc: IdcAnswer, reportOf: ReportOf): Steps<IdcAnswer> {
   if (idc.state !== 'drained') return idc;
+  const { nodeApi, peers } = ports;
+  const site = siteName(idc.name);
   const { node: self, leader } = nodeApi.status();
   const isConnected = (node: NodeName): boolean => node === self || peers().get(node)?.connected === true;
-  const lasting: NonNullable<IdcAnswer['neededBy']> = [];
+  const isBrokerUp = ({ name }: BrokerSet, { address }: Broker): boolean =>
+    nodeApi
+      .figures()
+      .ofBrokerSet(name)
+      .some(({ health }) => health.address === address && health.state === 'up');
+  const lasting: Needs = [];
   const passing = nodeApi.isCurrent() ? [] : [passingNeed(`${self} cannot confirm that it is current`)];
-  for (const need of needsOfIdc(nodeApi.state(), siteName(idc.name), { leader, isConnected, reportOf })) {
+  for (const need of needsOfIdc(nodeApi.state(), site, { leader, isConnected, reportOf, isBrokerUp })) {
     if (need !== null) (need.needsOperator ? lasting : passing).push(need);
     yield VALUE_WORK_BYTES;
   }
   const needs = [...lasting, ...passing];
+  if (needs.length === 0) needs.push(...(yield* forecastNeeds(ports, site)));
   const more = needs.splice(NEEDS_SHOWN);
   if (more.length > 0)
     needs.push({

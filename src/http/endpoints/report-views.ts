@@ -60,7 +60,7 @@ function lossDetailOf({ lostBytes, incident, isBrokerSet, moves }: ReportRow): s
   if (incident === null && moves.every(({ recordId }) => recordId === null))
     return 'its master did not change';
   const ground = isBrokerSet
-    ? 'each new master was in the sync state set, which holds all that was acknowledged if brokers run with allAckInSyncStateSet=true or an inSyncReplicas of all brokers'
+    ? 'each new master was in the sync state set, which holds all that was acknowledged if brokers run with allAckInSyncStateSet=true'
     : 'each new master was proven to hold all that was acknowledged';
   if (incident === null) return ground;
   const exception = isBrokerSet

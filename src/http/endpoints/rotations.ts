@@ -31,7 +31,7 @@ import {
   serveBody,
   unexpectedReply,
 } from '../endpoint.ts';
-import { brokerSetWarnings, warningOf } from './plan-warnings.ts';
+import { brokerSetWarnings, switchOffWarnings, warningOf } from './plan-warnings.ts';
 import { reportOf, reportSummaryView, termsView } from './report-views.ts';
 import { termsOf } from './schedules.ts';
 
@@ -66,8 +66,6 @@ function missingNodes({ nodeApi }: HttpListenerPorts): string[] {
 }
 
 function warningsOf(state: MetadataState, { rows, findings }: Plan): string[] {
-  const withoutOldIdc = (outlook: string) =>
-    rows.filter(({ move }) => move?.withoutOldIdc?.state === outlook);
   return [
     ...findings.map((detail) => `A guard would pause it now: ${detail}`),
     ...warningOf(
@@ -75,13 +73,10 @@ function warningsOf(state: MetadataState, { rows, findings }: Plan): string[] {
       'It would end incomplete, because these cannot be moved now',
     ),
     ...warningOf(
-      withoutOldIdc('degraded').filter(({ isBrokerSet }) => !isBrokerSet),
+      rows.filter(({ move, isBrokerSet }) => !isBrokerSet && move?.withoutOldIdc?.state === 'degraded'),
       'While an IDC is evacuated, these groups acknowledge writes with fewer copies than their policy asks for',
     ),
-    ...warningOf(
-      withoutOldIdc('blocked'),
-      'These groups acknowledge no writes if the evacuated IDC is switched off',
-    ),
+    ...switchOffWarnings(rows),
     ...brokerSetWarnings(state, rows),
   ];
 }

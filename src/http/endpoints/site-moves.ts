@@ -35,7 +35,7 @@ import {
   unexpectedReply,
   withFieldNamed,
 } from '../endpoint.ts';
-import { brokerSetWarnings } from './plan-warnings.ts';
+import { brokerSetWarnings, switchOffWarnings } from './plan-warnings.ts';
 
 export function drillSummaryView(drill: Drill): DrillSummary;
 export function drillSummaryView(drill: Drill | null): DrillSummary | null;
@@ -123,7 +123,10 @@ async function planDrill(ports: HttpListenerPorts, request: Extract<ClientReques
   if (!reply.ok) return reply;
   if (reply.value.kind !== 'drillPlan') return unexpectedReply('drillPlan', reply.value);
   const plan = drillPlanView(reply.value, await inSlices(interruptedTopics(ports.nodeApi.state())));
-  const warnings = brokerSetWarnings(ports.nodeApi.state(), reply.value.rows);
+  const warnings = [
+    ...(request.kind === 'evacuation' ? switchOffWarnings(reply.value.rows) : []),
+    ...brokerSetWarnings(ports.nodeApi.state(), reply.value.rows),
+  ];
   return accepted(warnings.length === 0 ? plan : { ...plan, warnings });
 }
 

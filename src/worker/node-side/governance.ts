@@ -26,7 +26,13 @@ import type { BacklogPage, BacklogQuery } from '../../core/topics/backlogs.ts';
 import { setTraitsOf } from '../../core/topics/broker-settings.ts';
 import type { ClientQuery, SampledClients } from '../../core/topics/clients.ts';
 import { GOVERNANCE_LIMITS } from '../../core/topics/limits.ts';
-import { brokersOf, nodesFor, queueChangeTaskOf, setTaskOf } from '../../core/topics/tasks.ts';
+import {
+  brokersOf,
+  nodesFor,
+  queueChangeTaskOf,
+  recordedBrokersOf,
+  setTaskOf,
+} from '../../core/topics/tasks.ts';
 import type { GovernancePort, ViewAnswer, ViewQuery, Views } from '../governance-port.ts';
 import type { AlertContext, NodeCalls, WatchedSet } from '../ports.ts';
 import { inspectionCalls } from './inspection.ts';
@@ -365,6 +371,7 @@ export class Governance implements GovernancePort {
       const master = `${set?.addresses.get(0)} ${state.brokerSets.get(place.set)?.masterEpoch}`;
       return {
         ...place,
+        brokerIds: recordedBrokersOf(state, place.set).map(({ id }) => id),
         ...setTraitsOf(state, place.set),
         master,
         topics: `${set?.topics} ${set?.rewrites?.count}`,

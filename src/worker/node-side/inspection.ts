@@ -17,6 +17,7 @@ import type { NodeSide } from './ports.ts';
 const EXPLAINING_ALERTS: readonly AlertName[] = [
   'shortage',
   'tooFewInSync',
+  'noRemoteMember',
   'masterBusy',
   'scriptRuns',
   'cannotPersist',

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { consumerGroupName } from '../../../src/core/primitives/identifiers.ts';
 import { accepted } from '../../../src/core/primitives/refusal.ts';
+import { PLUG_IN_LEVEL } from '../../../src/core/state/rocketmq/broker-set-state.ts';
 import { ADMIN_REQUEST } from '../../../src/rocketmq/wire/codes.ts';
 import { AUTHOR, BROKER_A, CLUSTER, declaredTopic, elect } from '../../core/state/broker-set-fixture.ts';
 import { eventually } from '../../support/eventually.ts';
@@ -110,6 +111,19 @@ test('the tier learns which topics are ordered, and how many replicas the master
   master.minInSyncReplicas = 1;
   await reconcile();
   assert.deepEqual(noted(), [[], 1]);
+});
+
+test("the tier records each broker's own settings, and keeps them while that broker refuses to tell", async (t) => {
+  const { slave, node, commit, reconcile } = await reconciling(t);
+  commit({ type: 'tier.raiseLevel', level: PLUG_IN_LEVEL });
+  const minimums = () =>
+    [1, 2].map((id) => node.store.brokerSets.get(BROKER_A)?.brokers.get(id)?.minInSyncReplicas);
+  slave.minInSyncReplicas = 2;
+  await reconcile();
+  assert.deepEqual(minimums(), [1, 2]);
+  slave.refusedCodes.add(ADMIN_REQUEST.getBrokerConfig);
+  await reconcile();
+  assert.deepEqual(minimums(), [1, 2]);
 });
 
 test("the wait for a slave's copy ends once it has the master's topics, groups and offsets", async (t) => {

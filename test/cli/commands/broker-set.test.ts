@@ -120,6 +120,8 @@ test('pollux broker-set show prints brokers, elections and who is protected', as
       'sync state set:    1, 2 (epoch 9)',
       'policy:            cross-idc, on shortage block',
       'degraded:          no',
+      'plug-in:           unknown (brokers 1, 2)',
+      'minimum in sync:   unknown (brokers 1, 2)',
       'detection:         3.0 s',
       'automatic action:  on',
       'registered:        yes, with 12 topics',

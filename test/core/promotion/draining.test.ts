@@ -83,6 +83,7 @@ test('an IDC is needed by the leader, the majority of nodes, a sync set and a re
       leader: nodeName(leader),
       isConnected: (node: string) => node !== down,
       reportOf: () => null,
+      isBrokerUp: () => true,
     };
     return [...needsOfIdc(state, SITE_B, seen)].flatMap((need) => need?.message ?? []).join('\n');
   };

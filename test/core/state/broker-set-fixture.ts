@@ -188,6 +188,7 @@ export const everyBrokerSetCommand: {
     name: BROKER_A,
     brokerId: 1,
     hasPlugIn: true,
+    settings: { fixedCopies: null, channelExpiredMs: 120_000 },
     minInSyncReplicas: 1,
   },
   'brokerSet.noteWrites': {

@@ -4,6 +4,8 @@ import { ENDPOINTS } from '../../../src/contract/endpoints.ts';
 import { aboutBrokerSet } from '../../../src/core/alerts/subject.ts';
 import { groupKey, nodeName } from '../../../src/core/primitives/identifiers.ts';
 import { accepted, refused } from '../../../src/core/primitives/refusal.ts';
+import { PLUG_IN_LEVEL } from '../../../src/core/state/rocketmq/broker-set-state.ts';
+import { brokerFactText } from '../../../src/reports/details.ts';
 import {
   addressOf,
   alterSyncStateSet,
@@ -131,13 +133,7 @@ describe('broker sets', () => {
         ['a'],
       );
       const told = set.protection.map(({ client, protection }) => `${client}: ${protection}`).join('\n');
-      assert.match(
-        told,
-        /allAckInSyncStateSet=true and minInSyncReplicas=2.* haHousekeepingInterval=86400000/,
-      );
-      assert.match(told, /cut off together with a master of 5.4.0 or newer .*: nothing/);
-      assert.match(told, /cannot fence an unmodified broker/);
-      assert.match(told, /now one of them is in another IDC/);
+      assert.match(told, /from brokers 1, 2, 3: unknown: .*only after 'pollux tier upgrade finish'/);
       const named = await ask(ENDPOINTS.brokerSetGet, `${path}/broker-b`);
       assert.deepEqual(
         named.brokers.map(({ id, role, registration: said }) => [id, role, said?.zone]),
@@ -146,12 +142,27 @@ describe('broker sets', () => {
       assert.match(named.protection[0]?.protection ?? '', /enableControllerMode=true/);
     });
 
-    it('says where a message is held now, and that nothing is acknowledged where the master is alone', async () => {
+    it('says which brokers run the plug-in and protect producers, and where a message is held now', async () => {
       const fake = node();
-      must(fake.apply(elect(2, 1)));
+      const note = { type: 'brokerSet.noteBroker', name: BROKER_A, brokerId: 2 } as const;
+      must(fake.apply({ type: 'tier.raiseLevel', level: PLUG_IN_LEVEL }));
+      must(fake.apply(registration(1, { version: 513 })));
+      must(fake.apply({ ...note, hasPlugIn: true, minInSyncReplicas: 1 }));
       const { ask } = await openListener(fake);
-      const alone = await ask(ENDPOINTS.brokerSetGet, `${path}/broker-a`);
-      assert.match(alone.protection[0]?.protection ?? '', /nothing is acknowledged until a slave is back/);
+      const show = () => ask(ENDPOINTS.brokerSetGet, `${path}/broker-a`);
+      const protectionFrom = async (id: number) =>
+        (await show()).protection.find(({ client }) => client.endsWith(`broker ${id}`))?.protection ?? '';
+      assert.equal(brokerFactText(await show(), 'hasPlugIn'), 'no (brokers 1, 3); yes (broker 2)');
+      assert.match(await protectionFrom(1), /^not against a cut/);
+      assert.match(await protectionFrom(2), /^every member .* now one of them is in another IDC/);
+      must(fake.apply(elect(2, 1)));
+      assert.match(await protectionFrom(2), /a message has one copy/);
+      must(fake.apply({ ...note, minInSyncReplicas: 2 }));
+      assert.match(
+        await protectionFrom(2),
+        /nothing is acknowledged, because broker 2 has minInSyncReplicas=2/,
+      );
+      const alone = await show();
       assert.equal(alone.controlled?.degraded, true);
       const { brokerSets } = await ask(ENDPOINTS.status, '/v1/status');
       assert.deepEqual(brokerSets, { count: 1, withoutMaster: 0, degraded: 1 });

@@ -69,7 +69,7 @@ function sampleOf(view: View, atMs: number, previous: StatusSample | undefined):
     // Unchanged alerts share their memory, for a run may last hours.
     alerts: previous !== undefined && isDeepStrictEqual(alerts, previous.alerts) ? previous.alerts : alerts,
     procedures: proceduresOf(view),
-    drainedIdcs: status.idcs.filter(({ state }) => state === 'drained').map(({ name }) => name),
+    drainedIdcs: status.idcs.filter(({ neededBy }) => neededBy !== undefined).map(({ name }) => name),
     masters: Object.fromEntries(masters),
   };
 }

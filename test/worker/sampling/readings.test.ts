@@ -334,6 +334,7 @@ describe('a reading of RocketMQ', () => {
           nodes: [],
           master: set,
           topics: '',
+          brokerIds: [],
         })),
 
       alertContext: () => ({ declarations: [], raisedIds: new Set(), declaredSets: new Set() }),

@@ -43,12 +43,14 @@ import { missedHeartbeatsMs } from './periods.ts';
 import { plannedElections } from './planned-elections.ts';
 import { clearExpiredAlerts, heedRefusal, logApplied, noteElection } from './records.ts';
 import { RegistrationExpiry, RegistrationsUnderWay } from './registrations.ts';
+import { setRiskAlerts } from './risk-alerts.ts';
 import { noteBlockedSets, setRouteAlerts } from './route-alerts.ts';
 import { RoutesOnlyBrokers } from './routes-only.ts';
 import { isFoundDead, SetContext } from './set-context.ts';
 import { brokerSetRequest, expireRequesters } from './set-requests.ts';
 import { dropStuckMembers } from './stuck-members.ts';
 import { MasterReach } from './tell-roles.ts';
+import { WriteResumption } from './write-resumption.ts';
 
 /** How often the leader checks the broker sets. A set is also checked at once when an event concerns it. */
 const SWEEP_INTERVAL_MS = 20;
@@ -81,6 +83,7 @@ export class BrokerSets {
   readonly #reach: MasterReach;
   readonly #faults: KnownFaults;
   readonly #outages: SetOutages;
+  readonly #resumption: WriteResumption;
   readonly #parts: JudgeParts;
   readonly #setSweep = new GroupSweep<GroupName, BrokerSet>();
   readonly #registrationSweep = new GroupSweep<string, Registration>();
@@ -107,6 +110,7 @@ export class BrokerSets {
     this.#reach = new MasterReach(this.#sets);
     this.#faults = new KnownFaults(context);
     this.#outages = new SetOutages(this.#sets);
+    this.#resumption = new WriteResumption(this.#sets);
     this.#parts = { sets: this.#sets, rounds: this.#rounds };
     this.plannedElections = plannedElections(this.#parts);
   }
@@ -183,6 +187,7 @@ export class BrokerSets {
       if (this.#context.leads(now)) {
         this.#faults.look(now);
         setRouteAlerts(this.#context, now);
+        setRiskAlerts(sets, now);
         this.#outages.look(now);
         noteBlockedSets(this.#context);
       }
@@ -195,6 +200,7 @@ export class BrokerSets {
       const run = sets.run(set, now);
       expireRequesters(sets, run, now);
       clearExpiredAlerts(sets, set, run, now);
+      this.#resumption.look(set, run, now);
       watchAccess(sets, set, run, now);
       dropStuckMembers(sets, set, run, now);
     }

@@ -7,7 +7,6 @@
 import { type Alert, type AlertFinding, isCritical, isNamed } from '../../alerts/board.ts';
 import { aboutBrokerSet } from '../../alerts/subject.ts';
 import { commandLine, shellWord } from '../../primitives/command-line.ts';
-import { counted } from '../../primitives/figure-text.ts';
 import {
   type GroupKey,
   type GroupName,
@@ -16,15 +15,13 @@ import {
   keyParts,
 } from '../../primitives/identifiers.ts';
 import type { Instant } from '../../primitives/instant.ts';
-import {
-  hasTooFewInSync,
-  masterBrokerOf,
-  wasNeverMastered,
-} from '../../state/rocketmq/broker-set-queries.ts';
+import { writeRefusalOf } from '../../state/rocketmq/acknowledgements.ts';
+import { masterBrokerOf, wasNeverMastered } from '../../state/rocketmq/broker-set-queries.ts';
 import { type Broker, type BrokerSet, PERMISSION_BITS } from '../../state/rocketmq/broker-set-state.ts';
 import type { MetadataState } from '../../state/state.ts';
 import { masterHeartbeatOf } from './confirmed-offset.ts';
 import { acceptLoss } from './records.ts';
+import { refusalText } from './route-alerts.ts';
 import type { SetContext } from './set-context.ts';
 
 const OUTAGE_MS = 10_000;
@@ -186,8 +183,7 @@ export class SetOutages {
       return `no node hears master ${master.id}, and no successor has been elected. Start that broker or repair its network, or choose another with ${elect}.`;
     if (watch.confirmation === null && sets.run(set, now).tellings.get(master.id)?.done === false)
       return `broker ${master.id} was elected, but has not taken the role of master. Read its log, and restart it. ${acceptLoss(set)}`;
-    if (hasTooFewInSync(set))
-      return `master ${master.id} has minInSyncReplicas=${set.minInSyncReplicas}, and ${counted(set.syncStateSet.length, 'broker')} in sync. Start its slaves, or read in their logs why they do not follow it.`;
+    if (writeRefusalOf(set) !== null) return refusalText(set, master);
     return this.#waitsForSlaves(set, master, watch)
       ? `master ${master.id} stores messages that its slaves do not confirm. Check the slaves, and their link to its replication port; ${commandLine('broker-set show', [set.name])} shows their offsets.`
       : null;

@@ -25,7 +25,7 @@ export function recordOf(sets: SetContext, { name, masterEpoch }: BrokerSet): Br
   return brokerSetHistory.findLast((kept) => kept.name === name && kept.masterEpoch === masterEpoch) ?? null;
 }
 
-function addLine(
+export function addLine(
   sets: SetContext,
   { id }: BrokerSetRecord,
   step: string,

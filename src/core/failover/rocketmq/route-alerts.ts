@@ -7,13 +7,20 @@ import { type AlertFinding, isNamed } from '../../alerts/board.ts';
 import { aboutBrokerSet } from '../../alerts/subject.ts';
 import type { Context } from '../../leader/context.ts';
 import { shellWord } from '../../primitives/command-line.ts';
-import { counted } from '../../primitives/figure-text.ts';
 import { groupKey } from '../../primitives/identifiers.ts';
 import type { Instant } from '../../primitives/instant.ts';
 import { LIMITS } from '../../primitives/limits.ts';
 import { visibleText } from '../../primitives/visible-text.ts';
-import { hasTooFewInSync, isBeingMoved } from '../../state/rocketmq/broker-set-queries.ts';
-import type { BrokerSet, LeftOut, LeftOutTopic, NamedSet } from '../../state/rocketmq/broker-set-state.ts';
+import { writeRefusalOf } from '../../state/rocketmq/acknowledgements.ts';
+import { isBeingMoved, masterBrokerOf } from '../../state/rocketmq/broker-set-queries.ts';
+import type {
+  Broker,
+  BrokerSet,
+  LeftOut,
+  LeftOutTopic,
+  NamedSet,
+} from '../../state/rocketmq/broker-set-state.ts';
+import { predictWrites } from '../../state/rocketmq/predictions.ts';
 import type { MetadataState } from '../../state/state.ts';
 import { GOVERNANCE_LEVEL } from '../../state/state-parts.ts';
 
@@ -50,16 +57,23 @@ function findingsOf(set: NamedSet): AlertFinding[] {
   return findings;
 }
 
+/** Why the master refuses writes with the present sync state set, and what helps. */
+export function refusalText(set: BrokerSet, master: Broker): string {
+  const { detail, command } = predictWrites(set, master, set.syncStateSet);
+  const lastResort = command === null ? '' : ` If writes cannot wait, accept fewer copies with ${command}.`;
+  return `${detail}. Start the missing slaves, or read in their logs why they do not follow the master.${lastResort}`;
+}
+
 /**
- * The alert for a master that refuses writes because too few brokers are in sync. It is not raised during a drill:
+ * The alert for a master that refuses writes because slaves are missing. It is not raised during a drill:
  * every election leaves the master alone in sync for some seconds, which the drill reports itself.
  */
 function refusalFindings(state: MetadataState, set: BrokerSet): AlertFinding[] {
-  if (!hasTooFewInSync(set) || isBeingMoved(state, set)) return [];
-  const message =
-    `Master ${set.master} of broker set ${set.name} refuses writes: it has minInSyncReplicas=${set.minInSyncReplicas}, ` +
-    `and ${counted(set.syncStateSet.length, 'broker')} in sync. Start its slaves, or lower that setting with mqadmin updateBrokerConfig.`;
-  return [{ name: 'tooFewInSync', subject: aboutBrokerSet(set.key), message }];
+  const name = writeRefusalOf(set);
+  const master = masterBrokerOf(set);
+  if (name === null || master === null || isBeingMoved(state, set)) return [];
+  const message = `Master ${master.id} of broker set ${set.name} refuses writes: ${refusalText(set, master)}`;
+  return [{ name, subject: aboutBrokerSet(set.key), message }];
 }
 
 /** Raises and clears the alerts of this file. Called on the leader only. */
@@ -70,7 +84,7 @@ export function setRouteAlerts(context: Context, now: Instant): void {
     ...[...state.brokerSets.values()].flatMap((set) => refusalFindings(state, set)),
   ];
   context.alerts.setAll(
-    (alert) => isNamed(alert, 'topicsLeftOut', 'writePermissionWiped', 'tooFewInSync'),
+    (alert) => isNamed(alert, 'topicsLeftOut', 'writePermissionWiped', 'tooFewInSync', 'noRemoteMember'),
     findings,
     now,
   );

@@ -91,10 +91,6 @@ export function isDegraded(set: BrokerSet): boolean {
   return [...set.brokers.values()].some((broker) => isRemote(master, broker));
 }
 
-/** Whether the master refuses writes, because the sync state set is smaller than its `minInSyncReplicas`. */
-export const hasTooFewInSync = ({ master, syncStateSet, minInSyncReplicas = 0 }: BrokerSet): boolean =>
-  master !== null && syncStateSet.length < minInSyncReplicas;
-
 /** Whether a drill is about to move the set's master, or is waiting for slaves to follow the new one. */
 export const isBeingMoved = ({ drillMoves }: MetadataState, { key }: BrokerSet): boolean =>
   drillMoves.get(movableKey({ group: key, isBrokerSet: true }))?.state === 'moving';

@@ -67,6 +67,14 @@ export const registerCheckCodeSchema = z.string().min(1).max(LIMITS.opaqueCharac
 
 // The Controller's broker sets.
 
+/** The settings that predictions need, as the governance worker has read them from a running broker. */
+export const brokerSettingsSchema = z.strictObject({
+  /** The broker's `inSyncReplicas` if it has `allAckInSyncStateSet=false`. Null if it waits for its sync state set. */
+  fixedCopies: countSchema.nullable(),
+  /** The broker's `channelExpiredTimeout`: how long it keeps a consumer that sends no heartbeats. */
+  channelExpiredMs: countSchema,
+});
+
 /** One process of a broker set, by the id that the controller gave it. */
 const brokerSchema = z.strictObject({
   /** The broker's id: at least 1, and never reused. Id 0 means "the master" and exists only in registrations. */
@@ -88,6 +96,8 @@ const brokerSchema = z.strictObject({
   hasPlugIn: z.literal(true).optional(),
   /** The broker's own `minInSyncReplicas` setting, if it is known. */
   minInSyncReplicas: countSchema.optional(),
+  /** Absent until the broker's settings have been read. */
+  settings: brokerSettingsSchema.optional(),
 });
 export type Broker = Replicated<typeof brokerSchema>;
 

@@ -28,6 +28,7 @@ import { isDegraded } from './broker-set-queries.ts';
 import {
   type BrokerSet,
   brokerAddressSchema,
+  brokerSettingsSchema,
   controllerIdSchema,
   PLUG_IN_LEVEL,
   registerCheckCodeSchema,
@@ -177,11 +178,12 @@ const brokerSetNoteBrokerSchema = z.strictObject({
   brokerId: controllerIdSchema,
   hasPlugIn: z.literal(true).nullish(),
   minInSyncReplicas: countSchema.nullish(),
+  settings: brokerSettingsSchema.optional(),
 });
 
 function brokerSetNoteBroker(
   store: MutableMetadata,
-  { name, brokerId, hasPlugIn, minInSyncReplicas }: Replicated<typeof brokerSetNoteBrokerSchema>,
+  { name, brokerId, hasPlugIn, minInSyncReplicas, settings }: Replicated<typeof brokerSetNoteBrokerSchema>,
 ): Result<null> {
   const found = requireBrokerSet(store, name);
   if (!found.ok) return found;
@@ -189,7 +191,7 @@ function brokerSetNoteBroker(
   const broker = set.brokers.get(brokerId);
   if (broker === undefined)
     return refused('invalidReplicas', `${name} has no broker ${brokerId}.`, { field: 'brokerId' });
-  const noted = patched(broker, { hasPlugIn, minInSyncReplicas });
+  const noted = patched(broker, { hasPlugIn, minInSyncReplicas, settings });
   changeBrokerSet(store, { ...set, brokers: new Map(set.brokers).set(brokerId, noted) });
   return accepted(null);
 }

@@ -45,7 +45,7 @@ test('a broker that is dead, is stalled, or answers one node raises no alert abo
     world.tier
       .loop(world.leader)
       .alerts()
-      .filter(({ code }) => code === 'deviation'),
+      .filter(({ name }) => name === 'brokerRefuses' || name === 'brokerUnreachable'),
     [],
   );
 });

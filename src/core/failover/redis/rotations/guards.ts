@@ -16,7 +16,8 @@ import type { Instant } from '../../../primitives/instant.ts';
 import { sizeText } from '../../../primitives/size-text.ts';
 import type { Command } from '../../../state/command.ts';
 import { activeSyncSet } from '../../../state/queries.ts';
-import { hasTooFewInSync, wasNeverMastered } from '../../../state/rocketmq/broker-set-queries.ts';
+import { writeRefusalOf } from '../../../state/rocketmq/acknowledgements.ts';
+import { wasNeverMastered } from '../../../state/rocketmq/broker-set-queries.ts';
 import type { Broker, BrokerSet } from '../../../state/rocketmq/broker-set-state.ts';
 import type { PauseCause, RotationTerms } from '../../../state/rotations/report-state.ts';
 import { type Movable, movableKey } from '../../../state/site-moves/drill-state.ts';
@@ -118,7 +119,7 @@ function* ofSet(look: Look, set: BrokerSet): Generator<Finding> {
   const subject = `set ${set.name}`;
   if (wasNeverMastered(set)) return;
   if (set.master === null) yield finding('failure', `${subject} master`, `broker ${subject} has no master`);
-  if (hasTooFewInSync(set))
+  if (writeRefusalOf(set) !== null)
     yield finding(
       'stall',
       subject,
@@ -247,7 +248,7 @@ function findingIn(command: Command, stallMs: number): Finding | null {
     );
   }
   if (command.type !== 'drill.note') return null;
-  // A broker set with `minInSyncReplicas=1` takes writes during most of its `heldMs`, so only its probes count.
+  // A broker set whose settings are unknown may take writes during most of its `heldMs`, so only its probes count.
   const heldMs = command.isBrokerSet ? 0 : (command.heldMs ?? 0);
   const gapMs = Math.max(heldMs, ...(command.gaps ?? []).map(({ longestMs }) => longestMs));
   return gapMs > stallMs ? stall(command.group, gapMs) : null;

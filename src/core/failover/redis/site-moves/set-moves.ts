@@ -14,12 +14,16 @@ import { epoch, type GroupKey, replicaId, type SiteName } from '../../../primiti
 import type { Instant } from '../../../primitives/instant.ts';
 import { LIMITS } from '../../../primitives/limits.ts';
 import type { Result } from '../../../primitives/refusal.ts';
+import { TAKES_WRITES } from '../../../primitives/stored-details.ts';
 import type { Command } from '../../../state/command.ts';
 import { widestStop } from '../../../state/queries.ts';
-import { hasTooFewInSync, masterBrokerOf } from '../../../state/rocketmq/broker-set-queries.ts';
+import { writeRefusalOf } from '../../../state/rocketmq/acknowledgements.ts';
+import { masterBrokerOf } from '../../../state/rocketmq/broker-set-queries.ts';
 import type { Broker, BrokerSet } from '../../../state/rocketmq/broker-set-state.ts';
+import { predictWrites, withElected } from '../../../state/rocketmq/predictions.ts';
 import { formerMasterOf, movableSet, standingOfSet } from '../../../state/site-moves/drill-queries.ts';
 import { type Drill, type DrillMove, movableKey } from '../../../state/site-moves/drill-state.ts';
+import type { MetadataState } from '../../../state/state.ts';
 import { GOVERNANCE_LEVEL } from '../../../state/state-parts.ts';
 import { type DrillRows, requesterOf } from './drill-rows.ts';
 import { hasTopicElsewhere } from './set-redirects.ts';
@@ -59,18 +63,17 @@ export class SetMoves {
   }
 
   /**
-   * Measures how long a move blocks writes. With `minInSyncReplicas=2` a set acknowledges nothing from the closure of
-   * its master, or else from the election, until a slave is in its sync state set.
+   * Measures how long a move blocks writes: from the closure of the old master, or else from the election, until the new
+   * master takes writes.
    */
   applied(command: Command, now: Instant): void {
-    if (command.type !== 'brokerSet.elect' && command.type !== 'brokerSet.alterSyncStateSet') return;
-    const { brokerSets, drillMoves } = this.#context.state();
-    const set = brokerSets.get(command.name);
-    const move = set && drillMoves.get(movableKey({ group: set.key, isBrokerSet: true }));
-    if (set === undefined || move?.state !== 'moving') return;
-    if (set.syncStateSet.length > 1) this.#rows.endHold(move, now);
-    else if (set.masterEpoch > move.epoch)
+    const state = this.#context.state();
+    const set = setWhoseWritesChange(state, command);
+    const move = set && state.drillMoves.get(movableKey({ group: set.key, isBrokerSet: true }));
+    if (set === undefined || move?.state !== 'moving' || set.masterEpoch <= move.epoch) return;
+    if (command.type === 'brokerSet.elect')
       this.#rows.of(move).heldSinceMs ??= this.#elections.closedSinceMs(set, now) ?? now.monotonicMs;
+    else if (command.type === 'brokerSet.addStep' || hasEnoughSlaves(set)) this.#rows.endHold(move, now);
   }
 
   /** Advances a row by one step, but never begins its move. */
@@ -127,9 +130,16 @@ export class SetMoves {
     const plan = this.#plan(direction, set, now);
     if (!plan.ok) return { ...row, move: null, problem: plan.refusal };
     const { to, lagBytes, why } = plan.value;
-    const slaves = [...set.brokers.values()].filter(({ id }) => id !== to.id);
-    const remaining = slaves.filter(({ site }) => site !== from.site);
-    const outlooks = { after: outlookOf(set, to, slaves), withoutOldIdc: outlookOf(set, to, remaining) };
+    const members = [...set.brokers.values()].filter(
+      (broker) => this.#elections.whyNotWell(set, ({ id }) => id === broker.id, now) === null,
+    );
+    const joined = members.map(({ id }) => id);
+    const remaining = members.filter(({ site }) => site !== from.site).map(({ id }) => id);
+    const elected = withElected(set, to);
+    const outlooks = {
+      after: outlookOf(elected, to, joined),
+      withoutOldIdc: outlookOf({ ...elected, syncStateSet: joined }, to, remaining),
+    };
     const place = { replica: replicaId(String(to.id)), site: to.site };
     return { ...row, move: { to: place, lagBytes, why, ...outlooks }, problem: null };
   }
@@ -218,7 +228,8 @@ export class SetMoves {
       this.#rows.tell(drill, move, detail, now);
       return;
     }
-    const refusal = hasTooFewInSync(set) ? 'takes no writes, because too few brokers are in sync' : null;
+    const refusal =
+      writeRefusalOf(set) !== null ? 'takes no writes, because too few brokers are in sync' : null;
     // No slave has joined, and yet the master may take writes. So it is unknown for how long it took none.
     if (progress.heldSinceMs !== null && refusal === null) progress.heldMs = null;
     const to = replicaId(String(set.master));
@@ -227,17 +238,26 @@ export class SetMoves {
   }
 }
 
-/** Whether the set's write policy would be met under this master, once these slaves have joined it. */
-function outlookOf(set: BrokerSet, master: Broker, slaves: readonly Broker[]): PolicyOutlook {
-  const names = slaves.map(({ id }) => `broker ${id}`).join(', ') || 'nobody';
-  const waitCount = slaves.length;
-  if (set.policy === 'all' || slaves.some(({ site }) => site !== null && site !== master.site))
-    return { state: 'met', waitCount, detail: `${set.policy} is met with ${names} in the sync state set` };
-  return set.onShortage === 'block'
-    ? { state: 'blocked', waitCount: null, detail: `${set.policy} cannot be met with ${names}: writes wait` }
-    : {
-        state: 'degraded',
-        waitCount,
-        detail: `${set.policy} cannot be met: ${names} is left in the sync state set`,
-      };
+/** The set whose writes this command may stop or resume. */
+function setWhoseWritesChange(state: MetadataState, command: Command): BrokerSet | undefined {
+  if (command.type === 'brokerSet.elect' || command.type === 'brokerSet.alterSyncStateSet')
+    return state.brokerSets.get(command.name);
+  if (command.type !== 'brokerSet.addStep' || command.step !== TAKES_WRITES) return undefined;
+  const record = state.brokerSetHistory.findLast(({ id }) => id === command.recordId);
+  return record && state.brokerSets.get(record.name);
+}
+
+/** Whether slaves have joined the new master, and are enough for it to take writes. */
+function hasEnoughSlaves(set: BrokerSet): boolean {
+  const master = masterBrokerOf(set);
+  if (master === null || set.syncStateSet.length < 2) return false;
+  return predictWrites(set, master, set.syncStateSet).state !== 'blocked';
+}
+
+/** The prediction in the form of a plan. That form has no `unknown`, so the plan then shows the worse case. */
+function outlookOf(set: BrokerSet, master: Broker, members: readonly number[]): PolicyOutlook {
+  const { state, detail } = predictWrites(set, master, members);
+  if (state === 'met' || state === 'degraded') return { state, waitCount: members.length - 1, detail };
+  const verdict = state === 'blocked' ? 'writes stop' : 'writes may stop';
+  return { state: 'blocked', waitCount: null, detail: `${verdict}, because ${detail}` };
 }

@@ -146,6 +146,7 @@ function pair(): BrokerTier {
   const world = upgraded([IDC_A, IDC_B]);
   propose(world, { type: 'tier.raiseLevel', level: MOVE_PROBES_LEVEL });
   propose(world, { type: 'brokerSet.noteWrites', name: world.set.name, minInSyncReplicas: 2 });
+  for (const broker of world.brokers) broker.minInSyncReplicas = 2;
   return world;
 }
 
