@@ -107,7 +107,7 @@ async function withoutPlugIn(ground: RocketmqGround, findings: Findings): Promis
     .catch((error: unknown) => findings.wrong.push(`the send still waits (${String(error)}). ${ifFixed}`));
   findings.expect((await countLost(flow, findings)) > 0, `nothing was lost. ${ifFixed}`);
   await hasOnlyAlert(ground, 'brokerDropsSlaves');
-  await doctorSays(ground, /advice +alerts +The master of broker set set-a has allAckInSyncStateSet=true/);
+  await doctorSays(ground, /problem +broker settings +Broker set set-a runs RocketMQ 5.4.0 or newer/i);
 }
 
 async function withPlugIn(ground: RocketmqGround, findings: Findings): Promise<void> {
@@ -122,7 +122,7 @@ async function withPlugIn(ground: RocketmqGround, findings: Findings): Promise<v
 export const REPLACED_MASTER_ROWS: readonly Row[] = [
   {
     name: 'replaced-master-loses',
-    what: 'without the plug-in it acknowledges a message that is then lost, and a notice names the risk',
+    what: 'without the plug-in it acknowledges a message that is then lost, and a warning names the risk',
     at: 'pollux',
     ground: patientPair(false),
     run: withoutPlugIn,
