@@ -158,11 +158,25 @@ function lossOf({ loss, tail, reason, steps, candidates }: HistoryRecordAnswer):
   return { tone: 'ok', text: 'Nothing that was acknowledged was lost.', detail };
 }
 
+function unknownLoss({ tailBytes }: BrokerSetRecordAnswer): Conclusion {
+  const detail =
+    tailBytes === undefined
+      ? 'The old master may have acknowledged messages that its successor lacks.'
+      : `The old master returned with ${bytesText(tailBytes)} that its successor lacks, acknowledged or not.`;
+  return { tone: 'warning', text: 'It is unknown whether acknowledged messages were lost.', detail };
+}
+
 /**
  * The conclusion about lost messages after a RocketMQ election. Unless the election was unsafe, the new master was in
  * the sync state set, and so holds everything that the whole set acknowledged.
  */
-function lossOfElection({ unsafe, reason, predictedLossBytes: bytes }: BrokerSetRecordAnswer): Conclusion {
+function lossOfElection(record: BrokerSetRecordAnswer): Conclusion {
+  const { unsafe, reason, loss, predictedLossBytes: bytes } = record;
+  if (loss === 'none') {
+    const detail = 'The old master could acknowledge only messages that its successor has.';
+    return { tone: 'ok', text: 'No acknowledged message was lost.', detail };
+  }
+  if (loss === 'unknown' || (bytes === null && !unsafe)) return unknownLoss(record);
   if (unsafe) return unprovenLoss({ predictedBytes: bytes, measuredBytes: null }, '');
   const beyond =
     bytes === null || bytes === '0' ? '' : ` The old master was seen with ${bytesText(bytes)} more.`;

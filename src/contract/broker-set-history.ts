@@ -41,11 +41,18 @@ export const brokerSetRecordSchema = z.object({
       detail: z.string(),
     }),
   ),
-  /**
-   * The predicted loss of acknowledged messages, in bytes; null if it is unknown. It does not count what an old master
-   * acknowledges after the election (the alert `brokerDropsSlaves`).
-   */
+  /** The predicted loss of acknowledged messages, in bytes; null if it is unknown. */
   predictedLossBytes: decimalSchema.nullable(),
+  /**
+   * `none`: it is proven that no acknowledged message was lost. `unknown`: the old master may have acknowledged messages
+   * that its successor lacks. Left out if there is only the prediction, which rests on the brokers' last known offsets.
+   */
+  loss: z.enum(['none', 'unknown']).optional(),
+  /**
+   * The bytes that the old master held beyond its successor's log when it returned, whether they were acknowledged or
+   * not. They are measured only if the loss is unknown.
+   */
+  tailBytes: decimalSchema.optional(),
   /**
    * The election's timeline. It includes the role changes that brokers acknowledged, and the times in this epoch when
    * the master was suspected to be dead but no election followed.

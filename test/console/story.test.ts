@@ -121,6 +121,21 @@ describe('the story of an election', () => {
     assert.deepEqual([story.tookMs, story.steps.at(-1)?.atMs], [null, 90]);
   });
 
+  it('tells a proven outcome from an unknown loss', () => {
+    assert.equal(
+      storyOfElection({ ...election, loss: 'none' }).conclusion.text,
+      'No acknowledged message was lost.',
+    );
+    const { conclusion } = storyOfElection({
+      ...election,
+      loss: 'unknown',
+      predictedLossBytes: null,
+      tailBytes: '70',
+    });
+    assert.equal(conclusion.tone, 'warning');
+    assert.match(`${conclusion.text} ${conclusion.detail}`, /unknown.*returned with 70 B/);
+  });
+
   it('promises nothing for an unsafe one, and stands without a master', () => {
     assert.equal(storyOfElection({ ...election, unsafe: true }).conclusion.tone, 'warning');
     assert.equal(

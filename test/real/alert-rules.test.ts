@@ -132,7 +132,8 @@ async function blockBrokerSet(name: string): Promise<void> {
       { syncStateSet, syncStateSetEpoch },
     );
   const addSlave = async () => {
-    await master.caller.elect(1);
+    // A master that asks again counts as restarted, and gets a new epoch.
+    if (!(await master.caller.replicaInfo()).fields.has('masterAddress')) await master.caller.elect(1);
     return alter([1, 2], 1);
   };
   await acceptedByController(addSlave, BEFORE_FIRST_HEARTBEATS);

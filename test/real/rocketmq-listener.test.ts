@@ -262,8 +262,10 @@ describe('two brokers and three nodes', () => {
       return JSON.stringify(found).includes(`"0":"${two.server.address}"`) && found;
     });
     assert.equal(JSON.stringify(addressesOf(route)).includes(one.server.address), false);
-    const { fields } = await two.at(1).replicaInfo();
-    assert.deepEqual([fields.get('masterBrokerId'), Number(fields.get('masterEpoch')) > 1], ['2', true]);
+    await eventually('another node names the new master', async () => {
+      const { fields } = await two.at(1).replicaInfo();
+      return fields.get('masterBrokerId') === '2' && Number(fields.get('masterEpoch')) > 1;
+    });
   });
 
   it('shows operators what happened: evidence of every node, the record of the election, figures', async () => {

@@ -51,19 +51,29 @@ const masterText = (paint: Paint, { from, to }: BrokerSetRecordAnswer): string =
 const reasonText = (paint: Paint, { reason, unsafe }: BrokerSetRecordAnswer): string =>
   unsafe ? paint.warning(`${reason}, unsafe`) : reason;
 
-const lossText = ({ predictedLossBytes }: BrokerSetRecordAnswer): string =>
-  predictedLossBytes === null ? 'nobody can say' : `${predictedLossBytes} bytes`;
+function lossText({ loss, predictedLossBytes, tailBytes }: BrokerSetRecordAnswer): string {
+  if (loss === 'none') return 'nothing';
+  if (predictedLossBytes !== null) return `${predictedLossBytes} bytes`;
+  return tailBytes === undefined ? 'unknown' : `unknown (tail of ${tailBytes} bytes)`;
+}
 
-/** The loss is predicted at the election, so it cannot include what the old master does when it returns. */
-const uncountedLoss = ({ reason, to }: BrokerSetRecordAnswer): [string, string][] =>
-  reason === 'masterLost' && to !== null
-    ? [
-        [
-          'not counted',
-          "what a cut-off master of 5.4.0 or newer acknowledged later: 'pollux alerts explain brokerDropsSlaves'",
-        ],
-      ]
-    : [];
+/** Says what the figure for the loss rests on. */
+function lossBasis({ loss, tailBytes, reason, to }: BrokerSetRecordAnswer): [string, string][] {
+  if (loss === 'none') return [['proven', 'no acknowledged message was lost']];
+  if (tailBytes !== undefined)
+    return [['old master', `returned with ${tailBytes} bytes that its successor lacks, acknowledged or not`]];
+  if (loss === 'unknown')
+    return [
+      ['old master', 'runs without the plug-in, and may have acknowledged messages that its successor lacks'],
+    ];
+  if (reason !== 'masterLost' || to === null) return [];
+  return [
+    [
+      'not counted',
+      "what a cut-off master of 5.4.0 or newer acknowledged later: 'pollux alerts explain brokerDropsSlaves'",
+    ],
+  ];
+}
 
 /** A table of elections, in the order in which the node returned them: newest first. */
 function electionTable(paint: Paint, records: readonly BrokerSetRecordAnswer[]): string {
@@ -95,7 +105,7 @@ function electionText(paint: Paint, record: BrokerSetRecordAnswer): string {
     ['master epoch', String(record.masterEpoch)],
     ['by', record.by],
     ['at most lost', lossText(record)],
-    ...uncountedLoss(record),
+    ...lossBasis(record),
   ]);
   const evidenceTable = table(
     paint,

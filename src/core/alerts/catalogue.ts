@@ -292,6 +292,14 @@ export const ALERTS = {
     remedy: 'When the maintenance is over, restore the permission with `mqadmin addWritePerm`.',
     page: 'guides/rocketmq-topics.md',
   },
+  brokerDiverged: {
+    severity: 'warning',
+    subjects: ['brokerSet'],
+    meaning: "A slave is kept out of its set, because its log may differ from the master's",
+    remedy:
+      'Start that broker with an empty log. Stop it, move everything but `brokerIdentity` out of its store directory, and start it again.',
+    page: 'guides/rocketmq-without-plug-in.md#a-broker-whose-log-has-diverged',
+  },
   knownFault: {
     severity: 'notice',
     subjects: ['brokerSet'],

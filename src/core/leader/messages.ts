@@ -122,6 +122,11 @@ export type BrokerSeen = Message<typeof brokerSeenSchema>;
 const askSchema: z.ZodType<BrokerAsk> = z.discriminatedUnion('kind', [
   z.object({ kind: z.literal('probe') }),
   z.object({
+    kind: z.literal('replicateFrom'),
+    masterAddress: anyAddressSchema,
+    haAddress: anyAddressSchema,
+  }),
+  z.object({
     kind: z.literal('changeRole'),
     masterAddress: anyAddressSchema.nullable(),
     masterBrokerId: countSchema.nullable(),

@@ -43,6 +43,8 @@ export type BrokerAsk =
       readonly syncStateSet: readonly number[];
       readonly syncStateSetEpoch: number;
     }
+  /** EXCHANGE_BROKER_HA_INFO (906): gives a slave the address for its next replication connection. From feature level 10 on. */
+  | { readonly kind: 'replicateFrom'; readonly masterAddress: string; readonly haAddress: string }
   | MoveAsk
   /** NOTIFY_MIN_BROKER_ID_CHANGE (905): the broker with the smallest id acts as master. No other node relays it. */
   | {

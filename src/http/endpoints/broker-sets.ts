@@ -31,7 +31,11 @@ import { brokerSetProtection } from './broker-set-protection.ts';
 const shownEpoch = (reported: number): number => Math.max(0, reported);
 
 /** Converts a history record (an election, or the loss of a master without a successor) to its HTTP form. */
-export const brokerSetRecordView = ({ name, ...record }: BrokerSetRecord): BrokerSetRecordAnswer => ({
+export const brokerSetRecordView = ({
+  name,
+  tailBytes,
+  ...record
+}: BrokerSetRecord): BrokerSetRecordAnswer => ({
   ...record,
   brokerSet: name,
   evidence: [...record.evidence],
@@ -41,6 +45,7 @@ export const brokerSetRecordView = ({ name, ...record }: BrokerSetRecord): Broke
     maxOffset: candidate.maxOffset?.toString() ?? null,
   })),
   predictedLossBytes: record.predictedLossBytes?.toString() ?? null,
+  ...(tailBytes !== undefined && { tailBytes: tailBytes.toString() }),
   steps: [...record.steps],
 });
 

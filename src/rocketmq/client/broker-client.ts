@@ -68,6 +68,11 @@ type SingleAsk = Exclude<BrokerAsk, MoveAsk>;
 
 function requestOf(ask: SingleAsk): RequestContent {
   if (ask.kind === 'probe') return { code: REQUEST.getBrokerEpochCache };
+  if (ask.kind === 'replicateFrom') {
+    // A broker with `syncMasterFlushOffsetWhenStartup` fails without a flush offset, and 0 leaves its own unchanged.
+    const fields = { masterAddress: ask.masterAddress, masterHaAddress: ask.haAddress, masterFlushOffset: 0 };
+    return { code: REQUEST.exchangeBrokerHaInfo, fields: fieldsOf(fields) };
+  }
   if (ask.kind === 'changeActingMaster') {
     const { brokerName, minBrokerId, minBrokerAddress, offlineAddress, haAddress } = ask;
     const addresses = {

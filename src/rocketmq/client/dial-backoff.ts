@@ -19,6 +19,7 @@ type Kind = Exclude<BrokerAsk, MoveAsk>['kind'];
 export const UNANSWERED_LIMITS = {
   probe: { atOnce: 3, burst: 12, firstTokenMs: 500, longestTokenMs: 2_000 },
   changeRole: { atOnce: 1, burst: 4, firstTokenMs: 2_000, longestTokenMs: 60_000 },
+  replicateFrom: { atOnce: 1, burst: 4, firstTokenMs: 2_000, longestTokenMs: 60_000 },
   changeActingMaster: { atOnce: 1, burst: 4, firstTokenMs: 2_000, longestTokenMs: 60_000 },
 } as const;
 

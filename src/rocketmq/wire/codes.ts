@@ -25,6 +25,8 @@ export const REQUEST = {
   brokerHeartbeat: 904,
   /** Name server to broker, one-way; only where slaves act as masters. */
   notifyMinBrokerIdChange: 905,
+  /** Sent to a slave, with its master's replication address. */
+  exchangeBrokerHaInfo: 906,
   /** To a broker. */
   getBrokerHaStatus: 907,
   controllerAlterSyncStateSet: 1001,

@@ -164,15 +164,31 @@ test('pollux broker-set history lists elections of all sets or of one, lost mast
   assert.equal(
     said.stdout,
     lines(
-      'RECORD      AT                        BROKER SET               REASON              EPOCH  MASTER       AT MOST LOST    BY',
-      'election-2  2030-01-02 03:04:05.020Z  DefaultCluster/broker-a  masterLost, unsafe  4      1 -> nobody  nobody can say  pollux',
-      'election-1  2030-01-02 03:04:05.020Z  DefaultCluster/broker-a  masterLost          4      1 -> 2       0 bytes         pollux',
+      'RECORD      AT                        BROKER SET               REASON              EPOCH  MASTER       AT MOST LOST  BY',
+      'election-2  2030-01-02 03:04:05.020Z  DefaultCluster/broker-a  masterLost, unsafe  4      1 -> nobody  unknown       pollux',
+      'election-1  2030-01-02 03:04:05.020Z  DefaultCluster/broker-a  masterLost          4      1 -> 2       0 bytes       pollux',
       "'pollux broker-set election RECORD' shows who saw what, and who else could be chosen",
     ),
   );
   const none = await runAgainst(() => json({ records: [] }), ['broker-set', 'history']);
   assert.equal(none.stdout, lines('no master was ever elected here'));
   assert.equal(none.requests[0]?.url.search, '?limit=20');
+});
+
+test('pollux broker-set election says whether the loss is unknown or proven to be none', async () => {
+  const shown = async (changes: object) =>
+    (await runAgainst(() => json({ ...election, ...changes }), ['broker-set', 'election', 'election-1']))
+      .stdout;
+  const unknown = { loss: 'unknown', predictedLossBytes: null };
+  assert.match(
+    await shown({ loss: 'none' }),
+    /at most lost: +nothing\nproven: +no acknowledged message was lost/,
+  );
+  assert.match(await shown(unknown), /at most lost: +unknown\n.*without the plug-in/);
+  assert.match(
+    await shown({ ...unknown, tailBytes: '70' }),
+    /at most lost: +unknown .*\n.*returned with 70 bytes/,
+  );
 });
 
 test('pollux broker-set election shows one with evidence, candidates and steps', async () => {

@@ -31,6 +31,8 @@ type Disk = { restored: RestoredLog };
 
 export type HarnessOptions = {
   readonly seed?: number;
+  /** Longer ticks make a run cheaper, and its timing coarser. */
+  readonly tickMs?: number | undefined;
   readonly entriesBeforeSnapshot?: number;
   readonly bytesBeforeSnapshot?: number;
   readonly raftLimits?: Partial<RaftLimits>;
@@ -225,7 +227,7 @@ export class LoopHarness {
   }
 
   #tick(): void {
-    this.#nowMs += TICK_MS;
+    this.#nowMs += this.#options.tickMs ?? TICK_MS;
     for (const node of [...this.#loops.keys()]) this.input(node, { kind: 'tick' });
     if (this.#nowMs - this.#lastProbeMs >= PROBE_EVERY_MS) {
       this.#lastProbeMs = this.#nowMs;

@@ -183,6 +183,14 @@ export const everyBrokerSetCommand: {
     name: BROKER_A,
     leftOut: { count: 1, named: [{ topic: 'TopicZ', why: 'noRoom' }] },
   },
+  'brokerSet.judgeFork': {
+    type: 'brokerSet.judgeFork',
+    name: BROKER_A,
+    expectedMasterEpoch: 1,
+    brokerId: 2,
+    tailBytes: 7n,
+    keepsTail: true,
+  },
   'brokerSet.noteBroker': {
     type: 'brokerSet.noteBroker',
     name: BROKER_A,

@@ -294,3 +294,15 @@ test('905 has the fields that a broker reads', async (t) => {
     [[905, fields]],
   );
 });
+
+test('906 has the fields that a broker reads', async (t) => {
+  const broker = await ScriptedBroker.start(SETUP);
+  t.after(() => broker.kill());
+  broker.script = (request, socket) => socket.write(bytesOf(request, { code: RESPONSE.success }));
+  const ask: BrokerAsk = { kind: 'replicateFrom', masterAddress: 'master:10911', haAddress: 'master:10912' };
+  assert.deepEqual(await driver().ask(broker.address, ask, LONG_MS), { kind: 'acknowledged' });
+  assert.deepEqual(
+    broker.requests.map(({ code, fields }) => [code, Object.fromEntries(fields)]),
+    [[906, { masterAddress: 'master:10911', masterHaAddress: 'master:10912', masterFlushOffset: '0' }]],
+  );
+});

@@ -1,9 +1,16 @@
 /** Elections at a node of one, as its leader would commit them. */
 import { groupName } from '../../../src/core/primitives/identifiers.ts';
+import type { ElectionFork } from '../../../src/core/state/rocketmq/forks.ts';
 import { type FakeNode, must } from '../../http/fake-node.ts';
 
 /** The first ever begins a set; a later one may be of anybody. */
-export function elect(node: FakeNode, name: string, master: number, masterEpoch: number): void {
+export function elect(
+  node: FakeNode,
+  name: string,
+  master: number,
+  masterEpoch: number,
+  fork?: ElectionFork,
+): void {
   const isFirst = masterEpoch === 1;
   must(
     node.apply({
@@ -20,6 +27,7 @@ export function elect(node: FakeNode, name: string, master: number, masterEpoch:
       evidence: [],
       candidates: [],
       predictedLossBytes: null,
+      ...(fork && { fork }),
       wallMs: 1,
     }),
   );

@@ -23,6 +23,7 @@ import type { Command } from '../../state/command.ts';
 import { masterBrokerOf } from '../../state/rocketmq/broker-set-queries.ts';
 import type { BrokerSet, Registration } from '../../state/rocketmq/broker-set-state.ts';
 import { BROKER_SETS_LEVEL } from '../../state/state-parts.ts';
+import { admitSlaves } from './admit-slaves.ts';
 import { watchAccess } from './broker-access.ts';
 import { BrokerAsks } from './broker-asks.ts';
 import { type BrokerConfirmations, confirmBrokers, reportBrokerProbe } from './confirmation.ts';
@@ -38,6 +39,7 @@ import {
 } from './evidence.ts';
 import { type JudgeParts, judgeSet } from './judge-set.ts';
 import { KnownFaults } from './known-faults.ts';
+import { noteOffsetInEpoch } from './master-role.ts';
 import { SetOutages } from './outages.ts';
 import { missedHeartbeatsMs } from './periods.ts';
 import { plannedElections } from './planned-elections.ts';
@@ -203,6 +205,8 @@ export class BrokerSets {
       this.#resumption.look(set, run, now);
       watchAccess(sets, set, run, now);
       dropStuckMembers(sets, set, run, now);
+      noteOffsetInEpoch(sets, set, run);
+      admitSlaves(sets, set, run, now);
     }
     const atOnce = Math.ceil(registrations.size / TURNS_OF_REGISTRATIONS);
     for (const registration of this.#registrationSweep.next(registrations, atOnce)) {

@@ -49,7 +49,7 @@ export type ReadBroker = {
 type ChosenSet = Pick<BrokerSet, 'name' | 'masterEpoch'>;
 
 /** The largest valid offset. RocketMQ's offsets are signed 64-bit numbers. */
-const MOST_BYTES = 2n ** 63n - 1n;
+export const MOST_BYTES = 2n ** 63n - 1n;
 
 /**
  * How far a broker's epoch may plausibly be above the committed one. If pollux has lost its state, it is behind by as
@@ -184,6 +184,27 @@ export function chooseMaster(
   });
   const highestEpoch = [...read.values()].reduce((highest, { epoch }) => Math.max(highest, epoch), 0);
   return { chosen: chosen ?? null, candidates, highestEpoch, read };
+}
+
+/**
+ * Chooses among the members of a set whose master has restarted. Their logs differ only in length, and the master's is
+ * the longest unless it has lost unflushed messages. So only a longest log may win, and the master wins a tie.
+ */
+export function chooseAfterRestart(
+  set: ChosenSet & Pick<BrokerSet, 'master'>,
+  asked: readonly AskedBroker[],
+  eligible: (broker: ReadBroker) => boolean,
+): Choice {
+  const read = [...chooseMaster(set, asked, eligible, false).read.values()];
+  const longest = read.filter((one) => read.every((other) => other.maxOffset <= one.maxOffset));
+  const master = longest.find(({ id }) => id === set.master);
+  const best = master === undefined ? longest : [master];
+  return chooseMaster(
+    set,
+    asked,
+    (broker) => eligible(broker) && best.some(({ id }) => id === broker.id),
+    false,
+  );
 }
 
 type Asked = Pick<Extract<BrokerSetRequest, { kind: 'electMaster' }>, 'brokerId' | 'designated' | 'by'>;

@@ -5,75 +5,25 @@
  */
 
 import { aboutBrokerSet } from '../../alerts/subject.ts';
-import type { BrokerAnswer } from '../../leader/rocketmq-port.ts';
-import type { GroupName } from '../../primitives/identifiers.ts';
 import type { Instant } from '../../primitives/instant.ts';
 import { LIMITS } from '../../primitives/limits.ts';
 import { refused } from '../../primitives/refusal.ts';
+import { stopOfBrokerSet } from '../../state/rocketmq/broker-set-queries.ts';
 import type { Broker, BrokerCandidate, BrokerSet } from '../../state/rocketmq/broker-set-state.ts';
 import {
   type AskedBroker,
   type Choice,
+  chooseAfterRestart,
   chooseMaster,
   highestHeard,
   type ReadBroker,
 } from './choose-master.ts';
+import { isCollected, startCollection } from './collection.ts';
+import { risksOf } from './election-risks.ts';
+import { followsRestart } from './master-role.ts';
 import { DEFAULT_HEARTBEAT_MS, heartbeatIntervalMs, missedHeartbeatsMs } from './periods.ts';
 import { acceptLoss, closedIdcs, noteSuspicion } from './records.ts';
-import type { Collection, Search, SetContext, SetRun } from './set-context.ts';
-
-/*
- * A collection is one round of probes for the brokers' epochs and offsets. Each broker is probed on all paths at once:
- * directly, and through every reachable node. If a broker refuses the probe or no node reaches it, its next heartbeat
- * is used instead.
- */
-
-/** How long a broker may take to answer. */
-const ANSWER_MS = 400;
-/** After this time a round of probes ends with the answers that it has. */
-const COLLECTION_MS = 1_000;
-
-function startCollection(
-  sets: SetContext,
-  set: BrokerSet,
-  ids: readonly number[],
-  now: Instant,
-  onAnswer: (name: GroupName, now: Instant) => void,
-): Collection {
-  const collection: Collection = { startedMs: now.monotonicMs, paths: new Map(), answers: new Map() };
-  for (const id of ids) {
-    const broker = set.brokers.get(id);
-    if (broker === undefined || broker.address === '') continue;
-    const ref = sets.refOf(set, broker);
-    const question = { address: broker.address, ask: { kind: 'probe' }, timeoutMs: ANSWER_MS } as const;
-    const paths = [null, ...sets.pathsTo(ref, now)];
-    collection.paths.set(id, paths.length);
-    for (const via of paths) {
-      const isAsked = sets.asks.ask(question, via, now, (answer, at) => {
-        const isIt = answer.kind === 'answered' && (answer.brokerName ?? set.name) === set.name;
-        if (via === null && isIt) sets.evidenceStore.answered(ref, at);
-        note(collection, id, answer);
-        onAnswer(set.name, at);
-      });
-      if (!isAsked) note(collection, id, { kind: 'silent', waitedMs: 0 });
-    }
-  }
-  return collection;
-}
-
-function note({ paths, answers }: Collection, id: number, answer: BrokerAnswer): void {
-  paths.set(id, (paths.get(id) ?? 1) - 1);
-  const before = answers.get(id);
-  // A failure on one path must not replace an answer from another path.
-  if (before?.kind === 'answered') return;
-  if (before === undefined || answer.kind === 'answered' || answer.kind === 'answeredError')
-    answers.set(id, answer);
-}
-
-function isCollected({ startedMs, paths, answers }: Collection, now: Instant): boolean {
-  if (now.monotonicMs - startedMs >= COLLECTION_MS) return true;
-  return [...paths].every(([id, out]) => out <= 0 || answers.get(id)?.kind === 'answered');
-}
+import type { Search, SetContext, SetRun } from './set-context.ts';
 
 /** Allows for a heartbeat's jitter, and for the delay when another node passes it on. */
 const HEARTBEAT_SLACK_MS = 700;
@@ -83,7 +33,7 @@ const ONE_HEARTBEAT_MS = DEFAULT_HEARTBEAT_MS + HEARTBEAT_SLACK_MS;
 /**
  * The earliest time from which a broker's heartbeat may be used in place of its answer to a probe. A member may have
  * died together with its master, and electing it would remove the live members from the sync state set. So its
- * heartbeat must be newer than the start of the search. In a set without a master, one interval earlier is enough,
+ * heartbeat must be newer than the start of the search. Without a running master, one interval earlier is enough,
  * because a broker sends a heartbeat just before it asks for an election. A drill accepts only answers, because it must
  * be able to notify the running master at once.
  */
@@ -92,7 +42,7 @@ function heartbeatsCountFromMs(set: BrokerSet, { reason, unsafe, sinceMs }: Sear
   // Any heartbeat counts here: brokers that wait for a role send them rarely, and no live member can be displaced.
   const isForced = reason === 'operator' && unsafe && set.master === null;
   if (reason === 'adoption' || isForced) return Number.NEGATIVE_INFINITY;
-  return set.master === null ? sinceMs - ONE_HEARTBEAT_MS : sinceMs;
+  return set.master === null || reason === 'masterBack' ? sinceMs - ONE_HEARTBEAT_MS : sinceMs;
 }
 
 /** A probed broker. `isAwaited`: it has not answered, but a heartbeat that could be used instead is still expected. */
@@ -238,7 +188,10 @@ export function driveSearch(
   const brokers = [...ids, ...unasked].flatMap((id) => set.brokers.get(id) ?? []);
   const asked = brokers.map((broker) => askedOf(sets, set, search, broker, now));
   const prefersMaster = search.reason === 'adoption' || search.reason === 'epochAhead';
-  const choice = chooseMaster(set, asked, eligibility(sets, set, search, now), prefersMaster);
+  const isEligible = eligibility(sets, set, search, now);
+  const choice = followsRestart(set, search)
+    ? chooseAfterRestart(set, asked, isEligible)
+    : chooseMaster(set, asked, isEligible, prefersMaster);
   if (waitsForHeartbeats(search, asked, choice, now)) {
     if (now.monotonicMs - search.collection.startedMs >= ANSWERS_RENEWED_MS)
       run.search = { ...search, collection: collect(sets, set, search, now, judgeAgain) };
@@ -294,7 +247,10 @@ function eligibility(
   // Check against the current state: the master may have shrunk its sync state set since the search began.
   const takesAnybody = unsafe && (reason === 'operator' || electsUncleanly(sets, set, now));
   const members = set.unproven || takesAnybody ? candidates : set.syncStateSet;
+  const isPaused = stopOfBrokerSet(sets.context.state(), set) !== null;
   return ({ id, site }) => {
+    // A pause of automation forbids moving the master, but a restarted master may keep its role.
+    if (followsRestart(set, search) && isPaused) return id === set.master;
     if (wanted !== null && id !== wanted) return false;
     return candidates.includes(id) && members.includes(id) && (site === null || !closed.has(site));
   };
@@ -338,9 +294,9 @@ function objection(set: BrokerSet, search: Search, { chosen, read, highestEpoch 
       if (search.unsafe || master === undefined || master.id === chosen.id) return null;
       // Offsets from different times cannot measure the lag. Rely on the target's membership in the sync state set instead.
       const isComparable = master.byHeartbeat === undefined && chosen.byHeartbeat === undefined;
-      if (!isComparable && chosen.epoch >= master.epoch) return null;
-      if (chosen.epoch >= master.epoch && master.maxOffset - chosen.maxOffset <= PLANNED_LAG_BYTES)
-        return null;
+      const isClose = !isComparable || master.maxOffset - chosen.maxOffset <= PLANNED_LAG_BYTES;
+      // A member's epoch file can lack the committed epoch, if that epoch or the one before it has no messages.
+      if (isClose && master.epoch <= Math.max(chosen.epoch, set.masterEpoch)) return null;
       return `broker ${chosen.id} is ${master.maxOffset - chosen.maxOffset} bytes behind the running master`;
     }
     default:
@@ -359,7 +315,7 @@ function elect(
 ): void {
   const { candidates, highestEpoch } = choice;
   const masterEpoch = Math.max(set.masterEpoch, highestEpoch, highestHeard(set, sets.heartbeatsOf(set))) + 1;
-  const lossBytes = predictedLossBytes(sets, set, search, choice, chosen);
+  const risks = risksOf(sets, { set, run, search, choice, chosen });
   sets.context.log('warn', 'brokerSet.electing', {
     set: set.name,
     from: set.master,
@@ -387,44 +343,11 @@ function elect(
       detail,
       evidence,
       candidates,
-      predictedLossBytes: lossBytes,
+      ...risks,
       wallMs: now.wallMs,
     },
     now,
   );
-}
-
-/**
- * An upper bound on the loss: how far the old master's last known offset is beyond the chosen broker's. Messages that
- * the whole sync state set acknowledged are never part of it. Null if the old master's offset is unknown.
- */
-function predictedLossBytes(
-  sets: SetContext,
-  set: BrokerSet,
-  { reason }: Search,
-  { candidates, read }: Choice,
-  chosen: ReadBroker,
-): bigint | null {
-  if (reason === 'firstMaster') return 0n;
-  const furthest = candidates.flatMap(({ maxOffset }) => (maxOffset === null ? [] : [maxOffset]));
-  const master = set.master === null ? undefined : set.brokers.get(set.master);
-  const isOutsider = !set.syncStateSet.includes(chosen.id) && reason !== 'adoption';
-  // For a broker outside the sync state set, the loss can be measured only against a member.
-  if (isOutsider && !set.syncStateSet.some((id) => read.has(id))) return null;
-  // A running master that cannot be notified takes writes until it polls for its role, so the loss has no bound.
-  const untold = [...read.values()].find(
-    ({ id, reigns, byHeartbeat }) => byHeartbeat !== undefined && (reigns || id === set.master),
-  );
-  if (untold !== undefined && untold.id !== chosen.id) return null;
-  if (master !== undefined) {
-    const heard = sets.heartbeatOf(sets.refOf(set, master))?.maxOffset;
-    const isRead = candidates.some(({ id, maxOffset }) => id === master.id && maxOffset !== null);
-    if (heard === undefined && !isRead) return null;
-    if (heard !== undefined) furthest.push(heard);
-  }
-  let most = chosen.maxOffset;
-  for (const offset of furthest) if (offset > most) most = offset;
-  return most - chosen.maxOffset;
 }
 
 function giveUp(
@@ -467,6 +390,14 @@ function giveUp(
       return;
     }
     loseMaster(sets, set, run, search, candidates, why, now);
+    return;
+  }
+  if (
+    followsRestart(set, search) &&
+    candidates.some(({ id, epoch }) => id === set.master && epoch !== null)
+  ) {
+    const shortfall = 'it has lost messages, and automatic action is stopped for the members that hold them';
+    loseMaster(sets, set, run, search, candidates, shortfall, now);
     return;
   }
   run.search = null;

@@ -69,6 +69,20 @@ export type Telling = {
   nextMs: number;
 };
 
+/** The state of letting one slave replicate, after it has taken its role; see `admit-slaves.ts`. */
+export type Admission = {
+  /** Since when the slave is known to have its role, and the master too if `isMasterReady` is set. */
+  readonly sinceMs: number;
+  readonly isMasterReady: boolean;
+  /** The latest probes of the slave and its master. */
+  collection: Collection | null;
+  /** When the verdict on the slave's fork may be proposed again. */
+  nextVerdictMs: number;
+  addressAttempts: number;
+  /** Whether the request with the master's address is in flight, or was acknowledged. */
+  isAddressSent: boolean;
+};
+
 /** A master that was told to refuse sends for a planned election; see `master-closure.ts`. */
 export type Closure = {
   readonly master: Broker;
@@ -128,6 +142,10 @@ export type SetRun = {
   nextSearchMs: number;
   emptySearches: number;
   readonly tellings: Map<number, Telling>;
+  /** By the slave's broker id. */
+  readonly admissions: Map<number, Admission>;
+  /** An offset that the master has reported in this epoch, and so an upper bound for the epoch's start. */
+  offsetInEpoch: bigint | null;
   stall: Stall | null;
   /** No slave confirms the master's writes, and pollux must not drop them all from the sync state set. */
   waitsForAllSlaves: boolean;
@@ -173,6 +191,8 @@ export const newSetRun = (nowMs: number): SetRun => ({
   nextSearchMs: 0,
   emptySearches: 0,
   tellings: new Map(),
+  admissions: new Map(),
+  offsetInEpoch: null,
   stall: null,
   waitsForAllSlaves: false,
   isFresh: false,
@@ -202,6 +222,8 @@ function enterEpoch(run: SetRun, masterEpoch: number): void {
   run.nextSearchMs = 0;
   run.emptySearches = 0;
   run.tellings.clear();
+  run.admissions.clear();
+  run.offsetInEpoch = null;
   run.stall = null;
   run.waitsForAllSlaves = false;
   run.isFresh = false;
@@ -213,7 +235,7 @@ export const isFoundDead = ({ death, search }: SetRun): boolean =>
   death !== null || search?.reason === 'masterLost';
 
 /** A command that was proposed and not seen applied within this time may be proposed again. */
-const PROPOSAL_TIMEOUT_MS = 2_000;
+export const PROPOSAL_TIMEOUT_MS = 2_000;
 /** The silence after which a broker counts as dead if its heartbeats name no timeout: RocketMQ's own default. */
 export const HEARTBEAT_TIMEOUT_MS = 10_000;
 

@@ -17,6 +17,7 @@ import {
 import type { BrokerSet } from '../../state/rocketmq/broker-set-state.ts';
 import { firstMaster } from './choose-master.ts';
 import { beginPlannedSearch } from './master-closure.ts';
+import { hasTakenMasterRole } from './master-role.ts';
 import { logAlterRefused } from './records.ts';
 import { beginSearch, type JudgeAgain, searchForSuccessor } from './search-master.ts';
 import { isFoundDead, type SetContext, type SetRun } from './set-context.ts';
@@ -137,7 +138,9 @@ function electMaster(
     reply(refused('invalidReplicas', `Broker set ${set.name} has no broker ${brokerId}.`));
     return;
   }
-  if (set.master !== null && (!designated || set.master === brokerId)) {
+  // A running master never asks for an election.
+  const hasRestarted = !designated && brokerId === set.master && hasTakenMasterRole(sets, set);
+  if (set.master !== null && !hasRestarted && (!designated || set.master === brokerId)) {
     const value = { kind: 'applied', index: context.state().appliedIndex, changed: false } as const;
     context.emit({ kind: 'reply', requester, reply: accepted(value) });
     return;
@@ -150,7 +153,8 @@ function electMaster(
   }
   const waiting = { requester, sinceMs: now.monotonicMs };
   run.requesters.push(waiting);
-  const begin = designated ? designate : volunteer;
+  const beginForBroker = hasRestarted ? renewEpoch : volunteer;
+  const begin = designated ? designate : beginForBroker;
   const problem = begin(sets, set, run, request, now, judgeAgain);
   if (problem !== null) {
     run.requesters = run.requesters.filter((one) => one !== waiting);
@@ -218,6 +222,24 @@ function volunteer(
   // A set whose brokers ran before pollux knew them waits until all of those brokers have appeared.
   if (set.unproven) return refused('notActive', `Broker set ${set.name} has no master yet; see its alerts.`);
   beginSearch(sets, set, run, search, now, judgeAgain);
+  return null;
+}
+
+/** Starts an election among the members, because the master has restarted and must not begin its epoch again. */
+function renewEpoch(
+  sets: SetContext,
+  set: BrokerSet,
+  run: SetRun,
+  { by }: ElectMaster,
+  now: Instant,
+  judgeAgain: JudgeAgain,
+): null {
+  // The master's return cancels the search for its successor. Any other election gives the set a new epoch too.
+  if (sets.awaitsProposal(run, now) || (run.search !== null && run.search.reason !== 'masterLost'))
+    return null;
+  const search = { reason: 'masterBack', wanted: null, unsafe: false, by, evidence: [] } as const;
+  const detail = `master ${set.master} has restarted`;
+  beginSearch(sets, set, run, { ...search, candidates: set.syncStateSet, detail }, now, judgeAgain);
   return null;
 }
 

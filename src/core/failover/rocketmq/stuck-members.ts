@@ -9,18 +9,33 @@
  */
 
 import type { Instant } from '../../primitives/instant.ts';
-import { losesLastRemoteMember, masterBrokerOf } from '../../state/rocketmq/broker-set-queries.ts';
-import type { BrokerSet } from '../../state/rocketmq/broker-set-state.ts';
+import { minInSyncReplicasOf, writeRefusalOf } from '../../state/rocketmq/acknowledgements.ts';
+import {
+  losesLastRemoteMember,
+  masterBrokerOf,
+  waitsForConsent,
+} from '../../state/rocketmq/broker-set-queries.ts';
+import type { Broker, BrokerSet } from '../../state/rocketmq/broker-set-state.ts';
 import { masterHeartbeatOf } from './confirmed-offset.ts';
 import { renew } from './records.ts';
 import type { SetContext, SetRun } from './set-context.ts';
+
+/**
+ * Whether the master may lose its last slave. A lone master cannot fail over, so that is worthwhile only if it is known
+ * to take writes alone. Only a master that waits for consent can write alone without the risk of a second master.
+ */
+const mayWriteAlone = (sets: SetContext, set: BrokerSet, master: Broker): boolean =>
+  waitsForConsent(sets.context.state(), set, master) &&
+  minInSyncReplicasOf(set, master) !== null &&
+  writeRefusalOf({ ...set, syncStateSet: [master.id] }) === null;
 
 export function dropStuckMembers(sets: SetContext, set: BrokerSet, run: SetRun, now: Instant): void {
   const master = masterBrokerOf(set);
   if (master === null || run.search !== null || run.round !== null || run.death !== null) return;
   const said = masterHeartbeatOf(sets, set, master);
   const { stall } = run;
-  if (said?.confirmOffset === undefined || said.epoch !== set.masterEpoch) return;
+  // A lower epoch is no obstacle: a master that was elected after an epoch without messages never records its own.
+  if (said?.confirmOffset === undefined || said.epoch > set.masterEpoch) return;
   const { confirmOffset, maxOffset, atMs } = said;
   const { syncStateSetEpoch } = set;
   const seen = confirmOffset < maxOffset ? { confirmOffset, maxOffset, syncStateSetEpoch, atMs } : null;
@@ -42,12 +57,12 @@ export function dropStuckMembers(sets: SetContext, set: BrokerSet, run: SetRun, 
     (one) => one === master || (sets.heartbeatOf(sets.refOf(set, one))?.maxOffset ?? 0n) >= stall.maxOffset,
   );
   if (staying.length === members.length) return;
-  // Never drop all slaves: a lone master cannot fail over, and with `minInSyncReplicas=2` it takes no messages either.
-  run.waitsForAllSlaves = staying.length === 1;
+  run.waitsForAllSlaves = staying.length === 1 && !mayWriteAlone(sets, set, master);
   if (run.waitsForAllSlaves) {
     const message =
       `No slave of broker set ${set.name} confirms the messages of master ${master.id}, so its writes time out. ` +
-      'The nodes do not drop all slaves, because none could replace the master then. Bring a slave back.';
+      'The nodes drop the last slave only if the master may write alone, which takes the plug-in or a release before 5.4.0, ' +
+      'minInSyncReplicas=1, and a set that degrades on shortage. Bring a slave back.';
     renew(sets, set, 'shortage', message, now);
     return;
   }

@@ -18,6 +18,7 @@ import { LIMITS } from '../../primitives/limits.ts';
 import { claimsToBeMaster } from '../../state/rocketmq/broker-set-queries.ts';
 import type { Broker, BrokerSet } from '../../state/rocketmq/broker-set-state.ts';
 import { brokerKey } from './evidence.ts';
+import { hasTakenMasterRole } from './master-role.ts';
 import { noteRoleTaken, recordOf } from './records.ts';
 import type { SetContext, SetRun, Telling } from './set-context.ts';
 
@@ -97,7 +98,7 @@ function mayBeBack(
  * Whether the broker's registration shows the current master epoch. Its heartbeats may not, because a broker adds no
  * epoch to its epoch file while nothing is written.
  */
-function hasRegisteredInEpoch(
+export function hasRegisteredInEpoch(
   sets: SetContext,
   { name, masterEpoch }: BrokerSet,
   { address }: Broker,
@@ -112,7 +113,9 @@ function isDue(sets: SetContext, set: BrokerSet, broker: Broker, telling: Tellin
   // If the broker's epoch file has this epoch, it has already taken its role.
   const isOfAnother = (evidence?.heartbeat?.brokerId ?? broker.id) !== broker.id;
   const isInEpoch = !isOfAnother && (sets.heartbeatOf(ref)?.epoch ?? 0) >= set.masterEpoch;
-  if (isInEpoch || (telling.failures > 0 && hasRegisteredInEpoch(sets, set, broker))) {
+  // A master that has restarted would take the notice, and begin its epoch a second time.
+  const hasBegun = broker.id === set.master && hasTakenMasterRole(sets, set);
+  if (isInEpoch || hasBegun || (telling.failures > 0 && hasRegisteredInEpoch(sets, set, broker))) {
     telling.done = true;
     if (telling.failures > 0)
       noteRoleTaken(sets, set, broker.id, 'could not be told, and has fetched its role', now);

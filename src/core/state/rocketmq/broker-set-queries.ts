@@ -117,20 +117,30 @@ export function setsMeantBy(state: MetadataState, cluster: string | undefined): 
   return meansAll ? [...state.namedSets.values()] : own;
 }
 
-/** The master's addresses, as sent in the answer to a slave's registration. */
-type MasterAddresses = { readonly address: string; readonly haAddress: string };
+/** Whether the nodes withhold the master's replication address from this broker; see `forks.ts`. */
+export const isKeptFromMaster = ({ fork }: Broker): boolean =>
+  fork !== undefined && fork.verdict !== 'truncates';
+
+/** The master's addresses, as sent to a slave. `haAddress` is null while that slave must not replicate. */
+type MasterAddresses = { readonly address: string; readonly haAddress: string | null };
 
 /**
- * The addresses of the master that a set's slaves replicate from. For an elected master they come from its last
+ * The addresses of the master that a slave replicates from. For an elected master they come from its last
  * registration, even one as a slave. Without an elected master, the broker that is registered with id 0 is used.
  */
-export function masterAddressesOf(state: MetadataState, name: GroupName): MasterAddresses | null {
+export function masterAddressesOf(
+  state: MetadataState,
+  name: GroupName,
+  slaveAddress: string,
+): MasterAddresses | null {
   const set = state.brokerSets.get(name);
   const elected = set === undefined ? null : masterBrokerOf(set);
   const address = elected?.address ?? state.namedSets.get(name)?.addresses.get(0);
   if (address === undefined || address === '') return null;
   const haAddress = state.registrations.get(address)?.haAddress ?? elected?.haAddress ?? null;
-  return haAddress === null ? null : { address, haAddress };
+  if (haAddress === null) return null;
+  const slave = set === undefined ? null : brokerByAddress(set, slaveAddress);
+  return { address, haAddress: slave !== null && isKeptFromMaster(slave) ? null : haAddress };
 }
 
 export function findNamedSetByKey(state: MetadataState, key: GroupKey): NamedSet | null {
@@ -176,3 +186,17 @@ export const dropsSlavesUnasked = (
   { registrations }: Pick<MetadataState, 'registrations'>,
   { address, hasPlugIn }: Broker,
 ): boolean => !hasPlugIn && (registrations.get(address)?.version ?? 0) >= FIRST_RELEASE_THAT_DROPS_SLAVES;
+
+/**
+ * Whether this broker, as a master, is known to wait for each member of its sync state set until the nodes have
+ * committed that member's removal. The release of a broker that is not registered is unknown.
+ */
+export const waitsForConsent = (
+  state: Pick<MetadataState, 'registrations'>,
+  set: BrokerSet,
+  broker: Broker,
+): boolean =>
+  broker.hasPlugIn === true ||
+  (set.fixedCopies === undefined &&
+    state.registrations.has(broker.address) &&
+    !dropsSlavesUnasked(state, broker));

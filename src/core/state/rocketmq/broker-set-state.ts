@@ -74,6 +74,22 @@ export const brokerSettingsSchema = z.strictObject({
   /** The broker's `channelExpiredTimeout`: how long it keeps a consumer that sends no heartbeats. */
   channelExpiredMs: countSchema,
 });
+/** The point from which a slave's log may differ from its master's; see `forks.ts`. */
+const forkSchema = z.strictObject({
+  /** The epoch whose election forked the logs. */
+  masterEpoch: masterEpochSchema,
+  /** The logs agree at least up to this offset. */
+  offset: offsetSchema,
+  /** Whether the epoch files may fail to show the fork. Otherwise the slave waits only until its tail is measured. */
+  mayBeHidden: z.boolean(),
+  /** Set if another election may have forked the logs too, so that the start of `masterEpoch` proves nothing. */
+  isRepeated: z.literal(true).optional(),
+  /** Set for the master that the election replaced, until its tail is in the history. */
+  measuresTail: z.literal(true).optional(),
+  /** Whether the slave would truncate its tail at the current master. Left out until the leader has checked that. */
+  verdict: z.enum(['truncates', 'diverged']).optional(),
+});
+export type Fork = Replicated<typeof forkSchema>;
 
 /** One process of a broker set, by the id that the controller gave it. */
 const brokerSchema = z.strictObject({
@@ -98,6 +114,7 @@ const brokerSchema = z.strictObject({
   minInSyncReplicas: countSchema.optional(),
   /** Absent until the broker's settings have been read. */
   settings: brokerSettingsSchema.optional(),
+  fork: forkSchema.optional(),
 });
 export type Broker = Replicated<typeof brokerSchema>;
 
@@ -178,6 +195,13 @@ export const brokerCandidateSchema = z.strictObject({
 });
 export type BrokerCandidate = Replicated<typeof brokerCandidateSchema>;
 
+/**
+ * What an election did to acknowledged messages. `none`: it provably lost none. `unknown`: the old master may have
+ * acknowledged any number of messages that its successor lacks.
+ */
+export const electionLossSchema = z.enum(['none', 'unknown']);
+export type ElectionLoss = Replicated<typeof electionLossSchema>;
+
 /** An election, or a master lost without a successor. */
 export const brokerSetRecordSchema = z.strictObject({
   id: recordIdSchema,
@@ -194,6 +218,10 @@ export const brokerSetRecordSchema = z.strictObject({
   evidence: z.array(historyEvidenceSchema),
   candidates: z.array(brokerCandidateSchema),
   predictedLossBytes: offsetSchema.nullable(),
+  /** Left out if `predictedLossBytes` is all that is known. */
+  loss: electionLossSchema.optional(),
+  /** The bytes that the old master held beyond the start of this epoch when it returned. */
+  tailBytes: offsetSchema.optional(),
   steps: z.array(historyStepSchema),
   wallMs: wallMsSchema,
 });

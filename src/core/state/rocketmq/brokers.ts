@@ -64,11 +64,7 @@ function brokerSetRegisterBroker(store: MutableMetadata, command: BrokerSetRegis
       field: 'brokerId',
     });
   }
-  const { registerCheckCode } = kept;
-  changeBrokerSet(
-    store,
-    putBroker(store, set, { id: brokerId, address, site: site ?? kept.site, registerCheckCode }),
-  );
+  changeBrokerSet(store, putBroker(store, set, { ...kept, address, site: site ?? kept.site }));
   if (set.master === brokerId) moveMasterId(store, name, address);
   return accepted(null);
 }

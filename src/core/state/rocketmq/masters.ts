@@ -38,10 +38,13 @@ import {
   brokerCandidateSchema,
   brokerSetPolicySchema,
   controllerIdSchema,
+  electionLossSchema,
   electionReasonSchema,
   masterEpochSchema,
+  PLUG_IN_LEVEL,
   syncStateSetSchema,
 } from './broker-set-state.ts';
+import { brokersAfterElection, brokersAfterJoining, electionForkSchema } from './forks.ts';
 import { moveMasterId } from './registration-rules.ts';
 
 /**
@@ -64,6 +67,8 @@ const brokerSetElectSchema = z.strictObject({
   evidence: z.array(historyEvidenceSchema),
   candidates: z.array(brokerCandidateSchema),
   predictedLossBytes: offsetSchema.nullable(),
+  loss: electionLossSchema.optional(),
+  fork: electionForkSchema.optional(),
   wallMs: wallMsSchema,
 });
 type BrokerSetElect = Replicated<typeof brokerSetElectSchema>;
@@ -83,7 +88,8 @@ export function brokerSetElect(store: MutableMetadata, command: BrokerSetElect):
     syncStateSetEpoch: nextSyncStateSetEpoch(set, command),
     unproven: false,
   };
-  changeBrokerSet(store, { ...elected, degraded: isDegraded(elected) });
+  const brokers = brokersAfterElection(elected, command.fork);
+  changeBrokerSet(store, { ...elected, brokers, degraded: isDegraded(elected) });
   moveMasterId(store, set.name, fit.value);
   const { wallMs, detail } = command;
   addBrokerSetRecord(store, {
@@ -99,6 +105,7 @@ export function brokerSetElect(store: MutableMetadata, command: BrokerSetElect):
     evidence: command.evidence,
     candidates: command.candidates,
     predictedLossBytes: command.predictedLossBytes,
+    ...(command.loss !== undefined && { loss: command.loss }),
     steps: [historyStep('elected', wallMs, detail)],
     wallMs,
   });
@@ -112,9 +119,10 @@ export function brokerSetElect(store: MutableMetadata, command: BrokerSetElect):
 /**
  * The acknowledged bytes that an election loses, or null if unknown. Electing a member of the sync state set loses
  * none. The exception is a running master whose RocketMQ release may still acknowledge sends while it steps down.
- * Its loss stays unknown until the record gets the step `STEPPED_DOWN_CLOSED`.
+ * Its loss stays unknown until the record gets the step `STEPPED_DOWN_CLOSED`. The leader's verdict goes before all this.
  */
 function lostBytesOf(store: MutableMetadata, set: BrokerSet, command: BrokerSetElect): bigint | null {
+  if (command.loss !== undefined) return command.loss === 'none' ? 0n : null;
   if (!set.syncStateSet.includes(command.master)) return command.predictedLossBytes;
   const running = command.reason === 'masterLost' ? null : masterBrokerOf(set);
   return running === null || stepsDownSafely(store, running) ? 0n : null;
@@ -267,7 +275,9 @@ function brokerSetAlterSyncStateSet(
       { field: 'syncStateSet' },
     );
   }
-  changeBrokerSet(store, { ...after, degraded: isDegraded(after) });
+  const brokers = brokersAfterJoining(set, judged.value);
+  if (!brokers.ok) return brokers;
+  changeBrokerSet(store, { ...after, brokers: brokers.value, degraded: isDegraded(after) });
   return accepted(null);
 }
 
@@ -360,8 +370,10 @@ function brokerSetAddStep(store: MutableMetadata, command: BrokerSetAddStep): Re
   if (record.steps.length >= LIMITS.stepsPerRecord)
     return refused('limitReached', `Record ${record.id} holds ${LIMITS.stepsPerRecord} steps already.`);
   const step = historyStep(command.step, command.wallMs, command.detail);
+  const provesNoLoss = command.step === STEPPED_DOWN_CLOSED && record.loss === 'unknown';
   store.brokerSetHistory = store.brokerSetHistory.with(position, {
     ...record,
+    ...(provesNoLoss && { loss: 'none', predictedLossBytes: 0n }),
     steps: [...record.steps, step],
   });
   if (command.step === STEPPED_DOWN_CLOSED)
@@ -395,7 +407,9 @@ export const MASTER_COMMANDS = [
     fields: { fixedCopies: FIXED_COPIES_LEVEL },
     command: GOVERNANCE_LEVEL,
   }),
-  commandRule(brokerSetElectSchema, brokerSetElect, 'nothing'),
+  commandRule(brokerSetElectSchema, brokerSetElect, 'nothing', {
+    fields: { loss: PLUG_IN_LEVEL, fork: PLUG_IN_LEVEL },
+  }),
   commandRule(brokerSetLoseMasterSchema, brokerSetLoseMaster, 'nothing'),
   commandRule(brokerSetRaiseEpochSchema, brokerSetRaiseEpoch, 'nothing'),
   commandRule(brokerSetAlterSyncStateSetSchema, brokerSetAlterSyncStateSet, 'nothing'),

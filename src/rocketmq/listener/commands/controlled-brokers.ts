@@ -56,7 +56,7 @@ type Registering = SetNames & Pick<Broker, 'address' | 'site'> & { readonly brok
  * ever.
  *
  * A master that restarts is told of no master. It then asks to be elected (1002). Usually another broker with all
- * acknowledged data has been elected by then; otherwise it stays master.
+ * acknowledged data has been elected by then; otherwise its request starts an election among the members.
  */
 export const registerControlledBroker: ListenerCommand = {
   code: REQUEST.controllerRegisterBroker,

@@ -44,7 +44,7 @@ export const getReplicationState: ListenerCommand = {
         'no broker with that brokerName and brokerId is known',
       );
     const isSlave = set.master !== null && set.master !== broker.id;
-    const master = isSlave ? masterAddressesOf(state, set.name) : null;
+    const master = isSlave ? masterAddressesOf(state, set.name, broker.address) : null;
     const answer = {
       masterEpoch: set.masterEpoch,
       masterBrokerId: set.master,

@@ -4,6 +4,7 @@ import { accepted, type Refusal, type Result, refused } from '../../../core/prim
 import { dataVersionOf, orderSettingsOf } from '../../../core/routing/name-lists.ts';
 import { masterAddressesOf } from '../../../core/state/rocketmq/broker-set-queries.ts';
 import { NO_ROLE_ID } from '../../../core/state/rocketmq/broker-set-state.ts';
+import { awaitsVerdict } from '../../../core/state/rocketmq/forks.ts';
 import { REQUEST, RESPONSE } from '../../wire/codes.ts';
 import { BODY_CHECKSUM } from '../../wire/headers.ts';
 import { bodyChecksum, decodeDataVersion } from '../../wire/messages/registration.ts';
@@ -90,8 +91,24 @@ function registerAndAnswer(call: Call, outline: Outline): NowOrLater<Answer> {
     const { cluster, name, address, brokerId } = outline.header;
     const channel = call.channel.id;
     call.listener.knownBrokers.registered({ cluster, name, address, brokerId, channel, what: 'registered' });
-    return registered.ok ? answerTo(call, outline.header) : SUCCESS;
+    if (!registered.ok) return SUCCESS;
+    return awaitsVerdict(call.listener.nodeApi.state(), name, address)
+      ? answerAfterVerdict(call, outline.header)
+      : answerTo(call, outline.header);
   });
+}
+
+/** How long an answer waits for the verdict on a slave's fork. It is below the advised `registerBrokerTimeoutMills`. */
+const VERDICT_WAIT_MS = 2_500;
+const VERDICT_POLL_MS = 50;
+
+/** A slave that the nodes cannot reach would otherwise get the master's address only with its next registration. */
+async function answerAfterVerdict(call: Call, header: RegistrationHeader): Promise<Answer> {
+  const { clock, timers, nodeApi } = call.listener;
+  const untilMs = clock.now().monotonicMs + VERDICT_WAIT_MS;
+  while (awaitsVerdict(nodeApi.state(), header.name, header.address) && clock.now().monotonicMs < untilMs)
+    await new Promise<void>((resolve) => timers.after(VERDICT_POLL_MS, resolve));
+  return answerTo(call, header);
 }
 
 const failedAnswer = (refusal: Refusal): Answer =>
@@ -105,7 +122,7 @@ const failedAnswer = (refusal: Refusal): Answer =>
  */
 function answerTo({ listener }: Call, { name, address, brokerId }: RegistrationHeader): Answer {
   const state = listener.nodeApi.state();
-  const master = brokerId === 0 ? null : masterAddressesOf(state, name);
+  const master = brokerId === 0 ? null : masterAddressesOf(state, name, address);
   const isOther = master !== null && master.address !== address;
   const body = keyValueTable(orderSettingsOf(state)) ?? undefined;
   if (isOther) return success({ masterAddr: master.address, haServerAddr: master.haAddress }, body);

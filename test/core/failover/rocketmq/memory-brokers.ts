@@ -104,7 +104,8 @@ function answerOf(broker: Placed | undefined, ask: BrokerAsk): BrokerAnswer | nu
 }
 
 function answerOfLive(model: BrokerModel, ask: BrokerAsk): BrokerAnswer {
-  if (ask.kind === 'changeActingMaster' || isMoveAsk(ask)) return { kind: 'acknowledged' };
+  if (ask.kind === 'changeActingMaster' || ask.kind === 'replicateFrom' || isMoveAsk(ask))
+    return { kind: 'acknowledged' };
   if (ask.kind === 'changeRole') {
     model.changeRole(ask);
     return { kind: 'acknowledged' };

@@ -129,7 +129,6 @@ test('a planned move is refused where the wanted one lags further than a move ma
   assert.equal(moving(2_000_000n, 0n, true), 2);
 });
 
-test('one that has nothing of the running epoch lags, however near its offset is', () => {
-  assert.equal(moving(1_000n, 1_000n, false, 0), null);
-  assert.equal(moving(1_000n, 1_000n, true, 0), 2);
+test('a member may take over although its epoch file lacks the running epoch', () => {
+  assert.equal(moving(1_000n, 1_000n, false, 0), 2);
 });

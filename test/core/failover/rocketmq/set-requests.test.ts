@@ -42,10 +42,9 @@ const codeOf = (reply: ClientReply): string => (reply.ok ? reply.value.kind : re
 const changed = (reply: ClientReply): boolean | null =>
   reply.ok && reply.value.kind === 'applied' ? reply.value.changed : null;
 
-test('a broker that asks while the set has a master is told of it, and nothing changes', () => {
+test('a slave that asks while the set has a master is told of it, and nothing changes', () => {
   const world = running();
   assert.equal(changed(elect(world, 2)), false);
-  assert.equal(changed(elect(world, 1)), false);
   assert.equal(changed(elect(world, 1, { designated: true })), false);
   assert.equal(changed(elect(world, null)), false);
   assert.equal(world.set.masterEpoch, 1);

@@ -50,23 +50,23 @@ test('a set is found by name and by key, a broker by its address, the master by 
 
 test('slaves are told the elected master at once, and none while there is none', () => {
   const ledger = elected();
-  assert.equal(masterAddressesOf(ledger.store, BROKER_A)?.haAddress, '10.0.0.1:10912');
+  assert.equal(masterAddressesOf(ledger.store, BROKER_A, addressOf(3))?.haAddress, '10.0.0.1:10912');
   ledger.accept(elect(2, 1));
-  assert.deepEqual(masterAddressesOf(ledger.store, BROKER_A), {
+  assert.deepEqual(masterAddressesOf(ledger.store, BROKER_A, addressOf(3)), {
     address: addressOf(2),
     haAddress: '10.0.0.2:10912',
   });
   // What it said before it went away still holds: it listens there when it is back.
   ledger.accept({ type: 'registration.remove', name: BROKER_A, address: addressOf(2) });
-  assert.equal(masterAddressesOf(ledger.store, BROKER_A)?.haAddress, '10.0.0.2:10912');
+  assert.equal(masterAddressesOf(ledger.store, BROKER_A, addressOf(3))?.haAddress, '10.0.0.2:10912');
   ledger.accept(loseMaster(2));
-  assert.equal(masterAddressesOf(ledger.store, BROKER_A), null);
+  assert.equal(masterAddressesOf(ledger.store, BROKER_A, addressOf(3)), null);
 });
 
 test('without a Controller the master is who is registered as 0', () => {
   const ledger = new Ledger().accept(registration(1), registration(2, { brokerId: 1 }));
-  assert.equal(masterAddressesOf(ledger.store, BROKER_A)?.address, addressOf(1));
-  assert.equal(masterAddressesOf(ledger.store, BROKER_B), null);
+  assert.equal(masterAddressesOf(ledger.store, BROKER_A, addressOf(3))?.address, addressOf(1));
+  assert.equal(masterAddressesOf(ledger.store, BROKER_B, addressOf(3)), null);
 });
 
 test('a set was never mastered until its first election, unless its brokers had a life before us', () => {

@@ -4,6 +4,7 @@ import { describe, it, type TestContext } from 'node:test';
 import { clusterName, groupName, siteName } from '../../../../src/core/primitives/identifiers.ts';
 import { LIMITS } from '../../../../src/core/primitives/limits.ts';
 import { refused } from '../../../../src/core/primitives/refusal.ts';
+import { PLUG_IN_LEVEL } from '../../../../src/core/state/rocketmq/broker-set-state.ts';
 import { planRegistration } from '../../../../src/core/state/rocketmq/registration-plan.ts';
 import { REQUEST, RESPONSE } from '../../../../src/rocketmq/wire/codes.ts';
 import { encodeFrame } from '../../../../src/rocketmq/wire/frames.ts';
@@ -265,6 +266,25 @@ describe('register broker', () => {
         [A.address, '10.1.0.7:10912'],
       );
     });
+
+    for (const keepsTail of [false, true])
+      it(`waits for the verdict on a slave that ${keepsTail ? 'keeps' : 'truncates'} its tail`, async (t) => {
+        const { node, broker } = await opened(t);
+        node.apply({ type: 'tier.raiseLevel', level: PLUG_IN_LEVEL });
+        const old = await broker(A);
+        const elected = await broker(A_SLAVE);
+        for (const caller of [old, elected]) await caller.registerToController(await caller.applyForId());
+        elect(node, A.name, 1, 1);
+        await elected.register({ brokerId: 2, stateVersion: 1 });
+        elect(node, A.name, 2, 2, { offset: 5n, mayBeHidden: true, tailOf: null });
+        const answer = old.register({ brokerId: 1, stateVersion: 2 });
+        await eventually('the registration is committed', () => node.state().registrations.has(A.address));
+        const verdict = { expectedMasterEpoch: 2, brokerId: 1, tailBytes: 7n, keepsTail };
+        must(node.apply({ type: 'brokerSet.judgeFork', name: NAME, ...verdict }));
+        const { fields } = await answer;
+        assert.equal(fields.get('masterAddr'), A_SLAVE.address);
+        assert.equal(fields.get('haServerAddr'), keepsTail ? undefined : '10.2.0.7:10912');
+      });
 
     it('tells a slave of the elected master before that has registered as one, and takes nothing of the old one', async (t) => {
       const listener = await opened(t);

@@ -1,0 +1,43 @@
+/** Measures a slave's tail, and predicts whether RocketMQ's handshake would truncate it. */
+
+import type { BrokerEpoch } from '../../leader/rocketmq-port.ts';
+import type { Fork } from '../../state/rocketmq/broker-set-state.ts';
+
+/** What a probe or a heartbeat says about a broker's log. A heartbeat gives no `epochs`. */
+export type LogOutline = {
+  readonly lastEpoch: number;
+  readonly epochs: readonly Pick<BrokerEpoch, 'epoch' | 'startOffset'>[];
+  readonly maxOffset: bigint;
+};
+
+type TailVerdict = { readonly tailBytes: bigint; readonly keepsTail: boolean };
+
+/**
+ * Whether the slave would truncate its log at `offset` or earlier. As in `EpochFileCache.findConsistentPoint`, it takes
+ * the newest entry that both files share, and truncates where the first of them ends that epoch.
+ */
+function truncatesBy(offset: bigint, slave: LogOutline, master: LogOutline): boolean {
+  const shared = slave.epochs.findLast((own) =>
+    master.epochs.some(({ epoch, startOffset }) => epoch === own.epoch && startOffset === own.startOffset),
+  );
+  if (shared === undefined) return false;
+  return [...slave.epochs, ...master.epochs].some(
+    ({ epoch, startOffset }) => epoch > shared.epoch && startOffset <= offset,
+  );
+}
+
+/**
+ * Both outlines must be from after the brokers took their roles. Returns null if the verdict needs the master's outline,
+ * and there is none yet. A tail counts as kept unless its truncation is proven.
+ */
+export function compareLogs(fork: Fork, slave: LogOutline, master: LogOutline | null): TailVerdict | null {
+  if (slave.maxOffset <= fork.offset) return { tailBytes: 0n, keepsTail: false };
+  if (master === null) return null;
+  const entry = fork.isRepeated ? undefined : master.epochs.find(({ epoch }) => epoch === fork.masterEpoch);
+  const offset = entry?.startOffset ?? fork.offset;
+  if (slave.maxOffset <= offset) return { tailBytes: 0n, keepsTail: false };
+  const isRecorded = !fork.isRepeated && (entry !== undefined || master.lastEpoch === fork.masterEpoch);
+  const hasBothFiles = slave.epochs.length > 0 && master.epochs.length > 0;
+  const truncates = hasBothFiles ? truncatesBy(offset, slave, master) : isRecorded;
+  return { tailBytes: slave.maxOffset - offset, keepsTail: fork.mayBeHidden && !truncates };
+}

@@ -1,0 +1,118 @@
+/** What an election may cost: the acknowledged messages that it can lose, and the place where it forks the log. */
+
+import {
+  formerMasterEpoch,
+  stepsDownSafely,
+  waitsForConsent,
+} from '../../state/rocketmq/broker-set-queries.ts';
+import {
+  type Broker,
+  type BrokerSet,
+  type ElectionLoss,
+  PLUG_IN_LEVEL,
+} from '../../state/rocketmq/broker-set-state.ts';
+import type { ElectionFork } from '../../state/rocketmq/forks.ts';
+import type { Choice, ReadBroker } from './choose-master.ts';
+import type { Search, SetContext, SetRun } from './set-context.ts';
+
+/** An election that the leader is about to propose. */
+type Election = {
+  readonly set: BrokerSet;
+  readonly run: SetRun;
+  readonly search: Search;
+  readonly choice: Choice;
+  readonly chosen: ReadBroker;
+};
+
+type ElectionRisks = {
+  readonly predictedLossBytes: bigint | null;
+  readonly loss?: ElectionLoss;
+  readonly fork?: ElectionFork;
+};
+
+export function risksOf(sets: SetContext, election: Election): ElectionRisks {
+  const { set, run, search, choice, chosen } = election;
+  const state = sets.context.state();
+  const formerId = set.master ?? formerMasterEpoch(state, set)?.brokerId;
+  const former = formerId === undefined ? undefined : set.brokers.get(formerId);
+  const predicted = predictedLossBytes(sets, set, search, choice, chosen);
+  // Slaves stay connected to a master that is elected again, so their logs do not fork.
+  if (formerId === chosen.id || search.reason === 'adoption') return { predictedLossBytes: predicted };
+  const loss = former === undefined ? 'unknown' : lossOf(sets, election, former);
+  const bytes = loss === null ? predicted : LOSS_BYTES[loss];
+  const isDrained = run.closure?.phase === 'drained';
+  // Below this level nothing corrects the record later, so a closed master's prediction has to stand.
+  if (state.featureLevel < PLUG_IN_LEVEL) return { predictedLossBytes: isDrained ? predicted : bytes };
+  // Brokers that register only at other name servers get the master's address there, before any check.
+  const canWithhold = set.brokers.get(chosen.id)?.haAddress != null;
+  const fork = {
+    offset: chosen.maxOffset,
+    mayBeHidden: canWithhold && mayHideFork(election),
+    tailOf: canWithhold && loss === 'unknown' && !isDrained ? (former?.id ?? null) : null,
+  };
+  return { predictedLossBytes: bytes, ...(loss !== null && { loss }), fork };
+}
+
+const LOSS_BYTES = { none: 0n, unknown: null } as const;
+
+/** The verdict on an election that replaces `former`. Null if the brokers' offsets are all that is known. */
+function lossOf(
+  sets: SetContext,
+  { set, run, search, chosen }: Election,
+  former: Broker,
+): ElectionLoss | null {
+  const state = sets.context.state();
+  // After `masterBack` the elected broker may have restarted too, and lost unflushed messages.
+  const holdsAll = set.syncStateSet.includes(chosen.id) && search.reason !== 'masterBack';
+  if (former.hasPlugIn) return holdsAll ? 'none' : null;
+  if (search.reason === 'masterLost' && run.death?.kind === 'processEnded') return null;
+  const isRunning = search.reason !== 'masterLost' && search.reason !== 'masterBack';
+  if (isRunning && !stepsDownSafely(state, former)) return 'unknown';
+  return waitsForConsent(state, set, former) ? null : 'unknown';
+}
+
+/**
+ * Whether the chosen broker may hold no message of the epoch that ends. Its epoch file may lack that epoch now, and
+ * still get it from the old master before the promotion. The plug-in records epochs without messages, but any broker
+ * without it could pass on a misleading epoch file as a later master.
+ */
+function mayHideFork({ set, run, search, chosen }: Election): boolean {
+  if ([...set.brokers.values()].every(({ hasPlugIn }) => hasPlugIn)) return false;
+  const answer = search.collection.answers.get(chosen.id);
+  const epochs = chosen.byHeartbeat === undefined && answer?.kind === 'answered' ? answer.epochs : null;
+  const start = epochs?.find(({ epoch }) => epoch === set.masterEpoch)?.startOffset ?? run.offsetInEpoch;
+  return start === null || chosen.maxOffset <= start;
+}
+
+/**
+ * An upper bound on the loss: how far the old master's last known offset is beyond the chosen broker's. Messages that
+ * the whole sync state set acknowledged are never part of it. Null if the old master's offset is unknown.
+ */
+function predictedLossBytes(
+  sets: SetContext,
+  set: BrokerSet,
+  { reason }: Search,
+  { candidates, read }: Choice,
+  chosen: ReadBroker,
+): bigint | null {
+  if (reason === 'firstMaster') return 0n;
+  const furthest = candidates.flatMap(({ maxOffset }) => (maxOffset === null ? [] : [maxOffset]));
+  const master = set.master === null ? undefined : set.brokers.get(set.master);
+  const isOutsider = !set.syncStateSet.includes(chosen.id) && reason !== 'adoption';
+  // For a broker outside the sync state set, the loss can be measured only against a member.
+  if (isOutsider && !set.syncStateSet.some((id) => read.has(id))) return null;
+  // A running master that cannot be notified takes writes until it polls for its role, so the loss has no bound.
+  const untold = [...read.values()].find(
+    ({ id, reigns, byHeartbeat }) => byHeartbeat !== undefined && (reigns || id === set.master),
+  );
+  if (untold !== undefined && untold.id !== chosen.id) return null;
+  if (master !== undefined) {
+    const heard = sets.heartbeatOf(sets.refOf(set, master))?.maxOffset;
+    const isRead = candidates.some(({ id, maxOffset }) => id === master.id && maxOffset !== null);
+    if (heard === undefined && !isRead) return null;
+    if (heard !== undefined) furthest.push(heard);
+  }
+  let most = chosen.maxOffset;
+  for (const offset of furthest) if (offset > most) most = offset;
+  return most - chosen.maxOffset;
+}
